@@ -6,6 +6,8 @@
 
 pub mod id;
 pub mod rng;
+#[doc(hidden)]
+pub mod sort;
 pub mod sorted;
 pub mod time;
 
