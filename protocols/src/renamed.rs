@@ -5,6 +5,9 @@ use std::collections::BTreeSet;
 
 use shaketable_sim::id::NodeId;
 
+// Enums are re-exported because `use` cannot import variants through a type alias.
+pub use crate::raft::rules::SnapshotAction as Taking;
+
 /// Renamed to [`quorum_store`](crate::quorum_store).
 #[deprecated(note = "renamed to `quorum_store`")]
 pub mod ring {
@@ -14,10 +17,6 @@ pub mod ring {
 /// Renamed to [`RaftInvariants`](crate::raft::invariants::RaftInvariants).
 #[deprecated(note = "renamed to `RaftInvariants`")]
 pub type Figure3 = crate::raft::invariants::RaftInvariants;
-
-/// Renamed to [`SnapshotAction`](crate::raft::rules::SnapshotAction).
-#[deprecated(note = "renamed to `SnapshotAction`")]
-pub type Taking = crate::raft::rules::SnapshotAction;
 
 /// Renamed to [`DiskLossId`](crate::raft::rejoin::DiskLossId).
 #[deprecated(note = "renamed to `DiskLossId`")]
@@ -46,3 +45,25 @@ pub type Beat = crate::paxos::types::HeartbeatRound;
 /// Renamed to [`EffectiveConfiguration`](crate::paxos::configuration::EffectiveConfiguration).
 #[deprecated(note = "renamed to `EffectiveConfiguration`")]
 pub type Tenure = crate::paxos::configuration::EffectiveConfiguration;
+
+impl<T, R> crate::paxos::types::Piece<T, R> {
+    /// Renamed to [`Self::EffectiveConfiguration`].
+    #[deprecated(note = "renamed to `Piece::EffectiveConfiguration`")]
+    #[doc(hidden)]
+    #[allow(non_snake_case)] // It was a variant, and is called like one.
+    pub const fn Tenure(configuration: crate::paxos::configuration::EffectiveConfiguration) -> Self {
+        Self::EffectiveConfiguration(configuration)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    #[allow(deprecated, unused_imports)] // The test is that it compiles.
+    fn old_names_of_enums_and_variants_resolve() {
+        use crate::paxos::types::{Piece, Tenure};
+        use crate::raft::rules::Taking::*;
+
+        let _: fn(Tenure) -> Piece<(), ()> = Piece::Tenure;
+    }
+}

@@ -5,6 +5,13 @@ use crate::faults::PlannedFault;
 use crate::spec::Spec;
 use crate::time::Span;
 
+// Enums are re-exported because `use` cannot import variants through a type alias.
+pub use crate::check::linearizable::OnlineVerdict as Watch;
+pub use crate::check::linearizable::ProofResult as Verdict;
+pub use crate::faults::DiskAfterCrash as Keep;
+pub use crate::param::DefaultValue as Default;
+pub use crate::workload::NextRequest as Turn;
+
 /// Renamed to [`PlannedFault`].
 #[deprecated(note = "renamed to `PlannedFault`")]
 pub type Planned = crate::faults::PlannedFault;
@@ -45,17 +52,9 @@ pub type Tolerance = crate::swarm::FaultModel;
 #[deprecated(note = "renamed to `MessageFilter`")]
 pub type About = crate::faults::MessageFilter;
 
-/// Renamed to [`DiskAfterCrash`](crate::faults::DiskAfterCrash).
-#[deprecated(note = "renamed to `DiskAfterCrash`")]
-pub type Keep = crate::faults::DiskAfterCrash;
-
 /// Renamed to [`ClusterView`](crate::faults::target::ClusterView).
 #[deprecated(note = "renamed to `ClusterView`")]
 pub type View<'a> = crate::faults::target::ClusterView<'a>;
-
-/// Renamed to [`DefaultValue`](crate::param::DefaultValue).
-#[deprecated(note = "renamed to `DefaultValue`")]
-pub type Default = crate::param::DefaultValue;
 
 /// Renamed to [`VoterSet`](crate::node::VoterSet).
 #[deprecated(note = "renamed to `VoterSet`")]
@@ -64,18 +63,6 @@ pub type Electorate = crate::node::VoterSet;
 /// Renamed to [`Continuation`](crate::world::Continuation).
 #[deprecated(note = "renamed to `Continuation`")]
 pub type Rest<'a, S> = crate::world::Continuation<'a, S>;
-
-/// Renamed to [`NextRequest`](crate::workload::NextRequest).
-#[deprecated(note = "renamed to `NextRequest`")]
-pub type Turn = crate::workload::NextRequest;
-
-/// Renamed to [`ProofResult`](crate::check::linearizable::ProofResult).
-#[deprecated(note = "renamed to `ProofResult`")]
-pub type Verdict = crate::check::linearizable::ProofResult;
-
-/// Renamed to [`OnlineVerdict`](crate::check::linearizable::OnlineVerdict).
-#[deprecated(note = "renamed to `OnlineVerdict`")]
-pub type Watch<S> = crate::check::linearizable::OnlineVerdict<S>;
 
 /// Renamed to [`ParallelCheck`](crate::check::linearizable::ParallelCheck).
 #[deprecated(note = "renamed to `ParallelCheck`")]
@@ -114,6 +101,14 @@ impl crate::faults::target::Target {
     pub const It: Self = Self::Trigger;
 }
 
+impl crate::spec::Passage {
+    /// Renamed to [`Passage::UnrecordedResults`](crate::spec::Passage::UnrecordedResults).
+    #[deprecated(note = "renamed to `Passage::UnrecordedResults`")]
+    #[doc(hidden)]
+    #[allow(non_upper_case_globals)] // It was a variant, and is matched like one.
+    pub const Unheard: Self = Self::UnrecordedResults;
+}
+
 impl crate::plan::Plan {
     /// Renamed to [`Plan::without_faults`](crate::plan::Plan::without_faults).
     #[deprecated(note = "renamed to `without_faults`")]
@@ -135,5 +130,29 @@ impl<S: Spec> crate::check::linearizable::ParallelCheck<'_, S> {
     #[deprecated(note = "renamed to `check_part`")]
     pub fn look(&self, share: usize) -> crate::check::linearizable::PartialResult {
         self.check_part(share)
+    }
+}
+
+#[cfg(test)]
+#[allow(deprecated)]
+mod tests {
+    use crate::spec::Passage;
+
+    #[test]
+    #[allow(unused_imports)] // The test is that they compile.
+    fn variants_can_be_imported_through_old_enum_names() {
+        use crate::check::linearizable::Verdict::Linearizable;
+        use crate::check::linearizable::Watch::*;
+        use crate::faults::Keep::*;
+        use crate::param::Default::*;
+        use crate::workload::Turn::*;
+    }
+
+    #[test]
+    fn a_match_on_the_old_variants_of_passage_is_exhaustive() {
+        assert!(match Passage::UnrecordedResults {
+            Passage::In(_) | Passage::Out(_) | Passage::Empty => false,
+            Passage::Unheard => true,
+        });
     }
 }

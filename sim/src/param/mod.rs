@@ -185,7 +185,7 @@ pub enum Value {
 
 /// The values of one table: every declared parameter that is written or has a default, in the order
 /// of the declaration.
-#[derive(Clone, PartialEq, Debug, Default)]
+#[derive(Clone, PartialEq, Debug, std::default::Default)]
 pub struct Args {
     values: Vec<(&'static str, Value)>,
 }
