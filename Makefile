@@ -1,8 +1,8 @@
 # Each target is one or two cargo lines.
 
-.PHONY: check test lint doc viewer demo hunt shrink-table bench peers instructions fuzz ci scale-test
+.PHONY: check test lint doc api viewer demo hunt shrink-table bench peers instructions fuzz ci scale-test
 
-check: lint test doc ## Everything that a commit must pass.
+check: lint test doc api ## Everything that a commit must pass.
 
 lint:
 	cargo fmt --all --check
@@ -13,6 +13,9 @@ test:
 
 doc:
 	RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --document-private-items --quiet
+
+api: ## Compares the public API with every release. Needs Python 3.11.
+	.ci/api
 
 viewer: ## The page that shows runs: types, lint, and tests in a real browser. Needs Node.js and Chromium.
 	bash .ci/viewer

@@ -180,7 +180,7 @@ fn every_link_of_a_document_leads_somewhere() {
 fn nothing_names_a_machine() {
     let mut all = files(&CRATES, ".rs");
     all.extend(files(&CRATES, ".toml"));
-    all.extend(files(&[".ci"], ""));
+    all.extend(files(&[".ci"], "").into_iter().filter(|path| path.extension().is_none_or(|ending| ending != "xz")));
     all.extend(documents());
     every_line(&all, |line| {
         let paths = ["/home/", "/root/", "/Users/", "/work/"];
