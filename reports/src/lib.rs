@@ -41,42 +41,49 @@ pub use documents::format::{Document, Pace};
 pub use documents::kill_matrix::markdown;
 pub use documents::placement::survey_markdown;
 pub use documents::shrink_table::shrink_table_markdown;
-pub use program::{call_program, command, limit_width, line_width};
-#[doc(hidden)]
 #[doc(hidden)]
 #[allow(deprecated)]
 pub use renamed::{Ground, Prey, Wavering, blamed, hunted, kept, shrunk, told};
-pub use results::blame::{Blamed, Onset, Point, Told, Turn, blamed_json};
+pub use results::blame::{Blamed, Onset, Point, Turn, blamed_json};
 pub use results::check::{
     Act, Anomaly, Checked, Clash, Contradiction, Exclusion, Finding, Findings, Judgeable, Judged, Origin, Reached,
-    Spot, Violation, Wrong, checked_json,
+    Violation, Wrong, checked_json,
 };
 pub use results::ci::{About, Ci, CutShort, Examined, Fresh, Property, Status, ci_json};
 pub use results::diff::{Difference, difference};
 pub use results::divergence::Later;
+pub use results::exit::Exit;
 pub use results::hunt::{Canary, First, HuntFinding, Hunted, HuntedScenario, hunted_json};
 pub use results::json::{self, json};
 pub use results::kill_matrix::{Matrix, Power, Row, matrix_json};
 pub use results::placement::{Balance, Survey, survey_json};
 pub use results::regressions::{Case, Kept, Regressions, kept_json, regressions_json};
-pub use results::replay::{Expects, Judgement, Left, Past, Replayed};
+pub use results::replay::{Expects, Judgement, Past, Replayed};
 pub use results::replay_match::{Faithful, Matches, Share};
 pub use results::shrink::{Shrunk, Size, shrunk_json};
 pub use results::shrink_table::{ShrinkRow, ShrinkTable, shrink_table_json};
 pub use results::summary::{
-    Example, Exit, Found, Nondeterminism, Notice, Outcome, Seeds, Side, Sought, Split, Summary, Tested, Unmet,
+    Example, Found, Nondeterminism, Notice, Outcome, Seeds, Side, Sought, Split, Summary, Tested, Unmet,
 };
 pub use text::blame::blamed_text;
-pub use text::brief::{FEW, brief};
-pub use text::check::{checked, checked_all, wrong};
+pub use text::brief::brief;
+pub use text::check::{checked, checked_all};
 pub use text::ci::{ci_github, ci_github_log, ci_human, ci_junit};
 pub use text::event_text::{Length, describe_event};
 pub use text::hunt::hunted_text;
 pub use text::lanes::{Bar, Lanes, Part, lanes};
 pub use text::regressions::{kept_text, regressions};
 pub use text::replay::replayed;
-pub use text::shrink::{headline, shrunk_text};
+pub use text::shrink::shrunk_text;
 pub use text::spacetime::spacetime;
 pub use text::states::states;
 pub use text::summary::human;
-pub use text::{Style, Tint, also_in_lines, counted, grouped, visible};
+pub use text::{Style, Tint};
+
+// Internals that the `shaketable` crate uses.
+#[doc(hidden)]
+pub use {
+    program::{call_program, command, limit_width, line_width},
+    results::{blame::Told, check::Spot, replay::Left},
+    text::{also_in_lines, brief::FEW, check::wrong, counted, grouped, shrink::headline, visible},
+};

@@ -2,7 +2,7 @@
 
 use crate::documents::format::{Cell, Details, Document, Part, Section, Table, details_that_fit};
 use crate::results::check::Checked;
-use crate::results::summary::Exit;
+use crate::results::exit::Exit;
 use crate::text::check::{checked, wrong};
 use crate::text::{Style, Tint, counted, grouped};
 

@@ -3,7 +3,8 @@
 use super::sweep::{by_signature, facts, of_scenarios};
 use crate::documents::format::{Cell, Details, Document, Pace, Part, Section, Table, details_that_fit};
 use crate::results::ci::{Ci, Examined, Status};
-use crate::results::summary::{Exit, Outcome, Tested};
+use crate::results::exit::Exit;
+use crate::results::summary::{Outcome, Tested};
 use crate::text::{Tint, grouped};
 
 impl Ci {

@@ -4,8 +4,9 @@ use serde_json::{Value, json};
 use shaketable_sim::run::Coverage;
 use shaketable_sim::time::Span;
 
+use super::exit::Exit;
 use super::json::numbers;
-use super::summary::{Exit, Nondeterminism, Notice};
+use super::summary::{Nondeterminism, Notice};
 use crate::text::grouped;
 
 /// The result of a hunt: a long search for unknown violations in several scenarios.

@@ -1,4 +1,4 @@
-//! The results of commands: plain values, with their exit status and their JSON.
+//! The results of commands: plain values, with their [`exit`] status and their JSON.
 //!
 //! - Several runs: [`summary`] (`run`), [`hunt`], [`ci`], [`regressions`].
 //! - One run: [`replay`], [`blame`], [`shrink`], [`diff`].
@@ -10,6 +10,7 @@ pub(crate) mod check;
 pub(crate) mod ci;
 pub(crate) mod diff;
 pub(crate) mod divergence;
+pub(crate) mod exit;
 pub(crate) mod hunt;
 pub mod json;
 pub(crate) mod kill_matrix;

@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 use shaketable_sim::run::Verdict;
 
+use super::exit::Exit;
 use super::replay::{Expects, Judgement, Replayed};
-use super::summary::Exit;
 use crate::program::command;
 
 /// The result of replaying saved cases.

@@ -3,8 +3,9 @@
 use shaketable_sim::run::{Checkpoint, Verdict};
 use shaketable_sim::time::Instant;
 
+use super::exit::Exit;
 use super::replay_match::Faithful;
-use super::summary::{Exit, Split};
+use super::summary::Split;
 use crate::text::lanes::Bar;
 
 /// The result of a single run.

@@ -5,9 +5,9 @@ use shaketable_sim::run::Verdict;
 use super::replay::{faithfulness, sentence};
 use super::report_block::Block;
 use crate::program::command;
+use crate::results::exit::Exit;
 use crate::results::regressions::{Case, Kept, Regressions};
 use crate::results::replay::{Expects, Judgement};
-use crate::results::summary::Exit;
 use crate::text::{Cell, Style, Tint, counted, grouped, table};
 
 impl Case {

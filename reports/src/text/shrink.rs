@@ -56,8 +56,8 @@ mod tests {
     use shaketable_sim::time::{Instant, Span};
 
     use super::*;
+    use crate::results::exit::Exit;
     use crate::results::shrink::shrunk_json;
-    use crate::results::summary::Exit;
 
     fn report() -> Shrunk {
         let before = Size { faults: 412, operations: 900, nodes: 5, clients: 6, events: 123_456, span: Span::secs(20) };

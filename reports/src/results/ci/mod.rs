@@ -9,9 +9,10 @@ mod status;
 
 use serde_json::{Value, json as value};
 
+use super::exit::Exit;
 use super::json::scenario as scenario_json;
 use super::regressions::{Regressions, regressions_json};
-use super::summary::{Exit, Found, Outcome, Tested};
+use super::summary::{Found, Outcome, Tested};
 
 pub(crate) use status::Failure;
 pub use status::Status;

@@ -3,7 +3,7 @@ use shaketable_sim::time::{Instant, Span};
 
 use super::*;
 use crate::results::blame::{Told, blamed_json};
-use crate::results::summary::Exit;
+use crate::results::exit::Exit;
 
 fn point(event: u64, failing: u64) -> Point {
     Point { event, at: Instant::ZERO + Span::millis(event), failing, undecided: 0, of: 100 }

@@ -4,7 +4,7 @@ mod picture;
 mod table;
 
 use crate::results::check::{Act, Checked, Findings, Judged, Reached, Violation, Wrong};
-use crate::results::summary::Exit;
+use crate::results::exit::Exit;
 use crate::text::{Style, Tint, also_in_lines, counted};
 
 /// Maximum length of an operation or answer, in characters.

@@ -8,8 +8,8 @@ use shaketable_sim::digest::digest_of;
 
 use super::human::ci_human;
 use crate::results::ci::{Ci, Examined, Property, Status};
+use crate::results::exit::Exit;
 use crate::results::regressions::Case;
-use crate::results::summary::Exit;
 use crate::text::Style;
 
 /// Maximum number of errors, and of warnings, including the one that counts the others.

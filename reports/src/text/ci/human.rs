@@ -4,7 +4,8 @@
 use shaketable_sim::run::Coverage;
 
 use crate::results::ci::{Ci, Examined};
-use crate::results::summary::{Exit, Outcome, Tested};
+use crate::results::exit::Exit;
+use crate::results::summary::{Outcome, Tested};
 use crate::text::failure;
 use crate::text::regressions::regressions;
 use crate::text::report_block::Block;

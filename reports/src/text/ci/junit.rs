@@ -9,8 +9,8 @@
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
 use crate::results::ci::{Ci, Examined, Failure, Property, Status};
+use crate::results::exit::Exit;
 use crate::results::regressions::Case;
-use crate::results::summary::Exit;
 use crate::text::grouped;
 
 /// The result of `ci` as JUnit XML.

@@ -2,8 +2,8 @@ use shaketable_sim::run::Coverage;
 use shaketable_sim::time::Span;
 
 use super::*;
+use crate::results::exit::Exit;
 use crate::results::hunt::hunted_json;
-use crate::results::summary::Exit;
 
 fn ground() -> HuntedScenario {
     HuntedScenario {
