@@ -28,6 +28,7 @@
 //! - A [`recording::Recording`] is one run, read from its trace. [`mod@export`] writes it for other
 //!   tools, [`mod@page`] as a page, [`spacetime()`] as a diagram. [`lanes()`] draws operations.
 
+mod collect;
 mod documents;
 pub mod export;
 pub mod page;

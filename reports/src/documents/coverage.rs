@@ -2,9 +2,9 @@
 //! reached, and counters that stayed at zero.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 
 use shaketable_sim::run::{Coverage, FaultCounts};
+use shaketable_sim::sorted::Map;
 
 use crate::documents::format::{Cell, Part, Section, Table};
 use crate::text::Tint;
@@ -41,11 +41,11 @@ fn faults(coverage: &Coverage) -> Table {
 }
 
 fn states(all: &[(&str, &Coverage)]) -> Table {
-    let mut times: BTreeMap<(&str, &Cow<'static, str>), (u64, u64)> = BTreeMap::new();
+    let mut times: Map<(&str, &Cow<'static, str>), (u64, u64)> = Map::new();
     for (protocol, coverage) in all {
         let protocol = protocol.split('/').next().unwrap_or(protocol);
         for (state, &reached) in &coverage.milestones {
-            let (sum, scenarios) = times.entry((protocol, state)).or_default();
+            let (sum, scenarios) = times.get_or_default((protocol, state));
             *sum += reached;
             *scenarios += u64::from(reached > 0);
         }

@@ -1,5 +1,7 @@
 //! The full report of `hunt`.
 
+use shaketable_sim::sort::CompactSort;
+
 use super::coverage::exercised;
 use crate::documents::format::{Axis, Cell, Document, Part, Plot, Section, Series, Table, details_that_fit};
 use crate::results::hunt::{Canary, HuntFinding, Hunted, HuntedScenario};
@@ -43,7 +45,7 @@ fn canary_text(canary: &Canary) -> String {
 /// The violations as a table, unexpected ones first, followed by their details.
 fn finds(hunted: &Hunted) -> Option<Section> {
     let mut findings: Vec<&HuntFinding> = hunted.prey.iter().collect();
-    findings.sort_by_key(|finding| finding.expected);
+    findings.compact_sort_by_key(|finding| finding.expected);
     let mut table = Table::new(["found", "protocol", "#runs", "first", "#fewest events", "reproduce"]);
     table.rows.extend(findings.iter().map(|finding| {
         let first = finding.first.as_ref();

@@ -1,5 +1,7 @@
 //! The kill matrix as a full report, and as a table in Markdown.
 
+use shaketable_sim::sort::CompactSort;
+
 use crate::documents::format::{Bar, Cell, Document, Part, Section, Table, logarithm, markdown_rows};
 use crate::results::kill_matrix::{Matrix, Power};
 use crate::text::{Tint, counted, grouped};
@@ -75,7 +77,7 @@ fn table(matrix: &Matrix) -> Table {
     ]);
     table.rows.extend(matrix.rows.iter().map(|row| {
         let mut first: Vec<(&String, &u64)> = row.all.signatures.iter().collect();
-        first.sort_by_key(|(signature, count)| (std::cmp::Reverse(**count), (*signature).clone()));
+        first.compact_sort_by_key(|(signature, count)| (std::cmp::Reverse(**count), (*signature).clone()));
         let first: Vec<String> = first.iter().map(|(signature, count)| format!("{signature} {count}")).collect();
         let [all, invariants, history] = [&row.all, &row.invariants, &row.history].map(|power| Cell::new(power.text()));
         vec![Cell::code(&row.bug), all, invariants, history, Cell::new(first.join(", "))]

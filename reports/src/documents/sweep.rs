@@ -1,7 +1,9 @@
 //! The full report of `run`.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+
+use shaketable_sim::sort::CompactSort;
+use shaketable_sim::sorted::{Map, Set};
 
 use super::coverage::exercised;
 use crate::documents::format::{Cell, Details, Document, Pace, Part, Section, Table, details_that_fit, logarithm};
@@ -58,7 +60,7 @@ pub(super) fn of_scenarios(groups: &[(&'static str, &[&Tested])]) -> Vec<Section
 /// Unexpected results: a table by signature, followed by the details.
 fn violations(all: &[&Tested], alone: bool) -> Option<Section> {
     let mut worst: Vec<&&Tested> = all.iter().collect();
-    worst.sort_by_key(|tested| Reverse(tested.outcome.exit().weight()));
+    worst.compact_sort_by_key(|tested| Reverse(tested.outcome.exit().weight()));
     let texts = worst.into_iter().flat_map(|tested| {
         let blocks = failure::blocks(tested, alone, Style::Plain).into_iter().rev();
         blocks.map(|block| {
@@ -76,18 +78,18 @@ pub(super) fn by_signature(all: &[&Tested]) -> Table {
     struct Row<'a> {
         meaning: Meaning,
         seeds: u64,
-        scenarios: BTreeSet<&'a str>,
+        scenarios: Set<&'a str>,
         cheapest: &'a Found,
     }
-    let mut rows: BTreeMap<(&str, &str, Side), Row<'_>> = BTreeMap::new();
+    let mut rows: Map<(&str, &str, Side), Row<'_>> = Map::new();
     for tested in all {
         for found in &tested.violations {
             let meaning = Meaning::of(tested, found);
             if !meaning.is_bad() {
                 continue;
             }
-            let row = Row { meaning, seeds: 0, scenarios: BTreeSet::new(), cheapest: found };
-            let row = rows.entry((&tested.protocol, &found.signature, found.side)).or_insert(row);
+            let row = Row { meaning, seeds: 0, scenarios: Set::new(), cheapest: found };
+            let row = rows.get_or_insert_with((&tested.protocol, &found.signature, found.side), || row);
             row.seeds += found.seeds;
             row.scenarios.insert(&tested.name);
             if found.example.events < row.cheapest.example.events {
@@ -118,7 +120,9 @@ fn planted(all: &[&Tested]) -> Option<Section> {
     let mut rows: Vec<_> = sought.filter(|(tested, _)| tested.protocol.contains('/')).collect();
     let caught = rows.iter().filter(|(_, sought)| sought.caught.is_some()).count() as u64;
     // The hardest bugs first: those that were not caught, then those that took the most seeds.
-    rows.sort_by_key(|(tested, sought)| Reverse(sought.caught.map_or(u64::MAX, |seed| seed - tested.seeds.first)));
+    rows.compact_sort_by_key(|(tested, sought)| {
+        Reverse(sought.caught.map_or(u64::MAX, |seed| seed - tested.seeds.first))
+    });
     table.rows.extend(rows.iter().map(|(tested, sought)| {
         let after = sought.caught.map(|seed| seed - tested.seeds.first + 1);
         let when = match after {
@@ -169,7 +173,7 @@ fn overview(all: &[&Tested]) -> Table {
     ]);
     let most = all.iter().map(|tested| tested.coverage.events).max().unwrap_or(0);
     let mut all = all.to_vec();
-    all.sort_by_key(|tested| Reverse(tested.outcome.exit().weight()));
+    all.compact_sort_by_key(|tested| Reverse(tested.outcome.exit().weight()));
     table.rows.extend(all.iter().map(|tested| {
         let crate::text::Cell { text, tint } = result(tested);
         let coverage = &tested.coverage;

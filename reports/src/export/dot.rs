@@ -2,8 +2,10 @@
 //!
 //! The language: <https://graphviz.org/doc/info/lang.html>.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt::Write;
+
+use shaketable_sim::sorted::Map;
 
 use super::view::{View, short};
 use crate::recording::{Event, LaneAt, LaneKind, Place, Recording};
@@ -71,12 +73,12 @@ impl Graph<'_, '_> {
     /// Writes all events, each in the cluster of its lane.
     fn lanes(&mut self) {
         let view = self.view;
-        let mut nodes: BTreeMap<LaneAt, Vec<String>> = BTreeMap::new();
+        let mut nodes: Map<LaneAt, Vec<String>> = Map::new();
         for (place, event) in view.events() {
-            nodes.entry(event.lane).or_default().push(format!("{} [{}]", id(event), looks(view, place, event)));
+            nodes.get_or_default(event.lane).push(format!("{} [{}]", id(event), looks(view, place, event)));
             for (number, lost) in view.lost(place).iter().enumerate() {
                 let point = format!("{} [shape=point, color=red]", lost_id(event, number));
-                nodes.entry(lost.to).or_default().push(point);
+                nodes.get_or_default(lost.to).push(point);
             }
         }
         let heads: Vec<String> = nodes.keys().map(|lane| format!("lane{}", lane.0)).collect();
@@ -130,7 +132,7 @@ impl Graph<'_, '_> {
     /// Connects consecutive events of a lane, unless another edge already does.
     fn orders(&mut self) {
         let view = self.view;
-        let mut last: BTreeMap<LaneAt, String> = BTreeMap::new();
+        let mut last: Map<LaneAt, String> = Map::new();
         for (_, event) in view.events().filter(|(_, event)| !view.recording.passes(event)) {
             let here = id(event);
             let before = last.insert(event.lane, here.clone()).unwrap_or_else(|| format!("lane{}", event.lane.0));

@@ -1,6 +1,9 @@
 //! How much of a run the programs that draw exports can take, and which part they get.
 
-use super::mermaid::mermaid;
+use shaketable_sim::sort::CompactSort;
+
+use super::mermaid::render;
+use super::view::View;
 use crate::recording::{Place, Recording};
 use crate::text::grouped;
 
@@ -38,8 +41,7 @@ impl Limit {
 
     /// Returns whether the export of these events is within the limit.
     pub fn allows(self, recording: &Recording, places: &[Place]) -> bool {
-        places.len() <= self.most_events()
-            && (self != Limit::Mermaid || mermaid(recording, places).encode_utf16().count() <= MERMAID_TEXT)
+        places.len() <= self.most_events() && (self != Limit::Mermaid || fits_mermaid(&View::new(recording, places)))
     }
 
     fn most_events(self) -> usize {
@@ -56,12 +58,25 @@ impl Limit {
     pub fn fit(self, recording: &Recording, places: &[Place]) -> Vec<Place> {
         let telling = recording.telling();
         let shown = recording.violation().and_then(|violation| violation.event).unwrap_or(Place(0));
-        let mut ranked = places.to_vec();
-        ranked.sort_by_cached_key(|place| (!telling.contains(place), *place > shown, place.0.abs_diff(shown.0)));
-        let counts: Vec<usize> = (1..=ranked.len().min(self.most_events())).collect();
-        let count = counts.partition_point(|count| self.allows(recording, &ranked[..*count]));
-        ranked.truncate(count);
-        ranked.sort();
+        let rank = |place: Place| (!telling.contains(&place), place > shown, place.0.abs_diff(shown.0));
+        let mut ranked: Vec<_> = places.iter().map(|&place| (rank(place), place)).collect();
+        ranked.compact_sort_by_key(|&(rank, _)| rank);
+        let mut ranked: Vec<Place> = ranked.into_iter().map(|(_, place)| place).collect();
+        ranked.truncate(self.most_events());
+        if self == Limit::Mermaid {
+            let mut view = View::new(recording, &[]);
+            let counts: Vec<usize> = (1..=ranked.len()).collect();
+            let count = counts.partition_point(|&count| {
+                view.select(&ranked[..count]);
+                fits_mermaid(&view)
+            });
+            ranked.truncate(count);
+        }
+        ranked.compact_sort();
         ranked
     }
+}
+
+fn fits_mermaid(view: &View<'_>) -> bool {
+    render(view).encode_utf16().count() <= MERMAID_TEXT
 }

@@ -2,8 +2,9 @@
 //!
 //! The grammar: <https://mermaid.js.org/syntax/sequenceDiagram.html>.
 
-use std::collections::BTreeSet;
 use std::fmt::Write;
+
+use shaketable_sim::sorted::Set;
 
 use super::view::{View, short};
 use crate::recording::{Event, LaneAt, LaneKind, Place, Recording};
@@ -22,8 +23,11 @@ const TEXT_MAX: usize = 90;
 /// Long texts are cut, and each has a line of its own. Best for few events: a
 /// [slice](crate::recording::Slice).
 pub fn mermaid(recording: &Recording, places: &[Place]) -> String {
-    let view = View::new(recording, places);
-    let mut diagram = Diagram { lanes: lanes(&view), view: &view, text: "sequenceDiagram\n".to_owned() };
+    render(&View::new(recording, places))
+}
+
+pub(super) fn render(view: &View<'_>) -> String {
+    let mut diagram = Diagram { lanes: lanes(view), view, text: "sequenceDiagram\n".to_owned() };
     for lane in diagram.lanes.clone() {
         let (id, shown) = (diagram.id(lane), view.lane_name(lane));
         diagram.line(&if id == shown {
@@ -50,13 +54,13 @@ pub fn mermaid(recording: &Recording, places: &[Place]) -> String {
 
 /// The participants.
 fn lanes(view: &View<'_>) -> Vec<LaneAt> {
-    let mut lanes = BTreeSet::new();
+    let mut lanes = Set::new();
     for (place, event) in view.events() {
         lanes.insert(event.lane);
         lanes.extend(view.sender(place));
         lanes.extend(view.lost(place).iter().map(|lost| lost.to));
     }
-    lanes.into_iter().collect()
+    lanes.iter().copied().collect()
 }
 
 /// A diagram that is being written.

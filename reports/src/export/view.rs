@@ -18,10 +18,18 @@ pub(super) struct View<'r> {
 
 impl<'r> View<'r> {
     pub(super) fn new(recording: &'r Recording, places: &[Place]) -> View<'r> {
-        let mut wanted = vec![false; recording.events.len()];
+        let mut view = View { recording, places: Vec::new(), wanted: Vec::new(), origins: recording.origins() };
+        view.select(places);
+        view
+    }
+
+    /// Replaces the selection. Much cheaper than a new view, which searches for all origins.
+    pub(super) fn select(&mut self, places: &[Place]) {
+        let mut wanted = vec![false; self.recording.events.len()];
         places.iter().for_each(|place| wanted[place.0 as usize] = true);
-        let places = recording.placed().map(|(place, _)| place).filter(|place| wanted[place.0 as usize]).collect();
-        View { recording, places, wanted, origins: recording.origins() }
+        self.places =
+            self.recording.placed().map(|(place, _)| place).filter(|place| wanted[place.0 as usize]).collect();
+        self.wanted = wanted;
     }
 
     /// The selected events.

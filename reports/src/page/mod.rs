@@ -11,6 +11,7 @@ mod run;
 mod tests;
 
 use serde_json::{Value, json};
+use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::Instant;
 
 use crate::recording::{Place, Recording};
@@ -99,7 +100,7 @@ fn kept(recording: &Recording, bytes: usize) -> Vec<bool> {
     let end = Place(recording.events.len().saturating_sub(1) as u32);
     let focus = recording.violation().and_then(|violation| violation.event).unwrap_or(end).0;
     let mut order: Vec<u32> = (0..recording.events.len() as u32).collect();
-    order.sort_by_key(|&place| (recording.events[place as usize].routine, place.abs_diff(focus), place));
+    order.compact_sort_by_key(|&place| (recording.events[place as usize].routine, place.abs_diff(focus), place));
     let mut kept = vec![false; order.len()];
     let mut left = bytes;
     for place in order {

@@ -1,5 +1,7 @@
 //! The order of lanes: nodes, clients, the world.
 
+use shaketable_sim::sort::CompactSort;
+
 use super::{LaneAt, Recording};
 
 impl Recording {
@@ -9,7 +11,7 @@ impl Recording {
         let rank =
             |name: &str| name.trim_start_matches(|letter: char| !letter.is_ascii_digit()).parse().unwrap_or(u64::MAX);
         let mut order: Vec<usize> = (0..self.lanes.len()).collect();
-        order.sort_by_key(|&place| (self.lanes[place].kind, rank(&self.lanes[place].name), place));
+        order.compact_sort_by_key(|&place| (self.lanes[place].kind, rank(&self.lanes[place].name), place));
         let mut now = vec![LaneAt(0); order.len()];
         for (new, &old) in (0..).zip(&order) {
             now[old] = LaneAt(new);

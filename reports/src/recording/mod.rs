@@ -309,7 +309,7 @@ impl Recording {
 
     /// The event as a line of the trace, without the new state of the node.
     pub fn line(&self, event: &Event) -> Value {
-        let mut line = Map::new();
+        let mut line = Map::with_capacity(12); // Enough for most events, which avoids rehashing.
         let kind = self.kinds.word(event.kind);
         line.insert("t".to_owned(), json!(event.at.as_nanos()));
         line.insert("id".to_owned(), json!(event.number));
@@ -327,7 +327,7 @@ impl Recording {
             line.insert("from".to_owned(), json!(self.lane(from).name));
             line.insert("msg".to_owned(), json!(event.label.map(|label| self.labels.word(label))));
         }
-        if let Ok(Value::Object(detail)) = serde_json::from_str(&event.detail) {
+        if let Ok(Value::Object(detail)) = event.detail.parse() {
             line.extend(detail);
         }
         Value::Object(line)

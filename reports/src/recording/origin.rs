@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use serde_json::Value;
 
 use super::{Event, LaneKind, Place, Recording};
+use crate::collect::CollectSorted;
 
 /// Origin of a message that arrived.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -24,7 +25,7 @@ impl Recording {
     /// because its receiver was paused, has the event that released it as its cause. Its origin is
     /// then the earliest event that sent an equal message which has not arrived yet.
     pub fn origins(&self) -> Vec<Option<Origin>> {
-        let asked: BTreeMap<&str, Place> = self.operations.iter().map(|of| (of.id.as_str(), of.from)).collect();
+        let asked = self.operations.iter().map(|of| (of.id.as_str(), of.from)).collect_map();
         let released =
             |event: &Event| event.cause.is_some_and(|cause| self.of_world(cause)) && !self.of_world_lane(event);
         let mut in_flight = self.events.iter().any(released).then(InFlight::default);
@@ -34,7 +35,7 @@ impl Recording {
                 in_flight.as_mut().and_then(|in_flight| in_flight.process(self, place, event, direct, released(event)));
             let attempted = || {
                 let id = event.operation.as_deref().filter(|_| self.kinds.word(event.kind) == "request")?;
-                asked.get(id.split('.').next().unwrap_or_default()).copied()
+                asked.get(&id.split('.').next().unwrap_or_default()).copied()
             };
             let sent = direct.or(held).map(|event| Origin { event, sent: true });
             sent.or_else(|| attempted().map(|event| Origin { event, sent: false }))

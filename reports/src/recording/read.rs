@@ -1,11 +1,11 @@
 //! Reads the lines of a trace into a [`Recording`].
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::error;
 use std::fmt;
 
 use serde_json::{Map, Value};
 use shaketable_sim::digest::digest_of;
+use shaketable_sim::sorted;
 use shaketable_sim::time::Instant;
 
 use super::routine::{CauseState, effects, is_routine};
@@ -14,6 +14,7 @@ use super::violation::{find_event, mark_involved};
 use super::{
     About, Change, Event, Fate, Lane, LaneAt, LaneKind, Lost, Name, Operation, Outcome, Place, Recording, Violation,
 };
+use crate::collect::CollectSorted;
 use crate::program::command;
 
 /// The version of the trace format that this module reads.
@@ -46,15 +47,15 @@ pub struct Reader {
     begun: bool,
     spans: Spans,
     /// Current state of each node, as pairs of field and value.
-    states: BTreeMap<LaneAt, BTreeMap<Name, Name>>,
+    states: sorted::Map<LaneAt, sorted::Map<Name, Name>>,
     /// For each event, whether it left the state of its node unchanged.
     unmoved: Vec<bool>,
     /// For each client, the index of the operation that it waits for.
-    waits: BTreeMap<LaneAt, usize>,
+    waits: sorted::Map<LaneAt, usize>,
     /// For a violation of the history, the operations that are involved.
     history: Map<String, Value>,
     /// Deliveries by cause, receiver and content, to recognise duplicates.
-    delivered: BTreeSet<(Place, LaneAt, u64)>,
+    delivered: sorted::Set<(Place, LaneAt, u64)>,
 }
 
 impl Reader {
@@ -225,7 +226,7 @@ impl Reader {
     fn state(&mut self, line: &Map<String, Value>, lane: LaneAt, event: Place) {
         let Some(Value::Object(now)) = line.get("now") else { return };
         let details = line.get("details").and_then(Value::as_object);
-        let mut after = BTreeMap::new();
+        let mut after = sorted::Map::new();
         for (field, value) in now.iter().chain(details.into_iter().flatten()) {
             let shown = match value {
                 Value::String(text) => text.clone(),
@@ -234,7 +235,7 @@ impl Reader {
             };
             after.insert(self.recording.fields.name(field), self.recording.values.name(&shown));
         }
-        let before = self.states.entry(lane).or_default();
+        let before = self.states.get_or_default(lane);
         let gone = before.keys().filter(|field| !after.contains_key(field)).copied().collect::<Vec<_>>();
         let nothing = self.recording.values.name("");
         let new = after
@@ -334,13 +335,13 @@ impl Reader {
             let at = moment("at").unwrap_or_default();
             let against = of.get("against").and_then(Value::as_array).into_iter().flatten();
             let against = against.filter_map(|earlier| self.place(earlier.get("event")?.as_u64()?));
-            let against: BTreeSet<Place> = against.collect();
+            let against = against.collect_set();
             Violation {
                 signature: format!("{}/{}", text("check"), text("property")),
                 at,
                 came: moment("came").unwrap_or(at),
                 event: None,
-                against: against.into_iter().collect(),
+                against: against.iter().copied().collect(),
                 story: story.filter_map(Value::as_str).map(str::to_owned).collect(),
             }
         });

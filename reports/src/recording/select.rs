@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use shaketable_sim::sorted::Set;
 use shaketable_sim::time::Instant;
 
 use super::slice::READABLE;
@@ -40,11 +41,18 @@ fn mentions(text: &str, word: &str) -> bool {
         .any(|(at, _)| !within(text[..at].chars().next_back()) && !within(text[at + word.len()..].chars().next()))
 }
 
+/// Builds a set by insertion, because `collect()` would also compile a sort.
+fn tree(places: impl IntoIterator<Item = Place>) -> BTreeSet<Place> {
+    let mut tree = BTreeSet::new();
+    tree.extend(places);
+    tree
+}
+
 impl Recording {
     /// Returns the selected events, in order.
     pub fn select(&self, filter: &Filter) -> Vec<Place> {
-        let slice = filter.slice.as_ref().map(|slice| BTreeSet::from_iter(self.slice(slice)));
-        let operation = filter.operation.as_ref().map(|id| BTreeSet::from_iter(self.of_operation(id)));
+        let slice = filter.slice.as_ref().map(|slice| tree(self.slice(slice)));
+        let operation = filter.operation.as_ref().map(|id| tree(self.of_operation(id)));
         let wanted = |(place, event): &(Place, &Event)| {
             let asked_for = filter.slice.is_some_and(|slice| slice.of == *place);
             (filter.routine || !event.routine || asked_for)
@@ -75,10 +83,10 @@ impl Recording {
         };
         let involved: Vec<&Operation> = self.operations.iter().filter(|operation| operation.part.is_some()).collect();
         let ends = involved.iter().flat_map(|operation| [Some(operation.from), operation.to]).flatten();
-        let mut told: BTreeSet<Place> = ends.chain(violation.against.iter().copied()).collect();
+        let mut told = tree(ends.chain(violation.against.iter().copied()));
         let Some(&first) = told.first() else { return self.led_to(shown, READABLE) };
         told.insert(shown);
-        let nodes: BTreeSet<LaneAt> = told.iter().map(|place| self.event(*place).lane).collect();
+        let nodes: Set<LaneAt> = told.iter().map(|place| self.event(*place).lane).collect();
         let meanwhile = |place: Place| place > first && place <= shown;
         let leader =
             |change: &&Change| self.fields.word(change.field) == "role" && self.values.word(change.value) == "leader";
@@ -87,12 +95,12 @@ impl Recording {
         let struck = || self.faults.iter().filter(|band| meanwhile(band.event));
         let at_them = struck().filter(|band| band.on.iter().any(|lane| nodes.contains(lane)));
         let whole = involved.iter().flat_map(|operation| self.of_operation(&operation.id));
-        let whole: BTreeSet<Place> = whole.filter(|place| !self.event(*place).routine).collect();
+        let whole = tree(whole.filter(|place| !self.event(*place).routine));
         let is_told = told.union(&whole).count() <= READABLE;
         // If no operations are involved, or they have too many events, the causes explain the
         // violation. They need room, too.
         let room = if is_told && !involved.is_empty() { READABLE } else { READABLE / 2 };
-        let events = |bands: &mut dyn Iterator<Item = &Band>| bands.map(|band| band.event).collect::<BTreeSet<Place>>();
+        let events = |bands: &mut dyn Iterator<Item = &Band>| tree(bands.map(|band| band.event));
         let latest = events(&mut at_them.rev().take(READABLE / 4));
         let whole = if is_told { whole } else { BTreeSet::new() };
         for (more, most) in [(whole, READABLE), (events(&mut struck()), room), (latest, room)] {
@@ -139,7 +147,7 @@ impl Recording {
             named == Some(id) || *place == last && operation.to.is_some()
         };
         let within = || (first.0..=last.0).map(Place);
-        let mut found: BTreeSet<Place> = within().filter(about).collect();
+        let mut found = tree(within().filter(about));
         let mut edge: Vec<Place> = found.iter().copied().collect();
         while let Some(place) = edge.pop() {
             edge.extend(before(place).filter(|cause| found.insert(*cause)));

@@ -4,8 +4,10 @@ use std::collections::BTreeSet;
 
 use petgraph::Direction;
 use petgraph::graph::{DiGraph, NodeIndex};
+use shaketable_sim::sorted::Set;
 
 use super::{LaneAt, LaneKind, Place, Recording};
+use crate::collect::CollectSorted;
 
 /// Number of events that people read.
 pub(super) const READABLE: usize = 40;
@@ -45,25 +47,25 @@ impl Recording {
     pub fn slice(&self, slice: &Slice) -> Vec<Place> {
         let graph = self.links();
         let start = NodeIndex::new(slice.of.0 as usize);
-        let mut found = BTreeSet::from([start]);
+        let mut found = BTreeSet::new();
+        found.insert(slice.of);
         let mut edges = [vec![start], if slice.onwards { vec![start] } else { Vec::new() }];
-        let room = |found: &BTreeSet<NodeIndex>| found.len() < slice.most;
+        let room = |found: &BTreeSet<Place>| found.len() < slice.most;
         for _ in 0..slice.hops {
             for (edge, direction) in edges.iter_mut().zip([Direction::Incoming, Direction::Outgoing]) {
-                let next: BTreeSet<NodeIndex> =
-                    edge.iter().flat_map(|event| graph.neighbors_directed(*event, direction)).collect();
-                let mut next: Vec<NodeIndex> = next.into_iter().collect();
+                let next = edge.iter().flat_map(|event| graph.neighbors_directed(*event, direction)).collect_set();
+                let mut next: Vec<NodeIndex> = next.iter().copied().collect();
                 if direction == Direction::Incoming {
                     next.reverse();
                 }
-                next.retain(|event| room(&found) && found.insert(*event));
+                next.retain(|event| room(&found) && found.insert(Place(event.index() as u32)));
                 *edge = next;
             }
             if edges.iter().all(Vec::is_empty) || !room(&found) {
                 break;
             }
         }
-        found.into_iter().map(|event| Place(event.index() as u32)).collect()
+        found.into_iter().collect()
     }
 
     /// The links as a graph. Each event has its index as the id of its node.
@@ -77,8 +79,8 @@ impl Recording {
             let acts = self.lane(event.lane).kind == LaneKind::Node && !self.passes(event);
             let state = changed[lane as usize].filter(|_| acts);
             let origin = origins[place.0 as usize].map(|origin| origin.event);
-            let before: BTreeSet<Place> = [event.cause, origin, state].into_iter().flatten().collect();
-            for cause in before {
+            let before: Set<Place> = [event.cause, origin, state].into_iter().flatten().collect();
+            for cause in before.iter() {
                 graph.add_edge(NodeIndex::new(cause.0 as usize), here, ());
             }
             if acts && !self.changes_of(place).is_empty() {

@@ -1,24 +1,23 @@
 //! Which operations and which event a violation is about.
 
-use std::collections::BTreeMap;
-
 use serde_json::{Map, Value};
 use shaketable_sim::time::Instant;
 
 use super::{Event, Operation, Part, Place, Recording};
+use crate::collect::CollectSorted;
 
 /// Marks the operations that are involved in the violation.
 pub(super) fn mark_involved(operations: &mut [Operation], history: &Map<String, Value>) {
     let names =
         |name: &str| history.get(name).and_then(Value::as_array).into_iter().flatten().filter_map(Value::as_str);
-    let places: BTreeMap<String, usize> = (0..).zip(&*operations).map(|(place, of)| (of.id.clone(), place)).collect();
+    let places = (0_usize..).zip(&*operations).map(|(place, of)| (of.id.clone(), place)).collect_map();
     for id in names("story") {
-        places.get(id).inspect(|place| operations[**place].part = Some(Part::Story));
+        places.get(&id.to_owned()).inspect(|place| operations[**place].part = Some(Part::Story));
     }
     for (number, id) in (1..).zip(names("order")) {
-        places.get(id).inspect(|place| operations[**place].order = Some(number));
+        places.get(&id.to_owned()).inspect(|place| operations[**place].order = Some(number));
     }
-    if let Some(place) = history.get("culprit").and_then(Value::as_str).and_then(|id| places.get(id)) {
+    if let Some(place) = history.get("culprit").and_then(Value::as_str).and_then(|id| places.get(&id.to_owned())) {
         operations[*place].part = Some(Part::Culprit);
     }
 }

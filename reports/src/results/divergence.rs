@@ -3,8 +3,8 @@
 //! The first difference is often a message that arrives a little earlier. What matters is what
 //! follows from it: other faults, other leaders, other answers to clients.
 
-use std::collections::BTreeMap;
-
+use shaketable_sim::sort::CompactSort;
+use shaketable_sim::sorted::Map;
 use shaketable_sim::time::Instant;
 
 use crate::recording::{Fate, LaneAt, Operation, Place, Recording};
@@ -39,7 +39,7 @@ pub(crate) fn later(one: &Recording, other: &Recording, common: usize) -> Vec<La
     }
     let told = one.operations.iter().chain(&other.operations).filter(|operation| operation.part.is_some());
     let mut ids: Vec<&str> = told.map(|operation| operation.id.as_str()).collect();
-    ids.sort_unstable();
+    ids.compact_sort();
     ids.dedup();
     all.extend(ids.into_iter().filter_map(|id| answers(both, id)));
     all
@@ -67,7 +67,7 @@ fn other_fault([one, other]: [Vec<String>; 2]) -> Option<Later> {
 
 /// The nodes that became leader, in order, each with its epoch.
 fn leaders(run: &Recording, common: usize, until: Instant) -> Vec<String> {
-    let mut epochs: BTreeMap<LaneAt, &str> = BTreeMap::new();
+    let mut epochs: Map<LaneAt, &str> = Map::new();
     let mut led = Vec::new();
     for changes in run.changes.chunk_by(|one, next| one.event == next.event) {
         let Place(place) = changes[0].event;

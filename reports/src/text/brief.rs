@@ -1,7 +1,7 @@
 //! The result of a sweep over many scenarios for a terminal: one line for each folder, and details
 //! only where something is wrong.
 
-use std::collections::BTreeMap;
+use shaketable_sim::sorted::Map;
 
 use crate::results::summary::{Outcome, Summary, Tested, totals};
 use crate::text::summary::{HEADS, ending, faint, human, line, numbers, plain, sentence, sum};
@@ -31,12 +31,12 @@ pub fn brief(summary: &Summary, style: Style) -> String {
 /// The table: a line for each folder in which something ran, and below it the scenarios that need
 /// attention.
 fn overview(scenarios: &[Tested], style: Style) -> String {
-    let mut folders: BTreeMap<&str, Vec<&Tested>> = BTreeMap::new();
+    let mut folders: Map<&str, Vec<&Tested>> = Map::new();
     for scenario in scenarios.iter().filter(|scenario| scenario.seeds.ran > 0) {
-        folders.entry(split(&scenario.name).0).or_default().push(scenario);
+        folders.get_or_default(split(&scenario.name).0).push(scenario);
     }
     let mut rows: Vec<Vec<Cell>> = vec![HEADS.map(|head| faint(head.to_owned())).into()];
-    for (folder, within) in &folders {
+    for (folder, within) in folders.iter() {
         let (simulated, coverage) = totals(within.iter().copied());
         let ran = within.iter().map(|scenario| scenario.seeds.ran).sum();
         let mut row = vec![plain(format!("{folder} ({})", within.len())), plain(grouped(ran))];

@@ -1,5 +1,6 @@
 //! Failures of a sweep, as blocks: a title, the details, and last the command that reproduces it.
 
+use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::Instant;
 
 use crate::results::summary::{Found, Nondeterminism, Notice, Outcome, Side, Tested};
@@ -20,7 +21,7 @@ pub(crate) fn blocks(scenario: &Tested, alone: bool, style: Style) -> Vec<Block>
     if scenario.is_told(alone) {
         let mut violations: Vec<_> =
             scenario.violations.iter().map(|found| (Meaning::of(scenario, found), found)).collect();
-        violations.sort_by_key(|(meaning, _)| *meaning);
+        violations.compact_sort_by_key(|(meaning, _)| *meaning);
         blocks.extend(violations.into_iter().map(|(meaning, found)| violation(scenario, meaning, found, style)));
     }
     blocks.extend(verdict(scenario, style));

@@ -2,6 +2,8 @@
 //!
 //! The order of events is exact. Distances mean nothing: a bar is as long as its label needs.
 
+use shaketable_sim::sort::CompactSort;
+
 use crate::text::{Style, Tint, width, wrapped};
 
 /// An operation in the drawing.
@@ -177,7 +179,7 @@ fn spans(bars: &[Bar], labels: &[String]) -> Vec<(usize, usize)> {
         events.push((bar.from, place, true));
         events.extend(bar.to.map(|to| (to, place, false)));
     }
-    events.sort_unstable();
+    events.compact_sort();
     let need = |place: usize| width(&labels[place]) + 3;
     let mut spans = vec![(0, 0); bars.len()];
     let mut next = 0;

@@ -1,6 +1,7 @@
 //! The result of `regress` for a terminal.
 
 use shaketable_sim::run::Verdict;
+use shaketable_sim::sort::CompactSort;
 
 use super::replay::{faithfulness, sentence};
 use super::report_block::Block;
@@ -50,7 +51,7 @@ pub fn regressions(regressions: &Regressions, style: Style) -> String {
     let mut parts = vec![overview(&regressions.cases, style)];
     let mut amiss: Vec<&Case> = regressions.cases.iter().filter(|case| case.exit() != Exit::Pass).collect();
     // The most serious case comes last.
-    amiss.sort_by_key(|case| case.exit().weight());
+    amiss.compact_sort_by_key(|case| case.exit().weight());
     parts.push(format!("{}\n", conclusion(regressions, amiss.len() as u64, style)));
     parts.extend(amiss.into_iter().map(|case| block(case, style)));
     parts.retain(|part| !part.is_empty());

@@ -4,11 +4,12 @@
 //! A message is drawn at its arrival. The text beside the diagram says what happened and what
 //! changed, so the diagram is readable without colours and in a narrow window.
 
-use std::collections::BTreeMap;
-
 use serde_json::Value;
+use shaketable_sim::sort::CompactSort;
+use shaketable_sim::sorted::Map;
 use shaketable_sim::time::Instant;
 
+use crate::collect::CollectSorted;
 use crate::recording::{Change, Event, LaneAt, LaneKind, Lost, Operation, Place, Recording, Stop};
 use crate::text::event_text::{event_sentence, fault_summary};
 use crate::text::{Style, Tint, counted, visible, width};
@@ -60,17 +61,17 @@ pub fn spacetime(recording: &Recording, events: &[Place], columns: usize, style:
 struct Picture<'a> {
     recording: &'a Recording,
     /// The column of each lane.
-    at: BTreeMap<LaneAt, usize>,
+    at: Map<LaneAt, usize>,
     lane_width: usize,
     columns: usize,
     /// Nodes that consider themselves leader, and since when.
-    leads: BTreeMap<LaneAt, Instant>,
+    leads: Map<LaneAt, Instant>,
     /// Number of state changes processed so far.
     seen: usize,
     /// Operations by their ids.
-    operations: BTreeMap<&'a str, &'a Operation>,
+    operations: Map<&'a str, &'a Operation>,
     /// Operations by the events that ended them.
-    ended: BTreeMap<Place, &'a Operation>,
+    ended: Map<Place, &'a Operation>,
 }
 
 impl<'a> Picture<'a> {
@@ -82,21 +83,21 @@ impl<'a> Picture<'a> {
             let lost = recording.lost_of(place).iter().map(|lost| lost.to);
             lanes.extend([event.lane].into_iter().chain(sender).chain(event.from).chain(lost));
         }
-        lanes.sort_unstable();
+        lanes.compact_sort();
         lanes.dedup();
         lanes.retain(|lane| recording.lane(*lane).kind != LaneKind::World);
         let room = columns.saturating_sub(TIME + 2 + 2 + NOTE_MIN);
         let lane_width = (room / lanes.len().max(1)).clamp(LANE.0, LANE.1);
         let at =
             lanes.into_iter().enumerate().map(|(place, lane)| (lane, place * lane_width + lane_width / 2)).collect();
-        let ended = recording.operations.iter().filter_map(|operation| Some((operation.to?, operation))).collect();
-        let operations = recording.operations.iter().map(|operation| (operation.id.as_str(), operation)).collect();
-        Picture { recording, at, lane_width, columns, leads: BTreeMap::new(), seen: 0, operations, ended }
+        let ended = recording.operations.iter().filter_map(|operation| Some((operation.to?, operation))).collect_map();
+        let operations = recording.operations.iter().map(|operation| (operation.id.as_str(), operation)).collect_map();
+        Picture { recording, at, lane_width, columns, leads: Map::new(), seen: 0, operations, ended }
     }
 
     fn heading(&self) -> String {
         let mut cells = self.empty();
-        for (lane, &at) in &self.at {
+        for (lane, &at) in self.at.iter() {
             let name: Vec<char> = self.recording.lane(*lane).name.chars().collect();
             let begin = at.saturating_sub(name.len() / 2);
             name.into_iter().enumerate().for_each(|(place, letter)| put(&mut cells, begin + place, letter));
@@ -113,7 +114,7 @@ impl<'a> Picture<'a> {
     fn lines(&self, place: Place) -> Vec<char> {
         let now = self.recording.event(place).at;
         let mut cells = self.empty();
-        for (&lane, &at) in &self.at {
+        for (&lane, &at) in self.at.iter() {
             let stopped = self
                 .recording
                 .down
@@ -213,7 +214,7 @@ impl<'a> Picture<'a> {
         let line = recording.line(event);
         let what = match (kind, &event.operation) {
             ("ask" | "answer" | "request" | "give-up", Some(id)) => {
-                let operation = id.split('.').next().and_then(|id| self.operations.get(id));
+                let operation = id.split('.').next().and_then(|id| self.operations.get(&id));
                 match (kind, operation) {
                     ("answer", Some(operation)) if operation.to == Some(place) => {
                         format!("{} → {}", operation.asked, operation.answer.as_deref().unwrap_or("?"))

@@ -1,7 +1,8 @@
 //! A table for a terminal: the state of every node after an event, with the old and new value of
 //! what the event changed.
 
-use std::collections::BTreeMap;
+use shaketable_sim::sort::CompactSort;
+use shaketable_sim::sorted::Map;
 
 use crate::recording::{LaneAt, LaneKind, Name, Place, Recording};
 use crate::text::{Cell, Style, Tint, table, width};
@@ -35,7 +36,7 @@ pub fn states(recording: &Recording, at: Place, columns: usize, style: Style) ->
     let cell = |text: &str, tint| Cell { text: text.to_owned(), tint };
     let mut rows = vec![vec![cell("", Tint::None)]];
     rows[0].extend(fields.iter().map(|field| cell(recording.fields.word(*field), Tint::Faint)));
-    for (lane, state) in &states {
+    for (lane, state) in states.iter() {
         let tint = if is_down(*lane) { Tint::Faint } else { Tint::None };
         let name = &recording.lane(*lane).name;
         let mut row = vec![cell(&if is_down(*lane) { format!("{name} (down)") } else { name.clone() }, tint)];
@@ -49,8 +50,8 @@ pub fn states(recording: &Recording, at: Place, columns: usize, style: Style) ->
     if fields.is_empty() { String::new() } else { table(&rows, style) }
 }
 
-fn states_at(recording: &Recording, at: Place) -> BTreeMap<LaneAt, BTreeMap<Name, Part>> {
-    let mut states: BTreeMap<LaneAt, BTreeMap<Name, Part>> = BTreeMap::new();
+fn states_at(recording: &Recording, at: Place) -> Map<LaneAt, Map<Name, Part>> {
+    let mut states: Map<LaneAt, Map<Name, Part>> = Map::new();
     for change in recording.changes.iter().take_while(|change| change.event <= at) {
         let lane = recording.event(change.event).lane;
         if recording.lane(lane).kind != LaneKind::Node {
@@ -62,7 +63,7 @@ fn states_at(recording: &Recording, at: Place) -> BTreeMap<LaneAt, BTreeMap<Name
             Some(was) => format!("{} → {}", cut(was), cut(value)),
             None => cut(value),
         };
-        let state = states.entry(lane).or_default();
+        let state = states.get_or_default(lane);
         if value.is_empty() && !changed {
             state.remove(&change.field);
         } else {
@@ -73,10 +74,10 @@ fn states_at(recording: &Recording, at: Place) -> BTreeMap<LaneAt, BTreeMap<Name
 }
 
 /// The fields for which there is room, the most important first.
-fn fields(recording: &Recording, states: &BTreeMap<LaneAt, BTreeMap<Name, Part>>, columns: usize) -> Vec<Name> {
-    let mut widest: BTreeMap<Name, (bool, usize)> = BTreeMap::new();
-    for (field, part) in states.values().flatten() {
-        let (changed, columns) = widest.entry(*field).or_insert((false, width(recording.fields.word(*field))));
+fn fields(recording: &Recording, states: &Map<LaneAt, Map<Name, Part>>, columns: usize) -> Vec<Name> {
+    let mut widest: Map<Name, (bool, usize)> = Map::new();
+    for (field, part) in states.values().flat_map(Map::iter) {
+        let (changed, columns) = widest.get_or_insert_with(*field, || (false, width(recording.fields.word(*field))));
         *changed |= part.changed;
         *columns = width(&part.text).max(*columns);
     }
@@ -88,7 +89,7 @@ fn fields(recording: &Recording, states: &BTreeMap<LaneAt, BTreeMap<Name, Part>>
     };
     let mut all: Vec<(Name, bool, usize)> =
         widest.into_iter().map(|(field, (changed, columns))| (field, changed, columns)).collect();
-    all.sort_by_key(|(field, changed, _)| (!changed, known(*field), agree(*field), *field));
+    all.compact_sort_by_key(|(field, changed, _)| (!changed, known(*field), agree(*field), *field));
     let names = states.keys().map(|lane| width(&recording.lane(*lane).name) + 7).max().unwrap_or(0);
     let mut room = columns.saturating_sub(names);
     all.retain(|(_, _, columns)| {
@@ -96,7 +97,7 @@ fn fields(recording: &Recording, states: &BTreeMap<LaneAt, BTreeMap<Name, Part>>
         room -= if fits { columns + 3 } else { 0 };
         fits
     });
-    all.sort_by_key(|(field, _, _)| (known(*field), *field));
+    all.compact_sort_by_key(|(field, _, _)| (known(*field), *field));
     all.into_iter().map(|(field, _, _)| field).collect()
 }
 

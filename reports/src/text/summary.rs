@@ -2,6 +2,7 @@
 //! wrong. The most important comes last, next to the cursor.
 
 use shaketable_sim::run::{Coverage, FaultCounts};
+use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::Span;
 
 use crate::program::line_width;
@@ -31,7 +32,7 @@ pub fn human(summary: &Summary, style: Style) -> String {
 pub(crate) fn ending(summary: &Summary, style: Style) -> impl Iterator<Item = String> {
     let alone = summary.scenarios.len() == 1;
     let mut order: Vec<&Tested> = summary.scenarios.iter().collect();
-    order.sort_by_key(|scenario| scenario.outcome.exit().weight());
+    order.compact_sort_by_key(|scenario| scenario.outcome.exit().weight());
     order.into_iter().flat_map(move |scenario| failure::blocks(scenario, alone, style)).map(Block::text)
 }
 

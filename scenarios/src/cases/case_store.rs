@@ -1,7 +1,6 @@
 //! Saves failing runs as case files: immediately, so that nothing is lost if the sweep is stopped,
 //! or with the results of a shard.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -9,6 +8,7 @@ use shaketable_reports::page::page;
 use shaketable_reports::{Side, Tested, command};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Run;
+use shaketable_sim::sorted::Map;
 
 use crate::input;
 use crate::output::atomic_file::{write_anew, write_atomic};
@@ -35,10 +35,10 @@ pub(crate) struct Cases {
     /// Files written before the last [`settle`](Cases::settle), which later runs do not replace.
     earlier: Vec<PathBuf>,
     /// The strategy with which each violation was found, by scenario, side and signature.
-    strategies: BTreeMap<(String, Side, String), Strategy>,
+    strategies: Map<(String, Side, String), Strategy>,
     storage: Storage,
     /// For each name of a page: the scenarios that have such a page, each with its number.
-    drawn: BTreeMap<String, BTreeMap<PathBuf, usize>>,
+    drawn: Map<String, Map<PathBuf, usize>>,
     /// Messages about what could not be saved.
     pub(crate) troubles: Vec<String>,
 }
@@ -46,7 +46,7 @@ pub(crate) struct Cases {
 enum Storage {
     /// Cases are written immediately. Holds the file for each scenario, side and signature: the run
     /// with the fewest events so far.
-    InFiles(BTreeMap<(PathBuf, Side, String), PathBuf>),
+    InFiles(Map<(PathBuf, Side, String), PathBuf>),
     /// Cases stay with the results of a shard. `merge` writes the files that are needed.
     InResults,
 }
@@ -66,15 +66,15 @@ pub(crate) struct Exhibit<'a> {
 impl Cases {
     /// Creates a store that writes cases into `folder`, which is created with the first case.
     pub(crate) fn new(folder: &Path, render: Render, tables: Tables) -> Cases {
-        let storage = Storage::InFiles(BTreeMap::new());
+        let storage = Storage::InFiles(Map::new());
         Cases {
             folder: folder.to_owned(),
             render,
             tables,
             storage,
-            drawn: BTreeMap::new(),
+            drawn: Map::new(),
             earlier: Vec::new(),
-            strategies: BTreeMap::new(),
+            strategies: Map::new(),
             troubles: Vec::new(),
         }
     }
@@ -210,9 +210,9 @@ impl Cases {
             (Some(_), Side::Own) => input::stem(path),
             _ => stem(&scenario.path, kept.side, kept.signature, kept.seed),
         };
-        let namesakes = self.drawn.entry(stem.clone()).or_default();
+        let namesakes = self.drawn.get_or_default(stem.clone());
         let next = namesakes.len() + 1;
-        let file = self.folder.join(match *namesakes.entry(path.to_owned()).or_insert(next) {
+        let file = self.folder.join(match *namesakes.get_or_insert_with(path.to_owned(), || next) {
             1 => format!("{stem}.html"),
             number => format!("{stem}-{number}.html"),
         });

@@ -1,6 +1,5 @@
 //! `shaketable blame`: finds when a failure became likely and when certain, and what happened then.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant as WallClock};
@@ -11,6 +10,8 @@ use shaketable_reports::{
 };
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict, Violation};
+use shaketable_sim::sort::CompactSort;
+use shaketable_sim::sorted::Map;
 use shaketable_sim::time::Instant;
 
 use super::threads;
@@ -142,7 +143,7 @@ fn last_event(subject: Subject<'_>, run: &Run<AnyService>, seen_at: Instant) -> 
 
 /// Describes the later event of each turn.
 fn tell_events(subject: Subject<'_>, run: &Run<AnyService>, turns: &[Turn]) -> Vec<(u64, Told)> {
-    let mut lines: BTreeMap<u64, Option<Value>> = turns.iter().map(|turn| (turn.after.event, None)).collect();
+    let mut lines: Map<u64, Option<Value>> = turns.iter().map(|turn| (turn.after.event, None)).collect();
     subject.run(
         run.seed,
         Some(&mut |line: Value| {
@@ -162,7 +163,7 @@ fn tell_events(subject: Subject<'_>, run: &Run<AnyService>, turns: &[Turn]) -> V
         (event, Told { line, words, faults: faults_within(turn.after.at, turn.after.at, &run.applied, plan) })
     };
     let mut told: Vec<(u64, Told)> = turns.iter().map(at_turn).collect();
-    told.sort_by_key(|(event, _)| *event);
+    told.compact_sort_by_key(|(event, _)| *event);
     told.dedup_by_key(|(event, _)| *event);
     told
 }

@@ -12,6 +12,7 @@ use shaketable_reports::{Exit, Matrix, Power, Row, Side, Style, markdown, matrix
 use shaketable_sim::plan::CheckPlan;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Verdict;
+use shaketable_sim::sort::CompactSort;
 
 use super::{refuse, threads};
 use crate::cli::{self, Format, Look, Search};
@@ -125,7 +126,7 @@ fn measure(scenario: &Scenario, checks: Checks, args: &cli::Bugs, stop: &AtomicB
         power.seeds.push(seeds);
         *power.signatures.entry(signature).or_default() += 1;
     }
-    power.seeds.sort_unstable();
+    power.seeds.compact_sort();
     power
 }
 

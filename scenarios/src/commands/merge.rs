@@ -5,6 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use shaketable_reports::Exit;
+use shaketable_sim::sort::CompactSort;
 
 use super::{report, warn};
 use crate::cases::case_format;
@@ -65,7 +66,7 @@ fn find(path: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
         return Ok(());
     }
     let mut entries = fs::read_dir(path)?.collect::<Result<Vec<_>, _>>()?;
-    entries.sort_by_key(fs::DirEntry::file_name);
+    entries.compact_sort_by_key(fs::DirEntry::file_name);
     for entry in entries {
         // Do not follow links to folders: they may lead back up.
         if entry.file_type()?.is_dir() {

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use shaketable_reports::{Exit, Shrunk, Side, Style, command, counted, headline, shrunk_json, shrunk_text};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::sort::CompactSort;
 
 use super::threads;
 use crate::cases::case_format::{Larger, render_smaller};
@@ -225,7 +226,7 @@ fn story(failing: &Failing) -> Vec<String> {
     let script = failing.scenario.script.iter().flatten();
     let asked = script.map(|line| (line.at, 1, line.to_string()));
     let mut story: Vec<_> = faults.chain(asked).collect();
-    story.sort();
+    story.compact_sort();
     let more = story.len().saturating_sub(STORY_MAX);
     let told = story.into_iter().take(STORY_MAX).map(|(_, _, told)| told);
     told.chain((more > 0).then(|| format!("… and {} more", counted(more as u64, "line")))).collect()

@@ -6,13 +6,14 @@
 //! - So decisions that are made when results are taken depend neither on the number of threads nor
 //!   on their speed.
 
-use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::ops::ControlFlow;
 use std::panic::{self, AssertUnwindSafe};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError, mpsc};
 use std::thread;
+
+use shaketable_sim::sorted::Map;
 
 /// Number of items per thread that may be done before their results can be taken. It is large
 /// enough that threads do not wait for a slow item, and small enough that the results fit in
@@ -86,7 +87,7 @@ fn on_threads(
             });
         }
         drop(sender);
-        let mut waiting = BTreeMap::new();
+        let mut waiting = Map::new();
         let mut next = 0;
         for (turn, item, result) in receiver {
             waiting.insert(turn, (item, result));

@@ -152,7 +152,7 @@ impl Subject<'_> {
 }
 
 fn split_at(place: usize, first: Option<String>, second: Option<String>) -> Split {
-    let number = |line: &String| serde_json::from_str::<Value>(line).ok()?.get("id")?.as_u64();
+    let number = |line: &String| line.parse::<Value>().ok()?.get("id")?.as_u64();
     let event = first.as_ref().or(second.as_ref()).and_then(number).unwrap_or(place as u64);
     Split::Event { event, first, second }
 }

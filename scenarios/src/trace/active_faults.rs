@@ -4,6 +4,7 @@ use shaketable_sim::faults::{FAULTS, InjectedFault};
 use shaketable_sim::param::Value;
 use shaketable_sim::plan::Plan;
 use shaketable_sim::run::{Run, Violation};
+use shaketable_sim::sort::CompactSort;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::time::Instant;
 
@@ -36,7 +37,7 @@ pub(crate) fn faults_within(from: Instant, to: Instant, applied: &[InjectedFault
     let marks: Vec<_> = before.into_iter().filter(marks).collect();
     let mut shown = marks[marks.len().saturating_sub(room)..].to_vec();
     shown.extend_from_slice(&within[hidden..]);
-    shown.sort_by_key(|(place, _)| *place);
+    shown.compact_sort_by_key(|(place, _)| *place);
     let more = (hidden > 0).then(|| format!("… {hidden} more before these, since {from}:"));
     let shown = shown
         .into_iter()

@@ -2,6 +2,8 @@
 
 use std::fmt::Write;
 
+use shaketable_sim::sort::CompactSort;
+
 use super::html::escaped;
 
 use crate::text::{grouped, percent};
@@ -94,7 +96,7 @@ impl<'a> Scale<'a> {
         let (least, most) =
             (values.iter().min().copied().unwrap_or(0), values.iter().max().copied().unwrap_or(0).max(1));
         let mut distinct = values.to_vec();
-        distinct.sort_unstable();
+        distinct.compact_sort();
         distinct.dedup();
         let ticks = if distinct.len() <= TICKS && axis.logarithmic { distinct } else { round(axis, least, most) };
         let from = ticks.first().copied().unwrap_or(least).min(least);
@@ -195,7 +197,7 @@ fn names(plot: &Plot, height: impl Fn((u64, u64)) -> u64) -> String {
         Some((height(*end), place, &series.name))
     });
     let mut ends: Vec<(u64, usize, &String)> = ends.collect();
-    ends.sort_unstable();
+    ends.compact_sort();
     let mut free = TOP;
     for (at, _, _) in &mut ends {
         *at = (*at).max(free);

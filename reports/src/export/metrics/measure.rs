@@ -1,12 +1,13 @@
 //! What the events of a run do to its metrics.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use serde_json::Value;
+use shaketable_sim::sort::CompactSort;
+use shaketable_sim::sorted::{Map, Set};
 use shaketable_sim::time::{Instant, Span};
 
 use super::catalogue::{self as metric, Metric};
 use super::decimal::Decimal;
+use crate::collect::CollectSorted;
 use crate::export::history::fate;
 use crate::recording::{Fate, LaneAt, LaneKind, Name, Recording};
 
@@ -20,9 +21,9 @@ pub(super) type Points = Vec<(Instant, Option<Decimal>)>;
 #[derive(Default)]
 pub(super) struct Measured {
     pub(super) metrics: Vec<Metric>,
-    series: BTreeMap<String, BTreeMap<Key, Points>>,
+    series: Map<String, Map<Key, Points>>,
     /// For each node, from when on it counts towards a quorum, or does not.
-    pub(super) votes: BTreeMap<LaneAt, Points>,
+    pub(super) votes: Map<LaneAt, Points>,
 }
 
 /// The value of a gauge after all events of an instant.
@@ -49,25 +50,29 @@ impl Measured {
         measured
             .series
             .values_mut()
-            .flat_map(BTreeMap::values_mut)
-            .for_each(|points| points.sort_by_key(|(at, _)| *at));
+            .flat_map(Map::values_mut)
+            .for_each(|points| points.compact_sort_by_key(|(at, _)| *at));
         measured
     }
 
     /// All series of a metric.
     pub(super) fn series(&self, name: &str) -> impl Iterator<Item = (&Key, &Points)> {
-        self.series.get(name).into_iter().flatten()
+        self.named(name).into_iter().flat_map(Map::iter)
+    }
+
+    fn named(&self, name: &str) -> Option<&Map<Key, Points>> {
+        self.series.iter().find(|(known, _)| *known == name).map(|(_, series)| series)
     }
 
     /// The measurements of a node for a metric without labels.
     pub(super) fn of_node(&self, name: &str, node: LaneAt) -> &[(Instant, Option<Decimal>)] {
-        self.series.get(name).and_then(|series| series.get(&(Some(node), Vec::new()))).map_or(&[], Vec::as_slice)
+        self.named(name).and_then(|series| series.get(&(Some(node), Vec::new()))).map_or(&[], Vec::as_slice)
     }
 
     /// Returns a series, which exists from now on even if nothing is added to it.
     fn points(&mut self, name: &str, node: Option<LaneAt>, labels: &[(&'static str, &str)]) -> &mut Points {
         let labels = labels.iter().map(|(label, value)| (*label, (*value).to_owned())).collect();
-        self.series.entry(name.to_owned()).or_default().entry((node, labels)).or_default()
+        self.series.get_or_default(name.to_owned()).get_or_default((node, labels))
     }
 
     fn count(&mut self, name: &str, node: Option<LaneAt>, labels: &[(&'static str, &str)], at: Instant) {
@@ -90,7 +95,7 @@ impl Measured {
                 self.record(metric::UP, down.lane, to, Decimal::ONE);
             }
         }
-        let mut booted = BTreeSet::new();
+        let mut booted = Set::new();
         for event in recording.events.iter().filter(|event| recording.kinds.word(event.kind) == "boot") {
             if booted.insert(event.lane) {
                 // A fault may have kept the node from starting with the others.
@@ -114,10 +119,10 @@ impl Measured {
         let is_node = |leader: &str| !matches!(leader, "none" | "");
         let ranked =
             changes("role").filter(|(_, role)| matches!(*role, "leader" | "follower" | "candidate" | "learner"));
-        let led: BTreeSet<LaneAt> = ranked.map(|(event, _)| event.lane).collect();
+        let led: Set<LaneAt> = ranked.map(|(event, _)| event.lane).collect();
         for (event, role) in changes("role") {
             let votes = !matches!(role, "learner" | "outsider") && (led.is_empty() || led.contains(&event.lane));
-            self.votes.entry(event.lane).or_default().push((event.at, Some(Decimal::whole(votes))));
+            self.votes.get_or_default(event.lane).push((event.at, Some(Decimal::whole(votes))));
             if led.contains(&event.lane) {
                 self.record(metric::IS_LEADER, event.lane, event.at, Decimal::whole(role == "leader"));
             }
@@ -135,7 +140,7 @@ impl Measured {
     /// Every field of a node's state that is ever a number is a gauge.
     fn states(&mut self, recording: &Recording) {
         let protocol = recording.about.protocol.split('/').next().unwrap_or_default();
-        let mut details: BTreeMap<Name, String> = BTreeMap::new();
+        let mut details: Map<Name, String> = Map::new();
         for change in &recording.changes {
             let value = Decimal::parse(recording.values.word(change.value));
             let name = match recording.fields.word(change.field) {
@@ -143,7 +148,7 @@ impl Measured {
                 "commit" => metric::COMMIT,
                 "applied" => metric::APPLIED,
                 _ if value.is_none() && !details.contains_key(&change.field) => continue,
-                detail => details.entry(change.field).or_insert_with(|| {
+                detail => details.get_or_insert_with(change.field, || {
                     let gauge = metric::of_detail(protocol, detail, &self.metrics);
                     self.metrics.push(gauge.clone());
                     gauge.name
@@ -171,14 +176,16 @@ impl Measured {
             }
         }
         let given_up = recording.operations.iter().filter(|operation| operation.fate != Fate::Ok);
-        let ends: BTreeMap<_, _> =
-            given_up.filter_map(|operation| Some((operation.to?, operation.id.as_str()))).collect();
-        let mut receivers = BTreeMap::new();
+        let ends: Map<_, _> =
+            given_up.filter_map(|operation| Some((operation.to?, operation.id.as_str()))).collect_map();
+        let mut receivers = ends.values().map(|&id| (id, None)).collect_map();
         for (place, event) in recording.placed() {
             if let ("request", Some(attempt)) = (recording.kinds.word(event.kind), &event.operation) {
-                receivers.insert(attempt.split('.').next().unwrap_or_default(), event.lane);
-            } else if let Some(node) = ends.get(&place).and_then(|id| receivers.get(id)) {
-                self.count(metric::GIVEN_UP, Some(*node), &[], event.at);
+                if let Some(receiver) = receivers.get_mut(&attempt.split('.').next().unwrap_or_default()) {
+                    *receiver = Some(event.lane);
+                }
+            } else if let Some(node) = ends.get(&place).and_then(|id| receivers[id]) {
+                self.count(metric::GIVEN_UP, Some(node), &[], event.at);
             }
         }
     }
@@ -186,7 +193,7 @@ impl Measured {
     /// A sync begins when it is requested, or else when the one before it returns. That event is
     /// the cause of its return, unless the node was paused or busy then.
     fn syncs(&mut self, recording: &Recording) {
-        let (mut requested, mut returned) = (BTreeMap::new(), BTreeMap::new());
+        let (mut requested, mut returned) = (Map::new(), Map::new());
         for (place, event) in recording.placed() {
             let kind = recording.kinds.word(event.kind);
             if matches!(kind, "boot" | "synced" | "sync failed") {
@@ -198,7 +205,7 @@ impl Measured {
                 }
             }
             if event.detail.contains("\"sync, and then:\"") {
-                requested.entry(event.lane).or_insert(place);
+                requested.get_or_insert_with(event.lane, || place);
             }
         }
     }
@@ -206,7 +213,7 @@ impl Measured {
     fn messages(&mut self, recording: &Recording) {
         let is_node = |lane: &LaneAt| recording.lane(*lane).kind == LaneKind::Node;
         for (place, event) in recording.placed().filter(|(_, event)| is_node(&event.lane)) {
-            let detail: Value = serde_json::from_str(&event.detail).unwrap_or_default();
+            let detail: Value = event.detail.parse().unwrap_or_default();
             let (node, name) = (Some(event.lane), recording.lane(event.lane).name.as_str());
             for effect in detail["effects"].as_array().into_iter().flatten() {
                 if let (Some(peer), Some(message)) = (effect["send"].as_str(), effect["msg"].as_str())
@@ -231,7 +238,7 @@ impl Measured {
     }
 
     fn round_trips(&mut self, recording: &Recording) {
-        let mut delays: BTreeMap<(LaneAt, LaneAt), Span> = BTreeMap::new();
+        let mut delays: Map<(LaneAt, LaneAt), Span> = Map::new();
         for (event, origin) in recording.events.iter().zip(recording.origins()) {
             let ("message", Some(peer), Some(origin)) = (recording.kinds.word(event.kind), event.from, origin) else {
                 continue;
@@ -246,10 +253,10 @@ impl Measured {
     }
 
     fn run(&mut self, recording: &Recording) {
-        let mut steps: BTreeMap<(&str, Instant), i64> = BTreeMap::new();
+        let mut steps: Map<(&str, Instant), i64> = Map::new();
         for band in &recording.faults {
             for (at, step) in [(Instant::ZERO, 0), (band.from, 1), (band.to.unwrap_or(Instant::MAX), -1)] {
-                *steps.entry((&band.kind, at)).or_default() += step;
+                *steps.get_or_default((&band.kind, at)) += step;
             }
         }
         let mut active = 0; // The steps of each kind add up to nothing.

@@ -1,8 +1,7 @@
 //! Further names and labels for metrics, so that the rules of a real system apply to a run.
 
-use std::collections::BTreeMap;
-
 use shaketable_sim::param::nearest;
+use shaketable_sim::sorted::Map;
 use shaketable_sim::time::Span;
 
 use super::catalogue::{self as metric, Kind, Metric};
@@ -14,7 +13,7 @@ use crate::recording::About;
 #[derive(Clone, Default, Debug)]
 pub struct Names {
     aliases: Vec<Alias>,
-    labels: BTreeMap<String, String>,
+    labels: Map<String, String>,
     /// Whether the names are for the members of a cluster, and not for applications beside it.
     pub(super) of_members: bool,
 }
@@ -67,7 +66,11 @@ impl Names {
             peer: ETCD_PEER,
             buckets,
         });
-        Names { aliases: aliases.into(), labels: [("job".to_owned(), "etcd".to_owned())].into(), of_members: true }
+        Names {
+            aliases: aliases.into(),
+            labels: Map::from_iter([("job".to_owned(), "etcd".to_owned())]),
+            of_members: true,
+        }
     }
 
     /// Writes the metric `of` under `name`, too.
@@ -98,7 +101,7 @@ impl Names {
         let cluster = format!("{}-{}", file.rsplit_once('.').map_or(file, |(stem, _)| stem), about.seed);
         // Without the planted bug: the same rules must apply with it and without.
         let job = about.protocol.split('/').next().unwrap_or_default().to_owned();
-        let mut labels = BTreeMap::from([("job".to_owned(), job), ("cluster".to_owned(), cluster)]);
+        let mut labels = Map::from_iter([("job".to_owned(), job), ("cluster".to_owned(), cluster)]);
         labels.extend(self.labels.clone());
         labels.into_iter().filter(|(_, value)| !value.is_empty()).collect()
     }

@@ -1,14 +1,16 @@
 //! What was really wrong in a run, and when: what alerts are held against.
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 
+use shaketable_sim::sort::CompactSort;
+use shaketable_sim::sorted::Set;
 use shaketable_sim::time::{Instant, Span};
 
 use super::Metrics;
 use super::catalogue::{HAS_LEADER, IS_LEADER, SYNC_DURATION, UP};
 use super::decimal::Decimal;
 use super::measure::{nodes, value_at};
+use crate::collect::CollectSorted;
 use crate::recording::{Fate, LaneAt};
 
 /// A sync is slow if it takes longer than this.
@@ -60,8 +62,8 @@ impl Metrics<'_> {
             return Err(missing.to_owned());
         }
         let series = self.measured.series(metric).chain(self.measured.series(UP)).map(|(_, points)| points);
-        let changes: BTreeSet<Instant> =
-            series.chain(self.measured.votes.values()).flatten().map(|(at, _)| *at).collect();
+        let changes: Set<Instant> =
+            series.chain(self.measured.votes.values()).flatten().map(|(at, _)| *at).collect_set();
         let all = || nodes(self.recording).filter(|node| !self.is_application(Some(*node)));
         let shown = |node, at| value_at(self.measured.of_node(metric, node), at).filter(|_| self.is_up(node, at));
         let of_cluster = |holds: &dyn Fn(Instant) -> bool| spans(changes.iter().map(|at| (*at, holds(*at))));
@@ -77,7 +79,7 @@ impl Metrics<'_> {
             Truth::Unserved => self.unserved(interval),
             Truth::Never => Vec::new(),
         };
-        spans.sort_by_key(|span| span.start);
+        spans.compact_sort_by_key(|span| span.start);
         Ok(spans)
     }
 
@@ -96,7 +98,7 @@ impl Metrics<'_> {
             steps.push((operation.from, 1, false));
             steps.extend(operation.to.map(|to| (to, -1, operation.fate == Fate::Ok)));
         }
-        steps.sort_unstable();
+        steps.compact_sort();
         let (mut waiting, mut states) = (0, Vec::new());
         for (place, step, answered) in steps {
             let at = self.recording.event(place).at;

@@ -5,9 +5,9 @@
 mod points;
 mod spans;
 
-use std::collections::BTreeMap;
-
 use serde_json::{Map, Value, json};
+use shaketable_sim::sort::CompactSort;
+use shaketable_sim::sorted;
 use shaketable_sim::time::Instant;
 
 use super::view::View;
@@ -51,7 +51,7 @@ pub fn perfetto(recording: &Recording, places: &[Place]) -> Value {
     }
     let about = &recording.about;
     let outcome = recording.outcome.as_ref();
-    json!({
+    let mut trace = json!({
         "displayTimeUnit": "ns",
         "otherData": {
             "tool": about.tool,
@@ -61,8 +61,10 @@ pub fn perfetto(recording: &Recording, places: &[Place]) -> Value {
             "verdict": outcome.map(|outcome| &outcome.verdict),
             "digest": outcome.map(|outcome| &outcome.digest),
         },
-        "traceEvents": sheet.finish(),
-    })
+    });
+    // `json!` would copy every event.
+    trace["traceEvents"] = Value::Array(sheet.finish());
+    trace
 }
 
 /// A row of the timeline: a process and a thread.
@@ -75,7 +77,7 @@ struct Sheet<'v, 'r> {
     from: u64,
     /// End of the timeline, in nanoseconds.
     to: u64,
-    rows: BTreeMap<Row, String>,
+    rows: sorted::Map<Row, String>,
     lines: Vec<(u64, Value)>,
 }
 
@@ -88,7 +90,7 @@ impl<'v, 'r> Sheet<'v, 'r> {
             from = 0;
             last = last.max(recording.outcome.as_ref().map_or(0, |outcome| outcome.end.as_nanos()));
         }
-        Sheet { view, from, to: last + MOMENT, rows: BTreeMap::new(), lines: Vec::new() }
+        Sheet { view, from, to: last + MOMENT, rows: sorted::Map::new(), lines: Vec::new() }
     }
 
     /// Adds an entry at a point in time.
@@ -129,7 +131,7 @@ impl<'v, 'r> Sheet<'v, 'r> {
             (LaneKind::Client, Of::Events) => ((self.process(CLIENTS), 2 * lane.0 + 2), format!("{name} events")),
             (LaneKind::World, _) => ((self.process(FAULTS), 1), "faults".to_owned()),
         };
-        self.rows.entry(row).or_insert(name);
+        self.rows.get_or_insert_with(row, || name);
         row
     }
 
@@ -146,7 +148,7 @@ impl<'v, 'r> Sheet<'v, 'r> {
             named.push(json!({ "ph": "M", "name": what, "pid": row.0, "tid": row.1, "ts": 0, "args": { key: value } }));
         };
         let mut last = None;
-        for (row, thread) in &self.rows {
+        for (row, thread) in self.rows.iter() {
             if last.replace(row.0) != Some(row.0) {
                 let (process, order) = match row.0.checked_sub(nodes + 1).map(|which| which + 1) {
                     Some(FAULTS) => ("faults", 0),
@@ -162,7 +164,7 @@ impl<'v, 'r> Sheet<'v, 'r> {
                 name("thread_sort_index", *row, "sort_index", json!(row.1));
             }
         }
-        self.lines.sort_by_key(|(at, _)| *at);
+        self.lines.compact_sort_by_key(|(at, _)| *at);
         named.extend(self.lines.into_iter().map(|(_, line)| line));
         named
     }

@@ -1,10 +1,10 @@
 //! Entries at a point in time: events, messages, marks and counters.
 
-use std::collections::BTreeMap;
-
 use serde_json::{Map, Value, json};
+use shaketable_sim::sorted;
 
 use super::{MOMENT, NETWORK, Of, Row, Sheet};
+use crate::collect::CollectSorted;
 use crate::recording::{Event, LaneAt, LaneKind, Place};
 
 /// Fields that are not repeated in an event's arguments.
@@ -16,15 +16,14 @@ impl Sheet<'_, '_> {
         let view = self.view;
         let drawn = |event: &Event| view.lane_kind(event.lane) != LaneKind::World && !view.recording.passes(event);
         let begins = self.begins(drawn);
-        let mut sends: BTreeMap<Place, Vec<Place>> = BTreeMap::new();
+        let mut sends: sorted::Map<Place, Vec<Place>> = sorted::Map::new();
         for (place, _) in view.events().filter(|(_, event)| drawn(event)) {
             let origin = view.origin(place).map(|origin| origin.event).filter(|from| view.wants(*from));
             if let Some(from) = origin.filter(|from| drawn(view.recording.event(*from))) {
-                sends.entry(from).or_default().push(place);
+                sends.get_or_default(from).push(place);
             }
         }
-        let arrives: BTreeMap<Place, Place> =
-            sends.iter().flat_map(|(from, all)| all.iter().map(|place| (*place, *from))).collect();
+        let arrives: sorted::Set<Place> = sends.values().flatten().copied().collect_set();
         for (place, event) in view.events().filter(|(_, event)| drawn(event)) {
             let row = self.row(event.lane, Of::Events);
             let at = begins[&place];
@@ -32,9 +31,10 @@ impl Sheet<'_, '_> {
             if at != event.at.as_nanos() {
                 args["at_ns"] = json!(event.at.as_nanos());
             }
-            let more = json!({ "dur": super::micros(MOMENT), "cat": view.kind(event), "args": args });
+            let mut more = json!({ "dur": super::micros(MOMENT), "cat": view.kind(event) });
+            more["args"] = args;
             self.line("X", row, at, &view.name(event), more);
-            if arrives.contains_key(&place) {
+            if arrives.contains(&place) {
                 self.flow("f", row, at, place);
             }
             for arrival in sends.get(&place).into_iter().flatten() {
@@ -48,12 +48,12 @@ impl Sheet<'_, '_> {
     ///
     /// Perfetto reads all slices of one time before the arrows of that time, and ties an arrow to
     /// the innermost slice. Of two slices of a row that began together, one would get all arrows.
-    fn begins(&self, drawn: impl Fn(&Event) -> bool) -> BTreeMap<Place, u64> {
-        let mut begins = BTreeMap::new();
-        let mut free: BTreeMap<LaneAt, u64> = BTreeMap::new();
+    fn begins(&self, drawn: impl Fn(&Event) -> bool) -> sorted::Map<Place, u64> {
+        let mut begins = sorted::Map::new();
+        let mut free: sorted::Map<LaneAt, u64> = sorted::Map::new();
         for (place, event) in self.view.events().filter(|(_, event)| drawn(event)) {
             let sent = self.view.origin(place).and_then(|origin| begins.get(&origin.event).copied());
-            let free = free.entry(event.lane).or_default();
+            let free = free.get_or_default(event.lane);
             let begin = event.at.as_nanos().max(*free).max(sent.unwrap_or(0));
             *free = begin + MOMENT;
             begins.insert(place, begin);
@@ -127,31 +127,31 @@ impl Sheet<'_, '_> {
     /// all events, selected or not.
     pub(super) fn counters(&mut self) {
         let (view, recording) = (self.view, self.view.recording);
-        let mut steps: BTreeMap<(Row, &str), BTreeMap<u64, i64>> = BTreeMap::new();
+        let mut steps: sorted::Map<(Row, &str), sorted::Map<u64, i64>> = sorted::Map::new();
         let network = (self.process(NETWORK), 0);
         for (place, event) in recording.placed() {
             let commit = view.changes(place).find(|(field, _)| *field == "commit");
             if let Some(commit) = commit.and_then(|(_, value)| value.parse().ok()) {
                 let row = ((event.lane.0 + 1), 0);
-                steps.entry((row, "commit")).or_default().insert(event.at.as_nanos(), commit);
+                steps.get_or_default((row, "commit")).insert(event.at.as_nanos(), commit);
             }
             // A message that is held is still in flight.
             let sent = view.origin(place).filter(|origin| origin.sent && view.kind(event) != "held");
             if let Some(sent) = sent {
-                let on_way = steps.entry((network, "messages in flight")).or_default();
-                *on_way.entry(recording.event(sent.event).at.as_nanos()).or_default() += 1;
-                *on_way.entry(event.at.as_nanos()).or_default() -= 1;
+                let on_way = steps.get_or_default((network, "messages in flight"));
+                *on_way.get_or_default(recording.event(sent.event).at.as_nanos()) += 1;
+                *on_way.get_or_default(event.at.as_nanos()) -= 1;
             }
         }
         for ((row, name), steps) in steps {
-            self.rows.entry(row).or_default();
+            self.rows.get_or_default(row);
             let mut sum = 0;
             let summed = steps.into_iter().map(|(at, step)| {
                 sum = if row == network { sum + step } else { step };
                 (at.max(self.from), sum)
             });
             // Of the values before the timeline begins, only the last one counts.
-            let values: BTreeMap<u64, i64> = summed.collect();
+            let values: sorted::Map<u64, i64> = summed.collect();
             for (at, value) in values.range(..=self.to).map(|(at, value)| (*at, *value)) {
                 self.line("C", row, at, name, json!({ "args": { name: value } }));
             }

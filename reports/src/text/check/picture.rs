@@ -1,5 +1,7 @@
 //! Drawings of operations that contradict each other.
 
+use shaketable_sim::sort::CompactSort;
+
 use super::{on, paragraph, short};
 use crate::results::check::{Act, Contradiction, Exclusion, Origin};
 use crate::text::lanes::{Bar, Lanes, Part, lanes};
@@ -59,7 +61,7 @@ pub(super) fn exclusion(found: &Exclusion, width: usize, style: Style) -> String
 
 /// Returns the drawing, and whether it has letters in place of labels.
 fn drawn(mut bars: Vec<Bar>, width: usize, style: Style) -> (String, bool) {
-    bars.sort_by_key(|bar| bar.from);
+    bars.compact_sort_by_key(|bar| bar.from);
     let Lanes { picture, legend } = lanes(&bars, width, style);
     let mut text = format!("  {}\n{picture}\n", style.paint(Tint::Faint, "process"));
     let lettered = !legend.is_empty();

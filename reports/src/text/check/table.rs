@@ -1,5 +1,7 @@
 //! The table of consistency levels, and the anomalies of transactions.
 
+use shaketable_sim::sort::CompactSort;
+
 use super::{indented, paragraph};
 use crate::results::check::{Act, Anomaly, Clash, Exclusion, Finding, Findings, Judged, Violation};
 use crate::text::{Style, Tint};
@@ -73,7 +75,7 @@ fn sign(verdict: &Judged) -> (&'static str, Tint) {
 /// All operations of an exclusion, in the order of their invocation.
 fn all(found: &Exclusion) -> Vec<&Act> {
     let mut all: Vec<&Act> = found.story.iter().chain(&found.culprit).collect();
-    all.sort_by_key(|act| act.from.order);
+    all.compact_sort_by_key(|act| act.from.order);
     all
 }
 

@@ -2,6 +2,7 @@
 //! serious part comes last.
 
 use shaketable_sim::run::Coverage;
+use shaketable_sim::sort::CompactSort;
 
 use crate::results::ci::{Ci, Examined};
 use crate::results::exit::Exit;
@@ -23,7 +24,7 @@ pub fn ci_human(ci: &Ci, style: Style) -> String {
     if let Some(fresh) = &ci.fresh {
         parts.push(part(&format!("fresh seeds from {}", fresh.from), &fresh.scenarios, String::new(), style));
     }
-    parts.sort_by_key(|(exit, _)| exit.weight());
+    parts.compact_sort_by_key(|(exit, _)| exit.weight());
     let mut texts: Vec<String> = parts.into_iter().map(|(_, text)| text).collect();
     // A note about checks that did not run comes before the failures, or last if there are none.
     if let Some(left) = ci.left_out() {
@@ -39,7 +40,7 @@ fn part(head: &str, scenarios: &[Examined], exercised: String, style: Style) -> 
     let mut parts = vec![format!("{}\n", style.paint(Tint::Strong, head))];
     parts.extend([overview(&tested, style), exercised, format!("{}\n", sentence(scenarios, style))]);
     let mut order: Vec<&Tested> = tested.iter().collect();
-    order.sort_by_key(|tested| tested.outcome.exit().weight());
+    order.compact_sort_by_key(|tested| tested.outcome.exit().weight());
     parts.extend(order.into_iter().flat_map(|tested| failure::blocks(tested, false, style)).map(Block::text));
     parts.retain(|part| !part.is_empty());
     (exit, parts.join("\n"))

@@ -17,12 +17,12 @@
 //! - If a kind of message is not sent any more, the protocol's message types have changed, and with
 //!   them everything that depended on the kind.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use shaketable_reports::{Faithful, Matches, Share};
 use shaketable_sim::faults::{InjectedFault, PlannedFault, Start};
 use shaketable_sim::id::Endpoint;
 use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::sort::CompactSort;
+use shaketable_sim::sorted::{Map, Set};
 use shaketable_sim::time::Instant;
 
 use crate::cases::case_record::{CaseRecord, Meaning, Traffic, traffic};
@@ -94,9 +94,9 @@ fn match_faults(matches: &mut Matches, scenario: &Scenario, meaning: &Meaning, r
 
 fn match_operations(matches: &mut Matches, scenario: &Scenario, run: &Run<AnyService>, end: Instant) {
     let Some(script) = &scenario.script else { return };
-    let mut asked = BTreeMap::new();
+    let mut asked = Map::new();
     for operation in &run.history {
-        *asked.entry(operation.id.client).or_insert(0_u64) += 1;
+        *asked.get_or_insert_with(operation.id.client, || 0_u64) += 1;
     }
     let due = |line: &&Line| line.at <= end;
     for line in script.iter().filter(due) {
@@ -113,9 +113,11 @@ fn match_operations(matches: &mut Matches, scenario: &Scenario, run: &Run<AnySer
 }
 
 fn match_messages(matches: &mut Matches, expected: &Expected, was: &[Traffic], now: &[Traffic]) {
-    let counts: BTreeMap<(Endpoint, Endpoint, &str, u64), u64> = counts_by_epoch(now).collect();
-    let kinds: BTreeSet<&str> = now.iter().map(|line| line.kind.as_str()).collect();
-    let mut gone: BTreeMap<&str, u64> = BTreeMap::new();
+    let mut counts: Vec<_> = counts_by_epoch(now).collect();
+    counts.compact_sort_by_key(|&(name, _)| name);
+    let counts = Map::from_iter(counts);
+    let kinds: Set<&str> = now.iter().map(|line| line.kind.as_str()).collect();
+    let mut gone: Map<&str, u64> = Map::new();
     let mut missing = Vec::new();
     let last = counts_by_epoch(was).map(|((.., epoch), _)| epoch).max().unwrap_or(0);
     for (name, was) in counts_by_epoch(was) {
@@ -123,8 +125,8 @@ fn match_messages(matches: &mut Matches, expected: &Expected, was: &[Traffic], n
         let now = counts.get(&name).copied().unwrap_or(0);
         matches.messages.of += was;
         matches.messages.met += was.min(now);
-        if !kinds.contains(kind) {
-            *gone.entry(kind).or_default() += was;
+        if !kinds.contains(&kind) {
+            *gone.get_or_default(kind) += was;
         } else if now < was {
             missing.push((epoch, format!("{from}→{to} {kind} of epoch {epoch}: {now} sent, {was} recorded")));
         }
@@ -147,7 +149,7 @@ fn counts_by_epoch(lines: &[Traffic]) -> impl Iterator<Item = ((Endpoint, Endpoi
 
 /// Returns the lines in the order of their epochs, cut to a readable number.
 fn first_lines(mut lines: Vec<(u64, String)>) -> Vec<String> {
-    lines.sort();
+    lines.compact_sort();
     let more = lines.len().saturating_sub(MAX_LINES);
     let told = lines.into_iter().take(MAX_LINES).map(|(_, line)| line);
     told.chain((more > 0).then(|| format!("… and {more} more like it"))).collect()

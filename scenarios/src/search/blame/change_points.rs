@@ -1,6 +1,7 @@
 //! Finds where the probability of a failure changes, and which event to measure next.
 
 use shaketable_reports::{Onset, Point, Turn};
+use shaketable_sim::sort::CompactSort;
 
 use super::{Curve, NOISE};
 
@@ -43,7 +44,7 @@ pub(crate) fn turns(points: &[Point]) -> Vec<Turn> {
     };
     let single = gaps(&points).filter(|(from, to)| to.event - from.event == 1);
     let mut turns: Vec<Gap<'_>> = single.filter(beyond_chance).collect();
-    turns.sort_by_key(|(from, to)| std::cmp::Reverse(change(from, to)));
+    turns.compact_sort_by_key(|(from, to)| std::cmp::Reverse(change(from, to)));
     turns.into_iter().map(|(before, after)| Turn { before: *before, after: *after }).collect()
 }
 

@@ -8,7 +8,6 @@
 //! - Only the randomness of a continuation is new; the scenario stays the same. So the faults of a
 //!   saved case keep their times, while the random faults of other scenarios are drawn anew.
 
-use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
 use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -17,6 +16,7 @@ use std::time::Instant as WallClock;
 use shaketable_reports::Point;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Verdict;
+use shaketable_sim::sorted::Map;
 
 use crate::sweep::parallel::run_ordered;
 use crate::sweep::run_once::{Subject, fails_by};
@@ -89,7 +89,7 @@ pub(crate) fn curve(failure: Failure<'_>, means: Means<'_>, told: &mut dyn FnMut
 }
 
 /// The points measured so far, by event.
-pub(crate) type Curve = BTreeMap<u64, Point>;
+pub(crate) type Curve = Map<u64, Point>;
 
 /// Measures the continuations from these events, in parallel. Events that are not finished in time
 /// are left out.

@@ -1,13 +1,14 @@
 //! The violations found. For each signature of each protocol, the run with the fewest events is
 //! saved as a case.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use shaketable_reports::{Side, Sought};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Violation};
+use shaketable_sim::sort::CompactSort;
+use shaketable_sim::sorted::Set;
 
 use super::state::{Evidence, Find, First, Kept, State};
 use super::store::Store;
@@ -69,9 +70,9 @@ impl Hunt<'_> {
 pub(crate) fn recall(state: &mut State, scenarios: &[Scenario], store: &Store, tables: &Tables) -> Vec<String> {
     let Ok(entries) = fs::read_dir(&store.folder) else { return Vec::new() };
     let mut paths: Vec<PathBuf> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
-    paths.sort();
+    paths.compact_sort();
     paths.retain(|path| path.extension().is_some_and(|extension| extension == "toml"));
-    let (mut troubles, mut valid) = (Vec::new(), BTreeSet::new());
+    let (mut troubles, mut valid) = (Vec::new(), Set::new());
     for path in paths {
         let Ok(case) = read(&path, tables, false) else { continue };
         let Some(recorded) = case.recorded.clone().filter(|recorded| recorded.shrunk_from.is_none()) else { continue };

@@ -4,6 +4,8 @@
 //!   scenarios get the same amount of work done.
 //! - The order depends only on counts, so it is the same every time.
 
+use shaketable_sim::sort::CompactSort;
+
 use super::state::Lane;
 
 /// Number of runs in a turn.
@@ -26,7 +28,7 @@ pub(super) fn next(lanes: &[Lane]) -> Vec<usize> {
     let of_a_turn = |lane: &Lane| lane.charge / lane.runs.max(1) * TURN;
     let dearest = lanes.iter().map(of_a_turn).max().unwrap_or(0);
     let mut turns: Vec<usize> = (0..lanes.len()).filter(|&place| lanes[place].charge <= least + dearest).collect();
-    turns.sort_by_key(|&place| (lanes[place].charge, place));
+    turns.compact_sort_by_key(|&place| (lanes[place].charge, place));
     turns.truncate(TURNS);
     turns
 }

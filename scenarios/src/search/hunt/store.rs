@@ -175,7 +175,7 @@ pub(super) fn write(record: &Record) -> String {
 /// If the hunt cannot resume from it: the reason.
 pub(super) fn read(text: &str, identity: &Identity, from: Option<u64>) -> Result<Record, String> {
     let damaged = || "it is damaged".to_owned();
-    let whole: Value = serde_json::from_str(text).map_err(|_| damaged())?;
+    let whole: Value = text.parse().map_err(|_| damaged())?;
     match whole["version"].as_u64() {
         Some(VERSION) => {}
         Some(other) => return Err(format!("its format is of version {other}, not {VERSION}")),
@@ -185,7 +185,8 @@ pub(super) fn read(text: &str, identity: &Identity, from: Option<u64>) -> Result
     if whole["digest"].as_str() != Some(&format!("{:016x}", digest_of(&body.to_string()))) {
         return Err(damaged());
     }
-    let record: Record = serde_json::from_value(body.clone()).map_err(|_| damaged())?;
+    // Going through text reuses the deserializers that are compiled for shard files.
+    let record: Record = serde_json::from_str(&body.to_string()).map_err(|_| damaged())?;
     if !record.state.is_sound(record.hunt.scenarios.len()) {
         return Err(damaged());
     }

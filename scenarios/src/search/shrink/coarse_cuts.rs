@@ -1,10 +1,10 @@
 //! The coarsest cuts. Most failures need only the last part of the run, one key, a few of the
 //! clients, and the check that fails.
 
-use std::collections::BTreeSet;
-
 use shaketable_sim::id::{ClientId, Key};
 use shaketable_sim::run::Verdict;
+use shaketable_sim::sort::CompactSort;
+use shaketable_sim::sorted::Set;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::time::{Instant, Span};
 
@@ -124,9 +124,9 @@ pub(super) fn keys(shrinker: &mut Shrinker<'_>) {
         Verdict::Violation(violation) => violation.story.join(" "),
         _ => String::new(),
     };
-    let words: BTreeSet<&str> = story.split(|letter: char| !letter.is_alphanumeric()).collect();
+    let words: Set<&str> = story.split(|letter: char| !letter.is_alphanumeric()).collect();
     let (told, others): (Vec<Key>, Vec<Key>) =
-        all.into_iter().partition(|key| words.contains(key.to_string().as_str()));
+        all.iter().partition(|key: &&Key| words.contains(&key.to_string().as_str()));
     let tried: Vec<Key> = told.into_iter().chain(others).take(KEYS).collect();
     let only = |scenario: &Scenario, place: usize| {
         changed(scenario, |scenario| {
@@ -147,9 +147,9 @@ fn without_groups<G: Ord>(shrinker: &mut Shrinker<'_>, group: impl Fn(&Line) -> 
     let count = |scenario: &Scenario| groups(scenario, group).len();
     remove_ranges(shrinker, count, |scenario, places| {
         let all = groups(scenario, group);
-        let gone: BTreeSet<&G> = all.iter().skip(places.start).take(places.len()).collect();
+        let gone: Set<&G> = all.iter().skip(places.start).take(places.len()).collect();
         changed(scenario, |scenario| {
-            scenario.script.iter_mut().for_each(|script| script.retain(|line| !gone.contains(&group(line))));
+            scenario.script.iter_mut().for_each(|script| script.retain(|line| !gone.contains(&&group(line))));
         })
     });
 }
@@ -192,13 +192,13 @@ pub(super) fn moments(scenario: &Scenario) -> Vec<Planned> {
     let faults = faults.map(|(place, fault)| (strikes_at(fault), Planned::Fault(place)));
     let operations = script(scenario).iter().enumerate().map(|(place, line)| (line.at, Planned::Operation(place)));
     let mut moments: Vec<_> = faults.chain(operations).collect();
-    moments.sort_unstable();
+    moments.compact_sort();
     moments.into_iter().map(|(_, planned)| planned).collect()
 }
 
 pub(super) fn without_moments(scenario: &Scenario, gone: &[Planned]) -> Scenario {
     let mut gone = gone.to_vec();
-    gone.sort_unstable();
+    gone.compact_sort();
     // From the end, so that indexes stay valid.
     gone.into_iter().rev().fold(scenario.clone(), |scenario, planned| match planned {
         Planned::Fault(place) => without_faults(&scenario, place..place + 1),
@@ -211,7 +211,7 @@ fn key(line: &Line) -> Key {
 }
 
 /// Returns the groups of the operations.
-fn groups<G: Ord>(scenario: &Scenario, group: impl Fn(&Line) -> G) -> BTreeSet<G> {
+fn groups<G: Ord>(scenario: &Scenario, group: impl Fn(&Line) -> G) -> Set<G> {
     script(scenario).iter().map(group).collect()
 }
 

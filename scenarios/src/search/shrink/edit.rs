@@ -1,6 +1,5 @@
 //! Edits of a scenario. Each returns a changed copy.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 use shaketable_sim::faults::target::Target;
@@ -8,6 +7,8 @@ use shaketable_sim::faults::{PlannedFault, Start};
 use shaketable_sim::id::{ClientId, Endpoint, NodeId};
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::Heal;
+use shaketable_sim::sort::CompactSort;
+use shaketable_sim::sorted::Map;
 use shaketable_sim::time::{Instant, Span};
 
 use crate::registry::{Line, Op};
@@ -52,7 +53,7 @@ pub(super) fn without_node(scenario: &Scenario, gone: NodeId) -> Scenario {
 pub(super) fn without_idle_clients(scenario: &Scenario) -> Option<Scenario> {
     let script = scenario.script.as_ref()?;
     let mut asking: Vec<ClientId> = script.iter().map(|line| line.client).collect();
-    asking.sort_unstable();
+    asking.compact_sort();
     asking.dedup();
     let count = asking.len().max(1);
     if count == scenario.plan.clients.count {
@@ -156,15 +157,15 @@ impl Names {
 /// Replaces the values and keys that the workload drew by 1, 2, … in their order of appearance.
 /// Returns `None` if they are small already.
 pub(super) fn with_small_names(scenario: &Scenario, names: Names) -> Option<Scenario> {
-    let (mut values, mut keys) = (BTreeMap::new(), BTreeMap::new());
+    let (mut values, mut keys) = (Map::new(), Map::new());
     let mut word = |word: &str| match (word.strip_prefix('k'), word.parse::<u64>()) {
         (Some(key), _) if names.keys && key.parse::<u64>().is_ok() => {
             let next = keys.len() + 1;
-            format!("k{}", keys.entry(word.to_owned()).or_insert(next))
+            format!("k{}", keys.get_or_insert_with(word.to_owned(), || next))
         }
         (_, Ok(value)) if names.values && value >= UNIQUE => {
             let next = values.len() + 1;
-            values.entry(value).or_insert(next).to_string()
+            values.get_or_insert_with(value, || next).to_string()
         }
         _ => word.to_owned(),
     };
@@ -223,7 +224,7 @@ pub(super) fn times(scenario: &Scenario) -> Vec<Instant> {
     }
     times.extend(scenario.script.iter().flatten().map(|line| line.at));
     times.extend(scenario.plan.heal.map(|heal| heal.at));
-    times.sort_unstable();
+    times.compact_sort();
     times.dedup();
     times
 }

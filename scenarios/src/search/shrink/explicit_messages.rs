@@ -6,8 +6,6 @@
 //! run becomes a fault that affects one message. These faults are then removed like all others, and
 //! those that remain show which messages matter.
 
-use std::collections::BTreeMap;
-
 use serde_json::Value as Json;
 use shaketable_reports::Side;
 use shaketable_sim::faults::target::Target;
@@ -15,6 +13,7 @@ use shaketable_sim::faults::{FAULTS, PlannedFault, Start};
 use shaketable_sim::id::NodeId;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::rng::Delay;
+use shaketable_sim::sorted::Map;
 use shaketable_sim::time::{Instant, Ppm, Span};
 
 use super::edit::changed;
@@ -123,9 +122,9 @@ fn messages(failing: &Failing) -> Vec<Message> {
 struct SentMessages {
     sent: Vec<Message>,
     /// The messages that each event sent, by index, and the time.
-    by_event: BTreeMap<u64, (u64, Vec<usize>)>,
+    by_event: Map<u64, (u64, Vec<usize>)>,
     /// Number of messages of each kind sent on each link.
-    counts: BTreeMap<(NodeId, NodeId, String), u64>,
+    counts: Map<(NodeId, NodeId, String), u64>,
 }
 
 impl SentMessages {
@@ -139,7 +138,9 @@ impl SentMessages {
             if effect.get("send").is_some() {
                 lost = self.send(id, now, from, effect);
             } else if let (Some("…lost"), Some(place)) = (effect.as_str(), lost.take()) {
-                self.by_event.entry(id).and_modify(|(_, sent)| sent.retain(|other| *other != place));
+                if let Some((_, sent)) = self.by_event.get_mut(&id) {
+                    sent.retain(|other| *other != place);
+                }
             }
         }
         Some(())
@@ -151,11 +152,11 @@ impl SentMessages {
         if from == to {
             return None;
         }
-        let count = self.counts.entry((from, to, kind.clone())).or_default();
+        let count = self.counts.get_or_default((from, to, kind.clone()));
         *count += 1;
         let place = self.sent.len();
         self.sent.push(Message { from, to, kind, nth: *count, arrivals: Vec::new() });
-        self.by_event.entry(id).or_insert_with(|| (now, Vec::new())).1.push(place);
+        self.by_event.get_or_insert_with(id, || (now, Vec::new())).1.push(place);
         Some(place)
     }
 

@@ -1,12 +1,12 @@
 //! The passes of shrinking and their order, from the coarsest cuts to rounder numbers.
 
-use std::collections::BTreeMap;
-
 use shaketable_sim::id::{NodeId, OpId};
 use shaketable_sim::param::{Args, Param, Shape, Value};
 use shaketable_sim::plan::{CLIENTS, ClockPlan, DiskPlan, Heal, ISOLATION, NetworkPlan};
 use shaketable_sim::rng::Delay;
 use shaketable_sim::script;
+use shaketable_sim::sort::CompactSort;
+use shaketable_sim::sorted::Map;
 use shaketable_sim::time::{Ppm, Span};
 
 use super::edit::{
@@ -109,7 +109,9 @@ fn write_script(shrinker: &mut Shrinker<'_>) {
 /// reader need not search for it.
 fn addresses(shrinker: &mut Shrinker<'_>) {
     let Failing { scenario, run } = &shrinker.smallest;
-    let asked: BTreeMap<OpId, NodeId> = run.history.iter().map(|operation| (operation.id, operation.node)).collect();
+    let mut asked: Vec<(OpId, NodeId)> = run.history.iter().map(|operation| (operation.id, operation.node)).collect();
+    asked.compact_sort_by_key(|&(id, _)| id);
+    let asked = Map::from_iter(asked);
     let Some(script) = &scenario.script else { return };
     let mut seqs = vec![0; scenario.plan.clients.count];
     let addressed = |line: &Line| {

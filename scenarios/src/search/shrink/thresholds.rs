@@ -2,6 +2,7 @@
 //! operations as there are entries before a snapshot.
 
 use shaketable_sim::param::Value;
+use shaketable_sim::sort::CompactSort;
 
 use super::Shrinker;
 use super::coarse_cuts::planned;
@@ -16,7 +17,7 @@ pub(super) fn all(shrinker: &mut Shrinker<'_>) {
         let Some(&Value::Count(count)) = shrinker.scenario().config.get(param.name) else { continue };
         let mut smaller: Vec<u64> =
             [1, 2, 4, count / 2].into_iter().filter(|&smaller| (1..count).contains(&smaller)).collect();
-        smaller.sort_unstable();
+        smaller.compact_sort();
         smaller.dedup();
         for value in smaller {
             if is_readable(shrinker.scenario()) || shrinker.is_over() {

@@ -1,9 +1,10 @@
 //! Merges the shards of a sweep. Fails unless all of them are there.
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use shaketable_reports::Exit;
+use shaketable_sim::sort::CompactSort;
+use shaketable_sim::sorted::Map;
 
 use super::{Probe, Shard, Sheet};
 use crate::sweep::counts::{Counts, Part};
@@ -30,11 +31,11 @@ pub(crate) fn merge(read: &[Read]) -> Result<Vec<Part>, Refusal> {
     let Some(first) = read.first() else {
         return Err(Refusal { exit: Exit::NothingTested, text: "error: there is no file of a shard\n".to_owned() });
     };
-    let mut shards: BTreeMap<Shard, &Read> = BTreeMap::new();
+    let mut shards: Map<Shard, &Read> = Map::new();
     for next in read {
         same_sweep(first, next)?;
         same_build(first, next)?;
-        let known = shards.entry(next.1.shard).or_insert(next);
+        let known = shards.get_or_insert_with(next.1.shard, || next);
         if known.1 != next.1 {
             let text = format!(
                 "error: {} and {} are both shard {}, and did not come out the same\n",
@@ -54,7 +55,7 @@ pub(crate) fn merge(read: &[Read]) -> Result<Vec<Part>, Refusal> {
 /// seeds.
 fn merge_scenario<'a>(place: usize, sheets: impl Iterator<Item = &'a Sheet>) -> Part {
     let mut sheets: Vec<&Sheet> = sheets.collect();
-    sheets.sort_by_key(|sheet| sheet.shard.block(place));
+    sheets.compact_sort_by_key(|sheet| sheet.shard.block(place));
     let mut counts = Counts::default();
     for sheet in &sheets {
         counts.append(sheet.parts[place].counts.clone());
@@ -106,7 +107,7 @@ fn same_build((at, one): &Read, (there, other): &Read) -> Result<(), Refusal> {
     Err(Refusal { exit: Exit::Nondeterministic, text })
 }
 
-fn none_missing(shards: &BTreeMap<Shard, &Read>, (_, any): &Read) -> Result<(), Refusal> {
+fn none_missing(shards: &Map<Shard, &Read>, (_, any): &Read) -> Result<(), Refusal> {
     let count = any.shard.count();
     let missing: Vec<_> = Shard::all(count).filter(|shard| !shards.contains_key(shard)).collect();
     if missing.is_empty() {

@@ -10,7 +10,6 @@
 //! Nothing in the file depends on when, where or how fast it was written: the same shard of the
 //! same sweep gives the same bytes.
 
-use std::collections::BTreeSet;
 use std::num::NonZeroU32;
 
 use serde::{Deserialize, Serialize};
@@ -18,6 +17,7 @@ use serde_json::Value;
 use shaketable_reports::Side;
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::rng::Seed;
+use shaketable_sim::sorted::Set;
 
 use super::Shard;
 use crate::scenario::Scenario;
@@ -56,7 +56,7 @@ pub(crate) struct Probe {
 
 /// Runs the first of these seeds for each protocol, whatever its planted bug.
 pub(crate) fn probes<'a>(runs: impl Iterator<Item = (&'a Scenario, u64)>) -> Vec<Probe> {
-    let mut known = BTreeSet::new();
+    let mut known = Set::new();
     let firsts = runs.filter(|(scenario, _)| known.insert(scenario.protocol.name));
     let probe = |(scenario, seed): (&Scenario, u64)| {
         let digest = Subject { scenario, side: Side::Own }.run(Seed(seed), None).digest;
@@ -135,7 +135,7 @@ impl Sheet {
     /// If it differs in any byte from what a shard of this version of the tool would have written.
     pub(crate) fn parse(text: &str) -> Result<Sheet, Flaw> {
         let (first, _) = text.split_once('\n').unwrap_or((text, ""));
-        let value: Value = match serde_json::from_str(first) {
+        let value: Value = match first.parse() {
             Ok(value) => value,
             Err(_) if is_truncated_header(first) => return Err(Flaw::Damaged),
             Err(_) => Value::Null,

@@ -13,6 +13,7 @@ use shaketable_sim::faults::{PlannedFault, Start};
 use shaketable_sim::id::{Endpoint, NodeId};
 use shaketable_sim::param::Value;
 use shaketable_sim::rng::{Seed, Stream};
+use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::{Instant, Span};
 
 use crate::scenario::Scenario;
@@ -67,7 +68,7 @@ pub(super) fn mutated(
     }
     mutation.limit_lost_disks(disks.max(model.disks.min(1)));
     mutation.restore_limits();
-    mutation.faults.sort_by_key(when);
+    mutation.faults.compact_sort_by_key(when);
     let Mutation { faults, planned, .. } = mutation;
     // The old seed keeps everything before the first change as it was; a fresh one keeps only the
     // faults.
@@ -175,7 +176,7 @@ impl Mutation<'_> {
             NodeId::all(self.nodes).map(Endpoint::Node).filter(|node| !ends.contains(node)).collect();
         if let (Endpoint::Node(_), Some(to)) = (ends[from], self.rng.pick(&others)) {
             ends[from] = *to;
-            ends.sort_unstable();
+            ends.compact_sort();
             self.faults[place].args.set(name, Value::Target(Target::exactly(&ends)));
         }
     }
