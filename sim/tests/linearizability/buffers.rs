@@ -5,6 +5,7 @@ use shaketable_sim::check::linearizable::{Budget, ProofResult, decide};
 use shaketable_sim::history::{Operation, Outcome};
 use shaketable_sim::id::Key;
 use shaketable_sim::rng::{Seed, Stream};
+use shaketable_sim::sort::CompactSort;
 use shaketable_sim::spec::unrecorded::{self, UnrecordedResults};
 use shaketable_sim::spec::{Spec, queue, stack};
 use shaketable_sim::time::Ppm;
@@ -147,7 +148,7 @@ pub(crate) fn drafted<S: Spec>(drafts: Vec<Draft<S>>) -> Vec<Operation<S>> {
         operation(place, draft.op, at(place, 0), outcome)
     };
     let mut history: Vec<Operation<S>> = drafts.into_iter().enumerate().map(of).collect();
-    history.sort_by_key(|operation| operation.invoked);
+    history.compact_sort_by_key(|operation| operation.invoked);
     history
 }
 

@@ -21,6 +21,7 @@ mod verify;
 use shaketable_sim::check::linearizable::{Budget, Counterexample, Linearizability, ProofResult, check, decide};
 use shaketable_sim::history::{Moment, Operation, Outcome};
 use shaketable_sim::id::{ClientId, NodeId, OpId};
+use shaketable_sim::sort::CompactSort;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::time::Instant;
 
@@ -106,7 +107,7 @@ fn looked_at<'h, S: Spec>(
 fn assert_holds<S: Spec>(history: &[Operation<S>], counterexample: &Counterexample<S>) {
     let mut story = counterexample.story.clone();
     story.push(counterexample.culprit.clone());
-    story.sort_by_key(|operation| operation.invoked);
+    story.compact_sort_by_key(|operation| operation.invoked);
     assert!(
         matches!(check(&story, AMPLE), Linearizability::Violation(_)),
         "the story can be explained: {:#?}",
