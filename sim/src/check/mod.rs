@@ -64,6 +64,9 @@
 //! ```
 
 pub mod consistency;
+#[doc(hidden)]
+pub mod intern;
 pub mod invariant;
 pub mod linearizable;
+mod packed;
 pub mod transactions;

@@ -1,9 +1,8 @@
 //! Prepares a history: numbers contents, matches reads with writes, and keeps operations of unknown
 //! outcome only if another may have read them.
 
-use std::collections::BTreeMap;
-
-use super::history::{Action, Call, Content, Key, Process};
+use super::history::{Action, Call, Content};
+use crate::check::intern::{Interner, Table};
 
 /// The content that an operation found.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -69,51 +68,33 @@ pub(super) struct Prepared {
     pub(super) ambiguity: Option<Ambiguity>,
 }
 
-/// Numbers for contents. The same content of two objects has two numbers.
-#[derive(Default)]
-struct Contents {
-    numbers: BTreeMap<(u32, Content), u32>,
-    /// For each content: its object.
-    keys: Vec<u32>,
-}
-
-impl Contents {
-    fn number(&mut self, key: u32, content: Content) -> u32 {
-        let next = self.keys.len() as u32;
-        let number = *self.numbers.entry((key, content)).or_insert(next);
-        if number == next {
-            self.keys.push(key);
-        }
-        number
-    }
-}
-
 impl Prepared {
     /// Prepares a history. Takes O(n log n) for n operations.
     pub(super) fn new(history: &[Call]) -> Prepared {
         let mut prepared = Prepared::default();
-        let mut contents = Contents::default();
-        let mut keys: BTreeMap<Key, u32> = BTreeMap::new();
+        // The same content of two objects has two numbers.
+        let mut contents: Interner<(u32, Content)> = Interner::default();
+        let mut keys = Interner::default();
         for (place, call) in (0..).zip(history).filter(|(_, call)| call.answered || !call.action.is_read()) {
-            let key = *keys.entry(call.key).or_insert(prepared.initial.len() as u32);
+            let key = keys.number(call.key.0);
             if key as usize == prepared.initial.len() {
-                prepared.initial.push(contents.number(key, None));
+                prepared.initial.push(contents.number((key, None)));
                 prepared.vague.push(false);
             }
             let (found, put) = match call.action {
-                Action::Read(found) => (Found::Is(contents.number(key, found)), None),
-                Action::Write(put) => (Found::Nothing, Some(contents.number(key, put))),
+                Action::Read(found) => (Found::Is(contents.number((key, found))), None),
+                Action::Write(put) => (Found::Nothing, Some(contents.number((key, put)))),
                 Action::Swap { found, put } => {
-                    (Found::Is(contents.number(key, found)), Some(contents.number(key, put)))
+                    (Found::Is(contents.number((key, found))), Some(contents.number((key, put))))
                 }
-                Action::Differs(other) => (Found::Not(contents.number(key, other)), None),
+                Action::Differs(other) => (Found::Not(contents.number((key, other))), None),
             };
             prepared.vague[key as usize] |= matches!(found, Found::Not(_));
             let answered = call.answered;
             prepared.ops.push(Op { place, chain: 0, at: 0, key, found, put, answered, revealed: answered });
         }
-        prepared.drop_unmet(contents.keys.len());
-        prepared.match_reads(contents.keys.len());
+        prepared.drop_unmet(contents.values().len());
+        prepared.match_reads(contents.values().len());
         prepared.ambiguity = prepared.ambiguous();
         prepared.make_chains(history);
         prepared
@@ -186,14 +167,14 @@ impl Prepared {
     }
 
     fn make_chains(&mut self, history: &[Call]) {
-        let mut processes: BTreeMap<Process, u32> = BTreeMap::new();
+        let mut processes: Table<u64, Option<u32>> = Table::default();
         for (number, op) in (0..).zip(&mut self.ops) {
-            let process = history[op.place as usize].process;
+            let own = processes.at(history[op.place as usize].process.0);
             let next = self.chains.len() as u32;
-            let chain = if op.answered { *processes.entry(process).or_insert(next) } else { next };
+            let chain = if op.answered { *own.get_or_insert(next) } else { next };
             if chain == next {
-                let before = processes.get(&process).filter(|_| !op.answered);
-                let after = before.map(|&of| (of, self.chains[of as usize].ops.len() as u32));
+                let before = own.filter(|_| !op.answered);
+                let after = before.map(|of| (of, self.chains[of as usize].ops.len() as u32));
                 self.chains.push(Chain { ops: Vec::new(), after });
             }
             let ops = &mut self.chains[chain as usize].ops;

@@ -178,7 +178,8 @@ impl<'p> State<'p> {
     fn choices(&self) -> Vec<u32> {
         let mut choices: Vec<u32> =
             (0..self.done.len()).filter_map(|chain| self.next(chain)).map(|(op, _)| op).collect();
-        choices.sort_unstable_by(|one, other| other.cmp(one));
+        choices.sort_unstable();
+        choices.reverse();
         choices
     }
 

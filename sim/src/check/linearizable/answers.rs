@@ -1,12 +1,13 @@
 //! The results that an operation could have had instead.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 use super::calls::{AssumedOutcome, Call};
 use super::explain::Trial;
 use super::search::Decision;
 use super::typed::ErasedHistory;
+use crate::check::intern::Table;
+use crate::sort::CompactSort;
 use crate::spec::{Discipline, Passage};
 
 /// Number of possible results to look for.
@@ -66,7 +67,7 @@ fn note_candidates(history: &mut dyn ErasedHistory, calls: &[Call], culprit: usi
     // An operation that had returned when the culprit was invoked is more likely to have left the
     // state than a concurrent one; the later, the more likely.
     let mut makers: Vec<Call> = others().rev().filter(lasts).collect();
-    makers.sort_by_key(|call| Reverse(call.returned().filter(|order| *order < asked.invoked)));
+    makers.compact_sort_by_key(|call| Reverse(call.returned().filter(|order| *order < asked.invoked)));
     history.forget_answers();
     if !makers.into_iter().all(|call| history.note_answer(asked, Some(call))) {
         return false;
@@ -79,15 +80,15 @@ fn note_candidates(history: &mut dyn ErasedHistory, calls: &[Call], culprit: usi
 /// object is no buffer.
 fn note_contents(history: &mut dyn ErasedHistory, calls: &[Call], culprit: usize) -> bool {
     let Some((discipline, passages)) = history.passages(calls) else { return false };
-    let mut inside: BTreeMap<u64, i64> = BTreeMap::new();
+    let mut inside: Table<u64, i64> = Table::default();
     let mut puts: Vec<(u64, Call)> = Vec::new();
     for (&call, passage) in calls.iter().zip(passages) {
         match passage {
             Passage::In(value) => {
-                *inside.entry(value).or_default() += 1;
+                *inside.at(value) += 1;
                 puts.push((value, call));
             }
-            Passage::Out(value) => *inside.entry(value).or_default() -= 1,
+            Passage::Out(value) => *inside.at(value) -= 1,
             Passage::Empty | Passage::UnrecordedResults => {}
         }
     }
@@ -95,7 +96,7 @@ fn note_contents(history: &mut dyn ErasedHistory, calls: &[Call], culprit: usize
         puts.reverse();
     }
     // Each value is listed once.
-    puts.retain(|(value, _)| inside.insert(*value, 0).is_some_and(|count| count > 0));
+    puts.retain(|(value, _)| std::mem::take(inside.at(*value)) > 0);
     history.forget_answers();
     history.note_answer(calls[culprit], None);
     puts.into_iter().for_each(|(_, call)| history.note_answer_after_only(calls[culprit], call));

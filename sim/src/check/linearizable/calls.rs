@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use super::typed::ErasedHistory;
+use crate::check::packed::PackedSort;
 use crate::id::Key;
 
 /// One operation, with the outcome to assume: that of the history, or a weaker one while the
@@ -36,6 +37,10 @@ impl Call {
     /// Returns the same operation with an unknown outcome, or `None` if that makes it meaningless.
     pub(super) fn with_unknown_outcome(self) -> Option<Call> {
         (!self.reads).then_some(Call { assumed: AssumedOutcome::Open, ..self })
+    }
+
+    pub(super) fn is_probe(self) -> bool {
+        matches!(self.assumed, AssumedOutcome::Probe(_))
     }
 
     /// Returns the moment of its return, if it returned.
@@ -81,7 +86,7 @@ pub(super) struct Object {
 
 impl Split {
     pub(super) fn new(history: &dyn ErasedHistory) -> Split {
-        let keys = history.keys();
+        let keys: Vec<Key> = (0..history.len() as u32).map(|place| history.key(place)).collect();
         let mut ends: Vec<usize> = Vec::new();
         for key in keys.iter().map(|key| key.index()) {
             if key >= ends.len() {
@@ -121,7 +126,7 @@ impl Split {
             self.objects.push(Object { key, group });
             return;
         }
-        places.sort_by_key(|&place| part(place));
+        places.packed_sort_by_key(|&place| part(place));
         let mut begin = group.start;
         for of_part in places.chunk_by(|&one, &other| part(one) == part(other)) {
             let end = begin + of_part.len();
@@ -140,7 +145,7 @@ impl Split {
         calls.clear();
         history.add_calls(&self.places[object.group.clone()], calls);
         if !calls.is_sorted_by_key(|call| call.invoked) {
-            calls.sort_by_key(|call| call.invoked);
+            calls.packed_sort_by_key(|call| call.invoked);
         }
     }
 
@@ -166,7 +171,7 @@ impl Split {
                 moments.push((of(place).0, now, place));
             }
         }
-        moments.sort_by_key(|&(key, moment, _)| (key, moment));
+        moments.packed_sort_by_key(|&(key, moment, _)| (key.index() as u32, moment));
         moments.into_iter().map(|(.., place)| place).collect()
     }
 }

@@ -5,11 +5,12 @@ use super::answers::{self, Answers};
 use super::calls::{AssumedOutcome, Call, prefix};
 use super::counterexample::Counterexample;
 use super::footprints::ByFootprint;
-use super::intern::Interner;
 use super::online::{Configuration, Online, OnlineVerdict};
 use super::search::Decision;
 use super::typed::{ErasedHistory, Typed};
-use super::{Budget, Memory};
+use super::{Budget, Memory, Undecided};
+use crate::check::intern::Interner;
+use crate::check::packed::PackedSort;
 use crate::id::Key;
 use crate::spec::{Passage, Spec};
 
@@ -34,18 +35,39 @@ pub(super) struct Violation<'c> {
     pub(super) cost: Budget,
 }
 
+/// A [`Linearizability`](super::Linearizability) without the types of a specification.
+pub enum Conclusion {
+    /// The history is linearizable.
+    Linearizable {
+        /// Number of attempts to linearize an operation.
+        states: u64,
+    },
+    /// The history is not linearizable.
+    Violation(Explanation),
+    /// The budget ran out.
+    Inconclusive(Undecided),
+}
+
 /// Why calls are not linearizable, as a [`Counterexample`] without types.
-pub(super) struct Explanation {
+pub struct Explanation {
     /// The calls, up to the first return that cannot be linearized.
     calls: Vec<Call>,
     /// The index of the call that returns then.
     culprit: usize,
-    /// Number of returns before it.
-    explained: usize,
-    answers: Answers,
-    story: Vec<Call>,
-    origin: Origin,
-    of_values: bool,
+    /// The numbers of the noted results that it could have had.
+    pub(super) answers: Vec<u32>,
+    /// See [`Counterexample::key`].
+    pub key: Key,
+    /// See [`Counterexample::explained`].
+    pub explained: usize,
+    /// See [`Counterexample::all_answers`].
+    pub all_answers: bool,
+    /// Indices in the history of [`Counterexample::story`].
+    pub story: Vec<u32>,
+    /// See [`Counterexample::from`].
+    pub from: Option<u32>,
+    /// See [`Counterexample::of_values`].
+    pub of_values: bool,
 }
 
 /// Explains calls that are not linearizable. The effort has no influence on the verdict. Calls
@@ -57,7 +79,7 @@ pub(super) fn explain(
     found: &mut dyn FnMut(Option<u32>),
 ) -> Explanation {
     found(None);
-    let &Violation { calls, explained, cost, .. } = violation;
+    let &Violation { key, calls, explained, cost } = violation;
     let left = Budget { states: MAX_STATES + 4 * cost.states + 32 * calls.len() as u64, ..cost };
     let mut trial = Trial { history, memory, verdict: cost.states, left };
     let mut returns: Vec<u32> = calls.iter().filter_map(Call::returned).collect();
@@ -67,37 +89,43 @@ pub(super) fn explain(
     let culprit = calls.iter().position(|call| call.returned() == Some(returns[first]));
     let culprit = culprit.expect("each return is some call's");
     found(Some(calls[culprit].place));
-    let answers = answers::possible(&calls, culprit, &mut trial);
+    let Answers { possible: answers, all: all_answers } = answers::possible(&calls, culprit, &mut trial);
     let values = of_few_values(&calls, &mut trial);
     let of_values = values.is_some();
     let (mut story, origin) = values.map_or_else(|| minimised(&calls, &mut trial), |story| (story, Origin::Start));
     story.retain(|call| call.invoked != calls[culprit].invoked);
-    Explanation { calls, culprit, explained: first, answers, story, origin, of_values }
+    let story = story.iter().map(|call| call.place).collect();
+    let from = match origin {
+        Origin::Start => None,
+        Origin::Anywhere(from) => Some(from),
+    };
+    Explanation { calls, culprit, answers, key, explained: first, all_answers, story, from, of_values }
 }
 
 impl Explanation {
+    /// Returns the index in the history of [`Counterexample::culprit`].
+    pub fn culprit(&self) -> u32 {
+        self.calls[self.culprit].place
+    }
+
     /// Converts the explanation to the types of the specification.
-    pub(super) fn into_counterexample<S: Spec>(
-        self,
-        violation: &Violation<'_>,
-        history: &Typed<'_, S>,
+    pub(super) fn counterexample<S: Spec>(
+        &self,
+        typed: &Typed<'_, S>,
         survivors: Option<Survivors<S>>,
+        bytes: u64,
     ) -> Counterexample<S> {
-        let operation = |call: &Call| history.operation(*call).clone();
-        Counterexample {
-            key: violation.key,
-            explained: self.explained,
-            culprit: operation(&self.calls[self.culprit]),
-            answers: history.noted(&self.answers.possible),
-            all_answers: self.answers.all,
-            story: self.story.iter().map(operation).collect(),
-            from: match self.origin {
-                Origin::Start => None,
-                Origin::Anywhere(from) => Some(from),
-            },
-            survivors: survivors.and_then(|find| find(&self.calls, self.culprit, history, violation.cost.bytes)),
-            of_values: self.of_values,
+        let (mut answers, mut story) = (Vec::new(), Vec::new());
+        for &number in &self.answers {
+            answers.push(typed.noted(number).clone());
         }
+        for &place in &self.story {
+            story.push(typed.history[place as usize].clone());
+        }
+        let &Explanation { key, explained, all_answers, from, of_values, .. } = self;
+        let culprit = typed.operation(self.calls[self.culprit]).clone();
+        let survivors = survivors.and_then(|find| find(&self.calls, self.culprit, typed, bytes));
+        Counterexample { key, explained, culprit, answers, all_answers, story, from, survivors, of_values }
     }
 }
 
@@ -140,7 +168,7 @@ fn events(calls: &[Call]) -> Vec<(u32, usize)> {
         events.push((call.invoked, at));
         events.extend(call.returned().map(|order| (order, at)));
     }
-    events.sort_unstable();
+    events.packed_sort_by_key(|&(order, _)| order);
     events
 }
 

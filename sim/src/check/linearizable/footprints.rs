@@ -5,11 +5,11 @@
 //! left yet, that a written value is never read, and that two calls are interchangeable.
 
 use super::calls::Call;
-use super::intern::Interner;
 use super::model::Model;
 use super::timeline::Entry;
 use super::typed::ErasedHistory;
 use super::zones::{Judgement, judge};
+use crate::check::intern::Interner;
 
 /// The number of a state.
 pub(super) type Number = u32;

@@ -45,8 +45,8 @@ mod calls;
 mod counterexample;
 mod explain;
 mod footprints;
-mod intern;
 mod memo;
+mod memory;
 mod model;
 mod monitors;
 mod online;
@@ -61,17 +61,16 @@ mod zones;
 
 pub use counterexample::Counterexample;
 pub(crate) use counterexample::describe_operation;
+#[doc(hidden)]
+pub use explain::{Conclusion, Explanation};
 pub use online::{Configuration, Online, OnlineVerdict};
 pub use shares::{ParallelCheck, PartialResult};
 
 use calls::{Call, Object, Split};
 use explain::{Survivors, Violation, explain, survivors};
-use footprints::ByFootprint;
-use model::BySpec;
-use search::{Decision, search};
-use stacks::Stacks;
+use memory::Memory;
+use search::Decision;
 use typed::{ErasedHistory, Typed};
-use zones::Judgement;
 
 /// Limits on the cost of a check.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -199,16 +198,31 @@ fn conclude<S: Spec>(
     survivors: Option<Survivors<S>>,
     found: &mut dyn FnMut(Option<u32>),
 ) -> Linearizability<S> {
-    let mut keys = Keys::new(split, budget, known);
-    match keys.decide_all(history, &mut |_, _| {}) {
-        Ok(states) => Linearizability::Linearizable { states },
-        Err(Stop::Undecided(Undecided { key, reason, explained })) => {
+    match conclude_erased(history, split, budget, known, found) {
+        Conclusion::Linearizable { states } => Linearizability::Linearizable { states },
+        Conclusion::Inconclusive(Undecided { key, reason, explained }) => {
             Linearizability::Inconclusive { key, reason, explained }
         }
+        Conclusion::Violation(explanation) => {
+            Linearizability::Violation(Box::new(explanation.counterexample(history, survivors, budget.bytes)))
+        }
+    }
+}
+
+fn conclude_erased(
+    history: &mut dyn ErasedHistory,
+    split: &Split,
+    budget: Budget,
+    known: Vec<Option<u64>>,
+    found: &mut dyn FnMut(Option<u32>),
+) -> Conclusion {
+    let mut keys = Keys::new(split, budget, known);
+    match keys.decide_all(history, &mut |_, _| {}) {
+        Ok(states) => Conclusion::Linearizable { states },
+        Err(Stop::Undecided(undecided)) => Conclusion::Inconclusive(undecided),
         Err(Stop::Violation { key, explained, cost }) => {
             let violation = Violation { key, calls: &keys.calls, explained, cost };
-            let explanation = explain(&violation, history, &mut keys.memory, found);
-            Linearizability::Violation(Box::new(explanation.into_counterexample(&violation, history, survivors)))
+            Conclusion::Violation(explain(&violation, history, &mut keys.memory, found))
         }
     }
 }
@@ -326,102 +340,5 @@ impl BudgetShare {
             BudgetShare::Short => Budget { states: left.states.min(32 * calls as u64 + 1_000), ..left },
             BudgetShare::Long => left,
         }
-    }
-}
-
-/// The memory of searches, reused from one to the next.
-struct Memory {
-    by_footprint: Stacks,
-    by_spec: Stacks,
-    /// A few calls that contradict each other by themselves, if the last violation was found that
-    /// way.
-    conflict: Vec<u32>,
-    /// The source of the last linearization.
-    last: LinearizationSource,
-}
-
-/// The source of a linearization.
-enum LinearizationSource {
-    /// The zones, a monitor, or the path for sparse calls. This is the linearization.
-    Judged(Vec<u32>),
-    ByFootprint,
-    BySpec,
-}
-
-impl Memory {
-    fn new() -> Memory {
-        Memory {
-            by_footprint: Stacks::new(),
-            by_spec: Stacks::new(),
-            conflict: Vec::new(),
-            last: LinearizationSource::BySpec,
-        }
-    }
-
-    /// Does the same as [`decide`](Self::decide), sooner if calls are linearizable and seldom
-    /// overlap.
-    fn verdict(&mut self, history: &mut dyn ErasedHistory, calls: &[Call], budget: &mut Budget) -> Decision {
-        let Some(order) = sparse::linearization(history, calls) else { return self.decide(history, calls, budget) };
-        self.last = LinearizationSource::Judged(order);
-        Decision::Linearizable
-    }
-
-    /// Decides whether calls on one object, in the order of their invocations, are linearizable.
-    fn decide(&mut self, history: &mut dyn ErasedHistory, calls: &[Call], budget: &mut Budget) -> Decision {
-        self.conflict.clear();
-        let by_footprint = ByFootprint::new(history, calls);
-        let judgement = match &by_footprint {
-            Some(model) => model.judge(),
-            None => monitors::judge(history, calls).unwrap_or(Judgement::Unclear),
-        };
-        match (judgement, by_footprint) {
-            (Judgement::Order(order), _) => {
-                self.last = LinearizationSource::Judged(order);
-                Decision::Linearizable
-            }
-            (Judgement::Conflict(conflict), _) => {
-                self.conflict = conflict;
-                Decision::Violation { explained: 0 }
-            }
-            (Judgement::Unclear, Some(mut model)) => {
-                self.last = LinearizationSource::ByFootprint;
-                model.prepare();
-                search(&mut model, calls, &mut self.by_footprint, budget)
-            }
-            (Judgement::Unclear, None) => {
-                self.last = LinearizationSource::BySpec;
-                search(&mut BySpec::new(history, calls), calls, &mut self.by_spec, budget)
-            }
-        }
-    }
-
-    /// Returns the linearization that was found last, of calls on one object.
-    fn order(&mut self) -> Vec<u32> {
-        match &mut self.last {
-            LinearizationSource::Judged(order) => std::mem::take(order),
-            LinearizationSource::ByFootprint => self.by_footprint.linearized(),
-            LinearizationSource::BySpec => self.by_spec.linearized(),
-        }
-    }
-
-    /// Decides whether calls can have found the object in some state. If too little is known of its
-    /// states, the answer is yes.
-    fn decide_from_anywhere(
-        &mut self,
-        history: &mut dyn ErasedHistory,
-        calls: &[Call],
-        budget: &mut Budget,
-    ) -> Decision {
-        self.conflict.clear();
-        let Some(model) = ByFootprint::new(history, calls) else { return Decision::Linearizable };
-        for origin in model.origins() {
-            let mut model = model.clone();
-            model.begin_in(origin);
-            let decision = search(&mut model, calls, &mut self.by_footprint, budget);
-            if !matches!(decision, Decision::Violation { .. }) {
-                return decision;
-            }
-        }
-        Decision::Violation { explained: 0 }
     }
 }

@@ -4,6 +4,7 @@
 use super::calls::Call;
 use super::timeline::Entry;
 use super::typed::ErasedHistory;
+use crate::check::packed::PackedSort;
 
 /// An object and the calls on it. A call is named by its index in the list that the model was
 /// created from.
@@ -103,7 +104,7 @@ impl Model for BySpec<'_> {
     fn begin(&mut self) -> bool {
         let returning = (0..).zip(self.calls).filter_map(|(at, call)| Some((call.returned()?, at)));
         let mut returns: Vec<(u32, u32)> = returning.collect();
-        returns.sort_unstable();
+        returns.packed_sort_by_key(|&(order, _)| order);
         // The search would find this out as well, but perhaps only after trying every way in which
         // calls of unknown outcome can lead there.
         if self.object.goes_back(self.calls, &returns) {

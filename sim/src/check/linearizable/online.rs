@@ -15,6 +15,7 @@
 use std::collections::BTreeMap;
 
 use super::owned::owned_bytes;
+use crate::check::packed::PackedSort;
 use crate::digest::digest_of;
 use crate::id::Key;
 use crate::sorted::Map;
@@ -242,7 +243,7 @@ impl<S: Spec> Object<S> {
         // Configurations that have used fewer calls come first, so no kept configuration can do
         // more than one before it.
         let mut order: Vec<(usize, usize)> = after.iter().map(|after| after.done.len()).zip(0..).collect();
-        order.sort_unstable();
+        order.packed_sort_by_key(|&(done, _)| done as u64);
         let mut kept = Known::new();
         for (_, place) in order {
             kept.add(&after[place]);

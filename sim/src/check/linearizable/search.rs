@@ -16,6 +16,7 @@ use super::model::Model;
 use super::stacks::{Frame, Move, Queue, Stacks, reserve, reserve_each};
 use super::timeline::{Entry, Exit};
 use super::{Budget, Reason};
+use crate::check::packed::PackedSort;
 
 /// The result of a search.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -269,7 +270,7 @@ impl<M: Model> Search<'_, M> {
             .filter(|&call| !self.model.is_useless(call))
             .map(|call| (self.model.class(call), call))
             .collect();
-        open.sort_unstable();
+        open.packed_sort_by_key(|&entry| entry);
         for of_class in open.chunk_by(|(class, _), (other, _)| class == other) {
             let calls = of_class.iter().map(|&(_, call)| call).collect();
             queues.push(Queue { class: of_class[0].0, calls, used: 0 });

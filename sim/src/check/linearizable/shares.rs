@@ -8,7 +8,7 @@ use super::calls::{Object, Split};
 use super::explain::survivors;
 use super::search::Decision;
 use super::typed::{ErasedHistory, Typed};
-use super::{Budget, BudgetShare, Linearizability, Memory, conclude};
+use super::{Budget, BudgetShare, Conclusion, Linearizability, Memory, conclude, conclude_erased};
 use crate::history::Operation;
 use crate::spec::Spec;
 
@@ -79,7 +79,7 @@ impl<'h, S: Spec> ParallelCheck<'h, S> {
             &mut Typed::new(self.history),
             &self.split,
             self.budget,
-            self.known(seen),
+            self.split.known(seen),
             Some(survivors),
             &mut |_| {},
         )
@@ -97,17 +97,26 @@ impl<'h, S: Spec> ParallelCheck<'h, S> {
         seen: Vec<PartialResult>,
         found: &mut dyn FnMut(Option<u32>),
     ) -> Linearizability<S> {
-        conclude(&mut Typed::new(self.history), &self.split, self.budget, self.known(seen), None, found)
+        conclude(&mut Typed::new(self.history), &self.split, self.budget, self.split.known(seen), None, found)
     }
 
-    /// Returns for each object the number of states that its linearization takes, if some thread
-    /// has found it.
-    fn known(&self, seen: Vec<PartialResult>) -> Vec<Option<u64>> {
-        let mut known = vec![None; self.split.objects().len()];
-        for PartialResult { begin, states } in seen {
-            known[begin..begin + states.len()].copy_from_slice(&states);
+    /// Like [`judge_with_progress`](Self::judge_with_progress), but identifies operations by index
+    /// and passes each possible result of the culprit to `answer`. This instantiates the least code.
+    #[doc(hidden)]
+    pub fn judge_erased(
+        &self,
+        seen: Vec<PartialResult>,
+        found: &mut dyn FnMut(Option<u32>),
+        answer: &mut dyn FnMut(&S::Ret),
+    ) -> Conclusion {
+        let mut history = Typed::new(self.history);
+        let conclusion = conclude_erased(&mut history, &self.split, self.budget, self.split.known(seen), found);
+        if let Conclusion::Violation(explanation) = &conclusion {
+            for &number in &explanation.answers {
+                answer(history.noted(number));
+            }
         }
-        known
+        conclusion
     }
 }
 
@@ -131,6 +140,16 @@ fn look(history: &mut dyn ErasedHistory, split: &Split, objects: Range<usize>, a
 }
 
 impl Split {
+    /// Returns for each object the number of states that its linearization takes, if some thread
+    /// has found it.
+    fn known(&self, seen: Vec<PartialResult>) -> Vec<Option<u64>> {
+        let mut known = vec![None; self.objects().len()];
+        for PartialResult { begin, states } in seen {
+            known[begin..begin + states.len()].copy_from_slice(&states);
+        }
+        known
+    }
+
     /// Divides the objects into this many shares, as evenly as possible. Returns where each begins,
     /// and where the last one ends.
     fn bounds(&self, count: usize) -> Vec<usize> {

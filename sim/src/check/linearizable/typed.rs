@@ -3,8 +3,8 @@
 
 use super::calls::{AssumedOutcome, Call};
 use super::footprints::{ANY, CallEffect, CallKind, Footprints};
-use super::intern::Interner;
 use super::owned::owned_bytes;
+use crate::check::intern::{Index, Interner};
 use crate::digest::digest_of;
 use crate::history::{Operation, Outcome};
 use crate::id::Key;
@@ -19,9 +19,6 @@ pub(super) trait ErasedHistory {
     /// Returns the key that an operation is about.
     fn key(&self, place: u32) -> Key;
 
-    /// Returns the key of each operation.
-    fn keys(&self) -> Vec<Key>;
-
     /// Returns the part of its key that an operation is about, if it is about one only.
     fn part(&self, place: u32) -> Option<u64>;
 
@@ -35,12 +32,14 @@ pub(super) trait ErasedHistory {
     /// Returns the footprints of calls, if each has one.
     fn footprints(&self, calls: &[Call]) -> Option<Footprints>;
 
-    /// Returns the effects of calls on a buffer, if they are all on one kind of buffer.
-    fn passages(&self, calls: &[Call]) -> Option<(Discipline, Vec<Passage>)>;
+    /// Returns the effect of a call on a buffer, if its object is one.
+    fn passage(&self, call: Call) -> Option<(Discipline, Passage)>;
 
-    /// Returns the classes of calls, as numbers, and the number of classes. Calls of one class are
-    /// interchangeable.
-    fn classes(&self, calls: &[Call]) -> (Vec<u32>, usize);
+    /// Returns a digest of a call's operation and result.
+    fn call_digest(&self, call: Call) -> u64;
+
+    /// Returns whether two calls have equal operations and results.
+    fn are_equal(&self, one: Call, other: Call) -> bool;
 
     /// Returns whether a call hides the state before it.
     fn overwrites(&self, call: Call) -> bool;
@@ -103,9 +102,42 @@ pub(super) trait ErasedHistory {
     fn note_probed(&mut self) -> bool;
 }
 
-/// A history of `S`.
+impl dyn ErasedHistory + '_ {
+    /// Returns the effects of calls on a buffer, if they are all on one kind of buffer.
+    pub(super) fn passages(&self, calls: &[Call]) -> Option<(Discipline, Vec<Passage>)> {
+        let (discipline, _) = self.passage(*calls.first()?)?;
+        let mut passages = Vec::with_capacity(calls.len());
+        for &call in calls {
+            let (_, passage) = self.passage(call).filter(|(other, _)| *other == discipline && !call.is_probe())?;
+            passages.push(passage);
+        }
+        Some((discipline, passages))
+    }
+
+    /// Returns the classes of calls, as numbers, and the number of classes. Calls of one class are
+    /// interchangeable.
+    pub(super) fn classes(&self, calls: &[Call]) -> (Vec<u32>, usize) {
+        let mut index = Index::with_capacity(calls.len());
+        let mut firsts: Vec<Call> = Vec::with_capacity(calls.len());
+        let mut classes = Vec::with_capacity(calls.len());
+        for &call in calls {
+            // A probe may not have the results of others, so no open call is interchangeable with
+            // it.
+            let is_alike = |first: Call| first.is_probe() == call.is_probe() && self.are_equal(first, call);
+            let class = index.number(self.call_digest(call), &|class| is_alike(firsts[class]));
+            if class == firsts.len() {
+                firsts.push(call);
+            }
+            classes.push(class as u32);
+        }
+        (classes, firsts.len())
+    }
+}
+
+/// A history of `S`. Its methods are compiled for each specification, so they use plain loops: each
+/// iterator adapter would be instantiated too.
 pub(super) struct Typed<'h, S: Spec> {
-    history: &'h [Operation<S>],
+    pub(super) history: &'h [Operation<S>],
     state: S::State,
     saved: Vec<S::State>,
     answers: Vec<S::Ret>,
@@ -117,9 +149,9 @@ impl<'h, S: Spec> Typed<'h, S> {
         Typed { history, state: S::State::default(), saved: Vec::new(), answers: Vec::new(), probed: None }
     }
 
-    /// Returns the noted results with these numbers.
-    pub(super) fn noted(&self, numbers: &[u32]) -> Vec<S::Ret> {
-        numbers.iter().map(|&number| self.answers[number as usize].clone()).collect()
+    /// Returns the noted result with this number.
+    pub(super) fn noted(&self, number: u32) -> &S::Ret {
+        &self.answers[number as usize]
     }
 
     pub(super) fn operation(&self, call: Call) -> &'h Operation<S> {
@@ -187,6 +219,7 @@ impl<'h, S: Spec> Typed<'h, S> {
         })
     }
 
+    #[inline(never)]
     fn note(&mut self, call: Call, mut state: S::State) {
         let answer = S::apply(&mut state, &self.operation(call).op);
         if self.ret(call) != Some(&answer) && !self.answers.contains(&answer) {
@@ -202,10 +235,6 @@ impl<S: Spec> ErasedHistory for Typed<'_, S> {
 
     fn key(&self, place: u32) -> Key {
         S::key(&self.history[place as usize].op)
-    }
-
-    fn keys(&self) -> Vec<Key> {
-        self.history.iter().map(|operation| S::key(&operation.op)).collect()
     }
 
     fn part(&self, place: u32) -> Option<u64> {
@@ -225,7 +254,11 @@ impl<S: Spec> ErasedHistory for Typed<'_, S> {
     }
 
     fn add_calls(&self, places: &[u32], calls: &mut Vec<Call>) {
-        calls.extend(places.iter().filter_map(|&place| self.call(place)));
+        for &place in places {
+            if let Some(call) = self.call(place) {
+                calls.push(call);
+            }
+        }
     }
 
     fn footprints(&self, calls: &[Call]) -> Option<Footprints> {
@@ -238,35 +271,19 @@ impl<S: Spec> ErasedHistory for Typed<'_, S> {
         Some(Footprints { effects, initial, states: states.values().len() })
     }
 
-    fn passages(&self, calls: &[Call]) -> Option<(Discipline, Vec<Passage>)> {
-        let passage = |call: &Call| match self.footprint(*call) {
-            Footprint::Passes(discipline, passage) if !matches!(call.assumed, AssumedOutcome::Probe(_)) => {
-                Some((discipline, passage))
-            }
+    fn passage(&self, call: Call) -> Option<(Discipline, Passage)> {
+        match self.footprint(call) {
+            Footprint::Passes(discipline, passage) => Some((discipline, passage)),
             _ => None,
-        };
-        let (discipline, _) = passage(calls.first()?)?;
-        let mut passages = Vec::with_capacity(calls.len());
-        for call in calls {
-            let (other, passage) = passage(call)?;
-            if other != discipline {
-                return None;
-            }
-            passages.push(passage);
         }
-        Some((discipline, passages))
     }
 
-    fn classes(&self, calls: &[Call]) -> (Vec<u32>, usize) {
-        let mut kinds = Interner::new(calls.len());
-        let mut classes = Vec::with_capacity(calls.len());
-        for &call in calls {
-            // A probe may not have the results of others, so no open call is interchangeable with
-            // it.
-            let probes = matches!(call.assumed, AssumedOutcome::Probe(_));
-            classes.push(kinds.number((&self.operation(call).op, self.ret(call), probes)));
-        }
-        (classes, kinds.values().len())
+    fn call_digest(&self, call: Call) -> u64 {
+        digest_of(&(&self.operation(call).op, self.ret(call)))
+    }
+
+    fn are_equal(&self, one: Call, other: Call) -> bool {
+        self.operation(one).op == self.operation(other).op && self.ret(one) == self.ret(other)
     }
 
     fn overwrites(&self, call: Call) -> bool {
@@ -274,11 +291,16 @@ impl<S: Spec> ErasedHistory for Typed<'_, S> {
     }
 
     fn goes_back(&self, calls: &[Call], returns: &[(u32, u32)]) -> bool {
-        let mut returned = returns.iter().peekable();
+        let mut returns = returns;
         let mut left: Option<S::State> = None;
         for &call in calls {
-            while let Some((_, before)) = returned.next_if(|(order, _)| *order < call.invoked) {
-                left = self.left_by(calls[*before as usize]).or_else(|| left.take());
+            while let [(order, before), later @ ..] = returns
+                && *order < call.invoked
+            {
+                returns = later;
+                if let Some(state) = self.left_by(calls[*before as usize]) {
+                    left = Some(state);
+                }
             }
             if let (Some(left), Some(ret)) = (&left, self.ret(call))
                 && S::too_late(left, &self.operation(call).op, ret)
@@ -313,16 +335,21 @@ impl<S: Spec> ErasedHistory for Typed<'_, S> {
     fn is_too_late(&self, calls: &[Call], asked: &[u32]) -> bool {
         // Nothing here can panic, so the compiler removes it for specifications that never return
         // `true`.
-        let mut asked = asked.iter().filter_map(|&call| calls.get(call as usize));
-        asked.any(|call| match (call.assumed, self.history.get(call.place as usize)) {
-            (AssumedOutcome::Returned(_), Some(Operation { op, outcome: Outcome::Ok { ret, .. }, .. })) => {
-                S::too_late(&self.state, op, ret)
+        for &call in asked {
+            let Some(call) = calls.get(call as usize) else { continue };
+            let Some(Operation { op, outcome, .. }) = self.history.get(call.place as usize) else { continue };
+            let ret = match (call.assumed, outcome) {
+                (AssumedOutcome::Returned(_), Outcome::Ok { ret, .. }) => Some(ret),
+                (AssumedOutcome::Tried(_, answer), _) => self.answers.get(answer as usize),
+                _ => None,
+            };
+            if let Some(ret) = ret
+                && S::too_late(&self.state, op, ret)
+            {
+                return true;
             }
-            (AssumedOutcome::Tried(_, answer), Some(Operation { op, .. })) => {
-                self.answers.get(answer as usize).is_some_and(|ret| S::too_late(&self.state, op, ret))
-            }
-            _ => false,
-        })
+        }
+        false
     }
 
     fn save(&mut self) {
@@ -387,9 +414,8 @@ impl<S: Spec> ErasedHistory for Typed<'_, S> {
     }
 
     fn note_probed(&mut self) -> bool {
-        let probed = self.probed.take();
-        let is_known = probed.is_some();
-        self.answers.extend(probed);
-        is_known
+        let Some(probed) = self.probed.take() else { return false };
+        self.answers.push(probed);
+        true
     }
 }

@@ -23,6 +23,7 @@
 //! rest.
 
 use super::footprints::{CallEffect, CallKind, Number};
+use crate::check::packed::PackedSort;
 
 mod misses;
 
@@ -310,7 +311,7 @@ impl Zones<'_> {
     /// lies where the object must have that value.
     fn compare(&self, blocks: &[Block]) -> Result<(), Conflict> {
         let mut forward: Vec<&Block> = blocks.iter().filter(|block| block.f < block.s).collect();
-        forward.sort_unstable_by_key(|block| block.f.order);
+        forward.packed_sort_by_key(|block| block.f.order);
         if let Some(pair) = forward.windows(2).find(|pair| pair[1].f < pair[0].s) {
             return Err(self.both(pair[0], pair[1]));
         }
@@ -374,7 +375,7 @@ impl Zones<'_> {
 
     /// Returns all calls that took effect, block by block.
     fn order(&self, mut blocks: Vec<Block>) -> Vec<u32> {
-        blocks.sort_unstable_by_key(|block| block.f.order.max(block.s.order));
+        blocks.packed_sort_by_key(|block| block.f.order.max(block.s.order));
         let mut ends = vec![0_usize; self.values.len() + 1];
         let readers =
             || (0_u32..).zip(self.effects).filter(|(_, effect)| effect.kind == CallKind::Finds && !effect.makes());

@@ -9,6 +9,8 @@ use std::collections::BinaryHeap;
 
 use batsat::Lit;
 
+use crate::check::packed::PackedSort;
+
 /// An edge to a node, with the choice that it follows from. `None` for what is known.
 type Edge = (u32, Option<Lit>);
 
@@ -130,15 +132,15 @@ impl Acyclic {
             choices.extend(by);
             node = before;
         }
-        choices.sort_unstable_by_key(|choice| choice.idx());
+        choices.packed_sort_by_key(|choice| choice.idx());
         choices.dedup();
         choices
     }
 
     /// Puts some nodes before others, in the places that they have together.
     fn reorder(&mut self, mut earlier: Vec<u32>, mut later: Vec<u32>) {
-        earlier.sort_unstable_by_key(|node| self.place(*node));
-        later.sort_unstable_by_key(|node| self.place(*node));
+        earlier.packed_sort_by_key(|node| self.place(*node));
+        later.packed_sort_by_key(|node| self.place(*node));
         earlier.append(&mut later);
         let mut places: Vec<u32> = earlier.iter().map(|node| self.place(*node)).collect();
         places.sort_unstable();

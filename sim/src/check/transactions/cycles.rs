@@ -10,7 +10,7 @@
 //!
 //! Everything is linear in the graph, which is linear in the history.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use petgraph::algo::kosaraju_scc;
 use petgraph::graph::{DiGraph, EdgeIndex, NodeIndex};
@@ -19,6 +19,7 @@ use petgraph::visit::EdgeRef;
 use super::anomaly::{Anomaly, Scope, Shape};
 use super::graph::{Graph, Kind, Link, number};
 use super::search::{self, Times};
+use crate::check::intern::Table;
 
 #[cfg(test)]
 mod tests;
@@ -72,8 +73,8 @@ impl Class {
 
 /// Calls `found` with cycles, each without a repeated transaction: at least one for every level
 /// that forbids any, and small ones of each name.
-pub(super) fn cycles(graph: &Graph, times: &Times, mut found: impl FnMut(Anomaly, Vec<Link>)) {
-    if graph.components(|_| true).iter().all(|&component| component == 0) {
+pub(super) fn cycles(graph: &Graph, times: &Times, found: &mut dyn FnMut(Anomaly, Vec<Link>)) {
+    if graph.is_acyclic() {
         return;
     }
     let mut tell = |walk: Vec<Link>| simple(walk).into_iter().for_each(|cycle| found(name(&cycle), cycle));
@@ -161,23 +162,23 @@ impl Components {
 
 /// Returns a shortest path from a node of some component back to it, within that component.
 fn round(graph: &DiGraph<(), EdgeIndex>, component: &[u32], start: NodeIndex) -> Vec<EdgeIndex> {
-    let mut came: BTreeMap<NodeIndex, EdgeIndex> = BTreeMap::new();
+    let mut came: Vec<Option<EdgeIndex>> = vec![None; graph.node_count()];
     let mut queue = VecDeque::from([start]);
     while let Some(node) = queue.pop_front() {
         for edge in graph.edges(node).filter(|edge| component[edge.target().index()] == component[start.index()]) {
-            came.entry(edge.target()).or_insert_with(|| {
+            came[edge.target().index()].get_or_insert_with(|| {
                 queue.push_back(edge.target());
                 edge.id()
             });
         }
-        if came.contains_key(&start) {
+        if came[start.index()].is_some() {
             break;
         }
     }
     let mut path = Vec::new();
     let mut node = start;
     while path.is_empty() || node != start {
-        let edge = came[&node];
+        let edge = came[node.index()].expect("the node was reached");
         path.push(graph[edge]);
         node = graph.edge_endpoints(edge).expect("the edge is of this graph").0;
     }
@@ -192,14 +193,14 @@ fn round(graph: &DiGraph<(), EdgeIndex>, component: &[u32], start: NodeIndex) ->
 fn simple(walk: Vec<Link>) -> Vec<Vec<Link>> {
     let mut cycles = Vec::new();
     let mut open: Vec<Link> = Vec::new();
-    let mut places: BTreeMap<u32, usize> = BTreeMap::new();
+    let mut places: Table<u64, Option<usize>> = Table::default();
     for link in walk {
-        places.insert(link.from, open.len());
+        *places.at(link.from.into()) = Some(open.len());
         open.push(link);
-        if let Some(&place) = places.get(&link.to) {
+        if let Some(place) = *places.at(link.to.into()) {
             let cycle = open.split_off(place);
             for link in &cycle {
-                places.remove(&link.from);
+                *places.at(link.from.into()) = None;
             }
             cycles.push(cycle);
         }

@@ -1,7 +1,7 @@
 //! Evidence for dependencies, looked up when a cycle is reported.
 
 use super::graph::{Edge, Kind, Link};
-use super::history::{ListOp, Op, RegisterOp, TransactionId};
+use super::history::{Key, ListOp, Op, RegisterOp, TransactionId, Value};
 use super::keys::Ground;
 use super::lists::List;
 use super::prepare::{Prepared, Version};
@@ -16,15 +16,39 @@ pub(super) trait Keys<O> {
     /// Returns the content of a version.
     fn version(&self, key: u32, version: u32) -> Seen;
     /// Returns the value that created a version, which is not the initial one.
-    fn made(&self, key: u32, version: u32) -> super::history::Value;
+    fn made(&self, key: u32, version: u32) -> Value;
     /// Returns the versions of each key whose order is open.
     fn open(&self) -> Vec<(u32, Vec<Version>)>;
     /// Returns how it is known that one version comes before another.
     fn basis(&self, prepared: &Prepared<'_, O>, key: u32, from: u32, to: u32) -> Basis;
 }
 
-/// Returns a cycle with its evidence.
-pub(super) fn explain<O: Op>(prepared: &Prepared<'_, O>, keys: &impl Keys<O>, cycle: &[Link]) -> Vec<Step> {
+/// A history and its [`Keys`] without the type of operations, so that reporting is compiled once.
+pub(super) trait Facts {
+    /// See [`Keys::open`].
+    fn open(&self) -> Vec<(u32, Vec<Version>)>;
+    /// Returns a key's name and the values that created two of its versions.
+    fn values(&self, key: u32, earlier: u32, later: u32) -> (Key, Value, Value);
+    /// Returns a cycle with its evidence.
+    fn explain(&self, cycle: &[Link]) -> Vec<Step>;
+}
+
+impl<O: Op, K: Keys<O>> Facts for (&Prepared<'_, O>, &K) {
+    fn open(&self) -> Vec<(u32, Vec<Version>)> {
+        self.1.open()
+    }
+
+    fn values(&self, key: u32, earlier: u32, later: u32) -> (Key, Value, Value) {
+        let (prepared, keys) = self;
+        (prepared.name(key), keys.made(key, earlier), keys.made(key, later))
+    }
+
+    fn explain(&self, cycle: &[Link]) -> Vec<Step> {
+        explain(self.0, self.1, cycle)
+    }
+}
+
+fn explain<O: Op>(prepared: &Prepared<'_, O>, keys: &impl Keys<O>, cycle: &[Link]) -> Vec<Step> {
     let id = |transaction: u32| prepared.history[transaction as usize].id;
     let step = |link: &Link| Step { from: id(link.from), to: id(link.to), why: why(prepared, keys, link) };
     cycle.iter().map(step).collect()
@@ -77,7 +101,7 @@ impl Keys<ListOp> for Vec<List<'_>> {
         Seen::end(&self[key as usize].longest[..version as usize])
     }
 
-    fn made(&self, key: u32, version: u32) -> super::history::Value {
+    fn made(&self, key: u32, version: u32) -> Value {
         self[key as usize].order[version as usize - 1].value
     }
 
@@ -109,7 +133,7 @@ impl Keys<RegisterOp> for Vec<Register> {
         Seen::Register(self[key as usize].value(version))
     }
 
-    fn made(&self, key: u32, version: u32) -> super::history::Value {
+    fn made(&self, key: u32, version: u32) -> Value {
         self[key as usize].versions[version as usize - 1].0
     }
 

@@ -164,6 +164,27 @@ impl Graph {
         number(&kosaraju_scc(&filtered), self.graph.node_count())
     }
 
+    /// Returns whether there is no cycle, by Kahn's algorithm. This is the common case, and
+    /// [`components`](Self::components) would allocate for each node.
+    pub(super) fn is_acyclic(&self) -> bool {
+        let mut incoming = vec![0_u32; self.graph.node_count()];
+        for edge in self.graph.raw_edges() {
+            incoming[edge.target().index()] += 1;
+        }
+        let mut ready: Vec<NodeIndex> = self.graph.node_indices().filter(|node| incoming[node.index()] == 0).collect();
+        let mut remaining = incoming.len();
+        while let Some(node) = ready.pop() {
+            remaining -= 1;
+            for next in self.graph.neighbors(node) {
+                incoming[next.index()] -= 1;
+                if incoming[next.index()] == 0 {
+                    ready.push(next);
+                }
+            }
+        }
+        remaining == 0
+    }
+
     /// Returns the dependencies along a path of edges that begins and ends at transactions.
     pub(super) fn links(&self, path: &[EdgeIndex]) -> Vec<Link> {
         let mut links: Vec<Link> = Vec::new();

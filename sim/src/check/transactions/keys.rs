@@ -18,6 +18,8 @@ use super::error::{Assumption, Error};
 use super::graph::number;
 use super::history::{Process, RegisterOp};
 use super::prepare::Prepared;
+use crate::check::packed::PackedSort;
+use crate::sort::CompactSort;
 
 /// Maximum number of next versions to keep for a version, if many were written concurrently. More
 /// would only add material for cycles.
@@ -121,7 +123,7 @@ fn linearizable(spans: &[Span], orders: &mut Vec<Order>) -> Result<(), (u32, u32
     }
     let spans = &spans[1..];
     let mut by_done: Vec<Span> = spans.to_vec();
-    by_done.sort_unstable_by_key(|span| (span.first_done, span.version));
+    by_done.packed_sort_by_key(|span| (span.first_done, span.version));
     let latest = two_best(&by_done, |span| span.last_asked);
     for span in spans {
         let earlier = by_done.partition_point(|other| other.first_done < span.last_asked);
@@ -132,7 +134,7 @@ fn linearizable(spans: &[Span], orders: &mut Vec<Order>) -> Result<(), (u32, u32
         }
     }
     let mut by_asked: Vec<Span> = spans.to_vec();
-    by_asked.sort_unstable_by_key(|span| (Reverse(span.last_asked), span.version));
+    by_asked.packed_sort_by_key(|span| (!span.last_asked, span.version));
     let soonest = two_best(&by_asked, |span| Reverse(span.first_done));
     for span in spans {
         let later = by_asked.partition_point(|other| other.last_asked > span.first_done);
@@ -180,7 +182,7 @@ fn sequential(
         (transaction.process, transaction.invoked, access.writes, access.version)
     };
     let mut accesses = accesses.to_vec();
-    accesses.sort_unstable_by_key(whose);
+    accesses.compact_sort_by_key(whose);
     let mut found: Vec<Order> = Vec::new();
     let mut last: Option<(Process, [Access; 2])> = None;
     for own in accesses.chunk_by(|one, other| one.transaction == other.transaction) {

@@ -8,14 +8,14 @@
 //! - Every list is compared with the longest of its key, as slices. So everything is linear in the
 //!   length of what was read, apart from the logarithm of sorted tables.
 
-use std::collections::BTreeMap;
-
 use super::anomaly::Anomaly;
 use super::graph::{Edge, Graph, Kind};
 use super::history::{ListOp, Value};
 use super::lists_alone;
 use super::prepare::{Fate, Prepared, Write};
 use super::report::{Evidence, Fault, Findings, Seen};
+use crate::check::intern::Table;
+use crate::check::packed::PackedSort;
 
 /// Everything known about one list.
 #[derive(Clone, Default)]
@@ -129,16 +129,16 @@ fn observe<'h>(
 
 /// Checks each element of a list. Returns whether the appends can have had this order.
 fn examine(prepared: &Prepared<'_, ListOp>, of: &DivergentList<'_>, findings: &mut Findings) -> bool {
-    let mut sorted = of.list.to_vec();
+    let mut sorted: Vec<u64> = of.list.iter().map(|value| value.0).collect();
     sorted.sort_unstable();
     if let Some(twice) = sorted.windows(2).find(|pair| pair[0] == pair[1]) {
-        let place = of.list.iter().position(|value| *value == twice[0]).unwrap_or_default();
-        findings.add(Anomaly::DuplicateAppend, || of.fault(prepared, place, Fault::Twice(twice[0])));
+        let place = of.list.iter().position(|value| value.0 == twice[0]).unwrap_or_default();
+        findings.add(Anomaly::DuplicateAppend, || of.fault(prepared, place, Fault::Twice(Value(twice[0]))));
         return false;
     }
     let mut in_turn = true;
     let mut aborted: Option<(u32, Value)> = None;
-    let mut turns: BTreeMap<u32, u32> = BTreeMap::new();
+    let mut turns: Table<u64, u32> = Table::default();
     for (place, &value) in of.list.iter().enumerate() {
         let Some(write) = prepared.write(of.key, value) else {
             findings.add(Anomaly::GarbageRead, || of.fault(prepared, place, Fault::Garbage(value)));
@@ -157,7 +157,7 @@ fn examine(prepared: &Prepared<'_, ListOp>, of: &DivergentList<'_>, findings: &m
         }
         // Most transactions append once to a key, so their appends cannot be out of order.
         if write.nth > 0 || !write.last {
-            let turn = turns.entry(writer).or_default();
+            let turn = turns.at(writer.into());
             if *turn != write.nth {
                 let fault = Fault::OutOfTurn(id(writer), value);
                 findings.add(Anomaly::IncompatibleOrder, || of.fault(prepared, place, fault));
@@ -198,7 +198,7 @@ fn put_in_order(prepared: &mut Prepared<'_, ListOp>, key: u32, list: &mut List<'
             unread.push((write.transaction, write.op, at));
         }
     }
-    unread.sort_unstable();
+    unread.packed_sort_by_key(|&(transaction, op, _)| (transaction, op));
     for (transaction, _, at) in unread {
         let write = &mut prepared.writes()[at];
         list.order.push(Append { value: write.value, writer: Some(transaction) });

@@ -1,14 +1,14 @@
 //! Checks lists one transaction at a time: which transactions it read from, which replaced what it
 //! read, and whether it contradicts itself.
 
-use std::collections::BTreeMap;
-
 use super::anomaly::Anomaly;
 use super::graph::{Edge, Graph, Kind};
 use super::history::{ListOp, Value};
 use super::lists::List;
 use super::prepare::Prepared;
 use super::report::{Evidence, Excerpt, Fault, Findings, Seen};
+use super::scratch::Scratch;
+use crate::check::packed::PackedSort;
 
 /// A transaction's knowledge of a list from its own operations.
 #[derive(Default)]
@@ -42,22 +42,23 @@ pub(super) fn read<'h>(
     findings: &mut Findings,
 ) {
     let mut reading = Reading { prepared, lists, graph, findings, readers: Vec::new(), replaced: Vec::new() };
+    let (mut locals, mut first) = (Scratch::new(lists.len()), Scratch::new(lists.len()));
     for transaction in prepared.committed() {
-        reading.transaction(transaction);
-        reading.future(transaction);
+        reading.transaction(transaction, &mut locals);
+        reading.future(transaction, &mut first);
     }
     reading.unread_appends();
     reading.lost_updates();
 }
 
 impl<'h> Reading<'_, 'h> {
-    fn transaction(&mut self, reader: u32) {
-        let mut locals: BTreeMap<u32, Local<'h>> = BTreeMap::new();
+    fn transaction(&mut self, reader: u32, locals: &mut Scratch<Local<'h>>) {
+        locals.clear();
         for op in &self.prepared.history[reader as usize].ops {
             match op {
                 ListOp::Append { key, value } => {
                     let key = self.prepared.key(*key);
-                    let local = locals.entry(key).or_default();
+                    let local = locals.at(key).get_or_insert_default();
                     if let (Some(version), false) = (local.version, local.appended) {
                         self.replaced.push((key, version, reader));
                     }
@@ -66,7 +67,7 @@ impl<'h> Reading<'_, 'h> {
                 }
                 ListOp::Read { key, list: Some(seen) } => {
                     let key = self.prepared.key(*key);
-                    let local = locals.entry(key).or_default();
+                    let local = locals.at(key).get_or_insert_default();
                     if !local.explains(seen) {
                         let fault = || Fault::Expected(local.expected());
                         self.findings.add(Anomaly::Internal, || fault_of(self.prepared, reader, key, seen, fault()));
@@ -113,21 +114,21 @@ impl<'h> Reading<'_, 'h> {
     }
 
     /// Finds a read that contains an append of its own transaction from later on.
-    fn future(&mut self, reader: u32) {
-        let mut first: BTreeMap<u32, (u32, Value)> = BTreeMap::new();
+    fn future(&mut self, reader: u32, first: &mut Scratch<(u32, Value)>) {
+        first.clear();
         for op in self.prepared.history[reader as usize].ops.iter().rev() {
             match op {
                 ListOp::Append { key, value } => {
                     let key = self.prepared.key(*key);
                     let version = self.prepared.write(key, *value).map_or(0, |write| write.version);
                     if version > 0 {
-                        let least = first.entry(key).or_insert((version, *value));
+                        let least = first.at(key).get_or_insert((version, *value));
                         *least = (*least).min((version, *value));
                     }
                 }
                 ListOp::Read { key, list: Some(seen) } => {
                     let key = self.prepared.key(*key);
-                    if let Some(&(version, value)) = first.get(&key)
+                    if let Some((version, value)) = *first.at(key)
                         && version as usize <= seen.len()
                     {
                         let evidence = || fault_of(self.prepared, reader, key, seen, Fault::Future(value));
@@ -142,7 +143,7 @@ impl<'h> Reading<'_, 'h> {
     /// Adds rw from every transaction that read the whole longest list to every transaction with
     /// appends that were never read.
     fn unread_appends(&mut self) {
-        self.readers.sort_unstable();
+        self.readers.packed_sort_by_key(|&(key, reader, version)| (key, (reader, version)));
         self.readers.dedup();
         for of_key in self.readers.chunk_by(|one, other| one.0 == other.0) {
             let key = of_key[0].0;
@@ -154,7 +155,7 @@ impl<'h> Reading<'_, 'h> {
 
     fn lost_updates(&mut self) {
         self.replaced.retain(|(key, ..)| !self.lists[*key as usize].broken);
-        self.replaced.sort_unstable();
+        self.replaced.packed_sort_by_key(|&(key, length, reader)| (key, (length as u32, reader)));
         let twice = self.replaced.windows(2).find(|pair| (pair[0].0, pair[0].1) == (pair[1].0, pair[1].1));
         let Some(&[(key, version, first), (.., second)]) = twice else { return };
         let id = |transaction: u32| self.prepared.history[transaction as usize].id;

@@ -88,6 +88,7 @@ mod orders;
 mod prepare;
 mod registers;
 mod report;
+mod scratch;
 mod search;
 mod text;
 
@@ -100,9 +101,9 @@ pub use level::Level;
 pub use report::{Ambiguous, Basis, Case, Dependency, Evidence, Excerpt, Fault, Finding, Report, Seen, Step, Verdict};
 pub use text::{Names, Numbers};
 
-use std::collections::BTreeMap;
+use crate::sorted::Map;
 
-use explain::{Keys, explain};
+use explain::{Facts, Keys};
 use graph::{Graph, Kind, Link};
 use history::Op;
 use prepare::{Fate, Prepared, without_ambiguous_keys};
@@ -204,35 +205,46 @@ fn report<O: Op>(
     prepared: &Prepared<'_, O>,
     keys: &impl Keys<O>,
     mut graph: Graph,
-    mut findings: Findings,
-    mut open: Vec<Level>,
+    findings: Findings,
+    open: Vec<Level>,
     left_out: Vec<Ambiguous>,
     so_far: &mut dyn FnMut(&Report),
 ) -> Report {
     graph.timeline(Kind::RealTime, &prepared.timeline());
-    prepared.sessions().iter().for_each(|session| graph.timeline(Kind::Process, session));
+    prepared.sessions(|session| graph.timeline(Kind::Process, session));
     let times = (0..).zip(prepared.history).map(|(at, transaction)| (transaction.invoked, prepared.completed(at)));
-    let mut smallest: BTreeMap<Anomaly, Vec<Link>> = BTreeMap::new();
-    let times = times.collect();
-    cycles::cycles(&graph, &times, |anomaly, cycle| {
-        let best = smallest.entry(anomaly).or_insert_with(|| cycle.clone());
+    let revealed = prepared.history.iter().zip(&prepared.fates).filter(|(_, fate)| **fate == Fate::Revealed);
+    let revealed: Vec<TransactionId> = revealed.map(|(transaction, _)| transaction.id).collect();
+    let known = Report { findings: Vec::new(), open, revealed, left_out };
+    complete(known, &(prepared, keys), &graph, &times.collect(), findings, so_far)
+}
+
+/// Completes a report with the cycles of a graph, and decides its open levels.
+fn complete(
+    known: Report,
+    facts: &dyn Facts,
+    graph: &Graph,
+    times: &search::Times,
+    mut findings: Findings,
+    so_far: &mut dyn FnMut(&Report),
+) -> Report {
+    let Report { mut open, revealed, left_out, .. } = known;
+    let mut smallest: Map<Anomaly, Vec<Link>> = Map::new();
+    cycles::cycles(graph, times, &mut |anomaly, cycle| {
+        let best = smallest.get_or_insert_with(anomaly, || cycle.clone());
         if cycle.len() < best.len() {
             *best = cycle;
         }
     });
     for (anomaly, cycle) in smallest {
-        findings.add(anomaly, || Evidence::Cycle(explain(prepared, keys, &cycle)));
+        findings.add(anomaly, || Evidence::Cycle(facts.explain(&cycle)));
     }
-    let revealed = prepared.history.iter().zip(&prepared.fates).filter(|(_, fate)| **fate == Fate::Revealed);
-    let revealed: Vec<TransactionId> = revealed.map(|(transaction, _)| transaction.id).collect();
     let report = |findings: Findings, open: &[Level]| Report {
         findings: findings.into_vec(),
         open: if left_out.is_empty() { open } else { &Level::ALL }.to_vec(),
         revealed: revealed.clone(),
         left_out: left_out.clone(),
     };
-    orders::decide(prepared, keys, &graph, &times, &mut findings, &mut open, &mut |found, open| {
-        so_far(&report(found, open))
-    });
+    orders::decide(facts, graph, times, &mut findings, &mut open, &mut |found, open| so_far(&report(found, open)));
     report(findings, &open)
 }

@@ -12,7 +12,6 @@
 //!   commit to a snapshot, rw from a snapshot to a commit.
 
 use std::cell::Cell;
-use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use batsat::theory::TheoryArg;
@@ -22,13 +21,15 @@ use petgraph::visit::EdgeRef;
 use super::acyclic::Acyclic;
 use super::anomaly::{Anomaly, Scope};
 use super::cycles::cycles;
-use super::explain::{Keys, explain};
+use super::explain::Facts;
 use super::graph::{Edge, Graph, Kind, Link};
-use super::history::Op;
 use super::level::Level;
-use super::prepare::{Prepared, Version};
+use super::prepare::Version;
 use super::report::{Case, Evidence, Findings};
 use super::search::Times;
+use crate::check::intern::Table;
+use crate::check::packed::PackedSort;
+use crate::sort::CompactSort;
 
 /// Number of edges that a search may look at.
 const MAX_EDGES: u64 = 3_000_000_000;
@@ -59,9 +60,8 @@ pub(super) enum Answer {
 
 /// Decides the levels that are open, the strongest first. Removes each that is proven, and adds the
 /// evidence against each that is violated. Calls `so_far` with both before each search.
-pub(super) fn decide<O: Op>(
-    prepared: &Prepared<'_, O>,
-    known: &impl Keys<O>,
+pub(super) fn decide(
+    known: &dyn Facts,
     graph: &Graph,
     times: &Times,
     findings: &mut Findings,
@@ -87,7 +87,7 @@ pub(super) fn decide<O: Op>(
         match search(graph, times, &keys, level) {
             Answer::Possible => open.retain(|other| *other != level),
             Answer::Impossible(cycles) => {
-                let case = |cycle: &Vec<Choice>| case(prepared, known, graph, times, &keys, cycle, level);
+                let case = |cycle: &Vec<Choice>| case(known, graph, times, &keys, cycle, level);
                 let cases: Vec<Case> = cycles.iter().filter_map(case).collect();
                 // What violates a weaker level says it all.
                 violated.retain(|(stronger, _)| !stronger.implies(level));
@@ -102,9 +102,8 @@ pub(super) fn decide<O: Op>(
 }
 
 /// Returns what follows from some choices: the smallest cycle that the level forbids.
-fn case<O: Op>(
-    prepared: &Prepared<'_, O>,
-    known: &impl Keys<O>,
+fn case(
+    known: &dyn Facts,
     graph: &Graph,
     times: &Times,
     keys: &[(u32, Vec<Version>)],
@@ -119,15 +118,15 @@ fn case<O: Op>(
         let edge = |kind| Edge::data(kind, *key, earlier.version, later.version);
         graph.link(earlier.writer, later.writer, edge(Kind::Ww));
         earlier.readers.iter().for_each(|reader| graph.link(*reader, later.writer, edge(Kind::Rw)));
-        order.push((prepared.name(*key), known.made(*key, earlier.version), known.made(*key, later.version)));
+        order.push(known.values(*key, earlier.version, later.version));
     }
     let mut smallest: Option<Vec<Link>> = None;
-    cycles(&graph, times, |anomaly, cycle| {
+    cycles(&graph, times, &mut |anomaly, cycle| {
         if level.forbids(anomaly) && smallest.as_ref().is_none_or(|known| cycle.len() < known.len()) {
             smallest = Some(cycle);
         }
     });
-    Some(Case { order, cycle: explain(prepared, known, &smallest?) })
+    Some(Case { order, cycle: known.explain(&smallest?) })
 }
 
 /// Searches for an order of the versions of some keys that makes no cycle which the level forbids.
@@ -145,7 +144,7 @@ pub(super) fn search(graph: &Graph, times: &Times, keys: &[(u32, Vec<Version>)],
     let mut solver = Solver::new(options, callbacks);
     let mut orders =
         Orders { moments, keys, graph, choices: Vec::new(), done: 0, levels: Vec::new(), cycles: Vec::new(), visited };
-    let mut known: BTreeSet<Choice> = BTreeSet::new();
+    let mut known: Table<[u32; 3], bool> = Table::default();
     loop {
         let answer = solver.solve_limited_th(&mut orders, &[]);
         if answer == lbool::FALSE {
@@ -162,7 +161,7 @@ pub(super) fn search(graph: &Graph, times: &Times, keys: &[(u32, Vec<Version>)],
         for choice in open {
             let Choice { key, earlier, later } = choice;
             let other = Choice { key, earlier: later, later: earlier };
-            if !known.contains(&other) && known.insert(choice) {
+            if !std::mem::replace(known.at([key, earlier.min(later), earlier.max(later)]), true) {
                 // The solver tries first that a variable is false: that the order is as it was.
                 orders.choices.push(other);
                 solver.new_var_default();
@@ -269,7 +268,7 @@ impl Orders<'_> {
             let commit = |at: u32| self.graph.place(self.moments.commit(versions[at as usize].writer));
             let snapshot = |at: u32| self.graph.place(self.moments.snapshot(versions[at as usize].writer));
             let mut order: Vec<u32> = (0..versions.len() as u32).collect();
-            order.sort_unstable_by_key(|&at| commit(at));
+            order.packed_sort_by_key(|&at| commit(at));
             let mut choose = |earlier: u32, later: u32| open.push(Choice { key, earlier, later });
             for (place, &at) in order.iter().enumerate() {
                 let before = order[..place].iter().rev();
@@ -283,7 +282,7 @@ impl Orders<'_> {
                 }
             }
         }
-        open.sort_unstable();
+        open.packed_sort_by_key(|choice| (choice.key, (choice.earlier, choice.later)));
         open.dedup();
         open
     }
@@ -308,7 +307,7 @@ impl Orders<'_> {
                 left = fewer;
             }
         }
-        left.sort_by_key(|cycle| cycle.len());
+        left.compact_sort_by_key(|cycle| cycle.len());
         let told = left.into_iter().take(MAX_CYCLES);
         told.map(|cycle| cycle.iter().map(|&made| self.choice(made)).collect()).collect()
     }

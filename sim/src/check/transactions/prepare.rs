@@ -1,12 +1,14 @@
 //! Prepares a history: checks its preconditions, numbers its keys and sorts its writes.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use super::error::Error;
-use super::history::{Key, Op, Outcome, Process, Transaction, Value};
+use super::history::{Key, Op, Outcome, Transaction, TransactionId, Value};
 use super::report::Ambiguous;
+use crate::check::intern::{Interner, Table};
+use crate::check::packed::PackedSort;
+use crate::sort::CompactSort;
 
 /// Maximum number of operations and elements of lists, so that all numbers below fit into 32 bits.
 const LIMIT: usize = 1 << 28;
@@ -71,19 +73,11 @@ pub(super) struct Event {
 pub(super) fn without_ambiguous_keys<O: Op + Clone>(
     history: &[Transaction<O>],
 ) -> (Cow<'_, [Transaction<O>]>, Vec<Ambiguous>) {
-    let mut writes: Vec<(Key, Value, usize)> = Vec::new();
-    for (place, transaction) in history.iter().enumerate() {
-        writes.extend(transaction.ops.iter().filter_map(|op| Some((op.key(), op.written()?, place))));
+    let mut writes: Vec<(Key, Value, TransactionId)> = Vec::new();
+    for transaction in history {
+        writes.extend(transaction.ops.iter().filter_map(|op| Some((op.key(), op.written()?, transaction.id))));
     }
-    writes.sort_unstable();
-    let twice = writes.windows(2).filter(|pair| (pair[0].0, pair[0].1) == (pair[1].0, pair[1].1));
-    let mut left_out: Vec<Ambiguous> = twice
-        .map(|pair| {
-            let [first, second] = [pair[0], pair[1]].map(|(.., place)| history[place].id);
-            Ambiguous { key: pair[0].0, value: pair[0].1, first, second }
-        })
-        .collect();
-    left_out.dedup_by_key(|ambiguous| ambiguous.key);
+    let left_out = ambiguous(&writes);
     if left_out.is_empty() {
         return (Cow::Borrowed(history), left_out);
     }
@@ -94,12 +88,26 @@ pub(super) fn without_ambiguous_keys<O: Op + Clone>(
     (Cow::Owned(rest), left_out)
 }
 
+/// Returns the least value of each key that was written twice, sorted by key.
+fn ambiguous(writes: &[(Key, Value, TransactionId)]) -> Vec<Ambiguous> {
+    let mut writers: Table<(u64, u64), Option<TransactionId>> = Table::default();
+    let mut found = Vec::new();
+    for &(key, value, second) in writes {
+        if let Some(first) = writers.at((key.0, value.0)).replace(second) {
+            found.push(Ambiguous { key, value, first, second });
+        }
+    }
+    found.compact_sort_by_key(|ambiguous| (ambiguous.key, ambiguous.value));
+    found.dedup_by_key(|ambiguous| ambiguous.key);
+    found
+}
+
 /// A history that meets the preconditions. Transactions and keys are numbered from 0.
 pub(super) struct Prepared<'h, O> {
     pub(super) history: &'h [Transaction<O>],
     pub(super) fates: Vec<Fate>,
     /// All keys, sorted. The index of each is its number.
-    keys: Vec<Key>,
+    keys: Vec<u64>,
     /// Sorted by key and value.
     writes: Vec<Write>,
     /// All events, in order.
@@ -114,12 +122,19 @@ impl<'h, O: Op> Prepared<'h, O> {
         if size > LIMIT {
             return Err(Error::TooLarge { size, limit: LIMIT });
         }
-        let mut names = BTreeSet::new();
-        if let Some(again) = history.iter().find(|transaction| !names.insert(transaction.id)) {
+        let mut names = Interner::new(history.len());
+        if let Some((_, again)) =
+            (0..).zip(history).find(|(place, transaction)| names.number(transaction.id.0) != *place)
+        {
             return Err(Error::SameId(again.id));
         }
         let events = events(history)?;
-        let mut keys: Vec<Key> = history.iter().flat_map(|transaction| &transaction.ops).map(Op::key).collect();
+        let mut keys = Vec::new();
+        for transaction in history {
+            for op in &transaction.ops {
+                keys.push(op.key().0);
+            }
+        }
         keys.sort_unstable();
         keys.dedup();
         let fates = history.iter().map(|transaction| match transaction.outcome {
@@ -142,7 +157,9 @@ impl<'h, O: Op> Prepared<'h, O> {
                 Some(Write { key, value, transaction, op, nth: 0, last: true, version: 0 })
             }));
             let own = &mut writes[begin..];
-            own.sort_unstable_by_key(|write| (write.key, write.op));
+            if !own.is_sorted_by_key(|write| write.key) {
+                own.packed_sort_by_key(|write| write.key);
+            }
             for at in 1..own.len() {
                 if own[at].key == own[at - 1].key {
                     own[at].nth = own[at - 1].nth + 1;
@@ -150,7 +167,7 @@ impl<'h, O: Op> Prepared<'h, O> {
                 }
             }
         }
-        writes.sort_unstable_by_key(|write| (write.key, write.value));
+        writes.packed_sort_by_key(|write| (write.key, write.value.0));
         writes
     }
 
@@ -161,12 +178,12 @@ impl<'h, O: Op> Prepared<'h, O> {
 
     /// Returns the number of a key that some operation names.
     pub(super) fn key(&self, key: Key) -> u32 {
-        self.keys.partition_point(|other| *other < key) as u32
+        self.keys.partition_point(|other| *other < key.0) as u32
     }
 
     /// Returns the name of a key.
     pub(super) fn name(&self, key: u32) -> Key {
-        self.keys[key as usize]
+        Key(self.keys[key as usize])
     }
 
     /// Returns the index in [`Prepared::writes`] of the write of a value, if there is one.
@@ -219,13 +236,12 @@ impl<'h, O: Op> Prepared<'h, O> {
         self.events.iter().filter(|event| self.fates[event.transaction as usize].counts()).copied().collect()
     }
 
-    /// Returns the timelines of all processes.
-    pub(super) fn sessions(&self) -> Vec<Vec<Event>> {
-        let mut sessions: BTreeMap<Process, Vec<Event>> = BTreeMap::new();
-        for event in self.timeline() {
-            sessions.entry(self.history[event.transaction as usize].process).or_default().push(event);
-        }
-        sessions.into_values().collect()
+    /// Calls `visit` with the timeline of each process, in the order of the processes.
+    pub(super) fn sessions(&self, visit: impl FnMut(&[Event])) {
+        let process = |event: &Event| self.history[event.transaction as usize].process.0;
+        let mut events = self.timeline();
+        events.packed_sort_by_key(process);
+        events.chunk_by(|one, other| process(one) == process(other)).for_each(visit);
     }
 }
 
@@ -241,24 +257,25 @@ fn events<O>(history: &[Transaction<O>]) -> Result<Vec<Event>, Error> {
             events.push(Event { order: completed, transaction: place as u32, completes: true });
         }
     }
-    events.sort_unstable_by_key(|event| (event.order, event.transaction, event.completes));
+    events.packed_sort_by_key(|event| event.order);
     let id = |event: &Event| history[event.transaction as usize].id;
     if let Some(tie) = events.windows(2).find(|pair| pair[0].order == pair[1].order) {
         return Err(Error::SameMoment { order: tie[0].order, first: id(&tie[0]), second: id(&tie[1]) });
     }
     // Only a transaction that committed has a known end. A process that gave one up may invoke the
     // next.
-    let mut open: BTreeMap<Process, Event> = BTreeMap::new();
+    let mut open: Table<u64, Option<Event>> = Table::default();
     for event in &events {
         let transaction = &history[event.transaction as usize];
         let ends = matches!(transaction.outcome, Outcome::Committed { .. });
-        match open.get(&transaction.process) {
-            Some(own) if own.transaction == event.transaction => drop(open.remove(&transaction.process)),
+        let open = open.at(transaction.process.0);
+        match open {
+            Some(own) if own.transaction == event.transaction => *open = None,
             Some(other) => {
                 let (process, second) = (transaction.process, transaction.id);
                 return Err(Error::Overlap { process, first: id(other), second });
             }
-            None if ends => drop(open.insert(transaction.process, *event)),
+            None if ends => *open = Some(*event),
             None => {}
         }
     }

@@ -7,8 +7,6 @@
 //! - So the check of registers is sound and not complete, unless what is known happens to put all
 //!   versions of each key in one order.
 
-use std::collections::BTreeMap;
-
 use super::Assumptions;
 use super::anomaly::Anomaly;
 use super::error::Error;
@@ -17,6 +15,9 @@ use super::history::{RegisterOp, Value};
 use super::keys::{self, Access, Ground, Order};
 use super::prepare::{Fate, Prepared, Version, Write};
 use super::report::{Evidence, Fault, Findings, Seen};
+use super::scratch::Scratch;
+use crate::check::packed::PackedSort;
+use crate::sort::CompactSort;
 
 /// Everything known about one register.
 #[derive(Default)]
@@ -42,16 +43,17 @@ pub(super) fn read(
     reveal(prepared);
     let mut registers = versions(prepared);
     let mut reading = Reading { prepared, registers: &mut registers, graph, findings, replaced: Vec::new() };
+    let mut locals = Scratch::new(prepared.keys());
     for transaction in prepared.committed() {
-        reading.transaction(transaction);
+        reading.transaction(transaction, &mut locals);
     }
     reading.lost_updates();
     for (key, register) in registers.iter_mut().enumerate() {
         let key = key as u32;
-        register.accesses.sort_unstable();
+        register.accesses.packed_sort_by_key(|access| (access.version, (access.transaction, access.writes)));
         register.accesses.dedup();
         keys::assume(prepared, key, assume, &register.accesses, register.versions.len(), &mut register.orders)?;
-        register.orders.sort_unstable();
+        register.orders.compact_sort();
         register.orders.dedup_by_key(|order| (order.from, order.to));
         register.depend(key, graph);
     }
@@ -109,13 +111,13 @@ struct Local {
 }
 
 impl Reading<'_, '_> {
-    fn transaction(&mut self, transaction: u32) {
-        let mut locals: BTreeMap<u32, Local> = BTreeMap::new();
+    fn transaction(&mut self, transaction: u32, locals: &mut Scratch<Local>) {
+        locals.clear();
         for (place, op) in self.prepared.history[transaction as usize].ops.iter().enumerate() {
             match *op {
                 RegisterOp::Write { key, value } => {
                     let key = self.prepared.key(key);
-                    let local = locals.entry(key).or_default();
+                    let local = locals.at(key).get_or_insert_default();
                     local.last = Some(value);
                     // The version of a transaction is its last write to the key; only that one has
                     // a number.
@@ -126,7 +128,7 @@ impl Reading<'_, '_> {
                 RegisterOp::Read { key, value: Some(seen) } => {
                     let key = self.prepared.key(key);
                     let version = self.dependency(transaction, place as u32, key, seen);
-                    match locals.get_mut(&key) {
+                    match locals.at(key) {
                         Some(local) => {
                             if local.last != seen {
                                 let fault = Fault::Expected(Seen::Register(local.last));
@@ -134,7 +136,7 @@ impl Reading<'_, '_> {
                             }
                             local.last = seen;
                         }
-                        None => drop(locals.insert(key, Local { last: seen, read: version })),
+                        None => drop(locals.at(key).replace(Local { last: seen, read: version })),
                     }
                 }
                 RegisterOp::Read { value: None, .. } => {}
@@ -194,7 +196,7 @@ impl Reading<'_, '_> {
     }
 
     fn lost_updates(&mut self) {
-        self.replaced.sort_unstable();
+        self.replaced.packed_sort_by_key(|&(key, version, reader)| (key, (version, reader)));
         let twice = self.replaced.windows(2).find(|pair| (pair[0].0, pair[0].1) == (pair[1].0, pair[1].1));
         let Some(&[(key, version, first), (.., second)]) = twice else { return };
         let id = |transaction: u32| self.prepared.history[transaction as usize].id;
@@ -229,7 +231,7 @@ impl Register {
                 let orders = self.orders[begin..].iter().take_while(|order| order.from == version);
                 later = orders.map(|order| (writer(order.to), order.to)).collect();
             }
-            later.sort_unstable();
+            later.packed_sort_by_key(|&target| target);
             let readers = readers.iter().filter(|access| !access.writes);
             let sources: Vec<(u32, u32)> = readers.map(|access| (access.transaction, version)).collect();
             graph.fan(key, &sources, &later);

@@ -1,10 +1,12 @@
 //! The result of a check of transactions.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use super::anomaly::Anomaly;
 use super::history::{Key, Process, TransactionId, Value};
 use super::level::Level;
+use crate::sort::CompactSort;
+use crate::sorted::Map;
 
 /// Maximum number of values of a list that an [`Excerpt`] shows.
 const SHOWN: usize = 12;
@@ -106,12 +108,12 @@ impl Report {
 
 /// Collects anomalies.
 #[derive(Clone, Default)]
-pub(super) struct Findings(BTreeMap<Anomaly, Evidence>);
+pub(super) struct Findings(Map<Anomaly, Evidence>);
 
 impl Findings {
     /// Adds an anomaly, unless there is one of the same name.
     pub(super) fn add(&mut self, anomaly: Anomaly, evidence: impl FnOnce() -> Evidence) {
-        self.0.entry(anomaly).or_insert_with(evidence);
+        self.0.get_or_insert_with(anomaly, evidence);
     }
 
     /// Returns whether there is an anomaly that the level forbids.
@@ -123,7 +125,7 @@ impl Findings {
     pub(super) fn into_vec(self) -> Vec<Finding> {
         let mut all: Vec<Finding> =
             self.0.into_iter().map(|(anomaly, evidence)| Finding { anomaly, evidence }).collect();
-        all.sort_by_key(|found| Level::ALL.iter().filter(|level| !level.forbids(found.anomaly)).count());
+        all.compact_sort_by_key(|found| Level::ALL.iter().filter(|level| !level.forbids(found.anomaly)).count());
         all
     }
 }
@@ -172,11 +174,17 @@ pub enum Evidence {
 impl Evidence {
     /// Returns the transactions that the text of the evidence names.
     pub fn transactions(&self) -> BTreeSet<TransactionId> {
+        // `collect` would instantiate a sort.
+        let mut ids = BTreeSet::new();
+        ids.extend(self.named());
+        ids
+    }
+
+    fn named(&self) -> Vec<TransactionId> {
+        let of_steps = |steps: &[Step]| steps.iter().flat_map(Step::transactions).collect::<Vec<_>>();
         match self {
-            Evidence::Cycle(steps) => steps.iter().flat_map(Step::transactions).collect(),
-            Evidence::NoOrder(cases) => {
-                cases.iter().flat_map(|case| &case.cycle).flat_map(Step::transactions).collect()
-            }
+            Evidence::Cycle(steps) => of_steps(steps),
+            Evidence::NoOrder(cases) => cases.iter().flat_map(|case| of_steps(&case.cycle)).collect(),
             Evidence::Read { reader, fault, .. } => {
                 let others = match fault {
                     Fault::Aborted(writer, _) | Fault::Intermediate(writer, _) | Fault::OutOfTurn(writer, _) => {
@@ -187,8 +195,8 @@ impl Evidence {
                 };
                 others.into_iter().chain([*reader]).collect()
             }
-            Evidence::Lists { first, second, .. } => [first.0, second.0].into_iter().collect(),
-            Evidence::Replaced { first, second, .. } => [*first, *second].into_iter().collect(),
+            Evidence::Lists { first, second, .. } => vec![first.0, second.0],
+            Evidence::Replaced { first, second, .. } => vec![*first, *second],
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use super::cover::Cover;
 use super::{Empty, Item, Lost, NEVER, Stuck, Time, chain};
+use crate::check::packed::PackedSort;
 
 /// A call that found no value to take, placed at some moment.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -32,7 +33,7 @@ pub(super) fn moments(items: &[Item], empties: &[Empty], lost: &[Lost]) -> Resul
         Err(Stuck::Contradiction(if lost.is_empty() { calls.collect() } else { Vec::new() }))
     };
     let mut moments = empties.iter().map(moment).collect::<Result<Vec<_>, _>>()?;
-    moments.sort_unstable();
+    moments.packed_sort_by_key(|moment| (moment.at, moment.call));
     Ok(moments)
 }
 
@@ -41,7 +42,7 @@ pub(super) fn moments(items: &[Item], empties: &[Empty], lost: &[Lost]) -> Resul
 fn wants(items: &[Item], lost: &[Lost]) -> Vec<(Time, Time)> {
     let stayed = items.iter().filter(|item| item.take.is_none()).map(|item| (item.b, 1));
     let mut events: Vec<(Time, i32)> = stayed.chain(lost.iter().map(|lost| (lost.from, -1))).collect();
-    events.sort_unstable();
+    events.packed_sort_by_key(|&(at, by)| (at, by > 0));
     events.push((NEVER, i32::MIN));
     let mut wants = Vec::new();
     let (mut more, mut since) = (0_i32, None);

@@ -36,9 +36,10 @@ mod queue;
 mod stack;
 
 use super::calls::Call;
-use super::intern::Interner;
 use super::typed::ErasedHistory;
 use super::zones::Judgement;
+use crate::check::intern::Interner;
+use crate::check::packed::PackedSort;
 use crate::spec::{Discipline, Passage};
 
 /// A moment. Events are at even ones, so that there is one between any two.
@@ -219,7 +220,7 @@ fn sorted(mut calls: Vec<u32>) -> Vec<u32> {
 /// another. The zones of all items do.
 fn chain<'a>(items: impl Iterator<Item = &'a Item>, from: Time, to: Time) -> Conflict {
     let mut zones: Vec<&Item> = items.filter(|item| item.b < item.c && item.b < to).collect();
-    zones.sort_unstable_by_key(|item| item.b);
+    zones.packed_sort_by_key(|item| item.b);
     let mut zones = zones.into_iter().peekable();
     let (mut reached, mut best): (Time, Option<&Item>) = (from, None);
     let mut calls = Vec::new();

@@ -21,10 +21,12 @@
 //! - If those of moments at which the queue was found empty cannot be met, other moments might have
 //!   been better.
 
-use std::collections::BTreeSet;
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
 
 use super::empty::Moment;
 use super::{Conflict, Item, Lost, OPEN, Stuck, Time};
+use crate::check::packed::PackedSort;
 
 /// Orders the calls of all items and of those that found no value, if there is an order.
 pub(super) fn arrange(mut items: Vec<Item>, moments: &[Moment], lost: &[Lost]) -> Result<Vec<u32>, Stuck> {
@@ -51,14 +53,14 @@ fn lend(items: &mut [Item], moments: &[Moment], lost: &[Lost]) -> Result<(), ()>
     // A value that is put in before the first of these moments is taken out before the second.
     let taken = items.iter().filter(|item| item.d < OPEN).map(|item| (item.a, item.d));
     let mut deadlines: Vec<(Time, Time)> = taken.chain(moments.iter().map(|moment| (moment.at, moment.at))).collect();
-    deadlines.sort_unstable();
+    deadlines.packed_sort_by_key(|&(from, _)| from);
     for at in (1..deadlines.len()).rev() {
         deadlines[at - 1].1 = deadlines[at - 1].1.min(deadlines[at].1);
     }
     let deadline = |item: &Item| deadlines.get(deadlines.partition_point(|&(from, _)| from < item.b));
     let stayed = items.iter().enumerate().filter(|(_, item)| item.d >= OPEN);
     let mut urgent: Vec<(Time, usize)> = stayed.filter_map(|(place, item)| Some((deadline(item)?.1, place))).collect();
-    urgent.sort_unstable();
+    urgent.packed_sort_by_key(|&(deadline, _)| deadline);
     for (number, (deadline, place)) in urgent.into_iter().enumerate() {
         let own = lost.get(number).filter(|lost| lost.from < deadline).ok_or(())?;
         items[place].lend(*own);
@@ -69,8 +71,8 @@ fn lend(items: &mut [Item], moments: &[Moment], lost: &[Lost]) -> Result<(), ()>
 /// Returns the calls on two values, the first put in before the second and taken out after it.
 fn out_of_order(items: &[Item]) -> Option<Conflict> {
     let (mut by_a, mut by_b): (Vec<&Item>, Vec<&Item>) = (items.iter().collect(), items.iter().collect());
-    by_a.sort_unstable_by_key(|item| item.a);
-    by_b.sort_unstable_by_key(|item| item.b);
+    by_a.packed_sort_by_key(|item| item.a);
+    by_b.packed_sort_by_key(|item| item.b);
     let mut by_b = by_b.into_iter().peekable();
     let mut last: Option<&Item> = None;
     by_a.into_iter().find_map(|item| {
@@ -85,7 +87,7 @@ fn out_of_order(items: &[Item]) -> Option<Conflict> {
 fn in_queue(items: Vec<Item>) -> Vec<Item> {
     let sorted_by = |key: fn(&Item) -> Time| {
         let mut places: Vec<usize> = (0..items.len()).collect();
-        places.sort_unstable_by_key(|&place| key(&items[place]));
+        places.packed_sort_by_key(|&place| key(&items[place]));
         places
     };
     // The items that may still have to be put in, or taken out, before others; and those that wait
@@ -94,18 +96,18 @@ fn in_queue(items: Vec<Item>) -> Vec<Item> {
     let mut takes = Waiting { ends: sorted_by(|item| item.d), begins: sorted_by(|item| item.c), ..Waiting::default() };
     let mut done = vec![false; items.len()];
     let mut passed = vec![0; items.len()];
-    let mut ready = BTreeSet::new();
+    let mut ready = BinaryHeap::new();
     let mut order = Vec::with_capacity(items.len());
     while order.len() < items.len() {
         let mut pass = |place: usize| {
             passed[place] += 1;
             if passed[place] == 2 {
-                ready.insert(place);
+                ready.push(Reverse(place));
             }
         };
         puts.advance(&done, |place| items[place].b, |place| items[place].a, &mut pass);
         takes.advance(&done, |place| items[place].d, |place| items[place].c, &mut pass);
-        let next = ready.pop_first().expect("no two come before each other, so no more do");
+        let Reverse(next) = ready.pop().expect("no two come before each other, so no more do");
         done[next] = true;
         order.push(items[next]);
     }
@@ -147,12 +149,12 @@ impl Waiting {
 fn linearized(queue: &[Item]) -> Vec<u32> {
     let mut calls = Vec::with_capacity(2 * queue.len());
     let (mut put, mut taken) = (0, 0);
-    for (place, item) in queue.iter().enumerate() {
+    for item in queue {
         put = put.max(item.a);
         taken = taken.max(item.c);
-        calls.push((put, place, 0, item.put));
-        calls.extend(item.take.map(|take| (taken, place, 1, take)));
+        calls.push((put, item.put));
+        calls.extend(item.take.map(|take| (taken, take)));
     }
-    calls.sort_unstable();
+    calls.packed_sort_by_key(|&(moment, _)| moment);
     calls.into_iter().map(|(.., call)| call).collect()
 }

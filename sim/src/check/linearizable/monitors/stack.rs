@@ -15,12 +15,11 @@
 //! - If a tower has no bottom and never ends, a lost take took one of its values: of those that
 //!   stayed, the one that was put in first. Before it was put in, the others did without it.
 
-use std::collections::BTreeSet;
-
 use super::cover::Cover;
 use super::empty::Moment;
 use super::peaks::Peaks;
 use super::{Conflict, Item, Lost, NEVER, Stuck, Time, chain};
+use crate::check::packed::PackedSort;
 
 /// Orders the calls of all items and of those that found no value, if there is an order.
 pub(super) fn arrange(items: Vec<Item>, moments: &[Moment], lost: &[Lost]) -> Result<Vec<u32>, Stuck> {
@@ -64,10 +63,14 @@ struct Towers {
     ends: Peaks,
     /// The zones of all values that were not removed.
     cover: Cover,
-    /// The values that no call took.
-    stayed: BTreeSet<usize>,
-    /// The lost takes that can still be lent.
-    lost: BTreeSet<Lost>,
+    /// The values that no call took, the last first. It may still list removed ones.
+    stayed: Vec<usize>,
+    /// The lost takes, in the order of their invocations.
+    lost: Vec<Lost>,
+    /// For each lost take, its index plus one; 0 once it is lent.
+    unlent: Peaks,
+    /// The index of the first lost take that can still be lent.
+    first_unlent: usize,
     lending: Lending,
     /// The moments before which the takes that were lent must have been invoked.
     deadlines: Vec<Time>,
@@ -82,7 +85,7 @@ struct Towers {
 impl Towers {
     fn new(items: Vec<Item>, moments: &[Moment], lost: &[Lost], lending: Lending) -> Towers {
         let (mut items, pairs): (Vec<Item>, Vec<Item>) = items.into_iter().partition(|item| item.b < item.c);
-        items.sort_unstable_by_key(|item| item.b);
+        items.packed_sort_by_key(|item| item.b);
         let ends = items.iter().flat_map(|item| [item.b, item.c]);
         let mut cover = Cover::new(ends.chain(lost.iter().map(|lost| lost.from)).chain([NEVER]).collect());
         items.iter().for_each(|item| cover.add(item.b, item.c, 1));
@@ -93,8 +96,10 @@ impl Towers {
             begins: Peaks::new(items.iter().map(|item| !item.a)),
             ends: Peaks::new(items.iter().map(|_| 0)),
             cover,
-            stayed: (0..items.len()).filter(|&place| items[place].take.is_none()).collect(),
-            lost: lost.iter().copied().collect(),
+            stayed: (0..items.len()).rev().filter(|&place| items[place].take.is_none()).collect(),
+            lost: lost.to_vec(),
+            unlent: Peaks::new((0..lost.len()).map(|index| index as Time + 1)),
+            first_unlent: 0,
             lending,
             deadlines: Vec::new(),
             empties: moments.iter().rev().copied().collect(),
@@ -108,7 +113,7 @@ impl Towers {
     /// before it.
     fn lend_before(&mut self, moments: &[Moment]) -> Result<(), Conflict> {
         for moment in moments {
-            while self.stayed.first().is_some_and(|&place| self.items[place].b < moment.at) {
+            while self.first_stayed().is_some_and(|place| self.items[place].b < moment.at) {
                 if !self.lend(moment.at) {
                     return Err(Vec::new());
                 }
@@ -172,23 +177,28 @@ impl Towers {
         }
     }
 
+    /// Returns the first remaining value that no call took.
+    fn first_stayed(&mut self) -> Option<usize> {
+        while self.stayed.pop_if(|place| self.gone[*place]).is_some() {}
+        self.stayed.last().copied()
+    }
+
     fn remove(&mut self, place: usize) {
         let item = self.items[place];
         self.gone[place] = true;
         self.begins.set(place, 0);
         self.ends.set(place, 0);
-        self.stayed.remove(&place);
         self.cover.add(item.b, item.c, -1);
     }
 
     /// Lends a lost take that was invoked before a deadline to the value that was put in first, of
     /// those that stayed. Returns whether there is one.
     fn lend(&mut self, deadline: Time) -> bool {
-        let Some(&place) = self.stayed.first() else { return false };
+        let Some(place) = self.first_stayed() else { return false };
         let item = self.items[place];
         let Some(lost) = self.choose(item.b, deadline) else { return false };
         self.deadlines.push(deadline);
-        self.stayed.remove(&place);
+        self.stayed.pop();
         let mut lent = item;
         lent.lend(lost);
         if lent.b < lent.c {
@@ -204,14 +214,16 @@ impl Towers {
     /// Returns a lost take that was invoked before a deadline: the last of those that leave a value
     /// without a zone, or else the first.
     fn choose(&mut self, put: Time, deadline: Time) -> Option<Lost> {
-        let first = *self.lost.first().filter(|lost| lost.from < deadline)?;
+        let first = *self.lost.get(self.first_unlent).filter(|lost| lost.from < deadline)?;
         if self.lending == Lending::First {
             return Some(first);
         }
-        let before = Lost { from: put.min(deadline), call: 0 };
-        let chosen = *self.lost.range(..before).next_back().unwrap_or(&first);
-        self.lost.remove(&chosen);
-        Some(chosen)
+        let before = self.lost.partition_point(|lost| lost.from < put.min(deadline));
+        let chosen = self.unlent.largest(0..before).map_or(self.first_unlent, |(_, index)| index);
+        self.unlent.set(chosen, 0);
+        let is_lent = |&index: &usize| self.unlent.largest(index..index + 1).is_none();
+        self.first_unlent += (self.first_unlent..self.lost.len()).take_while(is_lent).count();
+        Some(self.lost[chosen])
     }
 
     /// Returns whether each value that a take was lent to can have had its own.
@@ -230,7 +242,7 @@ impl Towers {
         });
         let pairs = self.pairs.iter().flat_map(|item| item.calls().map(|call| (item.a.max(item.c), call)));
         let mut calls: Vec<(Time, u32)> = in_order.chain(pairs).collect();
-        calls.sort_by_key(|&(moment, _)| moment);
+        calls.packed_sort_by_key(|&(moment, _)| moment);
         calls.into_iter().map(|(_, call)| call).collect()
     }
 }

@@ -9,6 +9,7 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use super::{CallEffect, CallKind, Number};
+use crate::check::packed::PackedSort;
 
 /// Returns the order of the other calls with all misses in it, or `None` if one does not fit.
 pub(super) fn placed(effects: &[CallEffect], initial: Number, others: Vec<u32>) -> Option<Vec<u32>> {
@@ -34,7 +35,7 @@ pub(super) fn placed(effects: &[CallEffect], initial: Number, others: Vec<u32>) 
         returns.push(Reverse((effect.returned?, gap)));
         placed.push((gap, call));
     }
-    placed.sort_by_key(|&(gap, _)| gap);
+    placed.packed_sort_by_key(|&(gap, _)| gap);
     let mut order = Vec::with_capacity(others.len() + placed.len());
     let mut placed = placed.into_iter().peekable();
     for (gap, call) in (0..).zip(others) {

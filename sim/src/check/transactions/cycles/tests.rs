@@ -123,7 +123,7 @@ fn cycles_are_those_of_the_slow_twin() {
         let both = random(&mut Seed(seed).stream("graph"));
         let all = both.all();
         let mut found: BTreeMap<Anomaly, usize> = BTreeMap::new();
-        cycles(&both.graph, &both.times, |anomaly, cycle| {
+        cycles(&both.graph, &both.times, &mut |anomaly, cycle| {
             for Link { from, to, edge } in &cycle {
                 assert!(both.plain[&(*from, *to)].contains(&edge.kind), "seed {seed}: {from} to {to}");
             }
