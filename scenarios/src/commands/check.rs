@@ -10,8 +10,7 @@ use shaketable_reports::{Checked, Exit, checked, checked_all, checked_json, wron
 use shaketable_sim::check::linearizable::Budget;
 
 use crate::cli::{self, Format, Look};
-use crate::histories::judge::CheckOptions;
-use crate::histories::{HistoryOptions, check_file};
+use crate::histories::{CheckOptions, HistoryOptions, check_file};
 use crate::output::interrupt::{self, POLL_INTERVAL};
 use crate::output::terminal::{columns, print, stderr_style, stdout_style, tell};
 use crate::scenario::files;

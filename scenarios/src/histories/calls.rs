@@ -8,7 +8,7 @@ use super::event::{Event, Item, Kind, Mistake, Reader};
 use super::order::{self, Clock, Interval, Order};
 use super::steps::is_transaction;
 use super::time::Time;
-use super::value::{Names, Value, cut};
+use super::value::{Names, Value, cut, visible};
 
 /// Maximum number of mistakes to report. Reading stops there.
 pub(crate) const MOST_MISTAKES: usize = 20;
@@ -77,6 +77,13 @@ pub(crate) enum Fate {
     Failed,
     /// It is not known whether it happened.
     Unknown,
+}
+
+impl Call {
+    /// Returns the position of the response among all events, if there is one.
+    pub(crate) fn returned(&self) -> Option<u32> {
+        if let Fate::Answered(_, spot) = &self.fate { Some(spot.order) } else { None }
+    }
 }
 
 impl History {
@@ -341,9 +348,30 @@ impl Pairing {
     }
 }
 
+/// Returns the name of an object, if it has one.
+pub(crate) fn key_shown(history: &History, key: u32) -> Option<String> {
+    let key = history.keys.value(key);
+    (*key != Value::Nil).then(|| plain(key))
+}
+
+/// Returns a name, without quotes if it needs none.
+pub(crate) fn plain(name: &Value) -> String {
+    match name {
+        Value::Text(text) if text.chars().all(char::is_alphanumeric) && !text.is_empty() => text.clone(),
+        other => visible(&other.to_string()),
+    }
+}
+
+/// Returns the process of a call, for people.
+pub(crate) fn process_shown(history: &History, call: &Call) -> String {
+    match history.processes.value(call.process) {
+        Value::Text(name) => visible(name),
+        other => visible(&other.to_string()),
+    }
+}
+
 fn interval(call: &Call) -> Interval {
-    let returned = if let Fate::Answered(_, spot) = &call.fate { Some(spot.order) } else { None };
-    Interval { process: call.process, key: call.key, invoked: call.asked.order, returned }
+    Interval { process: call.process, key: call.key, invoked: call.asked.order, returned: call.returned() }
 }
 
 /// Returns whether a process is the one that injects faults.

@@ -8,7 +8,7 @@ use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::check::transactions::Assumptions;
 
 use super::calls::{Keyed, MOST_MISTAKES};
-use super::judge::CheckOptions;
+use super::check::model::CheckOptions;
 use super::{HistoryOptions, check};
 
 /// Repeats these bytes forever.

@@ -15,10 +15,10 @@ use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::check::transactions::Assumptions;
 
 use super::calls::{Keyed, MOST_MISTAKES};
+use super::check::model::CheckOptions;
 use super::event::{Event, Item, Mistake};
-use super::judge::CheckOptions;
+use super::formats::source::{Format, unreadable};
 use super::models::MODELS;
-use super::source::{Format, unreadable};
 use super::value::Value;
 use super::{HistoryOptions, check, read};
 use crate::input::unpacked;

@@ -6,11 +6,10 @@ use std::collections::BTreeMap;
 
 use shaketable_reports::{Findings, Origin};
 
-use super::Model;
 use crate::histories::calls::{Call, Fate, History};
-use crate::histories::direct::{self, Blame, Words};
+use crate::histories::check::direct::{self, Blame, Words};
+use crate::histories::check::model::{CheckOptions, Model};
 use crate::histories::event::Mistake;
-use crate::histories::judge::CheckOptions;
 use crate::histories::value::{Value, cut};
 
 /// Judges a history.
@@ -185,7 +184,7 @@ mod tests {
 
     use super::*;
     use crate::histories::calls::Keyed;
-    use crate::histories::ndjson::Ndjson;
+    use crate::histories::formats::ndjson::Ndjson;
 
     /// A random history of three clients: an event per line. Answers need not be right.
     fn random(rng: &mut Stream) -> String {

@@ -2,11 +2,10 @@
 
 use shaketable_reports::Findings;
 
-use super::Model;
 use crate::histories::calls::{Call, History};
-use crate::histories::direct::{self, Blame, Words, answered};
+use crate::histories::check::direct::{self, Blame, Words, answered};
+use crate::histories::check::model::{CheckOptions, Model};
 use crate::histories::event::Mistake;
-use crate::histories::judge::CheckOptions;
 use crate::histories::value::{Value, cut};
 
 /// Levels, the strongest first: whether accounts can be below 0.

@@ -3,16 +3,14 @@
 use shaketable_sim::check::transactions::{ListOp, RegisterOp};
 
 use super::{
-    Judge, Model, Translate, Verb, bag, bank, cell, consensus, counter, each, files, list, map, numbered, offsets,
-    priority, queue, reentrant, semaphore, set, signed, stack, string,
+    bag, bank, cell, consensus, counter, files, list, map, numbered, offsets, priority, queue, reentrant, semaphore,
+    set, signed, stack, string,
 };
+use super::{transactions, weaker};
 use crate::histories::calls::History;
-use crate::histories::judge::{LINEARIZABLE, linearizable};
-use crate::histories::{transactions, weaker};
-
-pub(super) const fn verb(name: &'static str, takes: &'static str, answers: &'static str) -> Verb {
-    Verb { name, takes, answers }
-}
+use crate::histories::check::judge::{LINEARIZABLE, linearizable};
+use crate::histories::check::model::{Judge, Model, Verb, verb};
+use crate::histories::check::translate::{Translate, fits};
 
 const fn model<T: Translate>(name: &'static str, doc: &'static str, verbs: &'static [Verb]) -> Model {
     Model {
@@ -21,7 +19,7 @@ const fn model<T: Translate>(name: &'static str, doc: &'static str, verbs: &'sta
         verbs,
         levels: &[LINEARIZABLE],
         judge: linearizable::<T>,
-        fits: |model, history| each::<T>(model, history, |_, _| {}).is_ok(),
+        fits: fits::<T>,
         has_initial: false,
         service: None,
     }

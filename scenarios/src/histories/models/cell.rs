@@ -3,11 +3,11 @@
 use shaketable_sim::id::Key;
 use shaketable_sim::spec::cell::{Action, Cell, Op, Ret};
 
-use super::Translate;
+use crate::histories::check::translate::Translate;
 use crate::histories::value::{Names, Value};
 
 /// `read`, `write`, `cas`; `get`, `put`, `delete`.
-pub(in crate::histories) struct Words;
+pub(super) struct Words;
 
 impl Translate for Words {
     type Spec = Cell;

@@ -6,8 +6,9 @@ use std::sync::OnceLock;
 use shaketable_reports::command;
 use shaketable_sim::param::nearest;
 
-use super::{MODELS, Model};
+use super::catalogue::MODELS;
 use crate::histories::calls::{Call, Fate, History};
+use crate::histories::check::model::Model;
 use crate::histories::event::Mistake;
 use crate::histories::value::{Value, cut};
 use crate::registry::WorkloadType;

@@ -4,7 +4,7 @@ use shaketable_sim::id::Key;
 use shaketable_sim::spec::counter::{self, Action, Counter};
 use shaketable_sim::spec::unrecorded::{Op, Ret, UnrecordedResults};
 
-use super::Translate;
+use crate::histories::check::translate::Translate;
 use crate::histories::value::{Names, Value};
 
 /// `read`, `add`, `add-and-get`.

@@ -3,7 +3,7 @@
 use shaketable_sim::id::Key;
 use shaketable_sim::spec::files::{Action, Files, Op, Ret};
 
-use super::Translate;
+use crate::histories::check::translate::Translate;
 use crate::histories::value::{Names, Value};
 
 /// `create`, `upload`, `read`, `update`, `delete`, `list`, `download`.

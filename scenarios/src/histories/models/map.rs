@@ -3,12 +3,12 @@
 use shaketable_sim::id::Key;
 use shaketable_sim::spec::map::{Map, Op, Ret, Step};
 
-use super::Translate;
+use crate::histories::check::translate::Translate;
 use crate::histories::steps::parts;
 use crate::histories::value::{Names, Value};
 
 /// `txn`.
-pub(in crate::histories) struct Words;
+pub(super) struct Words;
 
 /// Parses a step of a transaction: whether it reads, the entry, and the value.
 fn written(step: &Value) -> Option<(bool, &Value, &Value)> {

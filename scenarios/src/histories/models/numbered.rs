@@ -5,11 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use shaketable_reports::{Findings, Judged};
 
-use super::Model;
 use crate::histories::calls::{Call, Fate, History};
-use crate::histories::direct::{self, Blame, Words, answered};
+use crate::histories::check::direct::{self, Blame, Words, answered};
+use crate::histories::check::model::{CheckOptions, Model};
 use crate::histories::event::Mistake;
-use crate::histories::judge::CheckOptions;
 use crate::histories::value::{Value, cut};
 
 /// Levels of locks with tokens. The weaker is the default: tokens are there because a lease can end

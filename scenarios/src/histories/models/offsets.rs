@@ -9,11 +9,10 @@ use std::collections::BTreeMap;
 
 use shaketable_reports::{Findings, Origin, counted};
 
-use super::Model;
 use crate::histories::calls::{Call, Fate, History};
-use crate::histories::direct::{self, Blame, Words, answered};
+use crate::histories::check::direct::{self, Blame, Words, answered};
+use crate::histories::check::model::{CheckOptions, Model};
 use crate::histories::event::Mistake;
-use crate::histories::judge::CheckOptions;
 use crate::histories::value::{Value, cut};
 
 /// Judges a history.

@@ -10,12 +10,13 @@ use shaketable_reports::Findings;
 use shaketable_sim::id::Key;
 use shaketable_sim::spec::Spec;
 
-use super::catalogue::verb;
-use super::{Model, Translate, Verb, each};
 use crate::histories::calls::{Call, History};
+use crate::histories::check::custom::{rest, text, words};
+use crate::histories::check::judge::{LINEARIZABLE, linearizable};
+use crate::histories::check::model::{CheckOptions, Model, Verb, verb};
+use crate::histories::check::translate::{Translate, each};
 use crate::histories::event::Mistake;
-use crate::histories::judge::{CheckOptions, LINEARIZABLE, linearizable};
-use crate::histories::value::{Names, Value, cut};
+use crate::histories::value::{Names, Value};
 use crate::registry::{AnyService, Op, Ret, WorkloadType};
 
 static ANY: &[Verb] =
@@ -38,19 +39,10 @@ pub(super) fn model(workload: &'static WorkloadType) -> Model {
 
 fn judge(model: &'static Model, history: &History, options: &CheckOptions) -> Result<Findings, Vec<Mistake>> {
     let mut keys = BTreeSet::new();
-    each::<Words>(model, history, |_, translated| {
+    each::<Words>(model, history, &mut |_, translated| {
         keys.insert(AnyService::key(&translated.op));
     })?;
     Ok(Findings { keys: keys.len() as u64, ..linearizable::<Words>(model, history, options)? })
-}
-
-/// Returns a call without its first word: the key in its line, and the values.
-pub(super) fn rest(history: &History, call: &Call) -> Value {
-    match (history.keys.value(call.key), &call.argument) {
-        (Value::Nil, argument) => argument.clone(),
-        (key, Value::Nil) => key.clone(),
-        (key, argument) => Value::Text(format!("{} {}", words(key), words(argument))),
-    }
 }
 
 struct Words;
@@ -78,25 +70,4 @@ impl Translate for Words {
 
 fn reads(service: Option<&WorkloadType>, history: &History, call: &Call) -> bool {
     service.is_some_and(|service| service.read(&text(history.f(call), &rest(history, call))).is_ok())
-}
-
-/// Returns an operation as the service prints it.
-pub(super) fn text(f: &str, rest: &Value) -> String {
-    if *rest == Value::Nil { f.to_owned() } else { format!("{f} {}", words(rest)) }
-}
-
-/// Creates a mistake for a text that is no operation.
-pub(super) fn mistake(service: &WorkloadType, line: u64, text: &str) -> Mistake {
-    let why = service.read(text).err().unwrap_or_default();
-    Mistake::new(line, format!("`{}`, which is no operation of `{}`", cut(text, 60), service.name), why)
-}
-
-/// Returns a value as it is written in an operation or a result.
-fn words(value: &Value) -> String {
-    match value {
-        Value::Nil => String::new(),
-        Value::Text(text) | Value::Word(text) => text.clone(),
-        Value::List(items) => items.iter().map(words).collect::<Vec<_>>().join(" "),
-        other => other.to_string(),
-    }
 }

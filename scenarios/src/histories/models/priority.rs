@@ -3,7 +3,7 @@
 use shaketable_sim::id::Key;
 use shaketable_sim::spec::priority::{Action, Op, PriorityQueue, Ret};
 
-use super::Translate;
+use crate::histories::check::translate::Translate;
 use crate::histories::value::{Names, Value};
 
 /// `insert`, `take-min`.

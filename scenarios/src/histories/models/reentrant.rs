@@ -4,7 +4,8 @@ use shaketable_sim::id::Key;
 use shaketable_sim::spec::reentrant::ReentrantLock;
 use shaketable_sim::spec::semaphore::{Op, Ret};
 
-use super::{Translate, semaphore};
+use super::semaphore;
+use crate::histories::check::translate::Translate;
 use crate::histories::value::{Names, Value};
 
 /// `acquire`, `release`.

@@ -3,7 +3,7 @@
 use shaketable_sim::id::Key;
 use shaketable_sim::spec::semaphore::{Action, Op, Ret, Semaphore};
 
-use super::Translate;
+use crate::histories::check::translate::Translate;
 use crate::histories::value::{Names, Value};
 
 /// `init`, `acquire`, `release`.

@@ -10,11 +10,12 @@ use shaketable_sim::id::Key;
 use shaketable_sim::spec::set::{self, Action, Set};
 use shaketable_sim::spec::unrecorded::{Op, Ret, UnrecordedResults};
 
-use super::{Model, Translate, each};
 use crate::histories::calls::{Call, Fate, History};
-use crate::histories::direct::{Blame, answered, told};
+use crate::histories::check::direct::{Blame, answered, told};
+use crate::histories::check::judge::{findings, linearizable};
+use crate::histories::check::model::{CheckOptions, Model};
+use crate::histories::check::translate::{Translate, each};
 use crate::histories::event::Mistake;
-use crate::histories::judge::{CheckOptions, findings, linearizable};
 use crate::histories::value::{Names, Value, cut};
 
 /// Judges a history.
@@ -30,7 +31,7 @@ pub(super) fn judge(
     let known = history.calls.iter().filter(|call| model.verb(history.f(call)).is_some());
     known.for_each(|call| objects.entry(call.key).or_default().push(call));
     if objects.values().all(|calls| grows_in_order(history, calls).is_some()) {
-        each::<Words>(model, history, |_, _| {})?;
+        each::<Words>(model, history, &mut |_, _| {})?;
         return Ok(findings(history, Judged::Holds { states: Some(0) }));
     }
     let Some((calls, blame)) = objects.values().find_map(|calls| Some((calls, lost(history, calls)?))) else {

@@ -3,7 +3,7 @@
 use shaketable_sim::id::Key;
 use shaketable_sim::spec::string::{Action, Op, Ret, Str, Text};
 
-use super::Translate;
+use crate::histories::check::translate::Translate;
 use crate::histories::value::{Names, Value};
 
 /// `get`, `put`, `append`.

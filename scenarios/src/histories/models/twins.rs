@@ -7,7 +7,7 @@ use shaketable_sim::check::transactions::Assumptions;
 use shaketable_sim::rng::{Seed, Stream};
 
 use crate::histories::calls::Keyed;
-use crate::histories::judge::CheckOptions;
+use crate::histories::check::model::CheckOptions;
 use crate::histories::{HistoryOptions, check};
 
 /// An operation. What its numbers mean is up to the model.

@@ -6,9 +6,9 @@
 use std::io::BufRead;
 
 use super::edn::Edn;
-use super::event::{Event, Item, Kind, Mistake};
-use super::time::Time;
-use super::value::Value;
+use crate::histories::event::{Event, Item, Kind, Mistake};
+use crate::histories::time::Time;
+use crate::histories::value::Value;
 
 const ALLOWED: &str = "an event is a map such as `{:process 0, :type :invoke, :f :write, :value 3}`";
 

@@ -5,8 +5,8 @@
 use std::io::{self, BufRead, Read};
 
 use super::columns::Header;
-use super::event::Mistake;
-use super::value::cut;
+use crate::histories::event::Mistake;
+use crate::histories::value::cut;
 use crate::input::UNDECODED;
 use crate::input::pasted::{is_blank, straight_quote};
 

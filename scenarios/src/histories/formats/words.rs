@@ -4,7 +4,7 @@
 //! operations `add-and-get` and `append-and-count`. The results of `add` and `append` are unknown
 //! there.
 
-use super::value::Value;
+use crate::histories::value::Value;
 
 /// An operation: its name, the key of its object, and its argument.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -3,7 +3,7 @@
 //! A value begins with a byte that says its kind, and often its size. Values and the tags of
 //! structures can be put into caches, and are named by their numbers from then on.
 
-use super::value::Value;
+use crate::histories::value::Value;
 
 /// Maximum depth of nested values.
 const DEEPEST: usize = 128;

@@ -9,11 +9,11 @@
 
 use std::io::BufRead;
 
-use super::calls::is_nemesis;
 use super::edn::Edn;
-use super::event::{Event, Item, Kind, Mistake};
 use super::source::{Lines, is_log};
-use super::value::{Value, cut};
+use crate::histories::calls::is_nemesis;
+use crate::histories::event::{Event, Item, Kind, Mistake};
+use crate::histories::value::{Value, cut};
 
 /// Loggers of the events that clients saw: the second one since Jepsen 0.3.12.
 const LOGGERS: [&str; 2] = ["jepsen.util", "jepsen.print"];

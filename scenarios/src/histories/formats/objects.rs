@@ -2,8 +2,8 @@
 
 use std::io::BufRead;
 
-use super::event::Mistake;
 use super::source::{LONGEST, letter_ahead, not_utf8, too_long, unreadable};
+use crate::histories::event::Mistake;
 use crate::input::pasted::{is_blank, straight_quote};
 
 /// The objects of a stream, each with the line where it begins.

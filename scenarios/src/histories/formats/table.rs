@@ -12,12 +12,12 @@ use std::io::{BufRead, Take};
 use csv::{ByteRecord, Reader, ReaderBuilder, StringRecord};
 
 use super::columns::{Column, Header};
-use super::event::{Event, Item, Kind, Mistake};
 use super::source::{LONGEST, not_utf8, too_long, unreadable};
-use super::time::Time;
 use super::typed::cell_value;
-use super::value::{Value, cut};
 use super::words::{answered, asked, own_asked, own_word};
+use crate::histories::event::{Event, Item, Kind, Mistake};
+use crate::histories::time::Time;
+use crate::histories::value::{Value, cut};
 use crate::input::pasted::{is_blank, straight_quote};
 
 const ALLOWED: &str = "a table has columns such as `process,type,f,key,value`, or `client,operation,answer,start,end`";

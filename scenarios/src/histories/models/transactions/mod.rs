@@ -13,12 +13,12 @@ use shaketable_sim::check::transactions::{
 };
 
 pub(crate) use self::micro::Micro;
-use super::calls::{Call, Fate, History, MOST_MISTAKES};
-use super::event::Mistake;
-use super::judge::{CheckOptions, INTERRUPTED, plain, process_shown};
-use super::models::Model;
-use super::steps::{items, parts};
-use super::value::{Names, Value, cut};
+use crate::histories::calls::{Call, Fate, History, MOST_MISTAKES, plain, process_shown};
+use crate::histories::check::judge::INTERRUPTED;
+use crate::histories::check::model::{CheckOptions, Model};
+use crate::histories::event::Mistake;
+use crate::histories::steps::{items, parts};
+use crate::histories::value::{Names, Value, cut};
 
 /// Names of the levels in [`Level`], for `--level`, the strongest first.
 pub(crate) static LEVELS: [&str; 9] = [

@@ -1,7 +1,7 @@
 //! Values that somebody has typed, where text needs no quotes: arguments, and cells of tables.
 
 use super::edn::Edn;
-use super::value::Value;
+use crate::histories::value::Value;
 
 /// Reads an argument: `0`, `nil`, `"a b"`, `[1 2]`, or a word.
 ///
@@ -16,7 +16,7 @@ pub(crate) fn parse_value(text: &str) -> Result<Value, String> {
 }
 
 /// Returns a value as formats without symbols have it: words are text.
-pub(super) fn without_symbols(value: Value) -> Value {
+pub(crate) fn without_symbols(value: Value) -> Value {
     each_leaf(value, word)
 }
 

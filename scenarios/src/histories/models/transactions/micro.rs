@@ -10,8 +10,9 @@ use shaketable_sim::check::transactions::{
 };
 
 use crate::histories::calls::History;
-use crate::histories::judge::linearizability;
-use crate::histories::models::{Model, map};
+use crate::histories::check::judge::linearizability;
+use crate::histories::check::model::Model;
+use crate::histories::models::map;
 use crate::histories::value::{Names, Value};
 
 /// An operation inside a transaction: a read or a change of an object.

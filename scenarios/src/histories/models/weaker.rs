@@ -5,12 +5,13 @@ use shaketable_sim::check::consistency::{self, Content, Doubt, Evidence, Level, 
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::spec::cell::{Action, Cell, Ret};
 
-use super::calls::{Fate, History};
-use super::event::Mistake;
-use super::judge::{CheckOptions, INTERRUPTED, LINEARIZABLE, key_shown, linearizable, process_shown};
-use super::models::cell::Words;
-use super::models::{Model, Translate, Translated, each};
-use super::value::Names;
+use super::cell::Words;
+use crate::histories::calls::{Fate, History, key_shown, process_shown};
+use crate::histories::check::judge::{INTERRUPTED, LINEARIZABLE, linearizable};
+use crate::histories::check::model::{CheckOptions, Model};
+use crate::histories::check::translate::{Translate, Translated, each};
+use crate::histories::event::Mistake;
+use crate::histories::value::Names;
 
 /// Names of the levels, for `--level`.
 pub(crate) static LEVELS: [&str; 10] = [
@@ -56,7 +57,7 @@ pub(crate) fn judge(
     }
     so_far(found.clone());
     let mut operations = Vec::new();
-    let names = each::<Words>(model, history, |place, translated| operations.push((place, translated)))?;
+    let names = each::<Words>(model, history, &mut |place, translated| operations.push((place, translated)))?;
     let calls: Vec<consistency::Call> =
         operations.iter().map(|(place, translated)| call(history, *place, translated)).collect();
     let default = DEFAULT_STATES.0 * calls.len() as u64 + DEFAULT_STATES.1;

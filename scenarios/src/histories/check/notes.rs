@@ -4,13 +4,12 @@ use std::collections::BTreeSet;
 
 use shaketable_reports::{Origin, Violation};
 
-use super::calls::{Fate, History};
-use super::judge::key_shown;
-use super::models::Model;
-use super::value::{Value, cut};
+use super::model::Model;
+use crate::histories::calls::{Fate, History, key_shown};
+use crate::histories::value::{Value, cut};
 
 /// Returns what a reader of the verdict should think of.
-pub(super) fn hints(model: &Model, history: &History, violation: &Violation) -> Vec<String> {
+pub(crate) fn hints(model: &Model, history: &History, violation: &Violation) -> Vec<String> {
     let lacks_initial = model.has_initial && history.initial == Value::Nil && is_first(model, history, violation);
     let initial = lacks_initial.then(|| {
         "if this value was there before the first write, say so with `--initial`: without it, that is nil".to_owned()

@@ -14,13 +14,13 @@ use std::io::BufRead;
 
 use serde_json::Value as Json;
 
-use super::event::{Event, Item, Kind, Mistake};
 use super::objects::Objects;
 use super::operation;
 use super::source::Lines;
-use super::time::Time;
-use super::value::{Value, cut};
 use super::words::{Asked, answered, asked, own_asked, own_word};
+use crate::histories::event::{Event, Item, Kind, Mistake};
+use crate::histories::time::Time;
+use crate::histories::value::{Value, cut};
 use crate::input::pasted;
 
 /// Version of the format that is read and written.

@@ -9,9 +9,9 @@
 
 use std::io::BufRead;
 
-use super::event::Mistake;
 use super::source::{LONGEST, letter_ahead, not_utf8, too_long, unreadable};
-use super::value::Value;
+use crate::histories::event::Mistake;
+use crate::histories::value::Value;
 use crate::input::pasted::{is_blank, straight_quote};
 
 /// Maximum depth of nested forms.

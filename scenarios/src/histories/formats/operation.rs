@@ -7,9 +7,9 @@
 //! - Go writes an empty string for what is not there.
 //! - An operation without a return, or with an `Error` in its output, may have happened.
 
-use super::event::{Event, Kind, Mistake};
-use super::time::Time;
-use super::value::{Value, cut};
+use crate::histories::event::{Event, Kind, Mistake};
+use crate::histories::time::Time;
+use crate::histories::value::{Value, cut};
 
 const ALLOWED: &str = r#"an operation has `ClientId`, `Call`, `Return`, `Output`, and an `Input` such as `{"Op":"put","Key":"a","Value":"1"}`"#;
 

@@ -2,32 +2,31 @@
 
 use shaketable_reports::{Act, Contradiction, Finding, Findings, Judged, Origin, Violation};
 
-use super::calls::{Call, Fate, History};
-use super::event::Mistake;
-use super::judge::{CheckOptions, key_shown, process_shown};
-use super::models::Model;
-use super::value::{Value, cut};
+use super::model::{CheckOptions, Model};
+use crate::histories::calls::{Call, Fate, History, key_shown, process_shown};
+use crate::histories::event::Mistake;
+use crate::histories::value::{Value, cut};
 
 /// An answer that other operations on the same object rule out.
-pub(super) struct Blame<'h> {
-    pub(super) culprit: &'h Call,
+pub(crate) struct Blame<'h> {
+    pub(crate) culprit: &'h Call,
     /// What the answer should have been, in a few words. `None` if no answer was right.
-    pub(super) instead: Option<String>,
+    pub(crate) instead: Option<String>,
     /// The others that show it.
-    pub(super) story: Vec<&'h Call>,
-    pub(super) origin: Option<Origin>,
+    pub(crate) story: Vec<&'h Call>,
+    pub(crate) origin: Option<Origin>,
 }
 
 /// Judges the operations on one object, in the order of their invocations.
-pub(super) type Check<'h> = fn(&[&'h Call], &Words<'h>) -> Result<Option<Blame<'h>>, Mistake>;
+pub(crate) type Check<'h> = fn(&[&'h Call], &Words<'h>) -> Result<Option<Blame<'h>>, Mistake>;
 
 /// The names of operations in a history.
-pub(super) struct Words<'h> {
-    pub(super) history: &'h History,
+pub(crate) struct Words<'h> {
+    pub(crate) history: &'h History,
 }
 
 impl<'h> Words<'h> {
-    pub(super) fn is(&self, call: &Call, f: &str) -> bool {
+    pub(crate) fn is(&self, call: &Call, f: &str) -> bool {
         self.history.f(call) == f
     }
 }
@@ -36,7 +35,7 @@ impl<'h> Words<'h> {
 ///
 /// # Errors
 /// If the model does not know an operation or an answer.
-pub(super) fn judge<'h>(
+pub(crate) fn judge<'h>(
     model: &'static Model,
     history: &'h History,
     options: &CheckOptions,
@@ -72,7 +71,7 @@ pub(super) fn judge<'h>(
 }
 
 /// Returns a judge's verdict as other models have it.
-pub(super) fn told(model: &'static Model, history: &History, calls: &[&Call], blame: Blame<'_>) -> Contradiction {
+pub(crate) fn told(model: &'static Model, history: &History, calls: &[&Call], blame: Blame<'_>) -> Contradiction {
     let returned = |call: &Call| if let Fate::Answered(_, spot) = &call.fate { Some(spot.order) } else { None };
     let end = returned(blame.culprit);
     let before = calls.iter().filter(|call| returned(call).is_some() && returned(call) < end);
@@ -102,6 +101,6 @@ fn act(model: &'static Model, history: &History, call: &Call) -> Act {
 }
 
 /// Returns the answer of a call and the order of its return, if it was answered.
-pub(super) fn answered(call: &Call) -> Option<(&Value, u32)> {
+pub(crate) fn answered(call: &Call) -> Option<(&Value, u32)> {
     if let Fate::Answered(answer, spot) = &call.fate { Some((answer, spot.order)) } else { None }
 }

@@ -11,10 +11,10 @@ use std::collections::BTreeMap;
 
 use flate2::Crc;
 
-use super::event::{Item, Mistake};
 use super::fressian::{Fressian, appended, items};
 use super::maps::event;
-use super::value::Value;
+use crate::histories::event::{Item, Mistake};
+use crate::histories::value::Value;
 
 /// The beginning of a file: its name, and the first byte of its version.
 pub(super) const MAGIC: &[u8] = b"JEPSEN\0";

@@ -6,16 +6,16 @@ use std::slice;
 
 use shaketable_reports::Origin;
 
-use super::calls::{Call, Fate, History};
-use super::models::Model;
-use super::value::{Value, cut};
+use super::model::Model;
+use crate::histories::calls::{Call, Fate, History};
+use crate::histories::value::{Value, cut};
 
 /// Finds the origin of the first unexpected value in a result: one that no operation could have
 /// written before the result was returned. `None` if there is no such value.
 ///
 /// Only for models whose results repeat arguments, and for operations without an argument: those
 /// with one may return a count.
-pub(super) fn origin(model: &Model, history: &History, answered: &Call) -> Option<Origin> {
+pub(crate) fn origin(model: &Model, history: &History, answered: &Call) -> Option<Origin> {
     let Fate::Answered(answer, to) = &answered.fate else { return None };
     if model.argument(history, answered).is_some() {
         return None;

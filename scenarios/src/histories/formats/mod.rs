@@ -1,0 +1,55 @@
+//! The file formats of histories. Each reader turns its input into [events](super::event).
+
+use std::io::Read;
+
+use super::event::{Mistake, Reader};
+use crate::input::{self, Encoding, Text};
+use source::Format;
+
+mod columns;
+mod edn;
+pub(crate) mod export;
+mod fressian;
+mod log;
+mod maps;
+pub(crate) mod ndjson;
+mod objects;
+mod operation;
+pub(crate) mod source;
+mod stored;
+mod table;
+pub(crate) mod typed;
+pub(crate) mod words;
+
+/// Passes the reader of a history to `then`. Returns the name of its format, and what `then`
+/// returns.
+///
+/// # Errors
+/// If the input is in none of the formats.
+pub(super) fn read<T>(
+    input: Box<dyn Read + '_>,
+    format: Option<Format>,
+    then: impl FnOnce(&mut Reader<'_>) -> T,
+) -> Result<(&'static str, T), Mistake> {
+    let unreadable = |error| source::unreadable(1, &error);
+    let (is_stored, input) = input::begins_with(input, stored::MAGIC).map_err(unreadable)?;
+    if is_stored {
+        return Ok(("jepsen", then(&mut stored::Stored::new(&input::whole(input).map_err(unreadable)?)?)));
+    }
+    let mut text = Text::new(input).map_err(unreadable)?;
+    let head = text.head();
+    let format = format.map_or_else(|| source::recognised(&head), Ok)?;
+    let read = match format {
+        Format::Ndjson => then(&mut ndjson::Ndjson::new(&head, text)),
+        Format::Edn if matches!(text.encoding(), Encoding::Utf16 { .. }) => {
+            return Err(Mistake::new(1, "text in UTF-16", "EDN is defined to be UTF-8: save it as that"));
+        }
+        Format::Edn => {
+            text.expect_unicode();
+            then(&mut maps::Maps::new(text))
+        }
+        Format::Log => then(&mut log::Log::new(text)),
+        Format::Csv => then(&mut table::Table::new(&head, text.chain(&b"\n"[..]))),
+    };
+    Ok((format.name(), read))
+}
