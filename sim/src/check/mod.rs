@@ -70,3 +70,19 @@ pub mod invariant;
 pub mod linearizable;
 mod packed;
 pub mod transactions;
+
+// Checkers that need no search. They are not part of the stable API.
+#[doc(hidden)]
+pub mod bag;
+#[doc(hidden)]
+pub mod bank;
+#[doc(hidden)]
+pub mod call;
+#[doc(hidden)]
+pub mod fencing;
+#[doc(hidden)]
+pub mod log;
+#[doc(hidden)]
+pub mod set;
+#[doc(hidden)]
+pub mod unique;

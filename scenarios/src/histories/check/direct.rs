@@ -1,6 +1,7 @@
 //! Models whose histories need no search: what is wrong can be read off the answers of an object.
 
 use shaketable_reports::{Act, Contradiction, Finding, Findings, Judged, Origin, Violation};
+use shaketable_sim::check::call::{Call as TypedCall, Status, Unwritten};
 
 use super::model::{CheckOptions, Model};
 use crate::histories::calls::{Call, Fate, History, key_shown, process_shown};
@@ -15,6 +16,53 @@ pub(crate) struct Blame<'h> {
     /// The others that show it.
     pub(crate) story: Vec<&'h Call>,
     pub(crate) origin: Option<Origin>,
+}
+
+impl<'h> Blame<'h> {
+    /// Blames a call that should have returned `instead`.
+    pub(crate) fn expected(culprit: &'h Call, instead: String, story: Vec<&'h Call>) -> Blame<'h> {
+        Blame { culprit, instead: Some(instead), story, origin: None }
+    }
+
+    /// Blames a call whose result lacks the value of `writer`.
+    pub(crate) fn missing(culprit: &'h Call, value: &Value, writer: &'h Call) -> Blame<'h> {
+        let origin = Origin::Missing { value: cut(&value.to_string(), 40), line: writer.asked.line };
+        Blame { culprit, instead: None, story: vec![writer], origin: Some(origin) }
+    }
+
+    /// Blames a call that returned a value which none of `calls` explains.
+    pub(crate) fn unwritten(culprit: &'h Call, value: &Value, why: Unwritten, calls: &[&Call]) -> Blame<'h> {
+        let value = cut(&value.to_string(), 40);
+        let origin = match why {
+            Unwritten::Never => Origin::Nobody { value },
+            Unwritten::Failed(index) => Origin::Failed { value, line: calls[index].asked.line },
+            Unwritten::Later(index) => Origin::Later { value, line: calls[index].asked.line },
+        };
+        Blame { culprit, instead: None, story: Vec::new(), origin: Some(origin) }
+    }
+}
+
+/// Converts a call into the input of a checker.
+pub(crate) fn typed<A>(call: &Call, action: A) -> TypedCall<A> {
+    let status = match &call.fate {
+        Fate::Answered(_, spot) => Status::Returned(spot.order),
+        Fate::Failed => Status::Failed,
+        Fate::Unknown => Status::Unknown,
+    };
+    TypedCall::new(call.asked.order, status, action)
+}
+
+/// Returns the calls with these indices.
+pub(crate) fn select<'h>(calls: &[&'h Call], indices: &[usize]) -> Vec<&'h Call> {
+    indices.iter().map(|&index| calls[index]).collect()
+}
+
+/// Returns the argument of a call. Some clients record it only with the result.
+pub(crate) fn element(call: &Call) -> &Value {
+    match &call.fate {
+        Fate::Answered(late, _) if call.argument == Value::Nil => late,
+        _ => &call.argument,
+    }
 }
 
 /// Judges the operations on one object, in the order of their invocations.
@@ -72,9 +120,8 @@ pub(crate) fn judge<'h>(
 
 /// Returns a judge's verdict as other models have it.
 pub(crate) fn told(model: &'static Model, history: &History, calls: &[&Call], blame: Blame<'_>) -> Contradiction {
-    let returned = |call: &Call| if let Fate::Answered(_, spot) = &call.fate { Some(spot.order) } else { None };
-    let end = returned(blame.culprit);
-    let before = calls.iter().filter(|call| returned(call).is_some() && returned(call) < end);
+    let end = blame.culprit.returned();
+    let before = calls.iter().filter(|call| call.returned().is_some() && call.returned() < end);
     let mut story = blame.story;
     story.sort_by_key(|call| call.asked.order);
     Contradiction {

@@ -2,12 +2,12 @@
 //!
 //! A `drain` takes one value after another until the queue is empty.
 
-use std::collections::BTreeMap;
-
-use shaketable_reports::{Findings, Origin};
+use shaketable_reports::Findings;
+use shaketable_sim::check::bag::{self, Action, Error, Kind};
+use shaketable_sim::sort::CompactSort;
 
 use crate::histories::calls::{Call, Fate, History};
-use crate::histories::check::direct::{self, Blame, Words};
+use crate::histories::check::direct::{self, Blame, Words, element, select, typed};
 use crate::histories::check::model::{CheckOptions, Model};
 use crate::histories::event::Mistake;
 use crate::histories::value::{Value, cut};
@@ -24,158 +24,54 @@ pub(super) fn judge(
     direct::judge(model, history, options, &[linearizable])
 }
 
-/// The operations on a queue.
-#[derive(Default)]
-struct Bag<'h> {
-    /// For each value, the calls that put it in, and those that took it out.
-    values: BTreeMap<&'h Value, Traffic<'h>>,
-    /// The calls that found the queue empty.
-    empty: Vec<&'h Call>,
-    /// When a call began that may have taken something out without anybody knowing: one value, or
-    /// any number of them.
-    takers: Vec<(u32, bool)>,
-}
-
-#[derive(Default)]
-struct Traffic<'h> {
-    put: Vec<&'h Call>,
-    taken: Vec<&'h Call>,
-}
-
-fn returned(call: &Call) -> u32 {
-    if let Fate::Answered(_, spot) = &call.fate { spot.order } else { u32::MAX }
-}
-
-fn read<'h>(calls: &[&'h Call], words: &Words<'h>) -> Result<Bag<'h>, Mistake> {
-    let mut bag = Bag::default();
-    for &call in calls {
-        let wrong = |answer: &Value, allowed: &str| {
-            let given = format!("`{}` returned {}", words.history.f(call), cut(&answer.to_string(), 60));
-            Mistake::new(call.asked.line, given, allowed)
-        };
-        match (words.history.f(call), &call.fate) {
-            (_, Fate::Failed) => {}
-            ("enqueue", fate) => {
-                let late = if let Fate::Answered(late, _) = fate { late } else { &Value::Nil };
-                let value = if call.argument == Value::Nil { late } else { &call.argument };
-                if *value == Value::Nil {
-                    return Err(Mistake::new(call.asked.line, "`enqueue` of nil", "values other than nil"));
-                }
-                bag.values.entry(value).or_default().put.push(call);
-            }
-            (f, Fate::Unknown) => bag.takers.push((call.asked.order, f == "drain")),
-            ("drain", Fate::Answered(Value::List(values) | Value::Set(values), _)) => {
-                values.iter().for_each(|value| bag.values.entry(value).or_default().taken.push(call));
-                bag.empty.push(call);
-            }
-            ("drain", Fate::Answered(Value::Nil, _)) => bag.empty.push(call),
-            ("drain", Fate::Answered(other, _)) => return Err(wrong(other, "`drain` returns a list of values")),
-            (_, Fate::Answered(Value::Nil, _)) => bag.empty.push(call),
-            (_, Fate::Answered(value, _)) => bag.values.entry(value).or_default().taken.push(call),
+/// Returns the values that a call enqueues or dequeues.
+fn values<'h>(f: &str, call: &'h Call) -> Result<&'h [Value], Mistake> {
+    match (f, &call.fate) {
+        ("enqueue", Fate::Answered(..) | Fate::Unknown) if *element(call) == Value::Nil => {
+            Err(Mistake::new(call.asked.line, "`enqueue` of nil", "values other than nil"))
         }
+        ("enqueue", _) => Ok(std::slice::from_ref(element(call))),
+        (_, Fate::Failed | Fate::Unknown | Fate::Answered(Value::Nil, _)) => Ok(&[]),
+        ("drain", Fate::Answered(Value::List(values) | Value::Set(values), _)) => Ok(values),
+        ("drain", Fate::Answered(other, _)) => {
+            let given = format!("`drain` returned {}", cut(&other.to_string(), 60));
+            Err(Mistake::new(call.asked.line, given, "`drain` returns a list of values"))
+        }
+        (_, Fate::Answered(value, _)) => Ok(std::slice::from_ref(value)),
     }
-    for Traffic { put, taken } in bag.values.values_mut() {
-        put.sort_by_key(|call| call.asked.order);
-        taken.sort_by_key(|call| returned(call));
-    }
-    let twice = bag.values.iter().find(|(_, traffic)| traffic.put.len() > 1).filter(|_| !bag.empty.is_empty());
-    if let Some((value, Traffic { put, .. })) = twice {
-        let given = format!("a second `enqueue` of {}", cut(&value.to_string(), 40));
-        let allowed = "where the queue was found empty, each value is put in once: nobody can tell two of them apart";
-        return Err(Mistake::new(put[1].asked.line, given, allowed));
-    }
-    Ok(bag)
 }
 
 fn linearizable<'h>(calls: &[&'h Call], words: &Words<'h>) -> Result<Option<Blame<'h>>, Mistake> {
-    let bag = read(calls, words)?;
-    Ok(bag.taken_too_often(calls, words).or_else(|| bag.not_empty()))
-}
-
-impl<'h> Bag<'h> {
-    /// Finds a value that was taken out before it was put in, or more often.
-    fn taken_too_often(&self, calls: &[&'h Call], words: &Words<'h>) -> Option<Blame<'h>> {
-        let wrong = self.values.iter().filter_map(|(value, Traffic { put, taken })| {
-            // The first to be taken can be the first that was put in, and so on.
-            let at =
-                (0..taken.len()).find(|&at| put.get(at).is_none_or(|put| put.asked.order > returned(taken[at])))?;
-            let shown = cut(&value.to_string(), 40);
-            let failed = || {
-                let asked = |call: &&&Call| words.is(call, "enqueue") && call.argument == **value;
-                calls.iter().find(asked).map(|call| call.asked.line)
-            };
-            let origin = match (put.get(at), failed()) {
-                (Some(later), _) => Some(Origin::Later { value: shown, line: later.asked.line }),
-                (None, _) if !put.is_empty() => None,
-                (None, Some(line)) => Some(Origin::Failed { value: shown, line }),
-                (None, None) => Some(Origin::Nobody { value: shown }),
-            };
-            let story = if origin.is_some() { Vec::new() } else { [&put[..], &taken[..at]].concat() };
-            Some(Blame { culprit: taken[at], instead: None, story, origin })
-        });
-        wrong.min_by_key(|blame| returned(blame.culprit))
+    // Values are numbered by rank, because the checker reports the least of several.
+    let mut sorted: Vec<&Value> = Vec::new();
+    for call in calls {
+        sorted.extend(values(words.history.f(call), call)?);
     }
-
-    /// Finds an answer that the queue is empty at a time when it was not.
-    ///
-    /// A value is certainly in the queue from the return of its `enqueue` to the invocation of what
-    /// takes it. Each call of unknown outcome may have taken one value that was never seen again.
-    fn not_empty(&self) -> Option<Blame<'h>> {
-        /// What happens at a time, and to which value.
-        enum Change {
-            In(usize),
-            Out(usize),
-            Unseen(i64),
-            Empty(usize),
-        }
-        let mut changes: Vec<(u32, Change)> = Vec::new();
-        for (at, Traffic { put, taken }) in self.values.values().enumerate() {
-            let put = put.iter().map(|call| returned(call)).filter(|order| *order != u32::MAX);
-            changes.extend(put.map(|order| (order, Change::In(at))));
-            changes.extend(taken.iter().map(|call| (call.asked.order, Change::Out(at))));
-        }
-        changes
-            .extend(self.takers.iter().map(|&(order, many)| (order, Change::Unseen(if many { 1 << 40 } else { 1 }))));
-        changes.extend(self.empty.iter().enumerate().map(|(at, call)| (returned(call), Change::Empty(at))));
-        changes.sort_by_key(|(order, _)| *order);
-        let never_seen: Vec<bool> = self.values.values().map(|traffic| traffic.taken.is_empty()).collect();
-        let mut inside = vec![0_i64; self.values.len()];
-        // How many values are inside that come out later, and that never do.
-        let mut counts = [0_i64; 2];
-        let (mut unseen, mut last_empty) = (0_i64, Some(0));
-        for (order, change) in changes {
-            if counts[0] == 0 && counts[1] <= unseen {
-                last_empty = Some(order);
-            }
-            let (at, by) = match change {
-                Change::In(at) => (at, 1),
-                Change::Out(at) => (at, -1),
-                Change::Unseen(values) => {
-                    unseen += values;
-                    continue;
-                }
-                Change::Empty(at) if last_empty < Some(self.empty[at].asked.order) => {
-                    return Some(self.left(&inside, self.empty[at]));
-                }
-                Change::Empty(_) => continue,
-            };
-            let before = inside[at].max(0);
-            inside[at] += by;
-            counts[usize::from(never_seen[at])] += inside[at].max(0) - before;
-        }
-        None
+    sorted.compact_sort();
+    let rank = |value: &Value| sorted.partition_point(|other| *other < value) as u64;
+    let mut all = Vec::with_capacity(calls.len());
+    for call in calls {
+        let f = words.history.f(call);
+        let action = match (f, values(f, call)?) {
+            ("enqueue", [value]) => Action::Enqueue(rank(value)),
+            ("drain", values) => Action::Drain(values.iter().map(rank).collect()),
+            (_, value) => Action::Dequeue(value.first().map(rank)),
+        };
+        all.push(typed(call, action));
     }
-
-    /// Says what was in the queue, although this call found it empty: best, something that never
-    /// came out.
-    fn left(&self, inside: &[i64], culprit: &'h Call) -> Blame<'h> {
-        let left = || self.values.iter().zip(inside).filter(|(_, count)| **count > 0).map(|(value, _)| value);
-        let never = left().find(|(_, traffic)| traffic.taken.len() < traffic.put.len());
-        let (value, traffic) = never.or_else(|| left().next()).expect("the queue is not empty");
-        let put = traffic.put[traffic.put.len() - 1];
-        let origin = Origin::Missing { value: cut(&value.to_string(), 40), line: put.asked.line };
-        Blame { culprit, instead: None, story: vec![put], origin: Some(origin) }
-    }
+    let Err(Error { call, value, kind, .. }) = bag::check(&all) else { return Ok(None) };
+    let (culprit, value) = (calls[call], sorted[value as usize]);
+    Ok(Some(match kind {
+        Kind::Ambiguous => {
+            let given = format!("a second `enqueue` of {}", cut(&value.to_string(), 40));
+            let allowed =
+                "where the queue was found empty, each value is put in once: nobody can tell two of them apart";
+            return Err(Mistake::new(culprit.asked.line, given, allowed));
+        }
+        Kind::NotEnqueued(why) => Blame::unwritten(culprit, value, why, calls),
+        Kind::Duplicate(others) => Blame { culprit, instead: None, story: select(calls, &others), origin: None },
+        Kind::Lost(put) => Blame::missing(culprit, value, calls[put]),
+    }))
 }
 
 #[cfg(test)]
@@ -208,6 +104,10 @@ mod tests {
             text += &format!("{{\"type\":\"{kind}\",\"process\":{process},\"f\":\"{f}\",\"value\":{value}}}\n");
         }
         text
+    }
+
+    fn returned(call: &Call) -> u32 {
+        call.returned().unwrap_or(u32::MAX)
     }
 
     /// Carries out the calls in every order that real time allows.

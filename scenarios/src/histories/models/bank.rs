@@ -1,6 +1,7 @@
 //! Accounts of a bank: transfers move money, so the total of what is read stays the same.
 
 use shaketable_reports::Findings;
+use shaketable_sim::check::bank::{self, Violation};
 
 use crate::histories::calls::{Call, History};
 use crate::histories::check::direct::{self, Blame, Words, answered};
@@ -31,7 +32,10 @@ pub(super) fn judge(
         model,
         history,
         options,
-        &[|calls, words| solvent(calls, words), |calls, words| balanced(calls, words)],
+        &[
+            |calls, words| blame(calls, words, bank::check_solvent),
+            |calls, words| blame(calls, words, bank::check_balanced),
+        ],
     )
 }
 
@@ -41,39 +45,24 @@ fn amounts(answer: &Value) -> Option<Vec<i64>> {
     accounts.iter().map(|(_, amount)| if let Value::Int(amount) = amount { Some(*amount) } else { None }).collect()
 }
 
-fn reads<'h>(calls: &[&'h Call], words: &Words<'_>) -> Result<Vec<(&'h Call, Vec<i64>)>, Mistake> {
-    let reads = calls.iter().filter(|call| words.is(call, "read"));
-    let read = |call: &&'h Call| {
-        let (answer, _) = answered(call)?;
-        Some(amounts(answer).map(|amounts| (*call, amounts)).ok_or_else(|| {
+fn blame<'h>(
+    calls: &[&'h Call],
+    words: &Words<'h>,
+    check: fn(&[Vec<i64>]) -> Result<(), Violation>,
+) -> Result<Option<Blame<'h>>, Mistake> {
+    let (mut reads, mut balances) = (Vec::new(), Vec::new());
+    for &call in calls.iter().filter(|call| words.is(call, "read")) {
+        let Some((answer, _)) = answered(call) else { continue };
+        reads.push(call);
+        balances.push(amounts(answer).ok_or_else(|| {
             let given = format!("`read` returned {}", cut(&answer.to_string(), 60));
             Mistake::new(call.asked.line, given, "a bank is read as a map of accounts to whole numbers")
-        }))
-    };
-    reads.filter_map(read).collect()
-}
-
-fn balanced<'h>(calls: &[&'h Call], words: &Words<'h>) -> Result<Option<Blame<'h>>, Mistake> {
-    let reads = reads(calls, words)?;
-    let total = |amounts: &[i64]| amounts.iter().map(|&amount| i128::from(amount)).sum::<i128>();
-    let Some((first, amounts)) = reads.first() else { return Ok(None) };
-    let expected = total(amounts);
-    let other = reads.iter().find(|(_, amounts)| total(amounts) != expected);
-    Ok(other.map(|(culprit, amounts)| Blame {
-        culprit,
-        instead: Some(format!("a total of {expected} (this is {})", total(amounts))),
-        story: vec![first],
-        origin: None,
-    }))
-}
-
-fn solvent<'h>(calls: &[&'h Call], words: &Words<'h>) -> Result<Option<Blame<'h>>, Mistake> {
-    let in_debt = reads(calls, words)?.into_iter().find(|(_, amounts)| amounts.iter().any(|&amount| amount < 0));
-    match in_debt {
-        Some((culprit, _)) => {
-            let instead = Some("accounts from 0 on".to_owned());
-            Ok(Some(Blame { culprit, instead, story: Vec::new(), origin: None }))
-        }
-        None => balanced(calls, words),
+        })?);
     }
+    Ok(check(&balances).err().map(|violation| match violation {
+        Violation::WrongTotal { read, expected, actual } => {
+            Blame::expected(reads[read], format!("a total of {expected} (this is {actual})"), vec![reads[0]])
+        }
+        Violation::Overdrawn(read) => Blame::expected(reads[read], "accounts from 0 on".to_owned(), Vec::new()),
+    }))
 }

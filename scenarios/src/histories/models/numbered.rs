@@ -1,19 +1,22 @@
 //! Numbers that are given out: identifiers, each once, and the tokens of a lock, each greater than
 //! those before.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use shaketable_reports::{Findings, Judged};
+use shaketable_sim::check::call::{Call as TypedCall, Status};
+use shaketable_sim::check::fencing::{self, Action, Kind, Violation};
+use shaketable_sim::check::unique;
 
 use crate::histories::calls::{Call, Fate, History};
-use crate::histories::check::direct::{self, Blame, Words, answered};
+use crate::histories::check::direct::{self, Blame, Words, answered, typed};
 use crate::histories::check::model::{CheckOptions, Model};
 use crate::histories::event::Mistake;
-use crate::histories::value::{Value, cut};
+use crate::histories::value::{Names, Value, cut};
 
 /// Levels of locks with tokens. The weaker is the default: tokens are there because a lease can end
 /// without its holder knowing.
 pub(super) const FENCED: &[&str] = &["increasing", "exclusive"];
+
+const UNUSED: &str = "a value that was not given out yet";
 
 /// Judges identifiers.
 ///
@@ -28,15 +31,14 @@ pub(super) fn unique(
 }
 
 fn given_out_once<'h>(calls: &[&'h Call], _: &Words<'h>) -> Result<Option<Blame<'h>>, Mistake> {
-    let mut known: BTreeMap<&Value, &Call> = BTreeMap::new();
-    for call in calls {
+    let (mut names, mut issuers, mut ids) = (Names::default(), Vec::new(), Vec::new());
+    for &call in calls {
         let Some((answer, _)) = answered(call) else { continue };
-        if let Some(first) = known.insert(answer, call) {
-            let instead = Some("a value that was not given out yet".to_owned());
-            return Ok(Some(Blame { culprit: call, instead, story: vec![first], origin: None }));
-        }
+        issuers.push(call);
+        ids.push(names.number(answer).into());
     }
-    Ok(None)
+    let twice = unique::check(&ids).err();
+    Ok(twice.map(|twice| Blame::expected(issuers[twice.second], UNUSED.to_owned(), vec![issuers[twice.first]])))
 }
 
 /// Returns whether locks were answered with numbers.
@@ -59,7 +61,10 @@ pub(super) fn fenced(
         model,
         history,
         options,
-        &[|calls, words| greater_each_time(calls, words), |calls, words| one_holder(calls, words)],
+        &[
+            |calls, words| blame(calls, words, fencing::check_increasing),
+            |calls, words| blame(calls, words, fencing::check_exclusive),
+        ],
     )?;
     if matches!(found.levels[1].verdict, Judged::Holds { .. }) {
         found.strongest = vec![FENCED[1]];
@@ -70,73 +75,49 @@ pub(super) fn fenced(
     Ok(found)
 }
 
-/// Returns the calls that have got the lock, each with its return and its token, by their returns.
-fn grants<'h>(calls: &[&'h Call], words: &Words<'h>) -> Result<Vec<(u32, u64, &'h Call)>, Mistake> {
-    let mut given: Vec<(u32, u64, &Call)> = Vec::new();
-    for call in calls.iter().filter(|call| words.is(call, "acquire")) {
-        let Some((answer, order)) = answered(call).filter(|(answer, _)| **answer != Value::Bool(false)) else {
-            continue;
-        };
-        let token = answer.count().ok_or_else(|| {
-            let given = format!("`acquire` returned {}", cut(&answer.to_string(), 60));
-            Mistake::new(call.asked.line, given, "a token is a whole number from 0, or false if there is none")
-        })?;
-        given.push((order, token, call));
-    }
-    given.sort_by_key(|(order, ..)| *order);
-    Ok(given)
-}
-
-/// A token must be new, and greater than all that had been given out when its holder asked.
-fn greater_each_time<'h>(calls: &[&'h Call], words: &Words<'h>) -> Result<Option<Blame<'h>>, Mistake> {
-    let given = grants(calls, words)?;
-    // The greatest token that was given out up to each of them.
-    let mut greatest: Vec<(u64, &Call)> = Vec::new();
-    for &(_, token, call) in &given {
-        let before = given.partition_point(|(order, ..)| *order < call.asked.order);
-        let last = before.checked_sub(1).map(|at| greatest[at]);
-        if let Some((known, first)) = last.filter(|(known, _)| *known >= token) {
-            let instead = Some(format!("a token above {known}"));
-            return Ok(Some(Blame { culprit: call, instead, story: vec![first], origin: None }));
-        }
-        greatest.push(greatest.last().copied().filter(|(known, _)| *known >= token).unwrap_or((token, call)));
-    }
-    given_out_once(&given.iter().map(|(.., call)| *call).collect::<Vec<_>>(), words)
-}
-
-/// Besides, a holder must have asked to release the lock before anybody learns of a greater token.
-fn one_holder<'h>(calls: &[&'h Call], words: &Words<'h>) -> Result<Option<Blame<'h>>, Mistake> {
-    if let Some(blame) = greater_each_time(calls, words)? {
-        return Ok(Some(blame));
-    }
-    // A release may carry its token, or anything else that is no name of a holder.
-    let names: BTreeSet<&Value> =
-        calls.iter().filter(|call| words.is(call, "acquire")).map(|call| &call.argument).collect();
-    let holder = |call: &'h Call| match &call.argument {
-        name if *name != Value::Nil && names.contains(name) => name,
-        _ => words.history.processes.value(call.process),
+fn blame<'h>(
+    calls: &[&'h Call],
+    words: &Words<'h>,
+    check: fn(&[TypedCall<Action>]) -> Result<(), Violation>,
+) -> Result<Option<Blame<'h>>, Mistake> {
+    let Err(Violation { call, other, kind, .. }) = check(&lock_calls(calls, words)?) else { return Ok(None) };
+    let instead = match kind {
+        Kind::NotAbove(token) => format!("a token above {token}"),
+        Kind::Duplicate => UNUSED.to_owned(),
+        Kind::StillHeld(token) => format!("false (token {token} was not released)"),
     };
-    // For each release of each holder: its invocation, and the last return of those up to it.
-    let mut releases: BTreeMap<&Value, Vec<(u32, u32)>> = BTreeMap::new();
-    let is_refused = |call: &Call| matches!(call.fate, Fate::Failed | Fate::Answered(Value::Bool(false), _));
-    for call in calls.iter().filter(|call| words.is(call, "release") && !is_refused(call)) {
-        let own = releases.entry(holder(call)).or_default();
-        let returned = answered(call).map_or(u32::MAX, |(_, order)| order);
-        own.push((call.asked.order, own.last().map_or(returned, |(_, last)| returned.max(*last))));
+    Ok(Some(Blame::expected(calls[call], instead, vec![calls[other]])))
+}
+
+fn lock_calls(calls: &[&Call], words: &Words<'_>) -> Result<Vec<TypedCall<Action>>, Mistake> {
+    let mut names = Names::default();
+    for call in calls.iter().filter(|call| words.is(call, "acquire")) {
+        names.non_nil(&call.argument);
     }
-    let mut given = grants(calls, words)?;
-    given.sort_by_key(|(_, token, _)| *token);
-    // Of the holders so far, the one that keeps the lock longest: until when, and its token.
-    let mut longest: Option<(u32, u64, &Call)> = None;
-    for (returned, token, call) in given {
-        if let Some((_, held, first)) = longest.filter(|(until, ..)| *until > returned) {
-            let instead = Some(format!("false (token {held} was not released)"));
-            return Ok(Some(Blame { culprit: call, instead, story: vec![first], origin: None }));
-        }
-        let own = releases.get(holder(call)).map_or(&[][..], Vec::as_slice);
-        let release = own.get(own.partition_point(|(_, over)| *over < call.asked.order));
-        let until = release.map_or(u32::MAX, |(invoked, _)| *invoked);
-        longest = longest.filter(|(longer, ..)| *longer > until).or(Some((until, token, call)));
+    let holders = names.len() as u64;
+    let mut all = Vec::with_capacity(calls.len());
+    for call in calls {
+        // A release may carry its token, or anything else that is no name of a holder.
+        let named = names.non_nil(&call.argument).filter(|name| *name < holders);
+        let holder = named.unwrap_or_else(|| names.number(words.history.processes.value(call.process)).into());
+        let is_refused = matches!(call.fate, Fate::Answered(Value::Bool(false), _));
+        let action = match answered(call) {
+            _ if words.is(call, "release") => Action::Release(holder),
+            Some((answer, _)) if !is_refused => Action::Acquire { holder, token: Some(token(call, answer)?) },
+            _ => Action::Acquire { holder, token: None },
+        };
+        all.push(if is_refused {
+            TypedCall::new(call.asked.order, Status::Failed, action)
+        } else {
+            typed(call, action)
+        });
     }
-    Ok(None)
+    Ok(all)
+}
+
+fn token(call: &Call, answer: &Value) -> Result<u64, Mistake> {
+    answer.count().ok_or_else(|| {
+        let given = format!("`acquire` returned {}", cut(&answer.to_string(), 60));
+        Mistake::new(call.asked.line, given, "a token is a whole number from 0, or false if there is none")
+    })
 }

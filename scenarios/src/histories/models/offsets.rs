@@ -5,15 +5,14 @@
 //! - All must see one message at an offset, each message at most as often as it was sent, and none
 //!   may be passed over.
 
-use std::collections::BTreeMap;
-
-use shaketable_reports::{Findings, Origin, counted};
+use shaketable_reports::{Findings, counted};
+use shaketable_sim::check::log::{self, Action, Kind, Violation};
 
 use crate::histories::calls::{Call, Fate, History};
-use crate::histories::check::direct::{self, Blame, Words, answered};
+use crate::histories::check::direct::{self, Blame, Words, answered, select, typed};
 use crate::histories::check::model::{CheckOptions, Model};
 use crate::histories::event::Mistake;
-use crate::histories::value::{Value, cut};
+use crate::histories::value::{Names, Value, cut};
 
 /// Judges a history.
 ///
@@ -25,19 +24,6 @@ pub(super) fn judge(
     options: &CheckOptions,
 ) -> Result<Findings, Vec<Mistake>> {
     direct::judge(model, history, options, &[consistent])
-}
-
-/// What clients know of the logs.
-#[derive(Default)]
-struct Logs<'h> {
-    /// The message at each offset of each log, and who saw it first.
-    messages: BTreeMap<(&'h Value, u64), (&'h Value, &'h Call)>,
-    /// The offsets of each message, each with who saw it first.
-    offsets: BTreeMap<(&'h Value, &'h Value), BTreeMap<u64, &'h Call>>,
-    /// A call that failed to send each message.
-    failed: BTreeMap<(&'h Value, &'h Value), &'h Call>,
-    /// The calls that may have sent each message.
-    sent: BTreeMap<(&'h Value, &'h Value), Vec<&'h Call>>,
 }
 
 /// Returns the parts of an operation: `[:send log message]` or `[:poll …]`.
@@ -52,111 +38,107 @@ fn parts(value: &Value) -> impl Iterator<Item = (&str, &[Value])> {
     })
 }
 
-/// Returns an offset and the message there.
-fn placed(value: &Value) -> Option<(u64, &Value)> {
-    let (offset, message) = value.pair()?;
-    Some((offset.count()?, message))
-}
-
 fn consistent<'h>(calls: &[&'h Call], words: &Words<'h>) -> Result<Option<Blame<'h>>, Mistake> {
-    let mut logs = Logs::default();
-    for call in calls {
-        for (f, rest) in parts(&call.argument) {
-            if let ("send", [log, message]) = (f, rest) {
-                match call.fate {
-                    Fate::Failed => drop(logs.failed.entry((log, message)).or_insert(call)),
-                    _ => logs.sent.entry((log, message)).or_default().push(call),
-                }
-            }
+    let mut names = LogNames::default();
+    let mut all: Vec<_> = calls.iter().map(|call| typed(call, names.sends(call))).collect();
+    let mut malformed = None;
+    for (call, typed) in calls.iter().zip(&mut all) {
+        if let ("send" | "poll" | "txn", Some((answer, _))) = (words.history.f(call), answered(call))
+            && names.observe(answer, &mut typed.action).is_none()
+        {
+            let given = format!("an answer without offsets: {}", cut(&answer.to_string(), 60));
+            let allowed = "`[[send log [offset message]]]` or `[[poll {log [[offset message]]}]]`";
+            malformed = Some(Mistake::new(call.asked.line, given, allowed));
+            break;
         }
     }
-    // The names in an object of JSON are strings, even if logs have numbers.
-    let numbered = logs.sent.keys().map(|(log, _)| *log).filter(|log| matches!(log, Value::Int(_)));
-    let numbered: BTreeMap<Value, &Value> = numbered.map(|log| (Value::Text(log.to_string()), log)).collect();
-    let mut polls: Vec<(&Call, &Value, Vec<u64>)> = Vec::new();
-    for call in calls.iter().filter(|call| ["send", "poll", "txn"].iter().any(|f| words.is(call, f))) {
-        let Some((answer, _)) = answered(call) else { continue };
-        let wrong = || {
-            let given = format!("an answer without offsets: {}", cut(&answer.to_string(), 60));
-            Mistake::new(
-                call.asked.line,
-                given,
-                "`[[send log [offset message]]]` or `[[poll {log [[offset message]]}]]`",
-            )
-        };
-        if parts(answer).next().is_none() && *answer != Value::List(Vec::new()) {
-            return Err(wrong());
+    // Only an impossible record takes precedence over a malformed response after it.
+    match (log::check(&all), malformed) {
+        (Ok(()) | Err(Violation { kind: Kind::OutOfOrder(_) | Kind::Skipped(_), .. }), Some(mistake)) => Err(mistake),
+        (result, _) => Ok(result.err().map(|violation| names.blame(calls, violation))),
+    }
+}
+
+/// Numbers for logs and messages.
+#[derive(Default)]
+struct LogNames {
+    logs: Names,
+    messages: Names,
+    /// For each log, whether a send to it may have taken effect.
+    is_written: Vec<bool>,
+}
+
+impl LogNames {
+    fn sends(&mut self, call: &Call) -> Action {
+        let mut action = Action::default();
+        for part in parts(&call.argument) {
+            if let ("send", [log, message]) = part {
+                let log = self.logs.number(log);
+                self.is_written.resize(self.logs.len(), false);
+                self.is_written[log as usize] |= !matches!(call.fate, Fate::Failed);
+                action.sends.push((log, self.messages.number(message).into()));
+            }
         }
-        for (f, rest) in parts(answer) {
-            match (f, rest) {
-                ("send", [log, sent]) => {
-                    let (offset, message) = placed(sent).ok_or_else(wrong)?;
-                    if let Some(blame) = logs.see(log, offset, message, call) {
-                        return Ok(Some(blame));
-                    }
-                }
+        action
+    }
+
+    /// Adds the records of a response to an action. Returns `None` at the first malformed part.
+    fn observe(&mut self, answer: &Value, action: &mut Action) -> Option<()> {
+        if parts(answer).next().is_none() && *answer != Value::List(Vec::new()) {
+            return None;
+        }
+        for part in parts(answer) {
+            match part {
+                ("send", [log, sent]) => action.batches.push((self.logs.number(log), vec![self.record(sent)?])),
                 ("poll", [Value::Map(found)]) => {
-                    for (log, messages) in found {
-                        let log = numbered.get(log).copied().unwrap_or(log);
-                        let Value::List(messages) = messages else { return Err(wrong()) };
-                        let mut offsets = Vec::new();
-                        for message in messages {
-                            let (offset, message) = placed(message).ok_or_else(wrong)?;
-                            offsets.push(offset);
-                            if let Some(blame) = logs.see(log, offset, message, call) {
-                                return Ok(Some(blame));
-                            }
+                    for (log, records) in found {
+                        let Value::List(records) = records else { return None };
+                        let (_, batch) = action.batches.push_mut((self.polled(log), Vec::new()));
+                        for record in records {
+                            batch.push(self.record(record)?);
                         }
-                        polls.push((call, log, offsets));
                     }
                 }
                 ("poll", [] | [Value::Nil]) => {}
-                _ => return Err(wrong()),
+                _ => return None,
             }
         }
-    }
-    Ok(polls.into_iter().find_map(|(call, log, offsets)| logs.passed_over(call, log, &offsets)))
-}
-
-impl<'h> Logs<'h> {
-    /// Notes that somebody saw a message. Returns what is wrong with that.
-    fn see(&mut self, log: &'h Value, offset: u64, message: &'h Value, call: &'h Call) -> Option<Blame<'h>> {
-        let shown = || cut(&message.to_string(), 40);
-        let (known, first) = *self.messages.entry((log, offset)).or_insert((message, call));
-        if known != message {
-            let instead = Some(format!("{} at offset {offset}", cut(&known.to_string(), 40)));
-            return Some(Blame { culprit: call, instead, story: vec![first], origin: None });
-        }
-        let sent = self.sent.get(&(log, message)).map_or(&[][..], Vec::as_slice);
-        let origin = match (sent.first(), self.failed.get(&(log, message))) {
-            (Some(first), _) if answered(call).is_some_and(|(_, returned)| returned > first.asked.order) => None,
-            (Some(later), _) => Some(Origin::Later { value: shown(), line: later.asked.line }),
-            (None, Some(failed)) => Some(Origin::Failed { value: shown(), line: failed.asked.line }),
-            (None, None) => Some(Origin::Nobody { value: shown() }),
-        };
-        if origin.is_some() {
-            return Some(Blame { culprit: call, instead: None, story: Vec::new(), origin });
-        }
-        let offsets = self.offsets.entry((log, message)).or_default();
-        if offsets.len() == sent.len() && !offsets.contains_key(&offset) {
-            let instead =
-                Some(format!("{} at {}: it was sent no more often", shown(), counted(sent.len() as u64, "offset")));
-            return Some(Blame { culprit: call, instead, story: offsets.values().copied().collect(), origin: None });
-        }
-        offsets.entry(offset).or_insert(call);
-        None
+        Some(())
     }
 
-    /// Finds a message that is known to be between two that a poll returned, one behind the other.
-    fn passed_over(&self, call: &'h Call, log: &'h Value, offsets: &[u64]) -> Option<Blame<'h>> {
-        offsets.windows(2).find_map(|pair| {
-            if pair[1] <= pair[0] {
-                let instead = Some(format!("an offset above {} behind it", pair[0]));
-                return Some(Blame { culprit: call, instead, story: Vec::new(), origin: None });
+    /// Returns the number of a polled log. JSON object keys are strings, even for integer logs.
+    fn polled(&mut self, log: &Value) -> u32 {
+        let integer = log.text().and_then(|text| text.parse().ok().filter(|integer: &i64| integer.to_string() == text));
+        match integer.map(|integer| self.logs.number(&Value::Int(integer))) {
+            Some(number) if self.is_written.get(number as usize) == Some(&true) => number,
+            _ => self.logs.number(log),
+        }
+    }
+
+    fn record(&mut self, value: &Value) -> Option<(u64, u64)> {
+        let (offset, message) = value.pair()?;
+        Some((offset.count()?, self.messages.number(message).into()))
+    }
+
+    fn blame<'h>(&self, calls: &[&'h Call], violation: Violation) -> Blame<'h> {
+        let culprit = calls[violation.call];
+        let value = |message: u64| self.messages.value(message as u32);
+        let shown = |message: u64| cut(&value(message).to_string(), 40);
+        match violation.kind {
+            Kind::Conflict(known) => {
+                let instead = format!("{} at offset {}", shown(known.message), known.offset);
+                Blame::expected(culprit, instead, vec![calls[known.observer]])
             }
-            let (_, (message, first)) = self.messages.range((log, pair[0] + 1)..(log, pair[1])).next()?;
-            let origin = Origin::Missing { value: cut(&message.to_string(), 40), line: first.asked.line };
-            Some(Blame { culprit: call, instead: None, story: vec![first], origin: Some(origin) })
-        })
+            Kind::Unsent(message, why) => Blame::unwritten(culprit, value(message), why, calls),
+            Kind::Duplicate(message, observers) => {
+                let offsets = counted(observers.len() as u64, "offset");
+                let instead = format!("{} at {offsets}: it was sent no more often", shown(message));
+                Blame::expected(culprit, instead, select(calls, &observers))
+            }
+            Kind::OutOfOrder(offset) => {
+                Blame::expected(culprit, format!("an offset above {offset} behind it"), Vec::new())
+            }
+            Kind::Skipped(record) => Blame::missing(culprit, value(record.message), calls[record.observer]),
+        }
     }
 }

@@ -3,20 +3,22 @@
 //! An element that a read lacks, although it was added before and never removed, is found without a
 //! search, and named. A set that only grows needs none to be found right, either.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use shaketable_reports::{Findings, Judged, Origin, Violation};
+use shaketable_reports::{Findings, Judged, Violation};
+use shaketable_sim::check::call::Call as TypedCall;
+use shaketable_sim::check::set::{Action as SetAction, check_durable, grows_linearizably};
 use shaketable_sim::id::Key;
 use shaketable_sim::spec::set::{self, Action, Set};
 use shaketable_sim::spec::unrecorded::{Op, Ret, UnrecordedResults};
 
 use crate::histories::calls::{Call, Fate, History};
-use crate::histories::check::direct::{Blame, answered, told};
+use crate::histories::check::direct::{Blame, element, told, typed};
 use crate::histories::check::judge::{findings, linearizable};
 use crate::histories::check::model::{CheckOptions, Model};
 use crate::histories::check::translate::{Translate, each};
 use crate::histories::event::Mistake;
-use crate::histories::value::{Names, Value, cut};
+use crate::histories::value::{Names, Value};
 
 /// Judges a history.
 ///
@@ -27,85 +29,49 @@ pub(super) fn judge(
     history: &History,
     options: &CheckOptions,
 ) -> Result<Findings, Vec<Mistake>> {
-    let mut objects: BTreeMap<u32, Vec<&Call>> = BTreeMap::new();
+    let mut objects: Vec<Vec<&Call>> = vec![Vec::new(); history.keys.len()];
     let known = history.calls.iter().filter(|call| model.verb(history.f(call)).is_some());
-    known.for_each(|call| objects.entry(call.key).or_default().push(call));
-    if objects.values().all(|calls| grows_in_order(history, calls).is_some()) {
+    known.for_each(|call| objects[call.key as usize].push(call));
+    if objects.iter().all(|calls| grows_in_order(history, calls)) {
         each::<Words>(model, history, &mut |_, _| {})?;
         return Ok(findings(history, Judged::Holds { states: Some(0) }));
     }
-    let Some((calls, blame)) = objects.values().find_map(|calls| Some((calls, lost(history, calls)?))) else {
+    let Some((calls, blame)) = objects.iter().find_map(|calls| Some((calls, lost(history, calls)?))) else {
         return linearizable::<Words>(model, history, options);
     };
     let found = Violation::Contradiction(Box::new(told(model, history, calls, blame)));
     Ok(findings(history, Judged::Violated(found)))
 }
 
-/// Returns `Some` if a set is only read and given new elements, and that is linearizable.
-///
-/// The sizes of reads tell their order, and each addition comes right before the first read that
-/// has its element. It remains to see that none had returned before an earlier one was invoked.
-fn grows_in_order(history: &History, calls: &[&Call]) -> Option<()> {
-    let mut unread: BTreeMap<&Value, &Call> = BTreeMap::new();
-    let mut reads: Vec<(BTreeSet<&Value>, &Call)> = Vec::new();
-    for &call in calls {
-        match (history.f(call), &call.fate) {
-            (_, Fate::Failed) | ("read", Fate::Unknown) => {}
-            ("read", Fate::Answered(Value::Nil, _)) => reads.push((BTreeSet::new(), call)),
-            ("read", Fate::Answered(Value::List(seen) | Value::Set(seen), _)) => {
-                reads.push((seen.iter().collect(), call))
-            }
-            ("add", _) if call.argument != Value::Nil && unread.insert(&call.argument, call).is_none() => {}
-            _ => return None,
-        }
-    }
-    // The last invocation of all calls that are placed.
-    let mut now = 0;
-    let mut place = |next: &[&Call]| {
-        let fits = next.iter().all(|call| answered(call).is_none_or(|(_, returned)| returned > now));
-        now = next.iter().map(|call| call.asked.order).fold(now, u32::max);
-        fits.then_some(())
+/// Returns whether a set is only read and given new elements, and that is linearizable.
+fn grows_in_order(history: &History, calls: &[&Call]) -> bool {
+    let is_plain = |call: &&Call| match (history.f(call), &call.fate) {
+        ("read", Fate::Answered(seen, _)) => matches!(seen, Value::Nil | Value::List(_) | Value::Set(_)),
+        ("read", _) | (_, Fate::Failed) => true,
+        (f, _) => f == "add" && call.argument != Value::Nil,
     };
-    reads.sort_by_key(|(seen, _)| seen.len());
-    let mut before = BTreeSet::new();
-    for (seen, read) in reads {
-        let added: Option<Vec<&Call>> = seen.difference(&before).map(|element| unread.remove(element)).collect();
-        place(&added.filter(|added| before.len() + added.len() == seen.len())?)?;
-        place(&[read])?;
-        before = seen;
-    }
-    place(&unread.into_values().collect::<Vec<_>>())
+    calls.iter().all(is_plain) && grows_linearizably(&set_calls(history, calls))
 }
 
 /// Finds the first read that lacks an element which was there.
 fn lost<'h>(history: &History, calls: &[&'h Call]) -> Option<Blame<'h>> {
-    let element = |call: &'h Call| match &call.fate {
-        Fate::Answered(late, _) if call.argument == Value::Nil => late,
-        _ => &call.argument,
+    let lost = check_durable(&set_calls(history, calls)).err()?;
+    Some(Blame::missing(calls[lost.read], element(calls[lost.add]), calls[lost.add]))
+}
+
+fn set_calls(history: &History, calls: &[&Call]) -> Vec<TypedCall<SetAction>> {
+    let mut names = Names::default();
+    let mut number = |element: &Value| u64::from(names.number(element));
+    let mut action = |call: &Call| match (history.f(call), &call.fate) {
+        ("add" | "add-and-tell", _) => SetAction::Add(number(element(call))),
+        ("remove" | "remove-and-tell", _) => SetAction::Remove(number(element(call))),
+        ("read", Fate::Answered(Value::List(seen) | Value::Set(seen), _)) => {
+            SetAction::Read(seen.iter().map(&mut number).collect())
+        }
+        ("read", _) => SetAction::Read(Vec::new()),
+        _ => SetAction::Query,
     };
-    let named = |call: &Call, name: &str| history.f(call).starts_with(name);
-    let removed: BTreeSet<&Value> =
-        calls.iter().filter(|call| named(call, "remove")).map(|call| element(call)).collect();
-    // When each element was added for certain.
-    let added = calls.iter().filter(|call| named(call, "add") && !removed.contains(element(call)));
-    let mut added: Vec<(u32, &Call)> = added.filter_map(|call| Some((answered(call)?.1, *call))).collect();
-    added.sort_by_key(|(order, _)| *order);
-    let mut reads: Vec<(u32, &Call, &Value)> = Vec::new();
-    for call in calls.iter().filter(|call| history.f(call) == "read") {
-        reads.extend(answered(call).map(|(answer, order)| (order, *call, answer)));
-    }
-    reads.sort_by_key(|(order, ..)| *order);
-    reads.into_iter().find_map(|(_, culprit, answer)| {
-        let mut seen: Vec<&Value> = match answer {
-            Value::List(elements) | Value::Set(elements) => elements.iter().collect(),
-            _ => Vec::new(),
-        };
-        seen.sort_unstable();
-        let mut before = added.iter().take_while(|(order, _)| *order < culprit.asked.order).map(|(_, call)| *call);
-        let lost = before.find(|call| seen.binary_search(&element(call)).is_err())?;
-        let origin = Origin::Missing { value: cut(&element(lost).to_string(), 40), line: lost.asked.line };
-        Some(Blame { culprit, instead: None, story: vec![lost], origin: Some(origin) })
-    })
+    calls.iter().map(|call| typed(call, action(call))).collect()
 }
 
 /// `add`, `add-and-tell`, `remove`, `remove-and-tell`, `contains`, `read`.
@@ -133,9 +99,13 @@ impl Translate for Words {
             return Some(Ret(None));
         }
         let ret = match (&op.op.action, answer) {
-            (Action::Read, Value::Nil) => set::Ret::Elements([].into()),
+            (Action::Read, Value::Nil) => set::Ret::Elements(BTreeSet::new()),
             (Action::Read, Value::List(elements) | Value::Set(elements)) => {
-                set::Ret::Elements(elements.iter().map(|element| names.number(element).into()).collect())
+                let mut numbers = BTreeSet::new();
+                for element in elements {
+                    numbers.insert(names.number(element).into());
+                }
+                set::Ret::Elements(numbers)
             }
             (Action::Read, _) => return None,
             (_, Value::Bool(answer)) => set::Ret::Bool(*answer),
@@ -148,10 +118,7 @@ impl Translate for Words {
         Some(match ret.0.as_ref()? {
             set::Ret::Bool(answer) => answer.to_string(),
             set::Ret::Elements(elements) => {
-                let mut values: Vec<Value> =
-                    elements.iter().map(|&element| names.value(element as u32).clone()).collect();
-                values.sort();
-                Value::Set(values).to_string()
+                Value::set(elements.iter().map(|&element| names.value(element as u32).clone()).collect()).to_string()
             }
         })
     }
