@@ -6,6 +6,7 @@ use shaketable_sim::check::linearizable::{Budget, Counterexample, Linearizabilit
 use shaketable_sim::history::{Operation, Outcome, observed_prefix};
 use shaketable_sim::id::OpId;
 use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::sort::CompactSort;
 use shaketable_sim::spec::Spec;
 
 use crate::registry::AnyService;
@@ -26,7 +27,7 @@ pub(crate) fn contradiction(run: &Run<AnyService>, budget: Budget) -> Vec<Bar> {
             about.map(|operation| bar(operation, Part::Story)).collect()
         }
     };
-    bars.sort_by_key(|bar| bar.from);
+    bars.compact_sort_by_key(|bar| bar.from);
     bars
 }
 

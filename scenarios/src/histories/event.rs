@@ -23,7 +23,7 @@ pub(crate) enum Item {
 }
 
 /// An event that a client saw.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Event {
     /// Line where it begins in the file, from 1.
     pub(crate) line: u64,
@@ -44,9 +44,10 @@ pub(crate) struct Event {
 }
 
 /// Kinds of events.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) enum Kind {
     /// The operation is invoked.
+    #[default]
     Invoke,
     /// It happened, with this result.
     Ok,
@@ -94,4 +95,13 @@ impl Mistake {
 
 /// Reads a history event by event. It continues after a mistake if that makes sense, and ends if
 /// not.
-pub(crate) type Reader<'a> = dyn Iterator<Item = Result<Item, Mistake>> + 'a;
+pub(crate) type Reader<'a> = dyn Items + 'a;
+
+/// The items of a history in one format.
+pub(crate) trait Items: Iterator<Item = Result<Item, Mistake>> {
+    /// Reads the next item into an existing event, if the format has a fast path that accepts it.
+    /// Otherwise returns `false`, and leaves the item to [`Iterator::next`].
+    fn fast_event(&mut self, _: &mut Event) -> Result<bool, Mistake> {
+        Ok(false)
+    }
+}

@@ -4,7 +4,10 @@
 //! Only the order of events decides what happened before what. It is that of their indices, or else
 //! of their times, or else of the lines.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
+
+use shaketable_sim::check::intern::Table;
+use shaketable_sim::sort::CompactSort;
 
 use super::event::Mistake;
 use super::time::Time;
@@ -73,6 +76,11 @@ impl Clock {
         self.indices.see(line, index);
     }
 
+    /// Returns whether neither times nor indices ever decrease, so that the lines are in order.
+    pub(super) fn is_monotonic(&self) -> bool {
+        self.times.backwards.is_none() && self.indices.backwards.is_none()
+    }
+
     /// Returns the order of events that were recorded one by one, unless it is that of the lines.
     ///
     /// # Errors
@@ -86,7 +94,7 @@ impl Clock {
         if self.indices_count_events(operations) {
             let index = |event: &u32| self.indices.all[*event as usize];
             let mut events: Vec<u32> = operations.iter().flat_map(Interval::events).collect();
-            events.sort_by_key(index);
+            events.compact_sort_by_key(index);
             let unique = events.is_sorted_by(|one, other| index(one) < index(other));
             match self.indices.backwards {
                 None if unique => {
@@ -109,10 +117,10 @@ impl Clock {
         }
         let Some((line, _)) = self.times.backwards else { return Ok(None) };
         self.all_are_timed(line)?;
-        let mut last: BTreeMap<u32, Time> = BTreeMap::new();
+        let mut last: Vec<Option<Time>> = vec![None; processes(operations)];
         let goes_back = |operation: &Interval| {
             let mut times = operation.events().map(|event| self.times.all[event as usize]);
-            times.any(|time| last.insert(operation.process, time) > Some(time))
+            times.any(|time| last[operation.process as usize].replace(time) > Some(time))
         };
         if operations.iter().any(goes_back) {
             let allowed = "sort the lines by their times; or, if the lines are in order, leave the times out";
@@ -128,7 +136,7 @@ impl Clock {
     pub(super) fn of_operations(self, mut operations: Vec<Interval>) -> Result<Order, Mistake> {
         self.all_are_timed(self.times.missing.unwrap_or(1))?;
         let time = |event: u32| self.times.all[event as usize];
-        operations.sort_by_key(|one| (time(one.invoked), time(one.returned.unwrap_or(one.invoked))));
+        operations.compact_sort_by_key(|one| (time(one.invoked), time(one.returned.unwrap_or(one.invoked))));
         Ok(by_time(&operations, &self.times.all))
     }
 
@@ -142,10 +150,10 @@ impl Clock {
     /// Returns whether all events have an index, which rises for each process. If not, `index`
     /// means something else in this history.
     fn indices_count_events(&self, operations: &[Interval]) -> bool {
-        let mut last: BTreeMap<u32, u64> = BTreeMap::new();
+        let mut last: Vec<Option<u64>> = vec![None; processes(operations)];
         let rises = |operation: &Interval| {
             let mut indices = operation.events().map(|event| self.indices.all[event as usize]);
-            indices.all(|index| last.insert(operation.process, index) < Some(index))
+            indices.all(|index| last[operation.process as usize].replace(index) < Some(index))
         };
         self.indices.missing.is_none() && operations.iter().all(rises)
     }
@@ -157,10 +165,18 @@ impl Interval {
     }
 }
 
+/// Returns the number of processes, which are numbered from 0.
+fn processes(operations: &[Interval]) -> usize {
+    operations.iter().map(|one| one.process as usize + 1).max().unwrap_or(0)
+}
+
 /// Returns whether no process has events both before this one and from it on.
 fn begins_another_log(operations: &[Interval], event: u32) -> bool {
-    let before: BTreeSet<u32> = operations.iter().filter(|one| one.invoked < event).map(|one| one.process).collect();
-    operations.iter().all(|one| !before.contains(&one.process) || one.events().all(|other| other < event))
+    let mut before = vec![false; processes(operations)];
+    for one in operations {
+        before[one.process as usize] |= one.invoked < event;
+    }
+    operations.iter().all(|one| !before[one.process as usize] || one.events().all(|other| other < event))
 }
 
 /// Where an event stands among those of its time.
@@ -179,15 +195,15 @@ enum Phase {
 /// that of the other. So there may be two orders: what holds in the stricter one holds, and what is
 /// violated in the looser one is violated.
 fn by_time(operations: &[Interval], times: &[Time]) -> Order {
-    let (mut first, mut is_exact) = (BTreeMap::new(), true);
+    let (mut first, mut is_exact) = (Table::<_, Option<u32>>::default(), true);
     let strict = keeping(operations, times, &mut |time, before, _| {
-        is_exact &= *first.entry(time).or_insert(before.process) == before.process;
+        is_exact &= *first.at(time).get_or_insert(before.process) == before.process;
         true
     });
     // Keys are independent, so each can have the order of one process.
-    let mut first = BTreeMap::new();
+    let mut first = Table::<_, Option<u32>>::default();
     let mut is_first = |time, before: &Interval, next: &Interval| {
-        before.key == next.key && *first.entry((time, next.key)).or_insert(next.process) == next.process
+        before.key == next.key && *first.at((time, next.key)).get_or_insert(next.process) == next.process
     };
     Order { looser: (!is_exact).then(|| Box::new(keeping(operations, times, &mut is_first))), ..strict }
 }
@@ -202,22 +218,24 @@ fn keeping(
     let time = |event: u32| times[event as usize];
     let mut phases = vec![Phase::Return; times.len()];
     // For each process: its last operation that returned, with that return.
-    let mut last: BTreeMap<u32, (&Interval, u32)> = BTreeMap::new();
+    let mut last: Vec<Option<(&Interval, u32)>> = vec![None; processes(operations)];
     let mut order = Order::default();
     for one in operations {
         let start = one.invoked;
         phases[start as usize] = Phase::Invocation;
-        if let Some(&(before, end)) = last.get(&one.process).filter(|(_, end)| time(*end) >= time(start)) {
+        if let Some((before, end)) = last[one.process as usize].filter(|(_, end)| time(*end) >= time(start)) {
             if time(end) == time(start) && keeps(time(end), before, one) {
                 (phases[end as usize], phases[start as usize]) = (Phase::Succession, Phase::Succession);
             } else {
                 order.detached.insert(start);
             }
         }
-        last.extend(one.returned.map(|end| (one.process, (one, end))));
+        if let Some(end) = one.returned {
+            last[one.process as usize] = Some((one, end));
+        }
     }
     order.events = operations.iter().flat_map(Interval::events).collect();
-    order.events.sort_by_key(|&event| (time(event), phases[event as usize]));
+    order.events.compact_sort_by_key(|&event| (time(event), phases[event as usize]));
     if !order.detached.is_empty() {
         order.notes.push("operations of one process overlap: there it goes on as a new one".to_owned());
     }
@@ -226,17 +244,17 @@ fn keeping(
 
 /// Returns the order in which every operation begins right behind the one before it of its process.
 pub(super) fn since_the_one_before(operations: &[Interval]) -> Order {
-    let mut last: BTreeMap<u32, u32> = BTreeMap::new();
+    let mut last = vec![0; processes(operations)];
     let mut ranked: Vec<(u32, u32)> = Vec::new();
     for operation in operations {
-        let before = last.entry(operation.process).or_default();
+        let before = &mut last[operation.process as usize];
         ranked.push((*before, operation.invoked));
         if let Some(returned) = operation.returned {
             *before = returned;
             ranked.push((returned, returned));
         }
     }
-    ranked.sort_unstable();
+    ranked.compact_sort();
     let note = "no operation has an invocation: each may have begun when its process was free".to_owned();
     Order { events: ranked.into_iter().map(|(_, event)| event).collect(), notes: vec![note], ..Order::default() }
 }

@@ -3,7 +3,12 @@
 use super::value::Value;
 
 /// Returns whether a value is a list of reads, appends and writes, or a key and such a list.
+#[inline]
 pub(super) fn is_transaction(value: &Value) -> bool {
+    matches!(value, Value::List(items) if matches!(items[..], [.., Value::List(_)])) && has_steps(value)
+}
+
+fn has_steps(value: &Value) -> bool {
     let is_part = |item| parts(item).is_some_and(|(f, ..)| ["r", "w", "append"].contains(&f));
     let is_list = |value| items(value).is_some_and(|items| !items.is_empty() && items.iter().all(is_part));
     is_list(value) || value.pair().is_some_and(|(_, value)| is_list(value))

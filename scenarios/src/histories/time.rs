@@ -11,17 +11,22 @@ const DIGITS: i32 = 9;
 const ONE: i128 = 1_000_000_000;
 
 /// A time, in billionths of the history's unit. The unit of dates is the nanosecond.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub(crate) struct Time(i128);
 
 impl Time {
     /// Returns the time that a value stands for.
     pub(super) fn of(value: &Value) -> Option<Time> {
         match value {
-            Value::Int(whole) => Some(Time(i128::from(*whole) * ONE)),
+            Value::Int(whole) => Some(Time::of_integer(*whole)),
             Value::Number(text) | Value::Text(text) => Time::parse(text),
             _ => None,
         }
+    }
+
+    #[inline]
+    pub(super) fn of_integer(whole: i64) -> Time {
+        Time(i128::from(whole) * ONE)
     }
 
     /// Reads `15`, `1.5`, `1.5e3`, or a date of ISO 8601, which is in UTC unless it names a zone.

@@ -1,6 +1,5 @@
 //! Opens what people give the program: files and stdin, compressed or not, however they were saved.
 
-use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, Cursor, Read};
 use std::path::{Path, PathBuf};
@@ -43,15 +42,17 @@ pub(crate) fn stream(path: &Path) -> io::Result<Box<dyn Read>> {
 /// # Errors
 /// If it cannot be opened or read.
 pub(crate) fn open(path: &Path) -> io::Result<Box<dyn Read>> {
-    static PIPES: Mutex<BTreeMap<PathBuf, &[u8]>> = Mutex::new(BTreeMap::new());
+    static PIPES: Mutex<Vec<(PathBuf, &[u8])>> = Mutex::new(Vec::new());
     if !is_stdin(path) && fs::metadata(path)?.is_file() {
         return stream(path);
     }
     let mut pipes = PIPES.lock().unwrap_or_else(PoisonError::into_inner);
-    if !pipes.contains_key(path) {
-        pipes.insert(path.to_owned(), whole(stream(path)?)?.leak());
+    if let Some(&(_, bytes)) = pipes.iter().find(|(known, _)| known == path) {
+        return Ok(Box::new(bytes));
     }
-    Ok(Box::new(pipes[path]))
+    let bytes: &[u8] = whole(stream(path)?)?.leak();
+    pipes.push((path.to_owned(), bytes));
+    Ok(Box::new(bytes))
 }
 
 /// Reads a stream to its end.

@@ -87,14 +87,14 @@ impl<T: Eq + Hash> Interner<T> {
 /// A map for lookups only, in which every key starts with the default value. It compiles to a
 /// fraction of the code of a B-tree.
 #[derive(Default)]
-pub(super) struct Table<K, V> {
+pub struct Table<K, V> {
     keys: Interner<K>,
     values: Vec<V>,
 }
 
 impl<K: Eq + Hash, V: Default> Table<K, V> {
     /// Returns the value of a key.
-    pub(super) fn at(&mut self, key: K) -> &mut V {
+    pub fn at(&mut self, key: K) -> &mut V {
         let number = self.keys.number(key) as usize;
         if number == self.values.len() {
             self.values.push(V::default());

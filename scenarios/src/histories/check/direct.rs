@@ -2,6 +2,7 @@
 
 use shaketable_reports::{Act, Contradiction, Finding, Findings, Judged, Origin, Violation};
 use shaketable_sim::check::call::{Call as TypedCall, Status, Unwritten};
+use shaketable_sim::sort::CompactSort;
 
 use super::model::{CheckOptions, Model};
 use crate::histories::calls::{Call, Fate, History, key_shown, process_shown};
@@ -123,7 +124,7 @@ pub(crate) fn told(model: &'static Model, history: &History, calls: &[&Call], bl
     let end = blame.culprit.returned();
     let before = calls.iter().filter(|call| call.returned().is_some() && call.returned() < end);
     let mut story = blame.story;
-    story.sort_by_key(|call| call.asked.order);
+    story.compact_sort_by_key(|call| call.asked.order);
     Contradiction {
         key: key_shown(history, blame.culprit.key),
         explained: before.count() as u64,

@@ -1,8 +1,7 @@
 //! Hints for a history that violates its model, but may only have been recorded wrongly.
 
-use std::collections::BTreeSet;
-
 use shaketable_reports::{Origin, Violation};
+use shaketable_sim::check::intern::Table;
 
 use super::model::Model;
 use crate::histories::calls::{Fate, History, key_shown};
@@ -34,7 +33,7 @@ fn is_first(model: &Model, history: &History, violation: &Violation) -> bool {
 
 /// Returns a note if the same number was recorded as values of several kinds: `1`, `"1"`, `1.0`.
 fn mixed(history: &History) -> Option<String> {
-    let mut numbers = BTreeSet::new();
+    let mut numbers = Numbers::default();
     for call in &history.calls {
         collect(&call.argument, &mut numbers);
         if let Fate::Answered(answer, _) = &call.fate {
@@ -42,10 +41,10 @@ fn mixed(history: &History) -> Option<String> {
         }
     }
     let found = |value: &&Value| match value {
-        Value::Text(text) => text.parse().is_ok_and(|number| numbers.contains(&Value::Int(number))),
-        _ => value.whole_decimal().is_some_and(|number| numbers.contains(&Value::Int(number))),
+        Value::Text(text) => text.parse().is_ok_and(|number| *numbers.integers.at(number)),
+        _ => value.whole_decimal().is_some_and(|number| *numbers.integers.at(number)),
     };
-    let other = numbers.iter().copied().find(found)?;
+    let other = numbers.others.into_iter().filter(found).min()?;
     let shown = cut(&other.to_string(), 40);
     Some(match other {
         Value::Text(text) => format!(
@@ -58,11 +57,19 @@ fn mixed(history: &History) -> Option<String> {
     })
 }
 
-fn collect<'v>(value: &'v Value, numbers: &mut BTreeSet<&'v Value>) {
+/// The integers of a history, and the decimals and strings that may spell one.
+#[derive(Default)]
+struct Numbers<'v> {
+    integers: Table<i64, bool>,
+    others: Vec<&'v Value>,
+}
+
+fn collect<'v>(value: &'v Value, numbers: &mut Numbers<'v>) {
     match value {
-        Value::Int(_) | Value::Number(_) => drop(numbers.insert(value)),
+        Value::Int(number) => *numbers.integers.at(*number) = true,
+        Value::Number(_) => numbers.others.push(value),
         Value::Text(text) if text.starts_with(|first: char| first.is_ascii_digit() || first == '-') => {
-            numbers.insert(value);
+            numbers.others.push(value);
         }
         Value::List(items) | Value::Set(items) => items.iter().for_each(|item| collect(item, numbers)),
         Value::Map(entries) => entries.iter().for_each(|(_, value)| collect(value, numbers)),

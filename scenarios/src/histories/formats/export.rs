@@ -1,11 +1,12 @@
 //! Writes what the clients of a run saw as a history, for `shaketable check` or another checker.
 
-use std::collections::BTreeMap;
 use std::io::{self, Write};
 
 use serde_json::{Map, Value as Json, json};
 use shaketable_sim::history::{History, Moment, Operation, Outcome};
 use shaketable_sim::id::ClientId;
+use shaketable_sim::sort::CompactSort;
+use shaketable_sim::sorted;
 use shaketable_sim::spec::{any, list, lists};
 
 use crate::registry::{AnyService, Op, Ret};
@@ -41,8 +42,8 @@ pub(crate) fn export(
             events.push((*returned, operation, false));
         }
     }
-    events.sort_by_key(|(moment, ..)| *moment);
-    let mut given_up: BTreeMap<ClientId, &Operation<AnyService>> = BTreeMap::new();
+    events.compact_sort_by_key(|(moment, ..)| *moment);
+    let mut given_up: sorted::Map<ClientId, &Operation<AnyService>> = sorted::Map::new();
     for (moment, operation, begins) in events {
         if begins {
             if let Some(before) = given_up.remove(&operation.id.client) {

@@ -12,7 +12,7 @@ use std::io::BufRead;
 use super::edn::Edn;
 use super::source::{Lines, is_log};
 use crate::histories::calls::is_nemesis;
-use crate::histories::event::{Event, Item, Kind, Mistake};
+use crate::histories::event::{Event, Item, Items, Kind, Mistake};
 use crate::histories::value::{Value, cut};
 
 /// Loggers of the events that clients saw: the second one since Jepsen 0.3.12.
@@ -30,6 +30,8 @@ impl<R: BufRead> Log<R> {
         Log { lines: Lines::new(input), named: false }
     }
 }
+
+impl<R: BufRead> Items for Log<R> {}
 
 impl<R: BufRead> Iterator for Log<R> {
     type Item = Result<Item, Mistake>;

@@ -5,8 +5,11 @@
 
 use std::io::BufRead;
 
+use shaketable_sim::scan::Syntax;
+
 use super::edn::Edn;
-use crate::histories::event::{Event, Item, Kind, Mistake};
+use super::fast::FastPath;
+use crate::histories::event::{Event, Item, Items, Kind, Mistake};
 use crate::histories::time::Time;
 use crate::histories::value::Value;
 
@@ -18,6 +21,7 @@ const NO_TIME: Value = Value::Int(-1);
 /// Reads a history of EDN maps.
 pub(crate) struct Maps<R> {
     edn: Edn<R>,
+    fast: FastPath,
     place: Place,
 }
 
@@ -35,7 +39,7 @@ enum Place {
 
 impl<R: BufRead> Maps<R> {
     pub(crate) fn new(input: R) -> Maps<R> {
-        Maps { edn: Edn::new(input, 1), place: Place::Start }
+        Maps { edn: Edn::new(input, 1), fast: FastPath::new(Syntax::Edn), place: Place::Start }
     }
 
     /// Reads the next event. Returns `None` at the end.
@@ -77,6 +81,17 @@ impl<R: BufRead> Maps<R> {
                 }
                 None => Err(Mistake::new(self.edn.line(), "a bracket that closes nothing", ALLOWED)),
             },
+        }
+    }
+}
+
+impl<R: BufRead> Items for Maps<R> {
+    fn fast_event(&mut self, event: &mut Event) -> Result<bool, Mistake> {
+        match self.place {
+            Place::Start | Place::End => Ok(false),
+            Place::Open | Place::Within(..) => {
+                self.edn.fast_event(&mut self.fast, event).inspect_err(|_| self.place = Place::End)
+            }
         }
     }
 }

@@ -9,6 +9,7 @@ use source::Format;
 mod columns;
 mod edn;
 pub(crate) mod export;
+mod fast;
 mod fressian;
 mod log;
 mod maps;

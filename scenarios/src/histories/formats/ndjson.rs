@@ -9,16 +9,19 @@
 //! - A first line with `trace` begins a trace of `shaketable replay`. Only what the clients saw is
 //!   read from it.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::io::BufRead;
 
 use serde_json::Value as Json;
+use shaketable_sim::scan::Syntax;
+use shaketable_sim::sorted::Map;
 
+use super::fast::FastPath;
 use super::objects::Objects;
 use super::operation;
-use super::source::Lines;
+use super::source::{Lines, Records};
 use super::words::{Asked, answered, asked, own_asked, own_word};
-use crate::histories::event::{Event, Item, Kind, Mistake};
+use crate::histories::event::{Event, Item, Items, Kind, Mistake};
 use crate::histories::time::Time;
 use crate::histories::value::{Value, cut};
 use crate::input::pasted;
@@ -29,10 +32,11 @@ pub(crate) const VERSION: u64 = 1;
 /// Reads a history or a trace.
 pub(crate) struct Ndjson<'a> {
     /// The text of each object, with its line.
-    objects: Box<dyn Iterator<Item = Result<(u64, String), Mistake>> + 'a>,
+    objects: Box<dyn Records + 'a>,
+    fast: FastPath,
     begun: bool,
     /// In a trace: the operation that each client waits for. `None` for a history.
-    trace: Option<BTreeMap<String, String>>,
+    trace: Option<Map<String, String>>,
     /// In a trace: whether the operations belong to a user's own service. The header names the
     /// service then.
     own: bool,
@@ -43,12 +47,19 @@ pub(crate) struct Ndjson<'a> {
 impl<'a> Ndjson<'a> {
     /// Begins to read a text that begins with `head`.
     pub(crate) fn new(head: &str, input: impl BufRead + 'a) -> Ndjson<'a> {
-        let objects: Box<dyn Iterator<Item = _> + 'a> = if Objects::<&[u8]>::begin(head.as_bytes()) {
+        let objects: Box<dyn Records + 'a> = if Objects::<&[u8]>::begin(head.as_bytes()) {
             Box::new(Objects::new(input))
         } else {
             Box::new(Lines::new(input))
         };
-        Ndjson { objects, begun: false, trace: None, own: false, ready: VecDeque::new() }
+        Ndjson {
+            objects,
+            fast: FastPath::new(Syntax::Json),
+            begun: false,
+            trace: None,
+            own: false,
+            ready: VecDeque::new(),
+        }
     }
 
     fn read(&mut self, line: u64, text: &str) -> Result<(), Mistake> {
@@ -89,7 +100,7 @@ impl<'a> Ndjson<'a> {
     /// Returns whether the first line is a header.
     fn is_header(&mut self, line: u64, object: &Object) -> Result<bool, Mistake> {
         if object.get("trace").is_some() {
-            self.trace = Some(BTreeMap::new());
+            self.trace = Some(Map::new());
             let model = object.text("model");
             self.own = model.is_some();
             self.ready.extend(model.map(|model| Item::Model(model.to_owned())));
@@ -105,6 +116,13 @@ impl<'a> Ndjson<'a> {
         }
         self.ready.extend(object.get("initial").cloned().map(Item::Initial));
         Ok(true)
+    }
+}
+
+impl Items for Ndjson<'_> {
+    fn fast_event(&mut self, event: &mut Event) -> Result<bool, Mistake> {
+        let expects_event = self.begun && self.trace.is_none() && self.ready.is_empty();
+        if expects_event { self.objects.fast_event(&mut self.fast, event) } else { Ok(false) }
     }
 }
 
@@ -184,7 +202,7 @@ fn traced(
     line: u64,
     object: &Object,
     own: bool,
-    waits: &mut BTreeMap<String, String>,
+    waits: &mut Map<String, String>,
     ready: &mut VecDeque<Item>,
 ) -> Result<(), Mistake> {
     let text = |name: &str| object.text(name);
@@ -201,15 +219,15 @@ fn traced(
         // `c1#7.2` is the second attempt at `c1#7`, of client `c1`.
         let operation = request.split('.').next().unwrap_or_default();
         let client = operation.split('#').next().unwrap_or_default();
-        if waits.get(client).is_some_and(|waited| waited == operation) {
-            waits.remove(client);
+        if waits.get(&client.to_owned()).is_some_and(|waited| waited == operation) {
+            waits.remove(&client.to_owned());
             let value = if own { Some(own_word(ret)) } else { answered(ret) };
             push(client, Kind::Ok, None, None, value.ok_or_else(|| wrong(ret))?);
         }
     }
     if let (Some(operation), Some(fate)) = (text("gave-up"), text("fate")) {
         let client = operation.split('#').next().unwrap_or_default();
-        waits.remove(client);
+        waits.remove(&client.to_owned());
         let kind = if fate == "failed" { Kind::Fail } else { Kind::Info };
         push(client, kind, None, None, Value::Nil);
     }

@@ -2,8 +2,9 @@
 
 use std::io::BufRead;
 
-use super::source::{LONGEST, letter_ahead, not_utf8, too_long, unreadable};
-use crate::histories::event::Mistake;
+use super::fast::FastPath;
+use super::source::{LONGEST, Records, letter_ahead, not_utf8, too_long, unreadable};
+use crate::histories::event::{Event, Mistake};
 use crate::input::pasted::{is_blank, straight_quote};
 
 /// The objects of a stream, each with the line where it begins.
@@ -39,12 +40,26 @@ impl<R: BufRead> Objects<R> {
         Ok(byte)
     }
 
-    fn object(&mut self) -> Result<Option<(u64, String)>, Mistake> {
+    fn skip_separators(&mut self) -> Result<(), Mistake> {
         let is_between = |letter: char| letter.is_ascii_whitespace() || is_blank(letter) || ",[]".contains(letter);
         while let Some(letter) = letter_ahead(&mut self.input, self.line)?.filter(|letter| is_between(*letter)) {
             self.input.consume(letter.len_utf8());
             self.line += u64::from(letter == '\n');
         }
+        Ok(())
+    }
+
+    fn event(&mut self, fast: &mut FastPath, event: &mut Event) -> Result<bool, Mistake> {
+        self.skip_separators()?;
+        let bytes = self.input.fill_buf().map_err(|error| unreadable(self.line, &error))?;
+        let Some(parsed) = fast.parse(bytes, self.line, event) else { return Ok(false) };
+        self.input.consume(parsed.length);
+        self.line += parsed.newlines;
+        Ok(true)
+    }
+
+    fn object(&mut self) -> Result<Option<(u64, String)>, Mistake> {
+        self.skip_separators()?;
         let begun = self.line;
         match self.peek()? {
             None => return Ok(None),
@@ -79,6 +94,12 @@ impl<R: BufRead> Objects<R> {
 fn ends_with_curly_quote(bytes: &[u8]) -> bool {
     let last = bytes.last_chunk::<3>().and_then(|last| str::from_utf8(last).ok()?.chars().next());
     last.and_then(straight_quote) == Some('"')
+}
+
+impl<R: BufRead> Records for Objects<R> {
+    fn fast_event(&mut self, fast: &mut FastPath, event: &mut Event) -> Result<bool, Mistake> {
+        if self.over { Ok(false) } else { self.event(fast, event).inspect_err(|_| self.over = true) }
+    }
 }
 
 impl<R: BufRead> Iterator for Objects<R> {

@@ -5,7 +5,8 @@
 use std::io::{self, BufRead, Read};
 
 use super::columns::Header;
-use crate::histories::event::Mistake;
+use super::fast::FastPath;
+use crate::histories::event::{Event, Mistake};
 use crate::histories::value::cut;
 use crate::input::UNDECODED;
 use crate::input::pasted::{is_blank, straight_quote};
@@ -100,6 +101,31 @@ pub(crate) struct Lines<R> {
 impl<R: BufRead> Lines<R> {
     pub(crate) fn new(input: R) -> Lines<R> {
         Lines { input, number: 0, over: false }
+    }
+}
+
+/// The text of each JSON object of a stream, with its line.
+pub(super) trait Records: Iterator<Item = Result<(u64, String), Mistake>> {
+    /// Reads the next object if the fast path accepts it as an event.
+    fn fast_event(&mut self, fast: &mut FastPath, event: &mut Event) -> Result<bool, Mistake>;
+}
+
+impl<R: BufRead> Records for Lines<R> {
+    fn fast_event(&mut self, fast: &mut FastPath, event: &mut Event) -> Result<bool, Mistake> {
+        if self.over {
+            return Ok(false);
+        }
+        let line = self.number + 1;
+        let bytes =
+            self.input.fill_buf().inspect_err(|_| self.over = true).map_err(|error| unreadable(line, &error))?;
+        match fast.parse(bytes, line, event) {
+            Some(parsed) if parsed.newlines == 0 && bytes.get(parsed.length) == Some(&b'\n') => {
+                self.input.consume(parsed.length + 1);
+                self.number = line;
+                Ok(true)
+            }
+            _ => Ok(false),
+        }
     }
 }
 

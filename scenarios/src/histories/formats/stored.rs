@@ -7,13 +7,12 @@
 //!
 //! The line of an event is its place in the history, from 1: its line in `history.edn`.
 
-use std::collections::BTreeMap;
-
 use flate2::Crc;
+use shaketable_sim::check::intern::Table;
 
 use super::fressian::{Fressian, appended, items};
 use super::maps::event;
-use crate::histories::event::{Item, Mistake};
+use crate::histories::event::{Item, Items, Mistake};
 use crate::histories::value::Value;
 
 /// The beginning of a file: its name, and the first byte of its version.
@@ -34,7 +33,7 @@ const CHUNKS: i64 = 5;
 pub(super) struct Stored<'a> {
     file: &'a [u8],
     /// The offset of each block that was not read yet. None is read twice, so no file is endless.
-    offsets: BTreeMap<i64, i64>,
+    offsets: Table<i64, Option<i64>>,
     /// The blocks of the history that are left, the next one last.
     pending: Vec<i64>,
     ready: std::vec::IntoIter<Value>,
@@ -48,7 +47,7 @@ impl<'a> Stored<'a> {
     /// If the file is damaged, or of a later version.
     pub(super) fn new(file: &'a [u8]) -> Result<Stored<'a>, Mistake> {
         let ready = Vec::new().into_iter();
-        let mut stored = Stored { file, offsets: BTreeMap::new(), pending: Vec::new(), ready, events: 0 };
+        let mut stored = Stored { file, offsets: Table::default(), pending: Vec::new(), ready, events: 0 };
         stored.find_history().map_err(|given| stored.wrong(given))?;
         Ok(stored)
     }
@@ -64,8 +63,9 @@ impl<'a> Stored<'a> {
         }
         let (kind, index) = self.block_at(appended(0, &header[10..]))?;
         let (root, entries) = index.split_at_checked(4).filter(|_| kind == INDEX).ok_or("no index of blocks")?;
-        self.offsets =
-            entries.chunks_exact(12).map(|entry| (appended(0, &entry[..4]), appended(0, &entry[4..]))).collect();
+        for entry in entries.chunks_exact(12) {
+            *self.offsets.at(appended(0, &entry[..4])) = Some(appended(0, &entry[4..]));
+        }
         let mut next = appended(0, root);
         while next != 0 {
             let (kind, mut data) = self.block(next)?;
@@ -84,7 +84,8 @@ impl<'a> Stored<'a> {
 
     /// Returns the kind and the data of the block with this number.
     fn block(&mut self, number: i64) -> Result<(i64, &'a [u8]), String> {
-        let offset = self.offsets.remove(&number).ok_or_else(|| format!("block {number} is missing, or used twice"))?;
+        let offset =
+            self.offsets.at(number).take().ok_or_else(|| format!("block {number} is missing, or used twice"))?;
         self.block_at(offset)
     }
 
@@ -116,6 +117,8 @@ impl<'a> Stored<'a> {
 fn values(block: i64, data: &[u8]) -> Result<Vec<Value>, String> {
     Fressian::new(data).all().ok_or_else(|| format!("block {block} is no Fressian, or is nested too deeply"))
 }
+
+impl Items for Stored<'_> {}
 
 impl Iterator for Stored<'_> {
     type Item = Result<Item, Mistake>;

@@ -15,7 +15,7 @@ use super::columns::{Column, Header};
 use super::source::{LONGEST, not_utf8, too_long, unreadable};
 use super::typed::cell_value;
 use super::words::{answered, asked, own_asked, own_word};
-use crate::histories::event::{Event, Item, Kind, Mistake};
+use crate::histories::event::{Event, Item, Items, Kind, Mistake};
 use crate::histories::time::Time;
 use crate::histories::value::{Value, cut};
 use crate::input::pasted::{is_blank, straight_quote};
@@ -104,6 +104,8 @@ fn unusable(header: &Header, head: &str) -> Option<Mistake> {
     let (line, _) = (1..line).zip(head.lines()).find(is_row)?;
     Some(Mistake::new(line, "a row above the names of the columns", "the names come first"))
 }
+
+impl<R: BufRead> Items for Table<R> {}
 
 impl<R: BufRead> Iterator for Table<R> {
     type Item = Result<Item, Mistake>;

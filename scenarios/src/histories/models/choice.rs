@@ -1,10 +1,10 @@
 //! Chooses the model of a history: by its name, or by the operations that occur.
 
-use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
 use shaketable_reports::command;
 use shaketable_sim::param::nearest;
+use shaketable_sim::sorted::Set;
 
 use super::catalogue::MODELS;
 use crate::histories::calls::{Call, Fate, History};
@@ -28,7 +28,7 @@ static OWN: OnceLock<Vec<Model>> = OnceLock::new();
 /// Registers a model for each workload of a user's own. If several protocols have the same
 /// workload, it gets one model. Call this once, before anything asks for models.
 pub(crate) fn register_own(workloads: &[&'static WorkloadType]) {
-    let mut known = BTreeSet::new();
+    let mut known = Set::new();
     let own = workloads.iter().filter(|workload| workload.reads_answers() && known.insert(workload.name));
     OWN.get_or_init(|| own.map(|workload| super::own::model(workload)).collect());
 }

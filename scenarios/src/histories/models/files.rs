@@ -1,6 +1,7 @@
 //! Directories of files. Names and contents can be any values.
 
 use shaketable_sim::id::Key;
+use shaketable_sim::sort::CompactSort;
 use shaketable_sim::spec::files::{Action, Files, Op, Ret};
 
 use crate::histories::check::translate::Translate;
@@ -41,7 +42,7 @@ impl Translate for Words {
             (Action::List, Value::Nil) => Ret::Names(Box::default()),
             (Action::List, Value::List(files) | Value::Set(files)) => {
                 let mut files = all(files);
-                files.sort_unstable();
+                files.compact_sort();
                 Ret::Names(Box::new(files))
             }
             (Action::Download(_), Value::Nil) => Ret::Contents(None),

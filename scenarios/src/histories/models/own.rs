@@ -4,10 +4,9 @@
 //! `{"f": "deposit", "key": "k1", "value": 7}`. Only the specification knows which object it is
 //! about.
 
-use std::collections::BTreeSet;
-
 use shaketable_reports::Findings;
 use shaketable_sim::id::Key;
+use shaketable_sim::sorted::Set;
 use shaketable_sim::spec::Spec;
 
 use crate::histories::calls::{Call, History};
@@ -38,7 +37,7 @@ pub(super) fn model(workload: &'static WorkloadType) -> Model {
 }
 
 fn judge(model: &'static Model, history: &History, options: &CheckOptions) -> Result<Findings, Vec<Mistake>> {
-    let mut keys = BTreeSet::new();
+    let mut keys = Set::new();
     each::<Words>(model, history, &mut |_, translated| {
         keys.insert(AnyService::key(&translated.op));
     })?;

@@ -186,6 +186,7 @@ impl Trial<'_> {
         self.spend(calls, Memory::decide)
     }
 
+    #[inline(never)]
     fn spend(
         &mut self,
         calls: &[Call],

@@ -308,7 +308,9 @@ impl<M: Model> Search<'_, M> {
         }
         // Of each class, only the call that returns first is listed; and those that return come
         // before those that never do.
-        calls.sort_unstable_by_key(|&call| timeline.spot(call).exit);
+        calls.sort_unstable_by_key(
+            |&call| if let Exit::Return(place) = timeline.spot(call).exit { place } else { u32::MAX },
+        );
         let mut is_new = |class: u32| std::mem::replace(&mut listed[class as usize], self.lists) != self.lists;
         calls.retain(|&call| is_new(self.model.class(call)) && call != tried);
         let returning = calls.iter().map(|&call| (call, Move::Call(call)));

@@ -80,6 +80,7 @@ impl Graph {
 
     /// Adds a dependency, unless it is one of a transaction on itself (Adya, Liskov, O'Neil 2000:
     /// conflicts are between distinct transactions).
+    #[inline(never)]
     pub(super) fn link(&mut self, from: u32, to: u32, edge: Edge) {
         if from != to {
             self.graph.add_edge(NodeIndex::new(from as usize), NodeIndex::new(to as usize), edge);

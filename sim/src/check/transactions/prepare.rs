@@ -187,6 +187,7 @@ impl<'h, O: Op> Prepared<'h, O> {
     }
 
     /// Returns the index in [`Prepared::writes`] of the write of a value, if there is one.
+    #[inline(never)]
     pub(super) fn find(&self, key: u32, value: Value) -> Option<usize> {
         self.writes.binary_search_by_key(&(key, value), |write| (write.key, write.value)).ok()
     }
@@ -207,6 +208,7 @@ impl<'h, O: Op> Prepared<'h, O> {
     }
 
     /// Returns the range of [`Prepared::writes`] with the writes to a key.
+    #[inline(never)]
     pub(super) fn writes_to(&self, key: u32) -> Range<usize> {
         let below = |bound: u32| self.writes.partition_point(|write| write.key < bound);
         below(key)..below(key + 1)

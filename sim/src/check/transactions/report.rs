@@ -113,10 +113,24 @@ pub(super) struct Findings(Map<Anomaly, Evidence>);
 impl Findings {
     /// Adds an anomaly, unless there is one of the same name.
     pub(super) fn add(&mut self, anomaly: Anomaly, evidence: impl FnOnce() -> Evidence) {
-        self.0.get_or_insert_with(anomaly, evidence);
+        if !self.contains(anomaly) {
+            self.insert(anomaly, evidence());
+        }
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn contains(&self, anomaly: Anomaly) -> bool {
+        self.0.contains_key(&anomaly)
+    }
+
+    #[inline(never)]
+    fn insert(&mut self, anomaly: Anomaly, evidence: Evidence) {
+        self.0.insert(anomaly, evidence);
     }
 
     /// Returns whether there is an anomaly that the level forbids.
+    #[inline(never)]
     pub(super) fn violate(&self, level: Level) -> bool {
         self.0.keys().any(|anomaly| level.forbids(*anomaly))
     }
@@ -255,6 +269,7 @@ pub struct Excerpt {
 
 impl Seen {
     /// Returns the part of a list near an index.
+    #[inline(never)]
     pub(super) fn near(list: &[Value], place: usize) -> Seen {
         let begin = (place + SHOWN / 2).min(list.len()).saturating_sub(SHOWN);
         let end = (begin + SHOWN).min(list.len());
@@ -262,6 +277,7 @@ impl Seen {
     }
 
     /// Returns the end of a list.
+    #[inline(never)]
     pub(super) fn end(list: &[Value]) -> Seen {
         Seen::near(list, list.len())
     }
