@@ -61,7 +61,7 @@ fn random(rng: &mut Stream) -> Both {
         }
     }
     both.graph.timeline(Kind::RealTime, &prepared.timeline());
-    prepared.sessions().iter().for_each(|session| both.graph.timeline(Kind::Process, session));
+    prepared.sessions(|session| both.graph.timeline(Kind::Process, session));
     for (from, one) in (0..).zip(&history) {
         both.times.push((one.invoked, prepared.completed(from)));
         for (to, other) in (0..).zip(&history) {
