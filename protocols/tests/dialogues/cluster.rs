@@ -3,13 +3,14 @@
 //! The transcript has a line for each event. Timers that are set or cleared are left out, because
 //! there are too many of them.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::mem;
 
 use shaketable_sim::check::invariant::{InvariantViolation, Invariants, Now};
 use shaketable_sim::id::{NodeId, RequestId};
 use shaketable_sim::node::{Ctx, DiskError, Effect, EffectOf, Message};
 use shaketable_sim::rng::{Seed, Stream};
+use shaketable_sim::sorted::{Map, Set};
 use shaketable_sim::spec::any::{Op, Ret};
 use shaketable_sim::time::{Instant, Span};
 
@@ -43,7 +44,7 @@ struct Server<N: Spoken> {
     ahead: Span,
     life: u32,
     disk: Disk<N::Record, EffectOf<N>>,
-    timers: BTreeSet<N::Timer>,
+    timers: Set<N::Timer>,
     /// Messages that it has sent to itself.
     own: VecDeque<N::Msg>,
     armed: Option<Crash>,
@@ -54,14 +55,14 @@ struct Server<N: Spoken> {
 impl<N: Spoken> Cluster<N> {
     /// Makes a cluster whose nodes are all down. Their disks hold these records; a node without any
     /// has an empty disk.
-    pub(crate) fn new(setup: Setup<N>, nodes: usize, mut disks: BTreeMap<NodeId, Vec<N::Record>>) -> Cluster<N> {
+    pub(crate) fn new(setup: Setup<N>, nodes: usize, mut disks: Map<NodeId, Vec<N::Record>>) -> Cluster<N> {
         let server = |id| Server {
             node: None,
             rng: stream(id, 0),
             ahead: Span::ZERO,
             life: 0,
             disk: disks.remove(&id).map_or_else(Disk::new, Disk::of),
-            timers: BTreeSet::new(),
+            timers: Set::new(),
             own: VecDeque::new(),
             armed: None,
             shown: String::new(),

@@ -1,10 +1,11 @@
 //! Messages in flight, by link, in the order in which they were sent. The script decides when each
 //! is delivered or lost.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use shaketable_sim::id::NodeId;
 use shaketable_sim::node::Message;
+use shaketable_sim::sorted::{Map, Set};
 
 use crate::script::Pick;
 
@@ -14,17 +15,17 @@ pub(crate) type Link = (NodeId, NodeId);
 /// All links.
 pub(crate) struct Links<M> {
     /// Invariant: each link here has at least one message in flight.
-    flight: BTreeMap<Link, VecDeque<M>>,
-    held: BTreeSet<Link>,
+    flight: Map<Link, VecDeque<M>>,
+    held: Set<Link>,
 }
 
 impl<M: Message> Links<M> {
     pub(crate) fn new() -> Links<M> {
-        Links { flight: BTreeMap::new(), held: BTreeSet::new() }
+        Links { flight: Map::new(), held: Set::new() }
     }
 
     pub(crate) fn send(&mut self, link: Link, msg: M) {
-        self.flight.entry(link).or_default().push_back(msg);
+        self.flight.get_or_default(link).push_back(msg);
     }
 
     /// Removes messages from a link, and returns them.
@@ -58,7 +59,7 @@ impl<M: Message> Links<M> {
     pub(crate) fn duplicate(&mut self, link: Link, pick: &Pick) -> Result<(), String> {
         let before = self.flight.get(&link).cloned();
         let copies = self.take(link, pick)?;
-        let messages = self.flight.entry(link).or_default();
+        let messages = self.flight.get_or_default(link);
         *messages = before.into_iter().flatten().chain(copies).collect();
         Ok(())
     }

@@ -1,6 +1,5 @@
 //! Runs a script with each of its protocols, and writes the transcripts.
 
-use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use shaketable_protocols::commitment::AtomicCommit;
@@ -19,6 +18,7 @@ use shaketable_protocols::{Bug, CATALOGUE, Protocol};
 use shaketable_sim::id::NodeId;
 use shaketable_sim::node::Node;
 use shaketable_sim::param::{Args, Entry, ParamError, Raw, RawKind, parse_table};
+use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::any::Any;
 
 use crate::cluster::Cluster;
@@ -144,7 +144,7 @@ fn setup<N: Spoken>(args: &Args, nodes: usize, way: Way<'_>) -> Result<Setup<N>,
 
 /// Returns the transcript, and how it ended.
 fn perform<N: Spoken>(setup: Setup<N>, lines: &[Line<'_>]) -> (String, Ending) {
-    let mut stage = Stage::Empty { setup, disks: BTreeMap::new() };
+    let mut stage = Stage::Empty { setup, disks: Map::new() };
     let mut transcript = String::new();
     for Line { number, text, command } in lines {
         stage = match stage.step(command) {
@@ -175,7 +175,7 @@ enum Ending {
 
 /// The state before and after `boot`.
 enum Stage<N: Spoken> {
-    Empty { setup: Setup<N>, disks: BTreeMap<NodeId, Vec<N::Record>> },
+    Empty { setup: Setup<N>, disks: Map<NodeId, Vec<N::Record>> },
     Set(Box<Cluster<N>>),
 }
 
