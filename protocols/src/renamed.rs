@@ -5,9 +5,6 @@ use std::collections::BTreeSet;
 
 use shaketable_sim::id::NodeId;
 
-// Enums are re-exported because `use` cannot import variants through a type alias.
-pub use crate::raft::rules::SnapshotAction as Taking;
-
 /// Renamed to [`quorum_store`](crate::quorum_store).
 #[deprecated(note = "renamed to `quorum_store`")]
 pub mod ring {

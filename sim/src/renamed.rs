@@ -10,7 +10,6 @@ pub use crate::check::linearizable::OnlineVerdict as Watch;
 pub use crate::check::linearizable::ProofResult as Verdict;
 pub use crate::faults::DiskAfterCrash as Keep;
 pub use crate::param::DefaultValue as Default;
-pub use crate::workload::NextRequest as Turn;
 
 /// Renamed to [`PlannedFault`].
 #[deprecated(note = "renamed to `PlannedFault`")]

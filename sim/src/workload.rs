@@ -13,8 +13,7 @@ use crate::spec::{NotAnOperation, Spec, any, consensus, counter, files, kv, list
 use crate::time::Instant;
 
 #[doc(hidden)]
-#[allow(deprecated)]
-pub use crate::renamed::Turn;
+pub use self::NextRequest as Turn;
 
 /// Decides which operations clients invoke.
 pub trait Workload<S: Spec> {

@@ -20,8 +20,7 @@ use super::types::{EntryId, LogIndex, Round, Term};
 use crate::shared::lease;
 
 #[doc(hidden)]
-#[allow(deprecated)]
-pub use crate::renamed::Taking;
+pub use self::SnapshotAction as Taking;
 
 /// The decisions of Raft. See the [module](self).
 pub trait Rules: Debug + Sync {
