@@ -137,10 +137,10 @@ impl SentMessages {
         for effect in line.get("effects")?.as_array()? {
             if effect.get("send").is_some() {
                 lost = self.send(id, now, from, effect);
-            } else if let (Some("…lost"), Some(place)) = (effect.as_str(), lost.take()) {
-                if let Some((_, sent)) = self.by_event.get_mut(&id) {
-                    sent.retain(|other| *other != place);
-                }
+            } else if let (Some("…lost"), Some(place)) = (effect.as_str(), lost.take())
+                && let Some((_, sent)) = self.by_event.get_mut(&id)
+            {
+                sent.retain(|other| *other != place);
             }
         }
         Some(())
