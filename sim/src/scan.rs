@@ -20,6 +20,8 @@ const WORD: u8 = 1;
 const LITERAL: u8 = 2;
 /// Class of the bytes that end a number or a word.
 const DELIMITER: u8 = 4;
+const SPACE: u8 = 8;
+const COMMA: u8 = 16;
 
 /// The classes of each byte.
 static CLASSES: [u8; 256] = {
@@ -27,8 +29,10 @@ static CLASSES: [u8; 256] = {
     while byte.is_ascii() {
         classes[byte as usize] = match byte {
             b'a'..=b'z' | b'A'..=b'Z' | b'-'..=b':' | b'_' | b'?' | b'!' | b'$' => WORD | LITERAL,
-            b' ' | b',' | b')' | b']' | b'}' | b'{' => DELIMITER | LITERAL,
-            b'\t' | b'\n' => DELIMITER,
+            b' ' => SPACE | DELIMITER | LITERAL,
+            b',' => COMMA | DELIMITER | LITERAL,
+            b')' | b']' | b'}' | b'{' => DELIMITER | LITERAL,
+            b'\t' | b'\n' => SPACE | DELIMITER,
             0..=0x1f | b'"' | b'\\' => 0,
             _ => LITERAL,
         };
@@ -91,7 +95,9 @@ pub struct Scanned {
 pub fn event(syntax: Syntax, bytes: &[u8], tokens: &mut Vec<Token>) -> Option<Scanned> {
     tokens.clear();
     let bytes = &bytes[..bytes.len().min(MAX_LENGTH)];
-    let mut scanner = Scanner { is_edn: syntax == Syntax::Edn, bytes, at: 0, newlines: 0, tokens };
+    let is_edn = syntax == Syntax::Edn;
+    let space = if is_edn { SPACE | COMMA } else { SPACE };
+    let mut scanner = Scanner { is_edn, space, bytes, at: 0, newlines: 0, tokens };
     scanner.skip_tag()?;
     scanner.eat(b'{').then_some(())?;
     let mut fields = [None; 7];
@@ -109,6 +115,8 @@ pub fn event(syntax: Syntax, bytes: &[u8], tokens: &mut Vec<Token>) -> Option<Sc
 
 struct Scanner<'a> {
     is_edn: bool,
+    /// The classes that count as whitespace.
+    space: u8,
     bytes: &'a [u8],
     at: usize,
     newlines: u64,
@@ -135,13 +143,8 @@ impl Scanner<'_> {
 
     #[inline(always)]
     fn skip_space(&mut self) {
-        loop {
-            match self.peek() {
-                b' ' | b'\t' => {}
-                b',' if self.is_edn => {}
-                b'\n' => self.newlines += 1,
-                _ => return,
-            }
+        while is(self.space, self.peek()) {
+            self.newlines += u64::from(self.peek() == b'\n');
             self.at += 1;
         }
     }

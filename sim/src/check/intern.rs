@@ -23,8 +23,7 @@ impl Index {
 
     /// Returns the number of the value with this hash for which `is_equal` holds. If there is none,
     /// assigns the next number.
-    #[inline(never)]
-    pub fn number(&mut self, hash: u64, is_equal: &dyn Fn(usize) -> bool) -> usize {
+    pub fn number(&mut self, hash: u64, is_equal: impl Fn(usize) -> bool) -> usize {
         if self.hashes.len() * 2 >= self.table.len() {
             self.grow();
         }
@@ -71,7 +70,7 @@ impl<T: Eq + Hash> Interner<T> {
     /// Returns the number of a value. Numbers are assigned from 0.
     #[inline(never)]
     pub(super) fn number(&mut self, value: T) -> u32 {
-        let number = self.index.number(digest_of(&value), &|number| self.values[number] == value);
+        let number = self.index.number(digest_of(&value), |number| self.values[number] == value);
         if number == self.values.len() {
             self.values.push(value);
         }
@@ -112,7 +111,7 @@ mod tests {
     fn colliding_values_stay_distinct() {
         let mut index = Index::default();
         for value in (0..100).chain(0..100) {
-            assert_eq!(index.number(u64::MAX, &|number| number == value), value);
+            assert_eq!(index.number(u64::MAX, |number| number == value), value);
         }
     }
 

@@ -56,6 +56,7 @@ impl Spec for Cell {
     type Ret = Ret;
     type State = Option<u64>;
 
+    #[inline]
     fn key(op: &Op) -> Key {
         op.key
     }
@@ -77,6 +78,7 @@ impl Spec for Cell {
         }
     }
 
+    #[inline]
     fn is_read(op: &Op) -> bool {
         op.action == Action::Read
     }

@@ -32,8 +32,8 @@ pub(super) trait ErasedHistory {
     /// Returns the footprints of calls, if each has one.
     fn footprints(&self, calls: &[Call]) -> Option<Footprints>;
 
-    /// Returns the effect of a call on a buffer, if its object is one.
-    fn passage(&self, call: Call) -> Option<(Discipline, Passage)>;
+    /// Returns the effects of calls on a buffer, if they are all on one kind of buffer.
+    fn passages(&self, calls: &[Call]) -> Option<(Discipline, Vec<Passage>)>;
 
     /// Returns a digest of a call's operation and result.
     fn call_digest(&self, call: Call) -> u64;
@@ -103,17 +103,6 @@ pub(super) trait ErasedHistory {
 }
 
 impl dyn ErasedHistory + '_ {
-    /// Returns the effects of calls on a buffer, if they are all on one kind of buffer.
-    pub(super) fn passages(&self, calls: &[Call]) -> Option<(Discipline, Vec<Passage>)> {
-        let (discipline, _) = self.passage(*calls.first()?)?;
-        let mut passages = Vec::with_capacity(calls.len());
-        for &call in calls {
-            let (_, passage) = self.passage(call).filter(|(other, _)| *other == discipline && !call.is_probe())?;
-            passages.push(passage);
-        }
-        Some((discipline, passages))
-    }
-
     /// Returns the classes of calls, as numbers, and the number of classes. Calls of one class are
     /// interchangeable.
     pub(super) fn classes(&self, calls: &[Call]) -> (Vec<u32>, usize) {
@@ -124,7 +113,7 @@ impl dyn ErasedHistory + '_ {
             // A probe may not have the results of others, so no open call is interchangeable with
             // it.
             let is_alike = |first: Call| first.is_probe() == call.is_probe() && self.are_equal(first, call);
-            let class = index.number(self.call_digest(call), &|class| is_alike(firsts[class]));
+            let class = index.number(self.call_digest(call), |class| is_alike(firsts[class]));
             if class == firsts.len() {
                 firsts.push(call);
             }
@@ -271,11 +260,16 @@ impl<S: Spec> ErasedHistory for Typed<'_, S> {
         Some(Footprints { effects, initial, states: states.values().len() })
     }
 
-    fn passage(&self, call: Call) -> Option<(Discipline, Passage)> {
-        match self.footprint(call) {
-            Footprint::Passes(discipline, passage) => Some((discipline, passage)),
-            _ => None,
+    fn passages(&self, calls: &[Call]) -> Option<(Discipline, Vec<Passage>)> {
+        let Footprint::Passes(discipline, _) = self.footprint(*calls.first()?) else { return None };
+        let mut passages = Vec::with_capacity(calls.len());
+        for &call in calls {
+            match self.footprint(call) {
+                Footprint::Passes(other, passage) if other == discipline && !call.is_probe() => passages.push(passage),
+                _ => return None,
+            }
         }
+        Some((discipline, passages))
     }
 
     fn call_digest(&self, call: Call) -> u64 {

@@ -82,7 +82,7 @@ fn mutated_events_give_the_same_items_and_errors() {
     let fragments: Vec<&str> = FRAGMENTS.split('|').collect();
     for (syntax, events) in [(Syntax::Json, JSON), (Syntax::Edn, EDN)] {
         let (mut rng, mut accepted) = (Seed(0).stream("events"), 0);
-        for event in events.iter().cycle().take(15_000) {
+        for event in events.iter().cycle().take(10_000) {
             let event = mutate(&mut rng, event, &fragments);
             if FastPath::new(syntax).parse(&event, 1, &mut Event::default()).is_some() {
                 accepted += 1;

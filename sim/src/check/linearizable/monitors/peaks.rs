@@ -22,7 +22,6 @@ impl Peaks {
         Peaks { largest }
     }
 
-    #[inline(never)]
     pub(super) fn set(&mut self, place: usize, number: u64) {
         let mut node = place + self.largest.len() / 2;
         self.largest[node] = number;
@@ -33,7 +32,6 @@ impl Peaks {
     }
 
     /// Returns the maximum in a range, with its index, or `None` if the range has no numbers.
-    #[inline(never)]
     pub(super) fn largest(&self, places: Range<usize>) -> Option<(u64, usize)> {
         let leaves = self.largest.len() / 2;
         let (mut low, mut high) = (places.start + leaves, places.end + leaves);
