@@ -242,7 +242,8 @@ impl Towers {
         });
         let pairs = self.pairs.iter().flat_map(|item| item.calls().map(|call| (item.a.max(item.c), call)));
         let mut calls: Vec<(Time, u32)> = in_order.chain(pairs).collect();
-        calls.packed_sort_by_key(|&(moment, _)| moment);
+        // Much of this is one sorted run, which the standard stable sort exploits.
+        calls.sort_by_key(|&(moment, _)| moment);
         calls.into_iter().map(|(_, call)| call).collect()
     }
 }
