@@ -1,5 +1,6 @@
-//! The parts of a check that all models share. Nothing here depends on a format or on a particular
-//! model.
+//! The parts of a check that all models share.
+//!
+//! Nothing here depends on a format or on a particular model.
 
 pub(super) mod custom;
 pub(super) mod direct;

@@ -1,8 +1,8 @@
 //! The models that histories are checked against.
 //!
-//! A model is an entry in [`catalogue::MODELS`]. It translates the operations of a history into the input of a
-//! checker in [`shaketable_sim::check`], and violations back. For linearizability, that is an
-//! implementation of [`Translate`](super::check::translate::Translate).
+//! A model is an entry in [`catalogue::MODELS`]. It translates the operations of a history into the
+//! input of a checker in [`shaketable_sim::check`], and violations back. For linearizability, that
+//! is an implementation of [`Translate`](super::check::translate::Translate).
 
 mod bag;
 mod bank;

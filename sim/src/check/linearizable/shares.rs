@@ -101,7 +101,7 @@ impl<'h, S: Spec> ParallelCheck<'h, S> {
     }
 
     /// Like [`judge_with_progress`](Self::judge_with_progress), but identifies operations by index
-    /// and passes each possible result of the culprit to `answer`. This instantiates the least code.
+    /// and passes each possible result of the culprit to `answer`. This instantiates less code.
     #[doc(hidden)]
     pub fn judge_erased(
         &self,

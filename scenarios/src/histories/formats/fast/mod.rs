@@ -1,5 +1,4 @@
-//! The fast path for JSON and EDN events: converts only the fields that matter, straight from the
-//! input buffer.
+//! The fast path for JSON and EDN events: converts only the known fields, in place.
 //!
 //! It declines anything unusual or invalid. The general reader then parses the same bytes, so it
 //! alone defines the formats and their error messages.
@@ -33,8 +32,8 @@ impl FastPath {
         FastPath { syntax, tokens: Vec::new() }
     }
 
-    /// Reads the event at the start of `bytes`, which begins in `line`. Overwrites `event` and reuses
-    /// its allocations, even if it then declines.
+    /// Reads the event at the start of `bytes`, which begins in `line`. Overwrites `event` and
+    /// reuses its allocations, even if it then declines.
     pub(super) fn parse(&mut self, bytes: &[u8], line: u64, event: &mut Event) -> Option<Parsed> {
         let Some(scanned) = &scan::event(self.syntax, bytes, &mut self.tokens) else { return None };
         let fields = Fields { is_edn: matches!(self.syntax, Syntax::Edn), bytes, tokens: &self.tokens };
