@@ -1,12 +1,13 @@
 //! The protocols of Shaketable: correct implementations and, kept apart from them, planted bugs.
 //!
-//! A protocol is a folder here and one line in [`CATALOGUE`]. Its planted bugs are listed in its
-//! own folder.
+//! A protocol is a folder here and one line each in [`all`] and [`CATALOGUE`]. Its planted bugs are
+//! listed in its own folder.
 
 use shaketable_sim::check::invariant::Property;
 use shaketable_sim::node::Milestone;
 use shaketable_sim::param::{Args, Param, ParamError};
 use shaketable_sim::plan::Plan;
+use shaketable_sim::protocol::ProtocolType;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Checkpoint, Run};
 use shaketable_sim::spec::any::Any;
@@ -36,7 +37,27 @@ pub mod zab;
 #[allow(deprecated)]
 pub use renamed::ring;
 
-/// All protocols.
+/// Returns the descriptors of all built-in protocols.
+pub fn all() -> Vec<ProtocolType> {
+    const DESCRIPTORS: &[fn() -> ProtocolType] = &[
+        raft::catalogue::descriptor,
+        paxos::catalogue::descriptor,
+        synod::catalogue::descriptor,
+        quorum_store::catalogue::descriptor,
+        dynamo::catalogue::descriptor,
+        commitment::two_phase::descriptor,
+        commitment::three_phase::descriptor,
+        shards::catalogue::descriptor,
+        transactions::catalogue::descriptor,
+        files::catalogue::descriptor,
+        registry::catalogue::descriptor,
+        queue::catalogue::descriptor,
+        zab::catalogue::descriptor,
+    ];
+    DESCRIPTORS.iter().map(|descriptor| descriptor()).collect()
+}
+
+/// The protocols of [`all`] as constants, for running a plan without a scenario file.
 pub static CATALOGUE: &[Protocol] = &[
     raft::RAFT,
     paxos::PAXOS,
@@ -53,7 +74,7 @@ pub static CATALOGUE: &[Protocol] = &[
     zab::ZAB,
 ];
 
-/// A protocol, as scenarios see it.
+/// A built-in protocol as a constant. It runs through the same builder as its [`ProtocolType`].
 pub struct Protocol {
     /// The name in scenario files, which is also that of its table of parameters: `raft`.
     pub name: &'static str,

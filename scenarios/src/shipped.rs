@@ -1,69 +1,40 @@
 //! The shipped program: registers the protocols of this repository, like users register theirs.
 
-use shaketable_protocols::{CATALOGUE, Protocol};
-use shaketable_sim::run::{Checkpoint, Run};
-use shaketable_sim::spec::any::Any;
-use shaketable_sim::trace::Sink;
-use shaketable_sim::world::Continuation;
-
-use crate::{Program, ProtocolType, Runner, Setting};
+use crate::Program;
 
 /// Returns the program with all protocols of this repository.
 pub fn shipped() -> Program {
     let program = Program::new().called("shaketable").carrying(SCENARIOS);
-    let mut program = CATALOGUE.iter().map(protocol).fold(program, Program::protocol);
-    program.shipped = CATALOGUE.len();
+    let protocols = shaketable_protocols::all();
+    let count = protocols.len();
+    let mut program = protocols.into_iter().fold(program, Program::protocol);
+    program.shipped = count;
     program
 }
 
 /// The scenarios of this repository, with their paths from its root.
 static SCENARIOS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/scenarios.rs"));
 
-/// Converts a protocol of the catalogue for the registry.
-pub(crate) fn protocol(shipped: &'static Protocol) -> ProtocolType {
-    let Protocol { name, doc, tolerates, notation, bears, params, dials, messages, properties, milestones, .. } =
-        shipped;
-    let described = ProtocolType::new(name, doc, Shipped(shipped))
-        .fault_model(tolerates, bears)
-        .notation(notation)
-        .params(params)
-        .tunable(dials)
-        .messages(messages)
-        .properties(properties)
-        .milestones(milestones)
-        .check(shipped.check);
-    shipped.bugs.iter().fold(described, |protocol, bug| protocol.bug(bug.name, bug.doc, bug.source, bug.caught_by))
-}
-
-/// Runs the worlds in the crate where the nodes are compiled.
-struct Shipped(&'static Protocol);
-
-impl Shipped {
-    fn bug(&self, setting: &Setting<'_>) -> Option<&'static shaketable_protocols::Bug> {
-        let name = setting.bug()?;
-        self.0.bugs.iter().find(|bug| bug.name == name)
-    }
-}
-
-impl Runner for Shipped {
-    type Service = Any;
-
-    fn run(&self, setting: &Setting<'_>, trace: Option<Sink<'_>>) -> Run<Any> {
-        (self.0.run)(setting.plan(), setting.args(), self.bug(setting), setting.seed(), trace)
-    }
-
-    fn fork(&self, setting: &Setting<'_>, events: u64, then: &mut dyn FnMut(Checkpoint, Continuation<'_, Any>)) {
-        (self.0.fork)(setting.plan(), setting.args(), self.bug(setting), setting.seed(), events, then);
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use shaketable_protocols::{CATALOGUE, Protocol};
+
     use super::*;
+    use crate::testing::constants;
+
+    #[test]
+    fn the_catalogue_matches_the_descriptors() {
+        let descriptors = shaketable_protocols::all();
+        assert_eq!(descriptors.len(), CATALOGUE.len());
+        for (descriptor, constant) in descriptors.iter().zip(CATALOGUE) {
+            assert_eq!((descriptor.name, &descriptor.properties[..]), (constant.name, constant.properties));
+        }
+    }
 
     #[test]
     fn a_protocol_of_ones_own_replaces_a_shipped_one_of_its_name() {
-        let tables = shipped().protocol(ProtocolType::new("queue", "mine", Shipped(&CATALOGUE[0]))).tables();
+        static MINE: Protocol = Protocol { name: "queue", doc: "mine", ..shaketable_protocols::raft::RAFT };
+        let tables = shipped().protocol(constants::protocol(&MINE)).tables();
         let named: Vec<&str> = tables.protocols.iter().filter(|one| one.name == "queue").map(|one| one.doc).collect();
         assert_eq!((named, tables.protocols.len()), (vec!["mine"], CATALOGUE.len()));
     }

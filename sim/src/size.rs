@@ -5,10 +5,10 @@ use std::io::{self, Write};
 use serde::Serialize;
 
 /// Returns the number of bytes of a value as JSON, without keeping the text.
-pub(crate) fn json_size(value: &impl Serialize) -> u64 {
+pub(crate) fn json_size(value: &dyn erased_serde::Serialize) -> u64 {
     let mut size = 0;
     // Only a value that cannot be JSON fails. What came before the failure counts.
-    _ = feed_json(value, &mut |bytes| size += bytes.len() as u64);
+    _ = feed_json(&value, &mut |bytes| size += bytes.len() as u64);
     size
 }
 

@@ -67,8 +67,8 @@ pub mod small;
 mod stable;
 mod swarm;
 mod takeover;
-mod three_phase;
-mod two_phase;
+pub(crate) mod three_phase;
+pub(crate) mod two_phase;
 pub mod types;
 
 use crate::shared::locking::Lists;

@@ -73,7 +73,7 @@ use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Spec;
 
 pub mod bugs;
-mod catalogue;
+pub(crate) mod catalogue;
 mod churn;
 pub mod collection;
 pub mod config;

@@ -3,6 +3,7 @@
 use shaketable_sim::node::Milestone;
 use shaketable_sim::param::{Args, Param, ParamError};
 use shaketable_sim::plan::Plan;
+use shaketable_sim::protocol::Duty;
 use shaketable_sim::swarm::{FaultModel, TunableParam};
 use shaketable_sim::time::Span;
 
@@ -41,6 +42,10 @@ protocol! {
     nodes: FileSystem,
     config: |args, plan| config(args),
     misfits: unservable(args, plan),
+    kinds: [
+        kind_by("metadata-server", "the replicas of the namespace", |args| args.count("names") as usize, Duty::CatchUp),
+        kind("chunk-server", "the nodes that store file contents", 1.., Duty::Custom),
+    ],
 }
 
 /// Returns the parameters of the group that has the names.

@@ -22,7 +22,7 @@ use shaketable_sim::spec::any::{self, Any};
 use shaketable_sim::time::Span;
 
 pub mod bugs;
-mod catalogue;
+pub(crate) mod catalogue;
 mod front;
 pub mod invariants;
 mod milestones;

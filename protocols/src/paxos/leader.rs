@@ -16,7 +16,7 @@ use super::types::{Ballot, HeartbeatRound, Msg, Slot, Timer, Value, Vote};
 use super::{Paxos, Role, milestones};
 use crate::shared::node_set::NodeSet;
 use crate::shared::reads::PendingReads;
-use shaketable_sim::replicated_log::Known;
+use shaketable_sim::sessions::Known;
 
 /// State of a leader.
 #[derive(Clone, Debug)]

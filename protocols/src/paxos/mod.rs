@@ -77,7 +77,7 @@ use shaketable_sim::time::{Instant, Ppm, Span};
 
 mod acceptor;
 pub mod bugs;
-mod catalogue;
+pub(crate) mod catalogue;
 pub mod config;
 pub mod configuration;
 pub mod invariants;

@@ -6,7 +6,7 @@ use shaketable_sim::spec::Spec;
 use super::configuration::Configurations;
 use super::rules::Rules;
 use super::types::{Piece, PieceOf, Slot, Snapshot, Value};
-use shaketable_sim::replicated_log::{Applied, Known, Service};
+use shaketable_sim::sessions::{Applied, Known, Service};
 
 /// The state that the decisions have made: it follows from them alone, and so is the same on every
 /// node.

@@ -2,6 +2,7 @@
 
 use shaketable_sim::param::{Args, Literal, Param, ParamError};
 use shaketable_sim::plan::Plan;
+use shaketable_sim::protocol::Duty;
 use shaketable_sim::swarm::{FaultModel, TunableParam};
 use shaketable_sim::time::Span;
 
@@ -45,6 +46,10 @@ protocol! {
     nodes: Broker,
     config: |args, plan| config(args),
     misfits: unservable(args, plan),
+    kinds: [
+        kind_by("server", "the replicas of the Raft group", |args| args.count("servers") as usize, Duty::CatchUp),
+        kind("agent", "the nodes that publish and consume messages for clients", 1.., Duty::Custom),
+    ],
 }
 
 fn settings(args: &Args) -> Settings {

@@ -63,7 +63,7 @@ use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Spec;
 
 pub mod bugs;
-mod catalogue;
+pub(crate) mod catalogue;
 pub mod config;
 mod coordinator;
 pub mod invariants;

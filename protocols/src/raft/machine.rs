@@ -6,7 +6,7 @@ use shaketable_sim::spec::Spec;
 use super::members::Configuration;
 use super::rules::Rules;
 use super::types::{LogIndex, Payload, Piece, PieceOf, Shared, Snapshot};
-use shaketable_sim::replicated_log::{Applied, Known, Service};
+use shaketable_sim::sessions::{Applied, Known, Service};
 
 /// The state that the log has made: it follows from the applied entries alone, and so is the same
 /// on every server.

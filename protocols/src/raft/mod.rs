@@ -72,12 +72,12 @@ use shaketable_sim::id::{NodeId, RequestId};
 use shaketable_sim::node::{
     Cluster, Command, Ctx, LeaseReads, Milestone, Node, Observation, Op, Recovered, Role as NodeRole, VoterSet,
 };
-use shaketable_sim::replicated_log::Service;
+use shaketable_sim::sessions::Service;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::time::{Instant, Ppm, Span};
 
 pub mod bugs;
-mod catalogue;
+pub(crate) mod catalogue;
 pub mod config;
 pub mod configuration;
 mod election;

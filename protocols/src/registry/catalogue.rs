@@ -2,6 +2,7 @@
 
 use shaketable_sim::param::{Args, Literal, Param, ParamError};
 use shaketable_sim::plan::Plan;
+use shaketable_sim::protocol::Duty;
 use shaketable_sim::swarm::{FaultModel, TunableParam};
 use shaketable_sim::time::Span;
 
@@ -54,6 +55,12 @@ protocol! {
     nodes: Registry,
     config: |args, plan| config(args),
     misfits: unservable(args, plan),
+    kinds: [
+        kind_by("server", "the replicas of the Raft group", |args| args.count("servers") as usize, Duty::CatchUp),
+        kind_by("store", "the storage node that the lock protects; only with `recipe = \"lock\"`",
+            |args| usize::from(args.choice("recipe") == "lock"), Duty::Custom),
+        kind("agent", "the application nodes, which run the client library", 1.., Duty::Custom),
+    ],
 }
 
 fn settings(args: &Args) -> Settings {

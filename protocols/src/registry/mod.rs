@@ -20,7 +20,7 @@ use shaketable_sim::time::{Ppm, Span};
 
 mod agent;
 pub mod bugs;
-mod catalogue;
+pub(crate) mod catalogue;
 pub mod invariants;
 pub mod machine;
 mod milestones;

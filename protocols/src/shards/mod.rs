@@ -10,7 +10,7 @@ use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::any::{Any, Op, Ret};
 
 mod bugs;
-mod catalogue;
+pub(crate) mod catalogue;
 
 pub use bugs::{BUGS, Planted, planted};
 pub(crate) use catalogue::config;

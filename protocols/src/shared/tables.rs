@@ -68,15 +68,16 @@ macro_rules! bugs {
     };
 }
 
-/// Declares a protocol for the catalogue. Its folder has `PARAMS`, `PROPERTIES`, `BUGS`, `planted`
-/// and `swarm`.
+/// Describes a protocol with the public builder, and declares its constant for the catalogue. Its
+/// folder has `PARAMS`, `PROPERTIES`, `BUGS`, `planted` and `swarm`.
 ///
 /// `config` reads the configuration of a node from the parameters and the plan; `misfits` are
-/// errors in the parameters that it does not find.
+/// errors in the parameters that it does not find. `kinds` are calls of the builder.
 macro_rules! protocol {
     ($(#[$meta:meta])* $protocol:ident = $name:literal,
      doc: $doc:literal, tolerates: $tolerates:literal, notation: $notation:literal, milestones: $milestones:expr,
-     nodes: $node:ty, config: |$args:ident, $plan:ident| $config:expr, misfits: $misfits:expr $(,)?) => {
+     nodes: $node:ty, config: |$args:ident, $plan:ident| $config:expr, misfits: $misfits:expr
+     $(, kinds: [$($kind:ident($($argument:expr),*)),* $(,)?])? $(,)?) => {
         $(#[$meta])*
         pub const $protocol: $crate::Protocol = $crate::Protocol {
             name: $name,
@@ -96,26 +97,45 @@ macro_rules! protocol {
                 errors.extend($misfits);
                 errors
             },
-            run: $crate::run::run::<Nodes>,
-            fork: $crate::run::fork::<Nodes>,
+            run: |plan, args, bug, seed, trace| {
+                builder().recipe().run_with(&$crate::run::inputs(plan, args, BUGS, bug, seed), trace)
+            },
+            fork: |plan, args, bug, seed, events, then| {
+                builder().recipe().fork_with(&$crate::run::inputs(plan, args, BUGS, bug, seed), events, then)
+            },
         };
 
-        /// The protocol's nodes, correct or with a planted bug.
-        struct Nodes;
+        /// Returns the protocol's descriptor.
+        pub(crate) fn descriptor() -> shaketable_sim::protocol::ProtocolType {
+            // Protocols that share a node type may reach only some of its milestones.
+            shaketable_sim::protocol::ProtocolType::from(builder()).milestones($milestones)
+        }
 
-        impl $crate::run::Kind for Nodes {
-            fn with<E: $crate::run::Errand>(
-                $plan: &shaketable_sim::plan::Plan,
-                $args: &shaketable_sim::param::Args,
-                bug: Option<&'static $crate::Bug>,
-                errand: E,
-            ) -> E::Done {
-                let _ = $plan;
-                let config = $config.expect("the loader has checked the parameters");
-                let bug = bug.map(|bug| planted(bug.name).expect("a protocol is run with bugs of its own"));
-                let setup = $crate::tamper::Setup::planted(config, bug, Config::with_rules);
-                errand.go::<$crate::tamper::Tampered<$node>>(&setup)
+        #[cold]
+        fn builder() -> shaketable_sim::protocol::Protocol<$crate::tamper::Tampered<$node>> {
+            let mut protocol = shaketable_sim::protocol::Protocol::<$crate::tamper::Tampered<$node>>::with_plan(
+                $name,
+                $doc,
+                |$args, $plan| {
+                    let _ = $plan;
+                    $crate::tamper::Setup::right($config.expect("the loader has checked the parameters"))
+                },
+            )
+            .params(PARAMS)
+            .check($protocol.check)
+            .tunable(swarm::DIALS)
+            .messages(swarm::MESSAGES)
+            .fault_model_by($tolerates, swarm::fault_model)
+            .notation($notation)
+            $($(.$kind($($argument),*))*)?;
+            for bug in BUGS {
+                protocol = protocol
+                    .bug(bug.name, bug.doc, bug.caught_by, |setup| {
+                        *setup = $crate::tamper::Setup::planted(setup.inner.clone(), planted(bug.name), Config::with_rules);
+                    })
+                    .bug_source(bug.source);
             }
+            protocol
         }
     };
 }

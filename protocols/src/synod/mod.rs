@@ -67,7 +67,7 @@ use shaketable_sim::spec::Spec;
 
 pub mod acceptor;
 pub mod bugs;
-mod catalogue;
+pub(crate) mod catalogue;
 pub mod config;
 pub mod invariants;
 pub mod learner;

@@ -34,7 +34,7 @@ use shaketable_sim::time::Instant;
 
 pub mod agent;
 pub mod bugs;
-mod catalogue;
+pub(crate) mod catalogue;
 pub mod invariants;
 mod milestones;
 pub mod rules;

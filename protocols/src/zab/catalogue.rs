@@ -2,6 +2,7 @@
 
 use shaketable_sim::param::Args;
 use shaketable_sim::plan::Plan;
+use shaketable_sim::protocol::Duty;
 
 use super::bugs::{BUGS, planted};
 use super::config::{Config, PARAMS};
@@ -21,6 +22,11 @@ protocol! {
     nodes: Zab,
     config: |args, plan| Config::from_args(args).map(|config| Config { heal: plan.heal.map(|heal| heal.at), ..config }),
     misfits: agents(args, plan).misfits(plan, args.span("timeout").times(2)),
+    kinds: [
+        kind_by("server", "the voting servers", |args| args.count("servers") as usize, Duty::CatchUp),
+        kind_by("observer", "the non-voting servers", |args| args.count("observers") as usize, Duty::Custom),
+        kind("agent", "the application nodes, which hold the sessions", 1.., Duty::Custom),
+    ],
 }
 
 fn agents(args: &Args, plan: &Plan) -> Agents {

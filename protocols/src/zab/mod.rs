@@ -25,7 +25,7 @@ use shaketable_sim::spec::any::{Any, Op};
 
 mod agent;
 pub mod bugs;
-mod catalogue;
+pub(crate) mod catalogue;
 mod config;
 mod history;
 mod invariants;

@@ -22,7 +22,7 @@ use crate::registry::AnyService;
 use crate::scenario::Scenario;
 use crate::scenario::load::load;
 use crate::scenario::tables::Tables;
-use crate::shipped::protocol;
+use crate::testing::constants::protocol;
 use crate::testing::stand_ins::tolerates_all;
 
 /// Returns tables with only the scripted protocol.

@@ -15,7 +15,7 @@ use shaketable_sim::time::{Ppm, Span};
 use crate::scenario::Scenario;
 use crate::scenario::load::load;
 use crate::scenario::tables::Tables;
-use crate::shipped::protocol;
+use crate::testing::constants::protocol;
 
 /// Parses a scenario.
 pub(crate) fn read(text: &str, tables: &Tables) -> Scenario {

@@ -2,7 +2,7 @@ use super::Stored::{Damaged, Intact};
 use super::*;
 use crate::rng::Seed;
 
-fn disk(durable: &[u32], volatile: &[u32]) -> Disk<u32, &'static str> {
+fn disk(durable: &[RecordId], volatile: &[RecordId]) -> Disk {
     let mut disk = Disk::new();
     durable.iter().for_each(|&record| disk.append(record));
     disk.sync_now();
@@ -10,12 +10,12 @@ fn disk(durable: &[u32], volatile: &[u32]) -> Disk<u32, &'static str> {
     disk
 }
 
-fn one_file(_: &u32) -> &'static str {
+fn one_file(_: &RecordId) -> &'static str {
     "journal"
 }
 
-fn after_crash(mut disk: Disk<u32, &'static str>, keep: DiskAfterCrash) -> Vec<Stored<u32>> {
-    disk.crash(keep, one_file);
+fn after_crash(mut disk: Disk, keep: DiskAfterCrash) -> Vec<Stored<RecordId>> {
+    disk.crash(keep, &one_file);
     disk.recover()
 }
 
@@ -34,7 +34,7 @@ fn a_crash_keeps_what_is_durable_and_the_oldest_part_of_the_rest() {
 fn a_disk_is_new_until_something_is_durable_on_it_or_it_is_lost() {
     let fresh_after = |keep| {
         let mut disk = disk(&[], &[1]);
-        disk.crash(keep, one_file);
+        disk.crash(keep, &one_file);
         disk.is_fresh()
     };
     assert!(fresh_after(DiskAfterCrash::Share(Ppm::ZERO, false)));
@@ -46,16 +46,16 @@ fn a_disk_is_new_until_something_is_durable_on_it_or_it_is_lost() {
 #[test]
 fn what_a_dead_process_has_not_synced_can_be_read_and_is_lost_with_the_power() {
     let mut killed = disk(&[1], &[2, 3]);
-    killed.crash(DiskAfterCrash::Share(Ppm::ONE, false), one_file);
+    killed.crash(DiskAfterCrash::Share(Ppm::ONE, false), &one_file);
     assert_eq!(killed.recover(), [Intact(1), Intact(2), Intact(3)]);
     let mut unplugged = killed.clone();
-    let lost = unplugged.crash(DiskAfterCrash::Share(Ppm::ZERO, false), one_file);
+    let lost = unplugged.crash(DiskAfterCrash::Share(Ppm::ZERO, false), &one_file);
     assert_eq!((unplugged.recover(), lost.unsynced.len()), (vec![Intact(1)], 2));
     // The next process has to sync what it relies on.
     killed.request_sync();
     assert!(killed.begin_sync());
-    killed.end_sync(&mut Vec::new());
-    killed.crash(DiskAfterCrash::Share(Ppm::ZERO, false), one_file);
+    killed.end_sync();
+    killed.crash(DiskAfterCrash::Share(Ppm::ZERO, false), &one_file);
     assert_eq!(killed.recover(), [Intact(1), Intact(2), Intact(3)]);
 }
 
@@ -64,8 +64,8 @@ fn replacing_the_journal_is_atomic() {
     for (percent, expected) in [(0, vec![Intact(1)]), (50, vec![Intact(1)]), (100, vec![Intact(7), Intact(8)])] {
         for torn in [false, true] {
             let mut disk = disk(&[1], &[]);
-            disk.replace(vec![7, 8]);
-            disk.crash(DiskAfterCrash::Share(Ppm::percent(percent), torn), one_file);
+            disk.replace(7..9);
+            disk.crash(DiskAfterCrash::Share(Ppm::percent(percent), torn), &one_file);
             assert_eq!(disk.recover(), expected, "{percent}% kept");
         }
     }
@@ -76,19 +76,16 @@ fn a_sync_covers_what_was_written_before_it_began() {
     let mut disk = disk(&[], &[1]);
     assert!(!disk.begin_sync(), "nobody wants one");
     disk.request_sync();
-    disk.wait("first");
+    disk.wait();
     assert!(disk.begin_sync());
     disk.append(2);
     disk.request_sync();
-    disk.wait("second");
+    disk.wait();
     assert!(!disk.begin_sync(), "one sync at a time");
-    let mut released = Vec::new();
-    disk.end_sync(&mut released);
-    assert_eq!(released, ["first"]);
+    assert_eq!(disk.end_sync(), 1);
     assert_eq!(disk.durable, [Intact(1)]);
     assert!(disk.begin_sync(), "the second still waits");
-    disk.end_sync(&mut released);
-    assert_eq!(released, ["first", "second"]);
+    assert_eq!(disk.end_sync(), 1);
     assert!(disk.is_clean() && !disk.begin_sync());
 }
 
@@ -98,16 +95,14 @@ fn a_failed_sync_is_not_made_up_for_by_the_next() {
     for seed in 0..50 {
         let mut disk = disk(&[], &[1, 2]);
         disk.request_sync();
-        disk.wait("dropped");
+        disk.wait();
         assert!(disk.begin_sync());
         disk.append(3);
         disk.fail_sync(&mut Seed(seed).stream("disk"));
         disk.request_sync();
-        disk.wait("later");
+        disk.wait();
         assert!(disk.begin_sync());
-        let mut released = Vec::new();
-        disk.end_sync(&mut released);
-        assert_eq!(released, ["later"]);
+        assert_eq!(disk.end_sync(), 1);
         outcomes.insert(format!("{:?}", disk.recover()));
     }
     let expected =
@@ -123,17 +118,17 @@ fn a_crash_after_a_failed_sync_leaves_no_hole() {
         assert!(disk.begin_sync());
         disk.append(4);
         disk.fail_sync(&mut Seed(seed).stream("disk"));
-        disk.crash(DiskAfterCrash::Share(Ppm::ONE, false), one_file);
+        disk.crash(DiskAfterCrash::Share(Ppm::ONE, false), &one_file);
         let records = disk.recover();
         assert!(records.iter().all(|record| *record != Damaged), "{records:?}");
         assert_eq!(records[0], Intact(1));
     }
 }
 
-fn sync(disk: &mut Disk<u32, &'static str>, ends: fn(&mut Disk<u32, &'static str>, &mut Vec<&'static str>)) {
+fn sync(disk: &mut Disk, ends: fn(&mut Disk) -> usize) {
     disk.request_sync();
     assert!(disk.begin_sync());
-    ends(disk, &mut Vec::new());
+    ends(disk);
 }
 
 #[test]
@@ -143,26 +138,26 @@ fn what_an_ignored_sync_covers_is_lost_with_the_power_and_the_disk_knows_what_it
     assert!(!disk.begin_sync(), "nobody wants another one");
     disk.append(4);
     let mut honest = disk.clone();
-    let lost = disk.crash(DiskAfterCrash::Share(Ppm::ZERO, false), one_file);
+    let lost = disk.crash(DiskAfterCrash::Share(Ppm::ZERO, false), &one_file);
     assert_eq!((lost.unsynced.len(), lost.promised), (3, 2));
     assert_eq!(disk.recover(), [Intact(1)]);
     assert_eq!(disk.take_expected(), Some(vec![Intact(1), Intact(2), Intact(3)]));
     assert_eq!(disk.take_expected(), None, "a node has read it");
     // The next sync that is not ignored makes up for it.
     sync(&mut honest, Disk::end_sync);
-    let lost = honest.crash(DiskAfterCrash::Share(Ppm::ZERO, false), one_file);
+    let lost = honest.crash(DiskAfterCrash::Share(Ppm::ZERO, false), &one_file);
     assert_eq!((lost.unsynced.len(), lost.promised, honest.take_expected()), (0, 0, None));
     assert_eq!(honest.recover(), [Intact(1), Intact(2), Intact(3), Intact(4)]);
 }
 
 #[test]
 fn each_file_keeps_the_oldest_part_of_its_own_records() {
-    let parity = |record: &u32| if record.is_multiple_of(2) { "even" } else { "odd" };
+    let parity = |record: &RecordId| if record.is_multiple_of(2) { "even" } else { "odd" };
     let mut outcomes = std::collections::BTreeSet::new();
     for percent in 0..100 {
         let mut disk = disk(&[9], &[1, 2, 3, 4]);
-        disk.crash(DiskAfterCrash::Files(Ppm::percent(percent)), parity);
-        let kept: Vec<u32> = disk
+        disk.crash(DiskAfterCrash::Files(Ppm::percent(percent)), &parity);
+        let kept: Vec<RecordId> = disk
             .recover()
             .into_iter()
             .filter_map(|record| if let Intact(kept) = record { Some(kept) } else { None })
@@ -175,9 +170,9 @@ fn each_file_keeps_the_oldest_part_of_its_own_records() {
     }
     assert!(outcomes.contains(&vec![9, 2]) && outcomes.contains(&vec![9, 1, 3]), "{outcomes:?}");
     let mut replaced = disk(&[9], &[1]);
-    replaced.replace(vec![7]);
+    replaced.replace(7..8);
     replaced.append(8);
-    replaced.crash(DiskAfterCrash::Files(Ppm::ZERO), parity);
+    replaced.crash(DiskAfterCrash::Files(Ppm::ZERO), &parity);
     assert_eq!(replaced.recover(), [Intact(9)]);
 }
 
@@ -200,4 +195,16 @@ fn rot_spares_the_newest_record_unless_told_otherwise() {
     assert_eq!(rotten(Ppm::percent(99)), (true, vec![Intact(1), Damaged, Intact(3)]));
     assert_eq!(rotten(Ppm::ONE), (true, vec![Intact(1), Intact(2), Damaged]));
     assert!(!disk(&[], &[1]).rot(Ppm::ZERO));
+}
+
+#[test]
+fn records_stay_referenced_until_their_replacement_is_durable() {
+    let mut disk = disk(&[1, 2], &[3]);
+    assert!(disk.misdirect(Ppm::ZERO));
+    disk.replace(4..6);
+    assert_eq!(disk.oldest_record(), Some(1), "the overwritten record is needed for the verdict");
+    disk.sync_now();
+    assert_eq!(disk.oldest_record(), Some(4));
+    disk.crash(DiskAfterCrash::Nothing, &one_file);
+    assert_eq!(disk.oldest_record(), None);
 }

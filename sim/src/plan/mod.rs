@@ -145,6 +145,13 @@ pub struct CheckPlan {
     pub bytes: u64,
 }
 
+impl CheckPlan {
+    /// Returns whether this invariant is checked.
+    pub(crate) fn enables(&self, invariant: &str) -> bool {
+        self.invariants.as_ref().is_none_or(|names| names.iter().any(|name| name == invariant))
+    }
+}
+
 /// Limits on the cost of a run. They are counted, not timed, so that the verdict is the same
 /// everywhere.
 #[derive(Clone, Copy, Debug, PartialEq)]

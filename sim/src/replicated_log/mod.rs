@@ -14,7 +14,6 @@
 mod invariants;
 mod messages;
 mod replica;
-mod service;
 mod store;
 
 use std::fmt::Debug;
@@ -32,10 +31,10 @@ use crate::spec::Spec;
 use crate::tasks::{AsyncNode, Io, Request};
 use crate::time::Span;
 
+pub use crate::sessions::{Applied, Known, Service};
 pub use invariants::{AGREEMENT, Change, LogInvariants, NO_RETREAT, Progress, QUORUM};
 pub use messages::{Answer, Packet};
 pub use replica::{ReadId, Replica};
-pub use service::{Applied, Known, Service};
 use store::Store;
 pub use store::{Content, Record, readable};
 

@@ -295,7 +295,7 @@ static RENAMED: &[Protocol] = &[Protocol { run: raft_renamed, ..raft::RAFT }];
 /// Returns the regression cases for planted bugs in the rules of these protocols.
 fn cases(protocols: &'static [Protocol]) -> Vec<Scenario> {
     let tables = Tables::new(
-        protocols.iter().map(crate::shipped::protocol).collect(),
+        protocols.iter().map(crate::testing::constants::protocol).collect(),
         FAULTS.iter().map(|kind| FaultType { ..*kind }).collect(),
     );
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("regressions");

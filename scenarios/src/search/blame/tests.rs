@@ -120,7 +120,7 @@ fn nothing(plan: &shaketable_sim::plan::Plan) -> Box<dyn shaketable_sim::workloa
 /// Returns a failing run and the number of its last event.
 fn lost() -> (Scenario, Seed, u64) {
     let text = "protocol = \"gambling\"\nnodes = 1\nduration = \"2s\"\n[clients]\nscript = []\n";
-    let tables = Tables::new(GAMBLING.iter().map(crate::shipped::protocol).collect(), Vec::new());
+    let tables = Tables::new(GAMBLING.iter().map(crate::testing::constants::protocol).collect(), Vec::new());
     let scenario = load(Path::new("gambling.toml"), text, &tables).map_err(|wrong| wrong.render(false)).unwrap();
     let subject = Subject { scenario: &scenario, side: Side::Own };
     let run =

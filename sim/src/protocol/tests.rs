@@ -2,20 +2,20 @@
 
 use std::panic::catch_unwind;
 
+use crate::check::linearizable::{Budget, Linearizability, check};
+use crate::history::{History, Moment, Operation, Outcome};
+use crate::id::{ClientId, Key, NodeId, OpId};
+use crate::param::{Args, Param, Value};
+use crate::rng::{Seed, Stream};
+use crate::run::{Checkpoint, Run};
+use crate::spec::any::{self, Any};
+use crate::spec::kv::Kv;
+use crate::spec::{Footprint, Spec};
+use crate::time::Instant;
+use crate::trace::Sink;
+use crate::workload::Workload;
+use crate::world::Continuation;
 use serde::{Deserialize, Serialize};
-use shaketable_sim::check::linearizable::{Budget, Linearizability, check};
-use shaketable_sim::history::{History, Moment, Operation, Outcome};
-use shaketable_sim::id::{ClientId, Key, NodeId, OpId};
-use shaketable_sim::param::{Args, Param, Value};
-use shaketable_sim::rng::{Seed, Stream};
-use shaketable_sim::run::{Checkpoint, Run};
-use shaketable_sim::spec::any::{self, Any};
-use shaketable_sim::spec::kv::Kv;
-use shaketable_sim::spec::{Footprint, Spec};
-use shaketable_sim::time::Instant;
-use shaketable_sim::trace::Sink;
-use shaketable_sim::workload::Workload;
-use shaketable_sim::world::Continuation;
 
 use super::service::{AnyService, Op, untyped_history};
 use super::{ProtocolType, Runner, Service, Setting, shipped_workloads};
@@ -38,7 +38,7 @@ enum Told {
     TooLittle,
 }
 
-shaketable_sim::words!(Deal, Told);
+crate::words!(Deal, Told);
 
 impl Spec for Account {
     type Op = Deal;

@@ -1,71 +1,45 @@
-//! The registry of protocols, bugs, workloads and checks, which scenario files name.
+//! Protocol descriptors: how scenario files name, configure and run a protocol.
 //!
-//! Every protocol is registered through these types, whether it is shipped or a user's own.
-//! [`nodes`] makes a [`ProtocolType`] from a type of nodes, which suits most users. [`Runner`] is
-//! for protocols that run their worlds themselves. Runs are typed by their service, and results are
-//! not ([`service`]).
+//! [`ProtocolType`] is the descriptor. Built-in and custom protocols create it with the builder
+//! [`Protocol`], from a node type. A protocol that sets up its own runs implements [`Runner`].
 
 use std::borrow::Cow;
 use std::fmt::Display;
 use std::str::FromStr;
 
-use shaketable_sim::check::invariant::Property;
-use shaketable_sim::node::Milestone;
-use shaketable_sim::param::{Args, Param, ParamError, Value};
-use shaketable_sim::plan::{CLIENTS, Plan};
-use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Checkpoint, Run};
-use shaketable_sim::script::Scripted;
-use shaketable_sim::spec::Spec;
-pub use shaketable_sim::swarm::FaultModel;
-use shaketable_sim::swarm::TunableParam;
-use shaketable_sim::trace::Sink;
-use shaketable_sim::workload::Workload;
-use shaketable_sim::world::Continuation;
+use crate::check::invariant::Property;
+use crate::node::Milestone;
+use crate::param::{Args, Param, ParamError, Value};
+use crate::plan::{CLIENTS, Plan};
+use crate::run::{Checkpoint, Run};
+use crate::script::Scripted;
+use crate::spec::Spec;
+use crate::swarm::{FaultModel, TunableParam};
+use crate::trace::Sink;
+use crate::workload::Workload;
+use crate::world::Continuation;
 
-mod nodes;
+mod builder;
+pub(crate) mod hooks;
+#[doc(hidden)]
+pub mod internal;
+pub(crate) mod kinds;
+#[allow(missing_docs)] // Exported only through `internal`.
+mod recipe;
+mod runner;
+#[allow(missing_docs)] // As above, except for `Service`.
 mod service;
 #[cfg(test)]
 mod tests;
-mod watched;
+#[allow(missing_docs)] // Exported only through `internal`.
 mod workload;
 
-pub use nodes::{Duty, Protocol};
+pub use builder::Protocol;
+use internal::{AnyService, Bug, CHECKS, Line, Op, WorkloadType, refuse_common, shipped_workloads};
+pub use kinds::Duty;
+use runner::AnyRunner;
+pub use runner::{Runner, Setting};
 pub use service::Service;
-pub(crate) use service::{AnyService, Op, Ret};
-pub(crate) use workload::{WorkloadType, shipped_workloads};
-
-/// A line of a script, for any service.
-pub(crate) type Line = Scripted<Op>;
-
-/// A planted bug.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Bug {
-    /// Name after the protocol's in scenario files: `forgets-vote`, as in
-    /// `protocol = "raft/forgets-vote"`.
-    pub(crate) name: &'static str,
-    /// What it does wrong, in a sentence.
-    pub(crate) doc: &'static str,
-    /// Where it happened or could have happened: a paper's section, real systems. Empty if unknown.
-    pub(crate) source: &'static str,
-    /// Signature of the violation that shows it: `invariant/election-safety`.
-    pub(crate) caught_by: &'static str,
-}
-
-/// All checks, by the first part of the signatures of their violations.
-pub(crate) static CHECKS: &[(&str, &str)] = &[
-    (
-        "linearizability",
-        "what the clients saw is possible if operations happen one at a time, each between its invocation and its return",
-    ),
-    ("isolation", "clients' transactions are as isolated from each other as `isolation` in `[check]` says"),
-    ("invariant", "the protocol's own properties hold in every state that its nodes reach"),
-    (
-        "liveness",
-        "after the heal, every client is served and every node catches up within the bound; simulated time never stops",
-    ),
-    ("panic", "no node panics"),
-];
 
 /// The default of [`FaultModel`], in a sentence.
 const DEFAULT_FAULT_MODEL: &str = "fewer than half of the nodes down, paused or cut off for a while, with their disks intact; any loss, delay, duplication and reordering of messages; \
@@ -80,111 +54,47 @@ type Misfits = dyn Fn(&Args, &Plan) -> Vec<(&'static str, ParamError)> + Send + 
 /// Everything but the name, the description and the runner has a default: no parameters, no bugs,
 /// and the [fault model](FaultModel) that most protocols promise.
 pub struct ProtocolType {
-    pub(crate) name: &'static str,
-    pub(crate) doc: &'static str,
-    pub(crate) tolerates: &'static str,
-    pub(crate) notation: &'static str,
-    pub(crate) params: &'static [Param],
-    pub(crate) dials: &'static [TunableParam],
-    pub(crate) messages: &'static [&'static str],
-    pub(crate) properties: Vec<Property>,
-    pub(crate) milestones: &'static [Milestone],
-    pub(crate) bugs: Vec<Bug>,
-    pub(crate) targets: Vec<(&'static str, &'static str)>,
-    pub(crate) workloads: Vec<WorkloadType>,
+    #[doc(hidden)]
+    pub name: &'static str,
+    #[doc(hidden)]
+    pub doc: &'static str,
+    #[doc(hidden)]
+    pub tolerates: &'static str,
+    #[doc(hidden)]
+    pub notation: &'static str,
+    #[doc(hidden)]
+    pub params: &'static [Param],
+    #[doc(hidden)]
+    pub dials: &'static [TunableParam],
+    #[doc(hidden)]
+    pub messages: &'static [&'static str],
+    #[doc(hidden)]
+    pub properties: Vec<Property>,
+    #[doc(hidden)]
+    pub milestones: &'static [Milestone],
+    #[doc(hidden)]
+    pub bugs: Vec<Bug>,
+    #[doc(hidden)]
+    pub targets: Vec<(&'static str, &'static str)>,
+    #[doc(hidden)]
+    pub workloads: Vec<WorkloadType>,
     fault_model: Box<Tolerates>,
     check: Box<Misfits>,
-    runner: Box<dyn AnyRunner>,
-}
-
-/// Runs the worlds of a protocol.
-pub trait Runner: Send + Sync + 'static {
-    /// The service of its nodes.
-    type Service: Service;
-
-    /// Runs one world, like [`world::run`](shaketable_sim::world::run).
-    fn run(&self, setting: &Setting<'_>, trace: Option<Sink<'_>>) -> Run<Self::Service>;
-
-    /// Runs a world until this many events have happened. Calls `then` with that moment and a
-    /// function that continues the run from there, like
-    /// [`world::fork`](shaketable_sim::world::fork).
-    fn fork(
-        &self,
-        setting: &Setting<'_>,
-        events: u64,
-        then: &mut dyn FnMut(Checkpoint, Continuation<'_, Self::Service>),
-    );
-}
-
-/// Everything that determines a run.
-#[derive(Clone, Copy)]
-pub struct Setting<'a> {
-    /// Plan of the run: cluster, network, faults, clients and checks.
-    pub(crate) plan: &'a Plan,
-    /// Parameters of the protocol.
-    pub(crate) args: &'a Args,
-    /// Planted bug.
-    pub(crate) bug: Option<&'a Bug>,
-    pub(crate) seed: Seed,
-    pub(crate) workload: &'static WorkloadType,
-    pub(crate) script: Option<&'a [Line]>,
-}
-
-impl<'a> Setting<'a> {
-    /// Returns the plan of the run: cluster, network, faults, clients and checks.
-    pub fn plan(&self) -> &'a Plan {
-        self.plan
-    }
-
-    /// Returns the parameters of the protocol.
-    pub fn args(&self) -> &'a Args {
-        self.args
-    }
-
-    /// Returns the name of the planted bug, if there is one.
-    pub fn bug(&self) -> Option<&'static str> {
-        self.bug.map(|bug| bug.name)
-    }
-
-    /// Returns the seed, from which all randomness of the run is drawn.
-    pub fn seed(&self) -> Seed {
-        self.seed
-    }
-
-    /// Returns the workload of the clients.
-    ///
-    /// # Panics
-    /// If the nodes do not serve it. This does not happen for a scenario file: one with such a
-    /// workload is refused.
-    pub fn workload<S: Service>(&self) -> Box<dyn Workload<S>> {
-        self.workload.of(&self.plan.clients.mix, self.script)
-    }
-}
-
-/// A [`Runner`] for any service.
-trait AnyRunner: Send + Sync {
-    fn run(&self, setting: &Setting<'_>, trace: Option<Sink<'_>>) -> Run<AnyService>;
-    fn fork(&self, setting: &Setting<'_>, events: u64, then: &mut dyn FnMut(Checkpoint, Continuation<'_, AnyService>));
-    fn serves(&self, workload: &WorkloadType) -> bool;
-}
-
-impl<R: Runner> AnyRunner for R {
-    fn run(&self, setting: &Setting<'_>, trace: Option<Sink<'_>>) -> Run<AnyService> {
-        service::untyped(Runner::run(self, setting, trace))
-    }
-
-    fn fork(&self, setting: &Setting<'_>, events: u64, then: &mut dyn FnMut(Checkpoint, Continuation<'_, AnyService>)) {
-        Runner::fork(self, setting, events, &mut |moment, rest| then(moment, &|seed| service::untyped(rest(seed))));
-    }
-
-    fn serves(&self, workload: &WorkloadType) -> bool {
-        workload.is_for::<R::Service>()
-    }
+    /// `None` only inside the builder.
+    runner: Option<Box<dyn AnyRunner>>,
 }
 
 impl ProtocolType {
     /// Creates a protocol. Scenario files call it `name`; `doc` describes it in a sentence.
     pub fn new(name: &'static str, doc: &'static str, runner: impl Runner) -> ProtocolType {
+        ProtocolType { runner: Some(Box::new(runner)), ..ProtocolType::without_runner(name, doc) }
+    }
+
+    fn runner(&self) -> &dyn AnyRunner {
+        self.runner.as_deref().expect("the builder installs its runner")
+    }
+
+    fn without_runner(name: &'static str, doc: &'static str) -> ProtocolType {
         ProtocolType {
             name,
             doc,
@@ -200,7 +110,7 @@ impl ProtocolType {
             workloads: Vec::new(),
             fault_model: Box::new(|_, _| FaultModel::default()),
             check: Box::new(|_, _| Vec::new()),
-            runner: Box::new(runner),
+            runner: None,
         }
     }
 
@@ -312,24 +222,28 @@ impl ProtocolType {
     }
 
     /// Returns the first workload whose name another protocol uses for another service.
-    pub(crate) fn conflicting_workload(&self, other: &ProtocolType) -> Option<&'static str> {
+    #[doc(hidden)]
+    pub fn conflicting_workload(&self, other: &ProtocolType) -> Option<&'static str> {
         let differs =
             |own: &&WorkloadType| other.workloads.iter().any(|known| known.name == own.name && !known.asks_as(own));
         self.workloads.iter().find(differs).map(|own| own.name)
     }
 
     /// Returns the names that the protocol gives its nodes, for targets of faults.
-    pub(crate) fn target_names(&self) -> impl Iterator<Item = &'static str> {
+    #[doc(hidden)]
+    pub fn target_names(&self) -> impl Iterator<Item = &'static str> {
         self.targets.iter().map(|(name, _)| *name)
     }
 
     /// Returns the faults that the protocol tolerates with these parameters.
-    pub(crate) fn tolerated_faults(&self, args: &Args, plan: &Plan) -> FaultModel {
+    #[doc(hidden)]
+    pub fn tolerated_faults(&self, args: &Args, plan: &Plan) -> FaultModel {
         (self.fault_model)(args, plan)
     }
 
     /// Returns the errors in its parameters, or in a plan for it.
-    pub(crate) fn misfits(
+    #[doc(hidden)]
+    pub fn misfits(
         &self,
         args: &Args,
         plan: &Plan,
@@ -346,13 +260,15 @@ impl ProtocolType {
     }
 
     /// Returns whether its nodes serve the operations of this workload.
-    pub(crate) fn serves(&self, workload: &WorkloadType) -> bool {
-        self.runner.serves(workload)
+    #[doc(hidden)]
+    pub fn serves(&self, workload: &WorkloadType) -> bool {
+        self.runner().serves(workload)
     }
 
     /// Returns the workload of a scenario that names none: the protocol's first own one, or else
     /// the usual default, or else the first shipped one that its nodes serve.
-    pub(crate) fn default_workload(&self) -> Option<&'static str> {
+    #[doc(hidden)]
+    pub fn default_workload(&self) -> Option<&'static str> {
         let usual = Args::defaults(CLIENTS).text("workload").to_owned();
         let shipped = || shipped_workloads().iter();
         let usual = shipped().filter(|workload| workload.name == usual);
@@ -361,30 +277,21 @@ impl ProtocolType {
     }
 
     /// Runs the protocol.
-    pub(crate) fn run(&self, setting: &Setting<'_>, trace: Option<Sink<'_>>) -> Run<AnyService> {
-        self.runner.run(&Setting { plan: &with_script(setting.plan, setting.script), ..*setting }, trace)
+    #[doc(hidden)]
+    pub fn run(&self, setting: &Setting<'_>, trace: Option<Sink<'_>>) -> Run<AnyService> {
+        self.runner().run(&Setting { plan: &with_script(setting.plan, setting.script), ..*setting }, trace)
     }
 
     /// Runs the protocol until this many events have happened, and passes on a function that
     /// continues the run from there.
-    pub(crate) fn fork(
+    #[doc(hidden)]
+    pub fn fork(
         &self,
         setting: &Setting<'_>,
         events: u64,
         then: &mut dyn FnMut(Checkpoint, Continuation<'_, AnyService>),
     ) {
-        self.runner.fork(&Setting { plan: &with_script(setting.plan, setting.script), ..*setting }, events, then);
-    }
-}
-
-/// Checks that no parameter has the name of a common key in the same table.
-///
-/// # Panics
-/// If one has.
-pub(crate) fn refuse_common(params: &[Param], common: &[Param], whose: &str) {
-    let taken = params.iter().map(|param| param.name).find(|name| common.iter().any(|common| common.name == *name));
-    if let Some(name) = taken {
-        panic!("`{name}` is a key of {whose}");
+        self.runner().fork(&Setting { plan: &with_script(setting.plan, setting.script), ..*setting }, events, then);
     }
 }
 

@@ -12,12 +12,12 @@ use std::fmt::{self, Debug, Display};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
+use crate::history::{History, Operation, Outcome};
+use crate::id::Key;
+use crate::run::Run;
+use crate::spec::any::{self, Any};
+use crate::spec::{Footprint, Spec, lists};
 use serde::{Serialize, Serializer};
-use shaketable_sim::history::{History, Operation, Outcome};
-use shaketable_sim::id::Key;
-use shaketable_sim::run::Run;
-use shaketable_sim::spec::any::{self, Any};
-use shaketable_sim::spec::{Footprint, Spec, lists};
 
 use super::workload::member;
 
@@ -28,12 +28,12 @@ impl<S: Spec<Op: Send + Sync, Ret: Send + Sync, State: Send + Sync>> Service for
 
 /// The union of all services.
 #[derive(Clone, Debug)]
-pub(crate) struct AnyService;
+pub struct AnyService;
 
 /// An operation.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
 #[serde(untagged)]
-pub(crate) enum Op {
+pub enum Op {
     Shipped(any::Op),
     Own(OwnOp),
 }
@@ -41,7 +41,7 @@ pub(crate) enum Op {
 /// A result.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
 #[serde(untagged)]
-pub(crate) enum Ret {
+pub enum Ret {
     Shipped(any::Ret),
     Own(OwnRet),
 }
@@ -49,25 +49,25 @@ pub(crate) enum Ret {
 /// The state of an object. Before the first operation, it is that of [`any`], for every service.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]
 #[serde(untagged)]
-pub(crate) enum State {
+pub enum State {
     Shipped(any::State),
     Own(OwnState),
 }
 
 /// An operation of a user's own service.
 #[derive(Clone)]
-pub(crate) struct OwnOp {
+pub struct OwnOp {
     key: Key,
     operation: Arc<dyn ErasedOp>,
 }
 
 /// A result of a user's own service.
 #[derive(Clone)]
-pub(crate) struct OwnRet(Arc<dyn Shown>);
+pub struct OwnRet(Arc<dyn Shown>);
 
 /// A state of a user's own service.
 #[derive(Clone)]
-pub(crate) struct OwnState(Arc<dyn ErasedValue>);
+pub struct OwnState(Arc<dyn ErasedValue>);
 
 /// A value with an erased type.
 trait ErasedValue: Debug + Send + Sync {
@@ -164,7 +164,7 @@ fn cast_into<T: 'static, U: 'static>(value: T) -> Result<U, T> {
 
 impl Op {
     /// Creates an operation of `S`.
-    pub(crate) fn of<S: Service>(op: S::Op) -> Op {
+    pub fn of<S: Service>(op: S::Op) -> Op {
         match cast_into::<S::Op, any::Op>(op) {
             Ok(op) => Op::Shipped(op),
             Err(op) => match member::<S>().and_then(|_| any::Op::of(&op)) {
@@ -175,7 +175,7 @@ impl Op {
     }
 
     /// Returns the operation, if it is one of `S`.
-    pub(crate) fn typed<S: Spec>(&self) -> Option<&S::Op> {
+    pub fn typed<S: Spec>(&self) -> Option<&S::Op> {
         match self {
             Op::Shipped(op) => (op as &dyn Dynamic).downcast_ref().or_else(|| op.member().downcast_ref()),
             Op::Own(op) => op.operation.value().dynamic().downcast_ref(),
@@ -185,7 +185,7 @@ impl Op {
 
 impl Ret {
     /// Creates a result of `S`.
-    pub(crate) fn of<S: Service>(ret: S::Ret) -> Ret {
+    pub fn of<S: Service>(ret: S::Ret) -> Ret {
         match cast_into::<S::Ret, any::Ret>(ret) {
             Ok(ret) => Ret::Shipped(ret),
             Err(ret) => match member::<S>().and_then(|_| any::Ret::of(&ret)) {
@@ -196,7 +196,7 @@ impl Ret {
     }
 
     /// Returns the result, if it is one of `S`.
-    pub(crate) fn typed<S: Spec>(&self) -> Option<&S::Ret> {
+    pub fn typed<S: Spec>(&self) -> Option<&S::Ret> {
         match self {
             Ret::Shipped(ret) => (ret as &dyn Dynamic).downcast_ref().or_else(|| ret.member().downcast_ref()),
             Ret::Own(OwnRet(ret)) => ret.dynamic().downcast_ref(),
@@ -289,7 +289,7 @@ impl Spec for AnyService {
 }
 
 /// Returns the same run, with its history for any service.
-pub(crate) fn untyped<S: Service>(run: Run<S>) -> Run<AnyService> {
+pub(super) fn untyped<S: Service>(run: Run<S>) -> Run<AnyService> {
     let Run { seed, verdict, digest, checkpoints, end, applied, messages, states, coverage, history } = run;
     let history = untyped_history(history);
     Run { seed, verdict, digest, checkpoints, end, applied, messages, states, coverage, history }

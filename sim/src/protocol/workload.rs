@@ -4,13 +4,13 @@ use std::any::{Any as Dynamic, TypeId};
 use std::fmt;
 use std::sync::LazyLock;
 
-use shaketable_sim::id::{NodeId, OpId};
-use shaketable_sim::param::{Args, Param, Shape};
-use shaketable_sim::rng::Stream;
-use shaketable_sim::script::{Script, Scripted, WrongLine};
-use shaketable_sim::spec::any::{self, Any};
-use shaketable_sim::spec::{Spec, consensus, counter, files, kv, list, lists, queue, register};
-use shaketable_sim::workload::{self, NextRequest, WORKLOADS, Workload};
+use crate::id::{NodeId, OpId};
+use crate::param::{Args, Param, Shape};
+use crate::rng::Stream;
+use crate::script::{Script, Scripted, WrongLine};
+use crate::spec::any::{self, Any};
+use crate::spec::{Spec, consensus, counter, files, kv, list, lists, queue, register};
+use crate::workload::{self, NextRequest, WORKLOADS, Workload};
 
 use super::Line;
 use super::service::{Op, Ret, Service};
@@ -20,11 +20,11 @@ type ReadOp = dyn Fn(&str) -> Result<Op, String> + Send + Sync;
 type ReadRet = dyn Fn(&str) -> Option<Ret> + Send + Sync;
 
 /// A workload, as scenario files name it.
-pub(crate) struct WorkloadType {
-    pub(crate) name: &'static str,
-    pub(crate) doc: &'static str,
+pub struct WorkloadType {
+    pub name: &'static str,
+    pub doc: &'static str,
     /// Parameters in `[clients]`, besides the common keys.
-    pub(crate) params: &'static [Param],
+    pub params: &'static [Param],
     /// Specification of its operations.
     spec: TypeId,
     /// Creates the workload, as a `Box<dyn Workload<S>>` for its specification.
@@ -55,14 +55,14 @@ impl From<&'static workload::WorkloadType> for WorkloadType {
 }
 
 /// Returns the workloads of the simulator.
-pub(crate) fn shipped_workloads() -> &'static [WorkloadType] {
+pub fn shipped_workloads() -> &'static [WorkloadType] {
     static SHIPPED: LazyLock<Vec<WorkloadType>> = LazyLock::new(|| WORKLOADS.iter().map(WorkloadType::from).collect());
     &SHIPPED
 }
 
 impl WorkloadType {
     /// Creates a workload of a user's own.
-    pub(crate) fn own<S: Service>(
+    pub fn own<S: Service>(
         (name, doc): (&'static str, &'static str),
         params: &'static [Param],
         build: impl Fn(&Args) -> Box<dyn Workload<S>> + Send + Sync + 'static,
@@ -84,7 +84,7 @@ impl WorkloadType {
     ///
     /// # Errors
     /// If it is none. The message says what is allowed.
-    pub(crate) fn read(&self, text: &str) -> Result<Op, String> {
+    pub fn read(&self, text: &str) -> Result<Op, String> {
         (self.read)(text)
     }
 
@@ -92,31 +92,31 @@ impl WorkloadType {
     ///
     /// # Errors
     /// If there is a mistake in it. The error says what is allowed.
-    pub(crate) fn line(&self, text: &str) -> Result<Line, WrongLine> {
+    pub fn line(&self, text: &str) -> Result<Line, WrongLine> {
         Line::read_by(text, self.name, |text| self.read(text))
     }
 
     /// Parses a result, as it is printed. Returns `None` if it is none, or if a shipped model
     /// parses the results.
-    pub(crate) fn read_ret(&self, text: &str) -> Option<Ret> {
+    pub fn read_ret(&self, text: &str) -> Option<Ret> {
         self.read_ret.as_ref()?(text)
     }
 
     /// Returns whether the workload can parse results, which makes it a model for histories.
-    pub(crate) fn reads_answers(&self) -> bool {
+    pub fn reads_answers(&self) -> bool {
         self.read_ret.is_some()
     }
 
     /// Returns the parameters that are weights: each from 0 to 100, and together at most 100. Empty
     /// for a user's own workload, where such a range may mean something else.
-    pub(crate) fn weights(&self) -> impl Iterator<Item = &'static Param> {
+    pub fn weights(&self) -> impl Iterator<Item = &'static Param> {
         let shipped = self.read_ret.is_none();
         self.params.iter().filter(move |param| shipped && matches!(param.shape, Shape::Count(0, 100)))
     }
 
     /// Returns the check of the clients' history: `isolation` if they ask for transactions. `None`
     /// for a user's own workload, whose operations tell.
-    pub(crate) fn history_check(&self) -> Option<&'static str> {
+    pub fn history_check(&self) -> Option<&'static str> {
         match self.name {
             _ if self.read_ret.is_some() => None,
             "lists" => Some("isolation"),

@@ -16,30 +16,30 @@ use std::collections::{BTreeMap, BTreeSet};
 use petgraph::algo::tarjan_scc;
 use petgraph::graph::DiGraph;
 
-use super::World;
-use crate::check::invariant::{Invariants, Now};
 use crate::faults::{Action, LinkRule};
 use crate::id::{ClientId, Endpoint, NodeId};
 use crate::network::Network;
-use crate::node::{Cluster, Node, Observation, Role, VoterSet};
-use crate::run::Verdict;
+use crate::node::{Cluster, Observation, Role, VoterSet};
+use crate::protocol::Duty;
 use crate::time::{Instant, Span};
+use crate::world::Core;
+use crate::world::assumptions::lost_quorum;
 
 /// The demands on the cluster after a heal.
 #[derive(Clone)]
-pub(super) struct Healed {
-    pub(super) at: Instant,
+pub(in crate::world) struct Healed {
+    pub(in crate::world) at: Instant,
     /// When a client was last answered since.
-    pub(super) served: Instant,
+    pub(in crate::world) served: Instant,
     /// The nodes that no permanent fault affects and whose disks can be trusted.
-    pub(super) core: BTreeSet<NodeId>,
+    pub(in crate::world) core: BTreeSet<NodeId>,
     /// The nodes of the core that were members at the heal.
     members: BTreeSet<NodeId>,
     /// Number of log entries that they must catch up with.
     commit: u64,
     /// Whether a change of the members was still in progress when the bound had passed, although
     /// nothing was in its way.
-    pub(super) changing: bool,
+    pub(in crate::world) changing: bool,
 }
 
 /// Voter sets, as each node reports them.
@@ -50,7 +50,7 @@ pub(super) struct Healed {
 /// - So the cluster needs a quorum in every set reported. Too strict, and a permanent fault is
 ///   ended for nothing; too lax, and a cluster is blamed that cannot serve.
 /// - Only a node that is in all sets must catch up: it is a member whatever becomes of a change.
-pub(super) struct MembershipViews {
+pub(in crate::world) struct MembershipViews {
     voter_sets: Vec<Vec<VoterSet>>,
     /// Voter sets of nodes that hold no replica. A node need not be in them to be a member.
     others: Vec<VoterSet>,
@@ -78,7 +78,7 @@ impl MembershipViews {
 
     /// Returns a voter set in which these nodes are no quorum, if there is one. A set without
     /// members belongs to a kind of nodes that this cluster does not have.
-    pub(super) fn without_quorum(&self, core: &BTreeSet<NodeId>) -> Option<&VoterSet> {
+    pub(in crate::world) fn without_quorum(&self, core: &BTreeSet<NodeId>) -> Option<&VoterSet> {
         let lacks = |voters: &&VoterSet| {
             !voters.members.is_empty() && voters.members.intersection(core).count() < voters.quorum
         };
@@ -93,7 +93,7 @@ impl MembershipViews {
     }
 
     /// Returns whether a node is in some voter set: whether anybody may rely on it.
-    pub(super) fn includes(&self, node: NodeId) -> bool {
+    pub(in crate::world) fn includes(&self, node: NodeId) -> bool {
         self.voter_sets.iter().flatten().chain(&self.others).any(|voters| voters.members.contains(&node))
     }
 
@@ -103,8 +103,10 @@ impl MembershipViews {
     }
 }
 
-impl<N: Node> World<'_, N> {
-    pub(super) fn heal(&mut self) {
+impl Core<'_> {
+    #[cold]
+    #[inline(never)]
+    pub(in crate::world) fn heal(&mut self) {
         self.mark(11, 0, 0);
         self.check_progress();
         self.progress = None;
@@ -146,59 +148,66 @@ impl<N: Node> World<'_, N> {
     }
 
     /// Returns the nodes that no fault in force affects and whose disks can be trusted.
-    pub(super) fn core(&self) -> BTreeSet<NodeId> {
+    pub(in crate::world) fn core(&self) -> BTreeSet<NodeId> {
         let affected = affected_nodes(self.injector.in_force().map(|(_, _, action)| action));
-        let trusted = |node: &NodeId| !self.machines[node.index()].is_doubtful();
+        let trusted = |node: &NodeId| !self.is_doubtful(*node);
         NodeId::all(self.plan.nodes).filter(|node| !affected.contains(node) && trusted(node)).collect()
     }
 
-    pub(super) fn cluster(&self) -> Cluster {
+    pub(in crate::world) fn is_doubtful(&self, node: NodeId) -> bool {
+        self.machines[node.index()].is_doubtful(|| self.nodes().is_restored(node))
+    }
+
+    pub(in crate::world) fn cluster(&self) -> Cluster {
         Cluster { nodes: self.plan.nodes, decided: self.coverage.commits, keys: self.plan.clients.keys() }
     }
 
     /// Asks every node for the voter sets that it knows.
-    pub(super) fn membership_views(&self) -> MembershipViews {
+    pub(in crate::world) fn membership_views(&self) -> MembershipViews {
         self.views_of(|_| true)
     }
 
     /// Asks these nodes for the voter sets that they know.
     fn views_of(&self, asked: impl Fn(&NodeId) -> bool) -> MembershipViews {
         let cluster = self.cluster();
-        let asked = NodeId::all(self.plan.nodes).filter(asked).map(|node| &self.machines[node.index()]);
-        let known = asked.filter_map(|machine| machine.node.as_ref().or(machine.former.as_ref()));
-        let mut known: Vec<Vec<VoterSet>> = known.map(|node| node.voter_sets(cluster)).collect();
+        let asked = NodeId::all(self.plan.nodes).filter(asked);
+        let mut known: Vec<Vec<VoterSet>> = asked.filter_map(|node| self.nodes().voter_sets(node, cluster)).collect();
         if known.iter().all(Vec::is_empty) {
             // Those who knew the members have lost their disks. What the last of them knew counts.
             let lost = self.machines.iter().map(|machine| &machine.knew_voters).filter(|(_, sets)| !sets.is_empty());
             let latest = lost.clone().map(|(decided, _)| *decided).max();
             known = lost.filter(|(decided, _)| Some(*decided) == latest).map(|(_, sets)| sets.clone()).collect();
         }
-        MembershipViews::of(
-            known,
-            N::replicas(self.config, cluster.nodes),
-            N::other_quorums(self.config, cluster.nodes),
-            cluster,
-        )
+        let (mut replicas, mut others) = (self.nodes().replicas(), self.nodes().other_quorums());
+        for kind in self.kinds.iter().filter(|kind| matches!(kind.duty, Duty::Up | Duty::Nothing)) {
+            replicas.retain(|node| !kind.members.contains(node));
+            if kind.duty == Duty::Up {
+                others.push(VoterSet::majority(kind.members.iter().copied().collect()));
+            }
+        }
+        MembershipViews::of(known, replicas, others, cluster)
     }
 
     /// The bound has passed: fails the run if a client is not served or a member has not caught up.
-    pub(super) fn check_recovery(&mut self) {
+    #[cold]
+    #[inline(never)]
+    pub(in crate::world) fn check_recovery(&mut self) {
         self.mark(12, 0, 0);
         let Some(healed) = self.healed.clone() else { return };
         // Asked again, because the voter sets of the heal may have been replaced since.
         let views = self.membership_views();
         if let Some(voters) = views.without_quorum(&healed.core) {
-            return self.stop(Verdict::AssumptionExceeded(describe_lost_quorum(&healed.core, voters)));
+            return self.stop(lost_quorum(&healed.core, voters));
         }
         let unserved = self.unserved(&healed);
         let behind = |node: &&NodeId| {
             let machine = &self.machines[node.index()];
-            machine.node.is_none() || machine.observation.applied < healed.commit
+            !machine.up || machine.observation.applied < healed.commit
         };
         let members: BTreeSet<NodeId> =
             healed.members.iter().copied().filter(|&node| views.all_include(node)).collect();
         let others = views.others.iter().flat_map(|voters| &voters.members);
-        let down = others.filter(|node| healed.core.contains(node) && self.machines[node.index()].node.is_none());
+        let down = others.filter(|node| healed.core.contains(node) && !self.machines[node.index()].up);
         let behind: Vec<NodeId> = members.iter().filter(behind).chain(down).copied().collect();
         if unserved.is_empty() && behind.is_empty() {
             let changing = self.unfinished_change(&healed).is_some();
@@ -211,7 +220,7 @@ impl<N: Node> World<'_, N> {
     /// Returns a description of a change of the members that has not come to an end, although an
     /// operator has asked for one and every server that it needs is well. One that only a node
     /// outside the core knows of has never begun for the others.
-    pub(super) fn unfinished_change(&self, healed: &Healed) -> Option<String> {
+    pub(in crate::world) fn unfinished_change(&self, healed: &Healed) -> Option<String> {
         let views = self.views_of(|node| healed.core.contains(node));
         let half = Span::nanos(self.now.since(healed.at).as_nanos() / 2);
         let stuck = self.reconfigured.is_some_and(|at| self.now.since(at) >= half);
@@ -237,7 +246,7 @@ impl<N: Node> World<'_, N> {
     }
 
     /// Fails the run, because these clients are not served or these nodes have not caught up.
-    pub(super) fn blame(&mut self, healed: &Healed, unserved: &[ClientId], behind: &[NodeId]) {
+    pub(in crate::world) fn blame(&mut self, healed: &Healed, unserved: &[ClientId], behind: &[NodeId]) {
         let property = if unserved.is_empty() { "catch-up" } else { "service" };
         let mut story = vec![format!(
             "the faults ended at {}; {} later the cluster has not recovered",
@@ -246,8 +255,7 @@ impl<N: Node> World<'_, N> {
         )];
         story.extend(unserved.iter().take(3).map(|&client| self.describe_unserved(client)));
         story.extend(behind.iter().take(3).map(|&node| self.describe_lagging(node, healed.commit)));
-        let up: Vec<NodeId> =
-            NodeId::all(self.plan.nodes).filter(|node| self.machines[node.index()].node.is_some()).collect();
+        let up: Vec<NodeId> = NodeId::all(self.plan.nodes).filter(|node| self.machines[node.index()].up).collect();
         story.push(describe_reachability(&up, &self.network));
         self.fail("liveness", property.to_owned(), story);
     }
@@ -255,25 +263,20 @@ impl<N: Node> World<'_, N> {
     /// The cluster has recovered: checks what the protocol itself demands after a heal. Not all
     /// nodes of the core need be members.
     fn check_protocol_after_heal(&mut self, core: &BTreeSet<NodeId>) {
-        let nodes: Vec<Option<&N>> = self
-            .machines
-            .iter()
-            .enumerate()
-            .map(|(index, machine)| machine.node.as_ref().filter(|_| core.contains(&NodeId::at(index))))
-            .collect();
-        self.invariants.at(Now { at: self.now, event: self.coverage.events });
-        if let Err(breach) = self.invariants.after_heal(&nodes, &self.history) {
-            self.on_invariant_violation(None, *breach);
-        }
+        self.with_nodes(|nodes, world| {
+            if let Err(breach) = nodes.after_heal(world, &|node| core.contains(&node)) {
+                world.on_invariant_violation(nodes, None, breach);
+            }
+        });
     }
 
-    pub(super) fn describe_unserved(&self, client: ClientId) -> String {
+    pub(in crate::world) fn describe_unserved(&self, client: ClientId) -> String {
         let state = &self.clients[client.index()];
-        match state.waits_for().map(|place| &self.history[place]) {
+        match state.waits_for().map(|place| self.operations.get(place)) {
             Some(waiting) => format!(
                 "{client} waits for `{}` since {}; it asked {} last",
                 waiting.op,
-                waiting.invoked.at,
+                waiting.invoked,
                 state.target()
             ),
             None => {
@@ -284,7 +287,7 @@ impl<N: Node> World<'_, N> {
 
     fn describe_lagging(&self, node: NodeId, commit: u64) -> String {
         let machine = &self.machines[node.index()];
-        if machine.node.is_none() {
+        if !machine.up {
             return format!("{node} is down");
         }
         let applied = machine.observation.applied;
@@ -297,26 +300,13 @@ impl<N: Node> World<'_, N> {
     }
 }
 
-/// Explains why the cluster cannot be blamed: the core alone is no quorum of this voter set.
-fn describe_lost_quorum(core: &BTreeSet<NodeId>, voters: &VoterSet) -> String {
-    let members = &voters.members;
-    let gone = names(members.difference(core));
-    let left = members.intersection(core).count();
-    format!(
-        "{gone} cannot be relied on, because their disks were lost or damaged or they never came back, and the other {left} of {} \
-         members ({}) are no quorum",
-        members.len(),
-        names(members.iter())
-    )
-}
-
 /// Returns the names of these nodes: `n1, n2`.
-pub(super) fn names<'a>(nodes: impl Iterator<Item = &'a NodeId>) -> String {
+pub(in crate::world) fn names<'a>(nodes: impl Iterator<Item = &'a NodeId>) -> String {
     nodes.map(NodeId::to_string).collect::<Vec<_>>().join(", ")
 }
 
 /// Returns which of these nodes can reach each other in both directions: `n1 n2 n3 | n4`.
-pub(super) fn describe_reachability(up: &[NodeId], network: &Network) -> String {
+pub(in crate::world) fn describe_reachability(up: &[NodeId], network: &Network) -> String {
     let mut graph = DiGraph::<NodeId, ()>::new();
     let places: Vec<_> = up.iter().map(|&node| graph.add_node(node)).collect();
     for (from, &sender) in up.iter().enumerate() {

@@ -3,17 +3,15 @@
 
 use std::collections::BTreeSet;
 
-use super::World;
-use super::clients::Client;
 use super::healing::Healed;
-use crate::history::Outcome;
 use crate::id::ClientId;
-use crate::node::Node;
 use crate::time::{Instant, Span};
+use crate::world::Core;
+use crate::world::clients::Client;
 
-impl<N: Node> World<'_, N> {
+impl Core<'_> {
     /// The run is over: fails it if the cluster has recovered and serves some client no more.
-    pub(super) fn check_service_at_end(&mut self) {
+    pub(in crate::world) fn check_service_at_end(&mut self) {
         let Some(healed) = self.healed.clone().filter(|_| self.verdict.is_none()) else { return };
         if self.plan.heal.is_none_or(|heal| self.now < healed.at + heal.within) {
             return; // It was not checked whether the cluster has recovered.
@@ -38,11 +36,11 @@ impl<N: Node> World<'_, N> {
     fn mostly_in_vain(&self, healed: &Healed) -> Option<String> {
         let from = healed.at + Span::nanos(self.plan.heal?.within.as_nanos() / 2);
         let pending: BTreeSet<usize> = self.clients.iter().filter_map(Client::waits_for).collect();
-        let late = self.history.iter().enumerate().rev().take_while(|(_, operation)| operation.invoked.at >= from);
+        let history = (0..self.operations.len()).map(|index| (index, self.operations.get(index)));
+        let late = history.rev().take_while(|(_, operation)| operation.invoked >= from);
         let ended = late.filter(|(index, _)| !pending.contains(index));
-        let (all, served) = ended.fold((0, 0), |(all, served), (_, operation)| {
-            (all + 1, served + usize::from(matches!(operation.outcome, Outcome::Ok { .. })))
-        });
+        let (all, served) =
+            ended.fold((0, 0), |(all, served), (_, operation)| (all + 1, served + usize::from(operation.returned)));
         (all >= 50 && served * 10 <= all).then(|| {
             format!("of {all} operations that clients invoked from {from} on, {} came to nothing", all - served)
         })
@@ -54,7 +52,7 @@ impl<N: Node> World<'_, N> {
     ///
     /// A client that was served since the heal may have to wait twice as long while others are
     /// served, since a cluster can be overloaded, and must have had time for ten attempts.
-    pub(super) fn unserved(&self, healed: &Healed) -> Vec<ClientId> {
+    pub(in crate::world) fn unserved(&self, healed: &Healed) -> Vec<ClientId> {
         let within = self.plan.heal.map_or(Span::ZERO, |heal| heal.within);
         let half = Span::nanos(within.as_nanos() / 2);
         let again = if self.now.since(healed.served) >= half { half } else { within };

@@ -1,5 +1,5 @@
 //! Progress while faults last: a quorum that is up and connected must serve somebody within the
-//! time that the protocol states ([`Node::serves_within`]).
+//! time that the protocol states ([`Node::serves_within`](crate::node::Node::serves_within)).
 //!
 //! Only faults whose effect on the others is clear leave a quorum *undisturbed*: nodes that are
 //! down, paused or cut off from each other. Under any other fault nothing is demanded: a slow
@@ -7,17 +7,16 @@
 
 use std::collections::BTreeSet;
 
-use super::World;
 use super::healing::{describe_reachability, names};
 use crate::faults::{Action, LinkRule, MessageFilter};
 use crate::id::{ClientId, Endpoint, NodeId};
-use crate::node::Node;
 use crate::plan::Plan;
 use crate::time::{Instant, Ppm, Span};
+use crate::world::Core;
 
 /// The progress that is demanded at any time before the heal.
 #[derive(Clone)]
-pub(super) struct Progress {
+pub(in crate::world) struct Progress {
     /// The time within which a quorum has to serve somebody.
     bound: Span,
     /// The nodes that are an undisturbed quorum, and since when.
@@ -29,20 +28,20 @@ pub(super) struct Progress {
 impl Progress {
     /// Returns `None` if the protocol states no bound for this network, or if clients try so rarely
     /// that they may miss the node that would serve them.
-    pub(super) fn new<N: Node>(plan: &Plan, config: &N::Config) -> Option<Progress> {
+    pub(in crate::world) fn new(plan: &Plan, serves_within: &dyn Fn(Span) -> Option<Span>) -> Option<Progress> {
         let network = &plan.network;
         let steady = network.loss <= Ppm::percent(5) && network.reorder == Ppm::ZERO;
         let round_trip = network.delay.longest().times(2) + plan.disk.sync.longest();
-        let bound = N::serves_within(config, round_trip).filter(|_| steady)?;
+        let bound = serves_within(round_trip).filter(|_| steady)?;
         let asked_all = plan.clients.timeout.times(4 * plan.nodes as u64);
         Some(Progress { bound: bound.max(asked_all), quorum: None, served: Instant::ZERO })
     }
 }
 
-impl<N: Node> World<'_, N> {
+impl Core<'_> {
     /// A client was answered.
     #[inline]
-    pub(super) fn note_served(&mut self) {
+    pub(in crate::world) fn note_served(&mut self) {
         self.note_unserved(); // The client has waited until now.
         if let Some(progress) = &mut self.progress {
             progress.served = self.now;
@@ -51,14 +50,14 @@ impl<N: Node> World<'_, N> {
 
     /// A client tries again.
     #[inline]
-    pub(super) fn note_unserved(&mut self) {
+    pub(in crate::world) fn note_unserved(&mut self) {
         if self.progress.as_ref().is_some_and(|progress| self.now > progress.served + progress.bound) {
             self.check_progress();
         }
     }
 
     /// A fault has been injected or has ended: the quorum that works undisturbed may be another.
-    pub(super) fn note_faults(&mut self) {
+    pub(in crate::world) fn note_faults(&mut self) {
         if self.progress.is_none() || self.healed.is_some() {
             return;
         }
@@ -78,7 +77,9 @@ impl<N: Node> World<'_, N> {
 
     /// Fails the run if an undisturbed quorum has served nobody for too long, although a client has
     /// asked all the while.
-    pub(super) fn check_progress(&mut self) {
+    #[cold]
+    #[inline(never)]
+    pub(in crate::world) fn check_progress(&mut self) {
         let Some(Progress { bound, quorum: Some((since, quorum)), served }) = &self.progress else { return };
         let from = *served.max(since);
         if self.now.since(from) <= *bound {

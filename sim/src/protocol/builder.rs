@@ -1,30 +1,29 @@
 //! `Protocol`: describes a type of nodes, and converts it into a protocol for the registry.
 
+use std::any::Any;
 use std::fmt::Display;
 use std::marker::PhantomData;
 use std::ops::{Bound, RangeBounds};
 use std::str::FromStr;
 use std::sync::Arc;
 
-use shaketable_sim::check::invariant::{Invariants, Property};
-use shaketable_sim::faults::target;
-use shaketable_sim::id::{NodeId, OpId};
-use shaketable_sim::node::Node;
-use shaketable_sim::param::{Args, Param, ParamError};
-use shaketable_sim::plan::Plan;
-use shaketable_sim::rng::Stream;
-use shaketable_sim::run::{Checkpoint, Run};
-use shaketable_sim::spec::Spec;
-use shaketable_sim::swarm::TunableParam;
-use shaketable_sim::trace::Sink;
-use shaketable_sim::workload::Workload;
-use shaketable_sim::world::{self, Continuation};
+use crate::check::invariant::{Invariants, Property};
+use crate::faults::target;
+use crate::id::{NodeId, OpId};
+use crate::node::Node;
+use crate::param::{Args, Param, ParamError};
+use crate::plan::Plan;
+use crate::rng::Stream;
+use crate::spec::Spec;
+use crate::swarm::TunableParam;
+use crate::workload::Workload;
+use crate::world::NodeType;
 
+use super::hooks::{EditConfig, NodeInvariant};
+use super::kinds::{Duty, Kind, Size};
+use super::recipe::Recipe;
 use super::service::Service;
-use super::watched::{Change, Kind, NodeFunctions, Setup, Watched, WithMemory, members};
-use super::{FaultModel, ProtocolType, Runner, Setting};
-
-type Configure<N> = dyn Fn(&Args) -> <N as Node>::Config + Send + Sync;
+use super::{FaultModel, ProtocolType};
 
 /// A protocol whose servers are nodes of type `N`, as scenario files see it.
 ///
@@ -32,8 +31,7 @@ type Configure<N> = dyn Fn(&Args) -> <N as Node>::Config + Send + Sync;
 /// default.
 ///
 /// ```
-/// use shaketable::spec::register::Register;
-/// # use shaketable::{Ctx, Message, Node, NodeId, NoInvariants, Objects, Observation, Op, Protocol, Recovered, RequestId};
+/// # use shaketable_sim::{check::invariant::NoInvariants, id::*, node::*, protocol::Protocol, spec::{Objects, register::Register}};
 /// # #[derive(Clone, Debug, Hash, serde::Serialize)]
 /// # enum NoMessage {}
 /// # impl Message for NoMessage { fn kind(&self) -> &'static str { match *self {} } }
@@ -59,91 +57,21 @@ type Configure<N> = dyn Fn(&Args) -> <N as Node>::Config + Send + Sync;
 /// ```
 pub struct Protocol<N: Node> {
     about: ProtocolType,
-    configure: Arc<Configure<N>>,
-    bugs: Vec<(&'static str, Box<Change<N>>)>,
-    nodes: NodeFunctions<N>,
-}
-
-/// What must hold for nodes of a kind after the heal.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub enum Duty {
-    /// The nodes hold replicas: a majority of them must work, and each must catch up with what was
-    /// decided.
-    CatchUp,
-    /// The nodes hold no replicas, but the cluster does not serve without a majority of them: each
-    /// must be up. An example is a view service.
-    Up,
-    /// Nothing: the cluster serves without them.
-    Nothing,
-}
-
-/// Runs worlds of one type of nodes.
-struct Worlds<N: Node> {
-    configure: Arc<Configure<N>>,
-    bugs: Vec<(&'static str, Box<Change<N>>)>,
-    about: Arc<NodeFunctions<N>>,
-}
-
-impl<N: Node<Service: Service>> Worlds<N> {
-    fn setup(&self, setting: &Setting<'_>) -> Setup<N> {
-        let mut inner = (self.configure)(setting.args);
-        let planted = setting.bug().and_then(|bug| self.bugs.iter().find(|(name, _)| *name == bug));
-        planted.into_iter().for_each(|(_, change)| change(&mut inner));
-        Setup { inner, checked: setting.plan().check.invariants.clone(), about: Arc::clone(&self.about) }
-    }
-}
-
-impl<N: Node<Service: Service>> Runner for Worlds<N> {
-    type Service = N::Service;
-
-    fn run(&self, setting: &Setting<'_>, trace: Option<Sink<'_>>) -> Run<N::Service> {
-        let workload = setting.workload::<N::Service>();
-        world::run::<Watched<N>>(setting.plan, &self.setup(setting), &*workload, setting.seed, trace)
-    }
-
-    fn fork(&self, setting: &Setting<'_>, events: u64, then: &mut dyn FnMut(Checkpoint, Continuation<'_, N::Service>)) {
-        let workload = setting.workload::<N::Service>();
-        world::fork::<Watched<N>>(setting.plan, &self.setup(setting), &*workload, setting.seed, events, then);
-    }
+    recipe: Box<Recipe<N::Service>>,
 }
 
 impl<N: Node<Service: Service>> From<Protocol<N>> for ProtocolType {
     fn from(protocol: Protocol<N>) -> ProtocolType {
-        let Protocol { mut about, configure, bugs, nodes } = protocol;
-        let functions = nodes.invariants.iter().map(|(property, _)| property);
-        about.properties.extend(functions.chain(nodes.among.iter().map(|(property, _)| property)));
-        let kinds = nodes.kinds.clone();
-        if !kinds.is_empty() {
-            let check = about.check;
-            about.check = Box::new(move |args, plan| {
-                let wrong = node_count_errors(&kinds, plan.nodes);
-                if wrong.is_empty() { check(args, plan) } else { wrong }
-            });
-        }
-        about.runner = Box::new(Worlds { configure, bugs, about: Arc::new(nodes) });
-        about
+        protocol.recipe.install(protocol.about)
     }
 }
 
-/// Returns the errors for a cluster of this size.
-fn node_count_errors(kinds: &[Kind], nodes: usize) -> Vec<(&'static str, ParamError)> {
-    if members(kinds, nodes).iter().map(|(_, members)| members.len()).sum::<usize>() == nodes
-        && kinds.iter().map(|kind| kind.least).sum::<usize>() <= nodes
-    {
-        return Vec::new();
-    }
-    let range = |least: usize, most: usize| match most {
-        usize::MAX => format!("at least {least}"),
-        most if most == least => format!("{least}"),
-        most => format!("{least} to {most}"),
-    };
-    let least = kinds.iter().map(|kind| kind.least).sum();
-    let most = kinds.iter().map(|kind| kind.most).fold(0, usize::saturating_add);
-    let parts: Vec<String> =
-        kinds.iter().map(|kind| format!("`{}`: {}", kind.name, range(kind.least, kind.most))).collect();
-    let message = format!("its kinds of nodes make no cluster of {nodes}");
-    vec![("nodes", ParamError::new(0..0, message).help(format!("write {}: {}", range(least, most), parts.join(", "))))]
+fn downcast<N: Node>(node: &dyn Any) -> &N {
+    node.downcast_ref().expect("hooks are called with nodes of their protocol")
+}
+
+fn erase_edit<C: 'static>(edit: impl Fn(&mut C) + Send + Sync + 'static) -> Box<EditConfig> {
+    Box::new(move |config| edit(config.downcast_mut().expect("hooks are called with their protocol's configuration")))
 }
 
 impl<N: Node<Service: Service>> Protocol<N> {
@@ -154,19 +82,26 @@ impl<N: Node<Service: Service>> Protocol<N> {
         doc: &'static str,
         configure: impl Fn(&Args) -> N::Config + Send + Sync + 'static,
     ) -> Protocol<N> {
-        let configure: Arc<Configure<N>> = Arc::new(configure);
-        let nothing = || NodeFunctions {
-            invariants: Vec::new(),
-            among: Vec::new(),
-            targets: Vec::new(),
-            kinds: Vec::new(),
-            upgrades: Vec::new(),
-        };
-        let plain = Worlds::<N> { configure: Arc::clone(&configure), bugs: Vec::new(), about: Arc::new(nothing()) };
-        let about = ProtocolType::new(name, doc, plain)
+        Protocol::with_plan(name, doc, move |args, _| configure(args))
+    }
+
+    /// Like [`new`](Protocol::new), for a configuration that also depends on the plan of the run,
+    /// such as on the cluster size.
+    pub fn with_plan(
+        name: &'static str,
+        doc: &'static str,
+        configure: impl Fn(&Args, &Plan) -> N::Config + Send + Sync + 'static,
+    ) -> Protocol<N> {
+        let about = ProtocolType::without_runner(name, doc)
             .properties(<N::Invariants as Invariants<N>>::PROPERTIES)
             .milestones(N::MILESTONES);
-        Protocol { about, configure, bugs: Vec::new(), nodes: nothing() }
+        let recipe = Recipe::new(NodeType::of::<N>(), Box::new(move |args, plan| Box::new(configure(args, plan))));
+        Protocol { about, recipe: Box::new(recipe) }
+    }
+
+    #[doc(hidden)]
+    pub fn recipe(&self) -> &Recipe<N::Service> {
+        &self.recipe
     }
 
     fn update(mut self, say: impl FnOnce(ProtocolType) -> ProtocolType) -> Self {
@@ -201,6 +136,13 @@ impl<N: Node<Service: Service>> Protocol<N> {
         })
     }
 
+    /// Sets a fault model that depends on the parameters and the plan. The model is used as it is
+    /// returned, so it must list the messages and milestones that swarms may aim at.
+    #[must_use]
+    pub fn fault_model_by(self, doc: &'static str, model: fn(&Args, &Plan) -> FaultModel) -> Self {
+        self.update(|about| about.fault_model(doc, model))
+    }
+
     /// Sets the kinds of messages, for faults that affect single ones. Call this before
     /// [`fault_model`](Protocol::fault_model).
     #[must_use]
@@ -231,15 +173,25 @@ impl<N: Node<Service: Service>> Protocol<N> {
         caught_by: &'static str,
         plant: impl Fn(&mut N::Config) + Send + Sync + 'static,
     ) -> Self {
-        self.bugs.push((name, Box::new(plant)));
+        self.recipe.bugs.push((name, erase_edit(plant)));
         self.update(|about| about.bug(name, doc, "", caught_by))
+    }
+
+    /// Cites the source of the bug that was added last: a paper's section or a bug report.
+    ///
+    /// # Panics
+    /// If no bug was added.
+    #[must_use]
+    pub fn bug_source(mut self, source: &'static str) -> Self {
+        self.about.bugs.last_mut().expect("`bug_source` follows `bug`").source = source;
+        self
     }
 
     /// Sets what the next version of a node changes in its configuration. The fault `upgrade`
     /// starts nodes as that version, one by one, while the others run the present one.
     #[must_use]
     pub fn upgrade(mut self, change: impl Fn(&mut N::Config) + Send + Sync + 'static) -> Self {
-        self.nodes.upgrades.push(Box::new(change));
+        self.recipe.hooks.upgrades.push(erase_edit(change));
         self
     }
 
@@ -265,8 +217,11 @@ impl<N: Node<Service: Service>> Protocol<N> {
         holds: impl Fn(&mut M, NodeId, &N) -> Result<(), String> + Send + Sync + 'static,
     ) -> Self {
         let holds = Arc::new(holds);
-        let make = Box::new(move || Box::new(WithMemory(M::default(), Arc::clone(&holds))) as Box<_>);
-        self.nodes.invariants.push((Property { name, doc }, make));
+        let new = move || -> Box<dyn NodeInvariant> {
+            let (mut memory, holds) = (M::default(), Arc::clone(&holds));
+            Box::new(move |id, node: &dyn Any| holds(&mut memory, id, downcast(node)))
+        };
+        self.recipe.hooks.node_invariants.push((Property { name, doc }, Box::new(new)));
         self
     }
 
@@ -278,7 +233,12 @@ impl<N: Node<Service: Service>> Protocol<N> {
         doc: &'static str,
         holds: impl Fn(&[Option<&N>]) -> Result<(), String> + Send + Sync + 'static,
     ) -> Self {
-        self.nodes.among.push((Property { name, doc }, Box::new(holds)));
+        self.recipe.hooks.cluster_invariants.push((
+            Property { name, doc },
+            Box::new(move |nodes, state| {
+                holds(&NodeId::all(nodes).map(|id| state(id).map(downcast)).collect::<Vec<_>>())
+            }),
+        ));
         self
     }
 
@@ -294,7 +254,7 @@ impl<N: Node<Service: Service>> Protocol<N> {
         doc: &'static str,
         is: impl Fn(NodeId, &N) -> bool + Send + Sync + 'static,
     ) -> Self {
-        self.nodes.targets.push((name, Box::new(is)));
+        self.recipe.hooks.targets.push((name, Box::new(move |id, node| is(id, downcast(node)))));
         self.add_target(name, doc)
     }
 
@@ -303,7 +263,7 @@ impl<N: Node<Service: Service>> Protocol<N> {
     /// left. Faults can use its name as a target.
     ///
     /// ```no_run
-    /// # use shaketable::{Duty, Node, Protocol, Service};
+    /// # use shaketable_sim::{node::Node, protocol::{Duty, Protocol, Service}};
     /// # fn vault<N: Node<Service: Service>>(vault: Protocol<N>) -> Protocol<N> {
     /// vault.kind("registry", "knows who is the primary", 1..=1, Duty::Up).kind("store", "has the accounts", 2..=9, Duty::CatchUp)
     /// # }
@@ -324,7 +284,17 @@ impl<N: Node<Service: Service>> Protocol<N> {
             Bound::Unbounded => usize::MAX,
         };
         assert!(least <= most, "there can be no `{name}` at all");
-        self.nodes.kinds.push(Kind { name, least, most, duty });
+        self.recipe.kinds.push(Kind { name, size: Size::Between(least, most), duty });
+        self.add_target(name, doc)
+    }
+
+    /// Like [`kind`](Protocol::kind), with a node count that follows from the protocol's parameters.
+    ///
+    /// # Panics
+    /// If every protocol has a target with this name.
+    #[must_use]
+    pub fn kind_by(mut self, name: &'static str, doc: &'static str, count: fn(&Args) -> usize, duty: Duty) -> Self {
+        self.recipe.kinds.push(Kind { name, size: Size::FromParams(count), duty });
         self.add_target(name, doc)
     }
 

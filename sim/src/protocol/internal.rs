@@ -1,0 +1,51 @@
+//! Items that the other Shaketable crates share. They are not public API.
+
+use crate::param::Param;
+use crate::script::Scripted;
+
+pub use super::recipe::{Inputs, Recipe};
+pub use super::service::{AnyService, Op, Ret};
+pub use super::workload::{WorkloadType, shipped_workloads};
+
+/// A line of a script, for any service.
+pub type Line = Scripted<Op>;
+
+/// A planted bug.
+#[derive(Clone, Copy, Debug)]
+pub struct Bug {
+    /// Name after the protocol's in scenario files: `forgets-vote`, as in
+    /// `protocol = "raft/forgets-vote"`.
+    pub name: &'static str,
+    /// What it does wrong, in a sentence.
+    pub doc: &'static str,
+    /// Where it happened or could have happened: a paper's section, real systems. Empty if unknown.
+    pub source: &'static str,
+    /// Signature of the violation that shows it: `invariant/election-safety`.
+    pub caught_by: &'static str,
+}
+
+/// All checks, by the first part of the signatures of their violations.
+pub static CHECKS: &[(&str, &str)] = &[
+    (
+        "linearizability",
+        "what the clients saw is possible if operations happen one at a time, each between its invocation and its return",
+    ),
+    ("isolation", "clients' transactions are as isolated from each other as `isolation` in `[check]` says"),
+    ("invariant", "the protocol's own properties hold in every state that its nodes reach"),
+    (
+        "liveness",
+        "after the heal, every client is served and every node catches up within the bound; simulated time never stops",
+    ),
+    ("panic", "no node panics"),
+];
+
+/// Checks that no parameter has the name of a common key in the same table.
+///
+/// # Panics
+/// If one has.
+pub fn refuse_common(params: &[Param], common: &[Param], whose: &str) {
+    let taken = params.iter().map(|param| param.name).find(|name| common.iter().any(|common| common.name == *name));
+    if let Some(name) = taken {
+        panic!("`{name}` is a key of {whose}");
+    }
+}

@@ -1,0 +1,103 @@
+//! The [`Runner`] of a protocol that was described with the builder.
+
+use std::any::Any;
+use std::marker::PhantomData;
+
+use super::hooks::{EditConfig, Hooks};
+use super::kinds::{self, Kind};
+use super::{ProtocolType, Runner, Service, Setting};
+use crate::param::Args;
+use crate::plan::Plan;
+use crate::rng::Seed;
+use crate::run::{Checkpoint, Run};
+use crate::trace::Sink;
+use crate::workload::Workload;
+use crate::world::{Blueprint, Continuation, NodeType};
+
+pub(super) type Configure = dyn Fn(&Args, &Plan) -> Box<dyn Any> + Send + Sync;
+
+/// Builds the clusters of a protocol whose nodes serve `S`.
+pub struct Recipe<S> {
+    nodes: NodeType,
+    configure: Box<Configure>,
+    pub(super) bugs: Vec<(&'static str, Box<EditConfig>)>,
+    pub(super) kinds: Vec<Kind>,
+    pub(super) hooks: Hooks,
+    service: PhantomData<fn() -> S>,
+}
+
+/// A [`Setting`] with its workload instantiated.
+pub struct Inputs<'a, S: Service> {
+    pub plan: &'a Plan,
+    pub args: &'a Args,
+    pub bug: Option<&'a str>,
+    pub seed: Seed,
+    pub workload: Box<dyn Workload<S>>,
+}
+
+impl<'a, S: Service> From<&Setting<'a>> for Inputs<'a, S> {
+    fn from(setting: &Setting<'a>) -> Self {
+        let &Setting { plan, args, seed, .. } = setting;
+        Inputs { plan, args, bug: setting.bug(), seed, workload: setting.workload() }
+    }
+}
+
+impl<S: Service> Recipe<S> {
+    pub(super) fn new(nodes: NodeType, configure: Box<Configure>) -> Self {
+        Recipe { nodes, configure, bugs: Vec::new(), kinds: Vec::new(), hooks: Hooks::new(), service: PhantomData }
+    }
+
+    /// Completes a descriptor with this runner.
+    #[inline(never)]
+    pub(super) fn install(self, mut protocol: ProtocolType) -> ProtocolType {
+        protocol.properties.extend(self.hooks.properties());
+        protocol.check = kinds::with_size_check(self.kinds.clone(), protocol.check);
+        protocol.runner = Some(Box::new(self));
+        protocol
+    }
+
+    /// See [`Runner::run`].
+    pub fn run_with(&self, inputs: &Inputs<'_, S>, trace: Option<Sink<'_>>) -> Run<S> {
+        self.with_blueprint(inputs, |blueprint| blueprint.run(trace))
+    }
+
+    /// See [`Runner::fork`].
+    pub fn fork_with(
+        &self,
+        inputs: &Inputs<'_, S>,
+        events: u64,
+        then: &mut dyn FnMut(Checkpoint, Continuation<'_, S>),
+    ) {
+        self.with_blueprint(inputs, |blueprint| blueprint.fork(events, then));
+    }
+
+    fn with_blueprint<R>(&self, inputs: &Inputs<'_, S>, run: impl FnOnce(Blueprint<'_, S>) -> R) -> R {
+        let &Inputs { plan, args, bug, seed, ref workload } = inputs;
+        let mut config = (self.configure)(args, plan);
+        if let Some((_, plant)) = self.bugs.iter().find(|(name, _)| Some(*name) == bug) {
+            plant(&mut *config);
+        }
+        let kinds = &kinds::assign(&self.kinds, args, plan.nodes);
+        run(Blueprint {
+            plan,
+            nodes: self.nodes,
+            config: &*config,
+            hooks: &self.hooks,
+            kinds,
+            workload: &**workload,
+            seed,
+        })
+    }
+}
+
+impl<S: Service> Runner for Recipe<S> {
+    type Service = S;
+
+    fn run(&self, setting: &Setting<'_>, trace: Option<Sink<'_>>) -> Run<S> {
+        self.run_with(&setting.into(), trace)
+    }
+
+    fn fork(&self, setting: &Setting<'_>, events: u64, then: &mut dyn FnMut(Checkpoint, Continuation<'_, S>)) {
+        self.fork_with(&setting.into(), events, then);
+    }
+}

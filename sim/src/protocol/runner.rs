@@ -1,0 +1,102 @@
+//! The interface through which commands run a protocol.
+
+use super::internal::{AnyService, Bug, Line, WorkloadType};
+use super::service::{self, Service};
+use crate::param::Args;
+use crate::plan::Plan;
+use crate::rng::Seed;
+use crate::run::{Checkpoint, Run};
+use crate::trace::Sink;
+use crate::workload::Workload;
+use crate::world::Continuation;
+
+/// Runs the worlds of a protocol.
+pub trait Runner: Send + Sync + 'static {
+    /// The service of its nodes.
+    type Service: Service;
+
+    /// Runs one world, like [`world::run`](crate::world::run).
+    fn run(&self, setting: &Setting<'_>, trace: Option<Sink<'_>>) -> Run<Self::Service>;
+
+    /// Runs a world until this many events have happened. Calls `then` with that moment and a
+    /// function that continues the run from there, like
+    /// [`world::fork`](crate::world::fork).
+    fn fork(
+        &self,
+        setting: &Setting<'_>,
+        events: u64,
+        then: &mut dyn FnMut(Checkpoint, Continuation<'_, Self::Service>),
+    );
+}
+
+/// Everything that determines a run.
+#[derive(Clone, Copy)]
+pub struct Setting<'a> {
+    /// Plan of the run: cluster, network, faults, clients and checks.
+    #[doc(hidden)]
+    pub plan: &'a Plan,
+    /// Parameters of the protocol.
+    #[doc(hidden)]
+    pub args: &'a Args,
+    /// Planted bug.
+    #[doc(hidden)]
+    pub bug: Option<&'a Bug>,
+    #[doc(hidden)]
+    pub seed: Seed,
+    #[doc(hidden)]
+    pub workload: &'static WorkloadType,
+    #[doc(hidden)]
+    pub script: Option<&'a [Line]>,
+}
+
+impl<'a> Setting<'a> {
+    /// Returns the plan of the run: cluster, network, faults, clients and checks.
+    pub fn plan(&self) -> &'a Plan {
+        self.plan
+    }
+
+    /// Returns the parameters of the protocol.
+    pub fn args(&self) -> &'a Args {
+        self.args
+    }
+
+    /// Returns the name of the planted bug, if there is one.
+    pub fn bug(&self) -> Option<&'static str> {
+        self.bug.map(|bug| bug.name)
+    }
+
+    /// Returns the seed, from which all randomness of the run is drawn.
+    pub fn seed(&self) -> Seed {
+        self.seed
+    }
+
+    /// Returns the workload of the clients.
+    ///
+    /// # Panics
+    /// If the nodes do not serve it. This does not happen for a scenario file: one with such a
+    /// workload is refused.
+    pub fn workload<S: Service>(&self) -> Box<dyn Workload<S>> {
+        self.workload.of(&self.plan.clients.mix, self.script)
+    }
+}
+
+/// A [`Runner`] for any service.
+pub(super) trait AnyRunner: Send + Sync {
+    fn run(&self, setting: &Setting<'_>, trace: Option<Sink<'_>>) -> Run<AnyService>;
+    fn fork(&self, setting: &Setting<'_>, events: u64, then: &mut dyn FnMut(Checkpoint, Continuation<'_, AnyService>));
+    fn serves(&self, workload: &WorkloadType) -> bool;
+}
+
+impl<R: Runner> AnyRunner for R {
+    fn run(&self, setting: &Setting<'_>, trace: Option<Sink<'_>>) -> Run<AnyService> {
+        service::untyped(Runner::run(self, setting, trace))
+    }
+
+    fn fork(&self, setting: &Setting<'_>, events: u64, then: &mut dyn FnMut(Checkpoint, Continuation<'_, AnyService>)) {
+        Runner::fork(self, setting, events, &mut |moment, rest| then(moment, &|seed| service::untyped(rest(seed))));
+    }
+
+    fn serves(&self, workload: &WorkloadType) -> bool {
+        workload.is_for::<R::Service>()
+    }
+}

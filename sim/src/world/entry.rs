@@ -1,0 +1,128 @@
+//! The typed entry points, which assemble a core from a node type and a workload.
+
+use std::any::Any;
+use std::marker::PhantomData;
+
+use super::nodes::Nodes;
+use super::typed::Typed;
+use super::{Core, operations};
+use crate::node::Node;
+use crate::plan::{Fork, Plan};
+use crate::protocol::hooks::{Hooks, NO_HOOKS};
+use crate::protocol::kinds::NodeGroup;
+use crate::rng::Seed;
+use crate::run::{Checkpoint, Run};
+use crate::spec::Spec;
+use crate::trace::Sink;
+use crate::workload::Workload;
+
+/// Runs a cluster of `N` through `plan`, from `seed`. The same arguments always give the same
+/// result, on every machine; a trace changes nothing.
+///
+/// A panic of the protocol passes through: a caller that runs many seeds has to catch it.
+pub fn run<N: Node>(
+    plan: &Plan,
+    config: &N::Config,
+    workload: &dyn Workload<N::Service>,
+    seed: Seed,
+    trace: Option<Sink<'_>>,
+) -> Run<N::Service> {
+    Blueprint::new::<N>(plan, config, workload, seed).run(trace)
+}
+
+/// A cluster and everything around it, at one moment of a run.
+#[derive(Clone)]
+pub struct World<'a, N: Node>(Core<'a>, PhantomData<fn() -> N>);
+
+impl<'a, N: Node> World<'a, N> {
+    /// Creates a cluster that is about to boot.
+    pub fn new(plan: &'a Plan, config: &'a N::Config, workload: &'a dyn Workload<N::Service>, seed: Seed) -> Self {
+        World(Blueprint::new::<N>(plan, config, workload, seed).build(), PhantomData)
+    }
+
+    /// Handles the earliest event. Returns `false`, and does nothing, if the run is over: it has a
+    /// verdict, or no event is left before its end.
+    pub fn step(&mut self) -> bool {
+        self.0.step()
+    }
+
+    /// Returns the number of events so far, the true time and the digest.
+    pub fn progress(&self) -> Checkpoint {
+        self.0.progress()
+    }
+
+    /// Draws all randomness from another seed from here on. Earlier draws stay: messages
+    /// in flight, timers that are set, faults that are due, and the rates of the clocks.
+    pub fn reseed(&mut self, seed: Seed) {
+        self.0.reseed(seed);
+    }
+}
+
+type NewNodes = for<'a> fn(&'a Plan, &'a dyn Any, &'a Hooks) -> Box<dyn Nodes + 'a>;
+
+/// A node type as a value.
+#[derive(Clone, Copy)]
+pub(crate) struct NodeType(NewNodes);
+
+impl NodeType {
+    pub(crate) fn of<N: Node>() -> NodeType {
+        NodeType(|plan, config, hooks| {
+            let config = config.downcast_ref().expect("the configuration belongs to the node type");
+            Box::new(Typed::<N>::new(plan, config, hooks))
+        })
+    }
+}
+
+/// The inputs of a run. The nodes serve `S`, and `config` is their configuration.
+pub(crate) struct Blueprint<'a, S: Spec> {
+    pub(crate) plan: &'a Plan,
+    pub(crate) nodes: NodeType,
+    pub(crate) config: &'a dyn Any,
+    pub(crate) hooks: &'a Hooks,
+    pub(crate) kinds: &'a [NodeGroup],
+    pub(crate) workload: &'a dyn Workload<S>,
+    pub(crate) seed: Seed,
+}
+
+impl<'a, S: Spec> Blueprint<'a, S> {
+    pub(super) fn new<N: Node<Service = S>>(
+        plan: &'a Plan,
+        config: &'a N::Config,
+        workload: &'a dyn Workload<S>,
+        seed: Seed,
+    ) -> Self {
+        Blueprint { plan, nodes: NodeType::of::<N>(), config, hooks: &NO_HOOKS, kinds: &[], workload, seed }
+    }
+
+    pub(super) fn build(&self) -> Core<'a> {
+        let nodes = (self.nodes.0)(self.plan, self.config, self.hooks);
+        Core::new(self.plan, nodes, self.kinds, operations::new(self.plan, self.workload), self.seed)
+    }
+
+    /// See [`run`].
+    #[inline(never)]
+    pub(crate) fn run(&self, trace: Option<Sink<'_>>) -> Run<S> {
+        let mut core = self.build();
+        core.run(trace);
+        core.finish()
+    }
+}
+
+impl Core<'_> {
+    fn run(&mut self, mut trace: Option<Sink<'_>>) {
+        self.recorder = trace.is_some().then(Box::default);
+        let mut step = |core: &mut Core<'_>| {
+            let running = core.step();
+            if let (Some(recorder), Some(sink)) = (&mut core.recorder, &mut trace) {
+                recorder.flush(sink);
+            }
+            running
+        };
+        if let Some(Fork { events, seed }) = self.plan.fork {
+            while self.coverage.events < events && step(self) {}
+            self.reseed(seed);
+        }
+        while self.recorder.is_some() && step(self) {}
+        self.steps(u64::MAX);
+    }
+}

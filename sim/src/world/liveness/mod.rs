@@ -1,0 +1,12 @@
+//! Liveness checks.
+//!
+//! - `progress` requires a connected quorum to serve while faults are active.
+//! - `healing` ends the faults and requires the cluster to recover.
+//! - `service` requires it to serve every client from then on.
+
+mod healing;
+mod progress;
+mod service;
+
+pub(super) use healing::{Healed, names};
+pub(super) use progress::Progress;

@@ -1,0 +1,123 @@
+//! The interface between the core and the nodes of a cluster.
+
+use std::collections::BTreeSet;
+
+use erased_serde::Serialize;
+
+use super::Core;
+use crate::check::invariant::{InvariantViolation, Now};
+use crate::disk::RecordId;
+use crate::faults::DiskAfterCrash;
+use crate::id::{NodeId, RequestId};
+use crate::network::Name;
+use crate::node::{Cluster, Command, DiskError, LeaseReads, Milestone, Recovered, VoterSet};
+use crate::slab::Handle;
+use crate::time::{Ppm, Span};
+use crate::timers::Slot;
+
+pub(crate) type CheckResult = Result<(), Box<InvariantViolation>>;
+
+/// Why a node has stopped applying its effects.
+#[derive(Clone, Copy)]
+pub(super) enum Stop {
+    /// No effects are left, or the node is paused.
+    Done,
+    /// The disk has refused an effect. The remaining ones are dropped.
+    Disk(DiskError),
+    /// A crash was armed for this point.
+    Crash(DiskAfterCrash),
+    /// The node exits, for this reason.
+    Halt(&'static str),
+}
+
+/// The infrequent inputs of a node.
+pub(super) enum Input<'a> {
+    Connection { peer: NodeId, up: bool },
+    Command(&'a Command),
+    DiskError(DiskError),
+}
+
+/// The properties of a protocol that are constant during a run.
+#[derive(Clone, Copy)]
+pub(super) struct Traits {
+    pub(super) connected: bool,
+    pub(super) copyable: bool,
+    pub(super) milestones: &'static [Milestone],
+    pub(super) clock_bound: Option<Ppm>,
+    pub(super) lease_reads: Option<LeaseReads>,
+}
+
+/// A message in flight.
+pub(super) struct MessageRef<'a> {
+    pub(super) name: Name,
+    pub(super) routine: bool,
+    pub(super) body: &'a dyn Serialize,
+}
+
+/// The nodes of a cluster, with their invariants and all values of the protocol's own types. The
+/// core refers to messages, records and timers by number.
+///
+/// A method that returns [`Stop`] applies the node's effects to the core. The `on_` methods and
+/// `boot` first run a handler, and afterwards check the invariants. The node must be up.
+pub(super) trait Nodes {
+    fn traits(&self) -> Traits;
+    fn boxed_clone<'s>(&self) -> Box<dyn Nodes + 's>
+    where
+        Self: 's;
+
+    // Handlers.
+    fn boot(&mut self, core: &mut Core<'_>, node: NodeId, disk: &Recovered<RecordId>) -> Stop;
+    fn on_message(&mut self, core: &mut Core<'_>, from: NodeId, to: NodeId, msg: Handle) -> Stop;
+    /// `op` is the index of the operation in the history.
+    fn on_request(&mut self, core: &mut Core<'_>, to: NodeId, id: RequestId, op: usize) -> Stop;
+    fn on_timer(&mut self, core: &mut Core<'_>, node: NodeId, slot: Slot) -> Stop;
+    fn on_input(&mut self, core: &mut Core<'_>, node: NodeId, input: Input<'_>) -> Stop;
+
+    // Deferred effects.
+    /// Applies the oldest `count` effects that wait for a sync.
+    fn release_effects(&mut self, core: &mut Core<'_>, node: NodeId, count: usize) -> Stop;
+    /// Drops the oldest `count` effects that wait for a sync.
+    fn drop_effects(&mut self, node: NodeId, count: usize);
+    /// Applies the effects that a pause has interrupted.
+    fn resume_effects(&mut self, core: &mut Core<'_>, node: NodeId) -> Stop;
+
+    // Life cycle.
+    /// Drops the timers and deferred effects of a node. Its last state stays, for `voter_sets`.
+    fn kill(&mut self, node: NodeId);
+    /// Drops the last state of a node that is down.
+    fn forget(&mut self, node: NodeId);
+    /// Prepares the configuration of the next version.
+    fn upgrade(&mut self);
+
+    // Messages and records.
+    fn message(&self, msg: Handle) -> MessageRef<'_>;
+    fn discard(&mut self, msg: Handle);
+    /// Returns the file and the content of a record.
+    fn record(&self, node: NodeId, record: RecordId) -> (&'static str, &dyn Serialize);
+
+    // The queries of `Node`.
+    fn is_restored(&self, node: NodeId) -> bool;
+    fn voter_sets(&self, node: NodeId, cluster: Cluster) -> Option<Vec<VoterSet>>;
+    fn replicas(&self) -> BTreeSet<NodeId>;
+    fn other_quorums(&self) -> Vec<VoterSet>;
+    fn named(&self, core: &Core<'_>, name: &str) -> Vec<NodeId>;
+    fn serves_within(&self, round_trip: Span) -> Option<Span>;
+
+    // The hooks of `Invariants`.
+    fn before_crash(&mut self, node: NodeId, now: Now) -> CheckResult;
+    fn after_crash(&mut self, node: NodeId, now: Now);
+    fn after_silent_loss(&mut self, node: NodeId);
+    fn after_heal(&mut self, core: &Core<'_>, included: &dyn Fn(NodeId) -> bool) -> CheckResult;
+    fn excuse(&self, violation: &InvariantViolation) -> Option<String>;
+    fn doc(&self, property: &str) -> Option<&'static str>;
+    /// Saves the state of the invariants for `trial_boot`.
+    fn save_invariants(&mut self);
+    /// Boots a throwaway copy of a node from `disk`, and checks it against the saved invariants.
+    fn trial_boot(&mut self, core: &Core<'_>, node: NodeId, disk: &Recovered<RecordId>) -> CheckResult;
+}
+
+impl Clone for Box<dyn Nodes + '_> {
+    fn clone(&self) -> Self {
+        (**self).boxed_clone()
+    }
+}

@@ -1,0 +1,232 @@
+//! The clients' operations and results. This module is compiled for each service; the core refers
+//! to an operation by its index in the history, and to a result in flight by a handle.
+
+use std::any::Any;
+use std::collections::BTreeSet;
+use std::fmt::Display;
+
+use super::Core;
+use super::verdict::judge_history;
+use crate::check::linearizable::{Online, OnlineVerdict, describe_operation};
+use crate::digest::digest_of;
+use crate::history::{History, Moment, Operation, Outcome, observed_prefix};
+use crate::id::{NodeId, OpId, RequestId};
+use crate::plan::Plan;
+use crate::rng::Stream;
+use crate::run::Verdict;
+use crate::slab::{Handle, Slab};
+use crate::spec::Spec;
+use crate::time::Instant;
+use crate::workload::{NextRequest, Workload};
+
+/// Maximum number of configurations of one object in the online check. Beyond it, the object is
+/// left to the check at the end of the run. A few dozen are usual.
+const MAX_CONFIGURATIONS: usize = 1_000;
+
+/// An operation in the history.
+pub(super) struct OperationRef<'a> {
+    pub(super) id: OpId,
+    pub(super) op: &'a dyn Display,
+    pub(super) invoked: Instant,
+    pub(super) returned: bool,
+}
+
+/// The responses that a history check uses. The other operations have an unknown outcome.
+pub(super) enum Responses<'a> {
+    All,
+    Except(&'a BTreeSet<OpId>),
+    Before(Instant),
+}
+
+/// The workload and the history of a run.
+pub(super) trait Operations {
+    fn boxed_clone<'s>(&self) -> Box<dyn Operations + 's>
+    where
+        Self: 's;
+    /// Returns the [`Values`].
+    fn values(&self) -> &dyn Any;
+    fn values_mut(&mut self) -> &mut dyn Any;
+
+    fn turn(&self, id: OpId) -> NextRequest;
+    /// Generates an operation and returns its index. The workload may choose another `target`.
+    fn invoke(&mut self, id: OpId, at: Moment, target: &mut NodeId, rng: &mut Stream) -> usize;
+    /// Records that an operation is sent to a node, and returns the operation.
+    fn attempt(&mut self, index: usize, to: NodeId) -> &dyn Display;
+    /// Records the outcome of an operation. Returns whether the online check finds a violation.
+    fn end(&mut self, index: usize, outcome: Outcome<Handle>) -> bool;
+    fn stop_online_check(&mut self);
+
+    fn result(&self, result: Handle) -> &dyn Display;
+    fn duplicate_result(&mut self, result: Handle) -> Handle;
+    fn discard_result(&mut self, result: Handle);
+
+    fn len(&self) -> usize;
+    fn get(&self, index: usize) -> OperationRef<'_>;
+    fn describe(&self, index: usize) -> String;
+    fn judge(&self, plan: &Plan, responses: Responses<'_>) -> Verdict;
+}
+
+impl Clone for Box<dyn Operations + '_> {
+    fn clone(&self) -> Self {
+        (**self).boxed_clone()
+    }
+}
+
+/// The values that nodes exchange with clients.
+#[derive(Clone)]
+struct Values<S: Spec> {
+    history: History<S>,
+    results: Slab<S::Ret>,
+}
+
+#[derive(Clone)]
+struct TypedOperations<'a, S: Spec> {
+    workload: &'a dyn Workload<S>,
+    values: Values<S>,
+    /// For each client, the last operation that returned, with its result.
+    last: Vec<Option<(S::Op, S::Ret)>>,
+    online: Option<Box<Online<S>>>,
+}
+
+#[inline(never)]
+pub(super) fn new<'a, S: Spec>(plan: &Plan, workload: &'a dyn Workload<S>) -> Box<dyn Operations + 'a> {
+    Box::new(TypedOperations {
+        workload,
+        values: Values { history: Vec::new(), results: Slab::new() },
+        last: vec![None; plan.clients.count],
+        online: (plan.check.linearizable && plan.check.at_once).then(|| Box::new(Online::new(MAX_CONFIGURATIONS))),
+    })
+}
+
+const SAME_SERVICE: &str = "nodes and clients have the same service";
+
+impl Core<'_> {
+    #[inline]
+    pub(super) fn history<S: Spec>(&self) -> &History<S> {
+        &self.operations.values().downcast_ref::<Values<S>>().expect(SAME_SERVICE).history
+    }
+
+    pub(super) fn take_history<S: Spec>(&mut self) -> History<S> {
+        std::mem::take(&mut self.values_mut::<S>().history)
+    }
+
+    #[inline(never)]
+    pub(super) fn reply<S: Spec>(&mut self, node: NodeId, to: RequestId, ret: S::Ret) {
+        let (result, ret) = self.values_mut::<S>().results.insert(ret);
+        let digest = digest_of(&(to, ret));
+        self.send_result(node, to, result, digest);
+    }
+
+    fn values_mut<S: Spec>(&mut self) -> &mut Values<S> {
+        self.operations.values_mut().downcast_mut().expect(SAME_SERVICE)
+    }
+}
+
+impl<S: Spec> Operations for TypedOperations<'_, S> {
+    fn boxed_clone<'s>(&self) -> Box<dyn Operations + 's>
+    where
+        Self: 's,
+    {
+        Box::new(self.clone())
+    }
+
+    fn values(&self) -> &dyn Any {
+        &self.values
+    }
+
+    fn values_mut(&mut self) -> &mut dyn Any {
+        &mut self.values
+    }
+
+    fn turn(&self, id: OpId) -> NextRequest {
+        self.workload.turn(id)
+    }
+
+    fn invoke(&mut self, id: OpId, at: Moment, target: &mut NodeId, rng: &mut Stream) -> usize {
+        let index = self.len();
+        let op = self.workload.next(id, self.last[id.client.index()].as_ref(), rng);
+        *target = self.workload.first(id).unwrap_or(*target);
+        if let Some(online) = &mut self.online {
+            if S::transaction(&op, None).is_some() {
+                self.online = None; // The isolation check needs the whole history.
+            } else {
+                online.invoked(index as u32, &op);
+            }
+        }
+        self.values.history.push(Operation { id, op, invoked: at, node: *target, outcome: Outcome::Unknown });
+        index
+    }
+
+    fn attempt(&mut self, index: usize, to: NodeId) -> &dyn Display {
+        let operation = &mut self.values.history[index];
+        operation.node = to;
+        &operation.op
+    }
+
+    fn end(&mut self, index: usize, outcome: Outcome<Handle>) -> bool {
+        let operation = &mut self.values.history[index];
+        operation.outcome = match outcome {
+            Outcome::Ok { ret, returned } => {
+                let ret = self.values.results.take(ret);
+                self.last[operation.id.client.index()] = Some((operation.op.clone(), ret.clone()));
+                Outcome::Ok { ret, returned }
+            }
+            Outcome::Failed => Outcome::Failed,
+            Outcome::Unknown => Outcome::Unknown,
+        };
+        let Some(online) = &mut self.online else { return false };
+        let verdict = match &operation.outcome {
+            Outcome::Ok { ret, .. } => online.returned(index as u32, ret),
+            Outcome::Failed => online.failed(index as u32),
+            Outcome::Unknown => {
+                online.lost(index as u32);
+                return false;
+            }
+        };
+        matches!(verdict, OnlineVerdict::Violation(_))
+    }
+
+    fn stop_online_check(&mut self) {
+        self.online = None;
+    }
+
+    fn result(&self, result: Handle) -> &dyn Display {
+        self.values.results.get(result)
+    }
+
+    fn duplicate_result(&mut self, result: Handle) -> Handle {
+        self.values.results.duplicate(result)
+    }
+
+    fn discard_result(&mut self, result: Handle) {
+        self.values.results.discard(result);
+    }
+
+    fn len(&self) -> usize {
+        self.values.history.len()
+    }
+
+    fn get(&self, index: usize) -> OperationRef<'_> {
+        let Operation { id, op, invoked, outcome, .. } = &self.values.history[index];
+        OperationRef { id: *id, op, invoked: invoked.at, returned: matches!(outcome, Outcome::Ok { .. }) }
+    }
+
+    fn describe(&self, index: usize) -> String {
+        describe_operation(&self.values.history[index])
+    }
+
+    fn judge(&self, plan: &Plan, responses: Responses<'_>) -> Verdict {
+        let all = &self.values.history;
+        let history = match responses {
+            Responses::All => all,
+            Responses::Except(ids) => &{
+                let mut history = all.clone();
+                let ignored = history.iter_mut().filter(|operation| ids.contains(&operation.id));
+                ignored.for_each(|operation| operation.outcome = Outcome::Unknown);
+                history
+            },
+            Responses::Before(end) => &observed_prefix(all, |moment| moment.at < end),
+        };
+        judge_history(history, plan)
+    }
+}

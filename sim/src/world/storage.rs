@@ -1,0 +1,165 @@
+//! Disk effects and disk faults.
+
+use std::ops::Range;
+
+use erased_serde::Serialize;
+use serde_json::{Value, json};
+
+use super::machine::DiskLoss;
+use super::nodes::Stop;
+use super::{Core, Event};
+use crate::disk::{RecordId, Write};
+use crate::faults::{DiskAfterCrash, DiskTrouble};
+use crate::id::NodeId;
+use crate::node::DiskError;
+use crate::rng::Delay;
+use crate::size::json_size;
+use crate::time::{Ppm, Span};
+
+impl Core<'_> {
+    /// Appends a record to the journal. Returns `false` if the disk is full.
+    pub(super) fn append(&mut self, node: NodeId, id: RecordId, digest: u64, record: &dyn Serialize) -> bool {
+        self.mark(21, node.index(), 0);
+        self.digest.fold(digest);
+        self.show_effect(move || json!({ "write": record }));
+        let accepted = self.admit_write(node, record);
+        if accepted {
+            self.machines[node.index()].disk.append(id);
+        }
+        accepted
+    }
+
+    /// Replaces the journal. Returns `false` if the disk is full.
+    pub(super) fn compact(&mut self, node: NodeId, ids: Range<RecordId>, digest: u64, records: &dyn Serialize) -> bool {
+        self.mark(22, node.index(), 0);
+        self.digest.fold(digest);
+        self.note_effect(|| format!("compact to {} records", ids.end - ids.start));
+        let accepted = self.admit_write(node, records);
+        if accepted {
+            self.machines[node.index()].disk.replace(ids);
+        }
+        accepted
+    }
+
+    #[inline(always)]
+    fn admit_write(&mut self, node: NodeId, data: &dyn Serialize) -> bool {
+        let full = self.machines[node.index()].troubles.iter().find(|trouble| trouble.what == DiskTrouble::Full);
+        if let Some(trouble) = full {
+            self.injector.acted(trouble.fault);
+            self.coverage.writes_refused += 1;
+            self.note_effect(|| "…disk full".to_owned());
+            return false;
+        }
+        self.weigh(node, || json_size(data));
+        true
+    }
+
+    /// Requests a sync. Returns how many of the following effects must wait for it.
+    pub(super) fn sync(&mut self, node: NodeId, following: u32) -> u32 {
+        self.mark(23, node.index(), following as usize);
+        let machine = &mut self.machines[node.index()];
+        if machine.disk.is_clean() {
+            return 0;
+        }
+        if self.plan.disk.sync == Delay::Fixed(Span::ZERO) && machine.troubles.is_empty() && machine.disk.is_idle() {
+            machine.disk.sync_now();
+            self.coverage.syncs += 1;
+            return 0;
+        }
+        machine.disk.request_sync();
+        self.note_effect(|| "sync, and then:".to_owned());
+        following
+    }
+
+    /// Begins a sync if one is requested and none is in progress.
+    #[inline]
+    pub(super) fn begin_sync(&mut self, node: NodeId) {
+        if self.machines[node.index()].disk.begin_sync() {
+            self.schedule_sync(node);
+        }
+    }
+
+    #[inline(never)]
+    fn schedule_sync(&mut self, node: NodeId) {
+        let machine = &mut self.machines[node.index()];
+        let mut takes = self.plan.disk.sync.sample(&mut machine.disk_rng);
+        for trouble in &mut machine.troubles {
+            if let DiskTrouble::Slow(delay) = trouble.what {
+                takes = takes + delay.sample(&mut trouble.rng);
+                self.coverage.syncs_slowed += 1;
+                self.injector.acted(trouble.fault);
+            }
+        }
+        let incarnation = machine.incarnation;
+        self.push(self.now + takes, Event::Synced { node, incarnation });
+    }
+
+    /// The sync in progress returns, or fails.
+    pub(super) fn on_synced(&mut self, node: NodeId) {
+        let machine = &mut self.machines[node.index()];
+        if let Some(trouble) = machine.troubles.iter_mut().find(|trouble| trouble.what == DiskTrouble::FailSync) {
+            self.coverage.syncs_failed += 1;
+            self.injector.acted(trouble.fault);
+            let waiting = machine.disk.fail_sync(&mut trouble.rng);
+            self.nodes_mut().drop_effects(node, waiting);
+            self.record("sync failed", |line| line.text("node", node));
+            return self.stopped(node, Stop::Disk(DiskError::SyncFailed));
+        }
+        self.coverage.syncs += 1;
+        let waiting = match machine.troubles.iter().find(|trouble| trouble.what == DiskTrouble::IgnoreSync) {
+            None => machine.disk.end_sync(),
+            Some(trouble) => {
+                self.injector.acted(trouble.fault);
+                machine.disk.ignore_sync()
+            }
+        };
+        self.record("synced", |line| line.text("node", node));
+        self.apply_effects(node, |nodes, core| nodes.release_effects(core, node, waiting));
+    }
+
+    /// Applies a crash to a disk. Returns whether it has lost writes that a sync had acknowledged.
+    pub(super) fn crash_disk(&mut self, node: NodeId, keep: DiskAfterCrash) -> bool {
+        self.with_nodes(|nodes, core| {
+            let machine = &mut core.machines[node.index()];
+            let lost = machine.disk.crash(keep, &|&id| nodes.record(node, id).0);
+            if keep == DiskAfterCrash::Nothing {
+                machine.disk_loss = DiskLoss::Unnoticed;
+                core.coverage.disks_wiped += 1;
+            } else {
+                core.coverage.records_lost += lost.unsynced.len() as u64;
+            }
+            core.coverage.records_torn += u64::from(lost.torn);
+            let show = |write: &Write| match write {
+                Write::Append(id) => json!(nodes.record(node, *id).1),
+                Write::Replace(ids) => format!("a compaction to {} records", ids.end - ids.start).into(),
+                Write::Hole => "what a sync has failed to write".into(),
+            };
+            if !lost.unsynced.is_empty() || lost.durable > 0 {
+                core.show_effect(|| {
+                    let unsynced: Vec<Value> = lost.unsynced.iter().map(show).collect();
+                    json!({ "loses": node, "unsynced": unsynced, "durable": lost.durable, "torn": lost.torn })
+                });
+            }
+            lost.promised > 0
+        })
+    }
+
+    pub(super) fn misdirect(&mut self, node: NodeId, place: Ppm) -> bool {
+        let machine = &mut self.machines[node.index()];
+        let changed = machine.disk.misdirect(place);
+        if changed {
+            machine.disk_loss = DiskLoss::Unnoticed;
+        }
+        changed
+    }
+
+    pub(super) fn rot(&mut self, node: NodeId, place: Ppm) -> bool {
+        let machine = &mut self.machines[node.index()];
+        let rotted = machine.disk.rot(place);
+        if rotted {
+            machine.disk_loss = DiskLoss::Unnoticed;
+        }
+        self.coverage.records_rotted += u64::from(rotted);
+        rotted
+    }
+}

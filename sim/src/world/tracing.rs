@@ -1,0 +1,107 @@
+//! Adds events and effects to the trace. Untraced runs pay one branch for each.
+
+use std::fmt::Debug;
+
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use super::Core;
+use super::nodes::MessageRef;
+use crate::id::NodeId;
+use crate::node::Milestone;
+use crate::time::{Instant, Span};
+use crate::trace::Line;
+
+/// An effect whose description needs values of the protocol.
+pub(super) enum TracedEffect<'a> {
+    Send(NodeId, MessageRef<'a>),
+    SetTimer(&'a dyn Debug, Span),
+    CancelTimer(&'a dyn Debug),
+    Reached { milestone: Milestone, lease: Option<Instant> },
+}
+
+impl Core<'_> {
+    /// Describes the present event in the trace, if there is one.
+    #[inline]
+    pub(super) fn record(&mut self, kind: &'static str, fill: impl FnOnce(&mut Line) -> &mut Line) {
+        if self.recorder.is_some() {
+            self.write_line(kind, fill);
+        }
+    }
+
+    /// Kept out of line, like everything that only some runs do, so that the code that every event
+    /// runs fits into the processor's cache.
+    #[cold]
+    #[inline(never)]
+    fn write_line(&mut self, kind: &'static str, fill: impl FnOnce(&mut Line) -> &mut Line) {
+        if let Some(recorder) = &mut self.recorder {
+            fill(recorder.line(kind));
+        }
+    }
+
+    pub(super) fn record_timer(&mut self, node: NodeId, timer: &dyn Debug) {
+        self.record("timer", |line| line.text("node", node).debug("timer", &timer));
+    }
+
+    #[cold]
+    pub(super) fn trace_effect(&mut self, node: NodeId, effect: TracedEffect<'_>) {
+        match effect {
+            TracedEffect::Send(to, MessageRef { name, routine, body }) => self.show_effect(|| {
+                let mut shown = json!({ "send": to, "msg": name.kind });
+                if routine {
+                    shown["routine"] = true.into();
+                }
+                shown["body"] = json!(body);
+                shown
+            }),
+            TracedEffect::SetTimer(timer, after) => self.note(format!("set timer {timer:?} {after}")),
+            TracedEffect::CancelTimer(timer) => self.note(format!("cancel timer {timer:?}")),
+            TracedEffect::Reached { milestone, lease } => {
+                let lease = lease.filter(|_| self.traits.clock_bound.is_some());
+                let clock = self.machines[node.index()].clock.read(self.now);
+                let clocks = lease.map(|until| format!(", its lease is until {until}, and its clock shows {clock}"));
+                self.note(format!("reached {}{}", milestone.name, clocks.unwrap_or_default()));
+            }
+        }
+    }
+
+    #[inline(never)]
+    pub(super) fn note(&mut self, text: String) {
+        self.note_effect(|| text);
+    }
+
+    /// Adds an item to a list of the present event in the trace, if there is one, such as the nodes
+    /// that it has paused.
+    pub(super) fn record_in_list(&mut self, key: &'static str, item: impl Serialize) {
+        if let Some(recorder) = &mut self.recorder {
+            recorder.add_to(key, item);
+        }
+    }
+
+    /// Adds an effect of the present event to the trace, if there is one.
+    #[inline]
+    pub(super) fn note_effect(&mut self, text: impl FnOnce() -> String) {
+        self.show_effect(|| Value::String(text()));
+    }
+
+    #[inline]
+    pub(super) fn show_effect(&mut self, effect: impl FnOnce() -> Value) {
+        if self.recorder.is_some() {
+            self.write_effect(effect);
+        }
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn write_effect(&mut self, effect: impl FnOnce() -> Value) {
+        if let Some(recorder) = &mut self.recorder {
+            recorder.effect(effect());
+        }
+    }
+
+    pub(super) fn record_field(&mut self, key: &'static str, text: &'static str) {
+        if let Some(recorder) = &mut self.recorder {
+            recorder.add(key, text);
+        }
+    }
+}

@@ -1,0 +1,50 @@
+//! Checks the invariants of a node type, and those that were registered as closures.
+
+use super::{Process, states};
+use crate::check::invariant::Invariants;
+use crate::id::NodeId;
+use crate::node::Node;
+use crate::plan::Plan;
+use crate::protocol::hooks::{ClosureInvariants, Hooks};
+use crate::world::Core;
+use crate::world::nodes::CheckResult;
+
+#[derive(Clone)]
+pub(super) struct Checks<'a, N: Node> {
+    pub(super) own: N::Invariants,
+    closures: ClosureInvariants<'a>,
+}
+
+impl<'a, N: Node> Checks<'a, N> {
+    pub(super) fn new(plan: &Plan, config: &N::Config, hooks: &'a Hooks) -> Self {
+        Checks { own: N::Invariants::new(plan.nodes).configured(config), closures: hooks.enabled_invariants(plan) }
+    }
+
+    /// Checks a node that has just acted, and then the cluster.
+    #[inline(always)]
+    pub(super) fn after_event(
+        &mut self,
+        core: &Core<'_>,
+        processes: &[Process<N>],
+        node: NodeId,
+        state: &N,
+    ) -> CheckResult {
+        self.own.after_event(node, state).or_else(|violation| core.unless_disabled(violation))?;
+        if self.closures.is_empty() && !self.own.compares_nodes() {
+            return Ok(());
+        }
+        self.check_others(core, processes, node, state)
+    }
+
+    #[inline(never)]
+    fn check_others(&mut self, core: &Core<'_>, processes: &[Process<N>], node: NodeId, state: &N) -> CheckResult {
+        self.closures.check_node(node, state)?;
+        if !self.own.compares_nodes() && !self.closures.compares_nodes() {
+            return Ok(());
+        }
+        let mut states = states(core, processes, &|_| true);
+        states[node.index()] = Some(state);
+        self.own.after_event_among(&states).or_else(|violation| core.unless_disabled(violation))?;
+        self.closures.check_cluster(states.len(), &|node| Some(states[node.index()]?))
+    }
+}

@@ -1,0 +1,345 @@
+//! [`Nodes`] for a type that implements [`Node`]. This module is compiled for each protocol, so all
+//! logic that does not need the protocol's types belongs in the core.
+
+mod checks;
+mod effects;
+
+use std::collections::{BTreeSet, VecDeque};
+use std::mem;
+
+use erased_serde::Serialize;
+
+use super::Core;
+use super::nodes::{CheckResult, Input, MessageRef, Nodes, Stop, Traits};
+use crate::check::invariant::{InvariantViolation, Invariants, Now};
+use crate::disk::RecordId;
+use crate::id::{NodeId, RequestId};
+use crate::network::Name;
+use crate::node::{Cluster, Ctx, EffectOf, Message, Node, Recovered, Role, Stored, VoterSet};
+use crate::plan::Plan;
+use crate::protocol::hooks::Hooks;
+use crate::slab::{Handle, Slab};
+use crate::time::Span;
+use crate::timers::{Slot, TimerNames};
+use checks::Checks;
+
+#[derive(Clone)]
+pub(super) struct Typed<'a, N: Node> {
+    config: &'a N::Config,
+    /// The configuration of upgraded nodes, after the first upgrade.
+    next_version: Option<N::Config>,
+    hooks: &'a Hooks,
+    processes: Vec<Process<N>>,
+    messages: Slab<N::Msg>,
+    /// The effects of the current handler. Empty between events.
+    effects: Vec<EffectOf<N>>,
+    checks: Checks<'a, N>,
+    saved_checks: Option<Box<Checks<'a, N>>>,
+}
+
+#[derive(Clone)]
+struct Process<N: Node> {
+    /// The node. While it is down, this is its last state, unless its disk was wiped.
+    state: Option<Box<N>>,
+    timers: TimerNames<N::Timer>,
+    /// The records that the disk may refer to, with consecutive ids from `first_record`.
+    records: Vec<N::Record>,
+    first_record: RecordId,
+    /// Effects that wait for a sync, oldest first.
+    awaiting_sync: VecDeque<EffectOf<N>>,
+    /// Effects that wait for the end of a pause.
+    interrupted: Vec<EffectOf<N>>,
+}
+
+impl<N: Node> Process<N> {
+    fn record(&self, id: RecordId) -> &N::Record {
+        &self.records[(id - self.first_record) as usize]
+    }
+
+    #[inline(always)]
+    fn running(&mut self) -> &mut N {
+        self.state.as_mut().expect("only a node that is up handles events")
+    }
+}
+
+impl<'a, N: Node> Typed<'a, N> {
+    pub(super) fn new(plan: &'a Plan, config: &'a N::Config, hooks: &'a Hooks) -> Self {
+        let mut processes = Vec::new();
+        processes.resize_with(plan.nodes, || Process {
+            state: None,
+            timers: TimerNames::new(),
+            records: Vec::new(),
+            first_record: 0,
+            awaiting_sync: VecDeque::new(),
+            interrupted: Vec::new(),
+        });
+        Typed {
+            config,
+            next_version: None,
+            hooks,
+            processes,
+            messages: Slab::new(),
+            effects: Vec::new(),
+            checks: Checks::new(plan, config, hooks),
+            saved_checks: None,
+        }
+    }
+
+    /// Applies the effects of a handler, and checks the new state if the node is still up.
+    #[inline(never)]
+    fn after_handler(&mut self, core: &mut Core<'_>, node: NodeId) -> Stop {
+        let stop = self.apply_effects(core, node);
+        if let Stop::Done | Stop::Disk(_) = stop {
+            self.observe(core, node);
+        }
+        stop
+    }
+
+    #[inline(always)]
+    fn observe(&mut self, core: &mut Core<'_>, node: NodeId) {
+        let Some(state) = self.processes[node.index()].state.as_deref() else { return };
+        let observation = state.observe();
+        let mut checked = Ok(());
+        if core.checks_invariants {
+            self.checks.own.at(core.present());
+            checked = self.checks.after_event(core, &self.processes, node, state);
+        }
+        let changed = core.machines[node.index()].observation != observation;
+        if let Some(recorder) = &mut core.recorder {
+            recorder.observed(node, changed, &observation, state.details());
+        }
+        if changed {
+            core.observed(node, &observation);
+        }
+        if let Err(violation) = checked {
+            core.on_invariant_violation(self, Some(node), violation);
+        }
+    }
+
+    #[inline(never)]
+    fn start(&self, upgraded: bool, disk: &Recovered<RecordId>, ctx: &mut Ctx<'_, N>) -> Box<N> {
+        let process = &self.processes[ctx.me().index()];
+        let read = |stored: &Stored<RecordId>| match *stored {
+            Stored::Intact(id) => Stored::Intact(process.record(id).clone()),
+            Stored::Damaged => Stored::Damaged,
+        };
+        let disk = Recovered { first_boot: disk.first_boot, records: disk.records.iter().map(read).collect() };
+        Box::new(N::boot(self.next_version.as_ref().filter(|_| upgraded).unwrap_or(self.config), disk, ctx))
+    }
+}
+
+#[inline(always)]
+fn context<'c, N: Node>(core: &'c mut Core<'_>, node: NodeId, effects: &'c mut Vec<EffectOf<N>>) -> Ctx<'c, N> {
+    let nodes = core.machines.len();
+    let machine = &mut core.machines[node.index()];
+    Ctx::new(node, nodes, machine.clock.read(core.now), &mut machine.rng, effects)
+}
+
+/// Returns the state of each node, or `None` for those that are down or not included.
+#[inline(never)]
+fn states<'p, N: Node>(
+    core: &Core<'_>,
+    processes: &'p [Process<N>],
+    included: &dyn Fn(NodeId) -> bool,
+) -> Vec<Option<&'p N>> {
+    let mut states = vec![None; processes.len()];
+    for (index, process) in processes.iter().enumerate() {
+        if core.machines[index].up && included(NodeId::at(index)) {
+            states[index] = process.state.as_deref();
+        }
+    }
+    states
+}
+
+#[inline]
+fn name_of(msg: &impl Message) -> Name {
+    Name { kind: msg.kind(), epoch: msg.epoch() }
+}
+
+#[inline(never)]
+fn message_ref(msg: &impl Message) -> MessageRef<'_> {
+    MessageRef { name: name_of(msg), routine: msg.is_routine(), body: msg }
+}
+
+impl<N: Node> Nodes for Typed<'_, N> {
+    fn traits(&self) -> Traits {
+        Traits {
+            connected: N::CONNECTED,
+            copyable: N::COPYABLE,
+            milestones: N::MILESTONES,
+            clock_bound: N::clock_bound(self.config),
+            lease_reads: N::lease_reads(self.config),
+        }
+    }
+
+    #[cold]
+    fn boxed_clone<'s>(&self) -> Box<dyn Nodes + 's>
+    where
+        Self: 's,
+    {
+        Box::new(self.clone())
+    }
+
+    fn boot(&mut self, core: &mut Core<'_>, node: NodeId, disk: &Recovered<RecordId>) -> Stop {
+        let upgraded = !core.machines[node.index()].upgraded.is_empty();
+        let mut effects = mem::take(&mut self.effects);
+        self.processes[node.index()].state = Some(self.start(upgraded, disk, &mut context(core, node, &mut effects)));
+        self.effects = effects;
+        self.after_handler(core, node)
+    }
+
+    fn on_message(&mut self, core: &mut Core<'_>, from: NodeId, to: NodeId, msg: Handle) -> Stop {
+        let ctx = &mut context(core, to, &mut self.effects);
+        self.processes[to.index()].running().on_message(from, self.messages.take(msg), ctx);
+        self.after_handler(core, to)
+    }
+
+    fn on_request(&mut self, core: &mut Core<'_>, to: NodeId, id: RequestId, op: usize) -> Stop {
+        let op = core.history::<N::Service>()[op].op.clone();
+        self.processes[to.index()].running().on_request(id, op, &mut context(core, to, &mut self.effects));
+        self.after_handler(core, to)
+    }
+
+    fn on_timer(&mut self, core: &mut Core<'_>, node: NodeId, slot: Slot) -> Stop {
+        let process = &mut self.processes[node.index()];
+        let timer = process.timers.name(slot);
+        core.record_timer(node, &timer);
+        process.running().on_timer(timer, &mut context(core, node, &mut self.effects));
+        self.after_handler(core, node)
+    }
+
+    fn on_input(&mut self, core: &mut Core<'_>, node: NodeId, input: Input<'_>) -> Stop {
+        let (state, ctx) = (self.processes[node.index()].running(), &mut context(core, node, &mut self.effects));
+        match input {
+            Input::Connection { peer, up } => state.on_connection(peer, up, ctx),
+            Input::Command(command) => state.on_command(command, ctx),
+            Input::DiskError(error) => {
+                state.on_disk_error(error, ctx);
+                match self.apply_effects(core, node) {
+                    Stop::Done => {}
+                    // The error handler needs the failing disk too.
+                    Stop::Disk(_) => return Stop::Halt(error.name()),
+                    ended => return ended,
+                }
+            }
+        }
+        self.after_handler(core, node)
+    }
+
+    fn release_effects(&mut self, core: &mut Core<'_>, node: NodeId, count: usize) -> Stop {
+        let waiting = &mut self.processes[node.index()].awaiting_sync;
+        for _ in 0..count {
+            self.effects.push(waiting.pop_front().expect("the disk counts the waiting effects"));
+        }
+        self.apply_effects(core, node)
+    }
+
+    fn drop_effects(&mut self, node: NodeId, count: usize) {
+        for _ in 0..count {
+            self.processes[node.index()].awaiting_sync.pop_front();
+        }
+    }
+
+    fn resume_effects(&mut self, core: &mut Core<'_>, node: NodeId) -> Stop {
+        mem::swap(&mut self.effects, &mut self.processes[node.index()].interrupted);
+        self.apply_effects(core, node)
+    }
+
+    fn kill(&mut self, node: NodeId) {
+        let process = &mut self.processes[node.index()];
+        process.timers = TimerNames::new();
+        process.awaiting_sync = VecDeque::new();
+        process.interrupted = Vec::new();
+    }
+
+    fn forget(&mut self, node: NodeId) {
+        self.processes[node.index()].state = None;
+    }
+
+    fn upgrade(&mut self) {
+        if self.next_version.is_none() {
+            self.hooks.upgrade(self.next_version.insert(N::upgraded(self.config)));
+        }
+    }
+
+    fn message(&self, msg: Handle) -> MessageRef<'_> {
+        message_ref(self.messages.get(msg))
+    }
+
+    fn discard(&mut self, msg: Handle) {
+        self.messages.discard(msg);
+    }
+
+    fn record(&self, node: NodeId, record: RecordId) -> (&'static str, &dyn Serialize) {
+        let record = self.processes[node.index()].record(record);
+        (N::file(record), record)
+    }
+
+    fn is_restored(&self, node: NodeId) -> bool {
+        let restored = |node: &N| node.observe().role != Role::Faulty && node.is_restored();
+        self.processes[node.index()].state.as_deref().is_some_and(restored)
+    }
+
+    fn voter_sets(&self, node: NodeId, cluster: Cluster) -> Option<Vec<VoterSet>> {
+        Some(self.processes[node.index()].state.as_ref()?.voter_sets(cluster))
+    }
+
+    fn replicas(&self) -> BTreeSet<NodeId> {
+        N::replicas(self.config, self.processes.len())
+    }
+
+    fn other_quorums(&self) -> Vec<VoterSet> {
+        N::other_quorums(self.config, self.processes.len())
+    }
+
+    fn named(&self, core: &Core<'_>, name: &str) -> Vec<NodeId> {
+        let states = states(core, &self.processes, &|_| true);
+        let custom = self.hooks.named(name, states.len(), &|node| Some(states[node.index()]?));
+        custom.unwrap_or_else(|| N::named(self.config, name, &states))
+    }
+
+    fn serves_within(&self, round_trip: Span) -> Option<Span> {
+        N::serves_within(self.config, round_trip)
+    }
+
+    fn before_crash(&mut self, node: NodeId, now: Now) -> CheckResult {
+        self.checks.own.at(now);
+        self.checks.own.before_crash(node, self.processes[node.index()].running())
+    }
+
+    fn after_crash(&mut self, node: NodeId, now: Now) {
+        self.checks.own.at(now);
+        self.checks.own.after_crash(node);
+    }
+
+    fn after_silent_loss(&mut self, node: NodeId) {
+        self.checks.own.after_silent_loss(node);
+    }
+
+    fn after_heal(&mut self, core: &Core<'_>, included: &dyn Fn(NodeId) -> bool) -> CheckResult {
+        self.checks.own.at(core.present());
+        self.checks.own.after_heal(&states(core, &self.processes, included), core.history())
+    }
+
+    fn excuse(&self, violation: &InvariantViolation) -> Option<String> {
+        self.checks.own.excuse(violation)
+    }
+
+    fn doc(&self, property: &str) -> Option<&'static str> {
+        self.hooks.doc(property).or_else(|| self.checks.own.doc(property))
+    }
+
+    #[cold]
+    fn save_invariants(&mut self) {
+        self.saved_checks = Some(Box::new(self.checks.clone()));
+    }
+
+    #[cold]
+    fn trial_boot(&mut self, core: &Core<'_>, node: NodeId, disk: &Recovered<RecordId>) -> CheckResult {
+        let mut checks = self.saved_checks.take().expect("the invariants were saved");
+        let (machine, mut rng, mut effects) = (&core.machines[node.index()], core.boot_stream(node), Vec::new());
+        let mut ctx = Ctx::new(node, self.processes.len(), machine.clock.read(core.now), &mut rng, &mut effects);
+        let state = self.start(!machine.upgraded.is_empty(), disk, &mut ctx);
+        checks.after_event(core, &self.processes, node, &state)
+    }
+}
