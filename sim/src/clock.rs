@@ -38,7 +38,7 @@ impl Clock {
     pub(crate) fn read(&self, now: Instant) -> Instant {
         let passed = now.since(self.since).as_nanos();
         let shown = self.shown + scaled(passed, self.gain);
-        Instant::nanos(u64::try_from(shown.max(0)).unwrap_or(u64::MAX))
+        Instant::nanos(u64::try_from(shown).unwrap_or_else(|_| saturated(shown)))
     }
 
     /// Returns the true time that a timer takes at the clock's present rate. Rounded up: by its own
@@ -67,6 +67,12 @@ impl Clock {
     pub(crate) fn jump(&mut self, by: i64) {
         self.shown += i128::from(by);
     }
+}
+
+#[cold]
+#[inline(never)]
+fn saturated(nanos: i128) -> u64 {
+    if nanos < 0 { 0 } else { u64::MAX }
 }
 
 /// Returns `nanos · (1 + gain)`, rounded down.

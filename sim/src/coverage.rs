@@ -73,8 +73,9 @@ impl Coverage {
 
     /// Returns the coverage of a run before its first event, for a protocol with these milestones.
     pub(crate) fn before(milestones: &[Milestone]) -> Coverage {
-        let milestones = milestones.iter().map(|milestone| (Cow::Borrowed(milestone.name), 0)).collect();
-        Coverage { milestones, ..Coverage::default() }
+        let mut coverage = Coverage::default();
+        coverage.milestones.extend(milestones.iter().map(|milestone| (Cow::Borrowed(milestone.name), 0)));
+        coverage
     }
 }
 

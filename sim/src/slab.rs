@@ -14,11 +14,12 @@ impl<T: Clone> Slab<T> {
         Slab { values: Vec::new(), free: Vec::new() }
     }
 
+    /// Calls `value` once there is room, so that a large value is moved only once.
     #[inline(always)]
-    pub(crate) fn insert(&mut self, value: T) -> (Handle, &T) {
+    pub(crate) fn insert_with(&mut self, value: impl FnOnce() -> T) -> Handle {
         let handle = self.free.pop().unwrap_or_else(|| self.grow());
-        std::mem::forget(self.values[handle as usize].replace(value)); // `None` needs no destructor call.
-        (handle, self.get(handle))
+        std::mem::forget(self.values[handle as usize].replace(value())); // `None` needs no destructor call.
+        handle
     }
 
     #[cold]
@@ -45,6 +46,7 @@ impl<T: Clone> Slab<T> {
 
     #[cold]
     pub(crate) fn duplicate(&mut self, handle: Handle) -> Handle {
-        self.insert(self.get(handle).clone()).0
+        let copy = self.get(handle).clone();
+        self.insert_with(|| copy)
     }
 }

@@ -7,6 +7,7 @@
 //! - For everything else they are faster, and need a tenth of the code that a tree needs for each
 //!   pair of types.
 
+use std::cmp::Ordering;
 use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
 use std::ops::{Bound, Index, RangeBounds};
@@ -33,12 +34,22 @@ impl<K: Ord, V> Map<K, V> {
         self.0.is_empty()
     }
 
-    /// Returns the index of a key, or the index where it belongs. A new key is usually the last.
+    /// Returns the index of a key, or the index where it belongs. It is usually at or near the end.
     fn find(&self, key: &K) -> Result<usize, usize> {
-        match self.0.last() {
-            Some((last, _)) if last < key => Err(self.0.len()),
-            _ => self.0.binary_search_by(|(known, _)| known.cmp(key)),
+        let Some(((last, _), earlier)) = self.0.split_last() else { return Err(0) };
+        match last.cmp(key) {
+            Ordering::Less => Err(self.0.len()),
+            Ordering::Equal => Ok(earlier.len()),
+            Ordering::Greater => Self::search(earlier, key),
         }
+    }
+
+    #[inline(never)]
+    fn search(entries: &[(K, V)], key: &K) -> Result<usize, usize> {
+        let len = entries.len();
+        let start = if len > 32 && entries[len - 8].0 <= *key { len - 8 } else { 0 };
+        let index = start + entries[start..].partition_point(|(known, _)| known < key);
+        if entries.get(index).is_some_and(|(known, _)| known.cmp(key).is_eq()) { Ok(index) } else { Err(index) }
     }
 
     /// Returns the value of a key.

@@ -5,6 +5,7 @@ use super::target::ClusterView;
 use crate::id::{Endpoint, NodeId};
 use crate::param::{Args, DefaultValue, Literal, Param, Shape, Value};
 use crate::rng::Stream;
+use crate::sort::CompactSort;
 
 /// Declares a parameter for the nodes that a fault is about. [`settle_node`] and [`nodes`] expect
 /// the name `node`.
@@ -112,7 +113,7 @@ pub(super) fn settle_within_budget(args: &Args, view: &ClusterView<'_>, rng: &mu
     if args.choice("max-down") == "minority" {
         let mut out = nodes(&args);
         out.extend(view.troubled());
-        out.sort_unstable();
+        out.compact_sort();
         out.dedup();
         if out.len() > (view.nodes.len() - 1) / 2 {
             return None;
@@ -151,7 +152,7 @@ pub fn links(from: &[Endpoint], to: &[Endpoint], both: bool) -> Vec<(Endpoint, E
             }
         }
     }
-    links.sort_unstable();
+    links.compact_sort();
     links.dedup();
     links
 }

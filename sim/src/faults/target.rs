@@ -6,6 +6,7 @@ use std::str::FromStr;
 use crate::id::{ClientId, Endpoint, NodeId};
 use crate::node::{Observation, Role};
 use crate::rng::Stream;
+use crate::sort::CompactSort;
 
 #[doc(hidden)]
 #[allow(deprecated)]
@@ -164,7 +165,7 @@ impl Target {
             }
             Target::Each(targets) => targets.iter().flat_map(|target| target.resolve(view, rng)).collect(),
         };
-        chosen.sort_unstable();
+        chosen.compact_sort();
         chosen.dedup();
         chosen
     }

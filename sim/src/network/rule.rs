@@ -1,8 +1,9 @@
 //! Rules: the effects of the faults in force on the messages of a link.
 
+use super::Route;
 use super::flow::{Flow, Name};
 use crate::faults::{LinkRule, MessageFilter};
-use crate::rng::{Delay, Stream};
+use crate::rng::{Delay, Seed, Stream, StreamName};
 use crate::run::Coverage;
 use crate::time::{Instant, Ppm, Span};
 
@@ -75,14 +76,14 @@ impl Rule {
         self.about == MessageFilter::default() && matches!(self.what, LinkRule::Cut | LinkRule::Loss(Ppm::ONE))
     }
 
-    /// Returns the random stream for a message of this name.
-    fn stream_for(
-        &mut self,
-        name: Name,
-        stream: &impl Fn(&'static str, (Instant, usize), Name, Option<u64>) -> Stream,
-    ) -> &mut Stream {
-        let (since, draws) = ((self.since, self.twins), self.draws());
-        Flow::count(&mut self.flows, name, |name, late| stream(draws, since, name, late)).rng
+    /// Returns the random stream for a message.
+    fn stream_for(&mut self, name: Name, seed: Seed, Route { from, to }: Route) -> &mut Stream {
+        let (draws, since, twins) = (self.draws(), self.since.as_nanos(), self.twins);
+        let prefix =
+            || StreamName::new(&format_args!("{draws} of {since} ({twins}) on link {from}→{to} {} ", name.kind));
+        let stream =
+            |name: StreamName, late: Option<u64>| seed.stream_of(name.text(" late ").number(late.unwrap_or(0)));
+        Flow::count(&mut self.flows, name, prefix, stream).rng
     }
 
     pub(super) fn draws(&self) -> &'static str {
@@ -99,8 +100,7 @@ impl Rule {
 }
 
 /// Applies the rules of a link to a message that is sent on it. A hold takes effect on arrival.
-/// `stream` creates the random stream for messages of a name; the
-/// stream is named by the kind of the rule and by when it began.
+/// `seed` and `route` identify the rules' random streams.
 ///
 /// Each rule draws, whatever the other rules have done to the message: removing one shifts no draw
 /// of another.
@@ -108,7 +108,8 @@ pub(super) fn judge(
     rules: &mut [Rule],
     message: &Sending<'_>,
     coverage: &mut Coverage,
-    stream: impl Fn(&'static str, (Instant, usize), Name, Option<u64>) -> Stream,
+    seed: Seed,
+    route: Route,
     mut acted: impl FnMut(usize),
 ) -> SendOutcome {
     let &Sending { sent, lost, delay, now, size } = message;
@@ -119,18 +120,18 @@ pub(super) fn judge(
             LinkRule::Hold => None,
             LinkRule::Cut => Some(RuleEffect::Dropped(&mut coverage.cut_on_sending)),
             LinkRule::Loss(odds) => {
-                rule.stream_for(sent.name, &stream).chance(odds).then_some(RuleEffect::Dropped(&mut coverage.lost))
+                rule.stream_for(sent.name, seed, route).chance(odds).then_some(RuleEffect::Dropped(&mut coverage.lost))
             }
             LinkRule::Duplicate(odds, later) => {
-                let rng = rule.stream_for(sent.name, &stream);
+                let rng = rule.stream_for(sent.name, seed, route);
                 rng.chance(odds).then(|| RuleEffect::Copy(delay.sample(rng) + later.sample(rng)))
             }
             LinkRule::Reorder(odds, by) => {
-                let rng = rule.stream_for(sent.name, &stream);
+                let rng = rule.stream_for(sent.name, seed, route);
                 rng.chance(odds).then(|| RuleEffect::Late(by.sample(rng), &mut coverage.reordered))
             }
             LinkRule::Slow(by) => {
-                Some(RuleEffect::Late(by.sample(rule.stream_for(sent.name, &stream)), &mut coverage.slowed))
+                Some(RuleEffect::Late(by.sample(rule.stream_for(sent.name, seed, route)), &mut coverage.slowed))
             }
             LinkRule::Narrow(rate) => {
                 let takes = u128::from(size()) * 1_000_000_000 / u128::from(rate.max(1));

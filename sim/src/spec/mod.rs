@@ -91,6 +91,12 @@ pub trait Spec: Clone + Debug + 'static {
     /// may serve such operations without writing them to a log.
     fn is_read(op: &Self::Op) -> bool;
 
+    /// Returns the result of a [read](Spec::is_read). The default applies it to a copy of the
+    /// state; override it if states are large.
+    fn apply_read(state: &Self::State, op: &Self::Op) -> Self::Ret {
+        Self::apply(&mut state.clone(), op)
+    }
+
     /// Returns whether an operation, carried out again, changes nothing and has the same result. A
     /// [service with sessions](crate::replicated_log::Service) does not keep track of such
     /// operations: they may come again under any id.
@@ -200,9 +206,15 @@ impl<S: Spec> Objects<S> {
     pub fn apply(&mut self, op: &S::Op) -> S::Ret {
         let index = S::key(op).index();
         if index >= self.states.len() {
-            self.states.resize_with(index + 1, S::State::default);
+            self.grow(index + 1);
         }
         S::apply(&mut self.states[index], op)
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn grow(&mut self, len: usize) {
+        self.states.resize_with(len, S::State::default);
     }
 
     /// Returns every object up to the last that was ever changed, with its key: the content of a
@@ -214,7 +226,7 @@ impl<S: Spec> Objects<S> {
     /// Replaces the object of this key. This restores a snapshot.
     pub fn insert(&mut self, key: Key, state: S::State) {
         if key.index() >= self.states.len() {
-            self.states.resize_with(key.index() + 1, S::State::default);
+            self.grow(key.index() + 1);
         }
         self.states[key.index()] = state;
     }
@@ -227,7 +239,7 @@ impl<S: Spec> Objects<S> {
     pub fn read(&self, op: &S::Op) -> S::Ret {
         assert!(S::is_read(op), "{op} is not a read");
         match self.states.get(S::key(op).index()) {
-            Some(state) => S::apply(&mut state.clone(), op),
+            Some(state) => S::apply_read(state, op),
             None => S::apply(&mut S::State::default(), op),
         }
     }

@@ -12,6 +12,7 @@ use crate::disk::RecordId;
 use crate::id::{NodeId, OpId};
 use crate::node::{Recovered, VoterSet};
 use crate::run::Verdict;
+use crate::sorted::Set;
 use crate::time::{Instant, Ppm, Span};
 
 /// A time in which a clock broke the protocol's clock bound.
@@ -94,7 +95,7 @@ impl Core<'_> {
             return verdict;
         }
         let (without, read) = if self.traits.lease_reads.is_some() {
-            let doubted: BTreeSet<OpId> = self.doubted_reads.iter().map(|read| read.op).collect();
+            let doubted: Set<OpId> = self.doubted_reads.iter().map(|read| read.op).collect();
             let told = self.doubted_reads.iter().find(|read| violation.about.contains(&read.op));
             let Some(read) = told.or(self.doubted_reads.first()) else { return verdict };
             (self.operations.judge(self.plan, Responses::Except(&doubted)), Some(read))

@@ -111,6 +111,7 @@ impl<'a, S: Spec> Blueprint<'a, S> {
 impl Core<'_> {
     fn run(&mut self, mut trace: Option<Sink<'_>>) {
         self.recorder = trace.is_some().then(Box::default);
+        self.inspects_messages |= trace.is_some();
         let mut step = |core: &mut Core<'_>| {
             let running = core.step();
             if let (Some(recorder), Some(sink)) = (&mut core.recorder, &mut trace) {
@@ -123,6 +124,6 @@ impl Core<'_> {
             self.reseed(seed);
         }
         while self.recorder.is_some() && step(self) {}
-        self.steps(u64::MAX);
+        self.run_to_end();
     }
 }

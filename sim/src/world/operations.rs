@@ -2,7 +2,6 @@
 //! to an operation by its index in the history, and to a result in flight by a handle.
 
 use std::any::Any;
-use std::collections::BTreeSet;
 use std::fmt::Display;
 
 use super::Core;
@@ -15,6 +14,7 @@ use crate::plan::Plan;
 use crate::rng::Stream;
 use crate::run::Verdict;
 use crate::slab::{Handle, Slab};
+use crate::sorted::Set;
 use crate::spec::Spec;
 use crate::time::Instant;
 use crate::workload::{NextRequest, Workload};
@@ -34,7 +34,7 @@ pub(super) struct OperationRef<'a> {
 /// The responses that a history check uses. The other operations have an unknown outcome.
 pub(super) enum Responses<'a> {
     All,
-    Except(&'a BTreeSet<OpId>),
+    Except(&'a Set<OpId>),
     Before(Instant),
 }
 
@@ -112,8 +112,8 @@ impl Core<'_> {
 
     #[inline(never)]
     pub(super) fn reply<S: Spec>(&mut self, node: NodeId, to: RequestId, ret: S::Ret) {
-        let (result, ret) = self.values_mut::<S>().results.insert(ret);
-        let digest = digest_of(&(to, ret));
+        let digest = digest_of(&(to, &ret));
+        let result = self.values_mut::<S>().results.insert_with(|| ret);
         self.send_result(node, to, result, digest);
     }
 

@@ -55,6 +55,7 @@ impl Core<'_> {
     }
 
     /// Requests a sync. Returns how many of the following effects must wait for it.
+    #[inline]
     pub(super) fn sync(&mut self, node: NodeId, following: u32) -> u32 {
         self.mark(23, node.index(), following as usize);
         let machine = &mut self.machines[node.index()];
@@ -82,7 +83,7 @@ impl Core<'_> {
     #[inline(never)]
     fn schedule_sync(&mut self, node: NodeId) {
         let machine = &mut self.machines[node.index()];
-        let mut takes = self.plan.disk.sync.sample(&mut machine.disk_rng);
+        let mut takes = self.sync_latency.sample(&mut machine.disk_rng);
         for trouble in &mut machine.troubles {
             if let DiskTrouble::Slow(delay) = trouble.what {
                 takes = takes + delay.sample(&mut trouble.rng);
@@ -91,10 +92,12 @@ impl Core<'_> {
             }
         }
         let incarnation = machine.incarnation;
-        self.push(self.now + takes, Event::Synced { node, incarnation });
+        let due = self.queue.next_due(self.now + takes);
+        self.push_due(due, Event::Synced { node, incarnation });
     }
 
     /// The sync in progress returns, or fails.
+    #[inline(always)]
     pub(super) fn on_synced(&mut self, node: NodeId) {
         let machine = &mut self.machines[node.index()];
         if let Some(trouble) = machine.troubles.iter_mut().find(|trouble| trouble.what == DiskTrouble::FailSync) {

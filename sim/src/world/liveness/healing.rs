@@ -11,7 +11,7 @@
 //! Without a heal, faults that end now and then by themselves would hide a cluster that has
 //! deadlocked.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use petgraph::algo::tarjan_scc;
 use petgraph::graph::DiGraph;
@@ -21,6 +21,8 @@ use crate::id::{ClientId, Endpoint, NodeId};
 use crate::network::Network;
 use crate::node::{Cluster, Observation, Role, VoterSet};
 use crate::protocol::Duty;
+use crate::sort::CompactSort;
+use crate::sorted::Map;
 use crate::time::{Instant, Span};
 use crate::world::Core;
 use crate::world::assumptions::lost_quorum;
@@ -320,11 +322,11 @@ pub(in crate::world) fn describe_reachability(up: &[NodeId], network: &Network) 
         .into_iter()
         .map(|group| {
             let mut nodes: Vec<NodeId> = group.into_iter().map(|place| graph[place]).collect();
-            nodes.sort_unstable();
+            nodes.compact_sort();
             nodes
         })
         .collect();
-    groups.sort_unstable();
+    groups.compact_sort();
     let show = |group: &Vec<NodeId>| group.iter().map(NodeId::to_string).collect::<Vec<_>>().join(" ");
     format!("who reaches whom, there and back: {}", groups.iter().map(show).collect::<Vec<_>>().join(" | "))
 }
@@ -375,9 +377,9 @@ fn vertex_cover(links: &[(Endpoint, Endpoint)]) -> Vec<NodeId> {
     }
     loop {
         between.retain(|(from, to)| !cover.contains(from) && !cover.contains(to));
-        let mut degrees = BTreeMap::<NodeId, usize>::new();
+        let mut degrees = Map::<NodeId, usize>::new();
         for node in between.iter().flat_map(|&(from, to)| [from, to]) {
-            *degrees.entry(node).or_default() += 1;
+            *degrees.get_or_default(node) += 1;
         }
         match degrees.iter().max_by_key(|&(node, degree)| (degree, std::cmp::Reverse(node))) {
             Some((&node, _)) => cover.insert(node),

@@ -1,10 +1,9 @@
 //! Service after the heal: every client must be served until the run ends, and most operations must
 //! succeed.
 
-use std::collections::BTreeSet;
-
 use super::healing::Healed;
 use crate::id::ClientId;
+use crate::sorted::Set;
 use crate::time::{Instant, Span};
 use crate::world::Core;
 use crate::world::clients::Client;
@@ -35,7 +34,7 @@ impl Core<'_> {
     /// again and again serves every client now and then.
     fn mostly_in_vain(&self, healed: &Healed) -> Option<String> {
         let from = healed.at + Span::nanos(self.plan.heal?.within.as_nanos() / 2);
-        let pending: BTreeSet<usize> = self.clients.iter().filter_map(Client::waits_for).collect();
+        let pending: Set<usize> = self.clients.iter().filter_map(Client::waits_for).collect();
         let history = (0..self.operations.len()).map(|index| (index, self.operations.get(index)));
         let late = history.rev().take_while(|(_, operation)| operation.invoked >= from);
         let ended = late.filter(|(index, _)| !pending.contains(index));

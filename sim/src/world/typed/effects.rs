@@ -6,7 +6,9 @@ use super::{Process, Typed, message_ref, name_of};
 use crate::digest::digest_of;
 use crate::disk::RecordId;
 use crate::id::NodeId;
-use crate::node::{DiskError, Effect, EffectOf, Node};
+use crate::network::Name;
+use crate::node::{DiskError, Effect, EffectOf, Message, Node};
+use crate::slab::{Handle, Slab};
 use crate::world::Core;
 use crate::world::effects::Fate;
 use crate::world::machine::Interruption;
@@ -24,83 +26,105 @@ impl<N: Node> Typed<'_, N> {
         self.apply_each(core, node)
     }
 
+    /// Effects are large, so they are read in place and only their payloads are moved.
     #[inline(never)]
     fn apply_each(&mut self, core: &mut Core<'_>, node: NodeId) -> Stop {
         let index = node.index();
         let process = &mut self.processes[index];
         let instrumented = !core.machines[index].armed.is_empty() || core.recorder.is_some();
         let (mut held, mut replied) = (0_u32, None);
-        let mut effects = self.effects.drain(..);
-        loop {
-            if instrumented && let Some(next) = effects.as_slice().first() {
-                match process.before_effect(core, node, next, held > 0) {
+        let take = |effect: &mut EffectOf<N>| mem::replace(effect, Effect::Sync { held: 0 });
+        let mut effects = self.effects.iter_mut();
+        let stop = loop {
+            let Some(effect) = effects.next() else {
+                // The effects own nothing any more. This empties the list without visiting them.
+                mem::forget(self.effects.drain(..));
+                core.begin_sync(node);
+                break Stop::Done;
+            };
+            if instrumented {
+                match process.before_effect(core, node, effect, held > 0) {
                     None => {}
-                    Some(Interruption::Crash(keep)) => return Stop::Crash(keep),
+                    Some(Interruption::Crash(keep)) => break Stop::Crash(keep),
                     Some(Interruption::Pause) => {
-                        process.interrupted = effects.collect();
-                        return Stop::Done;
+                        let remaining = effects.len() + 1;
+                        process.interrupted = self.effects.split_off(self.effects.len() - remaining);
+                        break Stop::Done;
                     }
                 }
             }
             if held > 0 {
-                let Some(effect) = effects.next() else { break };
-                process.awaiting_sync.push_back(effect);
-                core.machines[index].disk.wait();
                 held -= 1;
+                core.machines[index].disk.wait();
+                process.awaiting_sync.push_back(take(effect));
                 continue;
             }
-            let Some(effect) = effects.next() else { break };
-            match effect {
-                Effect::Send { to, msg } => {
-                    let (handle, msg) = self.messages.insert(msg);
-                    match core.send(node, to, handle, name_of(msg), digest_of(msg), msg) {
-                        Fate::Queued => {}
-                        Fate::Lost => self.messages.discard(handle),
-                        Fate::Duplicated(first, second) => {
-                            core.queue_copies(node, to, [(second, self.messages.duplicate(handle)), (first, handle)]);
-                        }
+            match *effect {
+                Effect::Send { to, ref msg } => {
+                    let (name, digest) = (name_of(msg), digest_of(msg));
+                    let handle = self.messages.insert_with(|| match take(effect) {
+                        Effect::Send { msg, .. } => msg,
+                        _ => unreachable!(),
+                    });
+                    if !core.try_send(node, to, handle, &name, digest) {
+                        send(core, &mut self.messages, node, to, handle, &name);
                     }
                 }
-                Effect::Reply { to, ret } => {
+                Effect::Reply { .. } => {
+                    let Effect::Reply { to, ret } = take(effect) else { unreachable!() };
                     replied = Some(to.op);
                     core.reply::<N::Service>(node, to, ret);
                 }
                 Effect::Reject { to, hint } => core.reject(node, to, hint),
                 Effect::SetTimer { timer, after } => {
-                    core.mark_with(19, index, 0, &(timer, after));
                     let slot = process.timers.slot(timer, &mut core.machines[index].timers);
+                    core.mark_with(19, index, 0, &(timer, after));
                     core.set_timer(node, slot, after);
                 }
-                Effect::CancelTimer { timer } => {
-                    core.mark_with(20, index, 0, &timer);
-                    process.timers.cancel(timer, &mut core.machines[index].timers);
-                }
-                Effect::Write(record) => {
-                    let id = process.next_record();
-                    let record = &*process.records.push_mut(record);
-                    if !core.append(node, id, digest_of(record), record) {
-                        process.records.pop();
-                        return Stop::Disk(DiskError::Full);
+                Effect::CancelTimer { timer } => process.cancel_timer(core, node, timer),
+                Effect::Write(ref record) => {
+                    if !core.append(node, process.next_record(), digest_of(record), record) {
+                        break Stop::Disk(DiskError::Full);
                     }
+                    let Effect::Write(record) = take(effect) else { unreachable!() };
+                    process.records.push(record);
                 }
-                Effect::Compact(records) => {
-                    if !process.compact(core, node, records) {
-                        return Stop::Disk(DiskError::Full);
+                Effect::Compact(ref mut records) => {
+                    if !process.compact(core, node, mem::take(records)) {
+                        break Stop::Disk(DiskError::Full);
                     }
                 }
                 Effect::Sync { held: following } => held = core.sync(node, following),
-                Effect::Note(text) => core.note(text),
+                Effect::Note(ref mut text) => core.note(mem::take(text)),
                 Effect::Reached(milestone) => core.reach(node, milestone, replied),
-                Effect::Halt(why) => return core.exit(node, why),
+                Effect::Halt(why) => break core.exit(node, why),
             }
+        };
+        if !self.effects.is_empty() {
+            self.effects = Vec::new();
         }
-        mem::forget(effects); // It is exhausted, so its destructor would only cost a call.
-        core.begin_sync(node);
-        Stop::Done
+        stop
+    }
+}
+
+#[inline(never)]
+fn send<M: Message>(core: &mut Core<'_>, messages: &mut Slab<M>, from: NodeId, to: NodeId, msg: Handle, name: &Name) {
+    match core.send(from, to, msg, *name, messages.get(msg)) {
+        Fate::Queued => {}
+        Fate::Lost => messages.discard(msg),
+        Fate::Duplicated(first, second) => {
+            core.queue_copies(from, to, [(second, messages.duplicate(msg)), (first, msg)])
+        }
     }
 }
 
 impl<N: Node> Process<N> {
+    #[inline(never)]
+    fn cancel_timer(&self, core: &mut Core<'_>, node: NodeId, timer: N::Timer) {
+        core.mark_with(20, node.index(), 0, &timer);
+        self.timers.cancel(timer, &mut core.machines[node.index()].timers);
+    }
+
     fn next_record(&self) -> RecordId {
         self.first_record + self.records.len() as RecordId
     }

@@ -99,20 +99,18 @@ impl<'a, N: Node> Typed<'a, N> {
     fn observe(&mut self, core: &mut Core<'_>, node: NodeId) {
         let Some(state) = self.processes[node.index()].state.as_deref() else { return };
         let observation = state.observe();
-        let mut checked = Ok(());
-        if core.checks_invariants {
-            self.checks.own.at(core.present());
-            checked = self.checks.after_event(core, &self.processes, node, state);
-        }
         let changed = core.machines[node.index()].observation != observation;
         if let Some(recorder) = &mut core.recorder {
-            recorder.observed(node, changed, &observation, state.details());
+            recorder.observed(node, changed, observation, state.details());
         }
         if changed {
-            core.observed(node, &observation);
+            core.observed(node, observation);
         }
-        if let Err(violation) = checked {
-            core.on_invariant_violation(self, Some(node), violation);
+        if core.checks_invariants {
+            self.checks.own.at(core.present());
+            if let Err(violation) = self.checks.after_event(core, &self.processes, node, state) {
+                core.on_invariant_violation(self, Some(node), violation);
+            }
         }
     }
 
