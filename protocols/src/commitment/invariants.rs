@@ -6,7 +6,7 @@
 
 use shaketable_sim::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property};
 use shaketable_sim::history::History;
-use shaketable_sim::id::{Key, NodeId, RequestId};
+use shaketable_sim::id::{ClientId, Key, NodeId, RequestId};
 use shaketable_sim::sorted::{Map, Set};
 use shaketable_sim::spec::any::Any;
 use shaketable_sim::time::Span;
@@ -16,6 +16,7 @@ use super::config::Config;
 use super::participant::Branch;
 use super::types::News;
 use crate::shared::locking::{appended, contested};
+use crate::shared::nested_map::NestedMap;
 
 /// "It is impossible for one RM to be in the committed state and another to be in the aborted
 /// state." Commit §2
@@ -64,7 +65,7 @@ const QUESTIONS: u64 = 20;
 pub struct Atomicity {
     now: Now,
     in_doubt: Span,
-    transactions: Map<RequestId, Transaction>,
+    transactions: NestedMap<ClientId, RequestId, Transaction>,
     nodes: Vec<Seen>,
 }
 
@@ -127,7 +128,10 @@ impl Invariants<AtomicCommit> for Atomicity {
         let bound = self.in_doubt.times(QUESTIONS);
         for node in nodes.iter().flatten() {
             for id in node.branches().keys() {
-                let known = self.transactions.get(id).and_then(|transaction| transaction.prepared.get(&node.me));
+                let known = self
+                    .transactions
+                    .get(&(id.op.client, *id))
+                    .and_then(|transaction| transaction.prepared.get(&node.me));
                 let since = known.map(|(since, _)| since);
                 if let Some(since) = since.filter(|since| self.now.at.since(since.at) > bound) {
                     let story = format!(
@@ -165,7 +169,7 @@ impl Atomicity {
         }
         let lost = |(owner, item): &&(RequestId, Item)| missing.contains(item) && !seen.in_doubt.contains(owner);
         let Some((transaction, (list, item))) = seen.owed.iter().find(lost) else { return Ok(()) };
-        let decided = &self.transactions[transaction].decided;
+        let decided = &self.transactions.get(&(transaction.op.client, *transaction)).expect("it was decided").decided;
         let first = decided.values().filter(|(commit, _)| *commit).map(|(_, by)| *by).min_by_key(|by| by.event);
         let breach = if decided.contains_key(&id) {
             let story = format!("{id} has lost {item} of {list}, which {transaction} has appended and committed");
@@ -191,7 +195,7 @@ impl Atomicity {
         for (other, held) in others {
             if let Some(list) = contested(&branch.steps, &held.steps) {
                 let story = format!("{id} is prepared for {transaction} and {other}, which both use {list}");
-                let since = self.transactions.get(other).and_then(|known| known.prepared.get(&id));
+                let since = self.transactions.get(&(other.op.client, *other)).and_then(|known| known.prepared.get(&id));
                 let breach = InvariantViolation::new(LOCKS_HELD, story).about(transaction.op).about(other.op);
                 return Err(since
                     .into_iter()
@@ -203,7 +207,7 @@ impl Atomicity {
 
     fn note_prepared(&mut self, id: NodeId, transaction: RequestId, branch: &Branch) {
         let now = NodeEvent::of(id, self.now);
-        let known = self.transactions.get_or_default(transaction);
+        let known = self.transactions.get_or_insert_with((transaction.op.client, transaction), Transaction::default);
         known.participants.clone_from(&branch.participants);
         let items = branch.steps.iter().filter_map(|step| Some((step.key, appended(step)?)));
         known.prepared.get_or_insert_with(id, || (now, items.collect()));
@@ -218,7 +222,7 @@ impl Atomicity {
         commit: bool,
     ) -> Result<(), Box<InvariantViolation>> {
         let now = NodeEvent::of(id, self.now);
-        let known = self.transactions.get_or_default(transaction);
+        let known = self.transactions.get_or_insert_with((transaction.op.client, transaction), Transaction::default);
         let (is, was) = if commit { ("commits", "aborted it") } else { ("aborts", "committed it") };
         if let Some((_, before)) = known.decided.get(&id).filter(|(other, _)| *other != commit) {
             let story = format!("{id} {is} {transaction}, and has decided otherwise before");
@@ -245,7 +249,7 @@ impl Atomicity {
     /// on.
     fn committed(&mut self, id: NodeId, transaction: RequestId) -> Result<(), Box<InvariantViolation>> {
         let Atomicity { transactions, nodes, .. } = self;
-        let known = &transactions[&transaction];
+        let known = &transactions.get(&(transaction.op.client, transaction)).expect("it was decided");
         for other in &known.participants {
             let seen = &mut nodes[other.index()];
             match seen.in_doubt.contains(&transaction) {

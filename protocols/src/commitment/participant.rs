@@ -2,6 +2,7 @@
 
 use shaketable_sim::id::{NodeId, OpId, RequestId};
 use shaketable_sim::node::Ctx;
+use shaketable_sim::sort::CompactSort;
 use shaketable_sim::spec::{list, lists};
 
 use super::types::{Age, Decision, News, Record, Standing, Timer, Word};
@@ -160,7 +161,7 @@ impl AtomicCommit {
         ctx.write(Record::Settled { id, decision: decision.clone() });
         self.remember(id, decision);
         let mut waiting = std::mem::take(&mut self.waiting);
-        waiting.sort_by_key(|asked| Age::of(asked.id));
+        waiting.compact_sort_by_key(|asked| Age::of(asked.id));
         waiting.into_iter().for_each(|asked| self.lock(asked, ctx));
     }
 

@@ -23,6 +23,7 @@ pub struct Small {
 }
 
 /// Explores every way in which these transactions can go.
+#[inline] // Compiled only in crates that call it.
 pub fn explore_small(config: Config, small: Small) -> Explored {
     let Small { nodes, transactions, budget, limits } = small;
     let append = |item: u64| {

@@ -25,7 +25,7 @@ impl AtomicCommit {
     /// # Errors
     /// Fails if votes or decisions are lost; the text says how this was detected.
     pub(super) fn restore(&mut self, disk: Recovered<Record>, ctx: &mut Ctx<'_, Self>) -> Result<(), &'static str> {
-        let mut records = Vec::new();
+        let mut records = Vec::with_capacity(disk.records.len());
         let torn = journal::replay(disk, &LOST, journal::is_last, |record| {
             records.push(record);
             Ok(())
@@ -33,16 +33,16 @@ impl AtomicCommit {
         if records.is_empty() {
             records.push(Record::Formatted);
         }
-        records.iter().for_each(|record| self.replay(record));
         if torn || records.len() == 1 {
-            ctx.compact(records);
+            ctx.compact(records.clone());
             ctx.after_sync(|_| {});
         }
+        records.into_iter().for_each(|record| self.replay(record));
         Ok(())
     }
 
-    fn replay(&mut self, record: &Record) {
-        match record.clone() {
+    fn replay(&mut self, record: Record) {
+        match record {
             Record::Formatted => {}
             Record::Prepared { id, participants, steps, reads } => {
                 let branch = Branch { voted: true, recovered: true, ..Branch::new(participants, steps, reads) };

@@ -23,6 +23,7 @@
 
 use shaketable_sim::id::NodeId;
 use shaketable_sim::node::Ctx;
+use shaketable_sim::sort::CompactSort;
 use shaketable_sim::spec::Spec;
 
 use super::membership::{Epoch, Preferences, Ring};
@@ -34,7 +35,7 @@ impl<S: Spec> Dynamo<S> {
     /// if there are fewer members than copies of each key.
     pub(super) fn make_ring(&mut self, mut members: Vec<NodeId>, ctx: &mut Ctx<'_, Self>) {
         members.retain(|member| member.index() < ctx.nodes());
-        members.sort_unstable();
+        members.compact_sort();
         members.dedup();
         // The latest ring may not be in force yet, and is about to replace the one that is.
         let latest = self.latest();

@@ -85,12 +85,11 @@ impl<S: Spec> Dynamo<S> {
 
     pub(super) fn on_got(&mut self, from: NodeId, call: Call, object: Object<S::State>, ctx: &mut Ctx<'_, Self>) {
         let quorum = self.config.read_quorum;
-        let Some(Task { key, step: Step::Read { got }, .. }) = self.tasks.get_mut(&call) else { return };
-        let key = *key;
-        got.insert(from, object.clone());
-        let complete = got.len() >= quorum;
+        let Some(&Task { key, step: Step::Read { .. }, .. }) = self.tasks.get(&call) else { return };
         self.doubt_ticket(key, &object);
-        if !complete {
+        let Some(Task { step: Step::Read { got }, .. }) = self.tasks.get_mut(&call) else { return };
+        got.insert(from, object);
+        if got.len() < quorum {
             return;
         }
         let Some(Task { key, request, op, epoch, step: Step::Read { got } }) = self.end(call, ctx) else { return };
@@ -206,8 +205,8 @@ impl<S: Spec> Dynamo<S> {
             }
             _ => None,
         };
-        let questions: Vec<_> = targets.iter().filter_map(question).collect();
-        let send = |ctx: &mut Ctx<'_, Self>| questions.into_iter().for_each(|(node, msg)| ctx.send(node, msg));
+        let questions = targets.iter().filter_map(question);
+        let send = |ctx: &mut Ctx<'_, Self>| questions.for_each(|(node, msg)| ctx.send(node, msg));
         match task.step {
             Step::Read { .. } => send(ctx),
             Step::Write { .. } => ctx.after_sync(send),

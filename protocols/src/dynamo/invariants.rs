@@ -5,12 +5,14 @@
 //! every node, so only those count that owners have had time to exchange since, whether or not
 //! clients are still active. Owners are those of the last ring.
 
-use std::collections::{BTreeMap, BTreeSet};
+use crate::shared::nested_map::NestedMap;
+use std::collections::BTreeSet;
 
 use shaketable_sim::check::invariant::{InvariantViolation, Invariants, Now, Property};
 use shaketable_sim::history::{History, Outcome};
-use shaketable_sim::id::{Key, NodeId, OpId};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::id::{ClientId, Key, NodeId};
+use shaketable_sim::sort::CompactSort;
+use shaketable_sim::sorted::{Map, Set};
 use shaketable_sim::spec::Spec;
 use shaketable_sim::time::Span;
 
@@ -45,7 +47,7 @@ pub struct Contract {
     known: Map<(Key, Actor), u64>,
     /// The versions of each acknowledged write. If a client repeats a write, two coordinators may
     /// acknowledge it.
-    acknowledged: BTreeMap<OpId, BTreeSet<(Key, Dot)>>,
+    acknowledged: NestedMap<ClientId, u32, Set<(Key, Dot)>>,
     /// Which versions replace which.
     lineage: Lineage,
     /// The fate of every version.
@@ -54,7 +56,7 @@ pub struct Contract {
     dead_since: Map<(NodeId, NodeId), Probe>,
     /// Every tombstone that was made, with the writes that its coordinator knew of, all of which it
     /// deletes.
-    deletions: BTreeMap<(Key, Dot), Past>,
+    deletions: NestedMap<Key, Dot, Past>,
     /// By key: the writes that are known to be gone because of collected tombstones, including the
     /// tombstones.
     collected: Map<Key, Past>,
@@ -82,11 +84,11 @@ impl<S: Spec> Invariants<Dynamo<S>> for Contract {
             latest: vec![None; nodes],
             rings: Map::new(),
             known: Map::new(),
-            acknowledged: BTreeMap::new(),
+            acknowledged: NestedMap::default(),
             lineage: Lineage::default(),
             fates: Fates::new(nodes),
             dead_since: Map::new(),
-            deletions: BTreeMap::new(),
+            deletions: NestedMap::default(),
             collected: Map::new(),
         }
     }
@@ -121,7 +123,7 @@ impl<S: Spec> Invariants<Dynamo<S>> for Contract {
             self.fates.restarted(id, Some(node.torn));
         }
         for &(key, op, dot) in &node.acknowledged[seen.acknowledged..] {
-            self.acknowledged.entry(op).or_default().insert((key, dot));
+            self.acknowledged.get_or_insert_with((op.client, op.seq), Set::new).insert((key, dot));
             self.heard_of(key, dot);
         }
         self.seen[id.index()] = Seen {
@@ -151,7 +153,7 @@ impl<S: Spec> Invariants<Dynamo<S>> for Contract {
             let owners = preferences.owners(key);
             cluster.caught_up(key, dot, &owners, &self.fates).map_err(|breach| self.fates.about(breach, key, [dot]))?;
         }
-        for key in settled.iter().map(|&(key, _)| key).collect::<BTreeSet<_>>() {
+        for &key in settled.iter().map(|&(key, _)| key).collect::<Set<_>>().iter() {
             cluster.agreed(key, &preferences.owners(key), &self.fates, |dot| settled.contains(&(key, dot)))?;
         }
         for &(key, dot) in &settled {
@@ -216,7 +218,7 @@ impl Contract {
     /// Returns a tombstone whose coordinator knew of this version when it was made.
     fn tombstone(&self, key: Key, dot: Dot) -> Option<Dot> {
         let of_key = self.deletions.iter().filter(|((other, _), past)| *other == key && past.knows(dot));
-        of_key.map(|(&(_, tombstone), _)| tombstone).find(|tombstone| *tombstone != dot)
+        of_key.map(|((_, tombstone), _)| tombstone).find(|tombstone| *tombstone != dot)
     }
 
     /// Returns whether a write was collected with its tombstone, or is that tombstone.
@@ -235,7 +237,7 @@ impl Contract {
             true => self.lineage.replaced(cluster.in_force().chain(self.fates.tombstones())),
             false => BTreeSet::new(),
         };
-        for &(key, dot) in self.acknowledged.values().flatten() {
+        for &(key, dot) in self.acknowledged.iter().flat_map(|(_, versions)| versions.iter()) {
             if left.contains(&(key, dot)) || (!dotted && (cluster.knows(key, dot) || self.is_collected(key, dot))) {
                 continue;
             }
@@ -301,12 +303,11 @@ impl Contract {
                 self.deletions.remove(&(key, version.dot));
             }
         }
-        let mut actors = BTreeSet::new();
-        for dot in object.versions().iter().map(|version| version.dot) {
+        for (index, dot) in object.versions().iter().map(|version| version.dot).enumerate() {
             if dot.actor.node != id {
                 self.heard_of(key, dot);
             }
-            if !actors.insert(dot.actor) {
+            if object.versions()[..index].iter().any(|earlier| earlier.dot.actor == dot.actor) {
                 let dots: Vec<String> = object.versions().iter().map(|version| version.dot.to_string()).collect();
                 return Err(InvariantViolation::new(
                     ONE_SIBLING,
@@ -335,23 +336,27 @@ impl Contract {
             Outcome::Ok { returned, .. } => returned.at + rounds <= now,
             Outcome::Failed | Outcome::Unknown => false,
         });
-        let acknowledged = acknowledged.filter_map(|operation| self.acknowledged.get(&operation.id));
+        let acknowledged =
+            acknowledged.filter_map(|operation| self.acknowledged.get(&(operation.id.client, operation.id.seq)));
         let up = NodeId::all(nodes.len()).filter(|node| nodes[node.index()].is_some());
-        acknowledged.flatten().copied().chain(up.flat_map(|node| self.fates.kept_for(node, rounds))).collect()
+        let mut settled = BTreeSet::new();
+        acknowledged.for_each(|versions| settled.extend(versions.iter().copied()));
+        up.for_each(|node| settled.extend(self.fates.kept_for(node, rounds)));
+        settled
     }
 
     /// Checks that of two writes one after the other, the second has the later time.
     fn last_write_wins<S: Spec>(&self, history: &History<S>, clock_bound: Span) -> Result<(), Box<InvariantViolation>> {
         let mut returned = Vec::new();
         for operation in history {
-            let Some(names) = self.acknowledged.get(&operation.id) else { continue };
+            let Some(names) = self.acknowledged.get(&(operation.id.client, operation.id.seq)) else { continue };
             if let Outcome::Ok { returned: moment, .. } = operation.outcome {
                 // A late attempt, for which the client no longer waited, may have a later name than
                 // this moment. So the first name counts.
-                returned.extend(names.first().map(|&(key, dot)| (moment.at + clock_bound, key, dot)));
+                returned.extend(names.iter().next().map(|&(key, dot)| (moment.at + clock_bound, key, dot)));
             }
         }
-        returned.sort_unstable();
+        returned.compact_sort();
         let mut returned = returned.into_iter().peekable();
         let mut latest = Map::<Key, Dot>::new();
         for operation in history {
@@ -359,7 +364,9 @@ impl Contract {
                 let latest = latest.get_or_insert_with(key, || dot);
                 *latest = dot.max(*latest);
             }
-            for &(key, dot) in self.acknowledged.get(&operation.id).into_iter().flatten() {
+            for &(key, dot) in
+                self.acknowledged.get(&(operation.id.client, operation.id.seq)).into_iter().flat_map(Set::iter)
+            {
                 if let Some(before) = latest.get(&key).filter(|&&before| before > dot) {
                     let story = format!(
                         "the write {} of {key} was asked for more than {clock_bound} after one was acknowledged that is {} by its clock; it is {}, and loses",

@@ -7,6 +7,7 @@
 
 use serde::Serialize;
 use shaketable_sim::id::Key;
+use shaketable_sim::sort::CompactSort;
 use shaketable_sim::sorted::Map;
 
 use super::rules::Rules;
@@ -72,7 +73,7 @@ impl Tree {
     /// Builds the tree of these keys and their hashes.
     pub fn new(keys: impl IntoIterator<Item = (Key, u64)>, rules: &dyn Rules) -> Tree {
         let mut keys: Vec<_> = keys.into_iter().map(|(key, hash)| ((Branch::of(key), key), hash)).collect();
-        keys.sort_unstable();
+        keys.compact_sort();
         let leaves = keys.iter().map(|((leaf, _), _)| *leaf).collect();
         let mut tree = Tree { keys: keys.into_iter().collect(), branches: Map::new() };
         tree.hash_again(leaves, rules);
@@ -97,7 +98,7 @@ impl Tree {
     fn hash_again(&mut self, leaves: Vec<Branch>, rules: &dyn Rules) {
         let mut changed = leaves;
         while !changed.is_empty() {
-            changed.sort_unstable();
+            changed.compact_sort();
             changed.dedup();
             for &branch in &changed {
                 let keys = self.keys.range((branch, Key::at(0))..).take_while(|((leaf, _), _)| *leaf == branch);
@@ -121,7 +122,9 @@ impl Tree {
 
     /// Returns the hashes of the branches directly below one, in order.
     pub fn below(&self, branch: Branch) -> Vec<u64> {
-        branch.below().map(|below| self.hash(below)).collect()
+        let Some(first) = branch.below().next() else { return Vec::new() };
+        let mut known = self.branches.range(first..).peekable();
+        branch.below().map(|below| known.next_if(|(next, _)| **next == below).map_or(0, |(_, hash)| *hash)).collect()
     }
 
     /// Returns the branches directly below one whose hashes differ from those of another tree.

@@ -1,6 +1,7 @@
 //! The names of writes, and the version vectors that tell which writes of a key a node knows.
 
 use std::fmt;
+use std::sync::Arc;
 
 use serde::{Serialize, Serializer};
 use shaketable_sim::id::NodeId;
@@ -64,7 +65,7 @@ impl Serialize for Actor {
 ///   most C + H counters besides those of the owners.
 /// - As in Riak, it grows for as long as nodes come and go and the key is never deleted.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize)]
-pub struct Past(Map<Actor, u64>);
+pub struct Past(Arc<Map<Actor, u64>>); // Shared, because every message and record carries a copy.
 
 impl Past {
     /// Returns the highest known counter of an actor, or 0 if there is none.
@@ -89,13 +90,35 @@ impl Past {
 
     /// Adds this write and the earlier ones of its actor.
     pub fn add(&mut self, dot: Dot) {
-        let known = self.0.get_or_default(dot.actor);
+        let known = Arc::make_mut(&mut self.0).get_or_default(dot.actor);
         *known = dot.counter.max(*known);
     }
 
     /// Adds all writes that `other` knows.
     pub fn join(&mut self, other: &Past) {
-        other.0.iter().for_each(|(&actor, &counter)| self.add(Dot { counter, actor }));
+        self.advance_to(other);
+    }
+
+    /// Joins another version vector. Returns whether this one has changed.
+    pub(super) fn advance_to(&mut self, other: &Past) -> bool {
+        if self.includes(other) {
+            return false;
+        }
+        if other.includes(self) {
+            *self = other.clone();
+        } else {
+            other.0.iter().for_each(|(&actor, &counter)| self.add(Dot { counter, actor }));
+        }
+        true
+    }
+
+    /// Returns whether every actor of `other` is listed here with at least its counter.
+    fn includes(&self, other: &Past) -> bool {
+        let mut own = self.0.iter();
+        other
+            .0
+            .iter()
+            .all(|(actor, counter)| own.find(|(known, _)| *known == actor).is_some_and(|(_, own)| own >= counter))
     }
 }
 

@@ -7,6 +7,7 @@ use std::rc::Rc;
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::id::{Key, NodeId};
 use shaketable_sim::node::Ctx;
+use shaketable_sim::sort::CompactSort;
 use shaketable_sim::spec::Spec;
 
 use super::membership::Epoch;
@@ -115,7 +116,7 @@ impl<S: Spec> Dynamo<S> {
         let known = self.trees.get_mut(&peer).filter(|known| known.epoch == epoch);
         if let (Some(known), Some(replica)) = (known, &self.replica) {
             let mut changed = replica.changes()[known.changes..].to_vec();
-            changed.sort_unstable();
+            changed.compact_sort();
             changed.dedup();
             changed.retain(|&key| self.preferences.are_owners(&[me, peer], key));
             let hash = |key: Key| (key, replica.owned_object(key).map(|object| fingerprint(key, object)));

@@ -15,6 +15,7 @@ use std::fmt::Debug;
 use serde::Serialize;
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::id::{Key, NodeId};
+use shaketable_sim::sorted::Set;
 use shaketable_sim::time::Instant;
 
 use super::past::{Dot, Past};
@@ -93,7 +94,7 @@ pub trait Rules: Debug + Sync {
     /// Without it, a write may be acknowledged that a single lost disk can destroy, although more
     /// copies were configured.
     fn copies(&self, kept: &BTreeMap<NodeId, NodeId>) -> usize {
-        kept.values().collect::<BTreeSet<_>>().len()
+        kept.values().copied().collect::<Set<_>>().len()
     }
 
     /// Dynamo §4.7: returns the hash of a key in a Merkle tree. It covers all versions of the key,

@@ -9,6 +9,7 @@
 //! actor and key.
 
 use serde::Serialize;
+use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::Span;
 
 pub use super::past::{Actor, Dot, Past};
@@ -72,19 +73,22 @@ impl<V: Clone + PartialEq + Default> Object<V> {
 
     /// Adds what another node knows of the key. Returns whether anything was new.
     pub fn merge(&mut self, other: &Object<V>, versions: Versions, rules: &dyn Rules) -> bool {
-        let dots = |object: &Object<V>| object.versions.iter().map(|version| version.dot).collect::<Vec<_>>();
-        let before = (self.past.clone(), dots(self));
-        let news = other.versions.iter().filter(|told| !self.versions.iter().any(|known| known.dot == told.dot));
-        let mut news: Vec<Version<V>> = news.cloned().collect();
-        if versions == Versions::Dotted {
-            news.retain(|told| !rules.is_obsolete(told.dot, &self.past));
-            let told = |dot| other.versions.iter().any(|told| told.dot == dot);
-            self.versions.retain(|known| told(known.dot) || !rules.is_obsolete(known.dot, &other.past));
+        let has = |object: &[Version<V>], dot: Dot| object.iter().any(|version| version.dot == dot);
+        let obsolete = |dot, past: &Past| versions == Versions::Dotted && rules.is_obsolete(dot, past);
+        let (count, newest) = (self.versions.len(), self.versions.last().map(|version| version.dot));
+        self.versions.retain(|known| has(&other.versions, known.dot) || !obsolete(known.dot, &other.past));
+        let kept = self.versions.len();
+        for version in &other.versions {
+            if !has(&self.versions[..kept], version.dot) && !obsolete(version.dot, &self.past) {
+                self.versions.push(version.clone());
+            }
         }
-        self.versions.append(&mut news);
-        self.past.join(&other.past);
+        let advanced = self.past.advance_to(&other.past);
         self.reconcile(versions);
-        (&self.past, &dots(self)) != (&before.0, &before.1)
+        advanced
+            || kept != count
+            || self.versions.len() != count
+            || self.versions.last().map(|version| version.dot) != newest
     }
 
     /// Writes a value, which replaces all versions in force here.
@@ -99,7 +103,9 @@ impl<V: Clone + PartialEq + Default> Object<V> {
     }
 
     fn reconcile(&mut self, versions: Versions) {
-        self.versions.sort_by_key(|version| version.dot);
+        if !self.versions.is_sorted_by_key(|version| version.dot) {
+            self.versions.compact_sort_by_key(|version| version.dot);
+        }
         if matches!(versions, Versions::LastWriterWins { .. }) {
             self.versions.drain(..self.versions.len().saturating_sub(1));
         }

@@ -6,6 +6,7 @@
 
 use shaketable_sim::id::{Key, NodeId, RequestId};
 use shaketable_sim::node::{Node, Role};
+use shaketable_sim::sort::CompactSort;
 use shaketable_sim::sorted::{Map, Set};
 use shaketable_sim::spec::files::Name;
 use shaketable_sim::time::Instant;
@@ -24,12 +25,17 @@ pub struct Upkeep {
     servers: Map<NodeId, Reported>,
     /// Since when it has known that copies are missing.
     lacking: Map<Version, Instant>,
+    /// The versions known to have exactly the right number of replicas. A report about a chunk
+    /// removes its entry, and a change of `live` removes all.
+    healthy: Map<u64, Stamp>,
+    /// The servers whose replicas counted in the last patrol.
+    live: Vec<NodeId>,
     /// Since when it has known that somebody writes to a file.
     open: Map<RequestId, Instant>,
 }
 
-/// The directories, as this replica knows them.
-type Directories<'a> = Map<Key, &'a Directory>;
+/// The directories, as this replica knows them, indexed by key.
+type Directories<'a> = [(Key, &'a Directory)];
 
 /// What a server has reported.
 #[derive(Clone, Debug, Default)]
@@ -50,7 +56,15 @@ struct Reported {
 impl Upkeep {
     pub(super) fn new(config: Settings, ctx: &mut Ctx<'_, '_>) -> Upkeep {
         ctx.set_timer(Timer::Patrol, config.report);
-        Upkeep { config, term: 0, servers: Map::new(), lacking: Map::new(), open: Map::new() }
+        Upkeep {
+            config,
+            term: 0,
+            servers: Map::new(),
+            lacking: Map::new(),
+            healthy: Map::new(),
+            live: Vec::new(),
+            open: Map::new(),
+        }
     }
 
     /// Returns the term if this node leads. In a new term, it knows nothing yet.
@@ -63,6 +77,7 @@ impl Upkeep {
             self.term = seen.epoch;
             self.servers.clear();
             self.lacking.clear();
+            self.healthy.clear();
             self.open.clear();
         }
         Some(self.term)
@@ -85,12 +100,14 @@ impl Upkeep {
             known.turn += 1;
             known.whole = true;
             known.copies.clear();
+            self.healthy.clear();
         } else if turn.number == known.turn {
             known.turn += 1;
             known.whole = false;
             for (chunk, stamps) in chunks {
                 known.evicted.retain(|version| version.chunk != chunk || stamps.contains(&version.stamp));
                 known.copies.insert(chunk, stamps);
+                self.healthy.remove(&packed(chunk));
             }
             known.copies.retain(|_, stamps| !stamps.is_empty());
         }
@@ -105,7 +122,7 @@ impl Upkeep {
             return;
         }
         let now = ctx.now();
-        let directories: Directories<'_> = ctx.groups()[0].service().objects().collect();
+        let directories: Vec<_> = ctx.groups()[0].service().objects().collect();
         self.collect(&directories, ctx);
         self.restore(&directories, now, ctx);
         self.end_abandoned(&directories, now, ctx);
@@ -118,7 +135,7 @@ impl Upkeep {
         for (server, reported) in self.servers.iter() {
             let mut garbage = Vec::new();
             for (chunk, stamps) in reported.copies.iter() {
-                let directory = directories.get(&chunk.directory).copied().unwrap_or(&nothing);
+                let directory = directories.get(chunk.directory.index()).map_or(&nothing, |(_, directory)| directory);
                 let files = rules.looks_at(directory.files.len());
                 for &stamp in stamps {
                     let version = Version { chunk: *chunk, stamp };
@@ -138,9 +155,17 @@ impl Upkeep {
     fn restore(&mut self, directories: &Directories<'_>, now: Instant, ctx: &mut Ctx<'_, '_>) {
         let Settings { names, copies, report, missing, rules, .. } = self.config;
         let counted = |reported: &Reported| rules.counts(now.since(reported.heard), missing);
+        let live = || self.servers.iter().filter(|(_, reported)| counted(reported)).map(|(server, _)| *server);
+        if !live().eq(self.live.iter().copied()) {
+            self.live = live().collect();
+            self.healthy.clear();
+        }
         let mut lacking = Map::new();
         let mut evicted: Map<NodeId, Vec<Version>> = Map::new();
-        for version in directories.values().flat_map(|directory| directory.files.values().flatten()).copied() {
+        for version in directories.iter().flat_map(|(_, directory)| directory.files.values().flatten()).copied() {
+            if self.healthy.get(&packed(version.chunk)) == Some(&version.stamp) {
+                continue;
+            }
             let has = |server: &NodeId| {
                 let reported = self.servers.get(server).filter(|reported| counted(reported));
                 let stamps = reported.and_then(|reported| reported.copies.get(&version.chunk));
@@ -150,8 +175,11 @@ impl Upkeep {
             let all: Vec<NodeId> = places(version.chunk, names, ctx.nodes()).collect();
             let mut holders: Vec<(usize, NodeId)> =
                 all.iter().copied().enumerate().filter(|(_, one)| stays(one)).collect();
-            holders.sort_by_key(|(place, server)| rules.rank(*place, now.since(self.servers[server].heard)));
+            holders.compact_sort_by_key(|(place, server)| rules.rank(*place, now.since(self.servers[server].heard)));
             let holders: Vec<NodeId> = holders.into_iter().map(|(_, server)| server).collect();
+            if holders.len() == copies {
+                self.healthy.insert(packed(version.chunk), version.stamp);
+            }
             if holders.len() > copies {
                 for server in &holders[copies..] {
                     evicted.get_or_default(*server).push(version);
@@ -202,4 +230,9 @@ impl Upkeep {
         }
         self.open = open;
     }
+}
+
+/// Returns a key for a chunk that compares in one instruction.
+fn packed(chunk: Chunk) -> u64 {
+    (chunk.directory.index() as u64) << 32 | u64::from(chunk.number)
 }

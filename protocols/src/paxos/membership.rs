@@ -18,6 +18,7 @@ use std::collections::BTreeSet;
 
 use shaketable_sim::id::NodeId;
 use shaketable_sim::node::{Ctx, VoterSet};
+use shaketable_sim::sort::CompactSort;
 use shaketable_sim::spec::Spec;
 
 use super::members::Configuration;
@@ -79,7 +80,10 @@ impl<S: Spec> Paxos<S> {
         };
         let open = accepted.chain(proposed.into_iter().flatten().map(|proposal| &proposal.value));
         let possible = self.needed().chain(open.filter_map(Value::reconfiguration)).chain(goal);
-        possible.map(Configuration::voter_set).collect::<BTreeSet<_>>().into_iter().collect()
+        let mut sets: Vec<_> = possible.map(Configuration::voter_set).collect();
+        sets.compact_sort();
+        sets.dedup();
+        sets
     }
 
     /// Carries out the operator's command: these servers are to run all slots that can still be

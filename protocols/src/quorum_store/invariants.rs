@@ -7,11 +7,12 @@
 //! Lost disks excuse no lost write. After the heal, a quorum of every key's replicas is up and can
 //! be trusted, or else the run proves nothing.
 
-use std::collections::{BTreeMap, BTreeSet};
+use crate::shared::nested_map::NestedMap;
+use std::collections::BTreeSet;
 
 use shaketable_sim::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property};
 use shaketable_sim::history::{History, Outcome};
-use shaketable_sim::id::{Key, NodeId, OpId};
+use shaketable_sim::id::{ClientId, Key, NodeId, OpId};
 use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::time::Span;
@@ -55,9 +56,9 @@ pub struct Register {
     seen: Vec<(usize, usize)>,
     replicas: Map<Key, Vec<NodeId>>,
     /// The write of each tag, and the first sight of a node that kept it.
-    tags: BTreeMap<(Key, Tag), (OpId, NodeEvent)>,
+    tags: NestedMap<Key, Tag, (OpId, NodeEvent)>,
     /// The tag under which each write was settled first, and the sight of the node that settled it.
-    settled: BTreeMap<OpId, (Key, Tag, NodeEvent)>,
+    settled: NestedMap<ClientId, u32, (Key, Tag, NodeEvent)>,
     now: Now,
 }
 
@@ -68,8 +69,8 @@ impl<S: Spec> Invariants<Store<S>> for Register {
         Register {
             seen: vec![(0, 0); nodes],
             replicas: Map::new(),
-            tags: BTreeMap::new(),
-            settled: BTreeMap::new(),
+            tags: NestedMap::default(),
+            settled: NestedMap::default(),
             now: Now::default(),
         }
     }
@@ -99,7 +100,7 @@ impl<S: Spec> Invariants<Store<S>> for Register {
         let acknowledged = |outcome: &Outcome<S::Ret>| matches!(outcome, Outcome::Ok { .. });
         for write in history.iter().filter(|write| acknowledged(&write.outcome) && !S::is_read(&write.op)) {
             let key = S::key(&write.op);
-            let tag = self.settled.get(&write.id).map(|&(_, tag, _)| tag);
+            let tag = self.settled.get(&(write.id.client, write.id.seq)).map(|&(_, tag, _)| tag);
             let lacks = |&node: &NodeId| {
                 let replica = nodes[node.index()].and_then(Store::replica);
                 replica.is_some_and(|replica| replica.accepted(key, write.id).map(|kept| kept.version.tag) != tag)
@@ -132,7 +133,7 @@ impl Register {
         let Some(last) = history.last().map(|operation| operation.invoked.at) else { return Ok(()) };
         let end = if config.recovery.is_some_and(|recovery| recovery >= rounds) { self.now.at } else { last };
         for write in history.iter().filter(|write| !S::is_read(&write.op)) {
-            let Some(&(key, tag, by)) = self.settled.get(&write.id) else { continue };
+            let Some(&(key, tag, by)) = self.settled.get(&(write.id.client, write.id.seq)) else { continue };
             if by.at + rounds > end {
                 continue;
             }
@@ -188,7 +189,7 @@ impl Register {
 
     /// Checks that the tag under which a node has accepted a write belongs to no other write.
     fn unique(&mut self, id: NodeId, key: Key, tag: Tag, op: OpId) -> Result<(), Box<InvariantViolation>> {
-        let (first, by) = *self.tags.entry((key, tag)).or_insert((op, NodeEvent::of(id, self.now)));
+        let (first, by) = *self.tags.get_or_insert_with((key, tag), || (op, NodeEvent::of(id, self.now)));
         if first == op {
             return Ok(());
         }
@@ -199,7 +200,8 @@ impl Register {
     /// Checks that a write which a coordinator has just settled was not settled under another tag
     /// before.
     fn settle(&mut self, id: NodeId, key: Key, op: OpId, tag: Tag) -> Result<(), Box<InvariantViolation>> {
-        let (_, first, by) = *self.settled.entry(op).or_insert((key, tag, NodeEvent::of(id, self.now)));
+        let (_, first, by) =
+            *self.settled.get_or_insert_with((op.client, op.seq), || (key, tag, NodeEvent::of(id, self.now)));
         if first == tag {
             return Ok(());
         }

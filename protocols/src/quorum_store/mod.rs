@@ -59,6 +59,7 @@ use std::rc::Rc;
 
 use shaketable_sim::id::{Key, NodeId, OpId, RequestId};
 use shaketable_sim::node::{Cluster, Ctx, Node, Observation, Op, Recovered, Role, VoterSet};
+use shaketable_sim::sort::CompactSort;
 use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Spec;
 
@@ -183,7 +184,9 @@ impl<S: Spec> Node for Store<S> {
     fn voter_sets(&self, cluster: Cluster) -> Vec<VoterSet> {
         let quorum = self.config.read_quorum.max(self.config.write_quorum);
         let replicas = (0..cluster.keys).map(|key| self.replicas(Key::at(key)).into_iter().collect());
-        let apart: BTreeSet<BTreeSet<NodeId>> = replicas.collect();
+        let mut apart: Vec<BTreeSet<NodeId>> = replicas.collect();
+        apart.compact_sort();
+        apart.dedup();
         apart.into_iter().map(|members| VoterSet { members, quorum }).collect()
     }
 

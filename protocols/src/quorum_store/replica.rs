@@ -7,9 +7,9 @@
 //! - That version may be withdrawn for an older one, if a later attempt at the same write settles
 //!   on a lower tag. No client was answered with a version that is withdrawn.
 
-use std::collections::BTreeMap;
+use crate::shared::nested_map::NestedMap;
 
-use shaketable_sim::id::{Key, OpId};
+use shaketable_sim::id::{ClientId, Key, OpId};
 use shaketable_sim::node::{Recovered, Stored};
 use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Data;
@@ -28,15 +28,15 @@ pub struct Replica<V> {
 /// The state of one key.
 #[derive(Clone, Debug)]
 struct Object<V> {
-    writes: BTreeMap<OpId, Write<V>>,
+    writes: NestedMap<ClientId, u32, Write<V>>,
     /// The write of each tag. Invariant: it names the accepted versions of `writes`, and no others.
-    order: BTreeMap<Tag, OpId>,
+    order: Map<Tag, OpId>,
 }
 
 impl<V> Object<V> {
     fn newest(&self) -> Option<&Proposal<V>> {
         let (_, op) = self.order.last_key_value()?;
-        self.writes.get(op)?.accepted.as_ref()
+        self.writes.get(&(op.client, op.seq))?.accepted.as_ref()
     }
 }
 
@@ -85,12 +85,12 @@ impl<V: Data + Eq> Replica<V> {
 
     /// Returns the version that was accepted for a write.
     pub fn accepted(&self, key: Key, op: OpId) -> Option<&Proposal<V>> {
-        self.objects.get(&key)?.writes.get(&op)?.accepted.as_ref()
+        self.objects.get(&key)?.writes.get(&(op.client, op.seq))?.accepted.as_ref()
     }
 
     /// Returns the latest attempt that was promised for a write.
     pub(super) fn promised(&self, key: Key, op: OpId) -> Option<Ballot> {
-        Some(self.objects.get(&key)?.writes.get(&op)?.promised)
+        Some(self.objects.get(&key)?.writes.get(&(op.client, op.seq))?.promised)
     }
 
     /// Returns every change since the node booted, those replayed from the journal first: the key
@@ -143,16 +143,17 @@ impl<V: Data + Eq> Replica<V> {
             Record::Promised { key, op, ballot } => (*key, *op, *ballot, None),
             Record::Accepted { key, proposal } => (*key, proposal.version.op, proposal.ballot, Some(proposal)),
         };
-        let new = || Object { writes: BTreeMap::new(), order: BTreeMap::new() };
+        let new = || Object { writes: NestedMap::default(), order: Map::new() };
         let object = self.objects.get_or_insert_with(key, new);
-        let write = object.writes.entry(op).or_insert(Write { promised: ballot, accepted: None });
+        let write =
+            object.writes.get_or_insert_with((op.client, op.seq), || Write { promised: ballot, accepted: None });
         write.promised = write.promised.max(ballot);
         if let Some(proposal) = proposal {
             let before = write.accepted.replace(proposal.clone()).map(|accepted| accepted.version.tag);
             if let Some(tag) = before.filter(|tag| object.order.get(tag) == Some(&op)) {
                 object.order.remove(&tag);
             }
-            object.order.entry(proposal.version.tag).or_insert(op);
+            object.order.get_or_insert_with(proposal.version.tag, || op);
         }
         self.changes.push((key, op));
     }

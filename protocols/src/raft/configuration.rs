@@ -123,11 +123,32 @@ impl InForce {
     }
 
     /// See [`VoteCounter::reached`].
-    pub(super) fn reached(&self, value: impl Fn(NodeId) -> u64) -> Option<u64> {
+    #[inline(never)]
+    pub(super) fn reached(&self, value: &dyn Fn(NodeId) -> u64) -> Option<u64> {
         let reached = |(counted, enough): &(Vec<NodeId>, usize)| {
             quorum::reached(counted.iter().map(|&server| value(server)), *enough)
         };
         self.quorums.iter().map(reached).min().flatten()
+    }
+
+    /// Returns [`InForce::reached`], at most `limit`. One pass suffices in the usual case that the
+    /// result is `limit` or one less.
+    #[inline]
+    pub(super) fn reached_near(&self, limit: u64, value: impl Fn(NodeId) -> u64) -> Option<u64> {
+        let (previous, mut reached) = (limit.saturating_sub(1), limit);
+        for (counted, enough) in &self.quorums {
+            let (mut at_limit, mut at_previous) = (0, 0);
+            for value in counted.iter().map(|&server| value(server)) {
+                at_limit += usize::from(value >= limit);
+                at_previous += usize::from(value >= previous);
+            }
+            if at_previous < *enough {
+                return self.reached(&value);
+            } else if at_limit < *enough {
+                reached = previous;
+            }
+        }
+        Some(reached)
     }
 }
 

@@ -151,13 +151,20 @@ impl<S: Spec> Raft<S> {
 
     /// Adopts a term above its own (§5.1). It has not voted in that term, and follows no leader in
     /// it yet.
+    #[inline(always)]
     pub(super) fn observe_term(&mut self, seen: Term, ctx: &mut Ctx<'_, Self>) {
         if self.config.rules.adopts_term(self.term, seen) {
-            self.term = seen;
-            self.cast(None, ctx);
-            let heard = if let Role::Follower(following) = &self.role { following.heard } else { None };
-            self.follow(Following { leader: None, heard }, ctx);
+            self.adopt_term(seen, ctx);
         }
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn adopt_term(&mut self, seen: Term, ctx: &mut Ctx<'_, Self>) {
+        self.term = seen;
+        self.cast(None, ctx);
+        let heard = if let Role::Follower(following) = &self.role { following.heard } else { None };
+        self.follow(Following { leader: None, heard }, ctx);
     }
 
     /// Becomes a follower, or the follower of another leader, and discards the state of any other

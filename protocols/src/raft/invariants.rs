@@ -16,7 +16,7 @@
 use std::hash::Hash;
 
 use shaketable_sim::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property};
-use shaketable_sim::digest::{Digest, digest_of};
+use shaketable_sim::digest::digest_of;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Spec;
@@ -25,7 +25,7 @@ use shaketable_sim::time::Span;
 use super::configuration::Configuration;
 use super::log::Log;
 use super::progress::Progress;
-use super::types::{EntryId, LogIndex, Payload, Term};
+use super::types::{LogIndex, Term};
 use super::{Config, Raft};
 
 #[doc(hidden)]
@@ -35,6 +35,7 @@ pub use crate::renamed::Figure3;
 mod changes;
 mod commitment;
 mod copies;
+mod log_matching;
 mod members;
 mod silent_losses;
 mod votes;
@@ -202,6 +203,7 @@ impl<S: Spec> Invariants<Raft<S>> for RaftInvariants {
         self.now = now;
     }
 
+    #[inline(always)]
     fn after_event(&mut self, id: NodeId, server: &Raft<S>) -> Result<(), Box<InvariantViolation>> {
         self.excuse = None; // It was for another violation, which was not to be reported.
         self.check_changes(id, server)
@@ -234,7 +236,11 @@ impl RaftInvariants {
             return Ok(());
         }
         seen.snapshot = last;
-        let digest = digest_of(&server.snapshot);
+        self.same_snapshot_digest(id, last, digest_of(&server.snapshot))
+    }
+
+    #[inline(never)]
+    fn same_snapshot_digest(&mut self, id: NodeId, last: LogIndex, digest: u64) -> Result<(), Box<InvariantViolation>> {
         let now = self.seen(id);
         let (known, by) = *self.snapshots.get_or_insert_with(last, || (digest, now));
         if known == digest {
@@ -248,10 +254,7 @@ impl RaftInvariants {
     fn look<O: Clone + Hash>(&mut self, id: NodeId, view: &View<'_, O>) -> Result<(), Box<InvariantViolation>> {
         let mut before = None;
         if self.servers[id.index()].crashed {
-            let chain = self.prefix(id, view.log.start())?;
-            let seen = std::mem::take(&mut self.servers[id.index()]);
-            before = Some(seen.chain);
-            self.servers[id.index()] = Seen { chain, snapshot: seen.snapshot, ..Seen::default() };
+            before = Some(self.restarted(id, view.log.start())?);
         }
         let seen = &self.servers[id.index()];
         let led = seen.leads && seen.term == view.term;
@@ -278,6 +281,7 @@ impl RaftInvariants {
         if seen.commit.get() as usize > seen.checked { self.take_commits(id) } else { Ok(()) }
     }
 
+    #[inline(never)]
     fn election_safety(&mut self, id: NodeId, term: Term) -> Result<(), Box<InvariantViolation>> {
         let now = self.seen(id);
         let first = *self.leaders.get_or_insert_with(term, || now);
@@ -292,88 +296,6 @@ impl RaftInvariants {
     /// Returns this server and the current time.
     fn seen(&self, node: NodeId) -> NodeEvent {
         NodeEvent::of(node, self.now)
-    }
-
-    /// Brings the chain of a server up to date, and compares each new entry with those seen at its
-    /// index. `before` is its chain before a crash, if it has just booted.
-    fn log_matching<O: Clone + Hash>(
-        &mut self,
-        id: NodeId,
-        view: &View<'_, O>,
-        before: Option<Vec<u64>>,
-    ) -> Result<(), Box<InvariantViolation>> {
-        let (truncations, cut) = view.log.truncations();
-        let now = self.seen(id);
-        let seen = &mut self.servers[id.index()];
-        let kept = match truncations - seen.truncations {
-            0 => seen.chain.len(),
-            1 => seen.chain.len().min(cut.get() as usize),
-            _ => 0, // Only the last cut is known.
-        };
-        let (mut from, mut old) = (kept, Vec::new());
-        if kept < seen.chain.len() {
-            old = seen.chain.split_off(kept);
-            seen.checked = seen.checked.min(kept);
-            seen.configurations.retain(|at| at.get() as usize <= kept);
-        }
-        if let Some(before) = before {
-            (from, old) = (0, before);
-        }
-        seen.truncations = truncations;
-        if seen.chain.len() < view.log.start().index.get() as usize {
-            let chain = self.prefix(id, view.log.start())?;
-            self.servers[id.index()].chain = chain;
-        }
-        let seen = &mut self.servers[id.index()];
-        let mut chain = seen.chain.last().copied().unwrap_or(0);
-        let mut configurations = Vec::new();
-        for entry in view.log.slice(LogIndex::ZERO.plus(seen.chain.len() + 1), usize::MAX) {
-            let mut digest = Digest::new();
-            digest.fold(chain);
-            entry.hash(&mut digest);
-            chain = digest.value();
-            seen.chain.push(chain);
-            let variant = Variant { term: entry.term, chain, by: now };
-            let known = match self.entries.get_mut(seen.chain.len() - 1) {
-                Some(variants) => variants.first_like(variant),
-                None => {
-                    self.entries.push(Variants { first: variant, others: Vec::new() });
-                    variant
-                }
-            };
-            if known.chain != chain {
-                let entry = EntryId { term: entry.term, index: LogIndex::ZERO.plus(seen.chain.len()) };
-                let story = format!(
-                    "the log of {id} has entry {entry} as another log had, and differs from it there or before"
-                );
-                return Err(InvariantViolation::new(LOG_MATCHING, story).against(known.by, "had that entry"));
-            }
-            if let Payload::Config(_) = entry.payload {
-                configurations.push(LogIndex::ZERO.plus(seen.chain.len()));
-            }
-        }
-        seen.configurations.extend(&configurations);
-        if !old.is_empty() {
-            self.copies_kept(id, from, &old)?;
-        }
-        configurations.into_iter().try_for_each(|index| members::check(id, index, view))
-    }
-
-    /// Returns the chain of the entries that a snapshot replaces. They need not be known to be
-    /// committed: the server that has found that out may have crashed before anybody looked. But
-    /// some log had them once, and by Log Matching the last of them determines all before it.
-    fn prefix(&self, id: NodeId, last: EntryId) -> Result<Vec<u64>, Box<InvariantViolation>> {
-        let Some(place) = last.index.get().checked_sub(1).map(|place| place as usize) else { return Ok(Vec::new()) };
-        let chain = self.entries.get(place).and_then(|variants| variants.chain_of(last.term));
-        let has = |seen: &&Seen| chain.is_some() && seen.chain.get(place) == chain.as_ref();
-        if let Some(seen) = self.servers.iter().find(has) {
-            return Ok(seen.chain[..=place].to_vec());
-        }
-        if self.committed.get(place).is_some_and(|committed| Some(committed.chain) == chain) {
-            return Ok(self.committed[..=place].iter().map(|committed| committed.chain).collect());
-        }
-        let story = format!("{id} has a snapshot up to entry {last}, which no log had");
-        Err(InvariantViolation::new(STATE_MACHINE_SAFETY, story))
     }
 }
 

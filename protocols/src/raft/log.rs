@@ -23,6 +23,10 @@ impl<O> Default for Log<O> {
 }
 
 impl<O> Log<O> {
+    pub(super) fn reserve(&mut self, entries: usize) {
+        self.entries.reserve(entries);
+    }
+
     /// Returns an empty log behind an entry that a snapshot replaces.
     pub fn behind(start: EntryId) -> Log<O> {
         Log { start, entries: Vec::new(), truncations: 0, cut: LogIndex::ZERO }

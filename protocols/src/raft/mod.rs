@@ -70,7 +70,7 @@
 
 use shaketable_sim::id::{NodeId, RequestId};
 use shaketable_sim::node::{
-    Cluster, Command, Ctx, LeaseReads, Milestone, Node, Observation, Op, Recovered, Role as NodeRole, VoterSet,
+    Cluster, Command, Ctx, Effect, LeaseReads, Milestone, Node, Observation, Op, Recovered, Role as NodeRole, VoterSet,
 };
 use shaketable_sim::sessions::Service;
 use shaketable_sim::spec::Spec;
@@ -147,6 +147,7 @@ pub struct Raft<S: Spec> {
 /// The role of a server, with the state that only this role needs: to change the role is to discard
 /// that state.
 #[derive(Clone, Debug)]
+#[repr(u8)] // An explicit tag is cheaper to match.
 enum Role<S: Spec> {
     Follower(Following),
     Candidate(Candidacy),
@@ -226,6 +227,7 @@ impl<S: Spec> Node for Raft<S> {
         server
     }
 
+    #[inline(always)]
     fn on_message(&mut self, from: NodeId, msg: MsgOf<S>, ctx: &mut Ctx<'_, Self>) {
         if let Role::Faulty(loss) = self.role {
             return self.on_message_when_lost(from, msg, loss, ctx);
@@ -384,8 +386,10 @@ impl<S: Spec> Raft<S> {
     /// Sends a message that reveals this server's term, vote or log, once all of those are durable.
     /// There is no need to know whether they already are: a sync with nothing to do returns at
     /// once.
+    #[inline(always)]
     fn send_after_sync(to: NodeId, msg: MsgOf<S>, ctx: &mut Ctx<'_, Self>) {
-        ctx.after_sync(|ctx| ctx.send(to, msg));
+        ctx.pass(Some(Effect::Sync { held: 1 }));
+        ctx.send(to, msg);
     }
 
     /// Applies the entries that are committed and not yet applied, and answers their clients.

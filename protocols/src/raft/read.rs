@@ -2,7 +2,7 @@
 //!
 //! A round of confirmation is a round of heartbeats.
 
-use shaketable_sim::id::RequestId;
+use shaketable_sim::id::{NodeId, RequestId};
 use shaketable_sim::node::Ctx;
 use shaketable_sim::spec::Spec;
 
@@ -31,7 +31,14 @@ impl<S: Spec> Raft<S> {
 
     /// Answers the reads that may be answered. If others wait for a later round, begins it as soon
     /// as the current one is confirmed.
+    #[inline(always)]
     pub(super) fn serve_reads(&mut self, ctx: &mut Ctx<'_, Self>) {
+        if matches!(&self.role, Role::Leader(leader) if !leader.reads.is_empty()) {
+            self.serve_pending_reads(ctx);
+        }
+    }
+
+    fn serve_pending_reads(&mut self, ctx: &mut Ctx<'_, Self>) {
         loop {
             let Role::Leader(leader) = &mut self.role else { return };
             if leader.reads.is_empty() {
@@ -60,11 +67,7 @@ impl<S: Spec> Leader<S> {
     /// Returns the last round that a quorum has confirmed.
     pub(super) fn confirmed_round(&self, members: &InForce) -> Round {
         // It is nearly always the current one or the one before, which are cheaper to check.
-        let confirmed = |round: &Round| members.is_quorum(|server| self.peers[server.index()].round >= *round);
-        let before = Round::new(self.round.get().saturating_sub(1));
-        [self.round, before]
-            .into_iter()
-            .find(confirmed)
-            .unwrap_or_else(|| self.reached(members, |peer| peer.round.get()).map_or(Round::ZERO, Round::new))
+        let round = |server: NodeId| self.peers[server.index()].round.get();
+        members.reached_near(self.round.get(), round).map_or(Round::ZERO, Round::new)
     }
 }

@@ -9,6 +9,7 @@ use super::types::{AppendEntries, Appended, Entries, EntryId, LogIndex, Msg, Out
 use super::{Following, Raft, Role};
 
 impl<S: Spec> Raft<S> {
+    #[inline(always)]
     pub(super) fn on_append_entries(&mut self, from: NodeId, append: AppendEntries<S::Op>, ctx: &mut Ctx<'_, Self>) {
         self.observe_term(append.term, ctx);
         let mut outcome = Outcome::Stale;
@@ -27,6 +28,7 @@ impl<S: Spec> Raft<S> {
 
     /// Notes that a server leads in the current term; a candidate gives way (§5.2). Returns false
     /// if this very server leads: two leaders of one term cannot be, so neither can be right.
+    #[inline(always)]
     pub(super) fn hear(&mut self, leader: NodeId, ctx: &mut Ctx<'_, Self>) -> bool {
         let following = Following { leader: Some(leader), heard: Some(ctx.now()) };
         match &mut self.role {
@@ -39,16 +41,19 @@ impl<S: Spec> Raft<S> {
     }
 
     /// Takes the entries that the leader of the current term sends, if they fit its own log.
+    #[inline(always)]
     fn take(&mut self, append: &AppendEntries<S::Op>, ctx: &mut Ctx<'_, Self>) -> Outcome {
         if append.prev.index < self.log.start().index {
-            return self.take_rest(append, ctx);
+            return self.take_rest(append.clone(), ctx);
         }
         let AppendEntries { prev, entries, .. } = append;
         let rules = self.config.rules;
         if !rules.log_matches(self.log.term_at(prev.index), *prev) {
             return Outcome::Conflict { prev: prev.index, hint: self.log.last_agreeable(*prev) };
         }
-        self.store(*prev, entries, ctx);
+        if !entries.is_empty() {
+            self.store(*prev, entries, ctx);
+        }
         let verified = prev.index.plus(entries.len());
         self.commit_to(rules.follower_commit(append.commit, verified), ctx);
         Outcome::Match(rules.acknowledged(verified, self.log.last_index()))
@@ -56,7 +61,9 @@ impl<S: Spec> Raft<S> {
 
     /// Takes the entries that its snapshot does not replace. The others are committed, so they are
     /// the same here.
-    fn take_rest(&mut self, append: &AppendEntries<S::Op>, ctx: &mut Ctx<'_, Self>) -> Outcome {
+    #[cold]
+    #[inline(never)]
+    fn take_rest(&mut self, append: AppendEntries<S::Op>, ctx: &mut Ctx<'_, Self>) -> Outcome {
         let start = self.log.start().index;
         let known = start.distance(append.prev.index);
         match append.entries.get(known - 1) {
@@ -64,13 +71,14 @@ impl<S: Spec> Raft<S> {
             Some(last) => {
                 let prev = EntryId { term: last.term, index: start };
                 let entries = Entries::from(&append.entries[known..]);
-                self.take(&AppendEntries { prev, entries, ..*append }, ctx)
+                self.take(&AppendEntries { prev, entries, ..append }, ctx)
             }
         }
     }
 
     /// Stores the entries from the first on that differs from its own (Figure 2, AppendEntries,
     /// steps 3 and 4).
+    #[inline(never)]
     fn store(&mut self, prev: EntryId, entries: &Entries<S::Op>, ctx: &mut Ctx<'_, Self>) {
         let rules = self.config.rules;
         let own = self.log.slice(prev.index.next(), entries.len());

@@ -63,9 +63,13 @@ impl<S: Spec> Raft<S> {
     /// that it replaces.
     pub(super) fn compact_if_due(&mut self, ctx: &mut Ctx<'_, Self>) {
         let index = self.machine.applied();
-        if index.distance(self.log.start().index) < self.config.snapshot_every {
-            return;
+        if index.distance(self.log.start().index) >= self.config.snapshot_every {
+            self.compact_to(index, ctx);
         }
+    }
+
+    #[inline(never)]
+    fn compact_to(&mut self, index: LogIndex, ctx: &mut Ctx<'_, Self>) {
         let Some(term) = self.log.term_at(index) else { return };
         let last = EntryId { term, index };
         self.snapshot = Some(Snapshot { last, pieces: self.machine.pieces(self.config.rules) });
@@ -76,6 +80,7 @@ impl<S: Spec> Raft<S> {
     }
 
     /// Handles InstallSnapshot (Figure 13).
+    #[inline(never)]
     pub(super) fn on_install_snapshot(
         &mut self,
         from: NodeId,
@@ -143,6 +148,7 @@ impl<S: Spec> Raft<S> {
 
     /// Sends a follower the next chunk of a snapshot: the log no longer has the entries that it
     /// lacks.
+    #[inline(never)]
     pub(super) fn send_chunk(&mut self, to: NodeId, ctx: &mut Ctx<'_, Self>) {
         let Role::Leader(leader) = &mut self.role else { return };
         let snapshot = self.snapshot.as_ref().expect("a log that does not begin at 1 begins behind a snapshot");

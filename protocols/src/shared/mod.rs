@@ -17,6 +17,7 @@
 pub(crate) mod coordination;
 pub(crate) mod lease;
 pub(crate) mod locking;
+pub(crate) mod nested_map;
 pub(crate) mod node_set;
 pub(crate) mod number;
 pub(crate) mod params;

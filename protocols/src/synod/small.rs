@@ -32,6 +32,7 @@ pub struct Small {
 ///
 /// # Panics
 /// If the bug belongs to another protocol, or there are more proposers than nodes.
+#[inline] // Compiled only in crates that call it.
 pub fn explore_small(small: &Small, bug: Option<&'static Bug>) -> Explored {
     assert!(small.proposers <= small.nodes, "each proposer is a node");
     let config = Config::new((Span::millis(1), Span::millis(2)), Learners::Proposer);

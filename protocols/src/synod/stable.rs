@@ -36,7 +36,7 @@ pub(super) struct Kept<O> {
 /// # Errors
 /// Fails if promises are lost; the text says how this was detected.
 pub(super) fn recover<O: Clone>(disk: Recovered<Record<O>>, rules: &dyn Rules) -> Result<Kept<O>, &'static str> {
-    let mut records = Vec::new();
+    let mut records = Vec::with_capacity(disk.records.len());
     let torn = journal::replay(disk, &LOST, journal::is_last, |record| {
         records.push(record);
         Ok(())

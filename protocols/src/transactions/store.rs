@@ -165,7 +165,7 @@ impl Spec for Store {
         Key::at(0)
     }
 
-    fn apply(state: &mut State, Op { step, rules: ByRules(rules) }: &Op) -> Ret {
+    fn apply(state: &mut State, op @ Op { step, rules: ByRules(rules) }: &Op) -> Ret {
         match step {
             Step::Prepare { id, home, steps } => state.prepare(*id, *home, steps, *rules),
             Step::Decide { id, decision, groups } => state.decide(*id, decision, groups, *rules),
@@ -174,11 +174,13 @@ impl Spec for Store {
                 state.verdicts.get_mut(&id.op).into_iter().for_each(|verdict| verdict.groups.clear());
                 Ret::Done
             }
-            Step::Read { waiting, steps } => match state.in_the_way(*waiting, steps, *rules) {
-                Some(holder) => holder,
-                None => Ret::Locked(locking::read(&state.lists, steps)),
-            },
+            Step::Read { .. } => Self::apply_read(state, op),
         }
+    }
+
+    fn apply_read(state: &State, op: &Op) -> Ret {
+        let Step::Read { waiting, steps } = &op.step else { return Self::apply(&mut state.clone(), op) };
+        state.in_the_way(*waiting, steps, op.rules.0).unwrap_or_else(|| Ret::Locked(locking::read(&state.lists, steps)))
     }
 
     fn is_read(op: &Op) -> bool {

@@ -1,12 +1,14 @@
 //! The fate of every version at every node that ever had it in force. With it, the report of a lost
 //! version can say where it went.
 
-use std::collections::{BTreeMap, BTreeSet};
+use crate::shared::nested_map::NestedMap;
+use std::collections::BTreeSet;
 use std::mem;
 
 use shaketable_sim::check::invariant::InvariantViolation;
 use shaketable_sim::id::{Key, NodeId, OpId};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::sort::CompactSort;
+use shaketable_sim::sorted::{Map, Set};
 use shaketable_sim::time::{Instant, Span};
 
 use super::super::versions::{Dot, Past};
@@ -36,13 +38,13 @@ enum Fate {
 /// The versions of all nodes, and their fates.
 #[derive(Clone, Debug)]
 pub(super) struct Fates {
-    holders: BTreeMap<(Key, Dot), Map<NodeId, Fate>>,
+    holders: NestedMap<Key, Dot, Map<NodeId, Fate>>,
     /// By node: the versions that it has in force.
     in_force: Vec<Map<Key, Vec<Dot>>>,
     /// By node: the versions that it had in force when it crashed, until it has started again.
     before_crash: Vec<Map<Key, Vec<Dot>>>,
     /// The write that made each version.
-    writes: BTreeMap<(Key, Dot), OpId>,
+    writes: NestedMap<Key, Dot, OpId>,
     /// By key: the nodes that have collected a tombstone, with the times.
     collected: Map<Key, Vec<(NodeId, Instant)>>,
     /// The tombstones that were collected.
@@ -53,10 +55,10 @@ pub(super) struct Fates {
 impl Fates {
     pub(super) fn new(nodes: usize) -> Fates {
         Fates {
-            holders: BTreeMap::new(),
+            holders: NestedMap::default(),
             in_force: vec![Map::new(); nodes],
             before_crash: vec![Map::new(); nodes],
-            writes: BTreeMap::new(),
+            writes: NestedMap::default(),
             collected: Map::new(),
             tombstones: BTreeSet::new(),
             now: Instant::ZERO,
@@ -71,10 +73,7 @@ impl Fates {
     /// Notes that a node now has exactly these versions of a key in force. Returns those that it
     /// did not have before.
     pub(super) fn holds(&mut self, node: NodeId, key: Key, dots: Vec<Dot>) -> Vec<Dot> {
-        let before = self.in_force[node.index()].insert(key, dots.clone()).unwrap_or_default();
-        if before == dots {
-            return Vec::new();
-        }
+        let before = mem::take(self.in_force[node.index()].get_or_default(key));
         let fresh: Vec<Dot> = dots.iter().filter(|dot| !before.contains(dot)).copied().collect();
         for &dot in before.iter().filter(|dot| !dots.contains(dot)) {
             self.settle(node, key, dot, Fate::Dropped(self.now, fresh.clone()));
@@ -82,6 +81,7 @@ impl Fates {
         for &dot in &fresh {
             self.settle(node, key, dot, Fate::Kept(self.now));
         }
+        self.in_force[node.index()].insert(key, dots);
         fresh
     }
 
@@ -165,12 +165,12 @@ impl Fates {
     }
 
     fn settle(&mut self, node: NodeId, key: Key, dot: Dot, fate: Fate) {
-        self.holders.entry((key, dot)).or_default().insert(node, fate);
+        self.holders.get_or_insert_with((key, dot), Map::new).insert(node, fate);
     }
 
     /// Returns the nodes that had one of these versions when their disk was lost, or when they went
     /// away for good. `up` returns whether a node is up and can be trusted.
-    pub(super) fn lost_with(&self, key: Key, dots: &BTreeSet<Dot>, up: impl Fn(NodeId) -> bool) -> BTreeSet<NodeId> {
+    pub(super) fn lost_with(&self, key: Key, dots: &Set<Dot>, up: impl Fn(NodeId) -> bool) -> BTreeSet<NodeId> {
         let taken = |(node, fate): &(NodeId, &Fate)| match fate {
             Fate::DiskLost(_) => true,
             Fate::Kept(_) | Fate::Crashed(_) | Fate::Forgotten { torn: true, .. } => !up(*node),
@@ -181,7 +181,7 @@ impl Fates {
 
     /// Returns whether a node that can be trusted has dropped one of these versions without having
     /// another of them in its place, or having handed it over.
-    pub(super) fn dropped(&self, key: Key, dots: &BTreeSet<Dot>, up: impl Fn(NodeId) -> bool) -> bool {
+    pub(super) fn dropped(&self, key: Key, dots: &Set<Dot>, up: impl Fn(NodeId) -> bool) -> bool {
         self.fates(key, dots).any(|(node, fate)| match fate {
             Fate::Dropped(_, others) => up(node) && !others.iter().any(|other| dots.contains(other)),
             _ => false,
@@ -190,11 +190,11 @@ impl Fates {
 
     /// Returns whether any node has ever had a version in force.
     pub(super) fn was_held(&self, key: Key, dot: Dot) -> bool {
-        self.holders.contains_key(&(key, dot))
+        self.holders.get(&(key, dot)).is_some()
     }
 
     /// Returns the fates of these versions at all nodes that have had them.
-    fn fates(&self, key: Key, dots: &BTreeSet<Dot>) -> impl Iterator<Item = (NodeId, &Fate)> {
+    fn fates(&self, key: Key, dots: &Set<Dot>) -> impl Iterator<Item = (NodeId, &Fate)> {
         let holders = dots.iter().filter_map(move |&dot| self.holders.get(&(key, dot)));
         holders.flat_map(|holders| holders.iter().map(|(&node, fate)| (node, fate)))
     }
@@ -231,7 +231,7 @@ impl Fates {
 
     /// Returns when the last node lost the last of these versions. Returns `None` if a node may
     /// still have one, for example on a disk that cannot be read, or if none ever had any.
-    pub(super) fn lost(&self, key: Key, dots: &BTreeSet<Dot>, up: impl Fn(NodeId) -> bool) -> Option<Instant> {
+    pub(super) fn lost(&self, key: Key, dots: &Set<Dot>, up: impl Fn(NodeId) -> bool) -> Option<Instant> {
         let times = self.fates(key, dots).map(|(node, fate)| match fate {
             Fate::Kept(_) => None,
             Fate::Crashed(_) | Fate::Forgotten { torn: true, .. } if !up(node) => None,
@@ -249,7 +249,7 @@ impl Fates {
             _ => &[],
         });
         let mut writes: Vec<OpId> = others.filter_map(|other| self.writes.get(&(key, *other))).copied().collect();
-        writes.sort_unstable();
+        writes.compact_sort();
         writes.dedup();
         writes
     }

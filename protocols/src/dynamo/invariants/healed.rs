@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use shaketable_sim::check::invariant::InvariantViolation;
 use shaketable_sim::id::{Key, NodeId};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::sorted::{Map, Set};
 use shaketable_sim::spec::Spec;
 
 use super::super::Dynamo;
@@ -93,7 +93,7 @@ impl<'a, S: Spec> Cluster<'a, S> {
         &self,
         key: Key,
         dot: Dot,
-        heirs: &BTreeSet<Dot>,
+        heirs: &Set<Dot>,
         fates: &Fates,
     ) -> Result<(), Box<InvariantViolation>> {
         let up = |node| self.up(node);
@@ -195,7 +195,7 @@ impl<'a, S: Spec> Cluster<'a, S> {
             Some((node, object.versions().iter().map(|version| version.dot).collect::<Vec<_>>()))
         };
         let holders: Vec<(NodeId, Vec<Dot>)> = owners.iter().filter_map(dots).collect();
-        let views: BTreeSet<&Vec<Dot>> = holders.iter().map(|(_, dots)| dots).collect();
+        let views: Set<&Vec<Dot>> = holders.iter().map(|(_, dots)| dots).collect();
         if views.len() > 1 && views.iter().copied().flatten().all(|&dot| settled(dot)) {
             let told = |(node, dots): &(NodeId, Vec<Dot>)| {
                 let dots: Vec<String> = dots.iter().map(|dot| fates.named(key, *dot)).collect();
@@ -206,8 +206,8 @@ impl<'a, S: Spec> Cluster<'a, S> {
             let other = holders.iter().find(|(_, others)| others != dots).expect("there are several views");
             let compared = self.comparison(*first, other.0, key, owners);
             let story = format!("the owners of {key} have different versions in force: {}{compared}", told.join(", "));
-            let all: BTreeSet<Dot> = views.into_iter().flatten().copied().collect();
-            return Err(fates.about(InvariantViolation::new(CONVERGENCE, story), key, all));
+            let all: Set<Dot> = views.iter().copied().flatten().copied().collect();
+            return Err(fates.about(InvariantViolation::new(CONVERGENCE, story), key, all.iter().copied()));
         }
         Ok(())
     }

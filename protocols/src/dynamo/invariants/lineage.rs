@@ -1,17 +1,19 @@
 //! Which versions replace which. A version replaces those in force that its coordinator had read
 //! for it, and through them all that those had replaced.
 
-use std::collections::{BTreeMap, BTreeSet};
+use crate::shared::nested_map::NestedMap;
+use std::collections::BTreeSet;
 use std::ops::Bound;
 
 use shaketable_sim::id::Key;
+use shaketable_sim::sorted::Set;
 
 use super::super::versions::Dot;
 
 /// Every version, with those that it replaces.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Lineage {
-    read: BTreeMap<(Key, Dot), Vec<Dot>>,
+    read: NestedMap<Key, Dot, Vec<Dot>>,
 }
 
 impl Lineage {
@@ -42,8 +44,8 @@ impl Lineage {
     }
 
     /// Returns a version and all that have replaced it, whatever became of them.
-    pub(super) fn heirs(&self, key: Key, dot: Dot) -> BTreeSet<Dot> {
-        let mut heirs = BTreeSet::from([dot]);
+    pub(super) fn heirs(&self, key: Key, dot: Dot) -> Set<Dot> {
+        let mut heirs = Set::from_iter([dot]);
         // One pass is enough, because a version is later than all that it has read.
         for (later, read) in self.later(key, dot) {
             if read.iter().any(|read| heirs.contains(read)) {
@@ -55,7 +57,7 @@ impl Lineage {
 
     /// Returns the later versions of a key, in their order, with those that each has replaced.
     pub(super) fn later(&self, key: Key, dot: Dot) -> impl Iterator<Item = (Dot, &[Dot])> {
-        let later = self.read.range((Bound::Excluded((key, dot)), Bound::Unbounded));
-        later.take_while(move |((other, _), _)| *other == key).map(|(&(_, later), read)| (later, &read[..]))
+        let later = self.read.group(key).map(|versions| versions.range((Bound::Excluded(dot), Bound::Unbounded)));
+        later.into_iter().flatten().map(|(&later, read)| (later, &read[..]))
     }
 }

@@ -9,13 +9,11 @@
 //! - A node that has dropped slots knows them to be decided, and has those decisions in its
 //!   snapshot.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use shaketable_sim::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property};
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::history::History;
-use shaketable_sim::id::{NodeId, OpId};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::id::NodeId;
+use shaketable_sim::sorted::{Map, Set};
 use shaketable_sim::spec::Spec;
 
 use super::configuration::{Configuration, EffectiveConfiguration};
@@ -24,6 +22,7 @@ use super::ledger::SlotLog;
 use super::proposer::Candidacy;
 use super::types::{Ballot, Slot, Value};
 use super::{Paxos, Role};
+use crate::shared::nested_map::NestedMap;
 use crate::shared::node_set::NodeSet;
 
 mod ballots;
@@ -129,7 +128,7 @@ struct Seen {
     counted: Option<(Ballot, NodeSet)>,
     /// The ballots of its own with which it crashed. After a crash between two effects of one
     /// handler, proposals may be in flight that nobody saw it make.
-    crashed_with: BTreeSet<Ballot>,
+    crashed_with: Set<Ballot>,
 }
 
 impl Seen {
@@ -213,7 +212,7 @@ impl<S: Spec> Invariants<Paxos<S>> for Safety {
             led: None,
             prepares: None,
             counted: None,
-            crashed_with: BTreeSet::new(),
+            crashed_with: Set::new(),
         };
         let (nodes, now) = (vec![unseen; nodes], Now::default());
         Safety { nodes, slots: Vec::new(), snapshots: Map::new(), prepared: Map::new(), now, electors: None }
@@ -256,11 +255,14 @@ impl<S: Spec> Invariants<Paxos<S>> for Safety {
     }
 
     fn after_heal(&mut self, nodes: &[Option<&Paxos<S>>], history: &History<S>) -> Result<(), Box<InvariantViolation>> {
-        let asked: BTreeMap<OpId, &S::Op> = history.iter().map(|operation| (operation.id, &operation.op)).collect();
+        let mut asked = NestedMap::default();
+        for operation in history {
+            asked.insert((operation.id.client, operation.id.seq), &operation.op);
+        }
         for node in nodes.iter().flatten() {
             for value in node.ledger.chosen_from(node.ledger.start().next(), usize::MAX) {
                 if let Value::Command { id, op } = value
-                    && asked.get(&id) != Some(&&op)
+                    && asked.get(&(id.client, id.seq)) != Some(&&op)
                 {
                     let story = format!("{} takes `{op}` of {id} for decided, which nobody has asked for", node.me);
                     return Err(InvariantViolation::new(VALIDITY, story));

@@ -14,6 +14,7 @@
 use std::fmt::Debug;
 
 use shaketable_sim::id::NodeId;
+use shaketable_sim::sort::CompactSort;
 
 pub mod bounded;
 pub mod jump;
@@ -76,7 +77,7 @@ pub trait Placement: Debug {
 /// name a node more than once.
 fn spread(members: &[Member], order: impl Iterator<Item = usize>, count: usize) -> Vec<NodeId> {
     let mut all: Vec<Rack> = members.iter().map(|member| member.rack).collect();
-    all.sort_unstable();
+    all.compact_sort();
     all.dedup();
     let (mut racks, mut taken, mut others) = (Vec::new(), Vec::new(), Vec::new());
     for member in order.map(|place| members[place]) {

@@ -6,6 +6,7 @@
 //! spread over many others (DeCandia et al., "Dynamo", 2007, §4.2).
 
 use shaketable_sim::id::NodeId;
+use shaketable_sim::sort::CompactSort;
 
 use super::{Member, Placement, Point, hash, spread};
 
@@ -29,7 +30,7 @@ impl Ring {
         let mut tokens: Vec<(u64, usize)> = members.iter().enumerate().flat_map(token).collect();
         // Equal tokens are ordered by their nodes, so the ring does not depend on the order of
         // `members`.
-        tokens.sort_unstable_by_key(|&(token, place)| (token, members[place].node));
+        tokens.compact_sort_by_key(|&(token, place)| (token, members[place].node));
         Ring { members: members.to_vec(), tokens }
     }
 

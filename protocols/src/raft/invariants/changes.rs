@@ -28,6 +28,7 @@ impl Glance {
 
 impl RaftInvariants {
     /// Checks what a server has changed in its last event.
+    #[inline(always)]
     pub(super) fn check_changes<S: Spec>(
         &mut self,
         id: NodeId,
@@ -79,6 +80,7 @@ impl RaftInvariants {
         self.votes.kept(&view, now)
     }
 
+    #[inline(never)]
     fn check_log<S: Spec>(
         &mut self,
         id: NodeId,

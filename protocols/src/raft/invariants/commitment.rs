@@ -6,7 +6,8 @@ use shaketable_sim::id::NodeId;
 
 use super::{Committed, KNEW, LEADER_COMPLETENESS, RaftInvariants, STATE_MACHINE_SAFETY, View};
 use crate::raft::configuration::Configuration;
-use crate::raft::types::{EntryId, LogIndex, Payload};
+use crate::raft::progress::Progress;
+use crate::raft::types::{EntryId, LogIndex, Payload, Term};
 
 impl RaftInvariants {
     /// Checks the commit index that a leader has advanced, unless another server knew the entries
@@ -24,17 +25,29 @@ impl RaftInvariants {
             return Ok(());
         }
         let entry = EntryId { term: view.log.term_at(view.commit).unwrap_or_default(), index: view.commit };
-        let takes = || format!("{id}, leader of term {}, takes entry {entry} for committed", view.term);
-        if entry.term != view.term {
+        let configuration = in_force(view, &self.servers[id.index()].configurations, LogIndex::new(known as u64));
+        self.quorum_has(id, view.term, entry, view.peers, configuration)
+    }
+
+    #[inline(never)]
+    fn quorum_has(
+        &self,
+        id: NodeId,
+        term: Term,
+        entry: EntryId,
+        peers: &[Progress],
+        configuration: &Configuration,
+    ) -> Result<(), Box<InvariantViolation>> {
+        let commit = entry.index.get() as usize;
+        let takes = || format!("{id}, leader of term {term}, takes entry {entry} for committed");
+        if entry.term != term {
             let story = format!("{}: it is of another term, so a later leader may still overwrite it", takes());
             return Err(InvariantViolation::new(LEADER_COMPLETENESS, story));
         }
         let has = |server: &&NodeId| {
-            view.peers[server.index()].matched >= view.commit
+            peers[server.index()].matched >= entry.index
                 && (self.copies[server.index()].counted >= commit || self.lacks_disk(**server))
         };
-        let places = &self.servers[id.index()].configurations;
-        let configuration = in_force(view, places, LogIndex::new(known as u64));
         match configuration.voter_sets().find(|voters| voters.iter().filter(has).count() <= voters.len() / 2) {
             None => Ok(()),
             Some(voters) => {
@@ -89,7 +102,10 @@ impl RaftInvariants {
         let seen = &self.servers[id.index()];
         let (from, term) = (seen.checked, seen.term);
         let to = seen.chain.len().min(seen.commit.get() as usize);
-        for place in from..to {
+        let known =
+            seen.chain.get(from..to).unwrap_or_default().iter().zip(self.committed.get(from..).unwrap_or_default());
+        let matching = known.take_while(|(chain, committed)| **chain == committed.chain).count();
+        for place in from + matching..to {
             let chain = self.servers[id.index()].chain[place];
             match self.committed.get(place) {
                 Some(committed) if committed.chain == chain => {}

@@ -34,8 +34,12 @@ impl RaftInvariants {
         term: Term,
         peers: &[Progress],
     ) -> Result<(), Box<InvariantViolation>> {
-        for (place, peer) in peers.iter().enumerate() {
-            if peer.matched.get() as usize > self.copies[place].counted {
+        let is_new = |peer: &Progress, copies: &Copies| peer.matched.get() as usize > copies.counted;
+        let Some(first) = peers.iter().zip(&self.copies).position(|(peer, copies)| is_new(peer, copies)) else {
+            return Ok(());
+        };
+        for (place, peer) in (first..).zip(&peers[first..]) {
+            if is_new(peer, &self.copies[place]) {
                 self.count_copy(id, term, NodeId::at(place), peer.matched.get() as usize)?;
             }
         }

@@ -19,6 +19,8 @@ pub const CONFIGURATION_CHANGE: &str = "configuration-change";
 
 /// Checks the configuration at `index` in the log of a server, where it was not seen before. If the
 /// entry is of the term in which the server leads, the server has just appended it.
+#[cold]
+#[inline(never)]
 pub(super) fn check<O: Clone>(id: NodeId, index: LogIndex, view: &View<'_, O>) -> Result<(), Box<InvariantViolation>> {
     let Some(Payload::Config(configuration)) = view.log.get(index).map(|entry| &entry.payload) else { return Ok(()) };
     let (place, before) = before(index, view.log).unwrap_or((LogIndex::ZERO, view.base));

@@ -1,13 +1,12 @@
 //! The record of one decree. Each check of a node extends it, or finds one of the properties
 //! violated.
 
-use std::collections::BTreeSet;
 use std::hash::Hash;
 
 use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent, Now};
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::id::NodeId;
-use shaketable_sim::sorted::Map;
+use shaketable_sim::sorted::{Map, Set};
 
 use super::super::proposer::Attempt;
 use super::super::types::{Ballot, Vote};
@@ -17,14 +16,14 @@ use super::*;
 #[derive(Clone, Debug)]
 pub(super) struct Instance {
     /// The values that clients have proposed.
-    pub(super) asked: BTreeSet<u64>,
+    pub(super) asked: Set<u64>,
     /// The value proposed with each ballot, and the first sight of a node proposing it.
     issued: Map<Ballot, (u64, NodeEvent)>,
     /// By ballot: the last node that began to prepare it.
     prepared: Map<Ballot, NodeEvent>,
     /// Ballots whose proposers crashed in phase 1. The handler in which they crashed may have sent
     /// a proposal that the monitor did not see.
-    unseen: BTreeSet<Ballot>,
+    unseen: Set<Ballot>,
     /// The value that each learner considers chosen, and the first sight of that.
     decided: Map<NodeId, (u64, NodeEvent)>,
     pub(super) nodes: Vec<Seen>,
@@ -73,10 +72,10 @@ impl Instance {
     /// Returns the record of a decree of which nothing was seen yet.
     pub(super) fn unseen(nodes: usize) -> Instance {
         Instance {
-            asked: BTreeSet::new(),
+            asked: Set::new(),
             issued: Map::new(),
             prepared: Map::new(),
-            unseen: BTreeSet::new(),
+            unseen: Set::new(),
             decided: Map::new(),
             nodes: vec![Seen::default(); nodes],
             now: Now::default(),

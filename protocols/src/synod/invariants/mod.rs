@@ -5,14 +5,14 @@
 //! crash before its sync is no violation, since no other node was told of it. What must survive is
 //! what others rely on: promises that a proposer has counted, votes that a learner has heard of.
 
-use std::collections::{BTreeMap, BTreeSet};
+use crate::shared::nested_map::NestedMap;
+use std::collections::BTreeMap;
 use std::hash::Hash;
 
 use shaketable_sim::check::invariant::{InvariantViolation, Invariants, Now, Property};
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::history::History;
 use shaketable_sim::id::{Key, NodeId};
-use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Spec;
 
 use super::learner::Heard;
@@ -84,7 +84,8 @@ pub static PROPERTIES: &[Property] = &[
 pub struct Safety {
     /// By node: whether it has booted and not been checked since.
     booting: Vec<bool>,
-    decrees: Map<Key, Instance>,
+    /// Indexed by key.
+    decrees: Vec<Option<Box<Instance>>>,
     now: Now,
 }
 
@@ -115,7 +116,7 @@ impl<S: Spec> Invariants<Synod<S>> for Safety {
     const PROPERTIES: &'static [Property] = PROPERTIES;
 
     fn new(nodes: usize) -> Self {
-        Safety { booting: vec![true; nodes], decrees: Map::new(), now: Now::default() }
+        Safety { booting: vec![true; nodes], decrees: Vec::new(), now: Now::default() }
     }
 
     fn at(&mut self, now: Now) {
@@ -129,8 +130,14 @@ impl<S: Spec> Invariants<Synod<S>> for Safety {
         match node.touched {
             Touched::One(key) => self.look_at(id, key, node)?,
             Touched::All => {
-                let keys: BTreeSet<Key> = self.decrees.keys().chain(node.decrees.keys()).copied().collect();
-                keys.into_iter().try_for_each(|key| self.look_at(id, key, node))?;
+                let end = node.decrees.last_key_value().map_or(0, |(key, _)| key.index() + 1).max(self.decrees.len());
+                let (mut decrees, unknown) = (node.decrees.iter().peekable(), Decree::default());
+                for key in (0..end).map(Key::at) {
+                    let decree = decrees.next_if(|(next, _)| **next == key).map(|(_, decree)| decree);
+                    if decree.is_some() || self.decrees.get(key.index()).is_some_and(Option::is_some) {
+                        self.look(id, key, &View::of(decree.unwrap_or(&unknown)))?;
+                    }
+                }
             }
         }
         self.booting[id.index()] = false;
@@ -138,10 +145,15 @@ impl<S: Spec> Invariants<Synod<S>> for Safety {
     }
 
     fn after_heal(&mut self, nodes: &[Option<&Synod<S>>], history: &History<S>) -> Result<(), Box<InvariantViolation>> {
-        let asked: BTreeSet<u64> = history.iter().map(|operation| digest_of(&operation.op)).collect();
+        let mut asked = NestedMap::default();
+        for operation in history {
+            asked.insert((S::key(&operation.op), digest_of(&operation.op)), ());
+        }
         for node in nodes.iter().flatten() {
             let decided = node.decrees.values().filter_map(|decree| decree.learner.decided());
-            if let Some(stray) = decided.into_iter().find(|decided| !asked.contains(&digest_of(decided))) {
+            if let Some(stray) =
+                decided.into_iter().find(|decided| asked.get(&(S::key(decided), digest_of(decided))).is_none())
+            {
                 let story = format!("{} takes `{stray}` for chosen, which no client has asked for", node.me);
                 return Err(InvariantViolation::new(VALIDITY, story));
             }
@@ -157,13 +169,14 @@ impl<S: Spec> Invariants<Synod<S>> for Safety {
 impl Safety {
     fn crashed(&mut self, id: NodeId) {
         self.booting[id.index()] = true;
-        for instance in self.decrees.values_mut() {
+        for instance in self.decrees.iter_mut().flatten() {
             instance.crashed(id);
         }
     }
 
     fn look_at<S: Spec>(&mut self, id: NodeId, key: Key, node: &Synod<S>) -> Result<(), Box<InvariantViolation>> {
-        match node.decrees.get(&key) {
+        let newest = node.decrees.last_key_value().filter(|(last, _)| **last == key).map(|(_, decree)| decree);
+        match newest.or_else(|| node.decrees.get(&key)) {
             Some(decree) => self.look(id, key, &View::of(decree)),
             None => self.look(id, key, &View::of(&Decree::<S::Op>::default())),
         }
@@ -176,7 +189,10 @@ impl Safety {
         view: &View<'_, O>,
     ) -> Result<(), Box<InvariantViolation>> {
         let (nodes, booting) = (self.booting.len(), self.booting[id.index()]);
-        let instance = self.decrees.get_or_insert_with(key, || Instance::unseen(nodes));
+        if key.index() >= self.decrees.len() {
+            self.decrees.resize_with(key.index() + 1, || None);
+        }
+        let instance = self.decrees[key.index()].get_or_insert_with(|| Box::new(Instance::unseen(nodes)));
         instance.now = self.now;
         instance.asked.extend(view.asked.iter().map(digest_of));
         let looked = instance
