@@ -24,7 +24,7 @@ protocol! {
     misfits: agents(args, plan).misfits(plan, args.span("timeout").times(2)),
     kinds: [
         kind_by("server", "the voting servers", |args| args.count("servers") as usize, Duty::CatchUp),
-        kind_by("observer", "the non-voting servers", |args| args.count("observers") as usize, Duty::Custom),
+        kind_by("observer", "the non-voting servers", |args| args.count("observers") as usize, Duty::Nothing),
         kind("agent", "the application nodes, which hold the sessions", 1.., Duty::Custom),
     ],
 }

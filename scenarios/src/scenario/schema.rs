@@ -240,7 +240,7 @@ fn targets(letters: &str, means: fn(&str) -> bool) -> Json {
 }
 
 fn target_pattern(letters: &str, words: &[&str]) -> String {
-    let plain = format!("({}|[{letters}][0-9]+)", words.join("|"));
+    let plain = format!("({}|[{letters}][0-9]+)", words.join("|").replace('(', r"\(").replace(')', r"\)"));
     format!(r"^\s*({plain}|not\(\s*{plain}\s*(,\s*{plain}\s*)*\))\s*$")
 }
 

@@ -68,7 +68,7 @@ pub(super) const MAX_DOWN: Param = Param {
     shape: Shape::Choice(&[
         (
             "minority",
-            "inject the fault only while fewer than half of the nodes, its targets included, are down, paused, wiped or damaged",
+            "inject the fault only while fewer than half of the nodes, its targets included, are down, paused, wiped or damaged; node kinds are counted separately",
         ),
         ("any", "inject the fault in any case: more than a protocol promises to tolerate"),
     ]),

@@ -260,7 +260,7 @@ impl<N: Node<Service: Service>> Protocol<N> {
 
     /// Adds a kind of nodes: the first nodes of the cluster, or those after the kinds that were
     /// added before. `count` is the number of nodes that it may have; one kind gets all that are
-    /// left. Faults can use its name as a target.
+    /// left. Faults can target all of them by the name, or some as in `random(NAME)`.
     ///
     /// ```no_run
     /// # use shaketable_sim::{node::Node, protocol::{Duty, Protocol, Service}};

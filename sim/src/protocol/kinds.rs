@@ -1,6 +1,7 @@
 //! Node kinds: consecutive ranges of nodes with the same job, such as servers and agents.
 
 use super::Misfits;
+use crate::faults::target::Target;
 use crate::id::NodeId;
 use crate::param::{Args, ParamError};
 
@@ -41,6 +42,16 @@ pub(crate) struct NodeGroup {
     pub(crate) name: &'static str,
     pub(crate) duty: Duty,
     pub(crate) members: Vec<NodeId>,
+}
+
+/// The targets that can be restricted to a kind, as in `random(agent)`.
+pub(super) const SELECTORS: [&str; 4] = ["random", "minority", "majority", "some"];
+
+/// Splits `random(agent)` into its target and the name of its kind.
+pub(crate) fn parse_selector(word: &str) -> Option<(Target, &str)> {
+    let (selector, kind) =
+        word.strip_suffix(')')?.split_once('(').filter(|(selector, _)| SELECTORS.contains(selector))?;
+    Some((selector.parse().ok()?, kind))
 }
 
 impl Kind {

@@ -78,6 +78,8 @@ pub struct ProtocolType {
     pub targets: Vec<(&'static str, &'static str)>,
     #[doc(hidden)]
     pub workloads: Vec<WorkloadType>,
+    /// The targets that select among a node kind, such as `random(agent)`.
+    selectors: Vec<String>,
     fault_model: Box<Tolerates>,
     check: Box<Misfits>,
     /// `None` only inside the builder.
@@ -107,6 +109,7 @@ impl ProtocolType {
             milestones: &[],
             bugs: Vec::new(),
             targets: Vec::new(),
+            selectors: Vec::new(),
             workloads: Vec::new(),
             fault_model: Box::new(|_, _| FaultModel::default()),
             check: Box::new(|_, _| Vec::new()),
@@ -231,8 +234,8 @@ impl ProtocolType {
 
     /// Returns the names that the protocol gives its nodes, for targets of faults.
     #[doc(hidden)]
-    pub fn target_names(&self) -> impl Iterator<Item = &'static str> {
-        self.targets.iter().map(|(name, _)| *name)
+    pub fn target_names(&self) -> impl Iterator<Item = &str> {
+        self.targets.iter().map(|(name, _)| *name).chain(self.selectors.iter().map(String::as_str))
     }
 
     /// Returns the faults that the protocol tolerates with these parameters.

@@ -51,6 +51,9 @@ impl<S: Service> Recipe<S> {
     #[inline(never)]
     pub(super) fn install(self, mut protocol: ProtocolType) -> ProtocolType {
         protocol.properties.extend(self.hooks.properties());
+        for kind in &self.kinds {
+            protocol.selectors.extend(kinds::SELECTORS.iter().map(|selector| format!("{selector}({})", kind.name)));
+        }
         protocol.check = kinds::with_size_check(self.kinds.clone(), protocol.check);
         protocol.runner = Some(Box::new(self));
         protocol

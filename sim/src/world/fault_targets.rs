@@ -1,36 +1,106 @@
-//! Resolves the targets of faults that depend on the protocol, and enforces `max-down`.
-
-use std::borrow::Cow;
+//! Resolves the targets of faults that depend on the protocol, and applies `max-down` to clusters
+//! with node kinds.
 
 use super::Core;
 use super::machine::Machine;
-use crate::faults::PlannedFault;
-use crate::faults::target::{NodeView, Target};
+use crate::faults::target::{ClusterView, NodeView, Subject, Target};
+use crate::faults::{PlannedFault, nodes, settle_node};
 use crate::id::{Endpoint, NodeId};
 use crate::param::{Args, Shape, Value};
+use crate::protocol::Duty;
+use crate::protocol::kinds::parse_selector;
+use crate::rng::Stream;
+use crate::run::Obstacle;
 
 impl Core<'_> {
-    /// Returns the parameters of a fault, with the names that the protocol gives its nodes replaced
-    /// by those nodes.
-    pub(super) fn settle_names<'f>(&self, fault: &'f PlannedFault) -> Cow<'f, Args> {
-        let mut args = Cow::Borrowed(&fault.args);
-        for param in fault.kind.params.iter().filter(|param| matches!(param.shape, Shape::Target | Shape::Nodes)) {
-            let texts = match fault.args.get(param.name) {
-                Some(Value::Text(text)) => std::slice::from_ref(text),
-                Some(Value::Names(texts)) => texts,
+    /// Returns the parameters of a fault with nothing left to chance, or why it cannot be injected.
+    pub(super) fn resolve(
+        &self,
+        fault: &PlannedFault,
+        view: &ClusterView<'_>,
+        rng: &mut Stream,
+    ) -> Result<Args, Obstacle> {
+        let mut args = self.resolve_names(fault, view, rng);
+        let limited = args.get("max-down") == Some(&Value::Choice("minority"));
+        if limited && !self.kinds.is_empty() && matches!(args.get("node"), Some(Value::Target(_))) {
+            args = settle_node(&args, view, rng).ok_or(Obstacle::NoTarget)?;
+            if !self.within_max_down(&nodes(&args), view) {
+                return Err(Obstacle::MaxDown);
+            }
+            args.set("max-down", Value::Choice("any"));
+        }
+        (fault.kind.resolve)(&args, view, rng).ok_or_else(|| {
+            args.set("max-down", Value::Choice("any"));
+            let possible = limited && (fault.kind.resolve)(&args, view, &mut rng.clone()).is_some();
+            if possible { Obstacle::MaxDown } else { Obstacle::NoTarget }
+        })
+    }
+
+    /// Returns whether `targets` may fail now. Each voter set and each other kind has its own limit,
+    /// which is at least one node, so that single points of failure are tested too.
+    fn within_max_down(&self, targets: &[NodeId], view: &ClusterView<'_>) -> bool {
+        let failed: Vec<NodeId> = view.troubled().chain(targets.iter().copied()).collect();
+        let within = |members: &[NodeId], limit: usize| {
+            !members.iter().any(|node| targets.contains(node))
+                || members.iter().filter(|node| failed.contains(node)).count() <= limit.max(1)
+        };
+        let minority = |members: &[NodeId]| within(members, members.len().saturating_sub(1) / 2);
+        let mut voters = self.membership_views().voter_sets.into_iter().flatten();
+        voters.all(|set| minority(&Vec::from_iter(set.members)))
+            && self.kinds.iter().all(|kind| match kind.duty {
+                Duty::Up => minority(&kind.members),
+                Duty::Custom => within(&kind.members, kind.members.len().saturating_sub(1)),
+                Duty::CatchUp | Duty::Nothing => true,
+            })
+    }
+
+    /// Replaces the targets whose meaning depends on the protocol by node ids.
+    fn resolve_names(&self, fault: &PlannedFault, view: &ClusterView<'_>, rng: &mut Stream) -> Args {
+        let mut args = fault.args.clone();
+        for param in
+            fault.kind.params.iter().filter(|param| matches!(param.shape, Shape::Target | Shape::Nodes | Shape::Groups))
+        {
+            let mut read = |texts: &[String]| {
+                let read = |text: &String| Target::read(text, &mut |word| self.named(word, view, rng)).ok();
+                Value::Target(Target::Each(texts.iter().filter_map(read).collect()))
+            };
+            let mut value = match fault.args.get(param.name) {
+                Some(Value::Text(text)) => read(std::slice::from_ref(text)),
+                Some(Value::Names(texts)) => read(texts),
+                Some(value) if !self.kinds.is_empty() => value.clone(),
                 _ => continue,
             };
-            let mut named = |word: &str| {
-                let ends: Vec<Endpoint> = self.named(word).into_iter().map(Endpoint::Node).collect();
-                // A word of every protocol, such as `leader`, keeps its meaning unless this
-                // protocol names nodes by it. A name of the protocol that means no node now is an
-                // empty list.
-                (!ends.is_empty() || word.parse::<Target>().is_err()).then(|| Target::exactly(&ends))
-            };
-            let targets = texts.iter().filter_map(|text| Target::read(text, &mut named).ok()).collect();
-            args.to_mut().set(param.name, Value::Target(Target::Each(targets)));
+            match &mut value {
+                Value::Target(target) => self.resolve_followers(target, view, rng),
+                Value::Groups(groups) => groups.iter_mut().for_each(|group| self.resolve_followers(group, view, rng)),
+                _ => {}
+            }
+            args.set(param.name, value);
         }
         args
+    }
+
+    /// Returns the nodes that a word means now, which may be none. Returns `None` for a standard
+    /// word, such as `leader`, that the protocol does not redefine.
+    fn named(&self, word: &str, view: &ClusterView<'_>, rng: &mut Stream) -> Option<Target> {
+        let (selector, name) = parse_selector(word).unwrap_or((Target::All, word));
+        if let Some(kind) = self.kinds.iter().find(|kind| kind.name == name) {
+            return Some(select(&selector, &kind.members, view, rng));
+        }
+        let ends: Vec<Endpoint> = self.nodes().named(self, word).into_iter().map(Endpoint::Node).collect();
+        (!ends.is_empty() || word.parse::<Target>().is_err()).then(|| Target::exactly(&ends))
+    }
+
+    /// In a cluster with node kinds, only replicas are followers.
+    fn resolve_followers(&self, target: &mut Target, view: &ClusterView<'_>, rng: &mut Stream) {
+        match target {
+            Target::Follower if !self.kinds.is_empty() => {
+                *target = select(target, &Vec::from_iter(self.replicas()), view, rng);
+            }
+            Target::Not(inner) => self.resolve_followers(inner, view, rng),
+            Target::Each(targets) => targets.iter_mut().for_each(|target| self.resolve_followers(target, view, rng)),
+            _ => {}
+        }
     }
 
     /// Returns the view of the cluster that planners get.
@@ -47,11 +117,11 @@ impl Core<'_> {
         };
         self.machines.iter().enumerate().map(view).collect()
     }
+}
 
-    fn named(&self, name: &str) -> Vec<NodeId> {
-        match self.kinds.iter().find(|kind| kind.name == name) {
-            Some(kind) => kind.members.clone(),
-            None => self.nodes().named(self, name),
-        }
-    }
+/// Resolves a target as if `members` were the whole cluster.
+fn select(target: &Target, members: &[NodeId], view: &ClusterView<'_>, rng: &mut Stream) -> Target {
+    let nodes: Vec<NodeView> = members.iter().map(|node| view.nodes[node.index()]).collect();
+    let chosen = target.resolve_nodes(&ClusterView { nodes: &nodes, clients: 0, subject: Subject::default() }, rng);
+    Target::exactly(&chosen.iter().map(|node| Endpoint::Node(members[node.index()])).collect::<Vec<_>>())
 }
