@@ -58,6 +58,7 @@ pub fn all() -> Vec<ProtocolType> {
 }
 
 /// The protocols of [`all`] as constants, for running a plan without a scenario file.
+#[cfg(not(test))] // Statics are always compiled, and the unit tests need none of these simulations.
 pub static CATALOGUE: &[Protocol] = &[
     raft::RAFT,
     paxos::PAXOS,

@@ -30,6 +30,7 @@ pub mod workload;
 pub mod check;
 mod clock;
 mod disk;
+mod growth;
 mod network;
 mod queue;
 mod size;

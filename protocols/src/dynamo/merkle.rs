@@ -105,7 +105,7 @@ impl Tree {
                 let below: Vec<u64> = keys.map(|(_, hash)| *hash).collect();
                 if !below.is_empty() {
                     self.branches.insert(branch, rules.branch(&below));
-                } else if branch.below().any(|below| self.branches.contains_key(&below)) {
+                } else if self.has_children(branch) {
                     self.branches.insert(branch, rules.branch(&self.below(branch)));
                 } else {
                     self.branches.remove(&branch);
@@ -113,6 +113,11 @@ impl Tree {
             }
             changed = changed.iter().filter_map(|branch| branch.above()).collect();
         }
+    }
+
+    fn has_children(&self, branch: Branch) -> bool {
+        let next = branch.below().next().and_then(|first| self.branches.range(first..).next());
+        next.is_some_and(|(next, _)| next.above() == Some(branch))
     }
 
     /// Returns the hash of everything below a branch.

@@ -6,6 +6,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use shaketable_reports::command;
+use shaketable_sim::sort::CompactSort;
 use toml::de::DeTable;
 
 use crate::input;
@@ -208,7 +209,7 @@ fn walk(folder: &Path, is_wanted: &dyn Fn(&str) -> bool, files: &mut Vec<PathBuf
     let entries = fs::read_dir(folder).map_err(within)?;
     let mut paths =
         entries.map(|entry| entry.map(|entry| entry.path())).collect::<Result<Vec<_>, _>>().map_err(within)?;
-    paths.sort();
+    paths.compact_sort();
     for path in paths {
         let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
         if name.starts_with('.') {

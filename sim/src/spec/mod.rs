@@ -203,6 +203,7 @@ impl<S: Spec> Default for Objects<S> {
 
 impl<S: Spec> Objects<S> {
     /// Carries out one operation. Returns the result.
+    #[inline(always)]
     pub fn apply(&mut self, op: &S::Op) -> S::Ret {
         let index = S::key(op).index();
         if index >= self.states.len() {

@@ -8,6 +8,7 @@ use super::Core;
 use super::verdict::judge_history;
 use crate::check::linearizable::{Online, OnlineVerdict, describe_operation};
 use crate::digest::digest_of;
+use crate::growth::with_room;
 use crate::history::{History, Moment, Operation, Outcome, observed_prefix};
 use crate::id::{NodeId, OpId, RequestId};
 use crate::plan::Plan;
@@ -153,7 +154,13 @@ impl<S: Spec> Operations for TypedOperations<'_, S> {
                 online.invoked(index as u32, &op);
             }
         }
-        self.values.history.push(Operation { id, op, invoked: at, node: *target, outcome: Outcome::Unknown });
+        with_room(&mut self.values.history).push(Operation {
+            id,
+            op,
+            invoked: at,
+            node: *target,
+            outcome: Outcome::Unknown,
+        });
         index
     }
 

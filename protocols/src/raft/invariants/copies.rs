@@ -27,7 +27,7 @@ pub(super) struct Copies {
 
 impl RaftInvariants {
     /// Checks the copies that a leader has counted since the last look at it.
-    #[inline]
+    #[inline(always)]
     pub(super) fn count_copies(
         &mut self,
         id: NodeId,

@@ -300,10 +300,11 @@ impl Instance {
             let story = format!("{id} takes another value for chosen than {} does", first.node);
             return Err(InvariantViolation::new(AGREEMENT, story).against(first, "took the other for chosen"));
         }
-        let known = self.decided.contains_key(&id);
-        let now = self.seen(id);
-        self.decided.get_or_insert_with(id, || (decided, now));
-        if !known && !self.chosen().any(|(_, value)| value == decided) {
+        if self.decided.contains_key(&id) {
+            return Ok(());
+        }
+        self.decided.insert(id, (decided, self.seen(id)));
+        if !self.chosen().any(|(_, value)| value == decided) {
             let story = format!("{id} takes a value for chosen that no majority has accepted in one ballot");
             return Err(InvariantViolation::new(CHOSEN_BY_MAJORITY, story));
         }

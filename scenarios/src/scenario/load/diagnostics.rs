@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use annotate_snippets::{AnnotationKind, Level, Renderer, Snippet};
 use shaketable_reports::{also_in_lines, counted};
 use shaketable_sim::param::ParamError;
+use shaketable_sim::sort::CompactSort;
 
 /// All mistakes in one scenario file, in the order of the file.
 #[derive(Debug)]
@@ -34,7 +35,7 @@ impl Diagnostics {
     pub(super) fn new(path: &Path, text: &str, mut errors: Vec<ParamError>) -> Diagnostics {
         assert!(!errors.is_empty(), "a file with nothing wrong has no diagnostics");
         let key = |error: &ParamError| (error.at.start, error.at.end, error.message.clone());
-        errors.sort_by_key(key);
+        errors.compact_sort_by_key(key);
         errors.dedup_by_key(|error| key(error));
         let lines = [0].into_iter().chain(text.match_indices('\n').map(|(end, _)| end + 1)).collect();
         Diagnostics { path: path.to_owned(), text: text.to_owned(), lines, errors }
@@ -56,7 +57,7 @@ impl Diagnostics {
             lines.push(self.line(error) as u64);
         }
         let mut causes: Vec<(usize, Vec<u64>)> = causes.into_values().collect();
-        causes.sort_unstable();
+        causes.compact_sort();
         let show = |(first, lines): &(usize, Vec<u64>)| self.render_one(&renderer, &self.errors[*first], &lines[1..]);
         let mut shown: Vec<String> = causes.iter().take(MOST_SHOWN).map(show).collect();
         if let Some((_, lines)) = causes.get(MOST_SHOWN) {

@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use shaketable_sim::param::{Entry, ParamError, Raw, RawKind};
+use shaketable_sim::sort::CompactSort;
 use toml::Spanned;
 use toml::de::{DeString, DeTable, DeValue};
 
@@ -40,7 +41,7 @@ fn entries(table: &DeTable<'_>) -> RawKind {
         value: raw(value),
     };
     let mut entries: Vec<Entry> = table.iter().map(entry).collect();
-    entries.sort_by_key(|entry| entry.at.start);
+    entries.compact_sort_by_key(|entry| entry.at.start);
     RawKind::Table(entries)
 }
 

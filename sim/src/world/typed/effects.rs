@@ -5,6 +5,7 @@ use std::mem;
 use super::{Process, Typed, message_ref, name_of};
 use crate::digest::digest_of;
 use crate::disk::RecordId;
+use crate::growth::with_room;
 use crate::id::NodeId;
 use crate::network::Name;
 use crate::node::{DiskError, Effect, EffectOf, Message, Node};
@@ -64,7 +65,7 @@ impl<N: Node> Typed<'_, N> {
                     let (name, digest) = (name_of(msg), digest_of(msg));
                     let handle = self.messages.insert_with(|| match take(effect) {
                         Effect::Send { msg, .. } => msg,
-                        _ => unreachable!(),
+                        other => mismatch(other),
                     });
                     if !core.try_send(node, to, handle, &name, digest) {
                         send(core, &mut self.messages, node, to, handle, &name);
@@ -86,8 +87,10 @@ impl<N: Node> Typed<'_, N> {
                     if !core.append(node, process.next_record(), digest_of(record), record) {
                         break Stop::Disk(DiskError::Full);
                     }
-                    let Effect::Write(record) = take(effect) else { unreachable!() };
-                    process.records.push(record);
+                    with_room(&mut process.records).push(match take(effect) {
+                        Effect::Write(record) => record,
+                        other => mismatch(other),
+                    });
                 }
                 Effect::Compact(ref mut records) => {
                     if !process.compact(core, node, mem::take(records)) {
@@ -105,6 +108,13 @@ impl<N: Node> Typed<'_, N> {
         }
         stop
     }
+}
+
+/// Panics without dropping the effect, so that the caller need not keep a copy of it for unwinding.
+#[inline(always)]
+fn mismatch<E>(effect: E) -> ! {
+    mem::forget(effect);
+    unreachable!("the effect was matched before")
 }
 
 #[inline(never)]

@@ -13,6 +13,7 @@ use super::Core;
 use super::nodes::{CheckResult, Input, MessageRef, Nodes, Stop, Traits};
 use crate::check::invariant::{InvariantViolation, Invariants, Now};
 use crate::disk::RecordId;
+use crate::growth::with_room;
 use crate::id::{NodeId, RequestId};
 use crate::network::Name;
 use crate::node::{Cluster, Ctx, EffectOf, Message, Node, Recovered, Role, Stored, VoterSet};
@@ -88,6 +89,12 @@ impl<'a, N: Node> Typed<'a, N> {
     /// Applies the effects of a handler, and checks the new state if the node is still up.
     #[inline(never)]
     fn after_handler(&mut self, core: &mut Core<'_>, node: NodeId) -> Stop {
+        self.after_handler_inline(core, node)
+    }
+
+    /// Most events are messages, so their handler has its own copy.
+    #[inline(always)]
+    fn after_handler_inline(&mut self, core: &mut Core<'_>, node: NodeId) -> Stop {
         let stop = self.apply_effects(core, node);
         if let Stop::Done | Stop::Disk(_) = stop {
             self.observe(core, node);
@@ -189,7 +196,7 @@ impl<N: Node> Nodes for Typed<'_, N> {
     fn on_message(&mut self, core: &mut Core<'_>, from: NodeId, to: NodeId, msg: Handle) -> Stop {
         let ctx = &mut context(core, to, &mut self.effects);
         self.processes[to.index()].running().on_message(from, self.messages.take(msg), ctx);
-        self.after_handler(core, to)
+        self.after_handler_inline(core, to)
     }
 
     fn on_request(&mut self, core: &mut Core<'_>, to: NodeId, id: RequestId, op: usize) -> Stop {
@@ -227,7 +234,7 @@ impl<N: Node> Nodes for Typed<'_, N> {
     fn release_effects(&mut self, core: &mut Core<'_>, node: NodeId, count: usize) -> Stop {
         let waiting = &mut self.processes[node.index()].awaiting_sync;
         for _ in 0..count {
-            self.effects.push(waiting.pop_front().expect("the disk counts the waiting effects"));
+            with_room(&mut self.effects).push(waiting.pop_front().expect("the disk counts the waiting effects"));
         }
         self.apply_effects(core, node)
     }
