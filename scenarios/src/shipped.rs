@@ -18,6 +18,7 @@ static SCENARIOS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/scenario
 #[cfg(test)]
 mod tests {
     use shaketable_protocols::{CATALOGUE, Protocol};
+    use shaketable_sim::spec::counter::Counter;
 
     use super::*;
     use crate::testing::constants;
@@ -29,6 +30,15 @@ mod tests {
         for (descriptor, constant) in descriptors.iter().zip(CATALOGUE) {
             assert_eq!((descriptor.name, &descriptor.properties[..]), (constant.name, constant.properties));
         }
+    }
+
+    #[test]
+    fn an_own_workload_named_queue_hides_the_shipped_one() {
+        let custom = constants::protocol(&CATALOGUE[0])
+            .workload::<Counter>("queue", "mine", &[], |_| unreachable!("it is only registered"));
+        let tables = Program::new().protocol(custom).tables();
+        let named = tables.workloads.iter().filter(|workload| workload.name == "queue");
+        assert_eq!(named.map(|workload| workload.reads_answers()).collect::<Vec<_>>(), [true]);
     }
 
     #[test]

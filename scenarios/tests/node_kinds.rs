@@ -18,7 +18,7 @@ fn scenario(test: &str, cluster: &str, faults: &[&str]) -> String {
 /// Returns the nodes of each injected fault, as in `n1 n2`.
 fn injected(test: &str, cluster: &str, faults: &[&str]) -> Vec<String> {
     let path = scenario(test, cluster, faults);
-    let output = shaketable(&["trace", &path, "--seed", "0", "--as", "ndjson"]);
+    let output = shaketable(&["trace", &path, "--seed", "0", "--as", "json"]);
     assert!(!output.stdout.is_empty(), "{}", output.stderr);
     let events = output.stdout.lines().map(|line| serde_json::from_str::<Value>(line).expect("JSON"));
     let nodes = |fault: Value| serde_json::from_value::<Vec<String>>(fault["on"].clone()).expect("nodes").join(" ");

@@ -3,6 +3,7 @@
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::history::{Moment, Operation};
 use shaketable_sim::id::ClientId;
+use shaketable_sim::id::OpId;
 use shaketable_sim::node::{Ctx, Node, Recovered};
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::rng::Seed;
@@ -84,7 +85,7 @@ fn acknowledged(writes: &[(Dot, u64)]) -> (Contract, History<Register>) {
     let at = |seconds| Instant::ZERO + Span::secs(seconds);
     for (place, &(dot, seconds)) in writes.iter().enumerate() {
         let id = op(place as u32 + 1);
-        contract.acknowledged.entry(id).or_default().insert((KEY, dot));
+        contract.acknowledged.get_or_insert_with((id.client, id.seq), Set::new).insert((KEY, dot));
         contract.fates.made(KEY, dot, id);
         let moment = |order| Moment { order, at: at(seconds) };
         let returned = moment(2 * place as u32 + 1);

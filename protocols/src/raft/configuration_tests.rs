@@ -76,7 +76,7 @@ fn what_a_quorum_has_reached_is_the_highest_of_all_bars_that_one_takes() {
             let slow = (0..=9).rev().find(takes);
             assert_eq!(counter.reached(|server| values[server.index()]), slow, "{joint}");
             let kept = InForce::new(joint.clone(), NodeId::at(0), &Paper);
-            assert_eq!(kept.reached(|server| values[server.index()].into()), slow.map(u64::from), "{joint}");
+            assert_eq!(kept.reached(&|server| values[server.index()].into()), slow.map(u64::from), "{joint}");
         }
     }
 }
@@ -103,7 +103,8 @@ fn what_is_kept_of_a_configuration_answers_as_the_configuration_does() {
                     let agrees = |server: NodeId| agreeing.contains(&server);
                     assert_eq!(kept.is_quorum(agrees), counter.is_quorum(agrees), "{configuration}: {agreeing:?}");
                     let value = |server: NodeId| u64::from(agrees(server)) * 3 + server.index() as u64 % 2;
-                    assert_eq!(kept.reached(value), counter.reached(value), "{configuration}: {agreeing:?}");
+                    assert_eq!(kept.reached_near(4, value), counter.reached(value), "{configuration}: {agreeing:?}");
+                    assert_eq!(kept.reached(&value), counter.reached(value), "{configuration}: {agreeing:?}");
                 }
             }
         }

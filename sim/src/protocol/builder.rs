@@ -288,7 +288,7 @@ impl<N: Node<Service: Service>> Protocol<N> {
         self.add_target(name, doc)
     }
 
-    /// Like [`kind`](Protocol::kind), with a node count that follows from the protocol's parameters.
+    /// Like [`kind`](Protocol::kind), with a node count that follows from the parameters.
     ///
     /// # Panics
     /// If every protocol has a target with this name.

@@ -211,13 +211,6 @@ fn whoever_runs_worlds_himself_has_workloads_of_his_own_too() {
 }
 
 #[test]
-fn an_own_workload_named_queue_hides_the_shipped_one() {
-    let tables = crate::Program::new().protocol(accounts("queue", &[])).tables();
-    let named = tables.workloads.iter().filter(|workload| workload.name == "queue");
-    assert_eq!(named.map(|workload| workload.reads_answers()).collect::<Vec<_>>(), [true]);
-}
-
-#[test]
 fn names_that_mean_something_else_are_refused() {
     const TIMEOUT: &[Param] = &[Param::count("timeout", 0..=9, 1, "how long")];
     for (workload, params, why) in [

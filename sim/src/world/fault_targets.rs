@@ -36,7 +36,7 @@ impl Core<'_> {
         })
     }
 
-    /// Returns whether `targets` may fail now. Each voter set and each other kind has its own limit,
+    /// Returns whether `targets` may fail now. Each voter set and other kind has its own limit,
     /// which is at least one node, so that single points of failure are tested too.
     fn within_max_down(&self, targets: &[NodeId], view: &ClusterView<'_>) -> bool {
         let failed: Vec<NodeId> = view.troubled().chain(targets.iter().copied()).collect();

@@ -3,6 +3,7 @@
 //! to the same result.
 
 use shaketable_sim::id::ClientId;
+use shaketable_sim::id::OpId;
 use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::spec::register::Register;
 

@@ -1,6 +1,7 @@
 //! Tests of the monitor: every property is violated by hand. On random histories, a slow twin that
 //! checks Figure 3 word by word over the whole past must come to the same result.
 
+use crate::raft::types::EntryId;
 use std::collections::BTreeSet;
 
 use shaketable_sim::node::{Ctx, Node, Recovered};

@@ -74,7 +74,7 @@ use Step::{Crash, Look};
 
 /// Returns the violated properties, in order.
 fn play(steps: Vec<Step>) -> Vec<&'static str> {
-    let mut monitor = Safety { booting: vec![false; NODES], decrees: Map::new(), now: Now::default() };
+    let mut monitor = Safety { booting: vec![false; NODES], decrees: Vec::new(), now: Now::default() };
     let mut broken = Vec::new();
     for step in steps {
         match step {

@@ -2,6 +2,7 @@
 //! histories on which the monitor must agree.
 
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::*;
 
