@@ -17,7 +17,7 @@ ROOT = Path(__file__).resolve().parents[2]
 RELEASES = Path(__file__).resolve().parent / "releases"
 
 
-def document(workspace: Path) -> Api:
+def document(workspace: Path, flags: list[str]) -> Api:
     """Runs rustdoc on every library of a workspace."""
     metadata = json.loads(
         subprocess.check_output(["cargo", "metadata", "--no-deps", "--format-version=1"], cwd=workspace)
@@ -26,7 +26,7 @@ def document(workspace: Path) -> Api:
         target["name"] for package in metadata["packages"] for target in package["targets"] if "lib" in target["kind"]
     ]
     # JSON output is unstable. Enabling it for rustdoc alone lets Cargo reuse the dependencies it has checked.
-    env = os.environ | {"RUSTDOC": str(RELEASES.parent / "unstable-rustdoc"), "RUSTDOCFLAGS": " ".join(FLAGS)}
+    env = os.environ | {"RUSTDOC": str(RELEASES.parent / "unstable-rustdoc"), "RUSTDOCFLAGS": " ".join(flags)}
     subprocess.run(["cargo", "doc", "--quiet", "--workspace", "--lib", "--no-deps"], cwd=workspace, env=env, check=True)
     return extract(Path(metadata["target_directory"], "doc", f"{crate}.json") for crate in crates)
 
@@ -38,7 +38,9 @@ def record(commit: str) -> None:
         subprocess.run(["tar", "-xmf", "-", "-C", checkout], input=archive, check=True)
         # In a shared directory, Cargo would mistake this commit's artifacts for the working tree's.
         os.environ["CARGO_TARGET_DIR"] = str(Path(checkout, "target"))
-        document(Path(checkout)).save(RELEASES / f"{name}.json.xz")
+        # Hidden items are internals, or old names that an earlier snapshot covers.
+        documented = [flag for flag in FLAGS if flag != "--document-hidden-items"]
+        document(Path(checkout), documented).save(RELEASES / f"{name}.json.xz")
 
 
 def check(current: Api, releases: Path) -> bool:
@@ -74,7 +76,7 @@ def main() -> None:
     try:
         if commit:
             record(commit)
-        elif not check(document(ROOT), RELEASES):
+        elif not check(document(ROOT, FLAGS), RELEASES):
             sys.exit('the public API is incompatible with a release; see "Public API" in CONTRIBUTING.md')
     except subprocess.CalledProcessError as error:
         sys.exit(f"`{' '.join(error.cmd)}` failed")
