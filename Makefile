@@ -36,8 +36,7 @@ bench: ## Every benchmark beside its reference, in one call, and the ratios at i
 peers: ## Shaketable beside published simulators and implementations of consensus, in one run.
 	cd protocols/benches/peers && cargo run --release
 
-instructions: ## What an operation of each protocol costs, beside the figures of the last commit that changed them. Needs valgrind.
-	cargo build --release -p shaketable
+instructions: ## Instruction counts and code size, compared with the recorded figures. Needs valgrind.
 	.ci/instructions
 
 fuzz: ## Every parser against what libFuzzer comes up with: `make fuzz`, or `make fuzz FOR=600 ONLY=histories`. Goes on where it was.
