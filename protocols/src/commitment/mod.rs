@@ -58,9 +58,11 @@ use shaketable_sim::spec::any::{self, Any};
 
 pub mod bugs;
 pub mod config;
+#[doc(hidden)]
 pub mod coordinator;
 pub mod invariants;
 mod milestones;
+#[doc(hidden)]
 pub mod participant;
 pub mod rules;
 pub mod small;

@@ -75,22 +75,28 @@ use shaketable_sim::spec::Spec;
 pub mod bugs;
 pub(crate) mod catalogue;
 mod churn;
+#[doc(hidden)]
 pub mod collection;
 pub mod config;
 mod coordinator;
+#[doc(hidden)]
 pub mod gossip;
 mod handoff;
 pub mod invariants;
+#[doc(hidden)]
 pub mod membership;
+#[doc(hidden)]
 pub mod merkle;
 mod milestones;
 mod past;
 mod repair;
+#[doc(hidden)]
 pub mod replica;
 pub mod rules;
 mod swarm;
 pub mod types;
 mod under_way;
+#[doc(hidden)]
 pub mod versions;
 
 pub use catalogue::DYNAMO;

@@ -26,6 +26,7 @@ pub(crate) mod catalogue;
 mod front;
 pub mod invariants;
 mod milestones;
+#[doc(hidden)]
 pub mod names;
 pub mod rules;
 mod server;

@@ -79,16 +79,20 @@ mod acceptor;
 pub mod bugs;
 pub(crate) mod catalogue;
 pub mod config;
+#[doc(hidden)]
 pub mod configuration;
 pub mod invariants;
 mod leader;
 mod learner;
+#[doc(hidden)]
 pub mod lease;
+#[doc(hidden)]
 pub mod ledger;
 mod members;
 mod membership;
 mod milestones;
 mod proposer;
+#[doc(hidden)]
 pub mod quorums;
 mod read;
 mod recovery;

@@ -23,6 +23,7 @@ mod agent;
 pub mod bugs;
 pub(crate) mod catalogue;
 pub mod invariants;
+#[doc(hidden)]
 pub mod machine;
 mod milestones;
 pub mod rules;

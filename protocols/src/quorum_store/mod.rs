@@ -70,6 +70,7 @@ mod coordinator;
 pub mod invariants;
 pub mod placement;
 mod repair;
+#[doc(hidden)]
 pub mod replica;
 pub mod rules;
 mod swarm;

@@ -79,11 +79,14 @@ use shaketable_sim::time::{Instant, Ppm, Span};
 pub mod bugs;
 pub(crate) mod catalogue;
 pub mod config;
+#[doc(hidden)]
 pub mod configuration;
 mod election;
 pub mod invariants;
 mod leader;
+#[doc(hidden)]
 pub mod lease;
+#[doc(hidden)]
 pub mod log;
 mod machine;
 mod members;
@@ -92,6 +95,7 @@ mod milestones;
 mod progress;
 mod read;
 mod recovery;
+#[doc(hidden)]
 pub mod rejoin;
 mod replication;
 pub mod rules;

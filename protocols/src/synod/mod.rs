@@ -65,13 +65,16 @@ use shaketable_sim::id::{Key, NodeId, RequestId};
 use shaketable_sim::node::{Command, Ctx, Milestone, Node, Observation, Op, Recovered, Role};
 use shaketable_sim::spec::Spec;
 
+#[doc(hidden)]
 pub mod acceptor;
 pub mod bugs;
 pub(crate) mod catalogue;
 pub mod config;
 pub mod invariants;
+#[doc(hidden)]
 pub mod learner;
 mod milestones;
+#[doc(hidden)]
 pub mod proposer;
 pub mod rules;
 pub mod small;

@@ -32,12 +32,14 @@ use shaketable_sim::sorted::{Map, Set};
 use shaketable_sim::spec::any::{self, Any};
 use shaketable_sim::time::Instant;
 
+#[doc(hidden)]
 pub mod agent;
 pub mod bugs;
 pub(crate) mod catalogue;
 pub mod invariants;
 mod milestones;
 pub mod rules;
+#[doc(hidden)]
 pub mod store;
 
 pub use catalogue::{PARAMS, TRANSACTIONS, config};
