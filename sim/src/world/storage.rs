@@ -18,6 +18,7 @@ use crate::time::{Ppm, Span};
 
 impl Core<'_> {
     /// Appends a record to the journal. Returns `false` if the disk is full.
+    #[inline]
     pub(super) fn append(&mut self, node: NodeId, id: RecordId, digest: u64, record: &dyn Serialize) -> bool {
         self.mark(21, node.index(), 0);
         self.digest.fold(digest);

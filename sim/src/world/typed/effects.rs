@@ -17,19 +17,10 @@ use crate::world::nodes::Stop;
 use crate::world::tracing::TracedEffect;
 
 impl<N: Node> Typed<'_, N> {
-    /// Applies the pending effects in order, until the node stops or is paused.
-    #[inline(always)]
-    pub(super) fn apply_effects(&mut self, core: &mut Core<'_>, node: NodeId) -> Stop {
-        if self.effects.is_empty() {
-            core.begin_sync(node);
-            return Stop::Done;
-        }
-        self.apply_each(core, node)
-    }
-
-    /// Effects are large, so they are read in place and only their payloads are moved.
+    /// Applies the pending effects in order, until the node stops or is paused. Effects are large,
+    /// so they are read in place and only their payloads are moved.
     #[inline(never)]
-    fn apply_each(&mut self, core: &mut Core<'_>, node: NodeId) -> Stop {
+    pub(super) fn apply_effects(&mut self, core: &mut Core<'_>, node: NodeId) -> Stop {
         let index = node.index();
         let process = &mut self.processes[index];
         let instrumented = !core.machines[index].armed.is_empty() || core.recorder.is_some();

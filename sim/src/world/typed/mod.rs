@@ -95,7 +95,7 @@ impl<'a, N: Node> Typed<'a, N> {
     /// Most events are messages, so their handler has its own copy.
     #[inline(always)]
     fn after_handler_inline(&mut self, core: &mut Core<'_>, node: NodeId) -> Stop {
-        let stop = self.apply_effects(core, node);
+        let stop = if self.effects.is_empty() { Stop::Done } else { self.apply_effects(core, node) };
         if let Stop::Done | Stop::Disk(_) = stop {
             self.observe(core, node);
         }
