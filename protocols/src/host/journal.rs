@@ -145,8 +145,12 @@ impl<G: Clone, L: Clone> Journal<G, L> {
 
     /// Replaces the records of a group. Returns the whole journal.
     pub(super) fn replace(&mut self, group: u8, records: Vec<G>) -> Vec<Record<G, L>> {
-        self.groups[group as usize] = records;
         self.lost.retain(|lost| *lost != group);
+        if records.is_empty() {
+            // Raft erases its journal to record a data loss. It must not boot as a new voter.
+            self.lost.push(group);
+        }
+        self.groups[group as usize] = records;
         if !self.rules.keeps_others() {
             let others = (0_u8..).zip(&mut self.groups).filter(|(other, _)| *other != group);
             others.for_each(|(_, records)| records.clear());
@@ -184,6 +188,21 @@ mod tests {
     fn layer_alone(first_boot: bool, records: Vec<Stored<Record<(), u8>>>) -> (Option<Vec<u8>>, bool) {
         let (_, found) = Journal::read(Recovered { first_boot, records }, 0, &Correct);
         (found.layer, found.anew)
+    }
+
+    #[test]
+    fn a_group_that_erases_its_records_boots_as_lost_until_it_rejoins() {
+        let read = |records: Vec<Record<u8, ()>>| {
+            let records: Vec<_> = records.into_iter().map(Stored::Intact).collect();
+            Journal::read(Recovered { first_boot: records.is_empty(), records }, 2, &Correct)
+        };
+        let (mut journal, _) = read(Vec::new());
+        journal.replace(1, vec![7]);
+        let (mut journal, found) = read(journal.replace(0, Vec::new()));
+        assert!(!found.groups[0].first_boot && found.groups[0].records.is_empty());
+        assert_eq!(found.groups[1].records, [Stored::Intact(7)]);
+        let (_, found) = read(journal.replace(0, vec![8]));
+        assert_eq!(found.groups[0].records, [Stored::Intact(8)]);
     }
 
     #[test]
