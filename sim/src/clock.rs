@@ -23,12 +23,14 @@ pub(crate) struct Clock {
     gain: i64,
     /// How much true time gains on the clock, rounded up: `1 / (1 + gain) - 1`.
     inverse: i64,
+    /// The sum of all jumps.
+    jumped: i128,
 }
 
 impl Clock {
     pub(crate) fn new(offset: i64, rate_ppm: i32) -> Clock {
         let shown = EPOCH + i128::from(offset);
-        let mut clock = Clock { rate_ppm, since: Instant::ZERO, shown, gain: 0, inverse: 0 };
+        let mut clock = Clock { rate_ppm, since: Instant::ZERO, shown, gain: 0, inverse: 0, jumped: 0 };
         clock.set_rate(Instant::ZERO, rate_ppm);
         clock
     }
@@ -36,8 +38,17 @@ impl Clock {
     /// Returns what the clock shows at a true time.
     #[inline]
     pub(crate) fn read(&self, now: Instant) -> Instant {
-        let passed = now.since(self.since).as_nanos();
-        let shown = self.shown + scaled(passed, self.gain);
+        self.read_from(self.shown, now)
+    }
+
+    /// Returns the reading that the clock would have without its jumps.
+    pub(crate) fn read_monotonic(&self, now: Instant) -> Instant {
+        self.read_from(self.shown - self.jumped, now)
+    }
+
+    #[inline]
+    fn read_from(&self, start: i128, now: Instant) -> Instant {
+        let shown = start + scaled(now.since(self.since).as_nanos(), self.gain);
         Instant::nanos(u64::try_from(shown).unwrap_or_else(|_| saturated(shown)))
     }
 
@@ -66,6 +77,7 @@ impl Clock {
 
     pub(crate) fn jump(&mut self, by: i64) {
         self.shown += i128::from(by);
+        self.jumped += i128::from(by);
     }
 }
 
@@ -104,6 +116,17 @@ mod tests {
         let mut clock = Clock::new(0, 0);
         clock.jump(-250);
         assert_eq!(shown(&clock, SECOND), 999_999_750);
+    }
+
+    #[test]
+    fn the_monotonic_reading_drifts_but_does_not_jump() {
+        let (mut jumping, mut steady) = (Clock::new(5, 100), Clock::new(5, 100));
+        jumping.jump(i64::MIN);
+        jumping.set_rate(SECOND, 500_000);
+        steady.set_rate(SECOND, 500_000);
+        jumping.jump(7);
+        let later = SECOND + Span::secs(1);
+        assert_eq!((jumping.read(later), jumping.read_monotonic(later)), (Instant::ZERO, steady.read(later)));
     }
 
     #[test]

@@ -93,7 +93,7 @@ impl Upkeep {
     ) {
         let Some(term) = self.leads(ctx).filter(|term| *term >= turn.term) else { return };
         let known = self.servers.get_or_default(server);
-        known.heard = ctx.now();
+        known.heard = ctx.monotonic();
         if turn.number == 0 || turn.term < term || turn.life != known.life {
             // It has just started, or has not heard of this leader.
             known.life = turn.life;
@@ -121,7 +121,7 @@ impl Upkeep {
         if self.leads(ctx).is_none() {
             return;
         }
-        let now = ctx.now();
+        let now = ctx.monotonic();
         let directories: Vec<_> = ctx.groups()[0].service().objects().collect();
         self.collect(&directories, ctx);
         self.restore(&directories, now, ctx);

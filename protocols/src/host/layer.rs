@@ -130,6 +130,11 @@ impl<'a, L: Layer> LayerCtx<'a, '_, L> {
         self.ctx.now()
     }
 
+    /// Returns the node's [monotonic clock](Ctx::monotonic).
+    pub fn monotonic(&self) -> Instant {
+        self.ctx.monotonic()
+    }
+
     /// Returns the node's random stream.
     pub fn rng(&mut self) -> &mut Stream {
         self.ctx.rng()

@@ -125,8 +125,8 @@ impl Agents {
             }
             (Some(Purpose::Look(id, group)), Ret::Locked(_)) => self.prepare(id, group, ctx),
             (Some(Purpose::Prepare(id, group) | Purpose::Look(id, group)), Ret::InTheWay { holder, home, lists }) => {
-                let Some(since) = self.blocked(id, group, holder, ctx.now()) else { return };
-                let waited = ctx.now().since(since) >= self.config.courtesy;
+                let Some(since) = self.blocked(id, group, holder, ctx.monotonic()) else { return };
+                let waited = ctx.monotonic().since(since) >= self.config.courtesy;
                 if waited && self.config.rules.wounds(Age::of(id), Age::of(holder)) {
                     ctx.reached(milestones::WOUNDED);
                     self.end(holder, home, (group, lists), (Why::Younger, Some(id)), ctx);
@@ -263,7 +263,7 @@ impl Agents {
     /// Ends what has been open for long in the groups that this node leads: transactions that have
     /// locked lists, and commits that some group has not carried out.
     pub(super) fn patrol(&mut self, ctx: &mut Ctx<'_, '_>) {
-        let now = ctx.now();
+        let now = ctx.monotonic();
         let (mut open, mut locked, mut unfinished) = (Set::new(), Vec::new(), Vec::new());
         for (group, replica) in (0..).zip(ctx.groups()) {
             if ctx.leader(group as usize) != ctx.me() {

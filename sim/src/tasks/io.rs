@@ -26,6 +26,7 @@ pub(super) struct Shared<A: AsyncNode> {
     me: NodeId,
     nodes: usize,
     now: Cell<Instant>,
+    monotonic: Cell<Instant>,
     /// The node's stream, while tasks run.
     rng: RefCell<Stream>,
     effects: RefCell<Vec<EffectOf<Tasks<A>>>>,
@@ -76,6 +77,7 @@ impl<A: AsyncNode> Shared<A> {
             me: ctx.me(),
             nodes: ctx.nodes(),
             now: Cell::new(ctx.now()),
+            monotonic: Cell::new(ctx.monotonic()),
             rng: RefCell::new(ctx.rng().clone()),
             effects: RefCell::default(),
             spawned: RefCell::default(),
@@ -92,6 +94,7 @@ impl<A: AsyncNode> Shared<A> {
     /// Lets tasks run within this handler of the node.
     pub(super) fn enter(&self, ctx: &mut Ctx<'_, Tasks<A>>) {
         self.now.set(ctx.now());
+        self.monotonic.set(ctx.monotonic());
         mem::swap(&mut *self.rng.borrow_mut(), ctx.rng());
     }
 
@@ -156,6 +159,11 @@ impl<A: AsyncNode> Io<A> {
     /// Returns what this node's clock shows. It may run fast or slow, have an offset, and jump.
     pub fn now(&self) -> Instant {
         self.0.now.get()
+    }
+
+    /// Returns the node's [monotonic clock](Ctx::monotonic).
+    pub fn monotonic(&self) -> Instant {
+        self.0.monotonic.get()
     }
 
     /// Draws from the node's own random stream.

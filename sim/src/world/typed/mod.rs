@@ -137,7 +137,7 @@ impl<'a, N: Node> Typed<'a, N> {
 fn context<'c, N: Node>(core: &'c mut Core<'_>, node: NodeId, effects: &'c mut Vec<EffectOf<N>>) -> Ctx<'c, N> {
     let nodes = core.machines.len();
     let machine = &mut core.machines[node.index()];
-    Ctx::new(node, nodes, machine.clock.read(core.now), &mut machine.rng, effects)
+    Ctx::new(node, nodes, core.now, &mut machine.rng, effects).with_clock(&machine.clock)
 }
 
 /// Returns the state of each node, or `None` for those that are down or not included.
@@ -343,7 +343,7 @@ impl<N: Node> Nodes for Typed<'_, N> {
     fn trial_boot(&mut self, core: &Core<'_>, node: NodeId, disk: &Recovered<RecordId>) -> CheckResult {
         let mut checks = self.saved_checks.take().expect("the invariants were saved");
         let (machine, mut rng, mut effects) = (&core.machines[node.index()], core.boot_stream(node), Vec::new());
-        let mut ctx = Ctx::new(node, self.processes.len(), machine.clock.read(core.now), &mut rng, &mut effects);
+        let mut ctx = Ctx::new(node, self.processes.len(), core.now, &mut rng, &mut effects).with_clock(&machine.clock);
         let state = self.start(!machine.upgraded.is_empty(), disk, &mut ctx);
         checks.after_event(core, &self.processes, node, &state)
     }
