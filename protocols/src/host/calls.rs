@@ -13,6 +13,9 @@ pub type Call = u32;
 /// that steps down drops what it was asked for without a word.
 pub(super) const PATIENCE: Span = Span::millis(200);
 
+/// The longest wait between two attempts.
+pub(super) const MAX_PATIENCE: Span = Span::millis(800);
+
 /// The first of the client numbers that stand for nodes. A scenario has fewer clients.
 const CALLERS: usize = 60_000;
 
@@ -27,6 +30,8 @@ pub(super) struct Calls<O> {
     replicas: usize,
     /// The node that a node without replicas takes for the leader.
     pub(super) guess: NodeId,
+    /// For each open call that is made for another node: that node and its own call.
+    pub(super) relayed: Map<Call, (NodeId, Call)>,
 }
 
 /// A call that waits.
@@ -44,7 +49,7 @@ struct Open<O> {
 
 impl<O: Clone> Calls<O> {
     pub(super) fn new(replicas: usize) -> Self {
-        Calls { open: Map::new(), next: None, replicas, guess: NodeId::at(0) }
+        Calls { open: Map::new(), next: None, replicas, guess: NodeId::at(0), relayed: Map::new() }
     }
 
     /// Begins a call. Returns its number and the node to ask.
@@ -79,6 +84,13 @@ impl<O: Clone> Calls<O> {
             self.guess = NodeId::at((open.first.index() + open.repeated as usize + 1) % self.replicas);
         }
         self.guess
+    }
+
+    /// Returns the peer that should relay a call, from its second timeout on.
+    pub(super) fn relay_for(&self, call: Call, me: NodeId, leader: Option<NodeId>) -> Option<NodeId> {
+        let attempt = self.open.get(&call)?.repeated.checked_sub(2)? as usize;
+        let peers = || NodeId::all(self.replicas).filter(|&peer| peer != me && Some(peer) != leader);
+        peers().nth((call as usize % self.replicas + attempt).checked_rem(peers().count())?)
     }
 
     /// Ends a call. Returns whether it was open.
