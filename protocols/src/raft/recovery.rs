@@ -48,7 +48,7 @@ impl<O: Clone, P: Clone> Persistent<O, P> {
         };
         // The first record always comes with the whole journal, atomically: no crash can tear it.
         // Most records hold one entry, and the log will go on growing.
-        kept.log.reserve(2 * disk.records.len());
+        kept.log.reserve(4 * disk.records.len());
         let may_cut = |place, behind| place > 0 && rules.may_cut(behind);
         kept.torn = journal::replay(disk, &LOST, may_cut, |record| kept.replay(record))?;
         Ok(kept)

@@ -32,7 +32,7 @@ impl<S: Spec> Raft<S> {
     }
 
     /// Tells the server to stand for election as soon as it has the whole log.
-    #[inline]
+    #[inline(always)]
     pub(super) fn hand_over(&mut self, ctx: &mut Ctx<'_, Self>) {
         let last = self.log.last_index();
         let Role::Leader(leader) = &mut self.role else { return };
