@@ -202,6 +202,7 @@ pub trait Node: Sized + Clone + 'static {
 
     /// Returns the nodes that a name of the protocol, such as `backup`, means now, as the target of
     /// a fault. `nodes` holds `None` for those that are down. By default there are no such names.
+    /// The liveness checks ask for `leader`, to learn of leaders that [`Node::observe`] omits.
     fn named(config: &Self::Config, name: &str, nodes: &[Option<&Self>]) -> Vec<NodeId> {
         let _ = (config, name, nodes);
         Vec::new()

@@ -18,7 +18,7 @@ pub enum Duty {
     /// Nothing: the cluster serves without them.
     Nothing,
     /// The requirements of [`Node::replicas`](crate::node::Node::replicas) and
-    /// [`Node::other_quorums`](crate::node::Node::other_quorums), for quorums other than majorities.
+    /// [`Node::other_quorums`](crate::node::Node::other_quorums), for non-majority quorums.
     Custom,
 }
 

@@ -109,10 +109,11 @@ impl Core<'_> {
         if let Some(voters) = views.without_quorum(&healed.core) {
             return self.stop(lost_quorum(&healed.core, voters));
         }
-        let unserved = self.unserved(&healed);
+        let cut_off = self.cut_off_from_leaders(&healed.core);
+        let unserved = self.unserved(&healed, &cut_off);
         let behind = |node: &&NodeId| {
             let machine = &self.machines[node.index()];
-            !machine.up || machine.observation.applied < healed.commit
+            !machine.up || (machine.observation.applied < healed.commit && !cut_off.has_node(**node))
         };
         let members: BTreeSet<NodeId> =
             healed.members.iter().copied().filter(|&node| views.all_include(node)).collect();
@@ -122,7 +123,7 @@ impl Core<'_> {
         if unserved.is_empty() && behind.is_empty() {
             let changing = self.unfinished_change(&healed).is_some();
             self.healed = Some(Healed { changing, ..healed.clone() });
-            return self.check_protocol_after_heal(&healed.core);
+            return self.check_protocol_after_heal(&|node| healed.core.contains(&node) && !cut_off.has_node(node));
         }
         self.blame(&healed, &unserved, &behind);
     }
@@ -172,9 +173,9 @@ impl Core<'_> {
 
     /// The cluster has recovered: checks what the protocol itself demands after a heal. Not all
     /// nodes of the core need be members.
-    fn check_protocol_after_heal(&mut self, core: &BTreeSet<NodeId>) {
+    fn check_protocol_after_heal(&mut self, included: &dyn Fn(NodeId) -> bool) {
         self.with_nodes(|nodes, world| {
-            if let Err(breach) = nodes.after_heal(world, &|node| core.contains(&node)) {
+            if let Err(breach) = nodes.after_heal(world, included) {
                 world.on_invariant_violation(nodes, None, breach);
             }
         });

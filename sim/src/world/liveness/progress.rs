@@ -75,6 +75,17 @@ impl Core<'_> {
         progress.quorum = before.filter(|(_, quorum)| works(quorum)).or(works(&core).then_some((now, core)));
     }
 
+    /// A fault is about to begin or end. Time in which the service was cut off from its leader
+    /// does not count against the quorum afterwards.
+    pub(in crate::world) fn before_fault_change(&mut self) {
+        let Some(Progress { quorum: Some((_, quorum)), .. }) = &self.progress else { return };
+        if self.cut_off_from_leaders(quorum).blocks_service
+            && let Some(progress) = &mut self.progress
+        {
+            progress.served = self.now;
+        }
+    }
+
     /// Fails the run if an undisturbed quorum has served nobody for too long, although a client has
     /// asked all the while.
     #[cold]
@@ -93,6 +104,9 @@ impl Core<'_> {
         let Some(client) = (0..self.clients.len()).map(ClientId::at).find(asked) else { return };
         // Members may have changed since the last fault.
         if self.membership_views().without_quorum(quorum).is_some() {
+            return;
+        }
+        if self.cut_off_from_leaders(quorum).has_client(client) {
             return;
         }
         let up: Vec<NodeId> = quorum.iter().copied().collect();

@@ -2,6 +2,7 @@
 //! succeed.
 
 use super::healing::Healed;
+use super::reachability::CutOff;
 use crate::id::ClientId;
 use crate::sorted::Set;
 use crate::time::{Instant, Span};
@@ -18,7 +19,8 @@ impl Core<'_> {
         if let Some(story) = self.unfinished_change(&healed).filter(|_| healed.changing) {
             return self.fail("liveness", "membership-change".to_owned(), vec![story]);
         }
-        let (unserved, in_vain) = (self.unserved(&healed), self.mostly_in_vain(&healed));
+        let cut_off = self.cut_off_from_leaders(&healed.core);
+        let (unserved, in_vain) = (self.unserved(&healed, &cut_off), self.mostly_in_vain(&healed, &cut_off));
         if (unserved.is_empty() && in_vain.is_none()) || self.membership_views().without_quorum(&healed.core).is_some()
         {
             return;
@@ -32,12 +34,13 @@ impl Core<'_> {
     /// Returns a description if nine tenths of the operations came to nothing, among those that
     /// clients invoked once the cluster had had half of its time to recover: a leader that resigns
     /// again and again serves every client now and then.
-    fn mostly_in_vain(&self, healed: &Healed) -> Option<String> {
+    fn mostly_in_vain(&self, healed: &Healed, cut_off: &CutOff) -> Option<String> {
         let from = healed.at + Span::nanos(self.plan.heal?.within.as_nanos() / 2);
         let pending: Set<usize> = self.clients.iter().filter_map(Client::waits_for).collect();
         let history = (0..self.operations.len()).map(|index| (index, self.operations.get(index)));
         let late = history.rev().take_while(|(_, operation)| operation.invoked >= from);
-        let ended = late.filter(|(index, _)| !pending.contains(index));
+        let ended =
+            late.filter(|(index, operation)| !pending.contains(index) && !cut_off.has_client(operation.id.client));
         let (all, served) =
             ended.fold((0, 0), |(all, served), (_, operation)| (all + 1, served + usize::from(operation.returned)));
         (all >= 50 && served * 10 <= all).then(|| {
@@ -51,7 +54,7 @@ impl Core<'_> {
     ///
     /// A client that was served since the heal may have to wait twice as long while others are
     /// served, since a cluster can be overloaded, and must have had time for ten attempts.
-    pub(in crate::world) fn unserved(&self, healed: &Healed) -> Vec<ClientId> {
+    pub(super) fn unserved(&self, healed: &Healed, cut_off: &CutOff) -> Vec<ClientId> {
         let within = self.plan.heal.map_or(Span::ZERO, |heal| heal.within);
         let half = Span::nanos(within.as_nanos() / 2);
         let again = if self.now.since(healed.served) >= half { half } else { within };
@@ -63,6 +66,10 @@ impl Core<'_> {
             let tried = |asked: Instant| asked <= tried_until && tried_until.since(asked) >= enough;
             client.unserved_since.is_some_and(tried) && client.has_asked(&healed.core, self.plan.nodes)
         };
-        (0..self.clients.len()).map(ClientId::at).filter(unserved).collect()
+        (0..self.clients.len())
+            .map(ClientId::at)
+            .filter(unserved)
+            .filter(|&client| !cut_off.has_client(client))
+            .collect()
     }
 }
