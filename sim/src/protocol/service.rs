@@ -7,7 +7,7 @@
 //! simulator specifies stay as they are ([`any`]); those of a user's own service are stored behind
 //! a pointer.
 
-use std::any::Any as Dynamic;
+use std::any::{Any as Dynamic, TypeId};
 use std::fmt::{self, Debug, Display};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
@@ -16,10 +16,8 @@ use crate::history::{History, Operation, Outcome};
 use crate::id::Key;
 use crate::run::Run;
 use crate::spec::any::{self, Any};
-use crate::spec::{Footprint, Spec, lists};
+use crate::spec::{Footprint, Spec, consensus, counter, files, kv, list, lists, queue, register};
 use serde::{Serialize, Serializer};
-
-use super::workload::member;
 
 /// A specification whose operations, results and states can be sent to other threads and shared
 /// between them. Only types that share data without a lock cannot.
@@ -364,4 +362,19 @@ impl Display for Ret {
             Ret::Own(OwnRet(ret)) => Display::fmt(&**ret, f),
         }
     }
+}
+
+/// Returns the name of the shipped workload for this member of [`Any`]. `None` if it is no member.
+pub(super) fn member<S: Spec>() -> Option<&'static str> {
+    let members = [
+        (TypeId::of::<register::Register>(), "register"),
+        (TypeId::of::<kv::Kv>(), "kv"),
+        (TypeId::of::<counter::Counter>(), "counter"),
+        (TypeId::of::<list::List>(), "list"),
+        (TypeId::of::<consensus::Consensus>(), "consensus"),
+        (TypeId::of::<lists::Lists>(), "lists"),
+        (TypeId::of::<files::Files>(), "files"),
+        (TypeId::of::<queue::Queue>(), "queue"),
+    ];
+    members.into_iter().find(|(spec, _)| *spec == TypeId::of::<S>()).map(|(_, workload)| workload)
 }

@@ -8,12 +8,12 @@ use crate::id::{NodeId, OpId};
 use crate::param::{Args, Param, Shape};
 use crate::rng::Stream;
 use crate::script::{Script, Scripted, WrongLine};
+use crate::spec::Spec;
 use crate::spec::any::{self, Any};
-use crate::spec::{Spec, consensus, counter, files, kv, list, lists, queue, register};
 use crate::workload::{self, NextRequest, WORKLOADS, Workload};
 
 use super::Line;
-use super::service::{Op, Ret, Service};
+use super::service::{Op, Ret, Service, member};
 
 type Build = dyn Fn(&Args) -> Box<dyn Dynamic> + Send + Sync;
 type ReadOp = dyn Fn(&str) -> Result<Op, String> + Send + Sync;
@@ -171,19 +171,4 @@ impl<S: Spec> Workload<S> for Member {
     fn first(&self, id: OpId) -> Option<NodeId> {
         self.0.first(id)
     }
-}
-
-/// Returns the name of the shipped workload for this member of [`Any`]. `None` if it is no member.
-pub(super) fn member<S: Spec>() -> Option<&'static str> {
-    let members = [
-        (TypeId::of::<register::Register>(), "register"),
-        (TypeId::of::<kv::Kv>(), "kv"),
-        (TypeId::of::<counter::Counter>(), "counter"),
-        (TypeId::of::<list::List>(), "list"),
-        (TypeId::of::<consensus::Consensus>(), "consensus"),
-        (TypeId::of::<lists::Lists>(), "lists"),
-        (TypeId::of::<files::Files>(), "files"),
-        (TypeId::of::<queue::Queue>(), "queue"),
-    ];
-    members.into_iter().find(|(spec, _)| *spec == TypeId::of::<S>()).map(|(_, workload)| workload)
 }

@@ -12,7 +12,7 @@ use crate::id::{NodeId, RequestId};
 use crate::network::Name;
 use crate::node::{Cluster, Command, DiskError, LeaseReads, Milestone, Recovered, VoterSet};
 use crate::slab::Handle;
-use crate::time::{Ppm, Span};
+use crate::time::{Instant, Ppm, Span};
 use crate::timers::Slot;
 
 pub(crate) type CheckResult = Result<(), Box<InvariantViolation>>;
@@ -28,6 +28,14 @@ pub(super) enum Stop {
     Crash(DiskAfterCrash),
     /// The node exits, for this reason.
     Halt(&'static str),
+}
+
+/// The outcome of sending a message.
+pub(super) enum Fate {
+    Queued,
+    Lost,
+    /// Two copies arrive, at these times. The caller clones the message and queues them.
+    Duplicated(Instant, Instant),
 }
 
 /// The infrequent inputs of a node.

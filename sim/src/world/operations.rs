@@ -5,7 +5,7 @@ use std::any::Any;
 use std::fmt::Display;
 
 use super::Core;
-use super::verdict::judge_history;
+use super::history_check::judge_history;
 use crate::check::linearizable::{Online, OnlineVerdict, describe_operation};
 use crate::digest::digest_of;
 use crate::growth::with_room;

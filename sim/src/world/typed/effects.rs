@@ -11,9 +11,8 @@ use crate::network::Name;
 use crate::node::{DiskError, Effect, EffectOf, Message, Node};
 use crate::slab::{Handle, Slab};
 use crate::world::Core;
-use crate::world::effects::Fate;
 use crate::world::machine::Interruption;
-use crate::world::nodes::Stop;
+use crate::world::nodes::{Fate, Stop};
 use crate::world::tracing::TracedEffect;
 
 impl<N: Node> Typed<'_, N> {
