@@ -1,5 +1,7 @@
 //! Invariants: properties that must hold in every state that the nodes of a protocol reach.
 
+use std::sync::Arc;
+
 use serde::Serialize;
 
 use crate::history::History;
@@ -112,6 +114,49 @@ impl InvariantViolation {
     }
 }
 
+/// The invariants that a run checks. The default is all of them.
+#[derive(Clone, Debug, Default)]
+pub struct Selection(Option<Arc<[String]>>);
+
+impl Selection {
+    /// Selects only these invariants.
+    pub fn only(names: &[String]) -> Selection {
+        Selection(Some(names.into()))
+    }
+
+    /// Returns `violation` as an error, or `Ok` if its invariant is disabled, so that `?` continues
+    /// with the next check.
+    ///
+    /// # Errors
+    /// If the invariant is enabled.
+    #[cold]
+    pub fn report(&self, violation: Box<InvariantViolation>) -> Result<(), Box<InvariantViolation>> {
+        let enabled = self.0.as_ref().is_none_or(|names| names.iter().any(|name| name == violation.property));
+        if enabled { Err(violation) } else { Ok(()) }
+    }
+
+    /// Applies [`report`](Selection::report) to the result of a check.
+    ///
+    /// # Errors
+    /// If the result is a violation of an enabled invariant.
+    #[inline]
+    pub fn filter(&self, result: Result<(), Box<InvariantViolation>>) -> Result<(), Box<InvariantViolation>> {
+        result.or_else(|violation| self.report(violation))
+    }
+}
+
+/// A fault that exceeds a protocol's fault model, with the node that it affected.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Excess {
+    /// The disk lost or overwrote synced records, and the journal shows no sign of it.
+    SilentLoss(NodeId),
+    /// The disk was wiped or corrupted, and so were more disks than the model allows.
+    LostDisk(NodeId),
+    /// The clock drifted or jumped by more than the model allows.
+    Clock(NodeId),
+}
+
 /// The properties of a protocol, checked during the run: after each event, on the node that has
 /// just acted.
 ///
@@ -120,6 +165,10 @@ impl InvariantViolation {
 pub trait Invariants<N: Node>: Clone {
     /// The properties that are checked.
     const PROPERTIES: &'static [Property];
+
+    /// The names of the properties that only [`after_heal`](Invariants::after_heal) checks. A run
+    /// without a heal reports them as not checked.
+    const AFTER_HEAL: &'static [&'static str] = &[];
 
     /// Creates the invariants for a cluster of this many nodes, none of which has booted.
     fn new(nodes: usize) -> Self;
@@ -130,6 +179,15 @@ pub trait Invariants<N: Node>: Clone {
     fn configured(self, config: &N::Config) -> Self {
         let _ = config;
         self
+    }
+
+    /// Passes on which properties the scenario has enabled, before any node boots.
+    ///
+    /// The simulator ignores a violation of a disabled property, but cannot resume the checks that
+    /// an early return has skipped. Invariants with several properties should keep the selection
+    /// and return violations through [`Selection::report`].
+    fn select(&mut self, selection: &Selection) {
+        let _ = selection;
     }
 
     /// Returns the text of a property, by its name: that of [`PROPERTIES`](Invariants::PROPERTIES),
@@ -203,18 +261,25 @@ pub trait Invariants<N: Node>: Clone {
     /// A node has crashed, and its disk has lost records that a sync had reported as durable. This
     /// is called after [`after_crash`](Invariants::after_crash).
     ///
-    /// Only invariants of protocols that can notice such a loss need this. For all others, a
-    /// promise that the node breaks by it when it boots is an *assumption exceeded*.
+    /// Only invariants of protocols that can detect such a loss need this.
     fn after_silent_loss(&mut self, id: NodeId) {
         let _ = id;
     }
 
     /// Returns the fault that explains a violation that was just found, if there is one: which
-    /// fault, which node, which data, and how that led here. The protocol does not promise the
-    /// property then, and the verdict is *assumption exceeded*.
+    /// fault, which node, which data, and how that led here. The verdict is *assumption exceeded*
+    /// if the violation disappears when the run is repeated without its data loss and clock faults.
     fn excuse(&self, violation: &InvariantViolation) -> Option<String> {
         let _ = violation;
         None
+    }
+
+    /// Returns whether the protocol must stay safe despite a fault that exceeds its declared fault
+    /// model, for example because the node had time to detect its data loss. The fault then excuses
+    /// no safety violation. This is called when the run is over.
+    fn tolerates(&self, excess: Excess) -> bool {
+        let _ = excess;
+        false
     }
 }
 

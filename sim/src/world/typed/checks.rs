@@ -1,7 +1,7 @@
 //! Checks the invariants of a node type, and those that were registered as closures.
 
 use super::{Process, states};
-use crate::check::invariant::Invariants;
+use crate::check::invariant::{Invariants, Selection};
 use crate::id::NodeId;
 use crate::node::Node;
 use crate::plan::Plan;
@@ -17,7 +17,11 @@ pub(super) struct Checks<'a, N: Node> {
 
 impl<'a, N: Node> Checks<'a, N> {
     pub(super) fn new(plan: &Plan, config: &N::Config, hooks: &'a Hooks) -> Self {
-        Checks { own: N::Invariants::new(plan.nodes).configured(config), closures: hooks.enabled_invariants(plan) }
+        let mut own = N::Invariants::new(plan.nodes).configured(config);
+        if let Some(names) = &plan.check.invariants {
+            own.select(&Selection::only(names));
+        }
+        Checks { own, closures: hooks.enabled_invariants(plan) }
     }
 
     /// Checks a node that has just acted, and then the cluster.
