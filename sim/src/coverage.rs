@@ -43,6 +43,8 @@ pub enum Obstacle {
     NoTarget,
     /// More nodes would have been out of order than `max-down` allows.
     MaxDown,
+    /// It applies to a message type that no node has sent and the protocol does not declare.
+    NoMessage,
 }
 
 impl fmt::Display for Obstacle {
@@ -52,6 +54,7 @@ impl fmt::Display for Obstacle {
             Obstacle::TooLate => "it was due after the heal, its `until`, or the end of the run",
             Obstacle::NoTarget => "when it was due, no node had the role or state of its target",
             Obstacle::MaxDown => "more nodes would have been down than `max-down` allows",
+            Obstacle::NoMessage => "no node has sent a message of its type: check the spelling of `message`",
         })
     }
 }

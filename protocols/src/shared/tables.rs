@@ -108,7 +108,9 @@ macro_rules! protocol {
         /// Returns the protocol's descriptor.
         pub(crate) fn descriptor() -> shaketable_sim::protocol::ProtocolType {
             // Protocols that share a node type may reach only some of its milestones.
-            shaketable_sim::protocol::ProtocolType::from(builder()).milestones($milestones)
+            let mut protocol = shaketable_sim::protocol::ProtocolType::from(builder()).milestones($milestones);
+            protocol.lists_all_messages = true;
+            protocol
         }
 
         #[cold]

@@ -1,7 +1,8 @@
 //! The full report of `ci`.
 
-use super::sweep::{by_signature, facts, of_scenarios};
+use super::sweep::{by_signature, facts, of_scenarios, unchecked};
 use crate::documents::format::{Cell, Details, Document, Pace, Part, Section, Table, details_that_fit};
+use crate::results::checks::Checklist;
 use crate::results::ci::{Ci, Examined, Status};
 use crate::results::exit::Exit;
 use crate::results::summary::{Outcome, Tested};
@@ -10,6 +11,12 @@ use crate::text::{Tint, grouped};
 impl Ci {
     /// The full report of all checks.
     pub fn document(&self, pace: Option<Pace>) -> Document {
+        self.document_with(&Checklist::default(), pace)
+    }
+
+    /// The same, with the properties that were not checked.
+    #[doc(hidden)]
+    pub fn document_with(&self, checklist: &Checklist, pace: Option<Pace>) -> Document {
         let fresh = self.fresh.iter().flat_map(|fresh| &fresh.scenarios);
         let examined: Vec<&Examined> = self.own.iter().chain(fresh).collect();
         let tested: Vec<&Tested> = examined.iter().map(|examined| &examined.tested).collect();
@@ -22,6 +29,7 @@ impl Ci {
         sections.extend(Section::of("What went wrong", wrong));
         sections.extend(Section::of("Not decided", vec![Part::Table(unknown)]));
         let (own, fresh) = tested.split_at(self.own.len());
+        sections.extend(unchecked(own, checklist));
         sections.extend(of_scenarios(&[("Scenarios", own), ("Fresh seeds", fresh)]));
         Document {
             title: "Shaketable".to_owned(),

@@ -7,6 +7,7 @@ use shaketable_sim::sorted::{Map, Set};
 
 use super::coverage::exercised;
 use crate::documents::format::{Cell, Details, Document, Pace, Part, Section, Table, details_that_fit, logarithm};
+use crate::results::checks::Checklist;
 use crate::results::summary::{Found, Side, Summary, Tested, totals};
 use crate::text::failure::{self, Meaning};
 use crate::text::summary::{result, sentence};
@@ -18,12 +19,28 @@ const MOST_SEEDS: u64 = 1 << 14;
 impl Summary {
     /// The full report of the sweep.
     pub fn document(&self, pace: Option<Pace>) -> Document {
+        self.document_with(&Checklist::default(), pace)
+    }
+
+    /// The same, with the properties that were not checked.
+    #[doc(hidden)]
+    pub fn document_with(&self, checklist: &Checklist, pace: Option<Pace>) -> Document {
         let all: Vec<&Tested> = self.scenarios.iter().collect();
         let mut sections = Vec::from_iter(violations(&all, self.scenarios.len() == 1));
+        sections.extend(unchecked(&all, checklist));
         sections.extend(of_scenarios(&[("Scenarios", &all)]));
         let (tint, verdict) = sentence(self);
         Document { title: "Run".to_owned(), verdict: (tint, verdict), facts: facts(&all, pace), sections }
     }
+}
+
+/// The properties that scenarios have left unchecked, with the reasons.
+pub(super) fn unchecked(all: &[&Tested], checklist: &Checklist) -> Option<Section> {
+    let mut table = Table::new(["scenario", "properties"]);
+    for tested in all {
+        table.rows.extend(checklist.gaps(tested).into_iter().map(|gap| vec![Cell::code(&tested.name), Cell::new(gap)]));
+    }
+    Section::of("Not checked", vec![Part::Table(table)])
 }
 
 /// How much was run, and how fast.

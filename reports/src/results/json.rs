@@ -24,6 +24,7 @@
 //! - `inconclusive` and `assumption-exceeded`: `seeds`, `first`, `why`
 //! - `nondeterministic`: `seeds`, `first`, `event`, `lines`, `reproduce`
 //! - `never-struck`: planned faults that no run has injected, with `number`, `kind` and `reason`
+//! - `checks`: each property, with `name`, `result` (`held`, `violated` or `not-checked`) and `why`
 //!
 //! A violation has these fields, in this order.
 //!
@@ -39,24 +40,32 @@
 use serde_json::{Map, Value, json as value};
 use shaketable_sim::run::Coverage;
 
+use super::checks::Checklist;
 use super::summary::{Found, Nondeterminism, Notice, Seeds, Side, Sought, Split, Summary, Tested, Unmet, totals};
 
 /// The result as JSON. This module describes the format.
 pub fn json(summary: &Summary) -> Value {
-    let (simulated, coverage) = totals(&summary.scenarios);
-    let seeds: u64 = summary.scenarios.iter().map(|scenario| scenario.seeds.ran).sum();
-    value!({
-        "v": 1,
-        "tool": summary.version,
-        "exit": summary.exit().code(),
-        "interrupted": summary.interrupted,
-        "scenarios": summary.scenarios.iter().map(scenario).collect::<Vec<_>>(),
-        "totals": { "seeds": seeds, "simulated": simulated, "coverage": numbers(&coverage) },
-    })
+    Checklist::default().json(summary)
+}
+
+impl Checklist {
+    /// [`json()`], with the result of each property.
+    pub fn json(&self, summary: &Summary) -> Value {
+        let (simulated, coverage) = totals(&summary.scenarios);
+        let seeds: u64 = summary.scenarios.iter().map(|scenario| scenario.seeds.ran).sum();
+        value!({
+            "v": 1,
+            "tool": summary.version,
+            "exit": summary.exit().code(),
+            "interrupted": summary.interrupted,
+            "scenarios": summary.scenarios.iter().map(|tested| scenario(tested, self)).collect::<Vec<_>>(),
+            "totals": { "seeds": seeds, "simulated": simulated, "coverage": numbers(&coverage) },
+        })
+    }
 }
 
 /// The object of one scenario.
-pub(crate) fn scenario(tested: &Tested) -> Value {
+pub(crate) fn scenario(tested: &Tested, checklist: &Checklist) -> Value {
     let Seeds { first, asked, ran } = tested.seeds;
     value!({
         "name": tested.name,
@@ -73,6 +82,7 @@ pub(crate) fn scenario(tested: &Tested) -> Value {
         "assumption-exceeded": tested.exceeded.as_ref().map(notice),
         "nondeterministic": tested.wavering.as_ref().map(wavering),
         "never-struck": tested.coverage.never_struck,
+        "checks": checklist.results_json(tested),
     })
 }
 

@@ -1,12 +1,14 @@
 //! The results of commands: plain values, with their [`exit`] status and their JSON.
 //!
-//! - Several runs: [`summary`] (`run`), [`hunt`], [`ci`], [`regressions`].
+//! - Several runs: [`summary`] (`run`), [`hunt`], [`ci`], [`regressions`]. [`checks`] adds
+//!   the result of each property.
 //! - One run: [`replay`], [`blame`], [`shrink`], [`diff`].
 //! - Measurements: [`kill_matrix`] (`bugs`), [`placement`] (`placements`), [`shrink_table`].
 //! - A recorded history: [`check`].
 
 pub(crate) mod blame;
 pub(crate) mod check;
+pub(crate) mod checks;
 pub(crate) mod ci;
 pub(crate) mod diff;
 pub(crate) mod divergence;

@@ -3,29 +3,44 @@
 
 use shaketable_sim::sorted::Map;
 
+use crate::results::checks::Checklist;
 use crate::results::summary::{Outcome, Summary, Tested, totals};
-use crate::text::summary::{HEADS, ending, faint, human, line, numbers, plain, sentence, sum};
+use crate::text::summary::{HEADS, assemble, faint, line, numbers, plain, sentence, sum};
 use crate::text::{Cell, Style, Tint, counted, grouped, table};
 
 /// Maximum number of scenarios that get a line each.
 pub const FEW: usize = 12;
 
-/// The result of a sweep for a terminal. Up to a dozen scenarios are shown as by [`human()`]. Of
-/// more, each folder has one line, and so has each scenario that is not as expected.
+/// The result of a sweep for a terminal. Up to a dozen scenarios are shown as by
+/// [`human()`](crate::human). Of more, each folder has one line, and so has each scenario that is
+/// not as expected.
 pub fn brief(summary: &Summary, style: Style) -> String {
-    if summary.scenarios.len() <= FEW {
-        return human(summary, style);
+    Checklist::default().brief(summary, style)
+}
+
+impl Checklist {
+    /// [`brief()`], with the properties that were not checked.
+    pub fn brief(&self, summary: &Summary, style: Style) -> String {
+        if summary.scenarios.len() <= FEW {
+            return self.human(summary, style);
+        }
+        let (tint, mut sentence) = sentence(summary);
+        if summary.interrupted {
+            let through = summary.scenarios.iter().filter(|scenario| scenario.outcome != Outcome::Unfinished).count();
+            let all = counted(summary.scenarios.len() as u64, "scenario");
+            sentence = format!("interrupted: {} of {all} were through", grouped(through as u64));
+        }
+        let more = match summary.scenarios.iter().filter(|tested| !self.gaps(tested).is_empty()).count() as u64 {
+            0 => "`--details` has a line for each scenario".to_owned(),
+            gaps => {
+                format!("`--details` has a line for each scenario, and the properties not checked in {}", grouped(gaps))
+            }
+        };
+        let (sentence, more) = (style.paint(tint, &sentence), style.paint(Tint::Faint, &more));
+        let excused = summary.scenarios.iter().any(|tested| tested.exceeded.is_some());
+        let result = if excused { format!("{more}\n{sentence}\n") } else { format!("{sentence}\n{more}\n") };
+        assemble(vec![overview(&summary.scenarios, style)], result, summary, style)
     }
-    let (tint, mut sentence) = sentence(summary);
-    if summary.interrupted {
-        let through = summary.scenarios.iter().filter(|scenario| scenario.outcome != Outcome::Unfinished).count();
-        let all = counted(summary.scenarios.len() as u64, "scenario");
-        sentence = format!("interrupted: {} of {all} were through", grouped(through as u64));
-    }
-    let more = style.paint(Tint::Faint, "`--details` has a line for each scenario");
-    let mut parts = vec![overview(&summary.scenarios, style), format!("{}\n{more}\n", style.paint(tint, &sentence))];
-    parts.extend(ending(summary, style));
-    parts.join("\n")
 }
 
 /// The table: a line for each folder in which something ran, and below it the scenarios that need

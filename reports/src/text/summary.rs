@@ -6,6 +6,7 @@ use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::Span;
 
 use crate::program::line_width;
+use crate::results::checks::Checklist;
 use crate::results::summary::{Outcome, Sought, Summary, Tested, totals};
 use crate::text::failure;
 use crate::text::report_block::Block;
@@ -20,16 +21,56 @@ const IN_TABLE: [&str; 4] = ["completed-ops", "events", "faults", "faults-acted"
 /// The result of a sweep for a terminal. It ends with a newline. If something failed, the last line
 /// is the command that reproduces it.
 pub fn human(summary: &Summary, style: Style) -> String {
-    let mut parts = vec![overview(&summary.scenarios, style), coverage(&summary.scenarios, style)];
-    let (tint, sentence) = sentence(summary);
-    parts.push(format!("{}\n", style.paint(tint, &sentence)));
+    Checklist::default().human(summary, style)
+}
+
+impl Checklist {
+    /// [`human()`], with the properties that were not checked.
+    pub fn human(&self, summary: &Summary, style: Style) -> String {
+        let scenarios = &summary.scenarios;
+        let head = vec![overview(scenarios, style), coverage(scenarios, style), gaps(scenarios, self, style)];
+        let (tint, sentence) = sentence(summary);
+        assemble(head, format!("{}\n", style.paint(tint, &sentence)), summary, style)
+    }
+}
+
+/// Joins the parts of a report. The result comes before the failures, but last if it counts excused
+/// seeds and there is no violation to reproduce.
+pub(crate) fn assemble(mut parts: Vec<String>, result: String, summary: &Summary, style: Style) -> String {
+    let (all, place) = (&summary.scenarios, parts.len());
     parts.extend(ending(summary, style));
+    let fails = |tested: &Tested| {
+        tested.wavering.is_some() || (tested.is_told(all.len() == 1) && !tested.violations.is_empty())
+    };
+    let is_last = all.iter().any(|tested| tested.exceeded.is_some()) && !all.iter().any(fails);
+    parts.insert(if is_last { parts.len() } else { place }, result);
     parts.retain(|part| !part.is_empty());
     parts.join("\n")
 }
 
+/// The properties that were not checked, one line for each scenario and reason.
+pub(crate) fn gaps(scenarios: &[Tested], checklist: &Checklist, style: Style) -> String {
+    let mut text = String::new();
+    for tested in scenarios {
+        let place = if scenarios.len() > 1 { format!("in {}: ", tested.name) } else { String::new() };
+        for gap in checklist.gaps(tested) {
+            let line = wrapped(format!("{place}{gap}").split(' ').map(str::to_owned), 13, line_width(WIDTH));
+            text += &format!("{}  {line}\n", style.paint(Tint::Doubtful, "not checked"));
+        }
+    }
+    text
+}
+
+/// The end of a sentence that counts the excused seeds. Empty if there are none.
+pub(crate) fn excused<'a>(scenarios: impl IntoIterator<Item = &'a Tested>) -> String {
+    match scenarios.into_iter().filter_map(|tested| tested.exceeded.as_ref()).map(|notice| notice.seeds).sum() {
+        0 => String::new(),
+        seeds => format!("; {} excused by faults beyond the fault model", counted(seeds, "seed")),
+    }
+}
+
 /// The failures, the most serious last.
-pub(crate) fn ending(summary: &Summary, style: Style) -> impl Iterator<Item = String> {
+fn ending(summary: &Summary, style: Style) -> impl Iterator<Item = String> {
     let alone = summary.scenarios.len() == 1;
     let mut order: Vec<&Tested> = summary.scenarios.iter().collect();
     order.compact_sort_by_key(|scenario| scenario.outcome.exit().weight());
@@ -139,6 +180,11 @@ pub(crate) fn coverage(scenarios: &[Tested], style: Style) -> String {
 
 /// The result in one sentence.
 pub(crate) fn sentence(summary: &Summary) -> (Tint, String) {
+    let (tint, text) = outcome_sentence(summary);
+    (tint, text + &excused(&summary.scenarios))
+}
+
+fn outcome_sentence(summary: &Summary) -> (Tint, String) {
     let all = summary.scenarios.len() as u64;
     let good = summary.scenarios.iter().filter(|scenario| scenario.outcome.is_good()).count() as u64;
     let scenarios = counted(all, "scenario");

@@ -1,6 +1,6 @@
 //! The properties that CI reports for a scenario, each with its line in the scenario's file.
 
-use shaketable_reports::{About, Property, Tested};
+use shaketable_reports::{About, Check, Property, Stage, Tested};
 
 use crate::scenario::{Expected, Scenario};
 
@@ -45,27 +45,16 @@ fn violation(scenario: &Scenario) -> Vec<Property> {
 }
 
 fn checks(scenario: &Scenario) -> Vec<Property> {
-    let never = |signature: &str, keys: &[&str]| Property {
-        about: About::Never(signature.to_owned()),
-        line: line_of(&scenario.text, keys),
+    let property = |check: Check| {
+        let keys: &[&str] = match (check.name.as_str(), check.stage) {
+            ("liveness", _) => &["[heal]"],
+            ("panic", _) => &[],
+            (_, Stage::History) => &["linearizable", "[check]"],
+            _ => &["invariants", "[check]"],
+        };
+        Property { line: line_of(&scenario.text, keys), about: About::Never(check.name) }
     };
-    let check = &scenario.plan.check;
-    let is_checked = |name: &str| match &check.invariants {
-        None => true,
-        Some(names) => names.iter().any(|known| known == name),
-    };
-    let invariants = scenario.protocol.properties.iter().filter(|property| is_checked(property.name));
-    let mut properties: Vec<Property> =
-        invariants.map(|property| never(&format!("invariant/{}", property.name), &["invariants", "[check]"])).collect();
-    if check.linearizable {
-        let of_history = scenario.workload.history_check().unwrap_or("linearizability");
-        properties.push(never(of_history, &["linearizable", "[check]"]));
-    }
-    if scenario.plan.heal.is_some() {
-        properties.push(never("liveness", &["[heal]"]));
-    }
-    properties.push(never("panic", &[]));
-    properties
+    scenario.checks().into_iter().map(property).collect()
 }
 
 /// Returns the number of the first line that begins with one of the words, from 1. The first word
@@ -96,6 +85,7 @@ mod tests {
         let rest = "[heal]\nat = \"500ms\"\nwithin = \"300ms\"\n[check]\ninvariants = [\"order\"]\n\
                     [expect]\nreach = { completed-ops = 9 }\n";
         let expected = [
+            ("invariant/safety", 8),
             ("invariant/order", 8),
             ("linearizability", 7),
             ("liveness", 4),
@@ -106,11 +96,6 @@ mod tests {
             ("the same seed gives the same run", 1),
         ];
         assert_eq!(named(rest), expected.map(|(name, line)| (name.to_owned(), line)));
-        let without = named("[check]\ninvariants = \"none\"\nlinearizable = false\n");
-        assert!(
-            !without.iter().any(|(name, _)| name.starts_with("invariant") || name == "linearizability"),
-            "{without:?}"
-        );
         assert!(named("").iter().any(|(name, line)| name == "invariant/safety" && *line == 1));
     }
 

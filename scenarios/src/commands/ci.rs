@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use shaketable_reports::{Ci, Exit, Pace, Style, ci_github_log, ci_human, ci_json, ci_junit};
+use shaketable_reports::{Checklist, Ci, Exit, Pace, Style};
 
 use super::{elapsed, refuse, threads};
 use crate::cases::case_format;
@@ -18,6 +18,7 @@ use crate::output::interrupt;
 use crate::output::progress::Progress;
 use crate::output::report_file::can_save_into;
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
+use crate::scenario::checks::checklist;
 use crate::scenario::files::read_all;
 use crate::scenario::tables::Tables;
 
@@ -53,21 +54,22 @@ pub(super) fn ci(args: &cli::Ci, look: &Look, tables: Tables) -> io::Result<Exit
     for trouble in &cases.troubles {
         tell(&format!("warning: {trouble}\n"));
     }
+    let checklist = checklist(&scenarios);
     // Write files first: they are complete even if printing fails.
-    let written = try_each(&files, |file| file.write(&(file.text)(&done, pace)))
-        & args.report.write(|| done.document(Some(pace)));
-    print(&printed(args.format, &done, look))?;
+    let written = try_each(&files, |file| file.write(&(file.text)(&done, &checklist, pace)))
+        & args.report.write(|| done.document_with(&checklist, Some(pace)));
+    print(&printed(args.format, &done, &checklist, look))?;
     Ok(if written { done.exit() } else { done.exit().or(Exit::Usage) })
 }
 
-fn printed(format: CiFormat, done: &Ci, look: &Look) -> String {
+fn printed(format: CiFormat, done: &Ci, checklist: &Checklist, look: &Look) -> String {
     let style = stdout_style(look.color);
     match format {
-        CiFormat::Human => ci_human(done, style),
-        CiFormat::Junit => ci_junit(done),
-        CiFormat::Json => format!("{:#}\n", ci_json(done)),
+        CiFormat::Human => checklist.ci_human(done, style),
+        CiFormat::Junit => checklist.ci_junit(done),
+        CiFormat::Json => format!("{:#}\n", checklist.ci_json(done)),
         // GitHub takes the annotations out of the log. People read the rest.
-        CiFormat::Github => ci_github_log(done, style),
+        CiFormat::Github => checklist.ci_github_log(done, style),
     }
 }
 
@@ -75,7 +77,7 @@ fn printed(format: CiFormat, done: &Ci, look: &Look) -> String {
 struct OutputFile {
     path: PathBuf,
     /// Renders its contents.
-    text: fn(&Ci, Pace) -> String,
+    text: fn(&Ci, &Checklist, Pace) -> String,
     /// Whether others write to the file, too. Its previous contents stay then.
     shared: bool,
 }
@@ -99,11 +101,11 @@ impl OutputFile {
 /// Returns the requested files.
 fn output_files(args: &cli::Ci) -> Vec<OutputFile> {
     let own = |path: &Option<PathBuf>, text| path.clone().map(|path| OutputFile { path, text, shared: false });
-    let summary = |done: &Ci, pace: Pace| done.document(Some(pace)).markdown();
+    let summary = |done: &Ci, checklist: &Checklist, pace: Pace| done.document_with(checklist, Some(pace)).markdown();
     let page = step_summary(args.format).filter(|_| args.summary.is_none());
     [
-        own(&args.junit, |done, _| ci_junit(done)),
-        own(&args.json, |done, _| format!("{:#}\n", ci_json(done))),
+        own(&args.junit, |done, checklist, _| checklist.ci_junit(done)),
+        own(&args.json, |done, checklist, _| format!("{:#}\n", checklist.ci_json(done))),
         own(&args.summary, summary),
         // The file has the summaries of other steps, too.
         page.map(|path| OutputFile { path, text: summary, shared: true }),

@@ -35,10 +35,11 @@ pub(super) fn merge(args: &cli::Merge, look: &Look, tables: Tables) -> io::Resul
         }
     };
     let mut cases = Cases::new(&args.out, case_format::render, tables);
+    let checklist = parts.iter().map(|part| (part.terms.name.clone(), part.terms.checks.clone())).collect();
     let mut summary = summary(parts, &mut cases);
     cases.draw(summary.scenarios.iter_mut());
     warn(&cases);
-    report(&summary, None, &args.report, (args.format, &args.details), look)
+    report((&summary, &checklist), None, &args.report, (args.format, &args.details), look)
 }
 
 /// Reads these files, and all files in these folders that are named like shards.

@@ -29,7 +29,7 @@ use std::thread;
 use std::time::Instant;
 
 use rand::RngExt;
-use shaketable_reports::{Exit, Pace, Summary, brief, human, json};
+use shaketable_reports::{Checklist, Exit, Pace, Summary};
 use shaketable_sim::time::Span;
 
 use crate::cases::case_store::Cases;
@@ -90,17 +90,17 @@ fn refuse(trouble: &LoadError) -> Exit {
 /// # Errors
 /// If the results cannot be printed.
 fn report(
-    summary: &Summary,
+    (summary, checklist): (&Summary, &Checklist),
     pace: Option<Pace>,
     file: &Report,
     (format, details): (Format, &Details),
     look: &Look,
 ) -> io::Result<Exit> {
-    let written = file.write(|| summary.document(pace));
+    let written = file.write(|| summary.document_with(checklist, pace));
     print(&match format {
-        Format::Human if details.details => human(summary, stdout_style(look.color)),
-        Format::Human => brief(summary, stdout_style(look.color)),
-        Format::Json => format!("{:#}\n", json(summary)),
+        Format::Human if details.details => checklist.human(summary, stdout_style(look.color)),
+        Format::Human => checklist.brief(summary, stdout_style(look.color)),
+        Format::Json => format!("{:#}\n", checklist.json(summary)),
     })?;
     Ok(if written { summary.exit() } else { summary.exit().or(Exit::Usage) })
 }

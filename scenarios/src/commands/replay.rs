@@ -6,7 +6,7 @@ use std::path::Path;
 
 use serde_json::json;
 use shaketable_reports::page::page;
-use shaketable_reports::{Exit, Side, Style, replayed, spacetime, states};
+use shaketable_reports::{Exit, Side, Style, Tint, Verdicts, not_checked, replayed, spacetime, states};
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
@@ -18,6 +18,7 @@ use crate::histories::export::export;
 use crate::output::atomic_file::write_atomic;
 use crate::output::terminal::{columns, print, stderr_style, stdout_style, tell, unless_closed};
 use crate::registry::AnyService;
+use crate::scenario::Scenario;
 use crate::scenario::files::read;
 use crate::scenario::tables::Tables;
 use crate::sweep::run_once::Subject;
@@ -74,9 +75,18 @@ pub(super) fn replay(args: &cli::Replay, look: &Look, tables: &Tables) -> io::Re
             let states = shown.map(|event| states(recording, event, columns(None), style)).unwrap_or_default();
             [picture, states].into_iter().filter(|part| !part.is_empty()).map(|part| part + "\n").collect::<String>()
         });
-        print(&format!("{}{}", picture.unwrap_or_default(), replayed(&result, style)))?;
+        let gaps = if run.verdict == Verdict::Pass { gaps(&scenario, &run, style) } else { String::new() };
+        print(&format!("{}{gaps}{}", picture.unwrap_or_default(), replayed(&result, style)))?;
     }
     Ok(result.exit())
+}
+
+/// Lists the properties that a passing run has not checked.
+fn gaps(scenario: &Scenario, run: &Run<AnyService>, style: Style) -> String {
+    let runs =
+        Verdicts { passed: true, violations: Vec::new(), excused: false, served: run.coverage.completed_ops > 0 };
+    let label = style.paint(Tint::Doubtful, "not checked");
+    not_checked(&scenario.checks(), &runs).iter().map(|gap| format!("{label}  {gap}\n")).collect()
 }
 
 /// Writes what the clients saw to a file, or to stdout if the path is `-`.

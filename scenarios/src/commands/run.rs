@@ -14,6 +14,7 @@ use crate::output::interrupt;
 use crate::output::progress::Progress;
 use crate::output::report_file::can_save_into;
 use crate::output::terminal::{print, stderr_style, tell};
+use crate::scenario::checks::checklist;
 use crate::scenario::files::{LoadError, read_all};
 use crate::scenario::tables::Tables;
 use crate::sweep::{Choice, Task, sweep};
@@ -63,7 +64,7 @@ pub(super) fn run(args: &cli::Run, look: &Look, tables: Tables) -> io::Result<Ex
     cases.draw(summary.scenarios.iter_mut());
     warn(&cases);
     let pace = Pace { elapsed: elapsed(began), threads: threads(args.jobs).get() as u64 };
-    report(&summary, Some(pace), &args.report, (args.format, &args.details), look)
+    report((&summary, &checklist(&scenarios)), Some(pace), &args.report, (args.format, &args.details), look)
 }
 
 /// Announces a sweep of many scenarios. Empty for a few.

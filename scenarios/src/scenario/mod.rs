@@ -1,5 +1,6 @@
 //! Scenarios: the type, its file format and schema, and what each seed draws.
 
+pub(crate) mod checks;
 pub(crate) mod describe;
 pub(crate) mod files;
 pub(crate) mod load;

@@ -7,7 +7,7 @@
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
-use shaketable_reports::{Example, Found, Nondeterminism, Notice, Outcome, Seeds, Side, Sought, Tested, Unmet};
+use shaketable_reports::{Check, Example, Found, Nondeterminism, Notice, Outcome, Seeds, Side, Sought, Tested, Unmet};
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::run::Coverage;
 use shaketable_sim::time::{Instant, Span};
@@ -49,6 +49,9 @@ pub(crate) struct Terms {
     must_strike: Option<u64>,
     /// The expected violation.
     sought: Option<ExpectedViolation>,
+    /// The properties. Older shards have none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) checks: Vec<Check>,
 }
 
 /// An expected violation.
@@ -159,6 +162,7 @@ impl Terms {
             },
             must_strike: scenario.expect.every_fault_strikes.then_some(scenario.plan.faults.len() as u64),
             sought,
+            checks: scenario.checks(),
         }
     }
 

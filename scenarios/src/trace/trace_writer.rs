@@ -5,7 +5,8 @@
 //! - `trace`: the version of this format, 1
 //! - `tool`, `scenario`, `protocol` and `seed`
 //! - `text`: the digest of the scenario file
-//! - `unchecked`: the properties that are not checked
+//! - `unchecked`: the properties that the scenario does not check
+//! - `checks`: all properties, with `name`, `stage`, and in `skipped` why one is not checked
 //!
 //! The footer has:
 //!
@@ -22,6 +23,7 @@ use std::io::{self, BufWriter, Write};
 use std::path::Path;
 
 use serde_json::{Value, json};
+use shaketable_reports::Check;
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::rng::Seed;
@@ -35,6 +37,8 @@ use crate::sweep::run_once::Subject;
 /// Runs a seed, and passes on its trace line by line.
 pub(crate) fn trace(subject: Subject<'_>, seed: Seed, line: &mut dyn FnMut(Value)) -> Run<AnyService> {
     let scenario = subject.scenario;
+    let checks = scenario.checks();
+    let unchecked = checks.iter().filter(|check| check.skipped.is_some()).map(Check::short_name);
     let mut header = json!({
         "trace": 1,
         "tool": env!("CARGO_PKG_VERSION"),
@@ -42,7 +46,8 @@ pub(crate) fn trace(subject: Subject<'_>, seed: Seed, line: &mut dyn FnMut(Value
         "text": hex(digest_of(&scenario.text)),
         "protocol": subject.protocol(),
         "seed": seed,
-        "unchecked": unchecked(subject),
+        "unchecked": unchecked.collect::<Vec<_>>(),
+        "checks": checks,
     });
     if scenario.workload.reads_answers() {
         header["model"] = json!(scenario.workload.name); // Shipped operations need none.
@@ -57,19 +62,6 @@ pub(crate) fn trace(subject: Subject<'_>, seed: Seed, line: &mut dyn FnMut(Value
     }
     line(footer);
     run
-}
-
-/// Returns the properties that this scenario does not check.
-fn unchecked(subject: Subject<'_>) -> Vec<&'static str> {
-    let (plan, protocol) = (&subject.scenario.plan, &subject.scenario.protocol);
-    let invariants = protocol.properties.iter().map(|property| property.name);
-    let left_out =
-        |name: &&str| plan.check.invariants.as_ref().is_some_and(|names| !names.iter().any(|kept| kept == name));
-    let mut unchecked: Vec<&str> = invariants.filter(left_out).collect();
-    let of_history = subject.scenario.workload.history_check().unwrap_or("linearizability");
-    unchecked.extend((!plan.check.linearizable).then_some(of_history));
-    unchecked.extend(plan.heal.is_none().then_some("liveness"));
-    unchecked
 }
 
 /// The file of a trace. After the first error, nothing more is written.

@@ -3,11 +3,13 @@
 use std::io::{BufRead, Read};
 use std::path::Path;
 
+use serde::Deserialize;
 use serde_json::Value;
 use shaketable_reports::page::{Property, Shown};
 use shaketable_reports::recording::{Reader, Recording};
-use shaketable_reports::{Side, command};
+use shaketable_reports::{Check, CheckResult, Side, Stage, Verdicts, command};
 use shaketable_sim::rng::Seed;
+use shaketable_sim::sort::CompactSort;
 
 use crate::cli::Which;
 use crate::input::{self, Text, UNDECODED, pasted};
@@ -83,7 +85,7 @@ pub(crate) fn record(subject: Subject<'_>, seed: Seed, tables: &Tables) -> Trace
         }
     });
     let recording = lines.and_then(|()| reader.finish()).expect("what is traced can be read");
-    let properties = properties(&recording, tables);
+    let properties = properties(&recording, Some(subject.scenario.checks()), tables);
     let Subject { scenario, side } = subject;
     let kept = scenario.recorded.as_ref().is_some_and(|recorded| recorded.seed == seed.0);
     let reproduce = match side {
@@ -102,7 +104,7 @@ fn read_trace(path: &Path, tables: &Tables) -> Result<TracedRun, String> {
     let unreadable = |error| format!("error: cannot read {}: {error}\n", path.display());
     let mut input = input::open(path).and_then(Text::new).map_err(unreadable)?;
     let mut reader = Reader::new();
-    let mut text = Vec::new();
+    let (mut text, mut checks) = (Vec::new(), None);
     for number in 1_u64.. {
         text.clear();
         let read = input.by_ref().take(LONGEST).read_until(b'\n', &mut text).map_err(unreadable)?;
@@ -122,9 +124,12 @@ fn read_trace(path: &Path, tables: &Tables) -> Result<TracedRun, String> {
         let line: Value = pasted::json(text)
             .map_err(|error| wrong(format!("no JSON: {error}"), "a trace has one JSON object a line"))?;
         reader.line(&line).map_err(|error| wrong(error.given, &error.allowed))?;
+        if checks.is_none() && line.get("trace").is_some() {
+            checks = line.get("checks").and_then(|checks| Vec::<Check>::deserialize(checks).ok());
+        }
     }
     let recording = reader.finish().map_err(|error| format!("error: {}: {error}\n", path.display()))?;
-    let properties = properties(&recording, tables);
+    let properties = properties(&recording, checks, tables);
     // A trace may be an excerpt, or come from another version. Its run may not be reproducible
     // exactly, but the seed is known.
     let about = &recording.about;
@@ -132,24 +137,69 @@ fn read_trace(path: &Path, tables: &Tables) -> Result<TracedRun, String> {
     Ok(TracedRun { recording, reproduce, properties })
 }
 
-/// Returns the properties of a run: those that are checked in every run, and those of its protocol.
-fn properties(recording: &Recording, tables: &Tables) -> Vec<Property> {
+/// Returns the properties of a run, each with its result. Older traces have no `checks`.
+fn properties(recording: &Recording, checks: Option<Vec<Check>>, tables: &Tables) -> Vec<Property> {
     let name = recording.about.protocol.split('/').next().unwrap_or_default();
     let protocol = tables.protocols.iter().find(|protocol| protocol.name == name);
     let invariants = protocol.map_or(&[][..], |protocol| &protocol.properties);
-    let invariants = invariants.iter().map(|property| ("invariant", property.name, property.doc));
-    let broken = |check: &str, property: Option<&str>| {
-        let violation = recording.violation()?;
-        let (by, of) = violation.signature.split_once('/')?;
-        (by == check && property.is_none_or(|property| property == of)).then_some(violation.at)
+    let mut checks = checks.unwrap_or_else(|| {
+        let after_heal = protocol.map_or(&[][..], |protocol| protocol.after_heal);
+        checks_of_old_trace(&recording.about.unchecked, invariants.iter().map(|known| known.name), after_heal)
+    });
+    let (verdict, violation) = (recording.outcome.as_ref().map(|outcome| &*outcome.verdict), recording.violation());
+    // The operations of a custom workload decide which check its history gets.
+    if violation.is_some_and(|violation| violation.signature.starts_with("isolation/")) {
+        checks
+            .iter_mut()
+            .filter(|check| check.stage == Stage::History)
+            .for_each(|check| check.name = "isolation".into());
+    }
+    checks.compact_sort_by_key(|check| check.name.starts_with("invariant/"));
+    let runs = Verdicts {
+        passed: verdict == Some("pass"),
+        violations: violation.iter().map(|violation| &*violation.signature).collect(),
+        excused: verdict == Some("assumption-exceeded"),
+        served: recording.operations.iter().any(|operation| operation.to.is_some()),
     };
-    let all = CHECKS.iter().filter(|(check, _)| *check != "invariant").map(|(check, doc)| (*check, *check, *doc));
-    all.chain(invariants)
-        .map(|(check, name, doc)| Property {
-            name: if name == "panic" { "no-panic".to_owned() } else { name.to_owned() },
-            doc: doc.to_owned(),
-            checked: !recording.about.unchecked.iter().any(|unchecked| unchecked == name),
-            broken: broken(check, (check == "invariant").then_some(name)),
-        })
-        .collect()
+    let property = |check: &Check| {
+        let (name, result) = (check.short_name(), check.result(&runs));
+        let docs = invariants.iter().map(|known| (known.name, known.doc)).chain(CHECKS.iter().copied());
+        let doc = docs.into_iter().find(|(known, _)| *known == name).map_or("", |(_, doc)| doc);
+        Property {
+            name: if name == "panic" { "no-panic" } else { name }.to_owned(),
+            doc: match &result {
+                CheckResult::NotChecked(why) => format!("Not checked: {why}. The property: {doc}"),
+                _ => doc.to_owned(),
+            },
+            checked: !matches!(result, CheckResult::NotChecked(_)),
+            broken: violation.filter(|_| result == CheckResult::Violated).map(|violation| violation.at),
+        }
+    };
+    checks.iter().map(property).collect()
+}
+
+/// Reconstructs the checks from a header that only lists the unchecked properties.
+fn checks_of_old_trace<'a>(
+    unchecked: &[String],
+    invariants: impl Iterator<Item = &'a str>,
+    after_heal: &[&str],
+) -> Vec<Check> {
+    let lists = |name: &str| unchecked.iter().any(|listed| listed == name);
+    let check = |name: String, stage, listed: bool| {
+        let skipped = listed || (stage == Stage::Heal && lists("liveness"));
+        Check { name, stage, skipped: skipped.then(|| "the scenario does not check it".to_owned()) }
+    };
+    let invariant = |name: &str| {
+        check(
+            format!("invariant/{name}"),
+            if after_heal.contains(&name) { Stage::Heal } else { Stage::Event },
+            lists(name),
+        )
+    };
+    let others = [
+        check("linearizability".to_owned(), Stage::History, lists("linearizability") || lists("isolation")),
+        check("liveness".to_owned(), Stage::Heal, false),
+        check("panic".to_owned(), Stage::Event, false),
+    ];
+    invariants.map(invariant).chain(others).collect()
 }

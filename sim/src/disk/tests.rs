@@ -132,7 +132,7 @@ fn sync(disk: &mut Disk, ends: fn(&mut Disk) -> usize) {
 }
 
 #[test]
-fn what_an_ignored_sync_covers_is_lost_with_the_power_and_the_disk_knows_what_it_should_have() {
+fn what_an_ignored_sync_covers_is_lost_with_the_power_and_counted() {
     let mut disk = disk(&[1], &[2, 3]);
     sync(&mut disk, Disk::ignore_sync);
     assert!(!disk.begin_sync(), "nobody wants another one");
@@ -141,12 +141,10 @@ fn what_an_ignored_sync_covers_is_lost_with_the_power_and_the_disk_knows_what_it
     let lost = disk.crash(DiskAfterCrash::Share(Ppm::ZERO, false), &one_file);
     assert_eq!((lost.unsynced.len(), lost.promised), (3, 2));
     assert_eq!(disk.recover(), [Intact(1)]);
-    assert_eq!(disk.take_expected(), Some(vec![Intact(1), Intact(2), Intact(3)]));
-    assert_eq!(disk.take_expected(), None, "a node has read it");
     // The next sync that is not ignored makes up for it.
     sync(&mut honest, Disk::end_sync);
     let lost = honest.crash(DiskAfterCrash::Share(Ppm::ZERO, false), &one_file);
-    assert_eq!((lost.unsynced.len(), lost.promised, honest.take_expected()), (0, 0, None));
+    assert_eq!((lost.unsynced.len(), lost.promised), (0, 0));
     assert_eq!(honest.recover(), [Intact(1), Intact(2), Intact(3), Intact(4)]);
 }
 
@@ -179,30 +177,57 @@ fn each_file_keeps_the_oldest_part_of_its_own_records() {
 #[test]
 fn a_misdirected_write_overwrites_another_record_by_the_newest() {
     let mut disk = disk(&[1, 2, 3], &[4]);
-    assert!(disk.misdirect(Ppm::percent(50)));
+    assert!(disk.misdirect(0, Ppm::percent(50)));
     assert_eq!(disk.recover(), [Intact(1), Intact(3), Intact(3), Intact(4)]);
-    assert_eq!(disk.take_expected(), Some(vec![Intact(1), Intact(2), Intact(3), Intact(4)]));
+    assert_eq!(disk.take_damage(), [Damage { fault: 0, index: 1, misdirected: true }]);
+    assert_eq!(disk.take_damage(), [], "a node has read it");
+}
+
+#[test]
+fn a_compaction_removes_damage_before_a_node_reads_it() {
+    let mut disk = disk(&[1, 2, 3], &[]);
+    assert!(disk.rot(0, Ppm::ZERO) && disk.has_damage());
+    disk.replace(4..6);
+    let mut unplugged = disk.clone();
+    unplugged.crash(DiskAfterCrash::Share(Ppm::ZERO, false), &one_file);
+    assert!(!disk.has_damage() && unplugged.has_damage());
+    disk.sync_now();
+    assert_eq!(disk.take_damage(), []);
+}
+
+#[test]
+fn a_failed_sync_loses_what_ignored_syncs_have_acknowledged() {
+    for seed in 0..20 {
+        let mut disk = disk(&[1], &[2, 3]);
+        sync(&mut disk, Disk::ignore_sync);
+        disk.append(4);
+        disk.request_sync();
+        assert!(disk.begin_sync());
+        disk.fail_sync(&mut Seed(seed).stream("disk"));
+        let lost = disk.crash(DiskAfterCrash::Share(Ppm::ONE, false), &one_file);
+        assert_eq!(lost.promised, 3_usize.saturating_sub(disk.recover().len()), "seed {seed}");
+    }
 }
 
 #[test]
 fn rot_spares_the_newest_record_unless_told_otherwise() {
     let rotten = |place| {
         let mut disk = disk(&[1, 2, 3], &[4]);
-        let changed = disk.rot(place);
+        let changed = disk.rot(0, place);
         (changed, disk.durable)
     };
     assert_eq!(rotten(Ppm::ZERO), (true, vec![Damaged, Intact(2), Intact(3)]));
     assert_eq!(rotten(Ppm::percent(99)), (true, vec![Intact(1), Damaged, Intact(3)]));
     assert_eq!(rotten(Ppm::ONE), (true, vec![Intact(1), Intact(2), Damaged]));
-    assert!(!disk(&[], &[1]).rot(Ppm::ZERO));
+    assert!(!disk(&[], &[1]).rot(0, Ppm::ZERO));
 }
 
 #[test]
 fn records_stay_referenced_until_their_replacement_is_durable() {
     let mut disk = disk(&[1, 2], &[3]);
-    assert!(disk.misdirect(Ppm::ZERO));
+    assert!(disk.misdirect(0, Ppm::ZERO));
     disk.replace(4..6);
-    assert_eq!(disk.oldest_record(), Some(1), "the overwritten record is needed for the verdict");
+    assert_eq!(disk.oldest_record(), Some(2));
     disk.sync_now();
     assert_eq!(disk.oldest_record(), Some(4));
     disk.crash(DiskAfterCrash::Nothing, &one_file);

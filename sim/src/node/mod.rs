@@ -221,7 +221,7 @@ pub trait Node: Sized + Clone + 'static {
     }
 
     /// Returns how this protocol answers reads by a lease. By default that is not known: if there
-    /// is a [clock bound](Node::clock_bound), every response may rely on it.
+    /// is a [clock bound](Node::clock_bound), every read may rely on it.
     fn lease_reads(config: &Self::Config) -> Option<LeaseReads> {
         let _ = config;
         None

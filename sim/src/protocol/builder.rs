@@ -92,9 +92,10 @@ impl<N: Node<Service: Service>> Protocol<N> {
         doc: &'static str,
         configure: impl Fn(&Args, &Plan) -> N::Config + Send + Sync + 'static,
     ) -> Protocol<N> {
-        let about = ProtocolType::without_runner(name, doc)
+        let mut about = ProtocolType::without_runner(name, doc)
             .properties(<N::Invariants as Invariants<N>>::PROPERTIES)
             .milestones(N::MILESTONES);
+        about.after_heal = <N::Invariants as Invariants<N>>::AFTER_HEAL;
         let recipe = Recipe::new(NodeType::of::<N>(), Box::new(move |args, plan| Box::new(configure(args, plan))));
         Protocol { about, recipe: Box::new(recipe) }
     }
@@ -126,25 +127,32 @@ impl<N: Node<Service: Service>> Protocol<N> {
         self.update(|about| about.check(check))
     }
 
-    /// Sets the faults that the protocol tolerates. Swarms and hunts inject no others. `doc`
-    /// describes them in a sentence.
+    /// Sets the faults that the protocol tolerates. Swarms and hunts inject no others, and lost
+    /// disks or clock errors beyond the model can excuse a violation. `doc` describes them in a
+    /// sentence.
     #[must_use]
     pub fn fault_model(self, doc: &'static str, model: FaultModel) -> Self {
         self.update(|about| {
             let model = FaultModel { messages: about.messages, milestones: about.milestones, ..model };
             about.fault_model(doc, move |_, _| model.clone())
         })
+        .share_fault_model()
     }
 
     /// Sets a fault model that depends on the parameters and the plan. The model is used as it is
     /// returned, so it must list the messages and milestones that swarms may aim at.
     #[must_use]
     pub fn fault_model_by(self, doc: &'static str, model: fn(&Args, &Plan) -> FaultModel) -> Self {
-        self.update(|about| about.fault_model(doc, model))
+        self.update(|about| about.fault_model(doc, model)).share_fault_model()
     }
 
-    /// Sets the kinds of messages, for faults that affect single ones. Call this before
-    /// [`fault_model`](Protocol::fault_model).
+    fn share_fault_model(mut self) -> Self {
+        self.recipe.fault_model = Some(Arc::clone(&self.about.fault_model));
+        self
+    }
+
+    /// Sets the kinds of messages, for faults that affect single ones. A scenario that misspells
+    /// one of them is refused. Call this before [`fault_model`](Protocol::fault_model).
     #[must_use]
     pub fn messages(self, kinds: &'static [&'static str]) -> Self {
         self.update(|about| about.messages(kinds))

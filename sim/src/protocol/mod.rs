@@ -6,6 +6,7 @@
 use std::borrow::Cow;
 use std::fmt::Display;
 use std::str::FromStr;
+use std::sync::Arc;
 
 use crate::check::invariant::Property;
 use crate::node::Milestone;
@@ -68,8 +69,14 @@ pub struct ProtocolType {
     pub dials: &'static [TunableParam],
     #[doc(hidden)]
     pub messages: &'static [&'static str],
+    /// Whether `messages` is known to be complete.
+    #[doc(hidden)]
+    pub lists_all_messages: bool,
     #[doc(hidden)]
     pub properties: Vec<Property>,
+    /// The names of the properties that are checked only after a heal.
+    #[doc(hidden)]
+    pub after_heal: &'static [&'static str],
     #[doc(hidden)]
     pub milestones: &'static [Milestone],
     #[doc(hidden)]
@@ -80,7 +87,7 @@ pub struct ProtocolType {
     pub workloads: Vec<WorkloadType>,
     /// The targets that select among a node kind, such as `random(agent)`.
     selectors: Vec<String>,
-    fault_model: Box<Tolerates>,
+    fault_model: Arc<Tolerates>,
     check: Box<Misfits>,
     /// `None` only inside the builder.
     runner: Option<Box<dyn AnyRunner>>,
@@ -105,13 +112,15 @@ impl ProtocolType {
             params: &[],
             dials: &[],
             messages: &[],
+            lists_all_messages: false,
             properties: Vec::new(),
+            after_heal: &[],
             milestones: &[],
             bugs: Vec::new(),
             targets: Vec::new(),
             selectors: Vec::new(),
             workloads: Vec::new(),
-            fault_model: Box::new(|_, _| FaultModel::default()),
+            fault_model: Arc::new(|_, _| FaultModel::default()),
             check: Box::new(|_, _| Vec::new()),
             runner: None,
         }
@@ -133,7 +142,7 @@ impl ProtocolType {
         model: impl Fn(&Args, &Plan) -> FaultModel + Send + Sync + 'static,
     ) -> Self {
         self.tolerates = doc;
-        self.fault_model = Box::new(model);
+        self.fault_model = Arc::new(model);
         self
     }
 
@@ -162,7 +171,8 @@ impl ProtocolType {
         self
     }
 
-    /// Sets the kinds of messages, for faults that affect single ones.
+    /// Sets the kinds of messages, for faults that affect single ones. A scenario that misspells
+    /// one of them is refused.
     #[must_use]
     pub fn messages(mut self, kinds: &'static [&'static str]) -> Self {
         self.messages = kinds;

@@ -2,10 +2,11 @@
 
 use std::any::Any;
 use std::marker::PhantomData;
+use std::sync::Arc;
 
 use super::hooks::{EditConfig, Hooks};
 use super::kinds::{self, Kind};
-use super::{ProtocolType, Runner, Service, Setting};
+use super::{ProtocolType, Runner, Service, Setting, Tolerates};
 use crate::param::Args;
 use crate::plan::Plan;
 use crate::rng::Seed;
@@ -23,6 +24,8 @@ pub struct Recipe<S> {
     pub(super) bugs: Vec<(&'static str, Box<EditConfig>)>,
     pub(super) kinds: Vec<Kind>,
     pub(super) hooks: Hooks,
+    /// `None` unless the protocol declares a fault model.
+    pub(super) fault_model: Option<Arc<Tolerates>>,
     service: PhantomData<fn() -> S>,
 }
 
@@ -44,7 +47,15 @@ impl<'a, S: Service> From<&Setting<'a>> for Inputs<'a, S> {
 
 impl<S: Service> Recipe<S> {
     pub(super) fn new(nodes: NodeType, configure: Box<Configure>) -> Self {
-        Recipe { nodes, configure, bugs: Vec::new(), kinds: Vec::new(), hooks: Hooks::new(), service: PhantomData }
+        Recipe {
+            nodes,
+            configure,
+            bugs: Vec::new(),
+            kinds: Vec::new(),
+            hooks: Hooks::new(),
+            fault_model: None,
+            service: PhantomData,
+        }
     }
 
     /// Completes a descriptor with this runner.
@@ -81,7 +92,9 @@ impl<S: Service> Recipe<S> {
             plant(&mut *config);
         }
         let kinds = &kinds::assign(&self.kinds, args, plan.nodes);
+        let model = self.fault_model.as_ref().map(|model| model(args, plan));
         run(Blueprint {
+            model: model.as_ref(),
             plan,
             nodes: self.nodes,
             config: &*config,

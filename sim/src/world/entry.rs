@@ -13,11 +13,15 @@ use crate::protocol::kinds::NodeGroup;
 use crate::rng::Seed;
 use crate::run::{Checkpoint, Run};
 use crate::spec::Spec;
+use crate::swarm::FaultModel;
 use crate::trace::Sink;
 use crate::workload::Workload;
 
 /// Runs a cluster of `N` through `plan`, from `seed`. The same arguments always give the same
 /// result, on every machine; a trace changes nothing.
+///
+/// If a fault beyond the protocol's assumptions precedes a violation, the run is repeated without
+/// that fault. If the repetition fails too, it is the result, and the trace shows it.
 ///
 /// A panic of the protocol passes through: a caller that runs many seeds has to catch it.
 pub fn run<N: Node>(
@@ -80,6 +84,7 @@ pub(crate) struct Blueprint<'a, S: Spec> {
     pub(crate) config: &'a dyn Any,
     pub(crate) hooks: &'a Hooks,
     pub(crate) kinds: &'a [NodeGroup],
+    pub(crate) model: Option<&'a FaultModel>,
     pub(crate) workload: &'a dyn Workload<S>,
     pub(crate) seed: Seed,
 }
@@ -91,25 +96,26 @@ impl<'a, S: Spec> Blueprint<'a, S> {
         workload: &'a dyn Workload<S>,
         seed: Seed,
     ) -> Self {
-        Blueprint { plan, nodes: NodeType::of::<N>(), config, hooks: &NO_HOOKS, kinds: &[], workload, seed }
+        Blueprint {
+            plan,
+            nodes: NodeType::of::<N>(),
+            config,
+            hooks: &NO_HOOKS,
+            kinds: &[],
+            model: None,
+            workload,
+            seed,
+        }
     }
 
     pub(super) fn build(&self) -> Core<'a> {
         let nodes = (self.nodes.0)(self.plan, self.config, self.hooks);
-        Core::new(self.plan, nodes, self.kinds, operations::new(self.plan, self.workload), self.seed)
-    }
-
-    /// See [`run`].
-    #[inline(never)]
-    pub(crate) fn run(&self, trace: Option<Sink<'_>>) -> Run<S> {
-        let mut core = self.build();
-        core.run(trace);
-        core.finish()
+        Core::new(self.plan, nodes, self.kinds, self.model, operations::new(self.plan, self.workload), self.seed)
     }
 }
 
 impl Core<'_> {
-    fn run(&mut self, mut trace: Option<Sink<'_>>) {
+    pub(super) fn run(&mut self, mut trace: Option<Sink<'_>>) {
         self.recorder = trace.is_some().then(Box::default);
         self.inspects_messages |= trace.is_some();
         let mut step = |core: &mut Core<'_>| {

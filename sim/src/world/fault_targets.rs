@@ -1,11 +1,12 @@
 //! Resolves the targets of faults that depend on the protocol, and applies `max-down` to clusters
-//! with node kinds.
+//! with node kinds or non-voters.
 
 use super::Core;
 use super::machine::Machine;
 use crate::faults::target::{ClusterView, NodeView, Subject, Target};
 use crate::faults::{PlannedFault, nodes, settle_node};
 use crate::id::{Endpoint, NodeId};
+use crate::node::Role;
 use crate::param::{Args, Shape, Value};
 use crate::protocol::Duty;
 use crate::protocol::kinds::parse_selector;
@@ -22,7 +23,10 @@ impl Core<'_> {
     ) -> Result<Args, Obstacle> {
         let mut args = self.resolve_names(fault, view, rng);
         let limited = args.get("max-down") == Some(&Value::Choice("minority"));
-        if limited && !self.kinds.is_empty() && matches!(args.get("node"), Some(Value::Target(_))) {
+        if limited
+            && matches!(args.get("node"), Some(Value::Target(_)))
+            && (!self.kinds.is_empty() || self.has_non_voters())
+        {
             args = settle_node(&args, view, rng).ok_or(Obstacle::NoTarget)?;
             if !self.within_max_down(&nodes(&args), view) {
                 return Err(Obstacle::MaxDown);
@@ -34,6 +38,16 @@ impl Core<'_> {
             let possible = limited && (fault.kind.resolve)(&args, view, &mut rng.clone()).is_some();
             if possible { Obstacle::MaxDown } else { Obstacle::NoTarget }
         })
+    }
+
+    /// Returns whether some node is no member of the cluster, or has no vote.
+    fn has_non_voters(&self) -> bool {
+        let may_not_vote = |node: &NodeId| {
+            let machine = &self.machines[node.index()];
+            let role = if machine.up { machine.observation.role } else { machine.last_role };
+            matches!(role, Role::Outsider | Role::Learner | Role::Faulty)
+        };
+        NodeId::all(self.plan.nodes).filter(may_not_vote).any(|node| !self.membership_views().includes(node))
     }
 
     /// Returns whether `targets` may fail now. Each voter set and other kind has its own limit,

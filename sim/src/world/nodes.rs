@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use erased_serde::Serialize;
 
 use super::Core;
-use crate::check::invariant::{InvariantViolation, Now};
+use crate::check::invariant::{Excess, InvariantViolation, Now};
 use crate::disk::RecordId;
 use crate::faults::DiskAfterCrash;
 use crate::id::{NodeId, RequestId};
@@ -118,10 +118,7 @@ pub(super) trait Nodes {
     fn after_heal(&mut self, core: &Core<'_>, included: &dyn Fn(NodeId) -> bool) -> CheckResult;
     fn excuse(&self, violation: &InvariantViolation) -> Option<String>;
     fn doc(&self, property: &str) -> Option<&'static str>;
-    /// Saves the state of the invariants for `trial_boot`.
-    fn save_invariants(&mut self);
-    /// Boots a throwaway copy of a node from `disk`, and checks it against the saved invariants.
-    fn trial_boot(&mut self, core: &Core<'_>, node: NodeId, disk: &Recovered<RecordId>) -> CheckResult;
+    fn tolerates(&self, excess: Excess) -> bool;
 }
 
 impl Clone for Box<dyn Nodes + '_> {

@@ -9,7 +9,7 @@ use super::history_check::judge_history;
 use crate::check::linearizable::{Online, OnlineVerdict, describe_operation};
 use crate::digest::digest_of;
 use crate::growth::with_room;
-use crate::history::{History, Moment, Operation, Outcome, observed_prefix};
+use crate::history::{History, Moment, Operation, Outcome};
 use crate::id::{NodeId, OpId, RequestId};
 use crate::plan::Plan;
 use crate::rng::Stream;
@@ -36,7 +36,7 @@ pub(super) struct OperationRef<'a> {
 pub(super) enum Responses<'a> {
     All,
     Except(&'a Set<OpId>),
-    Before(Instant),
+    ExceptReadsFrom(Instant),
 }
 
 /// The workload and the history of a run.
@@ -224,16 +224,18 @@ impl<S: Spec> Operations for TypedOperations<'_, S> {
 
     fn judge(&self, plan: &Plan, responses: Responses<'_>) -> Verdict {
         let all = &self.values.history;
-        let history = match responses {
-            Responses::All => all,
-            Responses::Except(ids) => &{
-                let mut history = all.clone();
-                let ignored = history.iter_mut().filter(|operation| ids.contains(&operation.id));
-                ignored.for_each(|operation| operation.outcome = Outcome::Unknown);
-                history
-            },
-            Responses::Before(end) => &observed_prefix(all, |moment| moment.at < end),
+        let is_ignored = |operation: &&mut Operation<S>| match (&responses, &operation.outcome) {
+            (Responses::Except(ids), _) => ids.contains(&operation.id),
+            (Responses::ExceptReadsFrom(start), Outcome::Ok { returned, .. }) => {
+                returned.at >= *start && S::is_read(&operation.op)
+            }
+            _ => false,
         };
-        judge_history(history, plan)
+        if let Responses::All = responses {
+            return judge_history(all, plan);
+        }
+        let mut history = all.clone();
+        history.iter_mut().filter(is_ignored).for_each(|operation| operation.outcome = Outcome::Unknown);
+        judge_history(&history, plan)
     }
 }

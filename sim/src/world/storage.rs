@@ -5,10 +5,11 @@ use std::ops::Range;
 use erased_serde::Serialize;
 use serde_json::{Value, json};
 
+use super::excuses::LossCause;
 use super::machine::DiskLoss;
 use super::nodes::Stop;
 use super::{Core, Event};
-use crate::disk::{RecordId, Write};
+use crate::disk::{Damage, RecordId, Write};
 use crate::faults::{DiskAfterCrash, DiskTrouble};
 use crate::id::NodeId;
 use crate::node::DiskError;
@@ -114,6 +115,7 @@ impl Core<'_> {
             None => machine.disk.end_sync(),
             Some(trouble) => {
                 self.injector.acted(trouble.fault);
+                machine.sync_ignored_by = Some(trouble.fault);
                 machine.disk.ignore_sync()
             }
         };
@@ -122,14 +124,21 @@ impl Core<'_> {
     }
 
     /// Applies a crash to a disk. Returns whether it has lost writes that a sync had acknowledged.
-    pub(super) fn crash_disk(&mut self, node: NodeId, keep: DiskAfterCrash) -> bool {
+    pub(super) fn crash_disk(&mut self, node: NodeId, keep: DiskAfterCrash, fault: Option<usize>) -> bool {
         self.with_nodes(|nodes, core| {
             let machine = &mut core.machines[node.index()];
             let lost = machine.disk.crash(keep, &|&id| nodes.record(node, id).0);
             if keep == DiskAfterCrash::Nothing {
-                machine.disk_loss = DiskLoss::Unnoticed;
+                let records = lost.durable + lost.promised;
+                let intact = records == 0 && matches!(machine.disk_loss, DiskLoss::None | DiskLoss::Empty);
+                machine.disk_loss = if intact { DiskLoss::Empty } else { DiskLoss::Unnoticed };
                 core.coverage.disks_wiped += 1;
+                fault.into_iter().for_each(|fault| core.note_loss(node, fault, LossCause::Wiped(records)));
             } else {
+                if let Some(fault) = machine.sync_ignored_by.filter(|_| lost.promised > 0) {
+                    machine.disk_loss = DiskLoss::Unnoticed;
+                    core.note_loss(node, fault, LossCause::IgnoredSyncs(lost.promised));
+                }
                 core.coverage.records_lost += lost.unsynced.len() as u64;
             }
             core.coverage.records_torn += u64::from(lost.torn);
@@ -144,26 +153,51 @@ impl Core<'_> {
                     json!({ "loses": node, "unsynced": unsynced, "durable": lost.durable, "torn": lost.torn })
                 });
             }
-            lost.promised > 0
+            lost.promised > 0 && keep != DiskAfterCrash::Nothing
         })
     }
 
-    pub(super) fn misdirect(&mut self, node: NodeId, place: Ppm) -> bool {
-        let machine = &mut self.machines[node.index()];
-        let changed = machine.disk.misdirect(place);
-        if changed {
-            machine.disk_loss = DiskLoss::Unnoticed;
-        }
-        changed
+    pub(super) fn misdirect(&mut self, node: NodeId, fault: usize, place: Ppm) -> bool {
+        let changed = self.machines[node.index()].disk.misdirect(fault, place);
+        self.note_damage(node, changed)
     }
 
-    pub(super) fn rot(&mut self, node: NodeId, place: Ppm) -> bool {
-        let machine = &mut self.machines[node.index()];
-        let rotted = machine.disk.rot(place);
-        if rotted {
-            machine.disk_loss = DiskLoss::Unnoticed;
-        }
+    pub(super) fn rot(&mut self, node: NodeId, fault: usize, place: Ppm) -> bool {
+        let rotted = self.machines[node.index()].disk.rot(fault, place);
         self.coverage.records_rotted += u64::from(rotted);
-        rotted
+        self.note_damage(node, rotted)
+    }
+
+    fn note_damage(&mut self, node: NodeId, damaged: bool) -> bool {
+        if damaged {
+            let loss = if self.has_lost_data(node) { DiskLoss::Unnoticed } else { DiskLoss::Latent };
+            self.machines[node.index()].disk_loss = loss;
+        }
+        damaged
+    }
+
+    /// A node is about to boot from this many records. Those that were damaged at rest are lost now.
+    pub(super) fn read_damage(&mut self, node: NodeId, records: usize) {
+        for Damage { fault, index, misdirected } in self.machines[node.index()].disk.take_damage() {
+            let cause = match (misdirected, index + 1 == records) {
+                (true, _) => LossCause::Misdirected,
+                (false, true) => LossCause::CorruptedTail,
+                (false, false) => LossCause::Corrupted,
+            };
+            if cause == LossCause::CorruptedTail {
+                self.nodes_mut().after_silent_loss(node);
+            }
+            self.machines[node.index()].disk_loss = DiskLoss::Unnoticed;
+            self.note_loss(node, fault, cause);
+        }
+    }
+
+    pub(super) fn has_lost_data(&self, node: NodeId) -> bool {
+        self.machines[node.index()].has_lost_data(|| self.nodes().is_restored(node))
+    }
+
+    /// Returns whether a node has lost data, or would lose some by restarting.
+    pub(super) fn is_doubtful(&self, node: NodeId) -> bool {
+        self.machines[node.index()].disk_loss == DiskLoss::Latent || self.has_lost_data(node)
     }
 }

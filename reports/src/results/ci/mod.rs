@@ -9,6 +9,7 @@ mod status;
 
 use serde_json::{Value, json as value};
 
+use super::checks::Checklist;
 use super::exit::Exit;
 use super::json::scenario as scenario_json;
 use super::regressions::{Regressions, regressions_json};
@@ -219,23 +220,30 @@ fn join(known: &mut Tested, later: Tested) {
 ///   `unknown`) and `why`.
 /// - `regressions` has the format of [its own report](regressions_json).
 pub fn ci_json(ci: &Ci) -> Value {
-    let all = |scenarios: &[Examined]| scenarios.iter().map(examined).collect::<Vec<_>>();
-    let fresh = |fresh: &Fresh| value!({ "from": fresh.from, "scenarios": all(&fresh.scenarios) });
-    value!({
-        "v": 1,
-        "tool": ci.version,
-        "exit": ci.exit().code(),
-        "left-out": ci.left_out(),
-        "own": all(&ci.own),
-        "regressions": regressions_json(&ci.regressions),
-        "fresh": ci.fresh.as_ref().map(fresh),
-    })
+    Checklist::default().ci_json(ci)
 }
 
-fn examined(examined: &Examined) -> Value {
-    let mut json = scenario_json(&examined.tested);
+impl Checklist {
+    /// [`ci_json()`], with the properties that were not checked.
+    pub fn ci_json(&self, ci: &Ci) -> Value {
+        let all = |scenarios: &[Examined]| scenarios.iter().map(|one| examined(one, self)).collect::<Vec<_>>();
+        let fresh = |fresh: &Fresh| value!({ "from": fresh.from, "scenarios": all(&fresh.scenarios) });
+        value!({
+            "v": 1,
+            "tool": ci.version,
+            "exit": ci.exit().code(),
+            "left-out": ci.left_out(),
+            "own": all(&ci.own),
+            "regressions": regressions_json(&ci.regressions),
+            "fresh": ci.fresh.as_ref().map(fresh),
+        })
+    }
+}
+
+fn examined(examined: &Examined, checklist: &Checklist) -> Value {
+    let mut json = scenario_json(&examined.tested, checklist);
     let property = |property: &Property| {
-        let status = examined.status(property);
+        let status = checklist.status(examined, property);
         value!({ "name": property.about.name(), "status": status.name(), "why": status.why() })
     };
     json["properties"] = examined.properties.iter().map(property).collect();

@@ -3,6 +3,7 @@
 use shaketable_sim::time::Instant;
 
 use super::{About, Examined, Property};
+use crate::results::checks::{CheckResult, Checklist};
 use crate::results::summary::{Found, Outcome, Side, Sought, Split, Tested};
 use crate::text::{counted, grouped};
 
@@ -84,6 +85,19 @@ impl Examined {
                 Status::Unknown(format!("{ran} of {asked} had their turn"))
             }
             None => Status::Held,
+        }
+    }
+}
+
+impl Checklist {
+    /// [`Examined::status`], where a property that was not checked is undecided.
+    pub(crate) fn status(&self, examined: &Examined, property: &Property) -> Status {
+        let (status, tested) = (examined.status(property), &examined.tested);
+        let check =
+            self.of(tested).iter().find(|check| matches!(&property.about, About::Never(name) if *name == check.name));
+        match (status, check.map(|check| check.result(&tested.into()))) {
+            (Status::Held, Some(CheckResult::NotChecked(why))) => Status::Unknown(format!("not checked: {why}")),
+            (status, _) => status,
         }
     }
 }

@@ -6,7 +6,7 @@
 
 use shaketable_sim::digest::digest_of;
 
-use super::human::ci_human;
+use crate::results::checks::Checklist;
 use crate::results::ci::{Ci, Examined, Property, Status};
 use crate::results::exit::Exit;
 use crate::results::regressions::Case;
@@ -49,12 +49,19 @@ pub fn ci_github(ci: &Ci) -> String {
 ///
 /// If a protocol's text looks like a command, the runner is told to obey none while it reads that.
 pub fn ci_github_log(ci: &Ci, style: Style) -> String {
-    let (text, commands) = (ci_human(ci, style), ci_github(ci));
-    if !text.contains("##[") && !text.split(['\n', '\r']).any(|line| line.trim_start().starts_with("::")) {
-        return text + &commands;
+    Checklist::default().ci_github_log(ci, style)
+}
+
+impl Checklist {
+    /// [`ci_github_log()`], with the properties that were not checked.
+    pub fn ci_github_log(&self, ci: &Ci, style: Style) -> String {
+        let (text, commands) = (self.ci_human(ci, style), ci_github(ci));
+        if !text.contains("##[") && !text.split(['\n', '\r']).any(|line| line.trim_start().starts_with("::")) {
+            return text + &commands;
+        }
+        let token = format!("shaketable-{:016x}", digest_of(&text));
+        format!("::stop-commands::{token}\n{}\n::{token}::\n{commands}", text.trim_end())
     }
-    let token = format!("shaketable-{:016x}", digest_of(&text));
-    format!("::stop-commands::{token}\n{}\n::{token}::\n{commands}", text.trim_end())
 }
 
 fn scenario(examined: &Examined) -> Vec<Note> {

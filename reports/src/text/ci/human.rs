@@ -4,34 +4,43 @@
 use shaketable_sim::run::Coverage;
 use shaketable_sim::sort::CompactSort;
 
+use crate::results::checks::Checklist;
 use crate::results::ci::{Ci, Examined};
 use crate::results::exit::Exit;
 use crate::results::summary::{Outcome, Tested};
 use crate::text::failure;
 use crate::text::regressions::regressions;
 use crate::text::report_block::Block;
-use crate::text::summary::{coverage, overview};
+use crate::text::summary::{coverage, excused, gaps, overview};
 use crate::text::{Style, Tint, counted, grouped};
 
 /// The result of `ci` for a terminal.
 pub fn ci_human(ci: &Ci, style: Style) -> String {
-    let own: Vec<Tested> = ci.own.iter().map(|examined| examined.tested.clone()).collect();
-    let mut parts = vec![part("scenarios", &ci.own, coverage(&own, style), style)];
-    if ci.regressions.asked > 0 {
-        let text = format!("{}\n\n{}", style.paint(Tint::Strong, "kept cases"), regressions(&ci.regressions, style));
-        parts.push((ci.regressions.exit(), text));
+    Checklist::default().ci_human(ci, style)
+}
+
+impl Checklist {
+    /// [`ci_human()`], with the properties that were not checked.
+    pub fn ci_human(&self, ci: &Ci, style: Style) -> String {
+        let own: Vec<Tested> = ci.own.iter().map(|examined| examined.tested.clone()).collect();
+        let mut parts = vec![part("scenarios", &ci.own, coverage(&own, style) + &gaps(&own, self, style), style)];
+        if ci.regressions.asked > 0 {
+            let text =
+                format!("{}\n\n{}", style.paint(Tint::Strong, "kept cases"), regressions(&ci.regressions, style));
+            parts.push((ci.regressions.exit(), text));
+        }
+        if let Some(fresh) = &ci.fresh {
+            parts.push(part(&format!("fresh seeds from {}", fresh.from), &fresh.scenarios, String::new(), style));
+        }
+        parts.compact_sort_by_key(|(exit, _)| exit.weight());
+        let mut texts: Vec<String> = parts.into_iter().map(|(_, text)| text).collect();
+        // A note about checks that did not run comes before the failures, or last if there are none.
+        if let Some(left) = ci.left_out() {
+            let place = if ci.is_good() { texts.len() } else { 0 };
+            texts.insert(place, format!("{}\n", style.paint(Tint::Doubtful, &left)));
+        }
+        texts.join("\n")
     }
-    if let Some(fresh) = &ci.fresh {
-        parts.push(part(&format!("fresh seeds from {}", fresh.from), &fresh.scenarios, String::new(), style));
-    }
-    parts.compact_sort_by_key(|(exit, _)| exit.weight());
-    let mut texts: Vec<String> = parts.into_iter().map(|(_, text)| text).collect();
-    // A note about checks that did not run comes before the failures, or last if there are none.
-    if let Some(left) = ci.left_out() {
-        let place = if ci.is_good() { texts.len() } else { 0 };
-        texts.insert(place, format!("{}\n", style.paint(Tint::Doubtful, &left)));
-    }
-    texts.join("\n")
 }
 
 fn part(head: &str, scenarios: &[Examined], exercised: String, style: Style) -> (Exit, String) {
@@ -53,13 +62,14 @@ fn sentence(scenarios: &[Examined], style: Style) -> String {
     let (seeds, _) = seeds(scenarios);
     let (of, seeds) = (counted(all, "scenario"), counted(seeds, "seed"));
     let more = if left > 0 { format!("; {} not finished", grouped(left)) } else { String::new() };
+    let more = more + &excused(scenarios.iter().map(|examined| &examined.tested));
     match (all, bad) {
         (0, _) => style.paint(Tint::Doubtful, "no scenario ran"),
         (_, 0) if left == all => style.paint(Tint::Doubtful, "no scenario was finished"),
         (_, 0) if left > 0 => {
             style.paint(Tint::Doubtful, &format!("{} of {of} as expected, over {seeds}{more}", grouped(all - left)))
         }
-        (_, 0) => style.paint(Tint::Good, &format!("{of} as expected, over {seeds}")),
+        (_, 0) => style.paint(Tint::Good, &format!("{of} as expected, over {seeds}{more}")),
         _ => style.paint(Tint::Bad, &format!("{} of {of} not as expected, over {seeds}{more}", grouped(bad))),
     }
 }

@@ -2,12 +2,14 @@
 //! properties.
 //!
 //! - Seeds are no test cases: no viewer shows ten thousand of them.
-//! - An undecided property is `skipped`, with the reason. A seed that gave two runs is an `error`.
+//! - A property that is undecided or not checked is `skipped`, with the reason. A seed that gave two
+//!   runs is an `error`.
 //! - No name holds a seed or a commit, because CI systems follow a test by its class and name.
 //! - There are no times, so the same seeds give the same file.
 
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
+use crate::results::checks::Checklist;
 use crate::results::ci::{Ci, Examined, Failure, Property, Status};
 use crate::results::exit::Exit;
 use crate::results::regressions::Case;
@@ -15,27 +17,34 @@ use crate::text::grouped;
 
 /// The result of `ci` as JUnit XML.
 pub fn ci_junit(ci: &Ci) -> String {
-    let mut report = Report::new("shaketable");
-    report.add_test_suites(ci.own.iter().map(|examined| suite(examined, "")));
-    if ci.regressions.asked > 0 {
-        report.add_test_suite(regressions(ci));
-    }
-    if let Some(fresh) = &ci.fresh {
-        for examined in &fresh.scenarios {
-            let mut suite = suite(examined, " (fresh seeds)");
-            suite.add_property(("fresh-from", fresh.from.as_str()));
-            report.add_test_suite(suite);
-        }
-    }
-    // The writer removes control characters, but not the other two that XML forbids.
-    let mut text = report.to_string().expect("a text takes any XML").replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}");
-    if !text.ends_with('\n') {
-        text.push('\n');
-    }
-    text
+    Checklist::default().ci_junit(ci)
 }
 
-fn suite(examined: &Examined, what: &str) -> TestSuite {
+impl Checklist {
+    /// [`ci_junit()`], with the properties that were not checked.
+    pub fn ci_junit(&self, ci: &Ci) -> String {
+        let mut report = Report::new("shaketable");
+        report.add_test_suites(ci.own.iter().map(|examined| suite(examined, "", self)));
+        if ci.regressions.asked > 0 {
+            report.add_test_suite(regressions(ci));
+        }
+        if let Some(fresh) = &ci.fresh {
+            for examined in &fresh.scenarios {
+                let mut suite = suite(examined, " (fresh seeds)", self);
+                suite.add_property(("fresh-from", fresh.from.as_str()));
+                report.add_test_suite(suite);
+            }
+        }
+        // The writer removes control characters, but not the other two that XML forbids.
+        let mut text = report.to_string().expect("a text takes any XML").replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}");
+        if !text.ends_with('\n') {
+            text.push('\n');
+        }
+        text
+    }
+}
+
+fn suite(examined: &Examined, what: &str, checklist: &Checklist) -> TestSuite {
     let tested = &examined.tested;
     let name = format!("{}{what}", tested.name);
     let mut suite = TestSuite::new(name.as_str());
@@ -49,12 +58,12 @@ fn suite(examined: &Examined, what: &str) -> TestSuite {
     ] {
         suite.add_property((key, text.as_str()));
     }
-    suite.add_test_cases(examined.properties.iter().map(|property| test_case(examined, property, &name)));
+    suite.add_test_cases(examined.properties.iter().map(|property| test_case(examined, property, &name, checklist)));
     suite
 }
 
-fn test_case(examined: &Examined, property: &Property, class: &str) -> TestCase {
-    let status = match examined.status(property) {
+fn test_case(examined: &Examined, property: &Property, class: &str, checklist: &Checklist) -> TestCase {
+    let status = match checklist.status(examined, property) {
         Status::Held => TestCaseStatus::success(),
         Status::Broken(failure) => failed(NonSuccessKind::Failure, &failure),
         Status::Unsteady(failure) => failed(NonSuccessKind::Error, &failure),

@@ -2,8 +2,8 @@
 //! when it is injected.
 
 use shaketable_sim::faults::trigger::{Trigger, WHEN};
-use shaketable_sim::faults::{FaultType, PlannedFault, SCHEDULE, Start};
-use shaketable_sim::param::{Args, Entry, ParamError, Raw, RawKind, Value, suggest};
+use shaketable_sim::faults::{FAULTS, FaultType, PlannedFault, SCHEDULE, Start};
+use shaketable_sim::param::{Args, Entry, ParamError, Raw, RawKind, Value, nearest, suggest};
 use shaketable_sim::time::{Instant, Span};
 
 use super::sections::Sections;
@@ -71,6 +71,9 @@ impl Parser<'_> {
         if let Some(start) = &start {
             self.validate_trigger_targets(kind, raw, &args, start);
         }
+        let of_trigger = raw.get("on-message").and_then(|trigger| trigger.get("kind"));
+        let of_link = raw.get("message").filter(|_| FAULTS.iter().any(|known| known.name == kind.name));
+        of_link.into_iter().chain(of_trigger).for_each(|name| self.validate_message(name, sections));
         self.validate_lasting(kind, raw, &args);
         self.validate_window(raw, &args, sections);
         if self.errors.len() > before {
@@ -161,6 +164,34 @@ impl Parser<'_> {
             let error = raw.error(format!("{} has no milestone `{name}`", protocol.name));
             self.error(error.help(suggest(name, known)));
         }
+    }
+
+    /// Reports a message type that the protocol does not have. A custom protocol may declare only
+    /// some of its types, so only a misspelling of those is an error. A saved case must load as it
+    /// was written.
+    fn validate_message(&mut self, raw: &Raw, sections: &Sections) {
+        let (RawKind::Text(name), Some(protocol), None) = (&raw.kind, sections.protocol, self.root.get("recorded"))
+        else {
+            return;
+        };
+        let known = || protocol.messages.iter().copied().chain(["Request", "Answer"]);
+        // `Vote/5` is of the fifth Raft group. Protocols list only the first groups.
+        let listed = match name.rsplit_once('/') {
+            Some((base, group)) if matches!(group.parse(), Ok(2..=8_u8)) => format!("{base}/2"),
+            _ => name.clone(),
+        };
+        if known().any(|kind| kind == name || kind == listed) {
+            return;
+        }
+        let lowercase: Vec<String> = known().map(str::to_lowercase).collect();
+        let near = nearest(name, lowercase.iter().map(String::as_str));
+        let help = match known().find(|kind| Some(&*kind.to_lowercase()) == near) {
+            _ if protocol.messages.is_empty() => return,
+            Some(kind) => format!("did you mean `{kind}`?"),
+            None if protocol.lists_all_messages => format!("its types are `{}`", Vec::from_iter(known()).join("`, `")),
+            None => return,
+        };
+        self.error(raw.error(format!("`{}` has no message type `{name}`", protocol.name)).help(help));
     }
 
     /// Reports the targets `it` and `sender` in a fault without a trigger.

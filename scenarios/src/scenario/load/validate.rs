@@ -169,6 +169,18 @@ impl Parser<'_> {
     }
 
     fn validate_invariants(&mut self, protocol: &ProtocolType, raw: &Raw) {
+        // A saved case must load as it was written.
+        if self.root.get("heal").is_none() && self.root.get("recorded").is_none() {
+            let names = if let RawKind::List(names) = &raw.kind { names } else { std::slice::from_ref(raw) };
+            for name in names {
+                if let RawKind::Text(given) = &name.kind
+                    && protocol.after_heal.contains(&given.as_str())
+                {
+                    let error = name.error(format!("`{given}` is checked only after a heal, and there is none"));
+                    self.error(error.help("add `[heal]` with `at` and `within`"));
+                }
+            }
+        }
         let known: Vec<&str> = protocol.properties.iter().map(|property| property.name).collect();
         self.validate_names(raw, &known, |given| format!("`{}` has no invariant `{given}`", protocol.name));
     }

@@ -1,10 +1,9 @@
 //! The heal, and the demand for progress after it.
 //!
 //! - The heal ends every fault in force, except permanent ones.
-//! - Permanent faults stay as long as a quorum can work without the nodes that they affect. The
-//!   remaining nodes are the core.
-//! - Then, within a bound, every client must be served, and every member in the core must catch up
-//!   with everything that was decided before the heal. Clients must be served until the run ends.
+//! - Permanent faults stay as long as the core, the healthy and connected nodes, is a quorum.
+//! - Then, within a bound, every client must be served, and every member that can catch up must do
+//!   so with everything that was decided before the heal. Clients must be served until the run ends.
 //! - A change of the members that an operator has asked for must be over by then, too, or by the
 //!   end of the run if it waited for a server that was slow just then.
 //!
@@ -16,15 +15,15 @@ use std::collections::BTreeSet;
 use petgraph::algo::tarjan_scc;
 use petgraph::graph::DiGraph;
 
-use crate::faults::{Action, LinkRule};
+use super::health::{Health, connected};
+use super::reachability::CutOff;
 use crate::id::{ClientId, Endpoint, NodeId};
 use crate::network::Network;
-use crate::node::{Observation, Role};
+use crate::node::{Observation, Role, VoterSet};
+use crate::run::Verdict;
 use crate::sort::CompactSort;
-use crate::sorted::Map;
 use crate::time::{Instant, Span};
 use crate::world::Core;
-use crate::world::assumptions::lost_quorum;
 
 /// The demands on the cluster after a heal.
 #[derive(Clone)]
@@ -32,15 +31,19 @@ pub(in crate::world) struct Healed {
     pub(in crate::world) at: Instant,
     /// When a client was last answered since.
     pub(in crate::world) served: Instant,
-    /// The nodes that no permanent fault affects and whose disks can be trusted.
-    pub(in crate::world) core: BTreeSet<NodeId>,
-    /// The nodes of the core that were members at the heal.
+    /// The members at the heal.
     members: BTreeSet<NodeId>,
+    /// The nodes that had lost data at the heal. Restoring them has no deadline.
+    damaged: BTreeSet<NodeId>,
+    /// Number of entries that each node had applied at the heal.
+    applied: Vec<u64>,
     /// Number of log entries that they must catch up with.
     commit: u64,
     /// Whether a change of the members was still in progress when the bound had passed, although
     /// nothing was in its way.
     pub(in crate::world) changing: bool,
+    /// Whether an invariant that is checked after the heal has failed.
+    pub(in crate::world) invariant_failed: bool,
 }
 
 impl Core<'_> {
@@ -56,28 +59,31 @@ impl Core<'_> {
         // A quorum must be able to work: permanent faults are ended, the latest first, until one
         // can.
         let views = self.membership_views();
-        let core = loop {
-            let core = self.core();
-            let latest = self.injector.in_force().map(|(index, ..)| index).max();
-            match latest {
+        let (health, core) = loop {
+            let health = self.expected_health();
+            let core = self.core(&health);
+            match self.latest_harmful_fault(&health) {
                 Some(fault) if views.without_quorum(&core).is_some() => self.heal_fault(fault),
-                _ => break core,
+                _ => break (health, core),
             }
         };
         self.record("heal", |line| line.debug("core", &core));
+        self.release_delayed_work(&health);
         for client in &mut self.clients {
             client.unserved_since = client.waits_for().is_some().then_some(self.now);
             client.attempts_unserved = 0;
         }
         let commit = core.iter().map(|node| self.machines[node.index()].observation.commit).max();
-        let members = core.iter().copied().filter(|&node| views.all_include(node)).collect();
+        let nodes = || NodeId::all(self.plan.nodes);
         self.healed = Some(Healed {
             at: self.now,
             served: self.now,
-            core,
-            members,
+            members: nodes().filter(|&node| views.all_include(node)).collect(),
+            damaged: nodes().filter(|&node| self.has_lost_data(node)).collect(),
+            applied: self.machines.iter().map(|machine| machine.observation.applied).collect(),
             commit: commit.unwrap_or(0),
             changing: false,
+            invariant_failed: false,
         });
     }
 
@@ -87,15 +93,9 @@ impl Core<'_> {
         }
     }
 
-    /// Returns the nodes that no fault in force affects and whose disks can be trusted.
-    pub(in crate::world) fn core(&self) -> BTreeSet<NodeId> {
-        let affected = affected_nodes(self.injector.in_force().map(|(_, _, action)| action));
-        let trusted = |node: &NodeId| !self.is_doubtful(*node);
-        NodeId::all(self.plan.nodes).filter(|node| !affected.contains(node) && trusted(node)).collect()
-    }
-
-    pub(in crate::world) fn is_doubtful(&self, node: NodeId) -> bool {
-        self.machines[node.index()].is_doubtful(|| self.nodes().is_restored(node))
+    /// Returns the nodes that have been able to work together since the heal.
+    pub(super) fn core_since(&self, healed: &Healed, health: &Health) -> BTreeSet<NodeId> {
+        connected(&self.fit(health) - &healed.damaged, health.faulty_links().collect())
     }
 
     /// The bound has passed: fails the run if a client is not served or a member has not caught up.
@@ -105,34 +105,92 @@ impl Core<'_> {
         self.mark(12, 0, 0);
         let Some(healed) = self.healed.clone() else { return };
         // Asked again, because the voter sets of the heal may have been replaced since.
-        let views = self.membership_views();
-        if let Some(voters) = views.without_quorum(&healed.core) {
-            return self.stop(lost_quorum(&healed.core, voters));
+        let (views, health) = (self.membership_views(), self.observed_health());
+        let core = self.core_since(&healed, &health);
+        if let Some(voters) = views.without_quorum(&core) {
+            return self.on_lost_quorum(&core, voters);
         }
-        let cut_off = self.cut_off_from_leaders(&healed.core);
-        let unserved = self.unserved(&healed, &cut_off);
-        let behind = |node: &&NodeId| {
-            let machine = &self.machines[node.index()];
-            !machine.up || (machine.observation.applied < healed.commit && !cut_off.has_node(**node))
-        };
+        let cut_off = self.cut_off_from_leaders(&health, &core);
+        let unserved = self.unserved(&healed, &core, &cut_off);
         let members: BTreeSet<NodeId> =
             healed.members.iter().copied().filter(|&node| views.all_include(node)).collect();
-        let others = views.others.iter().flat_map(|voters| &voters.members);
-        let down = others.filter(|node| healed.core.contains(node) && !self.machines[node.index()].up);
-        let behind: Vec<NodeId> = members.iter().filter(behind).chain(down).copied().collect();
+        let mut required = self.required_nodes(&healed, &health, &cut_off, &members);
+        let catching_up: BTreeSet<NodeId> =
+            members.iter().copied().filter(|&n| self.is_catching_up(&healed, n)).collect();
+        required = &required - &catching_up;
+        let is_behind = |node: &NodeId| {
+            let machine = &self.machines[node.index()];
+            let lags = members.contains(node) && machine.observation.applied < healed.commit;
+            let needed = members.contains(node) || views.others.iter().any(|set| set.members.contains(node));
+            lags || (needed && !machine.up)
+        };
+        let behind: Vec<NodeId> = required.iter().copied().filter(is_behind).collect();
         if unserved.is_empty() && behind.is_empty() {
-            let changing = self.unfinished_change(&healed).is_some();
-            self.healed = Some(Healed { changing, ..healed.clone() });
-            return self.check_protocol_after_heal(&|node| healed.core.contains(&node) && !cut_off.has_node(node));
+            let changing = self.unfinished_change(&healed, &core).is_some();
+            self.healed = Some(Healed { changing, ..healed });
+            return self.check_protocol_after_heal(&|node| required.contains(&node));
+        }
+        if behind.is_empty() && views.without_quorum(&(&core - &catching_up)).is_some() {
+            let nodes = names(catching_up.iter());
+            let why = format!("a quorum needs {nodes}, whose backlog takes longer than `within` of [heal]");
+            return self.stop(Verdict::Inconclusive(why));
         }
         self.blame(&healed, &unserved, &behind);
+    }
+
+    /// Returns the nodes that must have recovered. Under a stable leader, a member needs only its
+    /// link to that leader. Otherwise it needs links to all the other required nodes.
+    fn required_nodes(
+        &self,
+        healed: &Healed,
+        health: &Health,
+        cut_off: &CutOff,
+        members: &BTreeSet<NodeId>,
+    ) -> BTreeSet<NodeId> {
+        let fit = &self.fit(health) - &healed.damaged;
+        let between_nodes = health.faulty_links().filter(|link| matches!(link, (Endpoint::Node(_), Endpoint::Node(_))));
+        let mut required = connected(fit.clone(), between_nodes.collect());
+        let stable = self.now.since(self.elected).times(2) >= self.now.since(healed.at);
+        if cut_off.has_leader && stable {
+            required.extend(fit.intersection(members));
+        }
+        required.retain(|&node| !cut_off.has_node(node));
+        required
+    }
+
+    /// Returns whether a node lags only because of the size of its backlog: it is still advancing,
+    /// and has averaged at least one entry in two round trips since the heal.
+    fn is_catching_up(&self, healed: &Healed, node: NodeId) -> bool {
+        let machine = &self.machines[node.index()];
+        let gained = machine.observation.applied.saturating_sub(healed.applied[node.index()]);
+        let round_trip = self.plan.network.delay.longest().times(2) + self.plan.disk.sync.longest();
+        let slowest = round_trip + self.added_latency().times(3);
+        machine.observation.applied < healed.commit
+            && self.now.since(machine.advanced) <= slowest.times(10).max(self.mild_latency().times(20))
+            && slowest.times(2).times(gained) >= self.now.since(healed.at)
+    }
+
+    /// The core is no quorum of these voters. That is a violation unless faults explain it.
+    fn on_lost_quorum(&mut self, core: &BTreeSet<NodeId>, voters: &VoterSet) {
+        let (members, gone) = (&voters.members, &voters.members - core);
+        let losses = gone.iter().flat_map(|&node| self.loss_faults(node));
+        self.evidence.lost_quorum = losses.chain(self.injector.in_force().map(|(index, ..)| index)).collect();
+        let (gone, left) = (names(gone.iter()), members.intersection(core).count());
+        let rest = format!("the other {left} of {} members ({}) are no quorum", members.len(), names(members.iter()));
+        if self.evidence.lost_quorum.is_empty() {
+            let story = format!("{gone} stopped working although no disk has lost synced data, and {rest}");
+            return self.fail("liveness", "service".to_owned(), vec![story]);
+        }
+        self.stop(Verdict::AssumptionExceeded(format!(
+            "{gone} cannot be relied on, because their disks were lost or damaged or they never came back, and {rest}"
+        )));
     }
 
     /// Returns a description of a change of the members that has not come to an end, although an
     /// operator has asked for one and every server that it needs is well. One that only a node
     /// outside the core knows of has never begun for the others.
-    pub(in crate::world) fn unfinished_change(&self, healed: &Healed) -> Option<String> {
-        let views = self.views_of(&|node| healed.core.contains(node));
+    pub(in crate::world) fn unfinished_change(&self, healed: &Healed, core: &BTreeSet<NodeId>) -> Option<String> {
+        let views = self.views_of(&|node| core.contains(node));
         let half = Span::nanos(self.now.since(healed.at).as_nanos() / 2);
         let stuck = self.reconfigured.is_some_and(|at| self.now.since(at) >= half);
         let (one, other) = views.in_progress().filter(|_| stuck)?;
@@ -144,7 +202,7 @@ impl Core<'_> {
             self.coverage.commits.saturating_sub(applied) <= just_asked
         };
         let mut needed = views.voter_sets.iter().flatten().flat_map(|voters| &voters.members);
-        let well = needed.all(|node| healed.core.contains(node) && keeps_up(node));
+        let well = needed.all(|node| core.contains(node) && keeps_up(node));
         well.then(|| {
             format!(
                 "the faults ended at {}; {} later a change of the members is still in progress: {} and {} both count",
@@ -177,6 +235,7 @@ impl Core<'_> {
         self.with_nodes(|nodes, world| {
             if let Err(breach) = nodes.after_heal(world, included) {
                 world.on_invariant_violation(nodes, None, breach);
+                world.healed.iter_mut().for_each(|healed| healed.invariant_failed = world.verdict.is_some());
             }
         });
     }
@@ -238,88 +297,4 @@ pub(in crate::world) fn describe_reachability(up: &[NodeId], network: &Network) 
     groups.compact_sort();
     let show = |group: &Vec<NodeId>| group.iter().map(NodeId::to_string).collect::<Vec<_>>().join(" ");
     format!("who reaches whom, there and back: {}", groups.iter().map(show).collect::<Vec<_>>().join(" | "))
-}
-
-/// Returns the nodes that faults keep from working.
-///
-/// - Of the links between nodes that faults affect, whichever fault it is: a small set of nodes
-///   that covers all of them.
-/// - Of the links between nodes and clients: the nodes.
-fn affected_nodes<'a>(faults: impl Iterator<Item = &'a Action>) -> BTreeSet<NodeId> {
-    let (mut affected, mut cut) = (BTreeSet::new(), Vec::new());
-    for action in faults {
-        match action {
-            // Messages that are duplicated, reordered or wait their turn keep no node from working.
-            Action::Links { rule: LinkRule::Duplicate(..) | LinkRule::Reorder(..) | LinkRule::Narrow(_), .. } => {}
-            Action::Links { links, .. } => cut.extend(links),
-            Action::Crash { nodes, .. }
-            | Action::Pause { nodes }
-            | Action::PauseBetweenEffects { nodes, .. }
-            | Action::Disk { nodes, .. }
-            | Action::Drift { nodes, .. } => affected.extend(nodes),
-            // A slow processor, like a narrow link, is a world in which the protocol has to live.
-            Action::Processor { .. } | Action::Upgrade { .. } => {}
-            Action::Rot { .. } | Action::Misdirect { .. } | Action::Jump { .. } | Action::Command { .. } => {}
-        }
-    }
-    // A broken link to a node that does not work anyway makes nothing worse.
-    cut.retain(|(from, to)| {
-        ![from, to].into_iter().any(|end| matches!(end, Endpoint::Node(node) if affected.contains(node)))
-    });
-    affected.extend(vertex_cover(&cut));
-    affected
-}
-
-/// Returns a vertex cover of these links. It is greedy: always the node with the most links that
-/// are not covered yet, the first of several.
-fn vertex_cover(links: &[(Endpoint, Endpoint)]) -> Vec<NodeId> {
-    let mut cover = BTreeSet::new();
-    let mut between = Vec::new();
-    for &link in links {
-        match link {
-            (Endpoint::Node(from), Endpoint::Node(to)) => between.push((from, to)),
-            (Endpoint::Node(node), Endpoint::Client(_)) | (Endpoint::Client(_), Endpoint::Node(node)) => {
-                cover.insert(node);
-            }
-            (Endpoint::Client(_), Endpoint::Client(_)) => {}
-        }
-    }
-    loop {
-        between.retain(|(from, to)| !cover.contains(from) && !cover.contains(to));
-        let mut degrees = Map::<NodeId, usize>::new();
-        for node in between.iter().flat_map(|&(from, to)| [from, to]) {
-            *degrees.get_or_default(node) += 1;
-        }
-        match degrees.iter().max_by_key(|&(node, degree)| (degree, std::cmp::Reverse(node))) {
-            Some((&node, _)) => cover.insert(node),
-            None => return cover.into_iter().collect(),
-        };
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn node(number: usize) -> Endpoint {
-        Endpoint::Node(NodeId::at(number - 1))
-    }
-
-    fn covered(links: &[(Endpoint, Endpoint)]) -> Vec<String> {
-        vertex_cover(links).iter().map(NodeId::to_string).collect()
-    }
-
-    #[test]
-    fn a_cut_strikes_as_few_nodes_as_explain_it() {
-        let both = |one, other| [(node(one), node(other)), (node(other), node(one))];
-        let isolated: Vec<_> = [1, 2, 4, 5].into_iter().flat_map(|other| both(3, other)).collect();
-        assert_eq!(covered(&isolated), ["n3"]);
-        let deaf: Vec<_> = [1, 2, 4, 5].map(|other| (node(other), node(3))).to_vec();
-        assert_eq!(covered(&deaf), ["n3"]);
-        let partition: Vec<_> =
-            [1, 2].into_iter().flat_map(|one| [3, 4, 5].into_iter().flat_map(move |other| both(one, other))).collect();
-        assert_eq!(covered(&partition), ["n1", "n2"]);
-        assert_eq!(covered(&[(node(2), Endpoint::Client(ClientId::at(0)))]), ["n2"]);
-        assert_eq!(covered(&[]), [] as [&str; 0]);
-    }
 }

@@ -3,12 +3,19 @@
 //! - `progress` requires a connected quorum to serve while faults are active.
 //! - `healing` ends the faults and requires the cluster to recover.
 //! - `service` requires it to serve every client from then on.
-//! - `reachability` exempts the nodes and clients that are cut off from a working leader.
+//! - `deadlock` detects a cluster that has stopped, in runs without a heal.
+//! - `health` grades nodes and links, and `reachability` exempts the nodes and clients that are cut
+//!   off from a working leader.
+//! - `release` completes the work that faults were delaying at the heal.
 
+mod deadlock;
 mod healing;
+mod health;
 mod progress;
 mod reachability;
+mod release;
 mod service;
 
-pub(super) use healing::{Healed, names};
+pub(super) use deadlock::Silence;
+pub(super) use healing::Healed;
 pub(super) use progress::Progress;

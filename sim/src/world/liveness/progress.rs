@@ -1,15 +1,16 @@
 //! Progress while faults last: a quorum that is up and connected must serve somebody within the
 //! time that the protocol states ([`Node::serves_within`](crate::node::Node::serves_within)).
 //!
-//! Only faults whose effect on the others is clear leave a quorum *undisturbed*: nodes that are
-//! down, paused or cut off from each other. Under any other fault nothing is demanded: a slow
-//! network, say, can delay every election for long by bad luck.
+//! A quorum is *undisturbed* if every other node and link is either healthy or has failed outright.
+//! Otherwise nothing is demanded: a slow network, say, can delay every election by bad luck.
 
 use std::collections::BTreeSet;
 
 use super::healing::{describe_reachability, names};
-use crate::faults::{Action, LinkRule, MessageFilter};
+use super::health::MILD_LOSS;
+use crate::faults::{Action, LinkRule};
 use crate::id::{ClientId, Endpoint, NodeId};
+use crate::network::Route;
 use crate::plan::Plan;
 use crate::time::{Instant, Ppm, Span};
 use crate::world::Core;
@@ -30,7 +31,7 @@ impl Progress {
     /// that they may miss the node that would serve them.
     pub(in crate::world) fn new(plan: &Plan, serves_within: &dyn Fn(Span) -> Option<Span>) -> Option<Progress> {
         let network = &plan.network;
-        let steady = network.loss <= Ppm::percent(5) && network.reorder == Ppm::ZERO;
+        let steady = network.loss <= MILD_LOSS && network.reorder == Ppm::ZERO;
         let round_trip = network.delay.longest().times(2) + plan.disk.sync.longest();
         let bound = serves_within(round_trip).filter(|_| steady)?;
         let asked_all = plan.clients.timeout.times(4 * plan.nodes as u64);
@@ -63,8 +64,10 @@ impl Core<'_> {
         }
         self.check_progress();
         let now = self.now;
-        let core: BTreeSet<NodeId> = if self.injector.in_force().all(|(_, _, action)| is_clear(action)) {
-            self.core().into_iter().filter(|node| !self.machines[node.index()].is_paused()).collect()
+        let health = self.expected_health();
+        let clients_cut = health.faulty_links().any(|link| !matches!(link, (Endpoint::Node(_), Endpoint::Node(_))));
+        let core: BTreeSet<NodeId> = if health.degrading.is_empty() && !clients_cut && !self.has_backlog() {
+            self.core(&health).into_iter().filter(|node| !self.machines[node.index()].is_paused()).collect()
         } else {
             BTreeSet::new()
         };
@@ -78,8 +81,9 @@ impl Core<'_> {
     /// A fault is about to begin or end. Time in which the service was cut off from its leader
     /// does not count against the quorum afterwards.
     pub(in crate::world) fn before_fault_change(&mut self) {
-        let Some(Progress { quorum: Some((_, quorum)), .. }) = &self.progress else { return };
-        if self.cut_off_from_leaders(quorum).blocks_service
+        let Some(Progress { quorum: Some((_, quorum)), served, .. }) = &self.progress else { return };
+        if self.now.since(*served) > self.plan.clients.timeout
+            && self.cut_off_from_leaders(&self.expected_health(), quorum).blocks_service
             && let Some(progress) = &mut self.progress
         {
             progress.served = self.now;
@@ -103,10 +107,15 @@ impl Core<'_> {
         };
         let Some(client) = (0..self.clients.len()).map(ClientId::at).find(asked) else { return };
         // Members may have changed since the last fault.
-        if self.membership_views().without_quorum(quorum).is_some() {
+        let health = self.expected_health();
+        if self.membership_views().without_quorum(&(quorum & &self.fit(&health))).is_some() {
             return;
         }
-        if self.cut_off_from_leaders(quorum).has_client(client) {
+        if !health.degrading.is_empty()
+            || self.has_backlog()
+            || self.cut_off_from_leaders(&health, quorum).has_client(client)
+        {
+            self.progress.iter_mut().for_each(|progress| progress.served = self.now);
             return;
         }
         let up: Vec<NodeId> = quorum.iter().copied().collect();
@@ -121,15 +130,15 @@ impl Core<'_> {
         ];
         self.fail("liveness", "service".to_owned(), story);
     }
-}
 
-/// Returns whether this fault leaves the nodes that it does not affect undisturbed.
-fn is_clear(action: &Action) -> bool {
-    match action {
-        Action::Crash { .. } | Action::Pause { .. } => true,
-        Action::Links { rule: LinkRule::Cut, about, links } if *about == MessageFilter::default() => {
-            links.iter().all(|(from, to)| matches!((from, to), (Endpoint::Node(_), Endpoint::Node(_))))
-        }
-        _ => false,
+    /// Returns whether limited capacity may be what keeps the cluster from serving.
+    fn has_backlog(&self) -> bool {
+        self.injector.in_force().any(|(_, _, action)| match action {
+            Action::Processor { nodes, .. } => nodes.iter().any(|node| !self.machines[node.index()].inbox.is_empty()),
+            Action::Links { rule: LinkRule::Narrow(_), links, .. } => links
+                .iter()
+                .any(|&(from, to)| self.network.busy_until(Route { from, to }) > self.now + self.mild_latency()),
+            _ => false,
+        })
     }
 }

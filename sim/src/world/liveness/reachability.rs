@@ -5,14 +5,17 @@
 
 use std::collections::BTreeSet;
 
-use crate::faults::{Action, LinkRule};
+use super::health::{Grade, Health};
 use crate::id::{ClientId, Endpoint, NodeId};
 use crate::node::Role;
 use crate::world::Core;
 
 /// The endpoints of which no progress is required.
+#[derive(Default)]
 pub(super) struct CutOff {
     endpoints: Vec<Endpoint>,
+    /// Whether some leader reaches a quorum. Known only if a fault has an effect.
+    pub(super) has_leader: bool,
     /// Whether they include too many of the nodes that serve clients, such as all agents.
     pub(super) blocks_service: bool,
 }
@@ -28,25 +31,27 @@ impl CutOff {
 }
 
 impl Core<'_> {
-    pub(super) fn cut_off_from_leaders(&self, core: &BTreeSet<NodeId>) -> CutOff {
-        let mut cut_off = CutOff { endpoints: Vec::new(), blocks_service: false };
-        let all = || NodeId::all(self.plan.nodes);
-        let runs = |node: &NodeId| self.machines[node.index()].up && !self.machines[node.index()].is_paused();
-        if all().filter(runs).all(|node| core.contains(&node)) {
+    pub(super) fn cut_off_from_leaders(&self, health: &Health, core: &BTreeSet<NodeId>) -> CutOff {
+        let mut cut_off = CutOff::default();
+        if health.faulty_links().next().is_none() {
             return cut_off;
         }
+        let runs = |node: &NodeId| self.machines[node.index()].up && !self.machines[node.index()].is_paused();
         let (views, group_leaders) = (self.membership_views(), self.nodes().named(self, "leader"));
         let leads = |node: &NodeId| {
             self.machines[node.index()].observation.role == Role::Leader || group_leaders.contains(node)
         };
-        for leader in all().filter(runs).filter(leads) {
-            let separated = self.separated_from(leader);
+        for leader in NodeId::all(self.plan.nodes).filter(runs).filter(leads).map(Endpoint::Node) {
             let follows = |node: &&NodeId| {
-                runs(node) && !self.is_doubtful(**node) && !separated.contains(&Endpoint::Node(**node))
+                runs(node)
+                    && !self.has_lost_data(**node)
+                    && health.link(leader, Endpoint::Node(**node)) != Grade::Failed
             };
             // A leader without a quorum has to be replaced, so it excuses nothing.
             if views.voter_sets.iter().flatten().all(|set| set.members.iter().filter(follows).count() >= set.quorum) {
-                cut_off.endpoints.extend(separated);
+                cut_off.has_leader = true;
+                let links = health.faulty_links().filter(|(from, to)| *from == leader || *to == leader);
+                cut_off.endpoints.extend(links.map(|(from, to)| if from == leader { to } else { from }));
             }
         }
         cut_off.blocks_service = views.others.iter().any(|set| {
@@ -54,17 +59,5 @@ impl Core<'_> {
             !set.members.is_empty() && remaining.count() < set.quorum
         });
         cut_off
-    }
-
-    /// Returns the other ends of a node's links that are cut or held, in either direction.
-    fn separated_from(&self, node: NodeId) -> Vec<Endpoint> {
-        let (node, mut ends) = (Endpoint::Node(node), Vec::new());
-        for (_, _, action) in self.injector.in_force() {
-            if let Action::Links { rule: LinkRule::Cut | LinkRule::Hold, links, .. } = action {
-                ends.extend(links.iter().filter(|(from, _)| *from == node).map(|(_, to)| *to));
-                ends.extend(links.iter().filter(|(_, to)| *to == node).map(|(from, _)| *from));
-            }
-        }
-        ends
     }
 }

@@ -1,9 +1,11 @@
 //! Service after the heal: every client must be served until the run ends, and most operations must
 //! succeed.
 
+use std::collections::BTreeSet;
+
 use super::healing::Healed;
 use super::reachability::CutOff;
-use crate::id::ClientId;
+use crate::id::{ClientId, NodeId};
 use crate::sorted::Set;
 use crate::time::{Instant, Span};
 use crate::world::Core;
@@ -16,13 +18,14 @@ impl Core<'_> {
         if self.plan.heal.is_none_or(|heal| self.now < healed.at + heal.within) {
             return; // It was not checked whether the cluster has recovered.
         }
-        if let Some(story) = self.unfinished_change(&healed).filter(|_| healed.changing) {
+        let health = self.observed_health();
+        let core = self.core_since(&healed, &health);
+        if let Some(story) = self.unfinished_change(&healed, &core).filter(|_| healed.changing) {
             return self.fail("liveness", "membership-change".to_owned(), vec![story]);
         }
-        let cut_off = self.cut_off_from_leaders(&healed.core);
-        let (unserved, in_vain) = (self.unserved(&healed, &cut_off), self.mostly_in_vain(&healed, &cut_off));
-        if (unserved.is_empty() && in_vain.is_none()) || self.membership_views().without_quorum(&healed.core).is_some()
-        {
+        let cut_off = self.cut_off_from_leaders(&health, &core);
+        let (unserved, in_vain) = (self.unserved(&healed, &core, &cut_off), self.mostly_in_vain(&healed, &cut_off));
+        if (unserved.is_empty() && in_vain.is_none()) || self.membership_views().without_quorum(&core).is_some() {
             return;
         }
         match in_vain {
@@ -54,7 +57,7 @@ impl Core<'_> {
     ///
     /// A client that was served since the heal may have to wait twice as long while others are
     /// served, since a cluster can be overloaded, and must have had time for ten attempts.
-    pub(super) fn unserved(&self, healed: &Healed, cut_off: &CutOff) -> Vec<ClientId> {
+    pub(super) fn unserved(&self, healed: &Healed, core: &BTreeSet<NodeId>, cut_off: &CutOff) -> Vec<ClientId> {
         let within = self.plan.heal.map_or(Span::ZERO, |heal| heal.within);
         let half = Span::nanos(within.as_nanos() / 2);
         let again = if self.now.since(healed.served) >= half { half } else { within };
@@ -64,7 +67,7 @@ impl Core<'_> {
             let enough = if client.served_since_heal { again } else { half };
             let tried_until = if client.waits_for().is_some() { self.now } else { client.gave_up };
             let tried = |asked: Instant| asked <= tried_until && tried_until.since(asked) >= enough;
-            client.unserved_since.is_some_and(tried) && client.has_asked(&healed.core, self.plan.nodes)
+            client.unserved_since.is_some_and(tried) && client.has_asked(core, self.plan.nodes)
         };
         (0..self.clients.len())
             .map(ClientId::at)

@@ -11,7 +11,7 @@ use erased_serde::Serialize;
 
 use super::Core;
 use super::nodes::{CheckResult, Input, MessageRef, Nodes, Stop, Traits};
-use crate::check::invariant::{InvariantViolation, Invariants, Now};
+use crate::check::invariant::{Excess, InvariantViolation, Invariants, Now};
 use crate::disk::RecordId;
 use crate::growth::with_room;
 use crate::id::{NodeId, RequestId};
@@ -35,7 +35,6 @@ pub(super) struct Typed<'a, N: Node> {
     /// The effects of the current handler. Empty between events.
     effects: Vec<EffectOf<N>>,
     checks: Checks<'a, N>,
-    saved_checks: Option<Box<Checks<'a, N>>>,
 }
 
 #[derive(Clone)]
@@ -82,7 +81,6 @@ impl<'a, N: Node> Typed<'a, N> {
             messages: Slab::new(),
             effects: Vec::new(),
             checks: Checks::new(plan, config, hooks),
-            saved_checks: None,
         }
     }
 
@@ -334,17 +332,7 @@ impl<N: Node> Nodes for Typed<'_, N> {
         self.hooks.doc(property).or_else(|| self.checks.own.doc(property))
     }
 
-    #[cold]
-    fn save_invariants(&mut self) {
-        self.saved_checks = Some(Box::new(self.checks.clone()));
-    }
-
-    #[cold]
-    fn trial_boot(&mut self, core: &Core<'_>, node: NodeId, disk: &Recovered<RecordId>) -> CheckResult {
-        let mut checks = self.saved_checks.take().expect("the invariants were saved");
-        let (machine, mut rng, mut effects) = (&core.machines[node.index()], core.boot_stream(node), Vec::new());
-        let mut ctx = Ctx::new(node, self.processes.len(), core.now, &mut rng, &mut effects).with_clock(&machine.clock);
-        let state = self.start(!machine.upgraded.is_empty(), disk, &mut ctx);
-        checks.after_event(core, &self.processes, node, &state)
+    fn tolerates(&self, excess: Excess) -> bool {
+        self.checks.own.tolerates(excess)
     }
 }

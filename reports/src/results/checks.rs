@@ -1,0 +1,153 @@
+//! The result of each property of a scenario: held, violated, or not checked.
+//!
+//! All output formats take it from [`Check::result`], so they agree.
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use shaketable_sim::sorted::Map;
+
+use super::summary::{Notice, Side, Tested};
+
+/// A property that applies to a scenario.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case", deny_unknown_fields)]
+pub struct Check {
+    /// A check (`liveness`), or check and property (`invariant/election-safety`).
+    pub name: String,
+    /// When it runs.
+    pub stage: Stage,
+    /// Why the scenario does not run it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub skipped: Option<String>,
+}
+
+/// When a check runs.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Stage {
+    /// After each event.
+    Event,
+    /// At the deadline of the heal.
+    Heal,
+    /// At the end, on the history.
+    History,
+}
+
+/// The result of a property.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum CheckResult {
+    /// It was checked in at least one run, and no run violated it.
+    Held,
+    /// A run violated it.
+    Violated,
+    /// No run checked it, for this reason.
+    NotChecked(String),
+}
+
+/// The verdicts of one or more runs.
+pub struct Verdicts<'a> {
+    /// Whether a run passed.
+    pub passed: bool,
+    /// The signatures of the violations.
+    pub violations: Vec<&'a str>,
+    /// Whether a run was excused.
+    pub excused: bool,
+    /// Whether any operation completed.
+    pub served: bool,
+}
+
+impl<'a> From<&'a Tested> for Verdicts<'a> {
+    fn from(tested: &'a Tested) -> Self {
+        let own = || tested.violations.iter().filter(|found| found.side == Side::Own);
+        let seeds = |notice: &Option<Notice>| notice.as_ref().map_or(0, |notice| notice.seeds);
+        let others = own().map(|found| found.seeds).sum::<u64>()
+            + seeds(&tested.inconclusive)
+            + seeds(&tested.exceeded)
+            + tested.wavering.as_ref().map_or(0, |wavering| wavering.seeds);
+        Verdicts {
+            passed: tested.seeds.ran > others,
+            violations: own().map(|found| found.signature.as_str()).collect(),
+            excused: tested.exceeded.is_some(),
+            served: tested.coverage.completed_ops > 0,
+        }
+    }
+}
+
+impl Check {
+    /// Returns whether a violation with this signature is one of this property.
+    pub fn covers(&self, signature: &str) -> bool {
+        signature.strip_prefix(&self.name).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+    }
+
+    /// Returns the result of the property in these runs.
+    pub fn result(&self, runs: &Verdicts<'_>) -> CheckResult {
+        if runs.violations.iter().any(|signature| self.covers(signature)) {
+            return CheckResult::Violated;
+        }
+        CheckResult::NotChecked(match (&self.skipped, self.stage, runs.violations.first()) {
+            (Some(why), ..) => why.clone(),
+            (_, Stage::History, _) if !runs.served && runs.passed => "no operation completed".to_owned(),
+            _ if runs.passed => return CheckResult::Held,
+            (_, Stage::Event, Some(_)) => return CheckResult::Held,
+            (_, _, Some(signature)) => format!("the violation of {signature} decided the run"),
+            _ if runs.excused => "a fault beyond the fault model left no verdict".to_owned(),
+            _ => "no run reached a verdict".to_owned(),
+        })
+    }
+
+    /// Returns the name without `invariant/`.
+    pub fn short_name(&self) -> &str {
+        self.name.strip_prefix("invariant/").unwrap_or(&self.name)
+    }
+}
+
+/// Groups the properties that were not checked by reason: `liveness, convergence: no [heal]`.
+pub fn not_checked(checks: &[Check], runs: &Verdicts<'_>) -> Vec<String> {
+    let mut groups: Vec<(String, String)> = Vec::new();
+    for check in checks {
+        let CheckResult::NotChecked(why) = check.result(runs) else { continue };
+        match groups.iter_mut().find(|(_, known)| *known == why) {
+            Some((names, _)) => *names += &format!(", {}", check.short_name()),
+            None => groups.push((check.short_name().to_owned(), why)),
+        }
+    }
+    groups.into_iter().map(|(names, why)| format!("{names}: {why}")).collect()
+}
+
+/// The properties of each scenario, by its name. Its methods write reports that include them.
+#[derive(Clone, Default, Debug)]
+pub struct Checklist(Map<String, Vec<Check>>);
+
+impl FromIterator<(String, Vec<Check>)> for Checklist {
+    fn from_iter<I: IntoIterator<Item = (String, Vec<Check>)>>(scenarios: I) -> Self {
+        let mut checklist = Checklist::default();
+        scenarios.into_iter().for_each(|(name, checks)| drop(checklist.0.insert(name, checks)));
+        checklist
+    }
+}
+
+impl Checklist {
+    pub(crate) fn of(&self, tested: &Tested) -> &[Check] {
+        self.0.get(&tested.name).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns the properties that a scenario has left unchecked, unless it has or expects a
+    /// violation.
+    pub(crate) fn gaps(&self, tested: &Tested) -> Vec<String> {
+        if tested.sought.is_some() || !tested.violations.is_empty() || tested.seeds.ran == 0 {
+            return Vec::new();
+        }
+        not_checked(self.of(tested), &tested.into())
+    }
+
+    /// Returns the field `checks` of a scenario.
+    pub(crate) fn results_json(&self, tested: &Tested) -> Value {
+        let runs = tested.into();
+        let one = |check: &Check| match check.result(&runs) {
+            CheckResult::Held => json!({ "name": check.name, "result": "held", "why": null }),
+            CheckResult::Violated => json!({ "name": check.name, "result": "violated", "why": null }),
+            CheckResult::NotChecked(why) => json!({ "name": check.name, "result": "not-checked", "why": why }),
+        };
+        self.of(tested).iter().map(one).collect()
+    }
+}

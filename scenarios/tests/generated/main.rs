@@ -1,0 +1,108 @@
+//! Property-based tests of the verdicts, in both directions.
+//!
+//! - A correct protocol is never blamed, in scenarios generated from the tables of protocols,
+//!   workloads and faults.
+//! - A planted bug is still caught when a harmless fault of any type is added to its scenario.
+//!
+//! By default both run a fixed sample. `make verdicts` runs them in full, through these variables:
+//!
+//! | variable | meaning |
+//! |---|---|
+//! | `VERDICT_SCENARIOS` | number of scenarios to generate; also selects all harmless faults |
+//! | `VERDICT_SEED` | seed of the first scenario |
+#![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program on all cores.
+
+#[path = "../common/mod.rs"]
+mod common;
+mod harmless;
+mod scenario;
+mod values;
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use common::{file, folder, shaketable};
+use serde_json::Value;
+use shaketable_sim::faults::FAULTS;
+
+fn variable(name: &str) -> Option<u64> {
+    std::env::var(name).ok().map(|text| text.parse().unwrap_or_else(|_| panic!("{name} must be an integer")))
+}
+
+/// Calls `work` for each index on all cores. Returns the results in order.
+fn in_parallel<T: Send>(count: usize, work: impl Fn(usize) -> T + Sync) -> Vec<T> {
+    let next = AtomicUsize::new(0);
+    let worker = || {
+        let indexes = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
+        indexes.take_while(|&index| index < count).map(|index| (index, work(index))).collect::<Vec<_>>()
+    };
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    let results: BTreeMap<usize, T> = std::thread::scope(|scope| {
+        let workers: Vec<_> = (0..cores).map(|_| scope.spawn(worker)).collect();
+        workers.into_iter().flat_map(|worker| worker.join().expect("no worker panics")).collect()
+    });
+    results.into_values().collect()
+}
+
+/// Runs a scenario file. Returns its exit code, and what is worth showing if that is unexpected.
+fn run(path: &str, out: &std::path::Path) -> (Option<i32>, String) {
+    let output = shaketable(&["run", path, "--jobs=1", "--format=json", "--out", out.to_str().expect("text")]);
+    let result = &serde_json::from_str(&output.stdout).unwrap_or(Value::Null)["scenarios"][0];
+    let violation = &result["violations"][0];
+    let doubt = [&result["assumption-exceeded"]["why"], &result["inconclusive"]["why"]];
+    let shown = [&result["outcome"], &violation["signature"], &violation["story"][0], &violation["story"][1]];
+    let shown: Vec<&str> = shown.into_iter().chain(doubt).filter_map(Value::as_str).collect();
+    (output.code, format!("{path}: {}{}", shown.join(" | "), output.stderr))
+}
+
+#[test]
+fn a_correct_protocol_is_never_blamed() {
+    let (count, first) = (variable("VERDICT_SCENARIOS").unwrap_or(260), variable("VERDICT_SEED").unwrap_or(0));
+    let (protocols, folder) = (shaketable_protocols::all(), folder("generated"));
+    let results = in_parallel(count as usize, |index| {
+        let seed = first + index as u64;
+        let protocol = &protocols[(seed % protocols.len() as u64) as usize];
+        let text = scenario::generate(protocol, seed);
+        let path = file(&folder, &format!("{}-{seed}.toml", protocol.name), &text);
+        let (code, shown) = run(&path, &folder.join("out"));
+        if code == Some(0) {
+            std::fs::remove_file(path).expect("the file was just written");
+        }
+        let kinds = FAULTS.iter().map(|kind| kind.name).filter(|name| text.contains(&format!("\n{name} = {{")));
+        (code, shown, kinds.collect::<Vec<_>>())
+    });
+    let with = |wanted: &dyn Fn(Option<i32>) -> bool| -> Vec<&str> {
+        results.iter().filter(|(code, ..)| wanted(*code)).map(|(_, shown, _)| shown.as_str()).collect()
+    };
+    let (undecided, blamed) =
+        (with(&|code| matches!(code, Some(3 | 4))), with(&|code| !matches!(code, Some(0 | 3 | 4))));
+    file(&folder, "undecided.txt", &undecided.join("\n"));
+    println!(
+        "{count} scenarios from seed {first}: {} false alarms, {} without a verdict",
+        blamed.len(),
+        undecided.len()
+    );
+    assert!(blamed.is_empty(), "\n{}", blamed.join("\n"));
+    assert!(undecided.len() as u64 * 100 <= count * 3, "\n{}", undecided.join("\n"));
+    for kind in FAULTS {
+        assert!(results.iter().any(|(.., kinds)| kinds.contains(&kind.name)), "no scenario has `{}`", kind.name);
+    }
+}
+
+#[test]
+fn a_harmless_fault_hides_no_planted_bug() {
+    let (full, folder) = (variable("VERDICT_SCENARIOS").is_some(), folder("harmless"));
+    let mut variants = harmless::variants();
+    if !full {
+        // The step is a prime, so the sample covers all bugs and all fault types.
+        variants = variants.into_iter().step_by(11).collect();
+    }
+    let results = in_parallel(variants.len(), |index| {
+        let (name, text) = &variants[index];
+        run(&file(&folder, name, text), &folder.join("out"))
+    });
+    let hidden: Vec<&str> = results.iter().filter(|(code, _)| *code != Some(0)).map(|(_, shown)| &**shown).collect();
+    println!("{} scenarios with a harmless fault: {} not as expected", results.len(), hidden.len());
+    assert!(hidden.is_empty(), "\n{}", hidden.join("\n"));
+    assert!(results.len() > 300, "{}", results.len());
+}

@@ -1,0 +1,90 @@
+//! Records the data that disks have lost, and finds the losses that exceed the fault model.
+
+use super::Excuse;
+use crate::check::invariant::Excess;
+use crate::id::NodeId;
+use crate::run::Violation;
+use crate::time::Instant;
+use crate::world::Core;
+
+/// A loss of synced records. Corruption counts from the boot that reads it.
+#[derive(Clone, Copy)]
+pub(super) struct Loss {
+    node: NodeId,
+    /// The index of the injected fault.
+    pub(super) fault: usize,
+    at: Instant,
+    cause: LossCause,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::world) enum LossCause {
+    /// The disk was replaced. It held this many records.
+    Wiped(usize),
+    /// A record that is not the last has a bad checksum.
+    Corrupted,
+    /// The last record has a bad checksum, which looks like a torn write.
+    CorruptedTail,
+    Misdirected,
+    /// This many writes were lost although a sync had acknowledged them.
+    IgnoredSyncs(usize),
+}
+
+impl Loss {
+    /// Returns whether the journal shows no sign of the loss.
+    fn is_silent(&self) -> bool {
+        !matches!(self.cause, LossCause::Wiped(_) | LossCause::Corrupted)
+    }
+
+    fn describe(&self) -> String {
+        let what = match self.cause {
+            LossCause::Wiped(records) => format!("all its records ({records}) in a wipe"),
+            LossCause::Corrupted => "a synced record to corruption".to_owned(),
+            LossCause::CorruptedTail => {
+                "its newest synced record to corruption that looks like a torn write".to_owned()
+            }
+            LossCause::Misdirected => "a synced record to a misdirected write".to_owned(),
+            LossCause::IgnoredSyncs(writes) => format!("writes ({writes}) that ignored syncs had acknowledged"),
+        };
+        format!("the disk of {} has lost {what}, at {}", self.node, self.at)
+    }
+}
+
+impl Core<'_> {
+    #[cold]
+    pub(in crate::world) fn note_loss(&mut self, node: NodeId, fault: usize, cause: LossCause) {
+        self.evidence.losses.push(Loss { node, fault, at: self.now, cause });
+    }
+
+    /// Returns the faults that lost data at this node.
+    pub(in crate::world) fn loss_faults(&self, node: NodeId) -> impl Iterator<Item = usize> {
+        self.evidence.losses.iter().filter(move |loss| loss.node == node).map(|loss| loss.fault)
+    }
+
+    /// No fault model includes silent loss. Detectable loss exceeds a declared model if it affects
+    /// more nodes than the model allows.
+    pub(super) fn disk_excuse(&self, violation: &Violation) -> Option<Excuse> {
+        let until = violation.came.unwrap_or(violation.at);
+        let losses = || self.evidence.losses.iter().filter(|loss| loss.at <= until);
+        let mut silent = losses()
+            .filter(|loss| loss.is_silent() && !self.is_tolerated(Excess::SilentLoss(loss.node), violation))
+            .peekable();
+        if let Some(first) = silent.peek() {
+            let why = format!("{}; a node cannot detect such a loss from its journal", first.describe());
+            return Excuse::removing(why, silent.map(|loss| loss.fault));
+        }
+        let allowed = self.model?.disks;
+        let (mut within, mut beyond) = (Vec::new(), Vec::new());
+        for loss in losses().filter(|loss| !loss.is_silent() && loss.cause != LossCause::Wiped(0)) {
+            if within.contains(&loss.node) || self.is_tolerated(Excess::LostDisk(loss.node), violation) {
+                continue;
+            }
+            if within.len() < allowed { within.push(loss.node) } else { beyond.push(loss) }
+        }
+        let why = format!(
+            "{}; the number of lost disks that the fault model allows is {allowed}",
+            beyond.first()?.describe()
+        );
+        Excuse::removing(why, beyond.iter().map(|loss| loss.fault))
+    }
+}

@@ -1,0 +1,132 @@
+//! Tests an excuse by repeating the run without the faults that it blames.
+//!
+//! The repetition injects the other faults exactly as the first run did. If it has a violation,
+//! that run is the result, and its trace and saved case show a failure within the fault model.
+
+use std::any::Any;
+use std::panic::{self, AssertUnwindSafe};
+
+use super::{Excuse, Remedy};
+use crate::faults::{FAULTS, InjectedFault, PlannedFault};
+use crate::param::Value;
+use crate::plan::Plan;
+use crate::run::{Run, Verdict, Violation};
+use crate::spec::Spec;
+use crate::time::Ppm;
+use crate::trace::Sink;
+use crate::world::{Blueprint, Core};
+
+/// The built-in faults that may exceed a fault model without being permanent.
+const EXCESSIVE: [&str; 6] = ["wipe", "rot", "misdirected-write", "ignore-sync", "clock-jump", "clock-drift"];
+
+/// A run before its excuse is tested.
+pub(in crate::world) struct Attempt<S: Spec> {
+    run: Run<S>,
+    excuse: Option<Excuse>,
+    /// The panic that ended it, to be resumed unless it is excused.
+    panic: Option<Box<dyn Any + Send>>,
+}
+
+impl Core<'_> {
+    /// Calls `drive`, which runs the core to its end, and concludes the run.
+    pub(in crate::world) fn attempt<S: Spec>(mut self, drive: &mut dyn FnMut(&mut Self)) -> Attempt<S> {
+        let (verdict, excuse, panic) = self.verdict_after(drive);
+        Attempt { run: self.finish(verdict), excuse, panic }
+    }
+
+    fn verdict_after(
+        &mut self,
+        drive: &mut dyn FnMut(&mut Self),
+    ) -> (Verdict, Option<Excuse>, Option<Box<dyn Any + Send>>) {
+        // After a panic, only the core's own records are read.
+        let panic = panic::catch_unwind(AssertUnwindSafe(|| drive(self))).err();
+        let mut verdict = match panic {
+            None => self.conclude(),
+            Some(_) => Verdict::Violation(Violation::new("panic", "panic", self.now, Vec::new())),
+        };
+        let excuse = self.find_excuse(&mut verdict);
+        (verdict, excuse, panic)
+    }
+}
+
+impl<S: Spec> Attempt<S> {
+    fn into_run(self) -> Run<S> {
+        self.panic.map_or(self.run, |panic| panic::resume_unwind(panic))
+    }
+}
+
+impl<S: Spec> Blueprint<'_, S> {
+    /// See [`run`](crate::world::run).
+    #[inline(never)]
+    pub(crate) fn run(&self, mut trace: Option<Sink<'_>>) -> Run<S> {
+        // A trace must show the run that is reported, which is known only after the experiment.
+        let late_trace = trace.take_if(|_| may_be_excused(self.plan, self.build().traits.clock_bound));
+        let (result, plan) = self.test_excuse(self.attempt(self.plan, trace), self.plan);
+        if late_trace.is_some() {
+            self.attempt(plan.as_ref().unwrap_or(self.plan), late_trace);
+        }
+        result.into_run()
+    }
+
+    /// Concludes a continuation of a fork. `plan` is equivalent to it.
+    pub(in crate::world) fn conclude(&self, attempt: Attempt<S>, plan: &Plan) -> Run<S> {
+        self.test_excuse(attempt, plan).0.into_run()
+    }
+
+    fn attempt(&self, plan: &Plan, mut trace: Option<Sink<'_>>) -> Attempt<S> {
+        Blueprint { plan, ..*self }.build().attempt(&mut |core| core.run(trace.take()))
+    }
+
+    /// Returns the run to report, with its plan if it is a repetition.
+    fn test_excuse(&self, mut first: Attempt<S>, plan: &Plan) -> (Attempt<S>, Option<Plan>) {
+        let Some(excuse) = first.excuse.take() else { return (first, None) };
+        let mut plan = remedied(plan, &first.run.applied, &excuse.remedies);
+        // Each round removes or limits at least one fault.
+        let mut again = loop {
+            let again = self.attempt(&plan, None);
+            match &again.excuse {
+                Some(next) => plan = remedied(&plan, &again.run.applied, &next.remedies),
+                None => break again,
+            }
+        };
+        let why = excuse.why;
+        first.run.verdict = match &mut again.run.verdict {
+            Verdict::Violation(violation) => {
+                violation.story.push(format!(
+                    "this run repeats the seed within the fault model, and still fails; in the first run {why}"
+                ));
+                return (again, Some(plan));
+            }
+            Verdict::Inconclusive(budget) => {
+                Verdict::Inconclusive(format!("{why}; the repetition without that fault is inconclusive: {budget}"))
+            }
+            Verdict::Pass | Verdict::AssumptionExceeded(_) => Verdict::AssumptionExceeded(why),
+        };
+        first.panic = None;
+        (first, None)
+    }
+}
+
+/// Returns whether a run of this plan is likely to be replaced by a repetition.
+fn may_be_excused(plan: &Plan, clock_bound: Option<Ppm>) -> bool {
+    let custom = |fault: &PlannedFault| FAULTS.iter().all(|known| known.name != fault.kind.name);
+    plan.faults.iter().any(|fault| fault.permanent || EXCESSIVE.contains(&fault.kind.name) || custom(fault))
+        || clock_bound.is_some_and(|bound| plan.clock.drift > bound)
+}
+
+/// Returns the plan that injects these faults again, with the remedies applied.
+fn remedied(plan: &Plan, injected: &[InjectedFault], remedies: &[Remedy]) -> Plan {
+    let again = |fault| PlannedFault::again(fault, plan.faults.iter().map(|planned| planned.kind));
+    let mut faults: Vec<Option<PlannedFault>> = injected.iter().map(again).collect();
+    let mut clock = plan.clock;
+    for &remedy in remedies {
+        match remedy {
+            Remedy::LimitDrift(index, limit) if injected[index].kind == "clock-drift" && limit > Ppm::ZERO => {
+                faults[index].iter_mut().for_each(|fault| fault.args.set("by", Value::Odds(limit)));
+            }
+            Remedy::Remove(index) | Remedy::LimitDrift(index, _) => faults[index] = None,
+            Remedy::LimitBaseDrift(limit) => clock.drift = limit,
+        }
+    }
+    Plan { faults: faults.into_iter().flatten().collect(), clock, ..plan.clone() }
+}

@@ -1,0 +1,107 @@
+//! Decides whether a fault excuses a violation. Two conditions must hold:
+//!
+//! 1. The fault exceeds the protocol's fault model by enough to matter. This module finds such
+//!    faults, from the records that `disks` and `clocks` keep during the run.
+//! 2. The violation disappears when the run is repeated with these faults removed, or clamped to
+//!    the model. `experiment` repeats the run.
+
+mod clocks;
+mod disks;
+mod experiment;
+
+use super::Core;
+use crate::check::invariant::Excess;
+use crate::run::{Verdict, Violation};
+use crate::time::Ppm;
+
+pub(super) use disks::LossCause;
+
+/// The evidence that a run collects for excuses.
+#[derive(Clone, Default)]
+pub(super) struct Evidence {
+    losses: Vec<disks::Loss>,
+    clock_errors: Vec<clocks::ClockError>,
+    /// The reads that a lease has answered since the first clock error.
+    lease_reads: Vec<clocks::LeaseRead>,
+    /// The protocol's own explanation of the invariant violation that ended the run.
+    pub(super) claim: Option<String>,
+    /// The faults that cost the cluster its quorum, if the run ended for that reason.
+    pub(super) lost_quorum: Vec<usize>,
+}
+
+/// An excuse that meets the first condition.
+pub(super) struct Excuse {
+    /// The fault, the node and the consequence, in a sentence.
+    why: String,
+    /// The changes that bring the run within the fault model. Never empty.
+    remedies: Vec<Remedy>,
+}
+
+/// A change to the faults of a run. Indexes refer to injected faults.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Remedy {
+    Remove(usize),
+    LimitDrift(usize, Ppm),
+    /// Limits the drift that clocks have without faults.
+    LimitBaseDrift(Ppm),
+}
+
+impl Excuse {
+    fn removing(why: String, faults: impl IntoIterator<Item = usize>) -> Option<Excuse> {
+        let remedies: Vec<Remedy> = faults.into_iter().map(Remedy::Remove).collect();
+        (!remedies.is_empty()).then_some(Excuse { why, remedies })
+    }
+}
+
+impl Core<'_> {
+    /// Returns an excuse for the verdict, if a fault qualifies. If only some of the wrong responses
+    /// can be excused, replaces the verdict by the violation among the others.
+    pub(super) fn find_excuse(&self, verdict: &mut Verdict) -> Option<Excuse> {
+        let violation = match verdict {
+            Verdict::Violation(violation) => violation.clone(),
+            Verdict::AssumptionExceeded(why) => {
+                return Excuse::removing(why.clone(), self.evidence.lost_quorum.clone());
+            }
+            Verdict::Pass | Verdict::Inconclusive(_) => return None,
+        };
+        let mut excuse = self
+            .claimed_excuse(&violation)
+            .or_else(|| self.disk_excuse(&violation))
+            .or_else(|| self.degradation_excuse(&violation))
+            .or_else(|| self.clock_excuse(verdict))?;
+        excuse.why += &format!(" ({})", violation.property);
+        Some(excuse)
+    }
+
+    /// Returns whether the protocol must avoid this violation despite the fault.
+    fn is_tolerated(&self, excess: Excess, violation: &Violation) -> bool {
+        // A panic has destroyed the nodes.
+        violation.check != "liveness" && self.nodes.as_ref().is_some_and(|nodes| nodes.tolerates(excess))
+    }
+
+    /// The protocol does not say which injected fault it blames, so the experiment removes those
+    /// that lost data or disturbed clocks, or else all of them.
+    fn claimed_excuse(&self, violation: &Violation) -> Option<Excuse> {
+        let why = self.evidence.claim.clone().filter(|_| violation.check == "invariant")?;
+        let losses = self.evidence.losses.iter().map(|loss| loss.fault);
+        let clocks = self.evidence.clock_errors.iter().filter_map(|error| error.fault);
+        Excuse::removing(why.clone(), losses.chain(clocks))
+            .or_else(|| Excuse::removing(why, 0..self.injector.injected().len()))
+    }
+
+    /// A node or link that is neither healthy nor dead can stall any protocol with timeouts, for
+    /// example as a slow leader that is never replaced.
+    fn degradation_excuse(&self, violation: &Violation) -> Option<Excuse> {
+        let healed = self.healed.as_ref()?;
+        if violation.check != "liveness" && !(violation.check == "invariant" && healed.invariant_failed) {
+            return None;
+        }
+        let faults = self.degrading_faults();
+        let first = &self.injector.injected()[*faults.first()?];
+        let why = format!(
+            "the permanent fault `{}` from {} degrades part of the cluster without stopping it, and no recovery time holds for that",
+            first.kind, first.at
+        );
+        Excuse::removing(why, faults)
+    }
+}

@@ -1,0 +1,309 @@
+//! Grades nodes and links by the actual effect of the faults in force.
+//!
+//! A mild fault leaves its target healthy. The limits follow from the protocol's timeouts, which
+//! its fault model states, and from the time that the cluster has to recover.
+
+use std::collections::BTreeSet;
+
+use crate::faults::{Action, DiskTrouble, LinkRule, MessageFilter};
+use crate::id::{Endpoint, NodeId};
+use crate::network::Route;
+use crate::sort::CompactSort;
+use crate::sorted::Map;
+use crate::swarm::FaultModel;
+use crate::time::{Ppm, Span};
+use crate::world::Core;
+
+/// The highest loss rate of a healthy link.
+pub(super) const MILD_LOSS: Ppm = Ppm::percent(5);
+
+/// The size of a small message in bytes, for costs that depend on size.
+const SMALL: u64 = 100;
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+pub(super) enum Grade {
+    #[default]
+    Healthy,
+    /// Fast enough for light traffic, but it has a long queue now.
+    Overloaded,
+    /// Slow, lossy or failing in part.
+    Degraded,
+    /// Down, paused or cut.
+    Failed,
+}
+
+/// A node, or a directed link.
+type Part = (Endpoint, Endpoint);
+
+/// The nodes and links that are not healthy.
+pub(super) struct Health {
+    /// A node is a link to itself.
+    grades: Map<Part, Grade>,
+    /// The faults on parts that are overloaded or degraded.
+    pub(super) degrading: Vec<(Grade, usize)>,
+}
+
+/// The effect of faults on one part. Effects add up.
+#[derive(Clone, Copy, Default)]
+struct Burden {
+    grade: Grade,
+    /// The latency that is added even without load.
+    latency: Span,
+    /// The present queueing delay, if the capacity is limited.
+    queue: Option<Span>,
+    /// In parts per million.
+    loss: u32,
+}
+
+impl Burden {
+    fn of(grade: Grade) -> Burden {
+        Burden { grade, ..Burden::default() }
+    }
+
+    fn latency(latency: Span) -> Burden {
+        Burden { latency, ..Burden::default() }
+    }
+
+    fn add(self, other: Burden) -> Burden {
+        Burden {
+            grade: self.grade.max(other.grade),
+            latency: self.latency + other.latency,
+            queue: self.queue.max(other.queue),
+            loss: self.loss.saturating_add(other.loss),
+        }
+    }
+
+    fn grade(self, mild: Span) -> Grade {
+        self.grade.max(if self.latency > mild || self.loss > MILD_LOSS.parts() {
+            Grade::Degraded
+        } else if self.queue > Some(mild) {
+            Grade::Overloaded
+        } else {
+            Grade::Healthy
+        })
+    }
+}
+
+impl Health {
+    pub(super) fn node(&self, node: NodeId) -> Grade {
+        self.grade((Endpoint::Node(node), Endpoint::Node(node)))
+    }
+
+    /// Returns the grade of the worse direction.
+    pub(super) fn link(&self, one: Endpoint, other: Endpoint) -> Grade {
+        if one == other { Grade::Healthy } else { self.grade((one, other)).max(self.grade((other, one))) }
+    }
+
+    fn grade(&self, part: Part) -> Grade {
+        self.grades.get(&part).copied().unwrap_or_default()
+    }
+
+    /// Returns the links that are not healthy.
+    pub(super) fn faulty_links(&self) -> impl Iterator<Item = Part> {
+        self.grades.keys().copied().filter(|(from, to)| from != to)
+    }
+
+    /// Counts overloaded parts as healthy.
+    fn ignore_overload(&mut self) {
+        self.grades.retain(|_, grade| *grade != Grade::Overloaded);
+        self.degrading.retain(|(grade, _)| *grade != Grade::Overloaded);
+    }
+}
+
+impl Core<'_> {
+    /// Returns the time after which a node gives up on another.
+    fn patience(&self) -> Span {
+        self.model.map_or(FaultModel::default().patience, |model| model.patience)
+    }
+
+    /// Returns the most latency that faults may add to a healthy node or link.
+    pub(super) fn mild_latency(&self) -> Span {
+        let of_recovery = self.plan.heal.map_or(u64::MAX, |heal| heal.within.as_nanos() / 100);
+        Span::nanos((self.patience().as_nanos() / 20).min(of_recovery))
+    }
+
+    /// Returns a bound on the latency that the faults in force add to a healthy node or link.
+    pub(super) fn added_latency(&self) -> Span {
+        let latencies = self.burdens(true).into_iter().map(|(.., burden)| burden.latency + burden.queue.unwrap_or_default());
+        latencies.max().unwrap_or_default().min(self.mild_latency())
+    }
+
+    /// Returns the latest fault in force on a node or link that is not healthy.
+    pub(super) fn latest_harmful_fault(&self, health: &Health) -> Option<usize> {
+        let harmful = self.burdens(false).into_iter().filter(|(part, ..)| health.grade(*part) != Grade::Healthy);
+        harmful.map(|(_, fault, _)| fault).max()
+    }
+
+    /// Grades the cluster for the time to come: every fault in force may yet have an effect.
+    pub(super) fn expected_health(&self) -> Health {
+        self.health(false)
+    }
+
+    /// Grades the cluster for the past: faults that have had no effect do not count.
+    pub(super) fn observed_health(&self) -> Health {
+        self.health(true)
+    }
+
+    /// Returns the faults in force that degrade a node or a link.
+    pub(in crate::world) fn degrading_faults(&self) -> Vec<usize> {
+        self.observed_health().degrading.into_iter().map(|(_, fault)| fault).collect()
+    }
+
+    /// Returns the effect of each fault in force on each of its parts.
+    fn burdens(&self, effective_only: bool) -> Vec<(Part, usize, Burden)> {
+        let mut burdens = Vec::new();
+        for (index, _, action) in self.injector.in_force().filter(|(_, fault, _)| !effective_only || fault.acted > 0) {
+            if let Action::Links { rule, about, links } = action {
+                burdens.extend(links.iter().map(|&link| (link, index, self.link_burden(link, *rule, about))));
+            } else {
+                let part = |node| (Endpoint::Node(node), Endpoint::Node(node));
+                burdens.extend(action.nodes().into_iter().map(|n| (part(n), index, self.node_burden(n, action))));
+            }
+        }
+        burdens
+    }
+
+    fn health(&self, effective_only: bool) -> Health {
+        let mut burdens = self.burdens(effective_only);
+        burdens.compact_sort_by_key(|(part, ..)| *part);
+        let (mut health, mild) = (Health { grades: Map::new(), degrading: Vec::new() }, self.mild_latency());
+        for faults in burdens.chunk_by(|one, other| one.0 == other.0) {
+            let grade = faults.iter().map(|(.., burden)| *burden).fold(Burden::default(), Burden::add).grade(mild);
+            if grade != Grade::Healthy {
+                health.grades.insert(faults[0].0, grade);
+            }
+            for (_, fault, _) in faults.iter().filter(|_| matches!(grade, Grade::Overloaded | Grade::Degraded)) {
+                if !health.degrading.contains(&(grade, *fault)) {
+                    health.degrading.push((grade, *fault));
+                }
+            }
+        }
+        if health.degrading.iter().any(|(grade, _)| *grade == Grade::Overloaded) {
+            // If the capacity limit spares no quorum, it is the environment that the protocol has to
+            // work in, and an overload may be of the protocol's own making.
+            let mut limited = Health { grades: health.grades.clone(), degrading: Vec::new() };
+            for (part, ..) in burdens.iter().filter(|(.., burden)| burden.queue.is_some()) {
+                limited.grades.insert(*part, Grade::Overloaded);
+            }
+            if self.membership_views().without_quorum(&self.core(&limited)).is_some() {
+                health.ignore_overload();
+            }
+        }
+        health
+    }
+
+    fn link_burden(&self, (from, to): Part, rule: LinkRule, about: &MessageFilter) -> Burden {
+        let ordered = self.keeps_order();
+        match rule {
+            _ if about.nth.is_some() => Burden::default(),
+            LinkRule::Cut | LinkRule::Hold | LinkRule::Loss(Ppm::ONE) => {
+                Burden::of(if *about == MessageFilter::default() { Grade::Failed } else { Grade::Degraded })
+            }
+            LinkRule::Loss(odds) => Burden { loss: odds.parts(), ..Burden::default() },
+            LinkRule::Slow(by) => Burden::latency(by.longest()),
+            // On an ordered link, one late message delays all behind it.
+            LinkRule::Reorder(_, by) if ordered || by.longest() <= self.mild_latency() => Burden::latency(by.longest()),
+            LinkRule::Reorder(odds, _) => Burden { loss: odds.parts(), ..Burden::default() },
+            LinkRule::Duplicate(_, later) if self.plan.network.fifo => Burden::latency(later.longest()),
+            LinkRule::Duplicate(..) => Burden::default(),
+            LinkRule::Narrow(rate) => Burden {
+                queue: Some(self.network.busy_until(Route { from, to }).max(self.now).since(self.now)),
+                ..Burden::latency(Span::nanos(SMALL * 1_000_000_000 / rate.max(1)))
+            },
+        }
+    }
+
+    fn node_burden(&self, node: NodeId, action: &Action) -> Burden {
+        match *action {
+            Action::Crash { .. } | Action::Pause { .. } | Action::PauseBetweenEffects { .. } => {
+                Burden::of(Grade::Failed)
+            }
+            Action::Disk { trouble: DiskTrouble::FailSync | DiskTrouble::Full, .. } => Burden::of(Grade::Degraded),
+            Action::Disk { trouble: DiskTrouble::Slow(by), .. } => Burden::latency(by.longest()),
+            Action::Drift { rate, .. } => {
+                let tolerated = self.model.map_or(Ppm::ZERO, |model| model.drift).max(FaultModel::default().drift);
+                Burden::of(if rate.unsigned_abs() > tolerated.parts() { Grade::Degraded } else { Grade::Healthy })
+            }
+            Action::Processor { takes, .. } => {
+                let machine = &self.machines[node.index()];
+                // An operation takes several events on each node.
+                let latency = (takes.event + Span::nanos(takes.kilobyte.as_nanos() / (1_000 / SMALL))).times(4);
+                Burden { queue: Some(machine.last_busy.times(machine.inbox.len() as u64)), ..Burden::latency(latency) }
+            }
+            _ => Burden::default(),
+        }
+    }
+
+    /// Returns the healthy nodes whose data can be trusted.
+    pub(super) fn fit(&self, health: &Health) -> BTreeSet<NodeId> {
+        let fit = |node: &NodeId| health.node(*node) == Grade::Healthy && !self.has_lost_data(*node);
+        NodeId::all(self.plan.nodes).filter(fit).collect()
+    }
+
+    /// Returns fit nodes that have healthy links to each other and to all clients.
+    pub(super) fn core(&self, health: &Health) -> BTreeSet<NodeId> {
+        connected(self.fit(health), health.faulty_links().collect())
+    }
+}
+
+/// Removes nodes until none of these links is left among them, or between them and clients. It is
+/// greedy: it removes the node with the most links, the first of several.
+pub(super) fn connected(mut nodes: BTreeSet<NodeId>, links: Vec<Part>) -> BTreeSet<NodeId> {
+    let mut between = Vec::new();
+    for link in links {
+        match link {
+            (Endpoint::Node(from), Endpoint::Node(to)) => between.push((from, to)),
+            (Endpoint::Node(node), _) | (_, Endpoint::Node(node)) => drop(nodes.remove(&node)),
+            (Endpoint::Client(_), Endpoint::Client(_)) => {}
+        }
+    }
+    loop {
+        between.retain(|(from, to)| nodes.contains(from) && nodes.contains(to));
+        let mut degrees = Map::<NodeId, usize>::new();
+        for node in between.iter().flat_map(|&(from, to)| [from, to]) {
+            *degrees.get_or_default(node) += 1;
+        }
+        match degrees.iter().max_by_key(|&(node, degree)| (degree, std::cmp::Reverse(node))) {
+            Some((node, _)) => nodes.remove(node),
+            None => return nodes,
+        };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::id::ClientId;
+
+    fn node(number: usize) -> Endpoint {
+        Endpoint::Node(NodeId::at(number - 1))
+    }
+
+    fn removed(links: &[Part]) -> Vec<String> {
+        let left = connected(NodeId::all(5).collect(), links.to_vec());
+        NodeId::all(5).filter(|node| !left.contains(node)).map(|node| node.to_string()).collect()
+    }
+
+    #[test]
+    fn a_cut_strikes_as_few_nodes_as_explain_it() {
+        let both = |one, other| [(node(one), node(other)), (node(other), node(one))];
+        let isolated: Vec<_> = [1, 2, 4, 5].into_iter().flat_map(|other| both(3, other)).collect();
+        assert_eq!(removed(&isolated), ["n3"]);
+        let deaf: Vec<_> = [1, 2, 4, 5].map(|other| (node(other), node(3))).to_vec();
+        assert_eq!(removed(&deaf), ["n3"]);
+        let partition: Vec<_> =
+            [1, 2].into_iter().flat_map(|one| [3, 4, 5].into_iter().flat_map(move |other| both(one, other))).collect();
+        assert_eq!(removed(&partition), ["n1", "n2"]);
+        assert_eq!(removed(&[(node(2), Endpoint::Client(ClientId::at(0)))]), ["n2"]);
+        assert_eq!(removed(&[]), [] as [&str; 0]);
+    }
+
+    #[test]
+    fn mild_faults_add_up() {
+        let (mild, half) = (Span::millis(10), Burden::latency(Span::millis(5)));
+        assert_eq!(half.add(half).grade(mild), Grade::Healthy);
+        assert_eq!(half.add(half).add(half).grade(mild), Grade::Degraded);
+        let lossy = Burden { loss: Ppm::percent(3).parts(), ..Burden::default() };
+        assert_eq!((lossy.grade(mild), lossy.add(lossy).grade(mild)), (Grade::Healthy, Grade::Degraded));
+    }
+}
