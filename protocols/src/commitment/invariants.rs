@@ -4,7 +4,7 @@
 //! The monitor sees what becomes of a transaction on all nodes at once, which no node can. What a
 //! crash takes back before it was durable is no violation, since nobody was told of it.
 
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property};
+use shaketable_sim::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property, Selection};
 use shaketable_sim::history::History;
 use shaketable_sim::id::{ClientId, Key, NodeId, RequestId};
 use shaketable_sim::sorted::{Map, Set};
@@ -67,6 +67,7 @@ pub struct Atomicity {
     in_doubt: Span,
     transactions: NestedMap<ClientId, RequestId, Transaction>,
     nodes: Vec<Seen>,
+    selection: Selection,
 }
 
 /// The monitor's record of one transaction.
@@ -76,6 +77,8 @@ struct Transaction {
     participants: Vec<NodeId>,
     /// What each node has decided.
     decided: Map<NodeId, (bool, NodeEvent)>,
+    /// Whether any node has committed it.
+    committed: bool,
     /// By participant: when it was first seen prepared, and what it would append.
     prepared: Map<NodeId, (NodeEvent, Vec<Item>)>,
 }
@@ -98,6 +101,7 @@ struct Seen {
 
 impl Invariants<AtomicCommit> for Atomicity {
     const PROPERTIES: &'static [Property] = PROPERTIES;
+    const AFTER_HEAL: &'static [&'static str] = &[NO_ORPHANS];
 
     fn new(nodes: usize) -> Self {
         Atomicity { nodes: vec![Seen::default(); nodes], ..Atomicity::default() }
@@ -105,6 +109,10 @@ impl Invariants<AtomicCommit> for Atomicity {
 
     fn configured(self, config: &Config) -> Self {
         Atomicity { in_doubt: config.in_doubt, ..self }
+    }
+
+    fn select(&mut self, selection: &Selection) {
+        self.selection = selection.clone();
     }
 
     fn at(&mut self, now: Now) {
@@ -161,24 +169,30 @@ impl Atomicity {
         seen.in_doubt = node.branches().keys().copied().collect();
         if let Some(transaction) = std::mem::take(&mut seen.unseen).iter().find(|id| !seen.in_doubt.contains(id)) {
             let story = format!("{transaction} has committed, and {id}, which was down then, is not prepared for it");
-            return Err(InvariantViolation::new(COMMIT_NEEDS_ALL_PREPARED, story).about(transaction.op));
+            self.selection.report(InvariantViolation::new(COMMIT_NEEDS_ALL_PREPARED, story).about(transaction.op))?;
         }
         let mut missing: Set<Item> = seen.owed.iter().map(|(_, item)| *item).collect();
         for (list, items) in node.lists().iter() {
             missing.retain(|(key, item)| key != list || !items.contains(item));
         }
         let lost = |(owner, item): &&(RequestId, Item)| missing.contains(item) && !seen.in_doubt.contains(owner);
-        let Some((transaction, (list, item))) = seen.owed.iter().find(lost) else { return Ok(()) };
-        let decided = &self.transactions.get(&(transaction.op.client, *transaction)).expect("it was decided").decided;
-        let first = decided.values().filter(|(commit, _)| *commit).map(|(_, by)| *by).min_by_key(|by| by.event);
-        let breach = if decided.contains_key(&id) {
-            let story = format!("{id} has lost {item} of {list}, which {transaction} has appended and committed");
-            InvariantViolation::new(COMMITS_KEPT, story)
-        } else {
-            let story = format!("{transaction} has committed, and {id}, which had voted yes, is not prepared for it");
-            InvariantViolation::new(COMMIT_NEEDS_ALL_PREPARED, story)
-        };
-        Err(first.into_iter().fold(breach.about(transaction.op), |breach, by| breach.against(by, "committed it")))
+        for (transaction, (list, item)) in seen.owed.iter().filter(lost) {
+            let decided =
+                &self.transactions.get(&(transaction.op.client, *transaction)).expect("it was decided").decided;
+            let first = decided.values().filter(|(commit, _)| *commit).map(|(_, by)| *by).min_by_key(|by| by.event);
+            let breach = if decided.contains_key(&id) {
+                let story = format!("{id} has lost {item} of {list}, which {transaction} has appended and committed");
+                InvariantViolation::new(COMMITS_KEPT, story)
+            } else {
+                let story =
+                    format!("{transaction} has committed, and {id}, which had voted yes, is not prepared for it");
+                InvariantViolation::new(COMMIT_NEEDS_ALL_PREPARED, story)
+            };
+            let breach =
+                first.into_iter().fold(breach.about(transaction.op), |breach, by| breach.against(by, "committed it"));
+            self.selection.report(breach)?;
+        }
+        Ok(())
     }
 
     /// A participant has voted yes.
@@ -197,9 +211,9 @@ impl Atomicity {
                 let story = format!("{id} is prepared for {transaction} and {other}, which both use {list}");
                 let since = self.transactions.get(&(other.op.client, *other)).and_then(|known| known.prepared.get(&id));
                 let breach = InvariantViolation::new(LOCKS_HELD, story).about(transaction.op).about(other.op);
-                return Err(since
-                    .into_iter()
-                    .fold(breach, |breach, (at, _)| breach.against(*at, "voted for the other")));
+                let breach =
+                    since.into_iter().fold(breach, |breach, (at, _)| breach.against(*at, "voted for the other"));
+                return self.selection.report(breach);
             }
         }
         Ok(())
@@ -226,16 +240,17 @@ impl Atomicity {
         let (is, was) = if commit { ("commits", "aborted it") } else { ("aborts", "committed it") };
         if let Some((_, before)) = known.decided.get(&id).filter(|(other, _)| *other != commit) {
             let story = format!("{id} {is} {transaction}, and has decided otherwise before");
-            return Err(InvariantViolation::new(DECISION_STABLE, story).about(transaction.op).against(*before, was));
+            let violation = InvariantViolation::new(DECISION_STABLE, story).about(transaction.op);
+            self.selection.report(violation.against(*before, was))?;
         }
-        let others = known.decided.values().filter(|(other, _)| *other != commit).map(|(_, by)| *by);
+        let others = known.decided.values().filter(|(other, by)| *other != commit && by.node != id).map(|(_, by)| *by);
         if let Some(first) = others.min_by_key(|by| by.event) {
             let story = format!("{id} {is} {transaction}, and {} has decided otherwise", first.node);
-            return Err(InvariantViolation::new(ATOMIC_COMMITMENT, story).about(transaction.op).against(first, was));
+            let violation = InvariantViolation::new(ATOMIC_COMMITMENT, story).about(transaction.op);
+            self.selection.report(violation.against(first, was))?;
         }
-        let is_first = known.decided.is_empty();
         known.decided.get_or_insert_with(id, || (commit, now));
-        if commit && is_first {
+        if commit && !std::mem::replace(&mut known.committed, true) {
             self.committed(id, transaction)?;
         }
         // A coordinator decides before it carries that out as a participant.
@@ -248,7 +263,7 @@ impl Atomicity {
     /// A transaction has committed: all participants must be prepared, and owe its appends from now
     /// on.
     fn committed(&mut self, id: NodeId, transaction: RequestId) -> Result<(), Box<InvariantViolation>> {
-        let Atomicity { transactions, nodes, .. } = self;
+        let Atomicity { transactions, nodes, selection, .. } = self;
         let known = &transactions.get(&(transaction.op.client, transaction)).expect("it was decided");
         for other in &known.participants {
             let seen = &mut nodes[other.index()];
@@ -257,7 +272,8 @@ impl Atomicity {
                 false if seen.booting => seen.unseen.push(transaction),
                 false => {
                     let story = format!("{id} commits {transaction}, and {other} is not prepared for it");
-                    return Err(InvariantViolation::new(COMMIT_NEEDS_ALL_PREPARED, story).about(transaction.op));
+                    selection
+                        .report(InvariantViolation::new(COMMIT_NEEDS_ALL_PREPARED, story).about(transaction.op))?;
                 }
             }
         }

@@ -8,7 +8,7 @@
 use crate::shared::nested_map::NestedMap;
 use std::collections::BTreeSet;
 
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, Now, Property};
+use shaketable_sim::check::invariant::{Excess, InvariantViolation, Invariants, Now, Property, Selection};
 use shaketable_sim::history::{History, Outcome};
 use shaketable_sim::id::{ClientId, Key, NodeId};
 use shaketable_sim::sort::CompactSort;
@@ -60,6 +60,7 @@ pub struct Contract {
     /// By key: the writes that are known to be gone because of collected tombstones, including the
     /// tombstones.
     collected: Map<Key, Past>,
+    selection: Selection,
 }
 
 /// The numbers of a node's changes, names, acknowledgements, collected tombstones and hints handed
@@ -77,6 +78,7 @@ struct Seen {
 
 impl<S: Spec> Invariants<Dynamo<S>> for Contract {
     const PROPERTIES: &'static [Property] = PROPERTIES;
+    const AFTER_HEAL: &'static [&'static str] = &[KEPT, CONVERGENCE, HANDOFF, LAST_WRITE, SEEN_ALIVE, RINGS_AGREE];
 
     fn new(nodes: usize) -> Self {
         Contract {
@@ -90,6 +92,7 @@ impl<S: Spec> Invariants<Dynamo<S>> for Contract {
             dead_since: Map::new(),
             deletions: NestedMap::default(),
             collected: Map::new(),
+            selection: Selection::default(),
         }
     }
 
@@ -145,32 +148,47 @@ impl<S: Spec> Invariants<Dynamo<S>> for Contract {
         let Some(node) = nodes.iter().flatten().next() else { return Ok(()) };
         let (config, mut preferences) = (node.config, node.preferences.clone());
         let cluster = Cluster { nodes, config };
-        cluster.seen_alive(&self.dead_since)?;
-        cluster.rings_agree(preferences.ring())?;
-        self.kept(&cluster)?;
+        self.selection.filter(cluster.seen_alive(&self.dead_since))?;
+        if let Err(violation) = cluster.rings_agree(preferences.ring()) {
+            self.selection.report(violation)?;
+            let latest = nodes.iter().flatten().max_by_key(|node| node.preferences.ring().epoch);
+            preferences = latest.unwrap_or(node).preferences.clone();
+        }
+        self.selection.filter(self.kept(&cluster))?;
         let settled = self.settled(nodes, history, config.rounds(nodes.len()));
         for &(key, dot) in settled.iter().filter(|&&(key, dot)| !self.is_collected(key, dot)) {
             let owners = preferences.owners(key);
-            cluster.caught_up(key, dot, &owners, &self.fates).map_err(|breach| self.fates.about(breach, key, [dot]))?;
+            let caught_up = cluster.caught_up(key, dot, &owners, &self.fates);
+            caught_up.or_else(|breach| self.selection.report(self.fates.about(breach, key, [dot])))?;
         }
         for &key in settled.iter().map(|&(key, _)| key).collect::<Set<_>>().iter() {
-            cluster.agreed(key, &preferences.owners(key), &self.fates, |dot| settled.contains(&(key, dot)))?;
+            let owners = preferences.owners(key);
+            self.selection.filter(cluster.agreed(key, &owners, &self.fates, |dot| settled.contains(&(key, dot))))?;
         }
         for &(key, dot) in &settled {
             if let Some(past) = self.deletions.get(&(key, dot)) {
-                let owners = preferences.owners(key);
-                cluster.stays_deleted(key, dot, past, self.is_collected(key, dot), &owners, &self.fates)?;
+                let (owners, collected) = (preferences.owners(key), self.is_collected(key, dot));
+                self.selection.filter(cluster.stays_deleted(key, dot, past, collected, &owners, &self.fates))?;
             }
         }
-        cluster.delivered(&settled)?;
+        self.selection.filter(cluster.delivered(&settled))?;
         match config.versions {
             Versions::Dotted => Ok(()),
             Versions::LastWriterWins { clock_bound } => self.last_write_wins(history, clock_bound),
         }
     }
 
+    fn select(&mut self, selection: &Selection) {
+        self.selection = selection.clone();
+    }
+
     fn at(&mut self, now: Now) {
         self.fates.now = now.at;
+    }
+
+    /// The properties themselves account for lost disks and for the clock bound.
+    fn tolerates(&self, excess: Excess) -> bool {
+        matches!(excess, Excess::LostDisk(_) | Excess::Clock(_))
     }
 
     fn after_crash(&mut self, id: NodeId) {
@@ -192,14 +210,14 @@ impl Contract {
                 "{id} goes by ring {number} of {by}, and went by ring {} of {} before",
                 latest.number, latest.by
             );
-            return Err(InvariantViolation::new(RINGS_ADVANCE, story));
+            return self.selection.report(InvariantViolation::new(RINGS_ADVANCE, story));
         }
         self.latest[id.index()] = Some(ring.epoch);
         let members = self.rings.get_or_insert_with(ring.epoch, || ring.members.clone());
         if *members != ring.members {
             let story =
                 format!("ring {number} of {by} has the members {:?} at {id}, and {members:?} elsewhere", ring.members);
-            return Err(InvariantViolation::new(RINGS_ADVANCE, story));
+            return self.selection.report(InvariantViolation::new(RINGS_ADVANCE, story));
         }
         Ok(())
     }
@@ -264,11 +282,11 @@ impl Contract {
         if dot.counter <= known {
             let story =
                 format!("the write {op} of {key} is named {dot}, and others know those of that node up to {known}");
-            return Err(InvariantViolation::new(UNIQUE_DOTS, story));
+            self.selection.report(InvariantViolation::new(UNIQUE_DOTS, story))?;
         }
         if let Some(read) = read.iter().find(|read| *read >= dot) {
             let story = format!("the write {op} of {key} is named {dot}, and its coordinator had read {read} for it");
-            return Err(InvariantViolation::new(HAPPENS_BEFORE, story));
+            self.selection.report(InvariantViolation::new(HAPPENS_BEFORE, story))?;
         }
         Ok(())
     }
@@ -290,11 +308,11 @@ impl Contract {
                 self.fates.named(key, back.dot),
                 self.fates.collectors(key)
             );
-            return Err(self.fates.about(
+            self.selection.report(self.fates.about(
                 InvariantViolation::new(DELETED, story),
                 key,
                 [back.dot].into_iter().chain(tombstone),
-            ));
+            ))?;
         }
         let fresh = self.fates.holds(id, key, object.versions().iter().map(|version| version.dot).collect());
         for version in object.versions().iter().filter(|version| fresh.contains(&version.dot)) {
@@ -309,10 +327,11 @@ impl Contract {
             }
             if object.versions()[..index].iter().any(|earlier| earlier.dot.actor == dot.actor) {
                 let dots: Vec<String> = object.versions().iter().map(|version| version.dot.to_string()).collect();
-                return Err(InvariantViolation::new(
-                    ONE_SIBLING,
-                    format!("{id} has the siblings {} of {key}", dots.join(" ")),
-                ));
+                let story = format!("{id} has the siblings {} of {key}", dots.join(" "));
+                self.selection.report(InvariantViolation::new(ONE_SIBLING, story))?;
+                let others = object.versions()[index..].iter().filter(|version| version.dot.actor.node != id);
+                others.for_each(|version| self.heard_of(key, version.dot));
+                break;
             }
         }
         Ok(())

@@ -115,6 +115,15 @@ fn names(node: &mut Store, dot: Dot, read: &[Dot]) {
 }
 
 #[test]
+fn a_disabled_property_hides_no_later_check() {
+    let (mut contract, mut nodes) = (contract(), cluster(false));
+    Invariants::<Store>::select(&mut contract, &Selection::only(&[HAPPENS_BEFORE.to_owned()]));
+    contract.heard_of(KEY, dot(1, 0));
+    names(&mut nodes[0], dot(1, 0), &[dot(2, 1)]); // The dot is not unique either.
+    assert_eq!(acts(&mut contract, 0, &nodes[0]), Some(HAPPENS_BEFORE));
+}
+
+#[test]
 fn a_name_that_others_know_is_a_breach_and_one_that_was_lost_with_its_maker_is_none() {
     let (mut contract, mut nodes) = (contract(), cluster(false));
     names(&mut nodes[0], dot(1, 0), &[]);

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, Now, Property};
+use shaketable_sim::check::invariant::{InvariantViolation, Invariants, Now, Property, Selection};
 use shaketable_sim::history::History;
 use shaketable_sim::id::{Key, NodeId};
 use shaketable_sim::sorted::{Map, Set};
@@ -70,6 +70,7 @@ pub struct Copies {
     down: BTreeSet<NodeId>,
     /// The servers whose disks have lost something without a sign.
     silent_losses: BTreeSet<NodeId>,
+    selection: Selection,
 }
 
 /// How a server has a version.
@@ -82,6 +83,7 @@ enum Holder {
 
 impl Invariants<FileSystem> for Copies {
     const PROPERTIES: &'static [Property] = PROPERTIES;
+    const AFTER_HEAL: &'static [&'static str] = &[FULLY_REPLICATED, NO_GARBAGE, PROPERTY.name];
 
     fn new(_: usize) -> Self {
         Copies {
@@ -96,11 +98,16 @@ impl Invariants<FileSystem> for Copies {
             contents: Map::new(),
             down: BTreeSet::new(),
             silent_losses: BTreeSet::new(),
+            selection: Selection::default(),
         }
     }
 
     fn configured(self, config: &Config) -> Self {
         Copies { copies: config.layer.copies, upkeep: config.layer.upkeep(), ..self }
+    }
+
+    fn select(&mut self, selection: &Selection) {
+        self.selection = selection.clone();
     }
 
     fn at(&mut self, now: Now) {
@@ -146,7 +153,7 @@ impl Invariants<FileSystem> for Copies {
             if holders.len() < self.copies {
                 let who = if holders.is_empty() { "nobody".to_owned() } else { holders.join(", ") };
                 let story = format!("{version} was published at {since}, and only {who} has it now");
-                return Err(InvariantViolation::new(FULLY_REPLICATED, story));
+                self.selection.report(InvariantViolation::new(FULLY_REPLICATED, story))?;
             }
         }
         for (version, since) in self.over.iter().filter(|(_, since)| old(since)) {
@@ -211,7 +218,7 @@ impl Copies {
             _ => format!("there are {holders} copies"),
         };
         let story = format!("{version} {what}, and {left}, where there should be {}", self.copies);
-        Err(InvariantViolation::new(PUBLISHED_IS_STORED, story))
+        self.selection.report(InvariantViolation::new(PUBLISHED_IS_STORED, story))
     }
 
     fn look_at_server(&mut self, id: NodeId, server: &Server) -> Result<(), Box<InvariantViolation>> {
@@ -259,7 +266,7 @@ impl Copies {
             return Ok(());
         }
         let story = format!("{id} stores {content} as {version}, and that was {first} elsewhere");
-        Err(InvariantViolation::new(ONE_CONTENT, story))
+        self.selection.report(InvariantViolation::new(ONE_CONTENT, story))
     }
 
     fn removed(&mut self, id: NodeId, version: Version) -> Result<(), Box<InvariantViolation>> {
@@ -273,5 +280,20 @@ impl Copies {
             return Ok(());
         }
         self.is_stored(version, &format!("is published, {id} does not have it any more"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_version_without_replicas_is_tracked_if_that_property_is_disabled() {
+        let (mut monitor, key) = (Copies { copies: 2, ..Copies::new(1) }, Key::at(0));
+        monitor.select(&Selection::only(&[FULLY_REPLICATED.to_owned()]));
+        let versions = [0, 1].map(|number| Version { chunk: Chunk { directory: key, number }, stamp: 1 });
+        monitor.directories.get_or_default(key).files.insert(1, versions.to_vec());
+        assert_eq!(monitor.look_at(key), Ok(()));
+        assert_eq!(monitor.live.keys().copied().collect::<Vec<_>>(), versions);
     }
 }

@@ -2,7 +2,7 @@
 
 use std::marker::PhantomData;
 
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, Now, Property};
+use shaketable_sim::check::invariant::{Excess, InvariantViolation, Invariants, Now, Property, Selection};
 use shaketable_sim::history::History;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::node::Node;
@@ -29,6 +29,8 @@ const LAG: Span = Span::secs(1);
 #[derive(Clone, Debug)]
 pub struct HostInvariants<L: Layer> {
     nodes: usize,
+    /// Number of nodes that have replicas. They are the first ones.
+    replicas: usize,
     groups: Vec<RaftInvariants>,
     /// By group: how much was committed, and by when that was known. The last entry is the present.
     committed: Vec<Vec<(Instant, u64)>>,
@@ -36,20 +38,24 @@ pub struct HostInvariants<L: Layer> {
     now: Now,
     /// The group whose invariants were violated last.
     violated: Option<usize>,
+    selection: Selection,
     of: PhantomData<L>,
 }
 
 impl<L: Layer> Invariants<Host<L>> for HostInvariants<L> {
     const PROPERTIES: &'static [Property] = <L::Invariants as Invariants<Host<L>>>::PROPERTIES;
+    const AFTER_HEAL: &'static [&'static str] = <L::Invariants as Invariants<Host<L>>>::AFTER_HEAL;
 
     fn new(nodes: usize) -> Self {
         HostInvariants {
             nodes,
+            replicas: 0,
             groups: Vec::new(),
             committed: Vec::new(),
             layer: Invariants::new(nodes),
             now: Now::default(),
             violated: None,
+            selection: Selection::default(),
             of: PhantomData,
         }
     }
@@ -59,8 +65,15 @@ impl<L: Layer> Invariants<Host<L>> for HostInvariants<L> {
             || Invariants::<Raft<L::Store>>::configured(Invariants::<Raft<L::Store>>::new(self.nodes), &config.raft);
         self.groups = (0..config.groups).map(|_| group()).collect();
         self.committed = vec![Vec::new(); config.groups];
+        self.replicas = Host::<L>::replicas(config, self.nodes).len();
         self.layer = self.layer.configured(config);
         self
+    }
+
+    fn select(&mut self, selection: &Selection) {
+        self.selection = selection.clone();
+        self.groups.iter_mut().for_each(|group| Invariants::<Raft<L::Store>>::select(group, selection));
+        self.layer.select(selection);
     }
 
     fn at(&mut self, now: Now) {
@@ -77,7 +90,7 @@ impl<L: Layer> Invariants<Host<L>> for HostInvariants<L> {
         for group in groups {
             self.note_commit(group, node.groups[group].commit().get());
             Invariants::<Raft<L::Store>>::at(&mut self.groups[group], self.now);
-            if let Err(mut breach) = self.groups[group].after_event(id, &node.groups[group]) {
+            if let Err(mut breach) = self.selection.filter(self.groups[group].after_event(id, &node.groups[group])) {
                 self.violated = Some(group);
                 if self.groups.len() > 1 {
                     breach.story = format!("in group {}, {}", group + 1, breach.story);
@@ -106,7 +119,7 @@ impl<L: Layer> Invariants<Host<L>> for HostInvariants<L> {
                         seen.applied,
                         group + 1
                     );
-                    return Err(InvariantViolation::new(GROUPS_CATCH_UP, story));
+                    self.selection.report(InvariantViolation::new(GROUPS_CATCH_UP, story))?;
                 }
             }
         }
@@ -133,6 +146,15 @@ impl<L: Layer> Invariants<Host<L>> for HostInvariants<L> {
         match self.violated {
             Some(group) => Invariants::<Raft<L::Store>>::excuse(&self.groups[group], violation),
             None => self.layer.excuse(violation),
+        }
+    }
+
+    fn tolerates(&self, excess: Excess) -> bool {
+        match excess {
+            Excess::SilentLoss(id) | Excess::LostDisk(id) | Excess::Clock(id) if id.index() < self.replicas => {
+                self.groups.iter().any(|group| Invariants::<Raft<L::Store>>::tolerates(group, excess))
+            }
+            _ => self.layer.tolerates(excess),
         }
     }
 }

@@ -5,7 +5,7 @@
 
 use std::collections::VecDeque;
 
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property};
+use shaketable_sim::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property, Selection};
 use shaketable_sim::history::{History, Outcome};
 use shaketable_sim::id::{Key, NodeId};
 use shaketable_sim::sorted::Map;
@@ -67,6 +67,7 @@ pub struct Messages {
     states: VecDeque<(u64, State, NodeEvent)>,
     /// By the number of the message.
     fates: Vec<Fate>,
+    selection: Selection,
 }
 
 /// What is known of a message.
@@ -87,6 +88,7 @@ struct Fate {
 
 impl Invariants<Broker> for Messages {
     const PROPERTIES: &'static [Property] = PROPERTIES;
+    const AFTER_HEAL: &'static [&'static str] = &[ABANDONED_RETURNS];
 
     fn new(nodes: usize) -> Self {
         Messages {
@@ -95,11 +97,16 @@ impl Invariants<Broker> for Messages {
             applied: vec![0; nodes],
             states: VecDeque::new(),
             fates: Vec::new(),
+            selection: Selection::default(),
         }
     }
 
     fn configured(self, config: &Config) -> Self {
         Messages { recovery: config.layer.recovery(), ..self }
+    }
+
+    fn select(&mut self, selection: &Selection) {
+        self.selection = selection.clone();
     }
 
     fn at(&mut self, now: Now) {
@@ -123,7 +130,7 @@ impl Invariants<Broker> for Messages {
     }
 
     fn after_heal(&mut self, _: &[Option<&Broker>], history: &History<Any>) -> Checked {
-        self.look_at_publications(history)?;
+        self.selection.filter(self.look_at_publications(history))?;
         for held in self.states.back().iter().flat_map(|(_, state, _)| state.held.values()) {
             let since = self.fates[held.item.number as usize].attended;
             if self.now.at.since(since) >= self.recovery {
@@ -149,7 +156,7 @@ impl Messages {
             match operation.outcome {
                 Outcome::Ok { .. } if *spare == 0 => {
                     let story = format!("{value} was confirmed, and never was in {key}");
-                    return Err(InvariantViolation::new(CONFIRMED_KEPT, story).about(operation.id));
+                    self.selection.report(InvariantViolation::new(CONFIRMED_KEPT, story).about(operation.id))?;
                 }
                 Outcome::Ok { .. } => *spare -= 1,
                 Outcome::Unknown | Outcome::Failed => *unconfirmed += 1,
@@ -184,12 +191,14 @@ impl Messages {
         let nothing = State::default();
         let before = self.states.back().map_or(&nothing, |(_, state, _)| state);
         self.fates.resize(self.fates.len().max(state.published as usize + 1), Fate::default());
-        is_in_order(before, state, &self.fates)?;
-        state.items().try_for_each(|item| self.fates[item.number as usize].found(item, applied, seen))?;
+        self.selection.filter(is_in_order(before, state, &self.fates))?;
+        state
+            .items()
+            .try_for_each(|item| self.fates[item.number as usize].found(item, applied, seen, &self.selection))?;
         for number in before.items().map(|item| item.number).chain(before.published + 1..=state.published) {
             let fate = &mut self.fates[number as usize];
             if fate.applied < applied {
-                fate.gone(number)?;
+                self.selection.filter(fate.gone(number))?;
             }
         }
         if self.states.len() == KEPT {
@@ -215,12 +224,13 @@ fn is_in_order(before: &State, state: &State, fates: &[Fate]) -> Checked {
 
 impl Fate {
     /// The state after so many entries has the message.
-    fn found(&mut self, item: &Item, applied: u64, seen: NodeEvent) -> Checked {
+    fn found(&mut self, item: &Item, applied: u64, seen: NodeEvent, selection: &Selection) -> Checked {
         if self.settled {
-            return Err(InvariantViolation::new(SETTLED_ONCE, format!("{item} was settled, and is there again")));
+            selection
+                .report(InvariantViolation::new(SETTLED_ONCE, format!("{item} was settled, and is there again")))?;
         }
         if self.applied == applied {
-            return Err(InvariantViolation::new(ONE_HOLDER, format!("{item} is in two places")));
+            selection.report(InvariantViolation::new(ONE_HOLDER, format!("{item} is in two places")))?;
         }
         if item.deliveries > self.deliveries {
             self.attended = seen.at;
@@ -232,7 +242,7 @@ impl Fate {
 
     /// The latest state does not have the message any more.
     fn gone(&mut self, number: u64) -> Checked {
-        self.settled = true;
+        self.settled = self.settling.is_some();
         match self.settling {
             None => {
                 Err(InvariantViolation::new(CONFIRMED_KEPT, format!("m{number} is gone, and nobody has settled it")))
@@ -257,7 +267,12 @@ mod tests {
     /// Shows the monitor states with so many copies of one message, which a consumer may have
     /// worked on and settled. Returns the property that is violated.
     fn violated(copies: &[usize], settled: bool) -> Option<&'static str> {
+        violated_among(&Selection::default(), copies, settled)
+    }
+
+    fn violated_among(selection: &Selection, copies: &[usize], settled: bool) -> Option<&'static str> {
         let (mut monitor, seen) = (Messages::new(1), NodeEvent::of(NodeId::at(0), Now::default()));
+        monitor.select(selection);
         monitor.fates = vec![Fate { worked: settled, settling: settled.then_some(seen), ..Fate::default() }; 2];
         let item = Item { number: 1, queue: Key::at(0), value: 7, deliveries: 0 };
         let mut state = State::default();
@@ -291,5 +306,12 @@ mod tests {
         assert_eq!(violated(&[0], false), Some(CONFIRMED_KEPT));
         assert_eq!(violated(&[1, 2], false), Some(ONE_HOLDER));
         assert_eq!(violated(&[1, 0, 1], true), Some(SETTLED_ONCE));
+    }
+
+    #[test]
+    fn a_disabled_property_neither_hides_nor_causes_a_violation() {
+        let only = |name: &str| Selection::only(&[name.to_owned()]);
+        assert_eq!(violated_among(&only(ONE_HOLDER), &[1, 0, 2], true), Some(ONE_HOLDER));
+        assert_eq!(violated_among(&only(SETTLED_ONCE), &[1, 0, 1], false), None, "it was lost, not settled");
     }
 }

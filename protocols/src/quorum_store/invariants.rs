@@ -10,7 +10,7 @@
 use crate::shared::nested_map::NestedMap;
 use std::collections::BTreeSet;
 
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property};
+use shaketable_sim::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property, Selection};
 use shaketable_sim::history::{History, Outcome};
 use shaketable_sim::id::{ClientId, Key, NodeId, OpId};
 use shaketable_sim::sorted::Map;
@@ -59,11 +59,15 @@ pub struct Register {
     tags: NestedMap<Key, Tag, (OpId, NodeEvent)>,
     /// The tag under which each write was settled first, and the sight of the node that settled it.
     settled: NestedMap<ClientId, u32, (Key, Tag, NodeEvent)>,
+    /// The further tags under which writes were settled, if [`ONE_TAG`] is disabled.
+    retagged: Vec<(OpId, Tag)>,
     now: Now,
+    selection: Selection,
 }
 
 impl<S: Spec> Invariants<Store<S>> for Register {
     const PROPERTIES: &'static [Property] = PROPERTIES;
+    const AFTER_HEAL: &'static [&'static str] = &[KEPT, CONVERGENCE];
 
     fn new(nodes: usize) -> Self {
         Register {
@@ -71,8 +75,14 @@ impl<S: Spec> Invariants<Store<S>> for Register {
             replicas: Map::new(),
             tags: NestedMap::default(),
             settled: NestedMap::default(),
+            retagged: Vec::new(),
             now: Now::default(),
+            selection: Selection::default(),
         }
+    }
+
+    fn select(&mut self, selection: &Selection) {
+        self.selection = selection.clone();
     }
 
     fn at(&mut self, now: Now) {
@@ -103,11 +113,15 @@ impl<S: Spec> Invariants<Store<S>> for Register {
             let tag = self.settled.get(&(write.id.client, write.id.seq)).map(|&(_, tag, _)| tag);
             let lacks = |&node: &NodeId| {
                 let replica = nodes[node.index()].and_then(Store::replica);
-                replica.is_some_and(|replica| replica.accepted(key, write.id).map(|kept| kept.version.tag) != tag)
+                let kept = replica.map(|replica| replica.accepted(key, write.id).map(|kept| kept.version.tag));
+                kept.is_some_and(|kept| {
+                    kept != tag && kept.is_none_or(|kept| !self.retagged.contains(&(write.id, kept)))
+                })
             };
             let lacking: Vec<NodeId> = self.replicas.get(&key).into_iter().flatten().copied().filter(lacks).collect();
             let read_quorum = nodes.iter().flatten().map(|node| node.config.read_quorum).next();
-            self.kept(write.id, tag, &lacking, read_quorum).map_err(|breach| breach.about(write.id))?;
+            self.kept(write.id, tag, &lacking, read_quorum)
+                .or_else(|breach| self.selection.report(breach.about(write.id)))?;
         }
         self.converged(nodes, history)
     }
@@ -184,7 +198,7 @@ impl Register {
         } else {
             return Ok(());
         };
-        Err(InvariantViolation::new(PLACEMENT, story))
+        self.selection.report(InvariantViolation::new(PLACEMENT, story))
     }
 
     /// Checks that the tag under which a node has accepted a write belongs to no other write.
@@ -194,7 +208,8 @@ impl Register {
             return Ok(());
         }
         let story = format!("{id} keeps the write {op} of {key} under tag {tag}, which is that of the write {first}");
-        Err(InvariantViolation::new(UNIQUE_TAGS, story).about(op).about(first).against(by, "kept the other under it"))
+        let violation = InvariantViolation::new(UNIQUE_TAGS, story).about(op).about(first);
+        self.selection.report(violation.against(by, "kept the other under it"))
     }
 
     /// Checks that a write which a coordinator has just settled was not settled under another tag
@@ -208,7 +223,9 @@ impl Register {
         let story = format!(
             "{id} has settled the write {op} of {key} under tag {tag}, and it was settled under {first} before"
         );
-        Err(InvariantViolation::new(ONE_TAG, story).about(op).against(by, "had settled it"))
+        self.selection.report(InvariantViolation::new(ONE_TAG, story).about(op).against(by, "had settled it"))?;
+        self.retagged.push((op, tag));
+        Ok(())
     }
 
     /// Checks that an acknowledged write was settled, and that the replicas which lack it after the

@@ -15,7 +15,7 @@
 
 use std::hash::Hash;
 
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property};
+use shaketable_sim::check::invariant::{Excess, InvariantViolation, Invariants, NodeEvent, Now, Property, Selection};
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::sorted::Map;
@@ -115,6 +115,7 @@ pub struct RaftInvariants {
     notices_within: Span,
     /// What explains the violation that was just found, if a fault does.
     excuse: Option<String>,
+    selection: Selection,
     now: Now,
 }
 
@@ -191,12 +192,17 @@ impl<S: Spec> Invariants<Raft<S>> for RaftInvariants {
             silent: vec![None; nodes],
             notices_within: Span::ZERO,
             excuse: None,
+            selection: Selection::default(),
             now: Now::default(),
         }
     }
 
     fn configured(self, config: &Config) -> Self {
         RaftInvariants { notices_within: config.heartbeat.times(8), ..self }
+    }
+
+    fn select(&mut self, selection: &Selection) {
+        self.selection = selection.clone();
     }
 
     fn at(&mut self, now: Now) {
@@ -223,6 +229,14 @@ impl<S: Spec> Invariants<Raft<S>> for RaftInvariants {
     fn excuse(&self, _: &InvariantViolation) -> Option<String> {
         self.excuse.clone()
     }
+
+    fn tolerates(&self, excess: Excess) -> bool {
+        match excess {
+            Excess::LostDisk(_) => true, // The server stays faulty, so any number is safe.
+            Excess::SilentLoss(id) => self.overlooked_loss(id),
+            _ => false,
+        }
+    }
 }
 
 impl RaftInvariants {
@@ -248,13 +262,16 @@ impl RaftInvariants {
         }
         let story =
             format!("the snapshot of {id} up to {last} is not the one that {} has made of the same entries", by.node);
-        Err(InvariantViolation::new(STATE_MACHINE_SAFETY, story).against(by, "had that snapshot"))
+        self.selection.report(InvariantViolation::new(STATE_MACHINE_SAFETY, story).against(by, "had that snapshot"))
     }
 
     fn look<O: Clone + Hash>(&mut self, id: NodeId, view: &View<'_, O>) -> Result<(), Box<InvariantViolation>> {
         let mut before = None;
         if self.servers[id.index()].crashed {
-            before = Some(self.restarted(id, view.log.start())?);
+            match self.restarted(id, view.log.start()) {
+                Ok(chain) => before = Some(chain),
+                Err(violation) => return self.unknown_log(id, view.leads.then_some(view.term), violation),
+            }
         }
         let seen = &self.servers[id.index()];
         let led = seen.leads && seen.term == view.term;
@@ -266,7 +283,7 @@ impl RaftInvariants {
         }
         if view.leads && led && deleted {
             let story = format!("{id}, leader of term {}, deleted entries of its own log", view.term);
-            return Err(InvariantViolation::new(LEADER_APPEND_ONLY, story));
+            self.selection.report(InvariantViolation::new(LEADER_APPEND_ONLY, story))?;
         }
         self.log_matching(id, view, before)?;
         let seen = &mut self.servers[id.index()];
@@ -275,7 +292,7 @@ impl RaftInvariants {
             self.completeness_of_new_leader(id)?;
         }
         if view.leads && led && advanced {
-            self.committed_by_quorum(id, view, known)?;
+            self.selection.filter(self.committed_by_quorum(id, view, known))?;
         }
         let seen = &self.servers[id.index()];
         if seen.commit.get() as usize > seen.checked { self.take_commits(id) } else { Ok(()) }
@@ -290,7 +307,16 @@ impl RaftInvariants {
         }
         self.explain_by_loss(id, None, Some(first.node));
         let story = format!("{id} leads in term {term}, in which {} was elected before", first.node);
-        Err(InvariantViolation::new(ELECTION_SAFETY, story).against(first, "was elected"))
+        self.report(InvariantViolation::new(ELECTION_SAFETY, story).against(first, "was elected"))
+    }
+
+    /// Reports a violation that may have an excuse. If its property is disabled, the excuse is
+    /// dropped with it.
+    #[cold]
+    fn report(&mut self, violation: Box<InvariantViolation>) -> Result<(), Box<InvariantViolation>> {
+        self.selection.report(violation)?;
+        self.excuse = None;
+        Ok(())
     }
 
     /// Returns this server and the current time.
@@ -300,9 +326,11 @@ impl RaftInvariants {
 }
 
 impl Variants {
-    /// Returns the hash of the log up to the entry of this term.
-    fn chain_of(&self, term: Term) -> Option<u64> {
-        std::iter::once(&self.first).chain(&self.others).find(|known| known.term == term).map(|known| known.chain)
+    /// Returns the hash of the log up to the entry of this term. If Log Matching is disabled there
+    /// may be several, and the `committed` one is preferred.
+    fn chain_of(&self, term: Term, committed: Option<u64>) -> Option<u64> {
+        let chains = std::iter::once(&self.first).chain(&self.others).filter(|known| known.term == term);
+        chains.map(|known| known.chain).min_by_key(|chain| Some(*chain) != committed)
     }
 
     /// Returns the first entry of the same term that was seen here: the variant itself if there was

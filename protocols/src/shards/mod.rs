@@ -66,6 +66,7 @@ pub struct NothingElse;
 
 impl Invariants<Shards> for NothingElse {
     const PROPERTIES: &'static [Property] = PROPERTIES;
+    const AFTER_HEAL: &'static [&'static str] = &[PROPERTY.name];
 
     fn new(_: usize) -> Self {
         NothingElse

@@ -4,7 +4,7 @@
 //! The monitor carries out the log of each group by itself, entry by entry, as soon as a node has
 //! applied it. So it sees each step, also those that a node takes at one blow.
 
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, Now, Property};
+use shaketable_sim::check::invariant::{InvariantViolation, Invariants, Now, Property, Selection};
 use shaketable_sim::history::History;
 use shaketable_sim::id::{NodeId, OpId, RequestId};
 use shaketable_sim::sorted::{Map, Set};
@@ -66,6 +66,7 @@ pub struct Atomicity {
     decided: Map<RequestId, (bool, Group)>,
     /// The attempt at each operation that has committed.
     committed: Map<OpId, RequestId>,
+    selection: Selection,
 }
 
 /// The monitor's replica of a group.
@@ -83,6 +84,7 @@ struct Follower {
 
 impl Invariants<Transactions> for Atomicity {
     const PROPERTIES: &'static [Property] = PROPERTIES;
+    const AFTER_HEAL: &'static [&'static str] = &[NO_ORPHANS, PROPERTY.name];
 
     fn new(_: usize) -> Self {
         Atomicity::default()
@@ -97,6 +99,10 @@ impl Invariants<Transactions> for Atomicity {
             applied: Set::new(),
         };
         Atomicity { abandoned: config.layer.abandoned, groups: vec![follower; config.groups], ..self }
+    }
+
+    fn select(&mut self, selection: &Selection) {
+        self.selection = selection.clone();
     }
 
     fn at(&mut self, now: Now) {
@@ -172,7 +178,9 @@ impl Atomicity {
                 for (other, held) in others {
                     if let Some(list) = contested(steps, &held.steps) {
                         let story = format!("{id} and {other} have both locked {list} in group {}", group + 1);
-                        return Err(InvariantViolation::new(LOCKS_HELD, story).about(id.op).about(other.op));
+                        return self
+                            .selection
+                            .report(InvariantViolation::new(LOCKS_HELD, story).about(id.op).about(other.op));
                     }
                 }
                 Ok(())
@@ -211,14 +219,15 @@ impl Atomicity {
         });
         if let Some(other) = gone.iter().find(|known| **known != id) {
             let story = format!("the end of {id} has freed the lists of {other} in group {}", group + 1);
-            return Err(InvariantViolation::new(LOCKS_HELD, story).about(id.op).about(other.op));
+            self.selection.report(InvariantViolation::new(LOCKS_HELD, story).about(id.op).about(other.op))?;
+            gone.retain(|known| *known == id);
         }
         if gone.is_empty() {
             return Ok(()); // A copy, or a transaction that has locked nothing here.
         }
         if commit && !applied.insert(id) {
             let story = format!("group {} has carried out {id} twice", group + 1);
-            return Err(InvariantViolation::new(ONCE, story).about(id.op));
+            self.selection.report(InvariantViolation::new(ONCE, story).about(id.op))?;
         }
         self.decided(group, id, commit)
     }
@@ -234,7 +243,7 @@ impl Atomicity {
         } else {
             (ATOMIC_COMMITMENT, format!("group {} {is} {id}, and group {} had {was} it", group + 1, first + 1))
         };
-        Err(InvariantViolation::new(property, story).about(id.op))
+        self.selection.report(InvariantViolation::new(property, story).about(id.op))
     }
 
     /// A transaction has committed in the log of its home.
@@ -242,7 +251,10 @@ impl Atomicity {
         let Some(first) = self.committed.insert(id.op, id) else { return self.all_prepared(home, id, groups) };
         if first != id {
             let story = format!("{id} commits, and {first} has: they are attempts at one operation");
-            return Err(InvariantViolation::new(ONCE, story).about(id.op));
+            self.selection.report(InvariantViolation::new(ONCE, story).about(id.op))?;
+            if !self.groups[home as usize].applied.contains(&id) {
+                return self.all_prepared(home, id, groups);
+            }
         }
         Ok(())
     }
@@ -253,7 +265,7 @@ impl Atomicity {
             None => Ok(()),
             Some(group) => {
                 let story = format!("{id} commits, and has locked nothing in group {}", group + 1);
-                Err(InvariantViolation::new(COMMIT_NEEDS_ALL_PREPARED, story).about(id.op))
+                self.selection.report(InvariantViolation::new(COMMIT_NEEDS_ALL_PREPARED, story).about(id.op))
             }
         }
     }

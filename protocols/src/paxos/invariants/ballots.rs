@@ -31,7 +31,7 @@ impl Safety {
         }
         let again = if before.node == id { "before it restarted" } else { "too" };
         let story = format!("{id} prepares ballot {ballot}, which {} has prepared {again}", before.node);
-        Err(InvariantViolation::new(ONE_VALUE_PER_BALLOT, story).against(before, "prepared it"))
+        self.selection.report(InvariantViolation::new(ONE_VALUE_PER_BALLOT, story).against(before, "prepared it"))
     }
 
     /// Checks the values that are proposed in a slot: once one is chosen, every proposal with a
@@ -52,9 +52,11 @@ impl Safety {
                     chosen.ballot, other.ballot
                 );
                 let breach = InvariantViolation::new(AGREEMENT, story);
-                Err(breach
-                    .against(chosen.by, "was seen with the chosen one")
-                    .against(other.by, "was seen with the other"))
+                self.selection.report(
+                    breach
+                        .against(chosen.by, "was seen with the chosen one")
+                        .against(other.by, "was seen with the other"),
+                )
             }
         }
     }
@@ -83,7 +85,7 @@ impl Safety {
             let reported = |known: &&Proposed| promises.iter().any(|acceptor| known.voters.contains(acceptor));
             let lower = proposals.iter().filter(|known| known.ballot < ballot);
             let highest = lower.filter(reported).max_by_key(|known| known.ballot);
-            let own = proposals.iter().find(|known| known.ballot == ballot);
+            let own = proposals.iter().rfind(|known| known.ballot == ballot);
             if let (Some(highest), Some(own)) = (highest, own)
                 && highest.value != own.value
             {

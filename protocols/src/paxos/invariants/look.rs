@@ -27,7 +27,7 @@ impl Safety {
         self.take_snapshot(id, view)?;
         self.take_decisions(id, view, |slot| slot > start)?;
         self.compare_servers(id, view)?;
-        self.prepared_proposals(id, view)?;
+        self.selection.filter(self.prepared_proposals(id, view))?;
         let seen = &mut self.nodes[id.index()];
         seen.booting = false;
         seen.changes = view.ledger.changes().len();
@@ -55,7 +55,7 @@ impl Safety {
                 let story = format!(
                     "{id} proposes in slot {slot}, and knows the decisions up to {commit} alone: not those that tell who runs the slot"
                 );
-                return Err(InvariantViolation::new(SERVERS_OF_SLOTS, story));
+                self.selection.report(InvariantViolation::new(SERVERS_OF_SLOTS, story))?;
             }
             let now = self.seen(id);
             let instance = self.instance(slot);
@@ -65,8 +65,11 @@ impl Safety {
                         "{id} proposes in slot {slot} with ballot {}, with which another value was proposed",
                         leads.ballot
                     );
-                    return Err(InvariantViolation::new(ONE_VALUE_PER_BALLOT, story)
-                        .against(known.by, "was seen with the other"));
+                    let violation = InvariantViolation::new(ONE_VALUE_PER_BALLOT, story)
+                        .against(known.by, "was seen with the other");
+                    self.selection.report(violation)?;
+                    self.add_irregular(slot, leads.ballot, value, reconfiguration(&proposal.value), now);
+                    self.chosen_value_kept(slot)?;
                 }
                 Some(_) => {}
                 None => {
@@ -105,8 +108,8 @@ impl Safety {
                 let ballot = vote.ballot;
                 let story =
                     format!("{id} has accepted ballot {ballot} in slot {slot}, although it had promised {promised}");
-                return Err(self.nodes[id.index()]
-                    .having_promised(promised, InvariantViolation::new(ACCEPTED_BELOW_PROMISE, story)));
+                let violation = InvariantViolation::new(ACCEPTED_BELOW_PROMISE, story);
+                self.selection.report(self.nodes[id.index()].having_promised(promised, violation))?;
             }
             self.count_vote(id, slot, vote)?;
             let decided = self.slots[slot.get() as usize - 1].decided;
@@ -141,11 +144,34 @@ impl Safety {
                 instance.proposals.push(Proposed { ballot, value, reconfiguration, voters, by: now });
             }
             Some(_) | None => {
-                let story = format!("{id} has accepted in slot {slot} what nobody proposed with ballot {ballot}");
-                return Err(InvariantViolation::new(VALIDITY, story));
+                if !instance.proposals.iter().any(|known| (known.ballot, known.value) == (ballot, value)) {
+                    let story = format!("{id} has accepted in slot {slot} what nobody proposed with ballot {ballot}");
+                    self.selection.report(InvariantViolation::new(VALIDITY, story))?;
+                }
+                self.add_irregular(slot, ballot, value, reconfiguration(&vote.value), now).voters.insert(id);
             }
         }
         self.chosen_value_kept(slot)
+    }
+
+    /// Records a proposal that violates a disabled property, unless it is known, so that votes for
+    /// it count. Returns the record.
+    #[cold]
+    fn add_irregular(
+        &mut self,
+        slot: Slot,
+        ballot: Ballot,
+        value: u64,
+        reconfiguration: Option<Box<Configuration>>,
+        by: NodeEvent,
+    ) -> &mut Proposed {
+        let proposals = &mut self.instance(slot).proposals;
+        let known = proposals.iter().position(|known| (known.ballot, known.value) == (ballot, value));
+        let place = known.unwrap_or_else(|| {
+            proposals.push(Proposed { ballot, value, reconfiguration, voters: NodeSet::default(), by });
+            proposals.len() - 1
+        });
+        &mut proposals[place]
     }
 
     /// Checks that the acceptors on which a decision rests have not forgotten it.
@@ -156,14 +182,14 @@ impl Safety {
             |id: &NodeId| self.nodes[id.index()].dropped >= slot || instance.votes.get(id) >= Some(&decided.ballot);
         let Some(servers) = self.electors().of(slot) else { return Ok(()) };
         let holders = servers.members().iter().filter(|id| holds(id)).count();
-        if holders >= servers.quorums().phase2() {
+        if holders >= servers.quorums().phase2() || instance.unfounded {
             return Ok(());
         }
         let story = format!(
             "slot {slot} was decided with ballot {}, and only {holders} of its servers still hold that ballot or a higher one there, or a snapshot",
             decided.ballot
         );
-        Err(InvariantViolation::new(STABILITY, story).against(decided.by, "took it for decided"))
+        self.selection.report(InvariantViolation::new(STABILITY, story).against(decided.by, "took it for decided"))
     }
 
     /// Checks an acceptor's own promise, and the promises that it has counted as a proposer.
@@ -172,7 +198,7 @@ impl Safety {
         let seen = &mut self.nodes[id.index()];
         if !seen.booting && view.promised < seen.promised {
             let story = format!("{id} has promised {}, and now only {}", seen.promised, view.promised);
-            return Err(seen.having_promised(seen.promised, InvariantViolation::new(PROMISE_KEPT, story)));
+            self.selection.report(seen.having_promised(seen.promised, InvariantViolation::new(PROMISE_KEPT, story)))?;
         }
         if view.promised < seen.owed {
             let story = format!(
@@ -180,10 +206,10 @@ impl Safety {
                 view.promised, seen.owed
             );
             let breach = seen.having_promised(seen.owed, InvariantViolation::new(PROMISE_KEPT, story));
-            return Err(match seen.owed_to {
+            self.selection.report(match seen.owed_to {
                 Some(counted) => breach.against(counted, "counted it"),
                 None => breach,
-            });
+            })?;
         }
         if view.promised != seen.promised {
             seen.promised = view.promised;
@@ -201,7 +227,8 @@ impl Safety {
                     "{id} counts a promise of {acceptor} for ballot {ballot}, which has promised {}",
                     other.promised
                 );
-                return Err(other.having_promised(other.promised, InvariantViolation::new(PROMISE_KEPT, story)));
+                self.selection
+                    .report(other.having_promised(other.promised, InvariantViolation::new(PROMISE_KEPT, story)))?;
             }
             if other.owed < ballot {
                 (other.owed, other.owed_to) = (ballot, Some(now));
@@ -238,16 +265,37 @@ impl Safety {
                     "{id} takes another value for decided in slot {slot} than {} did, for which it was with ballot {ballot}",
                     by.node
                 );
-                Err(InvariantViolation::new(AGREEMENT, story).against(by, "took the other for decided"))
+                self.selection
+                    .report(InvariantViolation::new(AGREEMENT, story).against(by, "took the other for decided"))?;
+                let Some(servers) = self.electors().of(slot) else { return Ok(()) };
+                let is_chosen = |known: &Proposed| {
+                    known.value == value && servers.count_in(&known.voters) >= servers.quorums().phase2()
+                };
+                let proposals = &self.slots[slot.get() as usize - 1].proposals;
+                if proposals.iter().any(is_chosen) { Ok(()) } else { self.not_chosen(id, slot, value) }
             }
             None if self.decide(slot, |known| known.value == value, self.seen(id)) => Ok(()),
-            None => {
-                let story = format!(
-                    "{id} takes a value for decided in slot {slot} that no quorum of its servers has accepted in one ballot"
-                );
-                Err(InvariantViolation::new(CHOSEN_BY_QUORUM, story))
-            }
+            None => self.not_chosen(id, slot, value),
         }
+    }
+
+    /// Reports a decision that no quorum supports. If that property is disabled, the decision is
+    /// recorded, so that later ones are compared with it.
+    #[cold]
+    fn not_chosen(&mut self, id: NodeId, slot: Slot, value: u64) -> Result<(), Box<InvariantViolation>> {
+        let story = format!(
+            "{id} takes a value for decided in slot {slot} that no quorum of its servers has accepted in one ballot"
+        );
+        self.selection.report(InvariantViolation::new(CHOSEN_BY_QUORUM, story))?;
+        let by = self.seen(id);
+        let instance = self.instance(slot);
+        if instance.decided.is_none() {
+            let proposed = instance.proposals.iter().rfind(|known| known.value == value);
+            let ballot = proposed.map_or(Ballot::BOTTOM, |known| known.ballot);
+            (instance.decided, instance.unfounded) = (Some(Decided { ballot, value, by }), true);
+            self.take_reconfigurations();
+        }
+        Ok(())
     }
 
     /// Checks that slots which a node has dropped are decided, and that its snapshot equals those
@@ -267,7 +315,7 @@ impl Safety {
                 let story = format!(
                     "{id} has dropped slot {slot}, where no quorum of its servers has accepted any value in one ballot"
                 );
-                return Err(InvariantViolation::new(CHOSEN_BY_QUORUM, story));
+                self.selection.report(InvariantViolation::new(CHOSEN_BY_QUORUM, story))?;
             }
         }
         let (known, by) = *self.snapshots.get_or_insert_with(last, || (snapshot, now));
@@ -276,7 +324,7 @@ impl Safety {
                 "the snapshot of {id} up to slot {last} is not the one that {} has made of the same decisions",
                 by.node
             );
-            return Err(InvariantViolation::new(SAME_STATE, story).against(by, "had that snapshot"));
+            return self.selection.report(InvariantViolation::new(SAME_STATE, story).against(by, "had that snapshot"));
         }
         Ok(())
     }
@@ -318,13 +366,16 @@ impl Safety {
         if !new || self.electors().agree(view.applied, view.latest) {
             return Ok(());
         }
+        if self.slots.get(self.electors().next().get() as usize - 1).is_some_and(|next| next.dropped) {
+            return Ok(()); // A slot was dropped without a decision, so the later servers are unknown.
+        }
         let EffectiveConfiguration { from, number, configuration } = view.latest;
         let story = format!(
             "{id} has applied all slots up to {} and takes {configuration} for the servers from slot {from} on, after {number} \
              reconfigurations; the decisions say otherwise",
             view.applied
         );
-        Err(InvariantViolation::new(SERVERS_OF_SLOTS, story))
+        self.selection.report(InvariantViolation::new(SERVERS_OF_SLOTS, story))
     }
 
     /// Returns this node and the current time.

@@ -9,7 +9,7 @@
 //! - A node that has dropped slots knows them to be decided, and has those decisions in its
 //!   snapshot.
 
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property};
+use shaketable_sim::check::invariant::{Excess, InvariantViolation, Invariants, NodeEvent, Now, Property, Selection};
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::history::History;
 use shaketable_sim::id::NodeId;
@@ -100,6 +100,7 @@ pub struct Safety {
     now: Now,
     /// The servers of each slot. None before the first look at a node.
     electors: Option<Electors>,
+    selection: Selection,
 }
 
 /// A node, as of the last look at it.
@@ -150,6 +151,8 @@ struct Instance {
     decided: Option<Decided>,
     /// Whether some node has dropped it, and so all before it.
     dropped: bool,
+    /// Whether it was decided without a quorum, which only a disabled property lets pass.
+    unfounded: bool,
 }
 
 /// A proposal, and all nodes that have accepted it, without those that have lost it in a crash.
@@ -215,7 +218,19 @@ impl<S: Spec> Invariants<Paxos<S>> for Safety {
             crashed_with: Set::new(),
         };
         let (nodes, now) = (vec![unseen; nodes], Now::default());
-        Safety { nodes, slots: Vec::new(), snapshots: Map::new(), prepared: Map::new(), now, electors: None }
+        Safety {
+            nodes,
+            slots: Vec::new(),
+            snapshots: Map::new(),
+            prepared: Map::new(),
+            now,
+            electors: None,
+            selection: Selection::default(),
+        }
+    }
+
+    fn select(&mut self, selection: &Selection) {
+        self.selection = selection.clone();
     }
 
     fn at(&mut self, now: Now) {
@@ -270,6 +285,10 @@ impl<S: Spec> Invariants<Paxos<S>> for Safety {
             }
         }
         Ok(())
+    }
+
+    fn tolerates(&self, excess: Excess) -> bool {
+        matches!(excess, Excess::LostDisk(_))
     }
 
     fn after_crash(&mut self, id: NodeId) {

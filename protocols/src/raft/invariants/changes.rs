@@ -70,13 +70,13 @@ impl RaftInvariants {
             Role::Follower(_) | Role::Faulty(_) => None,
         };
         let (now, view) = (self.seen(id), votes::View { term: server.term, vote: server.vote, faulty, leads, votes });
-        self.votes.counted(&view, server.configuration(), now)?;
+        self.selection.filter(self.votes.counted(&view, server.configuration(), now))?;
         if faulty {
             self.disk_lost(id);
         }
         self.follow_silent_loss(id, server);
         self.count_copies(id, server.term, peers)?;
-        self.check_log(id, server, peers)?;
+        self.check_log(id, server, peers).or_else(|violation| self.report(violation))?;
         self.votes.kept(&view, now)
     }
 

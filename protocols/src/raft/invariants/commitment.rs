@@ -69,8 +69,9 @@ impl RaftInvariants {
     pub(super) fn completeness_of_new_leader(&mut self, id: NodeId) -> Result<(), Box<InvariantViolation>> {
         let leader = &self.servers[id.index()];
         match self.committed.iter().rposition(|committed| committed.term < leader.term) {
-            Some(place) => self.completeness(id, place, (self.committed[place].by, KNEW)).inspect_err(|_| {
+            Some(place) => self.completeness(id, place, (self.committed[place].by, KNEW)).or_else(|violation| {
                 self.explain_by_loss(id, Some(place), None);
+                self.report(violation)
             }),
             None => Ok(()),
         }
@@ -116,11 +117,12 @@ impl RaftInvariants {
                         "{id} applies another entry {index} (or before it) than was committed there in term {}",
                         committed.term
                     );
-                    return Err(InvariantViolation::new(STATE_MACHINE_SAFETY, story).against(committed.by, KNEW));
+                    return self
+                        .report(InvariantViolation::new(STATE_MACHINE_SAFETY, story).against(committed.by, KNEW));
                 }
                 None => {
                     self.committed.push(Committed { chain, term, by: self.seen(id) });
-                    self.completeness_of_later_leaders(place)?;
+                    self.selection.filter(self.completeness_of_later_leaders(place))?;
                 }
             }
         }

@@ -63,10 +63,11 @@ impl RaftInvariants {
         let counted = self.copies[holder.index()].counted;
         let fresh = server.chain.iter().zip(&leader.chain).take(count).skip(counted);
         let held = counted + fresh.take_while(|(held, own)| held == own).count();
-        if held < count && server.term == term {
+        // A leader only counts as crashed while its hash chain is unknown.
+        if held < count && server.term == term && !leader.crashed {
             let story =
                 format!("{id}, leader of term {term}, counts entry {count} as stored on {holder}, whose log lacks it");
-            return Err(InvariantViolation::new(LEADER_COMPLETENESS, story));
+            return self.selection.report(InvariantViolation::new(LEADER_COMPLETENESS, story));
         }
         // A server in a later term may have replaced the last entries since it acknowledged them.
         if held > counted {
@@ -98,7 +99,7 @@ impl RaftInvariants {
              lack them"
         );
         let breach = InvariantViolation::new(LEADER_COMPLETENESS, story);
-        Err(match by {
+        self.selection.report(match by {
             Some(by) => breach.against(by, "counted those"),
             None => breach,
         })

@@ -2,12 +2,12 @@
 
 use std::hash::Hash;
 
-use shaketable_sim::check::invariant::InvariantViolation;
+use shaketable_sim::check::invariant::{InvariantViolation, Selection};
 use shaketable_sim::digest::Digest;
 use shaketable_sim::id::NodeId;
 
 use super::{LOG_MATCHING, RaftInvariants, STATE_MACHINE_SAFETY, Seen, Variant, Variants, View, members};
-use crate::raft::types::{EntryId, LogIndex, Payload};
+use crate::raft::types::{EntryId, LogIndex, Payload, Term};
 
 impl RaftInvariants {
     /// Brings the chain of a server up to date, and compares each new entry with those seen at its
@@ -25,7 +25,10 @@ impl RaftInvariants {
             || log.truncations().0 != seen.truncations
             || seen.chain.len() < log.start().index.get() as usize
         {
-            removed = Some(self.rewind(id, log.start(), log.truncations(), before)?);
+            match self.rewind(id, log.start(), log.truncations(), before) {
+                Ok(hashes) => removed = Some(hashes),
+                Err(violation) => return self.unknown_log(id, None, violation),
+            }
         } else if seen.chain.len() == log.last_index().get() as usize {
             return Ok(());
         }
@@ -41,7 +44,8 @@ impl RaftInvariants {
             let same_as_first = self.entries.get(seen.chain.len()).is_some_and(|known| known.first.chain == chain);
             seen.chain.push(chain);
             if !same_as_first {
-                add_variant(&mut self.entries, seen.chain.len(), Variant { term: entry.term, chain, by: now })?;
+                let variant = Variant { term: entry.term, chain, by: now };
+                add_variant(&mut self.entries, seen.chain.len(), variant, &self.selection)?;
             }
             if let Payload::Config(_) = entry.payload {
                 seen.configurations.push(LogIndex::ZERO.plus(seen.chain.len()));
@@ -53,7 +57,28 @@ impl RaftInvariants {
             self.copies_kept(id, from, &old)?;
         }
         let new = &self.servers[id.index()].configurations[known_configurations..];
-        new.iter().try_for_each(|&index| members::check(id, index, view))
+        new.iter().try_for_each(|&index| members::check(id, index, view, &self.selection))
+    }
+
+    /// Handles a server whose snapshot matches no log, so that its hash chain is unknown. `leads`
+    /// is the term in which it leads, if its election has not been checked yet.
+    ///
+    /// Always returns an error, because the checks of its log cannot continue. If the property is
+    /// disabled, the server is treated as crashed and its disk as lost until the chain is known.
+    #[cold]
+    #[inline(never)]
+    pub(super) fn unknown_log(
+        &mut self,
+        id: NodeId,
+        leads: Option<Term>,
+        violation: Box<InvariantViolation>,
+    ) -> Result<(), Box<InvariantViolation>> {
+        self.selection.report(violation.clone())?;
+        self.disk_lost(id);
+        let seen = &mut self.servers[id.index()];
+        (seen.crashed, seen.leads) = (true, false);
+        leads.map_or(Ok(()), |term| self.election_safety(id, term))?;
+        Err(violation)
     }
 
     /// Resets the view of a server that has restarted. Returns its hash chain before the crash.
@@ -106,12 +131,13 @@ impl RaftInvariants {
     /// some log had them once, and by Log Matching the last of them determines all before it.
     fn prefix(&self, id: NodeId, last: EntryId) -> Result<Vec<u64>, Box<InvariantViolation>> {
         let Some(place) = last.index.get().checked_sub(1).map(|place| place as usize) else { return Ok(Vec::new()) };
-        let chain = self.entries.get(place).and_then(|variants| variants.chain_of(last.term));
+        let committed = self.committed.get(place).map(|committed| committed.chain);
+        let chain = self.entries.get(place).and_then(|variants| variants.chain_of(last.term, committed));
         let has = |seen: &&Seen| chain.is_some() && seen.chain.get(place) == chain.as_ref();
         if let Some(seen) = self.servers.iter().find(has) {
             return Ok(seen.chain[..=place].to_vec());
         }
-        if self.committed.get(place).is_some_and(|committed| Some(committed.chain) == chain) {
+        if committed.is_some() && committed == chain {
             return Ok(self.committed[..=place].iter().map(|committed| committed.chain).collect());
         }
         let story = format!("{id} has a snapshot up to entry {last}, which no log had");
@@ -121,7 +147,12 @@ impl RaftInvariants {
 
 /// Records an entry, unless another log had one with this index and term. Then they must match.
 #[inline(never)]
-fn add_variant(entries: &mut Vec<Variants>, index: usize, variant: Variant) -> Result<(), Box<InvariantViolation>> {
+fn add_variant(
+    entries: &mut Vec<Variants>,
+    index: usize,
+    variant: Variant,
+    selection: &Selection,
+) -> Result<(), Box<InvariantViolation>> {
     let Some(variants) = entries.get_mut(index - 1) else {
         entries.push(Variants { first: variant, others: Vec::new() });
         return Ok(());
@@ -132,5 +163,7 @@ fn add_variant(entries: &mut Vec<Variants>, index: usize, variant: Variant) -> R
     }
     let (id, entry) = (variant.by.node, EntryId { term: variant.term, index: LogIndex::ZERO.plus(index) });
     let story = format!("the log of {id} has entry {entry} as another log had, and differs from it there or before");
-    Err(InvariantViolation::new(LOG_MATCHING, story).against(known.by, "had that entry"))
+    selection.report(InvariantViolation::new(LOG_MATCHING, story).against(known.by, "had that entry"))?;
+    variants.others.push(variant);
+    Ok(())
 }

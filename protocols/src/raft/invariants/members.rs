@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use shaketable_sim::check::invariant::InvariantViolation;
+use shaketable_sim::check::invariant::{InvariantViolation, Selection};
 use shaketable_sim::id::NodeId;
 
 use super::View;
@@ -21,7 +21,12 @@ pub const CONFIGURATION_CHANGE: &str = "configuration-change";
 /// entry is of the term in which the server leads, the server has just appended it.
 #[cold]
 #[inline(never)]
-pub(super) fn check<O: Clone>(id: NodeId, index: LogIndex, view: &View<'_, O>) -> Result<(), Box<InvariantViolation>> {
+pub(super) fn check<O: Clone>(
+    id: NodeId,
+    index: LogIndex,
+    view: &View<'_, O>,
+    selection: &Selection,
+) -> Result<(), Box<InvariantViolation>> {
     let Some(Payload::Config(configuration)) = view.log.get(index).map(|entry| &entry.payload) else { return Ok(()) };
     let (place, before) = before(index, view.log).unwrap_or((LogIndex::ZERO, view.base));
     if !quorums_meet(before, configuration) {
@@ -29,7 +34,7 @@ pub(super) fn check<O: Clone>(id: NodeId, index: LogIndex, view: &View<'_, O>) -
             "in the log of {id}, entry {index} says that the members are ({configuration}), and the one before it ({before}): \
              they have quorums that share no server"
         );
-        return Err(InvariantViolation::new(CONFIGURATION_OVERLAP, story));
+        selection.report(InvariantViolation::new(CONFIGURATION_OVERLAP, story))?;
     }
     let own = view.leads && view.log.term_at(index) == Some(view.term);
     if own && (place > view.commit || view.log.term_at(view.commit) != Some(view.term)) {
@@ -39,7 +44,7 @@ pub(super) fn check<O: Clone>(id: NodeId, index: LogIndex, view: &View<'_, O>) -
              the configuration before stands at {place}",
             view.term
         );
-        return Err(InvariantViolation::new(CONFIGURATION_CHANGE, story));
+        selection.report(InvariantViolation::new(CONFIGURATION_CHANGE, story))?;
     }
     Ok(())
 }

@@ -7,7 +7,7 @@
 use shaketable_sim::id::NodeId;
 use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Spec;
-use shaketable_sim::time::Instant;
+use shaketable_sim::time::{Instant, Span};
 
 use super::RaftInvariants;
 use super::changes::Glance;
@@ -27,6 +27,17 @@ pub(super) struct SilentLoss {
     heard: Option<(Instant, Instant)>,
     /// Whether it has noticed the loss and written that down.
     noticed: bool,
+    /// Whether it has noticed the loss and is erasing its journal. A crash can still undo that.
+    erasing: bool,
+    /// The term with which it first booted after the loss.
+    booted_in: Option<Term>,
+}
+
+impl SilentLoss {
+    /// Returns whether the server has heard its leader for no longer than it may take to notice.
+    fn in_time(&self, notices_within: Span) -> bool {
+        self.heard.is_none_or(|(first, last)| last.since(first) <= notices_within)
+    }
 }
 
 impl RaftInvariants {
@@ -39,14 +50,25 @@ impl RaftInvariants {
         let before = self.silent[id.index()].take().map(|loss| loss.entries);
         // After another loss, it may not even have got back what it had then.
         let entries = before.filter(|before| before.len() > had.len()).unwrap_or(had);
-        self.silent[id.index()] =
-            Some(SilentLoss { votes, entries, term: self.servers[id.index()].term, heard: None, noticed: false });
+        self.silent[id.index()] = Some(SilentLoss {
+            votes,
+            entries,
+            term: self.servers[id.index()].term,
+            heard: None,
+            noticed: false,
+            erasing: false,
+            booted_in: None,
+        });
     }
 
     /// Brings the state of a silent loss up to date, if the disk of this server has one.
     pub(super) fn follow_silent_loss<S: Spec>(&mut self, id: NodeId, server: &Raft<S>) {
         let Some(loss) = &mut self.silent[id.index()] else { return };
         self.glances[id.index()] = Glance::UNKNOWN; // So that it is looked at after each event.
+        let booted_in = *loss.booted_in.get_or_insert(server.term);
+        // Only an erased journal takes a server back behind a term that it has recovered before.
+        loss.noticed |= loss.erasing && server.term < booted_in;
+        loss.erasing = matches!(server.role, Role::Faulty(None));
         match &server.role {
             Role::Faulty(written) => loss.noticed |= written.is_some(),
             _ if loss.noticed => self.silent[id.index()] = None,
@@ -57,15 +79,19 @@ impl RaftInvariants {
         }
     }
 
+    /// Returns whether a server has not noticed a silent loss although it had the time.
+    pub(super) fn overlooked_loss(&self, id: NodeId) -> bool {
+        let loss = self.silent[id.index()].as_ref();
+        loss.is_some_and(|loss| !loss.noticed && !loss.erasing && !loss.in_time(self.notices_within))
+    }
+
     /// Notes that a leader was elected although it lacks the entry at `place`, or although its term
     /// has another leader, `first`. What a server has forgotten, and had no time to notice, may
     /// explain it.
     pub(super) fn explain_by_loss(&mut self, leader: NodeId, place: Option<usize>, first: Option<NodeId>) {
         let term = self.servers[leader.index()].term;
-        let in_time =
-            |loss: &SilentLoss| loss.heard.is_none_or(|(first, last)| last.since(first) <= self.notices_within);
         let explain = |(index, loss): (usize, &Option<SilentLoss>)| {
-            let loss = loss.as_ref().filter(|loss| in_time(loss))?;
+            let loss = loss.as_ref().filter(|loss| loss.in_time(self.notices_within))?;
             let id = NodeId::at(index);
             let lost = "lost it without a sign, and had no time to notice that";
             if let Some(place) = place

@@ -1,6 +1,6 @@
 //! Compares what agents are told of their leases and locks with when their sessions end.
 
-use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent};
+use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent, Selection};
 use shaketable_sim::id::NodeId;
 use shaketable_sim::sorted::Map;
 use shaketable_sim::time::{Instant, Span};
@@ -17,6 +17,7 @@ pub(super) struct Leases {
     sessions: Map<SessionId, Life>,
     clocks: Map<NodeId, Clock>,
     grants: Map<Lock, Map<Token, (Revision, SessionId, NodeEvent)>>,
+    pub(super) selection: Selection,
 }
 
 /// What is known of a session.
@@ -43,7 +44,14 @@ struct Clock {
 
 impl Leases {
     pub(super) fn new(lease: Span) -> Leases {
-        Leases { lease, open: Vec::new(), sessions: Map::new(), clocks: Map::new(), grants: Map::new() }
+        Leases {
+            lease,
+            open: Vec::new(),
+            sessions: Map::new(),
+            clocks: Map::new(),
+            grants: Map::new(),
+            selection: Selection::default(),
+        }
     }
 
     pub(super) fn end(&self, session: SessionId) -> Option<NodeEvent> {
@@ -103,7 +111,7 @@ impl Leases {
         let by = enders.last().map_or(String::new(), |server| format!(", as {server} had proposed"));
         let story =
             format!("{} was told that s{session} lasts until {promised}, and it ended at {}{by}", sent.node, end.at);
-        Err(InvariantViolation::new(LEASE_KEPT, story).against(*sent, "sent the renewal"))
+        self.selection.report(InvariantViolation::new(LEASE_KEPT, story).against(*sent, "sent the renewal"))
     }
 
     /// An agent was told that it owns a lock as of this revision.
@@ -124,13 +132,15 @@ impl Leases {
             self.sessions.get(&session).and_then(|life| life.end).filter(|end| end.0 <= revision)
         {
             let story = format!("{}, and its session s{session} had ended by r{ended}", told());
-            return Err(InvariantViolation::new(OWNER_LIVES, story).against(end, "ended the session"));
+            self.selection.report(InvariantViolation::new(OWNER_LIVES, story).against(end, "ended the session"))?;
         }
         let lower = grants.range(..token).next_back().filter(|(_, (other, ..))| *other >= revision);
         let higher = grants.range(token..).next().filter(|(same, (other, ..))| **same == token || *other <= revision);
         if let Some((other, (at, _, owner))) = lower.or(higher) {
             let story = format!("{}, and {} with #{other} at r{at}", told(), owner.node);
-            return Err(InvariantViolation::new(TOKENS_GROW, story).against(*owner, "was granted the lock"));
+            return self
+                .selection
+                .report(InvariantViolation::new(TOKENS_GROW, story).against(*owner, "was granted the lock"));
         }
         grants.insert(token, (revision, session, seen));
         Ok(())

@@ -3,7 +3,7 @@
 //! Every change has a revision, so nothing is searched: the monitor notes each from the first
 //! server that has applied it, and compares what an agent is told at the event at which it is.
 
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property};
+use shaketable_sim::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property, Selection};
 use shaketable_sim::history::History;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::node::{Node, Role};
@@ -73,10 +73,12 @@ pub struct Guarantees {
     noticed: Vec<(Revision, Revision)>,
     /// By node: when it was last seen with an open session, or has started.
     in_session: Vec<Option<Instant>>,
+    selection: Selection,
 }
 
 impl Invariants<Registry> for Guarantees {
     const PROPERTIES: &'static [Property] = PROPERTIES;
+    const AFTER_HEAL: &'static [&'static str] = &[SESSIONS_LIVE, WAITERS_LIVE];
 
     fn new(nodes: usize) -> Self {
         Guarantees {
@@ -87,11 +89,17 @@ impl Invariants<Registry> for Guarantees {
             leases: Leases::new(Span::ZERO),
             noticed: vec![(0, 0); nodes],
             in_session: vec![None; nodes],
+            selection: Selection::default(),
         }
     }
 
     fn configured(self, config: &Config) -> Self {
         Guarantees { recovery: config.layer.recovery(), leases: Leases::new(config.layer.lease), ..self }
+    }
+
+    fn select(&mut self, selection: &Selection) {
+        self.selection = selection.clone();
+        self.leases.selection = selection.clone();
     }
 
     fn at(&mut self, now: Now) {
@@ -126,20 +134,23 @@ impl Invariants<Registry> for Guarantees {
         let leader_is_well = nodes.iter().flatten().any(|node| node.observe().role == Role::Leader);
         for (id, node) in NodeId::all(nodes.len()).zip(nodes) {
             let Some(Part::Agent(agent)) = node.map(Registry::layer) else { continue };
-            agent.cache.iter().try_for_each(|cache| self.events.caught_up(id, cache.revision(), long_ago))?;
+            if let Some(cache) = &agent.cache {
+                self.selection.filter(self.events.caught_up(id, cache.revision(), long_ago))?;
+            }
             if !leader_is_well {
                 continue;
             }
             if let Some(since) = self.in_session[id.index()].filter(long_ago) {
-                return Err(InvariantViolation::new(
+                self.selection.report(InvariantViolation::new(
                     SESSIONS_LIVE,
                     format!("{id} has had no open session since {since}"),
-                ));
+                ))?;
             }
             for (lock, claim) in agent.locks.claims.iter().filter(|(_, claim)| claim.granted.is_none()) {
                 if let Some(end) = self.leases.end(claim.session).filter(|end| long_ago(&end.at)) {
                     let story = format!("{id} still waits for {lock} with s{}, which has ended", claim.session);
-                    return Err(InvariantViolation::new(WAITERS_LIVE, story).against(end, "ended the session"));
+                    self.selection
+                        .report(InvariantViolation::new(WAITERS_LIVE, story).against(end, "ended the session"))?;
                 }
             }
         }
@@ -158,7 +169,7 @@ impl Guarantees {
             && self.noticed[index] != (notice.after, notice.upto)
         {
             self.noticed[index] = (notice.after, notice.upto);
-            self.events.check(notice, *server, seen.node)?;
+            self.events.check(notice, *server, seen.node, &self.selection)?;
         }
         if self.in_session[index].is_none() || session.id.is_some_and(|id| self.leases.end(id).is_none()) {
             self.in_session[index] = Some(seen.at);

@@ -1,6 +1,6 @@
 //! Compares what watchers are told with all events that there have been.
 
-use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent};
+use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent, Selection};
 use shaketable_sim::id::{Key, NodeId};
 use shaketable_sim::sorted::Map;
 use shaketable_sim::time::Instant;
@@ -23,13 +23,13 @@ impl Events {
     }
 
     /// Checks a notice that an agent has taken.
-    pub(super) fn check(&self, notice: &Notice, server: NodeId, agent: NodeId) -> Checked {
+    pub(super) fn check(&self, notice: &Notice, server: NodeId, agent: NodeId, selection: &Selection) -> Checked {
         let Notice { after, upto, ref events, whole } = *notice;
         let mut known = after;
         for revision in events.iter().map(|event| event.revision).filter(|_| !whole).chain(whole.then_some(upto)) {
             if revision <= known {
                 let story = format!("{server} tells {agent} of r{revision}, which knew everything up to r{known}");
-                return Err(InvariantViolation::new(WATCH_ORDERED, story));
+                selection.report(InvariantViolation::new(WATCH_ORDERED, story))?;
             }
             known = revision;
         }
@@ -43,7 +43,7 @@ impl Events {
             return Ok(());
         }
         let told = format!("{server} takes the watch of {agent} from r{after} to r{upto}");
-        Err(match due.into_iter().find(|(event, _)| !events.contains(event)) {
+        selection.report(match due.into_iter().find(|(event, _)| !events.contains(event)) {
             Some(missed) => lacks(&told, missed),
             None => InvariantViolation::new(WATCH_COMPLETE, format!("{told} with an event that is not due")),
         })
@@ -77,7 +77,12 @@ mod tests {
         let mut events = Events::default();
         events.note(&all, NodeEvent::of(node, Now::default()));
         let reload = |upto, told: &[Event]| {
-            events.check(&Notice { after: 0, upto, events: told.to_vec(), whole: true }, node, node)
+            events.check(
+                &Notice { after: 0, upto, events: told.to_vec(), whole: true },
+                node,
+                node,
+                &Selection::default(),
+            )
         };
         assert!(reload(3, &all[..2]).is_ok() && reload(4, &all[1..2]).is_ok());
         assert!(reload(3, &all[1..2]).is_err(), "an entry is missing");

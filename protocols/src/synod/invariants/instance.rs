@@ -3,7 +3,7 @@
 
 use std::hash::Hash;
 
-use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent, Now};
+use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent, Now, Selection};
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::sorted::{Map, Set};
@@ -19,6 +19,8 @@ pub(super) struct Instance {
     pub(super) asked: Set<u64>,
     /// The value proposed with each ballot, and the first sight of a node proposing it.
     issued: Map<Ballot, (u64, NodeEvent)>,
+    /// Further values of ballots in `issued`. Each has violated a disabled property.
+    rivals: Vec<(Ballot, u64)>,
     /// By ballot: the last node that began to prepare it.
     prepared: Map<Ballot, NodeEvent>,
     /// Ballots whose proposers crashed in phase 1. The handler in which they crashed may have sent
@@ -28,6 +30,7 @@ pub(super) struct Instance {
     decided: Map<NodeId, (u64, NodeEvent)>,
     pub(super) nodes: Vec<Seen>,
     pub(super) now: Now,
+    selection: Selection,
 }
 
 /// The monitor's record of one node.
@@ -70,15 +73,17 @@ impl Instance {
     }
 
     /// Returns the record of a decree of which nothing was seen yet.
-    pub(super) fn unseen(nodes: usize) -> Instance {
+    pub(super) fn unseen(nodes: usize, selection: Selection) -> Instance {
         Instance {
             asked: Set::new(),
             issued: Map::new(),
+            rivals: Vec::new(),
             prepared: Map::new(),
             unseen: Set::new(),
             decided: Map::new(),
             nodes: vec![Seen::default(); nodes],
             now: Now::default(),
+            selection,
         }
     }
 
@@ -106,7 +111,8 @@ impl Instance {
                 let told = told(seen.promised);
                 let story =
                     format!("{id} counts a promise of {acceptor} for ballot {ballot}, which has promised {told}");
-                return Err(seen.having_promised(seen.promised, InvariantViolation::new(PROMISE_KEPT, story)));
+                self.selection
+                    .report(seen.having_promised(seen.promised, InvariantViolation::new(PROMISE_KEPT, story)))?;
             }
             if seen.owed < Some(ballot) {
                 (seen.owed, seen.owed_to) = (Some(ballot), Some(now));
@@ -134,39 +140,57 @@ impl Instance {
         }
         let again = if before.node == id { "before it restarted" } else { "too" };
         let story = format!("{id} prepares ballot {ballot}, which {} has prepared {again}", before.node);
-        Err(InvariantViolation::new(ONE_VALUE_PER_BALLOT, story).against(before, "prepared it"))
+        self.selection.report(InvariantViolation::new(ONE_VALUE_PER_BALLOT, story).against(before, "prepared it"))
     }
 
     /// Checks a new proposal: validity, one value per ballot, P2b and P2c.
     fn issue(&mut self, id: NodeId, ballot: Ballot, value: u64) -> Result<(), Box<InvariantViolation>> {
         match self.issued.get(&ballot) {
             Some((known, _)) if *known == value => return Ok(()),
+            Some(_) if self.rivals.contains(&(ballot, value)) => return Ok(()),
             Some((_, by)) => {
                 let story = format!("{id} proposes with ballot {ballot}, with which another value was proposed");
-                return Err(
-                    InvariantViolation::new(ONE_VALUE_PER_BALLOT, story).against(*by, "was seen with the other")
-                );
+                let violation = InvariantViolation::new(ONE_VALUE_PER_BALLOT, story);
+                self.selection.report(violation.against(*by, "was seen with the other"))?;
             }
             None => {}
         }
         if !self.asked.contains(&value) {
             let story = format!("{id} proposes with ballot {ballot} what no client has asked for");
-            return Err(InvariantViolation::new(VALIDITY, story));
+            self.selection.report(InvariantViolation::new(VALIDITY, story))?;
         }
-        self.issued.insert(ballot, (value, self.seen(id)));
+        self.record(id, ballot, value);
         if !self.stands_behind(ballot, value) {
             let story =
                 format!("no majority allows what {id} proposes with ballot {ballot}: {}", self.votes_below(ballot));
             let votes = self.nodes.iter().filter_map(|seen| seen.accepted.range(..ballot).next_back());
             let breach = InvariantViolation::new(P2C, story);
-            return Err(votes.fold(breach, |breach, (_, (_, vote))| breach.against(*vote, "accepted that")));
+            self.selection
+                .report(votes.fold(breach, |breach, (_, (_, vote))| breach.against(*vote, "accepted that")))?;
         }
-        if let Some((lower, ..)) = self.chosen().find(|&(chosen, known)| chosen < ballot && known != value) {
+        if let Some((lower, ..)) =
+            self.chosen().find(|&(chosen, known)| chosen < ballot && known != value && !self.is_disputed(chosen))
+        {
             let story =
                 format!("{id} proposes with ballot {ballot} another value than the one that was chosen with {lower}");
-            return Err(InvariantViolation::new(P2B, story).against(self.issued[&lower].1, "was seen to propose that"));
+            return self.selection.report(
+                InvariantViolation::new(P2B, story).against(self.issued[&lower].1, "was seen to propose that"),
+            );
         }
         Ok(())
+    }
+
+    /// Records a value that was not known for this ballot.
+    fn record(&mut self, id: NodeId, ballot: Ballot, value: u64) {
+        let now = self.seen(id);
+        if self.issued.get_or_insert_with(ballot, || (value, now)).0 != value {
+            self.rivals.push((ballot, value));
+        }
+    }
+
+    /// Returns whether a ballot has several values, so that the chosen one is unknown.
+    fn is_disputed(&self, ballot: Ballot) -> bool {
+        self.rivals.iter().any(|(disputed, _)| *disputed == ballot)
     }
 
     /// Returns the ballots that a majority has accepted, as learners have heard, and their values.
@@ -222,10 +246,10 @@ impl Instance {
             let relied = if booting { seen.owed } else { before.max(seen.owed) };
             let story = format!("{id} has promised {}, and now only {}", told(relied), told(promised));
             let breach = seen.having_promised(relied, InvariantViolation::new(PROMISE_KEPT, story));
-            return Err(match seen.owed_to.filter(|_| relied == seen.owed) {
+            self.selection.report(match seen.owed_to.filter(|_| relied == seen.owed) {
                 Some(counted) => breach.against(counted, "counted it"),
                 None => breach,
-            });
+            })?;
         }
         if booting {
             // Votes become durable in order. Those after the present one were lost before anyone
@@ -237,7 +261,7 @@ impl Instance {
         {
             if !booting && ballot < before {
                 let story = format!("{id} accepts ballot {}, although it has promised {}", vote.ballot, told(before));
-                return Err(seen.having_promised(before, InvariantViolation::new(P1A, story)));
+                self.selection.report(seen.having_promised(before, InvariantViolation::new(P1A, story)))?;
             }
             let value = digest_of(&vote.value);
             self.must_be_issued(id, vote.ballot, value)?;
@@ -251,9 +275,12 @@ impl Instance {
         match self.issued.get(&ballot) {
             Some((known, _)) if *known == value => Ok(()),
             None if self.unseen.contains(&ballot) => self.issue(ballot.node, ballot, value),
+            Some(_) if self.rivals.contains(&(ballot, value)) => Ok(()),
             Some(_) | None => {
                 let story = format!("{id} hears of a value with ballot {ballot} that nobody has proposed with it");
-                Err(InvariantViolation::new(VALIDITY, story))
+                self.selection.report(InvariantViolation::new(VALIDITY, story))?;
+                self.record(id, ballot, value);
+                Ok(())
             }
         }
     }
@@ -264,7 +291,7 @@ impl Instance {
             Some((&heard, by)) if seen.vote < Some(heard) => {
                 let story =
                     format!("{id} holds a vote for {}; a learner has heard that it accepted {heard}", told(seen.vote));
-                Err(InvariantViolation::new(VOTE_KEPT, story).against(*by, "heard of that vote"))
+                self.selection.report(InvariantViolation::new(VOTE_KEPT, story).against(*by, "heard of that vote"))
             }
             _ => Ok(()),
         }
@@ -287,26 +314,30 @@ impl Instance {
             }
             let is_chosen = self.chosen().any(|(chosen, _)| chosen == ballot);
             let other = self.issued.range(ballot..).find(|&(_, (other, _))| *other != value);
-            if let (true, Some((other, (_, by)))) = (is_chosen, other) {
+            if let (true, Some((other, (_, by)))) = (is_chosen, other)
+                && !self.is_disputed(ballot)
+            {
                 let story = format!(
                     "a majority has accepted ballot {ballot}, and another value was proposed with ballot {other}"
                 );
-                return Err(InvariantViolation::new(P2B, story).against(*by, "was seen to propose the other"));
+                self.selection
+                    .report(InvariantViolation::new(P2B, story).against(*by, "was seen to propose the other"))?;
             }
         }
         let Some(decided) = view.decided.map(digest_of) else { return Ok(()) };
         let others = self.decided.values().filter(|(other, _)| *other != decided).map(|(_, by)| *by);
         if let Some(first) = others.min_by_key(|by| by.event) {
             let story = format!("{id} takes another value for chosen than {} does", first.node);
-            return Err(InvariantViolation::new(AGREEMENT, story).against(first, "took the other for chosen"));
+            self.selection
+                .report(InvariantViolation::new(AGREEMENT, story).against(first, "took the other for chosen"))?;
         }
-        if self.decided.contains_key(&id) {
+        if self.decided.get(&id).is_some_and(|(known, _)| *known == decided) {
             return Ok(());
         }
         self.decided.insert(id, (decided, self.seen(id)));
-        if !self.chosen().any(|(_, value)| value == decided) {
+        if !self.chosen().any(|(ballot, value)| value == decided || self.rivals.contains(&(ballot, decided))) {
             let story = format!("{id} takes a value for chosen that no majority has accepted in one ballot");
-            return Err(InvariantViolation::new(CHOSEN_BY_MAJORITY, story));
+            self.selection.report(InvariantViolation::new(CHOSEN_BY_MAJORITY, story))?;
         }
         Ok(())
     }

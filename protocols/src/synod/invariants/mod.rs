@@ -9,7 +9,7 @@ use crate::shared::nested_map::NestedMap;
 use std::collections::BTreeMap;
 use std::hash::Hash;
 
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, Now, Property};
+use shaketable_sim::check::invariant::{Excess, InvariantViolation, Invariants, Now, Property, Selection};
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::history::History;
 use shaketable_sim::id::{Key, NodeId};
@@ -87,6 +87,7 @@ pub struct Safety {
     /// Indexed by key.
     decrees: Vec<Option<Box<Instance>>>,
     now: Now,
+    selection: Selection,
 }
 
 /// The input of the properties: one node's part in one decree.
@@ -116,7 +117,11 @@ impl<S: Spec> Invariants<Synod<S>> for Safety {
     const PROPERTIES: &'static [Property] = PROPERTIES;
 
     fn new(nodes: usize) -> Self {
-        Safety { booting: vec![true; nodes], decrees: Vec::new(), now: Now::default() }
+        Safety { booting: vec![true; nodes], decrees: Vec::new(), now: Now::default(), selection: Selection::default() }
+    }
+
+    fn select(&mut self, selection: &Selection) {
+        self.selection = selection.clone();
     }
 
     fn at(&mut self, now: Now) {
@@ -161,6 +166,10 @@ impl<S: Spec> Invariants<Synod<S>> for Safety {
         Ok(())
     }
 
+    fn tolerates(&self, excess: Excess) -> bool {
+        matches!(excess, Excess::LostDisk(_))
+    }
+
     fn after_crash(&mut self, id: NodeId) {
         self.crashed(id);
     }
@@ -192,7 +201,8 @@ impl Safety {
         if key.index() >= self.decrees.len() {
             self.decrees.resize_with(key.index() + 1, || None);
         }
-        let instance = self.decrees[key.index()].get_or_insert_with(|| Box::new(Instance::unseen(nodes)));
+        let instance =
+            self.decrees[key.index()].get_or_insert_with(|| Box::new(Instance::unseen(nodes, self.selection.clone())));
         instance.now = self.now;
         instance.asked.extend(view.asked.iter().map(digest_of));
         let looked = instance

@@ -74,7 +74,12 @@ use Step::{Crash, Look};
 
 /// Returns the violated properties, in order.
 fn play(steps: Vec<Step>) -> Vec<&'static str> {
-    let mut monitor = Safety { booting: vec![false; NODES], decrees: Vec::new(), now: Now::default() };
+    let mut monitor = Safety {
+        booting: vec![false; NODES],
+        decrees: Vec::new(),
+        now: Now::default(),
+        selection: Selection::default(),
+    };
     let mut broken = Vec::new();
     for step in steps {
         match step {
@@ -262,7 +267,7 @@ fn p2c_is_what_trying_all_majorities_says() {
     let mut held = 0;
     for case in 0..20_000 {
         let size = 1 + rng.below(5) as usize;
-        let mut instance = Instance::unseen(size);
+        let mut instance = Instance::unseen(size, Selection::default());
         let values: Vec<u64> = (0..4).map(|_| rng.below(2)).collect();
         let by = instance.seen(NodeId::at(0));
         for seen in &mut instance.nodes {

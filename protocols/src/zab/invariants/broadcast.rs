@@ -3,7 +3,7 @@
 
 use std::rc::Rc;
 
-use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent};
+use shaketable_sim::check::invariant::{InvariantViolation, NodeEvent, Selection};
 use shaketable_sim::id::NodeId;
 use shaketable_sim::sorted::Map;
 
@@ -20,6 +20,9 @@ pub(super) struct Broadcast {
     /// The first delivery of each transaction.
     delivered: Map<Zxid, Occurrence>,
     data: Data,
+    /// The epochs with several leaders, in which a zxid does not identify one proposal.
+    disputed: Vec<Epoch>,
+    pub(super) selection: Selection,
 }
 
 /// A transaction, the one before it, and the event at which they were seen in this order.
@@ -40,7 +43,8 @@ impl Broadcast {
         let node = here.node;
         if let Some((_, other)) = self.leaders.insert(epoch, (last, here)) {
             let story = format_args!("{node} is established in epoch {epoch}, as {} was", other.node);
-            return Err(violated("one-leader-an-epoch", story).against(other, "was established"));
+            self.selection.report(violated("one-leader-an-epoch", story).against(other, "was established"))?;
+            self.disputed.push(epoch);
         }
         match self.delivered.range(..Zxid { epoch, counter: 0 }).next_back() {
             Some((zxid, Occurrence { txn, event, .. })) if *zxid > last => {
@@ -48,7 +52,7 @@ impl Broadcast {
                     "{node} begins epoch {epoch} with a history up to {last}, and {} has delivered {txn}",
                     event.node
                 );
-                Err(violated("primary-integrity", story).against(*event, "delivered it"))
+                self.selection.report(violated("primary-integrity", story).against(*event, "delivered it"))
             }
             _ => Ok(()),
         }
@@ -59,14 +63,12 @@ impl Broadcast {
     }
 
     fn proposal(&self, zxid: Zxid, node: NodeId) -> Result<&Occurrence, Box<InvariantViolation>> {
-        self.proposed
-            .get(&zxid)
-            .ok_or_else(|| violated("integrity", format_args!("{node} has {zxid}, which no primary has broadcast")))
+        self.proposed.get(&zxid).ok_or_else(|| unproposed(zxid, node))
     }
 
     pub(super) fn log(&self, zxid: Zxid, after: Zxid, node: NodeId) -> Checked {
         let Occurrence { txn, after: due, event } = self.proposal(zxid, node)?;
-        if after != *due {
+        if after != *due && !self.disputed.contains(&zxid.epoch) {
             let story = format_args!(
                 "the log of {node} has {txn} right after {after}, and {} proposed it after {due}",
                 event.node
@@ -81,39 +83,49 @@ impl Broadcast {
         let wrong = |property, why: std::fmt::Arguments<'_>| {
             violated(property, format_args!("{node} delivers {txn} right after {after}, {why}"))
         };
-        let proposal = self.proposal(zxid, node)?;
-        if proposal.txn != *txn {
-            return Err(wrong("integrity", format_args!("and its primary has broadcast {}", proposal.txn)));
+        let proposal = self.proposed.get(&zxid);
+        match proposal {
+            None => self.selection.report(unproposed(zxid, node))?,
+            Some(proposal) if proposal.txn != *txn && !self.disputed.contains(&zxid.epoch) => {
+                self.selection
+                    .report(wrong("integrity", format_args!("and its primary has broadcast {}", proposal.txn)))?;
+            }
+            Some(_) => {}
         }
         if zxid.epoch < after.epoch {
-            return Err(wrong("global-primary-order", format_args!("which is of a later epoch")));
-        }
-        if zxid != after.next(zxid.epoch) {
-            return Err(wrong(
-                "local-primary-order",
-                format_args!("and its primary broadcast it after {}", proposal.after),
-            ));
+            self.selection.report(wrong("global-primary-order", format_args!("which is of a later epoch")))?;
+        } else if zxid != after.next(zxid.epoch)
+            && let Some(proposal) = proposal
+        {
+            let why = format_args!("and its primary broadcast it after {}", proposal.after);
+            self.selection.report(wrong("local-primary-order", why))?;
         }
         match self.delivered.get(&zxid) {
             Some(first) if first.after == after => return Ok(()),
             Some(Occurrence { after, event, .. }) => {
-                return Err(wrong("total-order", format_args!("and {} did so after {after}", event.node))
-                    .against(*event, "delivered it"));
+                let violation = wrong("total-order", format_args!("and {} did so after {after}", event.node))
+                    .against(*event, "delivered it");
+                return self.selection.report(violation);
             }
             None => {}
         }
         if let Some((_, Occurrence { txn, event, .. })) =
             self.delivered.last_key_value().filter(|(last, _)| **last != after)
         {
-            return Err(wrong("agreement", format_args!("and {} has delivered {txn} without it", event.node))
-                .against(*event, "delivered the other"));
+            let violation = wrong("agreement", format_args!("and {} has delivered {txn} without it", event.node))
+                .against(*event, "delivered the other");
+            self.selection.report(violation)?;
         }
         if let Some((epoch, (_, leader))) = self.leaders.range(zxid.epoch + 1..).find(|(_, (last, _))| *last < zxid) {
-            return Err(wrong("primary-integrity", format_args!("and {} began epoch {epoch} without it", leader.node))
-                .against(*leader, "was established"));
+            let violation =
+                wrong("primary-integrity", format_args!("and {} began epoch {epoch} without it", leader.node))
+                    .against(*leader, "was established");
+            self.selection.report(violation)?;
         }
         self.delivered.insert(zxid, Occurrence { txn: txn.clone(), after, event: here });
-        self.data.apply(txn, node)
+        self.selection.filter(self.data.check_write(txn, node))?;
+        self.data.apply(txn);
+        Ok(())
     }
 
     pub(super) fn check_tree(&self, tree: &Tree, node: NodeId) -> Checked {
@@ -123,8 +135,12 @@ impl Broadcast {
             [has, self.data.content(path, at)].map(|txn| txn.map_or("absent".to_owned(), |txn| format!("from {txn}")));
         let story = format_args!("{node} has delivered up to {at}; in its tree {path} is {is}, and should be {due}");
         let later = has.into_iter().chain(self.data.last_change(path, at)).map(|txn| txn.zxid).max();
-        let proposal = self.proposal(later.expect("they differ, so one exists"), node)?;
-        Err(violated("replicas-agree", story).against(proposal.event, "proposed the change"))
+        let mut violation = violated("replicas-agree", story);
+        match self.proposal(later.expect("they differ, so one exists"), node) {
+            Ok(proposal) => violation = violation.against(proposal.event, "proposed the change"),
+            Err(unproposed) => self.selection.report(unproposed)?,
+        }
+        self.selection.report(violation)
     }
 
     /// Returns the data, for a node that relies on all transactions up to `zxid`. These count as
@@ -141,4 +157,9 @@ impl Broadcast {
         }
         Ok(&self.data)
     }
+}
+
+#[cold]
+fn unproposed(zxid: Zxid, node: NodeId) -> Box<InvariantViolation> {
+    violated("integrity", format_args!("{node} has {zxid}, which no primary has broadcast"))
 }

@@ -35,8 +35,8 @@ impl Data {
         self.versions(path, at).last().filter(|(_, exists)| *exists).map(|(txn, _)| txn)
     }
 
-    /// Adds the next delivered transaction. A write is carried out again, by the specification.
-    pub(super) fn apply(&mut self, txn: &Rc<Txn>, node: NodeId) -> Checked {
+    /// Checks the next delivered transaction. A write is carried out again, by the specification.
+    pub(super) fn check_write(&self, txn: &Rc<Txn>, node: NodeId) -> Checked {
         if let Change::Write { id, op, ret, state } = &txn.change {
             if let Some(last) = self.content(Path::Result(id.client), txn.zxid)
                 && matches!(last.change, Change::Write { id: earlier, .. } if earlier >= *id)
@@ -55,10 +55,16 @@ impl Data {
                 return Err(violated("linearizable-writes", story).about(*id));
             }
         }
-        for (path, exists) in Tree::changed_by(txn) {
-            self.0.get_or_default(path).push((txn.clone(), exists));
-        }
         Ok(())
+    }
+
+    /// Adds a delivered transaction. Its zxid is the highest unless a disabled property failed.
+    pub(super) fn apply(&mut self, txn: &Rc<Txn>) {
+        for (path, exists) in Tree::changed_by(txn) {
+            let versions = self.0.get_or_default(path);
+            let place = versions.iter().rposition(|(known, _)| known.zxid <= txn.zxid).map_or(0, |last| last + 1);
+            versions.insert(place, (txn.clone(), exists));
+        }
     }
 
     /// Returns a path at which a tree is not as it should be at its zxid.

@@ -4,7 +4,7 @@
 
 use std::fmt;
 
-use shaketable_sim::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property};
+use shaketable_sim::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property, Selection};
 use shaketable_sim::history::History;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::spec::any::Any;
@@ -93,6 +93,7 @@ pub struct Monitor {
     heal: Option<Instant>,
     /// The last transaction that was delivered before the heal.
     before_heal: Zxid,
+    selection: Selection,
 }
 
 impl Monitor {
@@ -102,7 +103,7 @@ impl Monitor {
         match output {
             Output::Established { epoch, last } => broadcast.establish(*epoch, *last, here)?,
             Output::Broadcast { txn, after } => broadcast.propose(txn, *after, here),
-            Output::Logged { zxid, after } => broadcast.log(*zxid, *after, node)?,
+            Output::Logged { zxid, after } => self.selection.filter(broadcast.log(*zxid, *after, node))?,
             Output::Delivered { txn, after } => broadcast.deliver(txn, *after, here)?,
             Output::Ready => {
                 let tree = tree.expect("only servers become ready");
@@ -114,17 +115,17 @@ impl Monitor {
                 if !self.every_event {
                     view.forget_transient_entries(*at, data);
                 }
-                view.see(*at, data, here)?;
+                view.see(*at, data, here, &self.selection)?;
             }
             Output::Written { id, ret, at } => {
                 let data = broadcast.up_to(*at, here)?;
-                view.see(*at, data, here)?;
-                data.check_result(*id, ret, *at, node)?;
+                view.see(*at, data, here, &self.selection)?;
+                self.selection.filter(data.check_result(*id, ret, *at, node))?;
             }
             Output::Read { id, key, state, at, watch } => {
                 let data = broadcast.up_to(*at, here)?;
-                view.see(*at, data, here)?;
-                data.check_read(*id, *key, state, *at, node)?;
+                view.see(*at, data, here, &self.selection)?;
+                self.selection.filter(data.check_read(*id, *key, state, *at, node))?;
                 if *watch {
                     view.watches.insert(*key, (*at, here));
                 }
@@ -140,10 +141,10 @@ impl Monitor {
     fn check_healed(&self, node: NodeId, tree: &Tree) -> Checked {
         let (has, due) = (tree.zxid, self.before_heal);
         if node.index() >= self.servers && has < due {
-            return Err(violated(
+            self.selection.report(violated(
                 "observers-catch-up",
                 format_args!("{node} has delivered up to {has}, and {due} was delivered before the heal"),
-            ));
+            ))?;
         }
         self.broadcast.check_tree(tree, node)
     }
@@ -151,6 +152,7 @@ impl Monitor {
 
 impl Invariants<Zab> for Monitor {
     const PROPERTIES: &'static [Property] = PROPERTIES;
+    const AFTER_HEAL: &'static [&'static str] = &["observers-catch-up"];
 
     fn new(nodes: usize) -> Monitor {
         Monitor { nodes: vec![Default::default(); nodes], ..Monitor::default() }
@@ -158,6 +160,11 @@ impl Invariants<Zab> for Monitor {
 
     fn configured(self, config: &Config) -> Monitor {
         Monitor { servers: config.servers, every_event: config.every_event, heal: config.heal, ..self }
+    }
+
+    fn select(&mut self, selection: &Selection) {
+        self.selection = selection.clone();
+        self.broadcast.selection = selection.clone();
     }
 
     fn at(&mut self, now: Now) {
@@ -168,12 +175,10 @@ impl Invariants<Zab> for Monitor {
         if std::mem::replace(&mut self.nodes[id.index()].0, node.events) == node.events {
             return Ok(());
         }
-        // The run goes on if the scenario has turned the violated property off.
-        let mut first = Ok(());
         for output in node.outputs() {
-            first = first.and(self.check(id, output, node.tree()));
+            self.check(id, output, node.tree()).or_else(|violation| self.selection.report(violation))?;
         }
-        first
+        Ok(())
     }
 
     fn after_crash(&mut self, id: NodeId) {

@@ -1,6 +1,6 @@
 //! What an agent may see: a tree that never goes back, and no watched change without its event.
 
-use shaketable_sim::check::invariant::NodeEvent;
+use shaketable_sim::check::invariant::{NodeEvent, Selection};
 use shaketable_sim::id::Key;
 use shaketable_sim::sorted::Map;
 
@@ -19,18 +19,18 @@ pub(super) struct View {
 
 impl View {
     /// Checks an answer that reflects the transactions up to `at`.
-    pub(super) fn see(&mut self, at: Zxid, data: &Data, here: NodeEvent) -> Checked {
+    pub(super) fn see(&mut self, at: Zxid, data: &Data, here: NodeEvent, selection: &Selection) -> Checked {
         let agent = here.node;
         if let Some((seen, earlier)) = self.seen.replace((at, here)).filter(|(seen, _)| *seen > at) {
             let story = format_args!("{agent} sees the tree at {at}, and has seen it at {seen}");
-            return Err(violated("session-monotone", story).against(earlier, "saw the later tree"));
+            selection.report(violated("session-monotone", story).against(earlier, "saw the later tree"))?;
         }
         for (key, (since, set)) in self.watches.iter() {
             if let Some(txn) = data.last_change(Path::Entry(*key), at).filter(|txn| txn.zxid > *since) {
                 let story = format_args!(
                     "{agent} watches {key} since {since} and sees the tree at {at}, without an event for {txn}"
                 );
-                return Err(violated("event-before-data", story).against(*set, "set the watch"));
+                return selection.report(violated("event-before-data", story).against(*set, "set the watch"));
             }
         }
         Ok(())
