@@ -124,7 +124,8 @@ fn each_verdict_is_the_one_that_its_scenario_explains() {
         let expected = text.lines().next().and_then(|line| line.strip_prefix("# exit ")).expect("a first line");
         let (code, signature) = expected.split_once(' ').unwrap_or((expected, ""));
         let output = shaketable(&["run", path.to_str().expect("text"), "--out", out.to_str().expect("text")]);
-        if output.code != code.parse().ok() || !output.stdout.contains(signature) {
+        if output.code != code.parse().ok() || !(output.stdout.contains(signature) || output.stderr.contains(signature))
+        {
             wrong.push(format!("{}: exit {:?}, not {expected}\n{}", path.display(), output.code, output.stdout));
         }
     }

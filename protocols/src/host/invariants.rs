@@ -19,7 +19,7 @@ pub const GROUPS_CATCH_UP: &str = "groups-catch-up";
 /// The property of groups that Raft does not have.
 pub const PROPERTY: Property = Property {
     name: GROUPS_CATCH_UP,
-    doc: "after the heal, every node that is up has applied what each group had committed a while ago",
+    doc: "after the heal, every node that is up has applied what each group had committed a while ago, or is catching up",
 };
 
 /// How long a replica may take to apply what its group has committed.
@@ -34,6 +34,8 @@ pub struct HostInvariants<L: Layer> {
     groups: Vec<RaftInvariants>,
     /// By group: how much was committed, and by when that was known. The last entry is the present.
     committed: Vec<Vec<(Instant, u64)>>,
+    /// By node and group: the commit index, and when it last changed.
+    advanced: Vec<(u64, Instant)>,
     layer: L::Invariants,
     now: Now,
     /// The group whose invariants were violated last.
@@ -52,6 +54,7 @@ impl<L: Layer> Invariants<Host<L>> for HostInvariants<L> {
             replicas: 0,
             groups: Vec::new(),
             committed: Vec::new(),
+            advanced: Vec::new(),
             layer: Invariants::new(nodes),
             now: Now::default(),
             violated: None,
@@ -65,6 +68,7 @@ impl<L: Layer> Invariants<Host<L>> for HostInvariants<L> {
             || Invariants::<Raft<L::Store>>::configured(Invariants::<Raft<L::Store>>::new(self.nodes), &config.raft);
         self.groups = (0..config.groups).map(|_| group()).collect();
         self.committed = vec![Vec::new(); config.groups];
+        self.advanced = vec![(0, Instant::ZERO); self.nodes * config.groups];
         self.replicas = Host::<L>::replicas(config, self.nodes).len();
         self.layer = self.layer.configured(config);
         self
@@ -88,7 +92,12 @@ impl<L: Layer> Invariants<Host<L>> for HostInvariants<L> {
             Acted::None => 0..0,
         };
         for group in groups {
-            self.note_commit(group, node.groups[group].commit().get());
+            let commit = node.groups[group].commit().get();
+            let advanced = &mut self.advanced[id.index() * self.groups.len() + group];
+            if advanced.0 != commit {
+                *advanced = (commit, self.now.at);
+                self.note_commit(group, commit);
+            }
             Invariants::<Raft<L::Store>>::at(&mut self.groups[group], self.now);
             if let Err(mut breach) = self.selection.filter(self.groups[group].after_event(id, &node.groups[group])) {
                 self.violated = Some(group);
@@ -112,6 +121,11 @@ impl<L: Layer> Invariants<Host<L>> for HostInvariants<L> {
         for (index, node) in several.filter_map(|(index, node)| Some((index, (*node)?))) {
             for (group, replica) in node.groups.iter().enumerate() {
                 let (seen, id) = (replica.observe(), NodeId::at(index));
+                // A replica with a large backlog lags although it is catching up.
+                let (_, advanced) = self.advanced[index * self.groups.len() + group];
+                if self.now.at.since(advanced) <= LAG || replica.receives_snapshot() {
+                    continue;
+                }
                 let then = self.committed[group].iter().take_while(|(at, _)| self.now.at.since(*at) > LAG).last();
                 if let Some((at, commit)) = then.filter(|(_, commit)| seen.applied < *commit) {
                     let story = format!(

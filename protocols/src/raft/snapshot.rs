@@ -68,6 +68,11 @@ impl<S: Spec> Raft<S> {
         }
     }
 
+    /// Returns whether this server holds part of a snapshot that is ahead of it.
+    pub(crate) fn receives_snapshot(&self) -> bool {
+        self.incoming.as_ref().is_some_and(|incoming| incoming.term == self.term && incoming.last.index > self.commit)
+    }
+
     #[inline(never)]
     fn compact_to(&mut self, index: LogIndex, ctx: &mut Ctx<'_, Self>) {
         let Some(term) = self.log.term_at(index) else { return };

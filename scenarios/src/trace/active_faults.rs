@@ -46,9 +46,28 @@ pub(crate) fn faults_within(from: Instant, to: Instant, applied: &[InjectedFault
 }
 
 /// Returns the faults that matter to a violation: those from [the beginning](Run::began) of what it
-/// is about until it occurred.
+/// is about until it occurred. For a failure to recover, they are those that lasted until the heal.
 pub(crate) fn faults_of<S: Spec>(violation: &Violation, run: &Run<S>, plan: &Plan) -> Vec<String> {
-    faults_within(run.began(violation), violation.came.unwrap_or(violation.at), &run.applied, plan)
+    match plan.heal.filter(|heal| violation.check == "liveness" && heal.at <= violation.at) {
+        Some(heal) => faults_at_heal(heal.at, violation.at, &run.applied, plan),
+        None => faults_within(run.began(violation), violation.came.unwrap_or(violation.at), &run.applied, plan),
+    }
+}
+
+/// Returns the faults that the heal found in force. Of too many, those with the most effects stay.
+fn faults_at_heal(heal: Instant, to: Instant, applied: &[InjectedFault], plan: &Plan) -> Vec<String> {
+    let from = Instant::nanos(heal.as_nanos().saturating_sub(1));
+    let lasts = |fault: &InjectedFault| {
+        fault.acted > 0
+            && !is_instantaneous(fault, plan)
+            && fault.lasting.is_none_or(|lasting| fault.at + lasting > from)
+    };
+    let mut ranked: Vec<usize> = (0..applied.len()).filter(|&index| lasts(&applied[index])).collect();
+    ranked.compact_sort_by_key(|&index| std::cmp::Reverse(applied[index].acted));
+    let weakest = ranked.get(MAX_SHOWN..).unwrap_or_default();
+    let kept = (0..applied.len()).filter(|index| !weakest.contains(index)).map(|index| applied[index].clone());
+    let more = (!weakest.is_empty()).then(|| format!("… and {} more with fewer effects", weakest.len()));
+    faults_within(from, to, &kept.collect::<Vec<_>>(), plan).into_iter().chain(more).collect()
 }
 
 /// Returns whether a fault ends as soon as it is injected, such as a command or a clock jump.
@@ -155,6 +174,18 @@ mod tests {
         let told = faults_within(millis(15), millis(155), &many, &plan);
         assert_eq!((told.len(), &*told[0]), (1 + MAX_SHOWN, "… 7 more before these, since 15ms:"));
         assert_eq!(told[MAX_SHOWN], "crash = { at = \"150ms\" }");
+    }
+
+    #[test]
+    fn a_failure_to_recover_shows_the_most_effective_faults_that_lasted_until_the_heal() {
+        let mut plan = scenario("fake", "").plan;
+        plan.heal = Some(Heal { at: millis(100), within: Span::secs(1) });
+        let mut faults: Vec<InjectedFault> = (1..=10).map(|at| fault("slow-link", at, None, false)).collect();
+        faults[0].acted = 500;
+        faults.push(fault("isolate", 50, Some(10), false));
+        let told = faults_at_heal(millis(100), millis(1_100), &faults, &plan);
+        assert_eq!(told[0], "slow-link = { at = \"1ms\" } (over by 1.1s)");
+        assert_eq!(told[MAX_SHOWN..], ["… and 2 more with fewer effects"]);
     }
 
     #[test]

@@ -62,11 +62,14 @@ fn harmless(kind: &FaultType, protocol: &ProtocolType, scenario: &str) -> Option
         // A negligible fault lasts throughout, as does disk damage that no restart ever reads.
         (true, true) => vec![fault("every = \"150ms\"")],
         (true, false) => vec![fault("at = \"0s\", permanent = true")],
-        // Any other fault is over before the nodes do anything, and commands reach no node.
-        (false, false) => vec![fault("at = \"0s\", for = \"1ns\"")],
-        (false, true) => {
-            let down = "crash = { node = \"all\", max-down = \"any\", at = \"0s\", for = \"1ns\" }";
-            vec![down.to_owned(), fault("at = \"0s\"")]
+        // So does a fault on messages that no node sends.
+        (false, false) if kind.params.iter().any(|param| param.name == "epoch") => {
+            vec![fault("epoch = 1_000_000, at = \"0s\", permanent = true")]
+        }
+        // Any other fault is over before the nodes boot.
+        (false, instantaneous) => {
+            let down = "crash = { node = \"all\", max-down = \"any\", at = \"0s\", for = \"2ns\" }";
+            vec![down.to_owned(), fault(if instantaneous { "at = \"0s\"" } else { "at = \"0s\", for = \"1ns\"" })]
         }
     })
 }

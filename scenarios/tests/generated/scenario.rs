@@ -41,6 +41,20 @@ pub(crate) fn generate(protocol: &ProtocolType, seed: u64) -> String {
     generator.text(seed)
 }
 
+/// Returns whether a permanent capacity limit is neither generous nor crippling. The simulator takes
+/// such a limit as the environment, and no protocol promises to keep up with its clients there.
+fn may_overload_forever(fault: &PlannedFault) -> bool {
+    fault.permanent
+        && match fault.kind.name {
+            "narrow-link" => (6_000..1_000_000).contains(&fault.args.count("rate")),
+            "slow-processor" => {
+                let (event, kilobyte) = (fault.args.span("event"), fault.args.span("kilobyte"));
+                event < Span::millis(5) && event.max(kilobyte) > Span::nanos(200_000)
+            }
+            _ => false,
+        }
+}
+
 impl<'a> Generator<'a> {
     fn new(protocol: &'a ProtocolType, mut stream: Stream) -> Self {
         let rng = &mut stream;
@@ -100,6 +114,9 @@ impl<'a> Generator<'a> {
             let kind = pick(&mut self.rng, &Vec::from_iter(FAULTS));
             let mut fault = self.fault(kind);
             if !beyond && !self.limit_to_model(&mut fault, &mut disks) {
+                continue;
+            }
+            if may_overload_forever(&fault) {
                 continue;
             }
             self.plan.faults.push(fault);

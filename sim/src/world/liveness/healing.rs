@@ -62,7 +62,7 @@ impl Core<'_> {
         let (health, core) = loop {
             let health = self.expected_health();
             let core = self.core(&health);
-            match self.latest_harmful_fault(&health) {
+            match self.next_to_heal(&health) {
                 Some(fault) if views.without_quorum(&core).is_some() => self.heal_fault(fault),
                 _ => break (health, core),
             }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::faults::{Action, DiskTrouble, LinkRule, MessageFilter};
+use crate::faults::{Action, DiskTrouble, InjectedFault, LinkRule, MessageFilter};
 use crate::id::{Endpoint, NodeId};
 use crate::network::Route;
 use crate::sort::CompactSort;
@@ -34,6 +34,17 @@ pub(super) enum Grade {
 
 /// A node, or a directed link.
 type Part = (Endpoint, Endpoint);
+
+/// A fault in force, with its index.
+type InForce<'a> = (usize, &'a InjectedFault, &'a Action);
+
+fn has_acted((_, fault, _): &InForce<'_>) -> bool {
+    fault.acted > 0
+}
+
+fn is_selective(action: &Action) -> bool {
+    matches!(action, Action::Links { about, .. } if *about != MessageFilter::default())
+}
 
 /// The nodes and links that are not healthy.
 pub(super) struct Health {
@@ -124,24 +135,34 @@ impl Core<'_> {
 
     /// Returns a bound on the latency that the faults in force add to a healthy node or link.
     pub(super) fn added_latency(&self) -> Span {
-        let latencies = self.burdens(true).into_iter().map(|(.., burden)| burden.latency + burden.queue.unwrap_or_default());
+        let latencies =
+            self.burdens(has_acted).into_iter().map(|(.., burden)| burden.latency + burden.queue.unwrap_or_default());
         latencies.max().unwrap_or_default().min(self.mild_latency())
     }
 
-    /// Returns the latest fault in force on a node or link that is not healthy.
-    pub(super) fn latest_harmful_fault(&self, health: &Health) -> Option<usize> {
-        let harmful = self.burdens(false).into_iter().filter(|(part, ..)| health.grade(*part) != Grade::Healthy);
-        harmful.map(|(_, fault, _)| fault).max()
+    /// Returns the fault that the heal ends next: the latest on a node or link that is not healthy.
+    /// Faults on selected messages that have met none go first.
+    pub(super) fn next_to_heal(&self, health: &Health) -> Option<usize> {
+        let latest = |counts| {
+            let harmful = self.burdens(counts).into_iter().filter(|(part, ..)| health.grade(*part) != Grade::Healthy);
+            harmful.map(|(_, fault, _)| fault).max()
+        };
+        latest(|(_, fault, action)| fault.acted == 0 && is_selective(action)).or_else(|| latest(|_| true))
     }
 
     /// Grades the cluster for the time to come: every fault in force may yet have an effect.
     pub(super) fn expected_health(&self) -> Health {
-        self.health(false)
+        self.health(|_| true)
+    }
+
+    /// Grades the cluster for the present. A fault on selected messages counts once it has met one.
+    pub(super) fn present_health(&self) -> Health {
+        self.health(|(_, fault, action)| fault.acted > 0 || !is_selective(action))
     }
 
     /// Grades the cluster for the past: faults that have had no effect do not count.
     pub(super) fn observed_health(&self) -> Health {
-        self.health(true)
+        self.health(has_acted)
     }
 
     /// Returns the faults in force that degrade a node or a link.
@@ -150,9 +171,9 @@ impl Core<'_> {
     }
 
     /// Returns the effect of each fault in force on each of its parts.
-    fn burdens(&self, effective_only: bool) -> Vec<(Part, usize, Burden)> {
+    fn burdens(&self, counts: fn(&InForce<'_>) -> bool) -> Vec<(Part, usize, Burden)> {
         let mut burdens = Vec::new();
-        for (index, _, action) in self.injector.in_force().filter(|(_, fault, _)| !effective_only || fault.acted > 0) {
+        for (index, _, action) in self.injector.in_force().filter(counts) {
             if let Action::Links { rule, about, links } = action {
                 burdens.extend(links.iter().map(|&link| (link, index, self.link_burden(link, *rule, about))));
             } else {
@@ -163,8 +184,8 @@ impl Core<'_> {
         burdens
     }
 
-    fn health(&self, effective_only: bool) -> Health {
-        let mut burdens = self.burdens(effective_only);
+    fn health(&self, counts: fn(&InForce<'_>) -> bool) -> Health {
+        let mut burdens = self.burdens(counts);
         burdens.compact_sort_by_key(|(part, ..)| *part);
         let (mut health, mild) = (Health { grades: Map::new(), degrading: Vec::new() }, self.mild_latency());
         for faults in burdens.chunk_by(|one, other| one.0 == other.0) {
@@ -195,7 +216,9 @@ impl Core<'_> {
     fn link_burden(&self, (from, to): Part, rule: LinkRule, about: &MessageFilter) -> Burden {
         let ordered = self.keeps_order();
         match rule {
-            _ if about.nth.is_some() => Burden::default(),
+            // A fault on a single message matters only if it holds up the others.
+            LinkRule::Loss(_) if about.nth.is_some() => Burden::default(),
+            _ if about.nth.is_some() && !ordered => Burden::default(),
             LinkRule::Cut | LinkRule::Hold | LinkRule::Loss(Ppm::ONE) => {
                 Burden::of(if *about == MessageFilter::default() { Grade::Failed } else { Grade::Degraded })
             }

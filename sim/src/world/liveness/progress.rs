@@ -64,7 +64,7 @@ impl Core<'_> {
         }
         self.check_progress();
         let now = self.now;
-        let health = self.expected_health();
+        let health = self.present_health();
         let clients_cut = health.faulty_links().any(|link| !matches!(link, (Endpoint::Node(_), Endpoint::Node(_))));
         let core: BTreeSet<NodeId> = if health.degrading.is_empty() && !clients_cut && !self.has_backlog() {
             self.core(&health).into_iter().filter(|node| !self.machines[node.index()].is_paused()).collect()
@@ -78,15 +78,19 @@ impl Core<'_> {
         progress.quorum = before.filter(|(_, quorum)| works(quorum)).or(works(&core).then_some((now, core)));
     }
 
-    /// A fault is about to begin or end. Time in which the service was cut off from its leader
-    /// does not count against the quorum afterwards.
+    /// A fault is about to begin or end. Time in which the cluster was degraded, or the service was
+    /// cut off from its leader, does not count against the quorum afterwards.
     pub(in crate::world) fn before_fault_change(&mut self) {
         let Some(Progress { quorum: Some((_, quorum)), served, .. }) = &self.progress else { return };
-        if self.now.since(*served) > self.plan.clients.timeout
-            && self.cut_off_from_leaders(&self.expected_health(), quorum).blocks_service
-            && let Some(progress) = &mut self.progress
+        if self.now.since(*served) <= self.plan.clients.timeout {
+            return;
+        }
+        let health = self.present_health();
+        if !health.degrading.is_empty()
+            || self.has_backlog()
+            || self.cut_off_from_leaders(&health, quorum).blocks_service
         {
-            progress.served = self.now;
+            self.progress.iter_mut().for_each(|progress| progress.served = self.now);
         }
     }
 
@@ -107,7 +111,7 @@ impl Core<'_> {
         };
         let Some(client) = (0..self.clients.len()).map(ClientId::at).find(asked) else { return };
         // Members may have changed since the last fault.
-        let health = self.expected_health();
+        let health = self.present_health();
         if self.membership_views().without_quorum(&(quorum & &self.fit(&health))).is_some() {
             return;
         }
