@@ -5,10 +5,8 @@ mod common;
 
 use std::fs;
 use std::io::Write;
-use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
 use std::process::{Child, Stdio};
-use std::time::Duration;
 
 use common::{Output, ROOT, command, file, folder, shaketable};
 use flate2::Compression;
@@ -416,13 +414,15 @@ fn a_run_and_its_history_have_the_same_verdict() {
 }
 
 #[test]
+#[cfg(unix)]
 fn an_interrupt_keeps_what_was_found() {
+    use std::os::unix::process::ExitStatusExt;
     let good = format!("{HISTORIES}/cas-ok.edn");
     let mut command = command(&["check", &good, "-"]);
     let mut child =
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the program runs");
     let pipe = child.stdin.take(); // It stays open.
-    std::thread::sleep(Duration::from_millis(1_000));
+    std::thread::sleep(std::time::Duration::from_millis(1_000));
     let kill = std::process::Command::new("kill").args(["-INT", &child.id().to_string()]).status().expect("kill runs");
     assert!(kill.success());
     let output = child.wait_with_output().expect("it ends");

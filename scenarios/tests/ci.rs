@@ -3,8 +3,10 @@
 
 mod common;
 
+#[cfg(unix)]
 use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
+#[cfg(unix)]
 use std::process::Stdio;
 
 use common::{ROOT, command, file, folder, shaketable};
@@ -138,6 +140,7 @@ fn what_had_no_turn_is_said_and_is_not_green() {
 }
 
 #[test]
+#[cfg(unix)]
 fn an_interrupt_keeps_what_is_known() {
     let (folder, dir) = project("stopped");
     file(&folder, "long.toml", &RIGHT.replace("0..6", "0..1000000"));
@@ -155,6 +158,7 @@ fn an_interrupt_keeps_what_is_known() {
 }
 
 #[test]
+#[cfg(target_os = "linux")] // It needs `/dev/full`.
 fn what_came_of_it_is_in_the_files_even_if_it_cannot_be_printed() {
     let (folder, dir) = project("full");
     let junit = folder.join("junit.xml");

@@ -3,7 +3,9 @@
 
 mod common;
 
+#[cfg(unix)]
 use std::os::unix::process::ExitStatusExt;
+#[cfg(unix)]
 use std::process::Stdio;
 
 use common::{command, file, folder, shaketable};
@@ -134,6 +136,7 @@ fn a_trace_is_json_lines_with_a_head_and_a_foot() {
 }
 
 #[test]
+#[cfg(unix)]
 fn an_interrupt_keeps_what_is_done() {
     let mut command = command(&["run", "scenarios/raft/crashes.toml", "--seeds", "0..1000000", "--jobs", "2"]);
     let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the program runs");

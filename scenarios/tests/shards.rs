@@ -4,7 +4,10 @@
 mod common;
 
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+#[cfg(unix)]
+use std::process::Command;
+use std::process::Stdio;
+#[cfg(unix)]
 use std::time::Duration;
 
 use common::{Output, command, file, folder, shaketable};
@@ -207,6 +210,7 @@ fn a_shard_that_is_killed_leaves_the_file_of_before_or_its_own_and_never_half_of
 }
 
 #[test]
+#[cfg(unix)]
 fn an_interrupted_shard_leaves_no_file() {
     let out = folder("interrupted");
     let args = ["run", "scenarios/raft/crashes.toml", "--seeds", "0..1000000", "--shard", "1/2", "--out", text(&out)];
