@@ -24,10 +24,19 @@ pub(crate) fn write_atomic(path: &Path, text: &str) -> io::Result<()> {
 /// - Its name is the stem with `.toml`. If another file has that name, the next free number is
 ///   added.
 /// - No file is overwritten. A file with the same text is used instead of a new one.
+/// - On a file system without hard links, such as exFAT, the file is empty for a moment before it
+///   has all of its text. It stays empty if the process is killed in that moment.
 ///
 /// # Errors
 /// If the file cannot be written.
 pub(crate) fn write_anew(folder: &Path, stem: &str, text: &str) -> io::Result<(PathBuf, bool)> {
+    write_anew_by(folder, stem, text, &|from, to| fs::hard_link(from, to))
+}
+
+/// Creates a hard link. Tests replace it to simulate a file system that has none.
+type Link<'a> = &'a dyn Fn(&Path, &Path) -> io::Result<()>;
+
+fn write_anew_by(folder: &Path, stem: &str, text: &str, link: Link<'_>) -> io::Result<(PathBuf, bool)> {
     let named = |number: u64| match number {
         1 => folder.join(format!("{stem}.toml")),
         _ => folder.join(format!("{stem}-{number}.toml")),
@@ -36,8 +45,7 @@ pub(crate) fn write_anew(folder: &Path, stem: &str, text: &str) -> io::Result<(P
     let mut number = 1;
     loop {
         let path = named(number);
-        // A hard link appears with all of its contents, and never replaces another file.
-        match fs::hard_link(&temp.0, &path) {
+        match temp.publish(&path, link) {
             Ok(()) => {
                 sync_folder(folder);
                 return Ok((path, true));
@@ -89,6 +97,19 @@ impl TempFile {
         file.sync_all()?;
         Ok(temp)
     }
+
+    /// Gives the file its final name. Fails with `AlreadyExists` if that name is taken.
+    fn publish(&self, path: &Path, link: Link<'_>) -> io::Result<()> {
+        // A hard link appears with all of its contents, and never replaces another file.
+        match link(&self.0, path) {
+            // Systems report missing hard links by different errors, so any other one falls back.
+            Err(error) if error.kind() != ErrorKind::AlreadyExists => {}
+            linked => return linked,
+        }
+        // Only one process can create the empty file, so the rename replaces no other's file.
+        drop(File::create_new(path)?);
+        fs::rename(&self.0, path).inspect_err(|_| drop(fs::remove_file(path)))
+    }
 }
 
 impl Drop for TempFile {
@@ -134,11 +155,59 @@ mod tests {
         assert_eq!(fs::read_to_string(&occupied).unwrap(), "x");
     }
 
+    /// Fails as Linux does on exFAT.
+    fn no_links(_: &Path, _: &Path) -> io::Result<()> {
+        Err(ErrorKind::PermissionDenied.into())
+    }
+
     #[test]
     fn a_new_file_takes_the_next_free_name_unless_one_says_the_same() {
         let folder = Folder::new("anew");
+        takes_the_next_free_name(&folder, &|text| write_anew(&folder.0, "case", text));
+    }
+
+    #[test]
+    fn a_new_file_needs_no_hard_links() {
+        let folder = Folder::new("anew-no-links");
+        takes_the_next_free_name(&folder, &|text| write_anew_by(&folder.0, "case", text, &no_links));
+    }
+
+    #[test]
+    fn concurrent_writers_without_hard_links_lose_no_file() {
+        let folder = Folder::new("anew-concurrent");
+        let write = |writer| {
+            let texts = (0..10).map(|number| format!("{writer}.{number}"));
+            texts.map(|text| (write_anew_by(&folder.0, "case", &text, &no_links).unwrap().0, text)).collect::<Vec<_>>()
+        };
+        let written = std::thread::scope(|scope| {
+            [0, 1, 2, 3].map(|writer| scope.spawn(move || write(writer))).map(|thread| thread.join().unwrap())
+        });
+        for (path, text) in written.concat() {
+            assert_eq!(fs::read_to_string(path).unwrap(), text);
+        }
+        assert_eq!(fs::read_dir(&folder.0).unwrap().count(), 40);
+    }
+
+    #[test]
+    fn a_name_that_another_process_has_reserved_is_left_alone() {
+        let folder = Folder::new("anew-reserved");
+        let reserved = folder.write("case.toml", "");
+        let (path, _) = write_anew_by(&folder.0, "case", "one", &no_links).unwrap();
+        assert_eq!(path, folder.0.join("case-2.toml"));
+        assert_eq!(fs::read_to_string(reserved).unwrap(), "");
+    }
+
+    #[test]
+    fn a_failed_rename_leaves_no_empty_file() {
+        let folder = Folder::new("anew-failed");
+        let loses_the_source = |from: &Path, to: &Path| fs::remove_file(from).and_then(|()| no_links(from, to));
+        assert!(write_anew_by(&folder.0, "case", "one", &loses_the_source).is_err());
+        assert_eq!(fs::read_dir(&folder.0).unwrap().count(), 0);
+    }
+
+    fn takes_the_next_free_name(folder: &Folder, write: &dyn Fn(&str) -> io::Result<(PathBuf, bool)>) {
         let write = |text| {
-            let (path, new) = write_anew(&folder.0, "case", text).expect("a file");
+            let (path, new) = write(text).expect("a file");
             (path.file_name().unwrap().to_string_lossy().into_owned(), new)
         };
         let named = |name: &str, new| (name.to_owned(), new);
