@@ -29,7 +29,7 @@ bugs! {
         caught_by: "invariant/abandoned-returns";
     "returned-goes-last": Planted::Rules(&ReturnedGoesLast),
         doc: "a message that comes back goes behind those that were published later",
-        source: "rabbitmq-server #10499, as reported",
+        source: "rabbitmq-server #10499; by design in RabbitMQ 3.13 without a delivery limit",
         caught_by: "invariant/first-deliveries-in-order";
     "settles-on-delivery": Planted::Rules(&SettlesOnDelivery),
         doc: "a consumer settles what it gets, and then works on it",

@@ -1,7 +1,8 @@
 //! Message queues on Raft, with acknowledgements: each message is delivered at least once.
 //!
 //! Source: RabbitMQ's guides "Quorum Queues" and "Consumer Acknowledgements and Publisher
-//! Confirms".
+//! Confirms". Unlike RabbitMQ, these queues deduplicate repeated publications. And unlike RabbitMQ
+//! 3.13 without a delivery limit, they never requeue a message at the back.
 //!
 //! The first nodes are servers, one group for all queues. The others are agents: applications,
 //! which clients ask.
