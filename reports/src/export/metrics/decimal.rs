@@ -10,6 +10,9 @@ const BILLION: i128 = 1_000_000_000;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
 pub(super) struct Decimal(pub(super) i128);
 
+/// How the label `le` spells the bound of a bucket.
+pub(super) type Spelling = fn(&Decimal) -> String;
+
 impl Decimal {
     pub(super) const ONE: Decimal = Decimal(BILLION);
 
@@ -19,6 +22,12 @@ impl Decimal {
 
     pub(super) fn seconds(span: Span) -> Decimal {
         Decimal(span.as_nanos().into())
+    }
+
+    /// Writes a bucket bound as a canonical number of OpenMetrics: `1.0`, `0.25`. Those below
+    /// 0.0001 or from a million on would need an exponent, but no histogram has such a bound.
+    pub(super) fn canonical(&self) -> String {
+        if self.0 % BILLION == 0 { format!("{self}.0") } else { self.to_string() }
     }
 
     /// Reads a plain number or a truth value: `7`, `-0.25`, `true`.

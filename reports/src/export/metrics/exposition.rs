@@ -32,9 +32,10 @@ impl Metrics<'_> {
     fn exposition(&self, times: &[Instant], begin: Option<u32>) -> String {
         let stamp = |at: &Instant| Some(format!(" {}", Decimal(Decimal::whole(begin?).0 + i128::from(at.as_nanos()))));
         let stamps: Vec<String> = times.iter().map(|at| stamp(at).unwrap_or_default()).collect();
+        let spell = if begin.is_some() { Decimal::canonical } else { Decimal::to_string };
         let mut text = String::new();
         for family in &self.families {
-            let all = self.scrape(family, times);
+            let all = self.scrape(family, times, spell);
             if !all.is_empty() {
                 text += &head(&family.metric, begin.is_some());
             }

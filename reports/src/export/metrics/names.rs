@@ -5,7 +5,7 @@ use shaketable_sim::sorted::Map;
 use shaketable_sim::time::Span;
 
 use super::catalogue::{self as metric, Kind, Metric};
-use super::decimal::Decimal;
+use super::decimal::{Decimal, Spelling};
 use crate::recording::About;
 
 /// Names that metrics have besides their own, and labels of all series. By default there are no
@@ -135,11 +135,11 @@ impl Names {
 
 impl Family {
     /// The endings of the names of a series' samples, each with its label `le` if it is a bucket.
-    pub(super) fn samples(&self) -> Vec<(&'static str, Option<String>)> {
+    pub(super) fn samples(&self, spell: Spelling) -> Vec<(&'static str, Option<String>)> {
         if self.metric.kind != Kind::Histogram {
             return vec![("", None)];
         }
-        let bounds = self.bounds.iter().map(Decimal::to_string).chain(["+Inf".to_owned()]);
+        let bounds = self.bounds.iter().map(spell).chain(["+Inf".to_owned()]);
         bounds.map(|bound| ("_bucket", Some(bound))).chain([("_count", None), ("_sum", None)]).collect()
     }
 }

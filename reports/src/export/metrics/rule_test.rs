@@ -144,7 +144,7 @@ impl Metrics<'_> {
             }
         }
         text += "    input_series:\n";
-        for scraped in self.families.iter().flat_map(|family| self.scrape(family, &times)) {
+        for scraped in self.families.iter().flat_map(|family| self.scrape(family, &times, Decimal::to_string)) {
             for (column, name) in scraped.names.iter().enumerate() {
                 let column: Vec<_> = scraped.rows.iter().map(|row| Some(row.as_ref()?[column])).collect();
                 text += &format!("      - series: {}\n        values: '{}'\n", yaml(name), values(&column));

@@ -4,7 +4,7 @@ use shaketable_sim::time::Instant;
 
 use super::Metrics;
 use super::catalogue::{Kind, RESTARTS, UP};
-use super::decimal::Decimal;
+use super::decimal::{Decimal, Spelling};
 use super::measure::{Key, Points, value_at};
 use super::names::Family;
 use crate::recording::LaneAt;
@@ -20,11 +20,11 @@ pub(super) struct Scraped {
 
 impl Metrics<'_> {
     /// Scrapes a metric at these times, which must be in order.
-    pub(super) fn scrape(&self, family: &Family, times: &[Instant]) -> Vec<Scraped> {
+    pub(super) fn scrape(&self, family: &Family, times: &[Instant], spell: Spelling) -> Vec<Scraped> {
         let all = self.measured.series(&family.source);
         let all = all.filter(|(key, _)| family.metric.name == family.source || !self.is_application(key.0));
         let all = all.map(|(key, points)| Scraped {
-            names: self.names(family, key),
+            names: self.names(family, key, spell),
             rows: self.rows(family, key.0, points, times),
         });
         all.filter(|scraped| scraped.rows.iter().any(Option::is_some)).collect()
@@ -38,7 +38,7 @@ impl Metrics<'_> {
         node.is_some_and(|node| self.applications.contains(&node))
     }
 
-    fn names(&self, family: &Family, (node, own): &Key) -> Vec<String> {
+    fn names(&self, family: &Family, (node, own): &Key, spell: Spelling) -> Vec<String> {
         let job = self.is_application(*node).then(|| "application".to_owned());
         let name = |(ending, bound): (&str, Option<String>)| {
             let labels = (self
@@ -51,7 +51,7 @@ impl Metrics<'_> {
             let labels: Vec<String> = labels.map(|(label, value)| format!("{label}={}", quoted(value))).collect();
             format!("{}{ending}{{{}}}", family.metric.name, labels.join(","))
         };
-        family.samples().into_iter().map(name).collect()
+        family.samples(spell).into_iter().map(name).collect()
     }
 
     fn rows(
@@ -65,7 +65,7 @@ impl Metrics<'_> {
         let restarts =
             node.filter(|_| kind != Kind::Lifetime).map_or(&[][..], |node| self.measured.of_node(RESTARTS, node));
         let (mut restarts, mut rest) = (restarts.iter().peekable(), points.iter().peekable());
-        let mut sums = vec![Decimal(0); family.samples().len()];
+        let mut sums = vec![Decimal(0); family.samples(Decimal::to_string).len()];
         let row = |at: &Instant| {
             if family.source != UP && node.is_some_and(|node| !self.is_up(node, *at)) {
                 return None;

@@ -116,10 +116,25 @@ fn a_whole_run_has_what_single_scrapes_have() {
     let metrics = Metrics::of(&recording, &Names::default()).unwrap();
     let whole = metrics.openmetrics(Span::secs(3), 1_000).unwrap();
     assert!(whole.contains("# TYPE shaketable_restarts counter\n") && whole.ends_with("\n# EOF\n"));
+    // The formats differ only in how they spell the bounds of buckets.
+    let whole = whole.replace(".0\"}", "\"}");
     for at in (0..=60).step_by(3) {
         let (single, stamp) = (metrics.prometheus(second(at)).unwrap(), format!(" {}", 1_000 + at));
         let then = whole.lines().filter_map(|line| line.strip_suffix(&stamp));
         assert!(then.eq(single.lines().filter(|line| !line.starts_with('#'))), "at {at}");
+    }
+}
+
+#[test]
+fn openmetrics_has_canonical_bucket_bounds() {
+    let recording = outage();
+    let whole = Metrics::of(&recording, &Names::etcd()).unwrap().openmetrics(Span::secs(30), 0).unwrap();
+    let bounds: Vec<&str> = whole.split("le=\"").skip(1).filter_map(|rest| rest.split('"').next()).collect();
+    assert!(["0.0001", "0.5", "1.0", "1.024", "10.0", "+Inf"].iter().all(|bound| bounds.contains(bound)));
+    for bound in bounds.into_iter().filter(|bound| *bound != "+Inf") {
+        // In this range, the canonical form has a decimal point and no exponent.
+        let plain = Decimal::seconds(Span::micros(100))..Decimal::whole(1_000_000);
+        assert!(bound.contains('.') && plain.contains(&Decimal::parse(bound).unwrap()), "{bound}");
     }
 }
 
