@@ -12,7 +12,8 @@ use crate::tasks::Tasks;
 pub const AGREEMENT: &str = "agreement";
 /// An entry is applied only once it is on the disks of a majority.
 pub const QUORUM: &str = "quorum";
-/// What is applied stays: entries are applied in order, and none of them is removed from a log.
+/// Entries are applied in order, and a node removes an applied entry from its log only while a
+/// majority still has it, in logs or snapshots.
 pub const NO_RETREAT: &str = "no-retreat";
 
 /// What a node shows: its observation, and what has happened to its log since it started.
@@ -57,6 +58,8 @@ struct Seen {
     changes: usize,
     /// By index, from 1: the terms of the entries on its disk, or 0.
     durable: Vec<u64>,
+    /// The last index of the snapshot that it restored most recently, or found at its start.
+    snapshot: u64,
     applied: u64,
     /// Whether its disk has lost something without a sign.
     lies: bool,
@@ -95,22 +98,18 @@ impl LogInvariants {
                 *at(&mut seen.durable, index) = term;
                 Ok(())
             }
-            Change::Restored(index) => match std::mem::replace(&mut seen.applied, index) {
-                last if index < last => {
+            Change::Restored(index) => {
+                seen.snapshot = index;
+                let last = std::mem::replace(&mut seen.applied, index);
+                if index < last {
                     let story = format!("{id} goes back from entry {last} to a snapshot that ends with entry {index}");
-                    Err(self.violation(NO_RETREAT, index, story))
+                    return Err(self.violation(NO_RETREAT, index, story));
                 }
-                _ => Ok(()),
-            },
+                Ok(())
+            }
             Change::Removed(from) => {
                 let removed = seen.durable.split_off((from as usize - 1).min(seen.durable.len()));
-                let applied = (from..).zip(removed).find_map(|(index, term)| {
-                    let first = self.applied.get(index as usize - 1).copied().flatten();
-                    first.filter(|first| first.term == term).map(|first| (index, first))
-                });
-                let Some((index, First { term, by, .. })) = applied else { return Ok(()) };
-                let story = format!("{id} removes entry {index} of term {term}, which {} applied", by.node);
-                Err(self.violation(NO_RETREAT, index, story).against(by, "applied it"))
+                (from..).zip(removed).try_for_each(|(index, term)| self.check_removed(id, index, term))
             }
             Change::Applied(index, term, command) => {
                 let last = std::mem::replace(&mut seen.applied, index);
@@ -127,6 +126,23 @@ impl LogInvariants {
     fn violation(&mut self, property: &'static str, index: u64, story: String) -> Box<InvariantViolation> {
         self.wrong = index;
         InvariantViolation::new(property, story)
+    }
+
+    /// A node may remove an applied entry while a majority keeps it, because every later quorum
+    /// then includes a node that has it.
+    fn check_removed(&mut self, id: NodeId, index: u64, term: u64) -> Result<(), Box<InvariantViolation>> {
+        let first = self.applied.get(index as usize - 1).copied().flatten();
+        let Some(First { by, .. }) = first.filter(|first| first.term == term) else { return Ok(()) };
+        let has = |seen: &&Seen| index <= seen.snapshot || seen.durable.get(index as usize - 1) == Some(&term);
+        let (left, of) = (self.nodes.iter().filter(has).count(), self.nodes.len());
+        if left > of / 2 {
+            return Ok(());
+        }
+        let story = format!(
+            "{id} removes entry {index} of term {term}, which {} applied: it remains on {left} of {of} nodes",
+            by.node
+        );
+        Err(self.violation(NO_RETREAT, index, story).against(by, "applied it"))
     }
 
     fn check_applied(&mut self, id: NodeId, index: u64, new: First) -> Result<(), Box<InvariantViolation>> {
@@ -161,7 +177,7 @@ impl<C: Consensus> Invariants<Tasks<ReplicatedLog<C>>> for LogInvariants {
         Property { name: QUORUM, doc: "an entry is applied only once it is on the disks of a majority" },
         Property {
             name: NO_RETREAT,
-            doc: "a node applies entries in order, and no entry that was applied is removed from a log",
+            doc: "a node applies entries in order, and removes an applied entry only while a majority has it",
         },
     ];
 
@@ -202,5 +218,71 @@ impl<C: Consensus> Invariants<Tasks<ReplicatedLog<C>>> for LogInvariants {
         let (node, lost) = self.lost.iter().find(|(_, lost)| lost.contains(&self.wrong))?;
         let (from, to) = (lost.start(), lost.end());
         Some(format!("the disk of {node} has lost entries {from} to {to}, which a sync had reported as durable"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns a cluster in which n1 has applied entries 1 and 2 of term 1. `logs` says how many of
+    /// them each node has on its disk.
+    fn cluster(logs: &[u64]) -> LogInvariants {
+        let nodes = vec![Seen::default(); logs.len()];
+        let mut all = LogInvariants { nodes, applied: Vec::new(), lost: Vec::new(), wrong: 0, now: Now::default() };
+        for (node, &last) in NodeId::all(logs.len()).zip(logs) {
+            (1..=last).for_each(|index| all.check(node, Change::Durable(index, 1)).unwrap());
+        }
+        (1..=2).for_each(|index| all.check(NodeId::at(0), Change::Applied(index, 1, index)).unwrap());
+        all
+    }
+
+    /// Removes the entries from an index on. Returns the text of the violation, if there is one.
+    fn remove(all: &mut LogInvariants, node: usize, from: u64) -> Option<String> {
+        let violation = all.check(NodeId::at(node), Change::Removed(from)).err()?;
+        assert_eq!(violation.property, NO_RETREAT);
+        Some(violation.story)
+    }
+
+    #[test]
+    fn an_applied_entry_may_be_removed_only_while_a_majority_has_it() {
+        let mut all = cluster(&[2, 2, 2]);
+        assert_eq!(remove(&mut all, 2, 1), None);
+        assert_eq!(
+            remove(&mut all, 1, 1).as_deref(),
+            Some("n2 removes entry 1 of term 1, which n1 applied: it remains on 1 of 3 nodes")
+        );
+        assert!(remove(&mut cluster(&[2, 2, 2, 0]), 2, 1).is_some(), "half of the nodes are no majority");
+    }
+
+    #[test]
+    fn every_removed_entry_needs_a_majority() {
+        let story = remove(&mut cluster(&[2, 2, 1]), 1, 1).unwrap();
+        assert!(story.starts_with("n2 removes entry 2 "), "{story}");
+    }
+
+    #[test]
+    fn an_entry_of_another_term_is_no_replica_and_may_be_removed() {
+        let mut all = cluster(&[2, 2, 1]);
+        all.check(NodeId::at(2), Change::Durable(2, 7)).unwrap();
+        assert!(remove(&mut all.clone(), 1, 2).is_some());
+        assert_eq!(remove(&mut all, 2, 2), None);
+    }
+
+    #[test]
+    fn a_snapshot_is_a_replica_of_its_entries_unless_a_crash_has_lost_it() {
+        for (changes, allowed) in [
+            (&[Change::Restored(2)][..], true),
+            (&[Change::Restored(1)], false),
+            (&[Change::Restored(2), Change::Started(0), Change::Restored(2)], true),
+            (&[Change::Restored(2), Change::Started(0), Change::Restored(0)], false),
+        ] {
+            let mut all = cluster(&[2, 2, 0]);
+            for &change in changes {
+                all.check(NodeId::at(2), change).unwrap();
+                all.nodes[2].applied = 0; // As after a crash.
+            }
+            assert_eq!(remove(&mut all, 1, 1).is_none(), allowed, "{changes:?}");
+        }
     }
 }

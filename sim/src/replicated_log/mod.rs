@@ -9,7 +9,7 @@
 //! |---|---|
 //! | `agreement` | all nodes apply the same commands |
 //! | `quorum` | what a node applies is on the disks of a majority |
-//! | `no-retreat` | a node applies entries in order, and no applied entry is removed from a log |
+//! | `no-retreat` | entries are applied in order, and removed only while a majority has them |
 
 mod invariants;
 mod messages;

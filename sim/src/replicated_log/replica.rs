@@ -78,6 +78,9 @@ impl<C: Consensus> Replica<C> {
             && let Some((term, snapshot)) = rest.split_first_chunk()
         {
             replica.replace_service(u64::from_be_bytes(*index), u64::from_be_bytes(*term), snapshot);
+        } else {
+            // The invariants must not count on a snapshot that a crash has lost.
+            replica.io.update(|progress| progress.changes.push(Change::Restored(0)));
         }
         replica
     }
