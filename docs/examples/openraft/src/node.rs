@@ -22,8 +22,8 @@ use shaketable::node::{Observation, Role};
 use shaketable::replicated_log::{Answer, Consensus, ReadId, Replica};
 use shaketable::spec::kv::Kv;
 
-use crate::Committed;
 use crate::runtime::Runtime;
+use crate::{Committed, Usage};
 
 openraft::declare_raft_types!(
     pub(crate) Types: D = String, R = (), Node = EmptyNode, SnapshotData = Vec<u8>, AsyncRuntime = Runtime
@@ -52,9 +52,23 @@ fn read<T: DeserializeOwned>(bytes: &[u8]) -> T {
     serde_json::from_slice(bytes).expect("what `bytes` has returned")
 }
 
+/// By default, a term of `openraft` can have several leaders, ordered by node id. The host has one
+/// number for both: term 3 of node 2 is 3002.
+const LEADERS: u64 = 1_000;
+
+/// Returns the host's term of an entry.
+fn term(id: &LogId<u64>) -> u64 {
+    #[cfg(feature = "single-term-leader")]
+    let node = 0;
+    #[cfg(not(feature = "single-term-leader"))]
+    let node = id.leader_id.node_id;
+    id.leader_id.term * LEADERS + node
+}
+
 /// The host counts entries from 1, `openraft` from 0.
 fn id(log: &Replica<RaftNode>, index: u64) -> Option<LogId<u64>> {
-    Some(LogId::new(CommittedLeaderId::new(log.term(index)?, 0), index.checked_sub(1)?))
+    let term = log.term(index)?;
+    Some(LogId::new(CommittedLeaderId::new(term / LEADERS, term % LEADERS), index.checked_sub(1)?))
 }
 
 /// The disk, the state machine and the network of a node.
@@ -125,7 +139,7 @@ impl RaftLogStorage<Types> for Host {
         callback: LogFlushed<Types>,
     ) -> Stored<()> {
         for entry in entries {
-            self.log.append(entry.log_id.index + 1, entry.log_id.leader_id.term, bytes(&entry));
+            self.log.append(entry.log_id.index + 1, term(&entry.log_id), bytes(&entry));
         }
         let log = self.log.clone();
         self.log.io().spawn(async move {
@@ -141,7 +155,7 @@ impl RaftLogStorage<Types> for Host {
     }
 
     async fn purge(&mut self, upto: LogId<u64>) -> Stored<()> {
-        self.log.discard(upto.index + 1, upto.leader_id.term);
+        self.log.discard(upto.index + 1, term(&upto));
         Ok(())
     }
 }
@@ -173,7 +187,7 @@ impl RaftStateMachine<Types> for Host {
 
     async fn install_snapshot(&mut self, meta: &SnapshotMeta<u64, EmptyNode>, snapshot: Box<Vec<u8>>) -> Stored<()> {
         let last = meta.last_log_id.expect("a snapshot of something");
-        self.log.restore(last.index + 1, last.leader_id.term, &snapshot);
+        self.log.restore(last.index + 1, term(&last), &snapshot);
         self.log.sync().await;
         Ok(())
     }
@@ -242,23 +256,31 @@ impl RaftNetwork<Types> for Peer {
     }
 }
 
+impl RaftNode {
+    /// Spawns a task that calls `openraft`, which needs its runtime if a call gets no reply.
+    fn spawn(&self, task: impl Future<Output = ()> + 'static) {
+        self.log.io().spawn(shaketable::current::enter(self.log.io(), task));
+    }
+}
+
 impl Consensus for RaftNode {
-    type Config = Committed;
+    type Config = Usage;
     type Service = Kv;
 
-    async fn start(committed: Committed, log: Replica<Self>) -> Self {
+    async fn start(usage: Usage, log: Replica<Self>) -> Self {
+        // Frequent snapshots and a short log make short runs install snapshots.
         let config = Config {
-            election_timeout_min: 150,
-            election_timeout_max: 300,
-            heartbeat_interval: 50,
             snapshot_policy: SnapshotPolicy::LogsSinceLast(20),
             max_in_snapshot_log_to_keep: 0,
             ..Config::default()
         };
-        let (me, host) = (log.io().me().index() as u64, Host { log: log.clone(), committed });
+        let (me, host) = (log.io().me().index() as u64, Host { log: log.clone(), committed: usage.committed });
         let raft = Raft::new(me, Arc::new(config), host.clone(), host.clone(), host);
         let raft = shaketable::current::enter(log.io(), raft).await.expect("a valid configuration");
-        let _ = raft.initialize((0..log.io().nodes() as u64).collect::<BTreeSet<_>>()).await; // After a restart it is.
+        if me == 0 || usage.initialize_all {
+            // This fails after a restart, which is harmless.
+            let _ = raft.initialize((0..log.io().nodes() as u64).collect::<BTreeSet<_>>()).await;
+        }
         let (shown, mut metrics) = (log.clone(), raft.server_metrics());
         log.io().spawn(async move {
             while metrics.changed().await.is_ok() {
@@ -278,7 +300,7 @@ impl Consensus for RaftNode {
 
     fn receive(&mut self, _: NodeId, message: Vec<u8>, answer: Option<Answer<Self>>) {
         let (raft, answer) = (self.raft.clone(), answer.expect("every message is a call"));
-        self.log.io().spawn(async move {
+        self.spawn(async move {
             let result = match read(&message) {
                 Call::AppendEntries(rpc) => raft.append_entries(rpc).await.ok().map(|result| bytes(&result)),
                 Call::Vote(rpc) => raft.vote(rpc).await.ok().map(|result| bytes(&result)),
@@ -299,13 +321,13 @@ impl Consensus for RaftNode {
             return Err(leader);
         }
         let (raft, command) = (self.raft.clone(), String::from_utf8(command).expect("the host writes text"));
-        self.log.io().spawn(async move { drop(raft.client_write(command).await) });
+        self.spawn(async move { drop(raft.client_write(command).await) });
         Ok(())
     }
 
     fn read(&mut self, read: ReadId) -> Result<(), Option<NodeId>> {
         let (raft, log) = (self.raft.clone(), self.log.clone());
-        self.log.io().spawn(async move {
+        self.spawn(async move {
             match raft.get_read_log_id().await {
                 Ok((index, _)) => log.answer_read(read, index.map_or(0, |id| id.index + 1)),
                 Err(_) => log.reject_read(read, raft.current_leader().await.map(|leader| NodeId::at(leader as usize))),
