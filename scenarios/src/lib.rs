@@ -41,7 +41,7 @@ pub use shipped::shipped;
 #[doc(hidden)]
 #[allow(deprecated)]
 pub use shaketable_sim::check::invariant::Breach;
-pub use shaketable_sim::check::invariant::{InvariantViolation, Invariants, NoInvariants, Property};
+pub use shaketable_sim::check::invariant::{Excess, InvariantViolation, Invariants, NoInvariants, Property, Selection};
 pub use shaketable_sim::id::{ClientId, Key, NodeId, OpId, RequestId};
 pub use shaketable_sim::node::{
     Command, Ctx, Message, Milestone, NoMessage, Node, Observation, Op, Recovered, Ret, Role, Stored,

@@ -7,7 +7,6 @@ mod common;
 
 use common::{ROOT, file, folder, shaketable};
 use serde_json::Value;
-use shaketable_protocols::CATALOGUE;
 
 /// Scenarios that violate this invariant only after, or together with, another one.
 const SECOND_VIOLATIONS: &[(&str, &str)] = &[
@@ -121,13 +120,14 @@ fn a_bug_is_caught_by_its_invariant_alone_and_the_correct_protocol_passes() {
 /// the first and the last of them cover nearly as much as all would.
 #[test]
 fn nothing_panics_after_the_violation_of_a_disabled_invariant() {
-    let bugs = invariant_bugs();
+    let (bugs, protocols) = (invariant_bugs(), shaketable_protocols::all());
     let mut cases = Vec::new();
     for (name, own) in &bugs {
         let text = directed(name);
-        let protocol = CATALOGUE.iter().find(|known| between(&text, "protocol = \"", '/') == Some(known.name));
-        let properties = protocol.expect("a built-in protocol").properties;
-        let mut others = properties.iter().map(|property| property.name).filter(|other| other != own);
+        let protocol = protocols.iter().find(|known| between(&text, "protocol = \"", '/') == Some(known.name));
+        let protocol = protocol.expect("a built-in protocol");
+        let runs = |other: &&str| other != own && (text.contains("\n[heal]") || !protocol.after_heal.contains(other));
+        let mut others = protocol.properties.iter().map(|property| property.name).filter(runs);
         cases.extend([others.next(), others.next_back()].into_iter().flatten().map(|other| (name.as_str(), other)));
     }
     for result in run("selection-others", &cases, false) {

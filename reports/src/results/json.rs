@@ -67,7 +67,7 @@ impl Checklist {
 /// The object of one scenario.
 pub(crate) fn scenario(tested: &Tested, checklist: &Checklist) -> Value {
     let Seeds { first, asked, ran } = tested.seeds;
-    value!({
+    let mut json = value!({
         "name": tested.name,
         "protocol": tested.protocol,
         "outcome": tested.outcome.name(),
@@ -82,8 +82,11 @@ pub(crate) fn scenario(tested: &Tested, checklist: &Checklist) -> Value {
         "assumption-exceeded": tested.exceeded.as_ref().map(notice),
         "nondeterministic": tested.wavering.as_ref().map(wavering),
         "never-struck": tested.coverage.never_struck,
-        "checks": checklist.results_json(tested),
-    })
+    });
+    if !checklist.of(tested).is_empty() {
+        json["checks"] = checklist.results_json(tested);
+    }
+    json
 }
 
 /// The counters of a coverage, by name.

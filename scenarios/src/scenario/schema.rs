@@ -293,6 +293,9 @@ mod tests {
         assert!(!files.is_empty(), "no scenario files are found");
         for path in files {
             let text = std::fs::read_to_string(&path).expect("a readable file");
+            if text.starts_with("# exit 2") {
+                continue; // It tests an error message.
+            }
             load(&path, &text, &Tables::shipped()).map(drop).unwrap_or_else(|wrong| panic!("{wrong}"));
             let wrong: Vec<String> = validator
                 .iter_errors(&as_json(&text).expect("TOML"))

@@ -7,7 +7,7 @@ use std::ops::{Bound, RangeBounds};
 use std::str::FromStr;
 use std::sync::Arc;
 
-use crate::check::invariant::{Invariants, Property};
+use crate::check::invariant::{Excess, Invariants, Property};
 use crate::faults::target;
 use crate::id::{NodeId, OpId};
 use crate::node::Node;
@@ -144,6 +144,14 @@ impl<N: Node<Service: Service>> Protocol<N> {
     #[must_use]
     pub fn fault_model_by(self, doc: &'static str, model: fn(&Args, &Plan) -> FaultModel) -> Self {
         self.update(|about| about.fault_model(doc, model)).share_fault_model()
+    }
+
+    /// Sets the faults beyond the fault model under which the protocol must stay safe all the same,
+    /// such as silent data loss that it is built to detect. They excuse no safety violation.
+    #[must_use]
+    pub fn tolerates(mut self, tolerates: fn(Excess) -> bool) -> Self {
+        self.recipe.hooks.tolerates = tolerates;
+        self
     }
 
     fn share_fault_model(mut self) -> Self {

@@ -3,7 +3,7 @@
 
 use std::any::Any;
 
-use crate::check::invariant::{InvariantViolation, Property};
+use crate::check::invariant::{Excess, InvariantViolation, Property};
 use crate::id::NodeId;
 use crate::plan::Plan;
 use crate::world::CheckResult;
@@ -21,13 +21,20 @@ pub(crate) struct Hooks {
     pub(super) cluster_invariants: Vec<(Property, Box<ClusterInvariant>)>,
     pub(super) targets: Vec<(&'static str, Box<TargetFilter>)>,
     pub(super) upgrades: Vec<Box<EditConfig>>,
+    pub(crate) tolerates: fn(Excess) -> bool,
 }
 
 pub(crate) static NO_HOOKS: Hooks = Hooks::new();
 
 impl Hooks {
     pub(super) const fn new() -> Hooks {
-        Hooks { node_invariants: Vec::new(), cluster_invariants: Vec::new(), targets: Vec::new(), upgrades: Vec::new() }
+        Hooks {
+            node_invariants: Vec::new(),
+            cluster_invariants: Vec::new(),
+            targets: Vec::new(),
+            upgrades: Vec::new(),
+            tolerates: |_| false,
+        }
     }
 
     pub(super) fn properties(&self) -> impl Iterator<Item = &Property> {

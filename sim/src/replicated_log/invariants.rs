@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use super::{Consensus, ReplicatedLog};
-use crate::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property};
+use crate::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property, Selection};
 use crate::id::NodeId;
 use crate::node::Observation;
 use crate::tasks::Tasks;
@@ -48,6 +48,7 @@ pub struct LogInvariants {
     lost: Vec<(NodeId, RangeInclusive<u64>)>,
     /// The index of the last violation.
     wrong: u64,
+    selection: Selection,
     now: Now,
 }
 
@@ -116,7 +117,8 @@ impl LogInvariants {
                 let checked = self.check_applied(id, index, First { term, command, by: NodeEvent::of(id, self.now) });
                 if index != last + 1 {
                     let story = format!("{id} applies entry {index} after entry {last}");
-                    return Err(self.violation(NO_RETREAT, index, story));
+                    let violation = self.violation(NO_RETREAT, index, story);
+                    self.selection.report(violation)?;
                 }
                 checked
             }
@@ -183,7 +185,18 @@ impl<C: Consensus> Invariants<Tasks<ReplicatedLog<C>>> for LogInvariants {
 
     fn new(nodes: usize) -> Self {
         let nodes = vec![Seen::default(); nodes];
-        LogInvariants { nodes, applied: Vec::new(), lost: Vec::new(), wrong: 0, now: Now::default() }
+        LogInvariants {
+            nodes,
+            applied: Vec::new(),
+            lost: Vec::new(),
+            wrong: 0,
+            now: Now::default(),
+            selection: Selection::default(),
+        }
+    }
+
+    fn select(&mut self, selection: &Selection) {
+        self.selection = selection.clone();
     }
 
     fn at(&mut self, now: Now) {
@@ -195,8 +208,8 @@ impl<C: Consensus> Invariants<Tasks<ReplicatedLog<C>>> for LogInvariants {
         let known = std::mem::replace(&mut self.nodes[id.index()].changes, progress.changes.len());
         let mut first = None;
         for &change in &progress.changes[known..] {
-            // A violation that is not checked for must not hide the changes after it.
-            if let Err(violation) = self.check(id, change) {
+            let checked = self.check(id, change);
+            if let Err(violation) = self.selection.filter(checked) {
                 first.get_or_insert((violation, self.wrong));
             }
         }
@@ -229,7 +242,14 @@ mod tests {
     /// them each node has on its disk.
     fn cluster(logs: &[u64]) -> LogInvariants {
         let nodes = vec![Seen::default(); logs.len()];
-        let mut all = LogInvariants { nodes, applied: Vec::new(), lost: Vec::new(), wrong: 0, now: Now::default() };
+        let mut all = LogInvariants {
+            nodes,
+            applied: Vec::new(),
+            lost: Vec::new(),
+            wrong: 0,
+            now: Now::default(),
+            selection: Selection::default(),
+        };
         for (node, &last) in NodeId::all(logs.len()).zip(logs) {
             (1..=last).for_each(|index| all.check(node, Change::Durable(index, 1)).unwrap());
         }

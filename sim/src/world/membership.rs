@@ -75,12 +75,11 @@ impl Core<'_> {
 
     /// Asks every node for the voter sets that it knows.
     pub(super) fn membership_views(&self) -> MembershipViews {
-        self.views_of(&|_| true)
+        self.views_of(self.cluster(), &|_| true)
     }
 
     /// Asks these nodes for the voter sets that they know.
-    pub(super) fn views_of(&self, asked: &dyn Fn(&NodeId) -> bool) -> MembershipViews {
-        let cluster = self.cluster();
+    pub(super) fn views_of(&self, cluster: Cluster, asked: &dyn Fn(&NodeId) -> bool) -> MembershipViews {
         let asked = NodeId::all(self.plan.nodes).filter(asked);
         let mut known: Vec<Vec<VoterSet>> = asked.filter_map(|node| self.nodes().voter_sets(node, cluster)).collect();
         if known.iter().all(Vec::is_empty) {

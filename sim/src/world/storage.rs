@@ -176,7 +176,7 @@ impl Core<'_> {
         damaged
     }
 
-    /// A node is about to boot from this many records. Those that were damaged at rest are lost now.
+    /// A node is about to boot from this many records. Any damage at rest is a loss now.
     pub(super) fn read_damage(&mut self, node: NodeId, records: usize) {
         for Damage { fault, index, misdirected } in self.machines[node.index()].disk.take_damage() {
             let cause = match (misdirected, index + 1 == records) {

@@ -4,6 +4,7 @@
 //! Each has a planted bug that it shows in every sweep. The right protocol survives the same seeds,
 //! and so does the bug without the fault.
 
+mod excuses;
 mod pair;
 mod promises;
 

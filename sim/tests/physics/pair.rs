@@ -9,7 +9,7 @@
 //! 4. A primary that restarts asks the backup first. It goes on from whatever is later.
 
 use serde::Serialize;
-use shaketable_sim::check::invariant::NoInvariants;
+use shaketable_sim::check::invariant::{Excess, InvariantViolation, Invariants, Property};
 use shaketable_sim::id::{Key, NodeId, OpId, RequestId};
 use shaketable_sim::node::{Ctx, Message, Node, Observation, Recovered, Role, Stored};
 use shaketable_sim::rng::Stream;
@@ -178,7 +178,7 @@ impl Node for Server {
     type Timer = ();
     type Record = Record;
     type Service = Counter;
-    type Invariants = NoInvariants;
+    type Invariants = DetectsLoss;
 
     fn boot(config: &Config, disk: Recovered<Record>, ctx: &mut Ctx<'_, Self>) -> Self {
         let (state, in_order) = read(&disk.records, config.mistake);
@@ -342,5 +342,25 @@ impl Workload<Counter> for Readers {
 
     fn first(&self, id: OpId) -> Option<NodeId> {
         Some(NodeId::at(id.client.index() % 2))
+    }
+}
+
+/// The servers claim to detect a lying disk, so none excuses them.
+#[derive(Clone)]
+pub(crate) struct DetectsLoss;
+
+impl Invariants<Server> for DetectsLoss {
+    const PROPERTIES: &'static [Property] = &[];
+
+    fn new(_: usize) -> Self {
+        DetectsLoss
+    }
+
+    fn after_event(&mut self, _: NodeId, _: &Server) -> Result<(), Box<InvariantViolation>> {
+        Ok(())
+    }
+
+    fn tolerates(&self, excess: Excess) -> bool {
+        matches!(excess, Excess::SilentLoss(_))
     }
 }

@@ -28,6 +28,7 @@ pub(crate) struct View {
 pub(crate) struct Promises {
     /// How many messages a node may send within a second.
     limit: u64,
+    selection: Selection,
 }
 
 impl Invariants<Tasks<Member>> for Promises {
@@ -36,6 +37,7 @@ impl Invariants<Tasks<Member>> for Promises {
         Property { name: "no-false-alarm", doc: "no node tells another one to be down while it lists it as a member" },
         Property { name: "no-flood", doc: "no node sends more than all probes and all gossip can cause" },
     ];
+    const AFTER_HEAL: &'static [&'static str] = &["members"];
 
     /// A probe is a ping and its answer. If that is missing, it is four messages by way of each
     /// helper, too.
@@ -45,14 +47,18 @@ impl Invariants<Tasks<Member>> for Promises {
         let probe = 2 + 4 * config.num_indirect_probes.get();
         let each = probe as f64 / config.probe_period.as_secs_f64()
             + gossip.num_members.get() as f64 / gossip.frequency.as_secs_f64();
-        Promises { limit: (nodes as f64 * each) as u64 }
+        Promises { limit: (nodes as f64 * each) as u64, selection: Selection::default() }
+    }
+
+    fn select(&mut self, selection: &Selection) {
+        self.selection = selection.clone();
     }
 
     fn after_event(&mut self, id: NodeId, node: &Tasks<Member>) -> Result<(), Box<InvariantViolation>> {
         let view = node.state();
         if let Some(denied) = view.denied {
             let story = format!("{id} has told {denied} to be down, and lists it as a member");
-            return Err(InvariantViolation::new("no-false-alarm", story));
+            self.selection.report(InvariantViolation::new("no-false-alarm", story))?;
         }
         let (second, sent) = view.sent;
         if sent > self.limit {

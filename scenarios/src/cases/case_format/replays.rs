@@ -9,7 +9,7 @@ use shaketable_sim::faults::{FAULTS, PlannedFault};
 use shaketable_sim::param::Args;
 use shaketable_sim::plan::Plan;
 use shaketable_sim::rng::{Seed, Stream};
-use shaketable_sim::run::Run;
+use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::script;
 
 use super::{render, render_drawn};
@@ -121,7 +121,12 @@ fn whatever_strikes_a_saved_case_replays_it() {
         let case = read(&render(&scenario, &first));
         let again = run(&case, seed);
         assert_eq!(again.digest, first.digest, "plan {seed} did not replay:\n{text}");
-        assert_eq!(again.verdict, first.verdict, "plan {seed}");
+        let mut expected = first.verdict.clone();
+        if let Verdict::Violation(violation) = &mut expected {
+            // The case holds the repetition, and knows nothing of the first run.
+            violation.story.retain(|line| !line.starts_with("this run repeats the seed"));
+        }
+        assert_eq!(again.verdict, expected, "plan {seed}");
         assert_eq!(again.applied, first.applied, "plan {seed}");
         let mut lines = Vec::new();
         let mut keep = |line: serde_json::Value| lines.push(line["t"].as_u64());

@@ -2,8 +2,8 @@
 //!
 //! - The heal ends every fault in force, except permanent ones.
 //! - Permanent faults stay as long as the core, the healthy and connected nodes, is a quorum.
-//! - Then, within a bound, every client must be served, and every member that can catch up must do
-//!   so with everything that was decided before the heal. Clients must be served until the run ends.
+//! - Then, within a bound, every client must be served, and every member that is able to must
+//!   catch up with the entries decided before the heal. Clients must be served until the run ends.
 //! - A change of the members that an operator has asked for must be over by then, too, or by the
 //!   end of the run if it waited for a server that was slow just then.
 //!
@@ -19,7 +19,7 @@ use super::health::{Health, connected};
 use super::reachability::CutOff;
 use crate::id::{ClientId, Endpoint, NodeId};
 use crate::network::Network;
-use crate::node::{Observation, Role, VoterSet};
+use crate::node::{Cluster, Observation, Role, VoterSet};
 use crate::run::Verdict;
 use crate::sort::CompactSort;
 use crate::time::{Instant, Span};
@@ -190,7 +190,8 @@ impl Core<'_> {
     /// operator has asked for one and every server that it needs is well. One that only a node
     /// outside the core knows of has never begun for the others.
     pub(in crate::world) fn unfinished_change(&self, healed: &Healed, core: &BTreeSet<NodeId>) -> Option<String> {
-        let views = self.views_of(&|node| core.contains(node));
+        // Different keys may have different voters without any change.
+        let views = self.views_of(Cluster { keys: 1, ..self.cluster() }, &|node| core.contains(node));
         let half = Span::nanos(self.now.since(healed.at).as_nanos() / 2);
         let stuck = self.reconfigured.is_some_and(|at| self.now.since(at) >= half);
         let (one, other) = views.in_progress().filter(|_| stuck)?;

@@ -200,8 +200,8 @@ impl Core<'_> {
             }
         }
         if health.degrading.iter().any(|(grade, _)| *grade == Grade::Overloaded) {
-            // If the capacity limit spares no quorum, it is the environment that the protocol has to
-            // work in, and an overload may be of the protocol's own making.
+            // If the capacity limit spares no quorum, it is the environment that the protocol has
+            // to work in, and an overload may be of the protocol's own making.
             let mut limited = Health { grades: health.grades.clone(), degrading: Vec::new() };
             for (part, ..) in burdens.iter().filter(|(.., burden)| burden.queue.is_some()) {
                 limited.grades.insert(*part, Grade::Overloaded);

@@ -333,6 +333,6 @@ impl<N: Node> Nodes for Typed<'_, N> {
     }
 
     fn tolerates(&self, excess: Excess) -> bool {
-        self.checks.own.tolerates(excess)
+        (self.hooks.tolerates)(excess) || self.checks.own.tolerates(excess)
     }
 }

@@ -1,0 +1,140 @@
+//! Tests that all output formats agree on whether a property held, was violated or was not checked.
+#![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program and reads its files.
+
+mod common;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use common::{ROOT, file, folder, shaketable};
+use serde_json::Value;
+
+const WITHOUT_HEAL: &str = r#"
+protocol = "dynamo"
+nodes    = 3
+duration = "300ms"
+seeds    = "0..2"
+
+[clients]
+workload = "register"
+
+[check]
+linearizable = false
+"#;
+
+fn json(text: &str) -> Value {
+    serde_json::from_str(text).expect("JSON")
+}
+
+/// Returns the result of each property of the first scenario.
+fn results(report: &Value) -> BTreeMap<String, String> {
+    let text = |value: &Value| value.as_str().expect("a string").to_owned();
+    let checks = report["checks"].as_array().expect("a list of checks");
+    checks.iter().map(|check| (text(&check["name"]), text(&check["result"]))).collect()
+}
+
+#[test]
+fn every_format_names_the_properties_that_were_not_checked() {
+    let folder = folder("not-checked");
+    let path = |name: &str| folder.join(name).to_str().expect("text").to_owned();
+    let (scenario, out) = (file(&folder, "a.toml", WITHOUT_HEAL), path("out"));
+    let report = json(&shaketable(&["run", &scenario, "--format=json", "--out", &out]).stdout);
+    let results = results(&report["scenarios"][0]);
+    for name in ["liveness", "linearizability", "invariant/convergence"] {
+        assert_eq!(results[name], "not-checked", "{name}");
+    }
+    assert_eq!(results["panic"], "held");
+
+    let terminal = shaketable(&["run", &scenario, "--report", &path("report.html"), "--out", &out]).stdout;
+    let replay = shaketable(&["replay", &scenario, "--seed=0", "--trace", &path("trace.ndjson")]).stdout;
+    let ci = shaketable(&["ci", &scenario, "--format=json", "--junit", &path("junit.xml"), "--out", &out]);
+    assert_eq!(ci.code, Some(0), "{}", ci.stderr);
+    assert_eq!(self::results(&json(&ci.stdout)["own"][0]), results);
+    let read = |name: &str| std::fs::read_to_string(path(name)).expect("a report");
+    let (junit, html) = (read("junit.xml"), read("report.html"));
+    let header = json(read("trace.ndjson").lines().next().expect("a header"));
+    let after = |text: &str, mark: &str| text.split_once(mark).expect(mark).1.to_owned();
+    let (terminal, html) = (after(&terminal, "not checked"), after(&html, "Not checked</h2>"));
+    let html = html.split_once("</table>").expect("a table").0;
+    for (name, result) in results.iter().filter(|(name, _)| *name != "panic") {
+        let (short, skipped) = (name.trim_start_matches("invariant/"), result == "not-checked");
+        for text in [&terminal, &replay, html] {
+            let mut words = text.split(|letter: char| !letter.is_alphanumeric() && letter != '-');
+            assert_eq!(words.any(|word| word == short), skipped, "{name} in\n{text}");
+        }
+        assert_eq!(header["unchecked"].as_array().expect("a list").contains(&short.into()), skipped, "{name}");
+        let case = after(&junit, &format!("<testcase name=\"{name}\""));
+        assert_eq!(case.split("<testcase").next().expect("a case").contains("<skipped"), skipped, "{name}");
+    }
+}
+
+#[test]
+fn a_violation_leaves_the_later_checks_unchecked() {
+    let out = folder("ended-early");
+    let scenario = "scenarios/negative/directed/raft-votes-twice.toml";
+    let output = shaketable(&["run", scenario, "--format=json", "--out", out.to_str().expect("text")]);
+    let results = results(&json(&output.stdout)["scenarios"][0]);
+    let found = ["invariant/election-safety", "invariant/log-matching", "linearizability"].map(|name| &*results[name]);
+    assert_eq!(found, ["violated", "held", "not-checked"]);
+}
+
+#[test]
+fn the_last_line_counts_the_excused_seeds() {
+    let out = folder("excused");
+    let scenario = "scenarios/tests/.verdicts/syncs-ignored.toml";
+    let output = shaketable(&["run", scenario, "--seeds=0..3", "--out", out.to_str().expect("text")]);
+    let last = output.stdout.lines().last().expect("a report");
+    assert!(last.ends_with("3 seeds excused by faults beyond the fault model"), "{}", output.stdout);
+}
+
+/// Returns the lines of the trace of a scenario.
+fn trace(name: &str, scenario: &str) -> Vec<Value> {
+    let output = shaketable(&["replay", &file(&folder(name), "a.toml", scenario), "--seed=0", "--trace=-"]);
+    output.stdout.lines().map(json).collect()
+}
+
+#[test]
+fn a_hold_releases_its_messages_in_order_whatever_else_is_held() {
+    let scenario = r#"
+protocol = "raft"
+nodes = 2
+duration = "300ms"
+raft = { election-timeout = ["20s", "40s"], heartbeat = "1s" }
+network = { delay = "2ms", order = "fifo" }
+disk = { sync = "0s" }
+clients = { count = 2, script = ["c1→n1 100ms put k1 1", "c2→n1 196ms put k1 2"] }
+fault = [
+    { campaign = { node = "n1", at = "10ms" } },
+    { hold = { from = "n1", to = "n2", at = "100ms", for = "100ms" } },
+    { hold = { from = "n1", to = "n2", message = "TimeoutNow", at = "100ms" } },
+]
+"#;
+    let lines = trace("end-of-a-hold", scenario);
+    let arrived = lines.iter().filter(|line| line["t"] == 200_000_000 && line["kind"] == "message");
+    let causes: Vec<&Value> = arrived.map(|line| &line["body"]).collect();
+    let has = |body: &Value, value: u64| body.to_string().to_lowercase().contains(&format!("\"put\":{value}"));
+    assert!(matches!(causes[..], [first, second] if has(first, 1) && has(second, 2)), "{causes:?}");
+}
+
+/// A message type that is missing from a protocol's list would be refused in scenarios.
+#[test]
+fn protocols_list_all_their_message_types() {
+    for protocol in shaketable_protocols::all() {
+        let mut sources = String::new();
+        for file in std::fs::read_dir(format!("{ROOT}/scenarios/negative/directed")).expect("a folder") {
+            let text = std::fs::read_to_string(file.expect("a file").path()).expect("text");
+            if text.contains(&format!("\nprotocol = \"{}/", protocol.name)) {
+                sources += &trace("message-types", &text)
+                    .iter()
+                    .map(|line| line["msg"].to_string() + "\n")
+                    .collect::<String>();
+            }
+        }
+        let sent: BTreeSet<&str> =
+            sources.lines().filter_map(|line| line.strip_prefix('"')?.strip_suffix('"')).collect();
+        assert!(!sent.is_empty(), "{}", protocol.name);
+        // `Durable` is a message of a node to itself, which no fault can affect.
+        for kind in sent.into_iter().filter(|kind| !kind.starts_with("Durable")) {
+            assert!(protocol.messages.contains(&kind), "{} does not list {kind}", protocol.name);
+        }
+    }
+}
