@@ -1,6 +1,6 @@
 # Each target is one or two cargo lines.
 
-.PHONY: check test lint doc api viewer demo hunt shrink-table bench peers instructions fuzz ci scale-test
+.PHONY: check test lint doc api viewer demo hunt verdicts build-times shrink-table bench peers instructions fuzz ci scale-test
 
 check: lint test doc api ## Everything that a commit must pass.
 
@@ -25,6 +25,13 @@ demo: ## The main job: every scenario over its seeds.
 
 hunt: ## Hours of fresh seeds of every right protocol: for a night, not for a commit. It can be stopped, and goes on where it was.
 	cargo run --release -- hunt scenarios/raft scenarios/paxos scenarios/synod scenarios/ring scenarios/dynamo scenarios/two-phase scenarios/three-phase scenarios/shards scenarios/transactions scenarios/files scenarios/registry scenarios/queue scenarios/zab --for 8h
+
+verdicts: ## 20,000 fresh scenarios for the correct protocols, and every planted bug with every harmless fault. `make verdicts SEED=1 COUNT=500` repeats a part.
+	cargo build --release -p shaketable
+	SHAKETABLE_TESTED=$(CURDIR)/target/release/shaketable VERDICT_SCENARIOS=$(or $(COUNT),20000) VERDICT_SEED=$(or $(SEED),$$(date +%s)) cargo test --workspace --test generated -- --nocapture
+
+build-times: ## CPU time of three first builds, beside the last release.
+	.ci/build-times 276c511
 
 shrink-table: ## How small the failures of all planted bugs become, and how fast.
 	cargo run --release -- shrink scenarios/negative/*.toml --table --for 30s

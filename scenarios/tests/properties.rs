@@ -119,22 +119,18 @@ fault = [
 #[test]
 fn protocols_list_all_their_message_types() {
     for protocol in shaketable_protocols::all() {
-        let mut sources = String::new();
+        let mut sent = BTreeSet::new();
         for file in std::fs::read_dir(format!("{ROOT}/scenarios/negative/directed")).expect("a folder") {
             let text = std::fs::read_to_string(file.expect("a file").path()).expect("text");
-            if text.contains(&format!("\nprotocol = \"{}/", protocol.name)) {
-                sources += &trace("message-types", &text)
-                    .iter()
-                    .map(|line| line["msg"].to_string() + "\n")
-                    .collect::<String>();
+            // The long scenarios have no other messages.
+            if text.contains(&format!("\nprotocol = \"{}/", protocol.name)) && !text.contains("permanent") {
+                let messages = trace("message-types", &text).into_iter().filter(|line| line["kind"] == "message");
+                sent.extend(messages.filter_map(|line| line["msg"].as_str().map(str::to_owned)));
             }
         }
-        let sent: BTreeSet<&str> =
-            sources.lines().filter_map(|line| line.strip_prefix('"')?.strip_suffix('"')).collect();
         assert!(!sent.is_empty(), "{}", protocol.name);
-        // `Durable` is a message of a node to itself, which no fault can affect.
-        for kind in sent.into_iter().filter(|kind| !kind.starts_with("Durable")) {
-            assert!(protocol.messages.contains(&kind), "{} does not list {kind}", protocol.name);
+        for kind in &sent {
+            assert!(protocol.messages.contains(&kind.as_str()), "{} does not list {kind}", protocol.name);
         }
     }
 }

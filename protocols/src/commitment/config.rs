@@ -64,6 +64,15 @@ pub enum Phases {
 }
 
 impl Config {
+    /// Returns the time between two questions of a participant that is in doubt. A new question
+    /// restarts the wait for answers, so it must not come before that wait is over.
+    pub(super) fn between_questions(&self) -> Span {
+        match self.phases {
+            Phases::Two => self.in_doubt,
+            Phases::Three { answers } => self.in_doubt.max(answers + Span::millis(1)),
+        }
+    }
+
     /// Returns the configuration of two-phase commit, with the rules of its sources.
     pub fn two_phase(votes: Span, in_doubt: Span) -> Config {
         Config { phases: Phases::Two, votes, in_doubt, survivors: None, rules: &Paper }

@@ -108,7 +108,7 @@ impl Invariants<AtomicCommit> for Atomicity {
     }
 
     fn configured(self, config: &Config) -> Self {
-        Atomicity { in_doubt: config.in_doubt, ..self }
+        Atomicity { in_doubt: config.between_questions(), ..self }
     }
 
     fn select(&mut self, selection: &Selection) {

@@ -127,7 +127,7 @@ impl AtomicCommit {
         if self.config.rules.may_abort_alone(branch.voted) {
             return self.settle(id, Decision::Abort, ctx);
         }
-        ctx.set_timer(Timer::InDoubt(id), self.config.in_doubt);
+        ctx.set_timer(Timer::InDoubt(id), self.config.between_questions());
         if !self.coordinated.contains_key(&id) {
             ctx.reached(milestones::IN_DOUBT);
             self.ask(id, ctx);

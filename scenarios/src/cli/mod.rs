@@ -49,7 +49,7 @@ Exit codes:
     0  everything is as expected
     1  a violation, or an expected violation that did not occur
     2  wrong usage, or a wrong scenario file
-    3  inconclusive: a budget ran out, or no operation completed in time
+    3  inconclusive: a budget ran out
     4  nothing was tested
     5  nondeterministic, or a replay diverged from what was recorded
    70  an error of this program

@@ -76,7 +76,11 @@ fn fault(kind: &FaultType, own: &[&str]) -> Json {
     let mut schema = described(table(&[kind.params, SCHEDULE]), kind.doc);
     for param in kind.params.iter().filter(|param| matches!(param.shape, Shape::Target | Shape::Nodes)) {
         if !own.is_empty() {
-            let more = list_or_one(&json!({ "type": "string", "pattern": target_pattern("nc", own) }));
+            // A list may mix these names with the common ones.
+            let (letters, means): (_, fn(&str) -> bool) =
+                if matches!(param.shape, Shape::Nodes) { ("n", of_nodes) } else { ("nc", |_| true) };
+            let names = [own, &words(means)].concat();
+            let more = list_or_one(&json!({ "type": "string", "pattern": target_pattern(letters, &names) }));
             let words = schema["properties"][param.name]["anyOf"].take();
             schema["properties"][param.name]["anyOf"] = json!([{ "anyOf": words }, more]);
         }
@@ -233,10 +237,13 @@ fn of_nodes(word: &str) -> bool {
 /// number, or a word that `means` accepts. Words are listed for completion; a pattern covers
 /// numbers and `not(…)`.
 fn targets(letters: &str, means: fn(&str) -> bool) -> Json {
-    let words = target::WORDS.iter().map(|(word, _)| *word).filter(|word| !word.contains('(') && means(word));
-    let words: Vec<&str> = words.collect();
+    let words = words(means);
     let pattern = target_pattern(letters, &words);
     list_or_one(&json!({ "anyOf": [{ "enum": words }, { "type": "string", "pattern": pattern }] }))
+}
+
+fn words(means: fn(&str) -> bool) -> Vec<&'static str> {
+    target::WORDS.iter().map(|(word, _)| *word).filter(|word| !word.contains('(') && means(word)).collect()
 }
 
 fn target_pattern(letters: &str, words: &[&str]) -> String {

@@ -1,14 +1,18 @@
 //! Excuses and deadlocks of an async service without invariants.
 
-use shaketable_sim::check::invariant::NoInvariants;
+use shaketable_sim::check::invariant::{Excess, NoInvariants};
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::id::{Key, NodeId, OpId};
 use shaketable_sim::node::{NoMessage, Recovered};
+use shaketable_sim::param::Args;
 use shaketable_sim::plan::Plan;
+use shaketable_sim::protocol::Protocol;
+use shaketable_sim::protocol::internal::Inputs;
 use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::spec::Objects;
 use shaketable_sim::spec::counter::{Action, Counter, Op, Ret};
+use shaketable_sim::swarm::FaultModel;
 use shaketable_sim::tasks::{AsyncNode, Io, Tasks};
 use shaketable_sim::time::{Instant, Ppm, Span};
 use shaketable_sim::workload::Workload;
@@ -136,6 +140,23 @@ fn a_lying_disk_excuses_only_if_it_has_lost_data() {
     let without_loss = run(Flaw::Forgets, vec![ignored_syncs()]);
     assert!(signature(&without_loss).starts_with("linearizability"));
     assert_eq!(without_loss.applied.len(), 1, "there was nothing to repeat");
+}
+
+#[test]
+fn a_wipe_excuses_only_beyond_a_declared_fault_model() {
+    let wipe = fault("wipe", &[("node", "n1"), ("max-down", "any")]).at(Span::millis(500));
+    let plan = Plan { nodes: 1, ..plan(vec![wipe.lasting(Span::millis(5), Span::millis(5))]) };
+    let run = |protocol: Protocol<Tasks<Service>>| {
+        let inputs =
+            Inputs { plan: &plan, args: &Args::default(), bug: None, seed: Seed(1), workload: Box::new(Mixed) };
+        protocol.recipe().run_with(&inputs, None)
+    };
+    let protocol = || Protocol::new("service", "a counter", |_| Flaw::None);
+    let declared = |disks| protocol().fault_model("lost disks", FaultModel::default().lost_disks(disks));
+    assert!(excuse(run(declared(0))).contains("the fault model allows is 0"));
+    for claims in [protocol(), declared(1), declared(0).tolerates(|excess| matches!(excess, Excess::LostDisk(_)))] {
+        assert!(signature(&run(claims)).starts_with("linearizability"));
+    }
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use shaketable::history::History;
-use shaketable::{InvariantViolation, Invariants, NodeId, Property, Tasks};
+use shaketable::{InvariantViolation, Invariants, NodeId, Property, Selection, Tasks};
 
 use crate::config;
 use crate::node::Member;

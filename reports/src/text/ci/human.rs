@@ -34,7 +34,7 @@ impl Checklist {
         }
         parts.compact_sort_by_key(|(exit, _)| exit.weight());
         let mut texts: Vec<String> = parts.into_iter().map(|(_, text)| text).collect();
-        // A note about checks that did not run comes before the failures, or last if there are none.
+        // A note about checks that did not run comes before any failures, or else last.
         if let Some(left) = ci.left_out() {
             let place = if ci.is_good() { texts.len() } else { 0 };
             texts.insert(place, format!("{}\n", style.paint(Tint::Doubtful, &left)));

@@ -2,8 +2,8 @@
 //! properties.
 //!
 //! - Seeds are no test cases: no viewer shows ten thousand of them.
-//! - A property that is undecided or not checked is `skipped`, with the reason. A seed that gave two
-//!   runs is an `error`.
+//! - A property that is undecided or not checked is `skipped`, with the reason. A seed that gave
+//!   two runs is an `error`.
 //! - No name holds a seed or a commit, because CI systems follow a test by its class and name.
 //! - There are no times, so the same seeds give the same file.
 

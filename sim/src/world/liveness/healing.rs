@@ -126,7 +126,7 @@ impl Core<'_> {
         };
         let behind: Vec<NodeId> = required.iter().copied().filter(is_behind).collect();
         if unserved.is_empty() && behind.is_empty() {
-            let changing = self.unfinished_change(&healed, &core).is_some();
+            let changing = self.unfinished_change(&healed).is_some();
             self.healed = Some(Healed { changing, ..healed });
             return self.check_protocol_after_heal(&|node| required.contains(&node));
         }
@@ -189,7 +189,9 @@ impl Core<'_> {
     /// Returns a description of a change of the members that has not come to an end, although an
     /// operator has asked for one and every server that it needs is well. One that only a node
     /// outside the core knows of has never begun for the others.
-    pub(in crate::world) fn unfinished_change(&self, healed: &Healed, core: &BTreeSet<NodeId>) -> Option<String> {
+    pub(in crate::world) fn unfinished_change(&self, healed: &Healed) -> Option<String> {
+        self.reconfigured?;
+        let core = self.core_since(healed, &self.expected_health());
         // Different keys may have different voters without any change.
         let views = self.views_of(Cluster { keys: 1, ..self.cluster() }, &|node| core.contains(node));
         let half = Span::nanos(self.now.since(healed.at).as_nanos() / 2);

@@ -20,7 +20,7 @@ impl Core<'_> {
         }
         let health = self.observed_health();
         let core = self.core_since(&healed, &health);
-        if let Some(story) = self.unfinished_change(&healed, &core).filter(|_| healed.changing) {
+        if let Some(story) = self.unfinished_change(&healed).filter(|_| healed.changing) {
             return self.fail("liveness", "membership-change".to_owned(), vec![story]);
         }
         let cut_off = self.cut_off_from_leaders(&health, &core);
