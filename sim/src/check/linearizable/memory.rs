@@ -9,6 +9,9 @@ use super::typed::ErasedHistory;
 use super::zones::Judgement;
 use super::{Budget, monitors, sparse};
 
+/// Number of calls with an unknown outcome from which a greedy search comes first.
+const MANY_UNKNOWN: usize = 8;
+
 /// The memory of searches, reused from one to the next.
 pub(super) struct Memory {
     by_footprint: Stacks,
@@ -70,7 +73,20 @@ impl Memory {
             }
             (Judgement::Unclear, None) => {
                 self.last = LinearizationSource::BySpec;
-                search(&mut BySpec::new(history, calls), calls, &mut self.by_spec, budget)
+                let mut model = BySpec::new(history, calls);
+                if calls.iter().filter(|call| call.returned().is_none()).count() >= MANY_UNKNOWN {
+                    // Their subsets are too many to try. Most correct histories have an order in
+                    // which each takes effect just when another call needs it. Only a success of
+                    // this search proves anything.
+                    let mut share = Budget { states: budget.states / 4, ..*budget };
+                    model.greedy = true;
+                    if search(&mut model, calls, &mut self.by_spec, &mut share) == Decision::Linearizable {
+                        budget.states -= budget.states / 4 - share.states;
+                        return Decision::Linearizable;
+                    }
+                    model.greedy = false;
+                }
+                search(&mut model, calls, &mut self.by_spec, budget)
             }
         }
     }

@@ -68,6 +68,13 @@ pub(super) trait Model {
     /// far as the future is known.
     fn is_timely(&self, call: u32, due: u32) -> bool;
 
+    /// Returns whether to try a call that never returns while these calls are pending. A model that
+    /// ever denies this may miss a linearization.
+    fn is_promising(&self, call: u32, pending: &[u32]) -> bool {
+        let _ = (call, pending);
+        true
+    }
+
     /// Returns whether a call that never returns cannot explain anything.
     fn is_useless(&self, call: u32) -> bool;
 
@@ -87,12 +94,14 @@ pub(super) struct BySpec<'c> {
     kinds: usize,
     /// Calls to be asked about together, because asking about each is slow.
     asked: Vec<u32>,
+    /// Whether a call that never returns is tried only if a pending call needs it at once.
+    pub(super) greedy: bool,
 }
 
 impl<'c> BySpec<'c> {
     pub(super) fn new(object: &'c mut dyn ErasedHistory, calls: &'c [Call]) -> BySpec<'c> {
         let (classes, kinds) = object.classes(calls);
-        BySpec { object, calls, classes, kinds, asked: Vec::with_capacity(16) }
+        BySpec { object, calls, classes, kinds, asked: Vec::with_capacity(16), greedy: false }
     }
 
     fn call(&self, call: u32) -> Call {
@@ -185,6 +194,10 @@ impl Model for BySpec<'_> {
 
     fn is_timely(&self, _: u32, _: u32) -> bool {
         true
+    }
+
+    fn is_promising(&self, call: u32, pending: &[u32]) -> bool {
+        !self.greedy || pending.iter().any(|&other| self.object.helps(self.call(call), self.call(other)))
     }
 
     fn is_useless(&self, _: u32) -> bool {

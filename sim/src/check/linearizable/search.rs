@@ -298,9 +298,12 @@ impl<M: Model> Search<'_, M> {
             listed.resize(self.model.classes(), 0);
         }
         let begin = moves.len();
-        let mut calls = Vec::new();
+        let (mut calls, mut pending) = (Vec::new(), Vec::new());
         let (mut place, mut entry) = timeline.first();
         while let Entry::Invocation(call) = entry {
+            if !queues.is_empty() {
+                pending.push(call);
+            }
             if !self.model.observes(call) {
                 calls.push(call);
             }
@@ -317,7 +320,7 @@ impl<M: Model> Search<'_, M> {
         let open = (0..).zip(&*queues).filter_map(|(number, queue)| {
             let call = *queue.calls.get(queue.used)?;
             let ready = timeline.spot(call).invocation < place && is_new(queue.class);
-            ready.then_some((call, Move::Open(number)))
+            (ready && self.model.is_promising(call, &pending)).then_some((call, Move::Open(number)))
         });
         let timely = returning.chain(open).filter(|&(call, _)| call == due || self.model.is_timely(call, due));
         let (serving, others): (Vec<_>, Vec<_>) = timely.partition(|&(call, _)| self.model.serves(call, due));

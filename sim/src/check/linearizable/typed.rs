@@ -59,6 +59,10 @@ pub(super) trait ErasedHistory {
     /// their indices in `calls`.
     fn is_too_late(&self, calls: &[Call], asked: &[u32]) -> bool;
 
+    /// Returns whether there is a reason to carry out `call` before `other`: it corrects a result
+    /// that would be wrong, or leads to a state that the other order does not.
+    fn helps(&self, call: Call, other: Call) -> bool;
+
     /// Saves the object's state, on top of those saved before.
     fn save(&mut self);
 
@@ -323,6 +327,21 @@ impl<S: Spec> ErasedHistory for Typed<'_, S> {
                 fits
             }
             _ => true,
+        }
+    }
+
+    fn helps(&self, call: Call, other: Call) -> bool {
+        let (first, second) = (&self.operation(call).op, &self.operation(other).op);
+        let (mut without, mut with) = (self.state.clone(), self.state.clone());
+        let before = S::apply(&mut without, second);
+        S::apply(&mut with, first);
+        let after = S::apply(&mut with, second);
+        if self.ret(other) != Some(&before) {
+            return self.ret(other) == Some(&after);
+        }
+        after == before && with != without && {
+            S::apply(&mut without, first);
+            with != without
         }
     }
 
