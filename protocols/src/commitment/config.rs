@@ -1,5 +1,6 @@
 //! The parameters of `[two-phase]` and `[three-phase]`, and the configuration made from them.
 
+use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::param::{Args, Param, ParamError};
 use shaketable_sim::plan::Plan;
 use shaketable_sim::time::{Ppm, Span};
@@ -148,7 +149,12 @@ pub(super) fn untimely(args: &Args, plan: &Plan) -> Vec<(&'static str, ParamErro
         return Vec::new();
     }
     let help = "write `any-fault = true` in `[three-phase]` to see what comes of it";
-    let fault = plan.faults.iter().find(|fault| UNTIMELY.contains(&fault.kind.name));
+    let is_untimely = |fault: &&PlannedFault| match fault.kind.name {
+        // On an ordered link, a late copy delays the messages behind it.
+        "duplicate" => plan.network.fifo && fault.args.delay("later").longest() > Span::ZERO,
+        name => UNTIMELY.contains(&name),
+    };
+    let fault = plan.faults.iter().find(is_untimely);
     let fault = fault.map(|fault| {
         let message = format!(
             "three-phase commit takes a node for down that does not answer in time, and `{}` makes that wrong",

@@ -33,7 +33,8 @@ pub(super) fn fault_model(args: &Args, plan: &Plan) -> FaultModel {
     let by_clocks = matches!(args.get("versions"), Some(Value::Table(_)));
     FaultModel {
         disks: (args.count("write-quorum") as usize - 1).min((plan.nodes - 1) / 2),
-        for_ever: true,
+        // Indirect probes keep an owner alive that a coordinator cannot reach, so none stands in.
+        for_ever: !plan.faults.iter().any(|fault| fault.is_permanent_partial_cut()),
         drift: if by_clocks { Ppm::ZERO } else { Ppm::percent(20) },
         jumps: !by_clocks,
         under_way: args.get("tombstone-grace").map(|_| args.span("tombstone-grace")),

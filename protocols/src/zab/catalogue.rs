@@ -16,7 +16,7 @@ protocol! {
     ZAB = "zab",
     doc: "ZooKeeper's atomic broadcast, with observers, sessions and watches (Junqueira et al. 2011; Hunt et al. 2010)",
     tolerates: "fewer than half of the servers down, cut off or with a disk that was lost or has rotted (but not in the newest record); \
-                any trouble at observers, and at all agents but one; any loss and delay of messages; any clocks. Reads are not linearizable",
+                any trouble at observers, and at all agents but one; any loss and delay of messages, but no single link that stays cut; any clocks. Reads are not linearizable",
     notation: "`2.7` is a zxid: the seventh transaction of epoch 2; a session has the zxid that opened it; `#3 of 1f` is packet 3 of the link with that id",
     milestones: milestones::ALL,
     nodes: Zab,
@@ -55,9 +55,10 @@ mod swarm {
     /// The nodes that keep their disks must include a quorum of the servers, and an agent.
     pub(super) fn fault_model(args: &Args, plan: &Plan) -> FaultModel {
         let servers = args.count("servers") as usize;
-        FaultModel { messages: MESSAGES, milestones: milestones::ALL, ..FaultModel::default() }
+        // Votes are relayed, so servers may elect a leader that they cannot reach, again and again.
+        let for_ever = !plan.faults.iter().any(|fault| fault.is_permanent_partial_cut());
+        FaultModel { for_ever, messages: MESSAGES, milestones: milestones::ALL, ..FaultModel::default() }
             .lost_disks(((servers - 1) / 2).min(super::agents(args, plan).spare_disks()))
-            .permanent_faults()
             .clock_drift(Ppm::percent(20))
             .clock_jumps()
             .elections(args.span("timeout"))

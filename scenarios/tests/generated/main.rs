@@ -101,10 +101,16 @@ fn a_harmless_fault_hides_no_planted_bug() {
         let (name, text) = &variants[index];
         run(&file(&folder, name, text), &folder.join("out"))
     });
-    // Three-phase commit refuses scenarios with faults that can delay a message.
-    let results: Vec<_> = results.into_iter().filter(|(_, shown)| !shown.contains("makes that wrong")).collect();
-    let hidden: Vec<&str> = results.iter().filter(|(code, _)| *code != Some(0)).map(|(_, shown)| &**shown).collect();
-    println!("{} scenarios with a harmless fault: {} not as expected", results.len(), hidden.len());
+    // Protocols that rely on timely messages refuse some faults, however weak.
+    let (refused, ran): (Vec<_>, Vec<_>) = results.iter().partition(|(code, _)| *code == Some(2));
+    assert!(refused.len() * 100 <= ran.len(), "{refused:#?}");
+    let hidden: Vec<&str> = ran.iter().filter(|(code, _)| *code != Some(0)).map(|(_, shown)| &**shown).collect();
+    println!(
+        "{} scenarios with a harmless fault: {} not as expected, {} refused",
+        results.len(),
+        hidden.len(),
+        refused.len()
+    );
     assert!(hidden.is_empty(), "\n{}", hidden.join("\n"));
     assert!(results.len() > 300, "{}", results.len());
 }

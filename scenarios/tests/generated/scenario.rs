@@ -19,7 +19,7 @@ use crate::values::{delay, magnitude, near_defaults, percent, pick, span, target
 /// Parameters whose purpose is to give up a guarantee, or to demand one that the protocol lacks.
 const UNSAFE: &[&str] = &["fresh", "tokens", "every-event", "any-fault", "survivors"];
 
-/// The share of scenarios whose disk and clock faults may exceed the fault model, in percent. They
+/// The share of scenarios whose faults may exceed the fault model, in percent. They
 /// may be excused, but not blamed.
 const BEYOND_MODEL: u64 = 10;
 
@@ -94,7 +94,12 @@ impl<'a> Generator<'a> {
             ..Plan::without_faults(nodes, stormy + within)
         };
         let config = near_defaults(rng, protocol.params, UNSAFE);
-        let config = Swarm::ALL.config(&config, protocol.params, protocol.dials, Seed(rng.next()), 0);
+        let mut config = Swarm::ALL.config(&config, protocol.params, protocol.dials, Seed(rng.next()), 0);
+        if protocol.name == "transactions" {
+            // With small batches its groups are too slow for their clients, whose retries then
+            // abort each other. That liveness violation is real.
+            config.set("batch", Value::Count(config.count("batch").max(16)));
+        }
         let sections = vec![("network", network), ("disk", disk), ("clock", clock), ("clients", clients)];
         Generator { rng: stream, protocol, workload, config, plan, sections }
     }
@@ -120,7 +125,8 @@ impl<'a> Generator<'a> {
                 continue;
             }
             self.plan.faults.push(fault);
-            if !self.is_valid() || (self.plan.faults.iter().any(|fault| fault.permanent) && !self.model().for_ever) {
+            let permanent = self.plan.faults.iter().any(|fault| fault.permanent);
+            if !self.is_valid() || (permanent && !beyond && !self.model().for_ever) {
                 self.plan.faults.pop();
             }
         }

@@ -131,9 +131,15 @@ impl PlannedFault {
     pub fn is_one_way(&self) -> bool {
         match self.kind.name {
             "isolate" => self.args.choice("direction") != "both",
-            "cut" => !self.args.flag("both"),
+            "cut" | "hold" => !self.args.flag("both"),
             _ => false,
         }
+    }
+
+    /// Returns whether it may permanently separate two nodes that both still reach a third.
+    #[doc(hidden)]
+    pub fn is_permanent_partial_cut(&self) -> bool {
+        self.permanent && (matches!(self.kind.name, "cut" | "hold") || self.args.get("groups").is_some())
     }
 
     /// Plans an injected fault again, exactly as it was. Returns `None` if its kind is not among

@@ -11,6 +11,7 @@ mod experiment;
 
 use super::Core;
 use crate::check::invariant::Excess;
+use crate::faults::{Action, LinkRule};
 use crate::run::{Verdict, Violation};
 use crate::time::Ppm;
 
@@ -53,6 +54,10 @@ impl Excuse {
     }
 }
 
+fn is_cut(action: &Action) -> bool {
+    matches!(action, Action::Links { rule: LinkRule::Cut | LinkRule::Hold, .. })
+}
+
 impl Core<'_> {
     /// Returns an excuse for the verdict, if a fault qualifies. If only some of the wrong responses
     /// can be excused, replaces the verdict by the violation among the others.
@@ -90,18 +95,24 @@ impl Core<'_> {
     }
 
     /// A node or link that is neither healthy nor dead can stall any protocol with timeouts, for
-    /// example as a slow leader that is never replaced.
+    /// example as a slow leader that is never replaced. So can a cut link, unless the fault model
+    /// allows permanent faults.
     fn degradation_excuse(&self, violation: &Violation) -> Option<Excuse> {
         let healed = self.healed.as_ref()?;
         if violation.check != "liveness" && !(violation.check == "invariant" && healed.invariant_failed) {
             return None;
         }
-        let faults = self.degrading_faults();
-        let first = &self.injector.injected()[*faults.first()?];
-        let why = format!(
-            "the permanent fault `{}` from {} degrades part of the cluster without stopping it, and no recovery time holds for that",
-            first.kind, first.at
+        let (mut faults, mut effect) = (
+            self.degrading_faults(),
+            "degrades part of the cluster without stopping it, and no recovery time holds for that",
         );
+        if faults.is_empty() && self.model.is_some_and(|model| !model.for_ever) {
+            let cuts = self.injector.in_force().filter(|(_, fault, action)| fault.acted > 0 && is_cut(action));
+            (faults, effect) =
+                (cuts.map(|(index, ..)| index).collect(), "cuts links, which the fault model allows only for a while");
+        }
+        let first = &self.injector.injected()[*faults.first()?];
+        let why = format!("the permanent fault `{}` from {} {effect}", first.kind, first.at);
         Excuse::removing(why, faults)
     }
 }

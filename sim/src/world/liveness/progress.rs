@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 
 use super::healing::{describe_reachability, names};
 use super::health::MILD_LOSS;
+use super::release::is_work;
 use crate::faults::{Action, LinkRule};
 use crate::id::{ClientId, Endpoint, NodeId};
 use crate::network::Route;
@@ -24,6 +25,8 @@ pub(in crate::world) struct Progress {
     quorum: Option<(Instant, BTreeSet<NodeId>)>,
     /// When a client was last answered.
     served: Instant,
+    /// When the work that ended faults have delayed is complete.
+    delayed_until: Instant,
 }
 
 impl Progress {
@@ -35,7 +38,12 @@ impl Progress {
         let round_trip = network.delay.longest().times(2) + plan.disk.sync.longest();
         let bound = serves_within(round_trip).filter(|_| steady)?;
         let asked_all = plan.clients.timeout.times(4 * plan.nodes as u64);
-        Some(Progress { bound: bound.max(asked_all), quorum: None, served: Instant::ZERO })
+        Some(Progress {
+            bound: bound.max(asked_all),
+            quorum: None,
+            served: Instant::ZERO,
+            delayed_until: Instant::ZERO,
+        })
     }
 }
 
@@ -94,14 +102,28 @@ impl Core<'_> {
         }
     }
 
+    /// A fault has ended. The messages, syncs and events that it has delayed may still be pending.
+    pub(in crate::world) fn note_fault_over(&mut self, action: &Action) {
+        let delays = match action {
+            Action::Links { rule, .. } => !matches!(rule, LinkRule::Cut | LinkRule::Hold | LinkRule::Loss(_)),
+            other => matches!(other, Action::Disk { .. } | Action::Processor { .. }),
+        };
+        if let Some(progress) = self.progress.as_mut().filter(|_| delays) {
+            let last = self.queue.later_than(self.now, &is_work).pop().map(|slot| self.queue.due(slot).at);
+            progress.delayed_until = progress.delayed_until.max(last.unwrap_or_default());
+        }
+    }
+
     /// Fails the run if an undisturbed quorum has served nobody for too long, although a client has
     /// asked all the while.
     #[cold]
     #[inline(never)]
     pub(in crate::world) fn check_progress(&mut self) {
-        let Some(Progress { bound, quorum: Some((since, quorum)), served }) = &self.progress else { return };
-        let from = *served.max(since);
-        if self.now.since(from) <= *bound {
+        let Some(Progress { bound, quorum: Some((since, quorum)), served, delayed_until }) = &self.progress else {
+            return;
+        };
+        let from = *served.max(since).max(delayed_until);
+        if self.now <= from + *bound {
             return;
         }
         let asked = |client: &ClientId| {

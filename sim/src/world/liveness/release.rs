@@ -45,6 +45,11 @@ impl Core<'_> {
     }
 }
 
+/// Returns whether faults can delay such an event.
+pub(super) fn is_work(event: &Event) -> bool {
+    route(event).is_some() || matches!(event, Event::Synced { .. } | Event::Free { .. })
+}
+
 fn route(event: &Event) -> Option<Route> {
     match *event {
         Event::Message { from, to, .. } => Some(Route::nodes(from, to)),
