@@ -50,7 +50,9 @@ impl AsyncNode for Service {
         let restarted = io.monotonic() > Instant::ZERO + Span::secs(3_600) + Span::millis(300);
         assert!(!(flaw == Flaw::PanicsWithoutJournal && restarted && disk.records.is_empty()), "no journal");
         let mut counters = Objects::<Counter>::default();
-        disk.intact().for_each(|op| drop(counters.apply(&op)));
+        for op in disk.intact() {
+            counters.apply(&op);
+        }
         for number in 1.. {
             let request = io.request().await;
             let (behind, reads) = (io.now() + Span::secs(1) < io.monotonic(), request.op.action == Action::Read);
@@ -77,7 +79,7 @@ struct Mixed;
 
 impl Workload<Counter> for Mixed {
     fn next(&self, id: OpId, _: Option<&(Op, Ret)>, _: &mut Stream) -> Op {
-        Op { key: Key::at(0), action: if id.seq % 2 == 0 { Action::Read } else { Action::Add(1) } }
+        Op { key: Key::at(0), action: if id.seq.is_multiple_of(2) { Action::Read } else { Action::Add(1) } }
     }
 
     fn first(&self, _: OpId) -> Option<NodeId> {
