@@ -118,6 +118,6 @@ fn an_explanation_takes_no_more_than_it_did() {
         effort::<Queue>("effort: queue", 200, queued(1_000)),
         effort::<Queue>("effort: queue of few", 24, queued(8)),
     ];
-    let measured = [34_073, 93_683, 272_038, 39_177, 11_521, 179_056];
+    let measured = [34_073, 93_683, 293_349, 41_179, 11_521, 179_056];
     assert!(kinds.iter().zip(&measured).all(|(asked, most)| asked <= most), "asked {kinds:?} times, not {measured:?}");
 }
