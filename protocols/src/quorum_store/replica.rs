@@ -7,6 +7,8 @@
 //! - That version may be withdrawn for an older one, if a later attempt at the same write settles
 //!   on a lower tag. No client was answered with a version that is withdrawn.
 
+use std::panic::{RefUnwindSafe, UnwindSafe};
+
 use crate::shared::nested_map::NestedMap;
 
 use shaketable_sim::id::{ClientId, Key, OpId};
@@ -32,6 +34,10 @@ struct Object<V> {
     /// The write of each tag. Invariant: it names the accepted versions of `writes`, and no others.
     order: Map<Tag, OpId>,
 }
+
+// `Replica` was released with the auto traits of a `BTreeMap`, which need less of `V`.
+impl<V> Unpin for Object<V> {}
+impl<V: RefUnwindSafe> UnwindSafe for Object<V> {}
 
 impl<V> Object<V> {
     fn newest(&self) -> Option<&Proposal<V>> {
