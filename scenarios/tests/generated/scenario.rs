@@ -41,8 +41,8 @@ pub(crate) fn generate(protocol: &ProtocolType, seed: u64) -> String {
     generator.text(seed)
 }
 
-/// Returns whether a permanent capacity limit is neither generous nor crippling. The simulator takes
-/// such a limit as the environment, and no protocol promises to keep up with its clients there.
+/// Returns whether a permanent capacity limit is neither generous nor crippling. The simulator
+/// takes such a limit as the environment, and no protocol promises to keep up with its clients.
 fn may_overload_forever(fault: &PlannedFault) -> bool {
     fault.permanent
         && match fault.kind.name {
