@@ -45,12 +45,13 @@ pub(super) const DIALS: &[TunableParam] = &[
 /// and stay so; clocks may do anything, except with leases.
 pub(super) fn fault_model(args: &Args, plan: &Plan) -> FaultModel {
     let leases = args.choice("read") == "lease";
-    // With plain elections, a leader that is heard and hears nobody is never replaced.
+    // Without pre-vote, a server that is heard and hears nobody deposes every leader (Ongaro's
+    // dissertation, §9.6). With plain elections, such a leader is never replaced either.
     let deaf = plan.faults.iter().any(|fault| fault.permanent && fault.is_one_way());
     let fixed = args.choice("membership") == "fixed" && args.get("members").is_none();
     FaultModel {
         disks: if fixed { (plan.nodes - 1) / 2 } else { 0 },
-        for_ever: args.choice("elections") != "plain" || !deaf,
+        for_ever: args.choice("elections") == "pre-vote" || !deaf,
         drift: if leases { args.odds("clock-bound").beyond(plan.clock.drift) } else { Ppm::percent(20) },
         jumps: !leases,
         under_way: None,

@@ -86,6 +86,13 @@ impl Core<'_> {
         progress.quorum = before.filter(|(_, quorum)| works(quorum)).or(works(&core).then_some((now, core)));
     }
 
+    /// A fault restarts a node without keeping it down. Like a crashed node, it is disturbed.
+    pub(in crate::world) fn note_restart(&mut self, node: NodeId) {
+        if let Some(Progress { quorum: Some((_, quorum)), .. }) = &mut self.progress {
+            quorum.remove(&node);
+        }
+    }
+
     /// A fault is about to begin or end. Time in which the cluster was degraded, or the service was
     /// cut off from its leader, does not count against the quorum afterwards.
     pub(in crate::world) fn before_fault_change(&mut self) {
