@@ -76,7 +76,7 @@ fn rows_of(table: &Table, rows: &[Vec<Cell>]) -> String {
     for row in rows {
         for cell in row {
             let said = match (cell.code, cell.text.is_empty()) {
-                (true, false) => format!("`{}`", flat(&cell.text).replace('`', "'").replace('|', r"\|")),
+                (true, false) => code_in_table(&cell.text),
                 _ => escaped(&cell.text),
             };
             let sign = if cell.tint == Tint::Bad { sign(cell.tint) } else { "" };
@@ -87,10 +87,22 @@ fn rows_of(table: &Table, rows: &[Vec<Cell>]) -> String {
     text
 }
 
+/// Returns at least `shortest` backticks, and more than any run of them in the text.
+fn fence(text: &str, shortest: usize) -> String {
+    let longest = text.split(|letter| letter != '`').map(str::len).max().unwrap_or(0);
+    "`".repeat(shortest.max(longest + 1))
+}
+
+/// Writes a code span for a table cell. It renders as exactly this text.
+fn code_in_table(text: &str) -> String {
+    let (text, fence) = (flat(text).replace('|', r"\|"), fence(text, 1));
+    // Markdown strips one space from both ends.
+    let pad = if text.starts_with(['`', ' ']) || text.ends_with('`') { " " } else { "" };
+    format!("{fence}{pad}{text}{pad}{fence}")
+}
+
 fn folded(details: &Details) -> String {
-    // The fence must be longer than any run of backticks in the text.
-    let longest = details.text.split(|letter| letter != '`').map(str::len).max().unwrap_or(0).max(2);
-    let fence = "`".repeat(longest + 1);
+    let fence = fence(&details.text, 3);
     let body = printable(details.text.trim_end());
     let title = in_html(&details.title);
     format!("\n<details><summary>{title}</summary>\n\n{fence}text\n{body}\n{fence}\n\n</details>\n")
