@@ -79,6 +79,15 @@ fn find(path: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
     Ok(())
 }
 
+/// Returns the shard files at and below these paths, as far as they can be listed.
+pub(super) fn shard_files(paths: &[PathBuf]) -> Vec<PathBuf> {
+    let mut files = Vec::new();
+    for path in paths {
+        let _ = find(path, &mut files);
+    }
+    files
+}
+
 fn read_one(path: &Path) -> Result<Sheet, Refusal> {
     let bytes = input::open(path).and_then(input::whole).map_err(|error| cannot_read(path, &error))?;
     // A file that is no text is damaged, or something else. It does not parse either way.

@@ -13,6 +13,7 @@ mod inspect;
 mod merge;
 mod metrics;
 mod new;
+mod outputs;
 #[cfg(feature = "protocols")]
 mod placements;
 mod regress;
@@ -42,6 +43,10 @@ use crate::scenario::tables::Tables;
 
 /// Runs the command that the arguments name.
 pub(crate) fn dispatch(cli: &Cli, tables: Tables) -> Exit {
+    if let Err(why) = outputs::spare_inputs(&cli.command, &tables) {
+        tell(&why);
+        return Exit::Usage;
+    }
     let done = match &cli.command {
         #[cfg(feature = "protocols")]
         Command::Demo(args) => demo::demo(args, &cli.look, &tables),

@@ -4,6 +4,7 @@
 
 pub(crate) mod atomic_file;
 pub(crate) mod interrupt;
+pub(crate) mod overwrite;
 pub(crate) mod progress;
 pub(crate) mod report_file;
 pub(crate) mod terminal;
