@@ -7,7 +7,7 @@ use shaketable_sim::plan::{Limits, Plan};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Checkpoint, Coverage, Run, Verdict, Violation};
 use shaketable_sim::time::Instant;
-use shaketable_sim::trace::Sink;
+use shaketable_sim::trace::{Sink, TextSink, json};
 use shaketable_sim::world::Continuation;
 
 use crate::registry::{AnyService, Bug, CANNOT_SIMULATE};
@@ -55,10 +55,18 @@ impl Subject<'_> {
 
     /// Runs a seed once. A panic counts as a violation with no further details.
     pub(crate) fn run(self, seed: Seed, trace: Option<Sink<'_>>) -> Run<AnyService> {
-        self.run_within(self.scenario.plan.limits, seed, trace)
+        match trace {
+            Some(sink) => self.run_traced(seed, &mut |line| sink(json::parse(line))),
+            None => self.run_within(self.scenario.plan.limits, seed, None),
+        }
     }
 
-    fn run_within(self, limits: Limits, seed: Seed, trace: Option<Sink<'_>>) -> Run<AnyService> {
+    /// Runs a seed once, and passes on the lines of its trace as text.
+    pub(crate) fn run_traced(self, seed: Seed, trace: TextSink<'_>) -> Run<AnyService> {
+        self.run_within(self.scenario.plan.limits, seed, Some(trace))
+    }
+
+    fn run_within(self, limits: Limits, seed: Seed, trace: Option<TextSink<'_>>) -> Run<AnyService> {
         let drawn = self.scenario.drawn(seed);
         let mut setting = drawn.setting(self.bug(), seed);
         let limited = (limits != drawn.plan.limits).then(|| Plan { limits, ..drawn.plan.clone() });
@@ -66,10 +74,10 @@ impl Subject<'_> {
         let run = panics::catch(|| match trace {
             #[cfg(feature = "programs")]
             Some(sink) if drawn.runs_programs() => {
-                let mut unrestricted = |mut line: Value| shaketable_guest::unrestricted(&mut || sink(line.take()));
-                drawn.protocol.run(&setting, Some(&mut unrestricted))
+                drawn.protocol.run_traced(&setting, &mut |line| shaketable_guest::unrestricted(&mut || sink(line)))
             }
-            trace => drawn.protocol.run(&setting, trace),
+            Some(sink) => drawn.protocol.run_traced(&setting, sink),
+            None => drawn.protocol.run(&setting, None),
         });
         let mut run = run.unwrap_or_else(|panic| panicked_run(seed, &panic));
         if drawn.runs_programs() {
@@ -125,8 +133,8 @@ impl Subject<'_> {
     /// just before that event, to get everything that had happened.
     fn locate_panic(self, run: &mut Run<AnyService>) -> Run<AnyService> {
         let mut last = None;
-        let again = self.run(run.seed, Some(&mut |line: Value| last = Some(line)));
-        let Some(line) = last.filter(|_| is_panic(&again)) else { return again };
+        let again = self.run_traced(run.seed, &mut |line| line.clone_into(last.get_or_insert_default()));
+        let Some(line) = last.filter(|_| is_panic(&again)).map(|line: String| json::parse(&line)) else { return again };
         let events = line.get("id").and_then(Value::as_u64).unwrap_or(1);
         let limits = Limits { events, ..self.scenario.plan.limits };
         let before = self.run_within(limits, run.seed, None);
@@ -141,14 +149,14 @@ impl Subject<'_> {
     /// Compares the traces of two runs with one seed. Returns where they first differ.
     pub(crate) fn split(self, seed: Seed) -> Split {
         let mut first = Vec::new();
-        let mut keep = |line: Value| {
+        let mut keep = |line: &str| {
             if first.len() < LINES_MAX {
                 first.push(line.to_string());
             }
         };
-        self.run(seed, Some(&mut keep));
+        self.run_traced(seed, &mut keep);
         let (mut place, mut split) = (0, None);
-        let mut compare = |line: Value| {
+        let mut compare = |line: &str| {
             if split.is_none() && place < LINES_MAX {
                 let second = line.to_string();
                 if first.get(place) != Some(&second) {
@@ -157,7 +165,7 @@ impl Subject<'_> {
             }
             place += 1;
         };
-        self.run(seed, Some(&mut compare));
+        self.run_traced(seed, &mut compare);
         if split.is_none() && place < first.len() {
             split = Some(split_at(place, first.get(place).cloned(), None));
         }

@@ -22,12 +22,13 @@ use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
 
-use serde_json::{Value, json};
+use serde_json::json;
 use shaketable_reports::Check;
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Run;
+use shaketable_sim::trace::TextSink;
 
 use crate::histories::drawn::involved;
 use crate::output::terminal::unless_closed;
@@ -35,7 +36,7 @@ use crate::registry::AnyService;
 use crate::sweep::run_once::Subject;
 
 /// Runs a seed, and passes on its trace line by line.
-pub(crate) fn trace(subject: Subject<'_>, seed: Seed, line: &mut dyn FnMut(Value)) -> Run<AnyService> {
+pub(crate) fn trace(subject: Subject<'_>, seed: Seed, line: TextSink<'_>) -> Run<AnyService> {
     let scenario = subject.scenario;
     let checks = scenario.checks();
     let unchecked = checks.iter().filter(|check| check.skipped.is_some()).map(Check::short_name);
@@ -52,15 +53,15 @@ pub(crate) fn trace(subject: Subject<'_>, seed: Seed, line: &mut dyn FnMut(Value
     if scenario.workload.reads_answers() {
         header["model"] = json!(scenario.workload.name); // Shipped operations need none.
     }
-    line(header);
-    let run = subject.run(seed, Some(line));
+    line(&header.to_string());
+    let run = subject.run_traced(seed, line);
     let mut footer =
         json!({ "verdict": run.verdict, "digest": hex(run.digest), "events": run.coverage.events, "end": run.end });
     let check = &scenario.plan.check;
     if let Some(history) = involved(&run, Budget { states: check.states, bytes: check.bytes }) {
         footer["history"] = history;
     }
-    line(footer);
+    line(&footer.to_string());
     run
 }
 
@@ -82,7 +83,7 @@ impl TraceFile {
     }
 
     fn new(out: Box<dyn Write>) -> TraceFile {
-        TraceFile { out: BufWriter::new(out), result: Ok(()) }
+        TraceFile { out: BufWriter::with_capacity(64 << 10, out), result: Ok(()) }
     }
 
     /// Runs a seed and writes its trace.
@@ -90,13 +91,13 @@ impl TraceFile {
     /// # Errors
     /// If the trace cannot be written completely. A closed pipe is no error.
     pub(crate) fn record(mut self, subject: Subject<'_>, seed: Seed) -> io::Result<()> {
-        trace(subject, seed, &mut |line| self.line(&line));
+        trace(subject, seed, &mut |line| self.line(line));
         unless_closed(self.result.and_then(|()| self.out.flush()))
     }
 
-    fn line(&mut self, line: &Value) {
+    fn line(&mut self, line: &str) {
         if self.result.is_ok() {
-            self.result = writeln!(self.out, "{line}");
+            self.result = self.out.write_all(line.as_bytes()).and_then(|()| self.out.write_all(b"\n"));
         }
     }
 }
@@ -109,6 +110,7 @@ fn hex(digest: u64) -> String {
 mod tests {
     use std::sync::mpsc;
 
+    use serde_json::Value;
     use shaketable_reports::Side;
 
     use super::*;

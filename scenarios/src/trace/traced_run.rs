@@ -88,7 +88,7 @@ pub(crate) fn record(subject: Subject<'_>, seed: Seed, tables: &Tables) -> Trace
     let mut lines = Ok(());
     trace(subject, seed, &mut |line| {
         if lines.is_ok() {
-            lines = reader.line(&line);
+            lines = reader.line(&shaketable_sim::trace::json::parse(line));
         }
     });
     let annotations = reader.annotations();

@@ -16,7 +16,7 @@ use crate::run::{Checkpoint, Run};
 use crate::script::Scripted;
 use crate::spec::Spec;
 use crate::swarm::{FaultModel, TunableParam};
-use crate::trace::Sink;
+use crate::trace::{Sink, TextSink};
 use crate::workload::Workload;
 use crate::world::Continuation;
 
@@ -90,6 +90,7 @@ pub struct ProtocolType {
     pub workloads: Vec<WorkloadType>,
     /// The targets that select among a node kind, such as `random(agent)`.
     selectors: Vec<String>,
+    kinds: Vec<kinds::Kind>,
     fault_model: Arc<Tolerates>,
     check: Box<Misfits>,
     /// `None` only inside the builder.
@@ -122,6 +123,7 @@ impl ProtocolType {
             bugs: Vec::new(),
             targets: Vec::new(),
             selectors: Vec::new(),
+            kinds: Vec::new(),
             workloads: Vec::new(),
             fault_model: Arc::new(|_, _| FaultModel::default()),
             check: Box::new(|_, _| Vec::new()),
@@ -251,6 +253,12 @@ impl ProtocolType {
         self.targets.iter().map(|(name, _)| *name).chain(self.selectors.iter().map(String::as_str))
     }
 
+    /// Returns the declared node kinds, each with its nodes in a cluster of this size.
+    #[doc(hidden)]
+    pub fn node_kinds(&self, args: &Args, nodes: usize) -> Vec<(&'static str, Vec<crate::id::NodeId>)> {
+        kinds::assign(&self.kinds, args, nodes).into_iter().map(|kind| (kind.name, kind.members)).collect()
+    }
+
     /// Returns the faults that the protocol tolerates with these parameters.
     #[doc(hidden)]
     pub fn tolerated_faults(&self, args: &Args, plan: &Plan) -> FaultModel {
@@ -296,6 +304,12 @@ impl ProtocolType {
     #[doc(hidden)]
     pub fn run(&self, setting: &Setting<'_>, trace: Option<Sink<'_>>) -> Run<AnyService> {
         self.runner().run(&Setting { plan: &with_script(setting.plan, setting.script), ..*setting }, trace)
+    }
+
+    /// Runs the protocol, and passes on the lines of its trace as text.
+    #[doc(hidden)]
+    pub fn run_traced(&self, setting: &Setting<'_>, trace: TextSink<'_>) -> Run<AnyService> {
+        self.runner().run_traced(&Setting { plan: &with_script(setting.plan, setting.script), ..*setting }, trace)
     }
 
     /// Runs the protocol until this many events have happened, and passes on a function that

@@ -11,7 +11,7 @@ use crate::plan::Plan;
 use crate::rng::Seed;
 use crate::run::{Checkpoint, Run};
 use crate::spec::Spec;
-use crate::trace::Sink;
+use crate::trace::{Sink, TextSink};
 use crate::workload::Workload;
 use crate::world::{Blueprint, Continuation, NodeType};
 
@@ -67,6 +67,7 @@ impl<S: Service> Recipe<S> {
             protocol.selectors.extend(kinds::SELECTORS.iter().map(|selector| format!("{selector}({})", kind.name)));
         }
         protocol.check = kinds::with_size_check(self.kinds.clone(), protocol.check);
+        protocol.kinds.clone_from(&self.kinds);
         protocol.runner = Some(Box::new(self));
         protocol
     }
@@ -120,6 +121,10 @@ impl<S: Service> Runner for Recipe<S> {
 
     fn run(&self, setting: &Setting<'_>, trace: Option<Sink<'_>>) -> Run<S> {
         self.run_with(&self.inputs(setting), trace)
+    }
+
+    fn run_traced(&self, setting: &Setting<'_>, trace: TextSink<'_>) -> Run<S> {
+        self.with_blueprint(&self.inputs(setting), |blueprint| blueprint.run_with_text(Some(trace)))
     }
 
     fn fork(&self, setting: &Setting<'_>, events: u64, then: &mut dyn FnMut(Checkpoint, Continuation<'_, S>)) {

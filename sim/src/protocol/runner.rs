@@ -6,7 +6,7 @@ use crate::param::Args;
 use crate::plan::Plan;
 use crate::rng::Seed;
 use crate::run::{Checkpoint, Run};
-use crate::trace::Sink;
+use crate::trace::{Sink, TextSink};
 use crate::workload::Workload;
 use crate::world::Continuation;
 
@@ -17,6 +17,12 @@ pub trait Runner: Send + Sync + 'static {
 
     /// Runs one world, like [`world::run`](crate::world::run).
     fn run(&self, setting: &Setting<'_>, trace: Option<Sink<'_>>) -> Run<Self::Service>;
+
+    /// Runs one world, and passes on the lines of its trace as text. The default converts those of
+    /// [`run`](Runner::run).
+    fn run_traced(&self, setting: &Setting<'_>, trace: TextSink<'_>) -> Run<Self::Service> {
+        self.run(setting, Some(&mut |line| trace(&line.to_string())))
+    }
 
     /// Runs a world until this many events have happened. Calls `then` with that moment and a
     /// function that continues the run from there, like
@@ -83,6 +89,7 @@ impl<'a> Setting<'a> {
 /// A [`Runner`] for any service.
 pub(super) trait AnyRunner: Send + Sync {
     fn run(&self, setting: &Setting<'_>, trace: Option<Sink<'_>>) -> Run<AnyService>;
+    fn run_traced(&self, setting: &Setting<'_>, trace: TextSink<'_>) -> Run<AnyService>;
     fn fork(&self, setting: &Setting<'_>, events: u64, then: &mut dyn FnMut(Checkpoint, Continuation<'_, AnyService>));
     fn serves(&self, workload: &WorkloadType) -> bool;
 }
@@ -90,6 +97,10 @@ pub(super) trait AnyRunner: Send + Sync {
 impl<R: Runner> AnyRunner for R {
     fn run(&self, setting: &Setting<'_>, trace: Option<Sink<'_>>) -> Run<AnyService> {
         service::untyped(Runner::run(self, setting, trace))
+    }
+
+    fn run_traced(&self, setting: &Setting<'_>, trace: TextSink<'_>) -> Run<AnyService> {
+        service::untyped(Runner::run_traced(self, setting, trace))
     }
 
     fn fork(&self, setting: &Setting<'_>, events: u64, then: &mut dyn FnMut(Checkpoint, Continuation<'_, AnyService>)) {

@@ -14,7 +14,7 @@ use crate::rng::Seed;
 use crate::run::{Checkpoint, Run};
 use crate::spec::Spec;
 use crate::swarm::FaultModel;
-use crate::trace::{Recorder, Sink};
+use crate::trace::{Recorder, Sink, TextSink};
 use crate::workload::Workload;
 
 /// Runs a cluster of `N` through `plan`, from `seed`. The same arguments always give the same
@@ -115,7 +115,7 @@ impl<'a, S: Spec> Blueprint<'a, S> {
 }
 
 impl Core<'_> {
-    pub(super) fn run(&mut self, mut trace: Option<Sink<'_>>) {
+    pub(super) fn run(&mut self, mut trace: Option<TextSink<'_>>) {
         self.recorder = trace.is_some().then(|| Box::new(Recorder::new(self.traits.hosting.map(|_| self.plan.nodes))));
         self.inspects_messages |= trace.is_some();
         let mut step = |core: &mut Core<'_>| {

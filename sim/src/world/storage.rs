@@ -23,7 +23,9 @@ impl Core<'_> {
     pub(super) fn append(&mut self, node: NodeId, id: RecordId, digest: u64, record: &dyn Serialize) -> bool {
         self.mark(21, node.index(), 0);
         self.digest.fold(digest);
-        self.show_effect(move || json!({ "write": record }));
+        if let Some(recorder) = &mut self.recorder {
+            recorder.wrote(record);
+        }
         let accepted = self.admit_write(node, record);
         if accepted {
             self.machines[node.index()].disk.append(id);

@@ -3,7 +3,7 @@
 use std::fmt::Debug;
 
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::Core;
 use super::nodes::MessageRef;
@@ -46,14 +46,11 @@ impl Core<'_> {
     #[cold]
     pub(super) fn trace_effect(&mut self, node: NodeId, effect: TracedEffect<'_>) {
         match effect {
-            TracedEffect::Send(to, MessageRef { name, routine, body }) => self.show_effect(|| {
-                let mut shown = json!({ "send": to, "msg": name.kind });
-                if routine {
-                    shown["routine"] = true.into();
+            TracedEffect::Send(to, MessageRef { name, routine, body }) => {
+                if let Some(recorder) = &mut self.recorder {
+                    recorder.sent(to, name.kind, routine, body);
                 }
-                shown["body"] = json!(body);
-                shown
-            }),
+            }
             TracedEffect::SetTimer(timer, after) => self.note(format!("set timer {timer:?} {after}")),
             TracedEffect::CancelTimer(timer) => self.note(format!("cancel timer {timer:?}")),
             TracedEffect::Reached { milestone, lease } => {
@@ -74,7 +71,7 @@ impl Core<'_> {
     /// that it has paused.
     pub(super) fn record_in_list(&mut self, key: &'static str, item: impl Serialize) {
         if let Some(recorder) = &mut self.recorder {
-            recorder.add_to(key, item);
+            recorder.add_to(key, &item);
         }
     }
 

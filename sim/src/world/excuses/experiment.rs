@@ -13,7 +13,7 @@ use crate::plan::Plan;
 use crate::run::{Run, Verdict, Violation};
 use crate::spec::Spec;
 use crate::time::Ppm;
-use crate::trace::Sink;
+use crate::trace::{Sink, TextSink, json};
 use crate::world::{Blueprint, Core};
 
 /// The built-in faults that may exceed a fault model without being permanent.
@@ -57,8 +57,15 @@ impl<S: Spec> Attempt<S> {
 
 impl<S: Spec> Blueprint<'_, S> {
     /// See [`run`](crate::world::run).
+    pub(crate) fn run(&self, trace: Option<Sink<'_>>) -> Run<S> {
+        match trace {
+            Some(sink) => self.run_with_text(Some(&mut |line| sink(json::parse(line)))),
+            None => self.run_with_text(None),
+        }
+    }
+
     #[inline(never)]
-    pub(crate) fn run(&self, mut trace: Option<Sink<'_>>) -> Run<S> {
+    pub(crate) fn run_with_text(&self, mut trace: Option<TextSink<'_>>) -> Run<S> {
         // A trace must show the run that is reported, which is known only after the experiment.
         let late_trace = trace.take_if(|_| may_be_excused(self.plan, self.build().traits.clock_bound));
         let (result, plan) = self.test_excuse(self.attempt(self.plan, trace), self.plan);
@@ -73,7 +80,7 @@ impl<S: Spec> Blueprint<'_, S> {
         self.test_excuse(attempt, plan).0.into_run()
     }
 
-    fn attempt(&self, plan: &Plan, mut trace: Option<Sink<'_>>) -> Attempt<S> {
+    fn attempt(&self, plan: &Plan, mut trace: Option<TextSink<'_>>) -> Attempt<S> {
         Blueprint { plan, ..*self }.build().attempt(&mut |core| core.run(trace.take()))
     }
 
