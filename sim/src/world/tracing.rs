@@ -56,7 +56,7 @@ impl Core<'_> {
             TracedEffect::Reached { milestone, lease } => {
                 let lease = lease.filter(|_| self.traits.clock_bound.is_some());
                 let clock = self.machines[node.index()].clock.read(self.now);
-                let clocks = lease.map(|until| format!(", its lease is until {until}, and its clock shows {clock}"));
+                let clocks = lease.map(|until| format!(", lease valid until {until}, local clock at {clock}"));
                 self.note(format!("reached {}{}", milestone.name, clocks.unwrap_or_default()));
             }
         }
