@@ -294,7 +294,7 @@ fn runs_that_agree_when_traced_say_so() {
         .wavering
         .map(|wavering| Nondeterminism { split: Split::Hidden { lines: 9_001 }, ..wavering });
     let text = plain(&summary(vec![Tested { wavering, ..nondeterministic() }]));
-    assert!(text.contains("two more runs with tracing were identical for 9,001 lines"), "{text}");
+    assert!(text.contains("further runs with tracing were identical for 9,001 lines"), "{text}");
 }
 
 #[test]

@@ -15,6 +15,7 @@ mod cli;
 mod commands;
 
 mod cases;
+mod debug;
 mod histories;
 mod input;
 mod output;

@@ -9,7 +9,7 @@ use std::sync::atomic::AtomicBool;
 
 use clap::builder::Resettable;
 use clap::{Arg, Command, CommandFactory, FromArgMatches};
-use libtest_mimic::{Arguments, Trial};
+use libtest_mimic::{Arguments, FormatSetting, Trial};
 use shaketable_reports::{Exit, Style, call_program, human, limit_width};
 use shaketable_sim::faults::{FAULTS, FaultType, SCHEDULE};
 
@@ -17,7 +17,9 @@ use crate::cases::case_format;
 use crate::cases::case_store::Cases;
 use crate::cli::{Cli, grouped_command};
 use crate::commands;
+use crate::debug::logs;
 use crate::histories::models;
+use crate::output::streams::{Diverted, with_stdout_path};
 use crate::output::{interrupt, terminal};
 use crate::registry::{ProtocolType, refuse_common};
 use crate::scenario::files::{self, LoadError, SCENARIOS};
@@ -103,6 +105,18 @@ impl Program {
         self
     }
 
+    /// Sets the logger for the records of the `log` crate, up to `level`. Traced runs put their
+    /// records into the trace instead. A logger that is installed with `log::set_logger` also
+    /// works, but traces then have no `log` records, because a process has only one logger.
+    ///
+    /// # Panics
+    /// If the process already has a logger.
+    #[must_use]
+    pub fn logger(self, logger: impl log::Log + 'static, level: log::LevelFilter) -> Program {
+        assert!(logs::set_fallback(Box::new(logger), level), "the process already has a logger");
+        self
+    }
+
     /// Runs the command line. Returns the exit code for `main` to return.
     pub fn main(self) -> ExitCode {
         let called = self.called.clone().unwrap_or_else(by_cargo_or_path);
@@ -146,6 +160,9 @@ impl Program {
         if names.len() > 1 {
             select_tests(&mut asked, &names, &tests);
         }
+        if asked.format == Some(FormatSetting::Json) && asked.logfile.is_none() {
+            return with_stdout_path(|logfile| libtest_mimic::run(&Arguments { logfile, ..asked }, tests).exit_code());
+        }
         libtest_mimic::run(&asked, tests).exit_code()
     }
 
@@ -157,6 +174,7 @@ impl Program {
         terminal::width().into_iter().for_each(limit_width);
         let matches = without_empty_variables(grouped_command()).name(name).bin_name(name).get_matches_from(words);
         let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
+        let _diverted = Diverted::new();
         // Catches only panics of the program itself: those of runs are caught much earlier. The
         // panic has been printed with its location.
         let exit = panic::catch_unwind(AssertUnwindSafe(|| commands::dispatch(&cli, tables))).unwrap_or_else(|_| {

@@ -6,6 +6,7 @@
 #![allow(clippy::disallowed_methods)] // It runs a program.
 
 mod common;
+mod debugging;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -154,6 +155,11 @@ fn main() -> ExitCode {
     if env::var_os(WITHIN).is_some() {
         return program().test();
     }
+    match env::var(debugging::WITHIN).as_deref() {
+        Ok("main") => return debugging::faulty::program("").main(),
+        Ok(logging) => return debugging::faulty::program(logging).test(),
+        Err(_) => {}
+    }
     let tests: [(&str, fn()); 11] = [
         ("a_run_has_metrics", a_run_has_metrics),
         ("a_failure_is_saved_replayed_and_made_smaller", a_failure_is_saved_replayed_and_made_smaller),
@@ -167,7 +173,7 @@ fn main() -> ExitCode {
         ("a_protocol_without_a_workload_says_so", a_protocol_without_a_workload_says_so),
         ("scenarios_are_chosen_as_tests_are", scenarios_are_chosen_as_tests_are),
     ];
-    let trials = tests.into_iter().map(|(name, test)| {
+    let trials = tests.into_iter().chain(debugging::TESTS.iter().copied()).map(|(name, test)| {
         Trial::test(name, move || {
             test();
             Ok::<(), Failed>(())

@@ -20,6 +20,7 @@ pub(super) fn effects(line: &Map<String, Value>) -> EffectKinds {
             Value::Object(send) if send.contains_key("send") => effects.sends = true,
             Value::String(text) if text.contains("set timer ") || text.starts_with("cancel timer ") => {}
             Value::String(text) if text.starts_with('…') || text.starts_with("reject ") => {}
+            Value::String(text) if ["TRACE ", "DEBUG ", "INFO "].iter().any(|level| text.starts_with(level)) => {}
             _ => effects.real = true,
         }
     }
@@ -30,6 +31,7 @@ pub(super) fn effects(line: &Map<String, Value>) -> EffectKinds {
 pub(super) fn is_routine(line: &Map<String, Value>, effects: EffectKinds, cause: Option<CauseState>) -> bool {
     let unmoved = !line.contains_key("now");
     match line.get("kind").and_then(Value::as_str) {
+        _ if line.contains_key("panic") => false,
         Some("message" | "own") => {
             let answers_routine = cause.is_some_and(|cause| cause.routine && cause.unmoved);
             line.get("routine") == Some(&Value::Bool(true))

@@ -16,6 +16,7 @@ pub(crate) mod exit;
 pub(crate) mod hunt;
 pub mod json;
 pub(crate) mod kill_matrix;
+pub(crate) mod nondeterminism;
 pub(crate) mod placement;
 pub(crate) mod regressions;
 pub(crate) mod replay;

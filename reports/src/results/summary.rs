@@ -187,7 +187,7 @@ pub enum Split {
         /// Line in the trace of the second run.
         second: Option<String>,
     },
-    /// Unknown: two more runs, made to compare their traces, were equal.
+    /// Unknown: further runs, made to compare their traces, were equal.
     Hidden {
         /// Number of lines compared.
         lines: u64,

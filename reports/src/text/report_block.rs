@@ -3,6 +3,7 @@
 use crate::cause::faults::without_defaults;
 use crate::documents::format::Details;
 use crate::program::line_width;
+use crate::results::nondeterminism::CAUSES;
 use crate::results::summary::Split;
 use crate::text::{Style, Tint, counted, grouped, width, wrapped};
 
@@ -92,17 +93,19 @@ impl Block {
     }
 }
 
-/// Adds the event at which two runs with the same seed diverge.
+/// Adds the event at which two runs with the same seed diverge, and the usual causes.
 pub(crate) fn add_divergence(block: &mut Block, split: &Split) {
     match split {
         Split::Event { event, first, second } => {
             let over = || "(the run has ended)".to_owned();
             block.line("event", &grouped(*event));
+            split.field().inspect(|field| block.line("difference", field));
             block.line("first run", &first.clone().unwrap_or_else(over));
             block.line("second run", &second.clone().unwrap_or_else(over));
         }
         Split::Hidden { lines } => {
-            block.line("event", &format!("two more runs with tracing were identical for {}", counted(*lines, "line")))
+            block.line("event", &format!("further runs with tracing were identical for {}", counted(*lines, "line")))
         }
     }
+    block.lines("check for", &CAUSES.lines().map(str::to_owned).collect::<Vec<_>>());
 }

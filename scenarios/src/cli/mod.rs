@@ -234,6 +234,10 @@ pub(crate) struct Run {
     #[arg(long, value_enum, default_value_t, value_name = "HOW")]
     pub(crate) strategy: Strategy,
 
+    /// Run every seed twice, to detect nondeterminism [default: failing seeds and one in 64]
+    #[arg(long)]
+    pub(crate) twice: bool,
+
     /// Print the configuration that this seed generates, as a scenario file, without running it
     #[arg(long, conflicts_with_all = ["seeds", "seed"], value_parser = number_in::<u64>(0..=u64::MAX - 1), value_name = "N")]
     pub(crate) explain_seed: Option<u64>,

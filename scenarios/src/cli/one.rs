@@ -48,6 +48,12 @@ pub(crate) struct Replay {
     /// Use `-` for stdout; the report is then printed to stderr.
     #[arg(long, value_name = "FILE")]
     pub(crate) history: Option<PathBuf>,
+
+    /// Stop in the debugger just before this event, such as `57`
+    ///
+    /// Start the program under gdb or lldb. The seed runs once, and only its verdict is printed.
+    #[arg(long, conflicts_with_all = ["trace", "page", "history"], value_parser = number_in::<u64>(1..=u64::MAX), value_name = "N")]
+    pub(crate) break_at: Option<u64>,
 }
 
 #[derive(Args, Debug)]

@@ -63,7 +63,14 @@ pub(super) fn demo(args: &Demo, look: &Look, tables: &Tables) -> io::Result<Exit
         Ok(smallest) => {
             let which = cli::Which { seed: None, strategy: Strategy::File };
             let page = args.out.join("demo.html");
-            let args = cli::Replay { path: smallest, which, trace: None, page: Some(page.clone()), history: None };
+            let args = cli::Replay {
+                path: smallest,
+                which,
+                trace: None,
+                page: Some(page.clone()),
+                history: None,
+                break_at: None,
+            };
             replay::replay(&args, look, tables)?;
             print(&next_steps(&args.path, &page))?;
             Ok(Exit::Pass)

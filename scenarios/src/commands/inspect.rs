@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
-use std::fs::{self, File};
+use std::fs;
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
 use std::process;
@@ -15,6 +15,7 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::time::Span;
 
 use crate::cli::{Inspect, Look};
+use crate::output::streams;
 use crate::output::terminal::{stderr_style, tell, unless_closed};
 use crate::programs::observer::{Event, observe};
 use crate::programs::{UNIX_EPOCH_AT_START, printable};
@@ -105,8 +106,7 @@ struct Inspector<'a> {
 fn create(path: Option<&Path>) -> Result<Box<dyn Write>, String> {
     Ok(match path {
         None => Box::new(io::sink()),
-        Some(path) if path == Path::new("-") => Box::new(BufWriter::new(io::stdout())),
-        Some(path) => Box::new(BufWriter::new(File::create(path).map_err(|error| cannot_write(path, &error))?)),
+        Some(path) => Box::new(BufWriter::new(streams::create(path).map_err(|error| cannot_write(path, &error))?)),
     })
 }
 

@@ -1,11 +1,10 @@
 //! `shaketable replay`: replays one seed, and compares a saved case with what was recorded.
 
-use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
 
 use serde_json::json;
-use shaketable_reports::{Exit, Side, Style, Tint, Verdicts, causal_slice, not_checked, replayed, states};
+use shaketable_reports::{Exit, Side, Style, Tint, Verdicts, causal_slice, counted, not_checked, replayed, states};
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
@@ -15,9 +14,11 @@ use crate::cases::case_format::render;
 use crate::cases::case_store::Cases;
 use crate::cases::replay::{compare, found_by_search};
 use crate::cli::{self, Look};
+use crate::debug::breakpoint::break_at;
 use crate::histories::drawn::contradiction;
 use crate::histories::export::export;
 use crate::output::atomic_file::write_atomic;
+use crate::output::streams;
 use crate::output::terminal::{columns, print, stderr_style, stdout_style, tell, unless_closed};
 use crate::registry::AnyService;
 use crate::scenario::Scenario;
@@ -43,7 +44,17 @@ pub(super) fn replay(args: &cli::Replay, look: &Look, tables: &Tables) -> io::Re
         return Ok(wrong(&format!("error: {path} is not a saved case: pass `--seed N`\n")));
     };
     let subject = Subject { scenario: &scenario, side: Side::Own };
+    if let Some(event) = args.break_at {
+        return debug(subject, Seed(seed), event);
+    }
+    streams::mute_repetitions();
     let (mut result, run) = compare(subject, Seed(seed));
+    if result.wavering.is_none() && subject.varies(&run) {
+        result.wavering = Some(subject.split(run.seed));
+    }
+    if let Verdict::Violation(violation) = &mut result.verdict {
+        violation.story.extend(subject.backtrace(&run));
+    }
     let found = found_by_search(&scenario, &run).filter(|_| result.recorded.is_some());
     let (subject, seed) = (Subject { scenario: found.as_ref().unwrap_or(&scenario), ..subject }, run.seed.0);
     let check = &scenario.plan.check;
@@ -92,6 +103,24 @@ pub(super) fn replay(args: &cli::Replay, look: &Look, tables: &Tables) -> io::Re
     Ok(result.exit())
 }
 
+/// Runs a seed once, so that the user's breakpoints see a single run, and stops before `event`.
+fn debug(subject: Subject<'_>, seed: Seed, event: u64) -> io::Result<Exit> {
+    let mut last = 0;
+    let mut count = |line: serde_json::Value| last = line["id"].as_u64().unwrap_or(last);
+    let (run, stopped) = break_at(event, || subject.run(seed, Some(&mut count)));
+    if !stopped {
+        let events = counted(run.coverage.events.max(last), "event");
+        return Ok(wrong(&format!("error: cannot stop before event {event}: the run has {events}\n")));
+    }
+    print(&format!("{}\n", run.verdict))?;
+    Ok(match run.verdict {
+        Verdict::Pass => Exit::Pass,
+        Verdict::Violation(_) => Exit::Violation,
+        Verdict::Inconclusive(_) => Exit::Inconclusive,
+        Verdict::AssumptionExceeded(_) => Exit::NothingTested,
+    })
+}
+
 /// Lists the properties that a passing run has not checked.
 fn gaps(scenario: &Scenario, run: &Run<AnyService>, style: Style) -> String {
     let runs =
@@ -109,9 +138,7 @@ fn write_history(path: &Path, subject: Subject<'_>, run: &Run<AnyService>) -> io
         "seed": run.seed,
     });
     let about = about.as_object().cloned().unwrap_or_default();
-    let out: Box<dyn Write> =
-        if path == Path::new("-") { Box::new(io::stdout().lock()) } else { Box::new(File::create(path)?) };
-    let mut out = BufWriter::new(out);
+    let mut out = BufWriter::new(streams::create(path)?);
     unless_closed(export(&run.history, subject.scenario.workload.name, about, &mut out).and_then(|()| out.flush()))
 }
 

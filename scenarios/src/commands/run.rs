@@ -37,6 +37,7 @@ pub(super) fn run(args: &cli::Run, look: &Look, tables: Tables) -> io::Result<Ex
         Err(trouble) => return Ok(refuse(&trouble)),
     };
     scenarios.iter_mut().for_each(|scenario| scenario.strategy = args.strategy);
+    scenarios.iter_mut().for_each(|scenario| scenario.twice |= args.twice);
     if let Some(seed) = args.explain_seed {
         for scenario in &scenarios {
             print(&case_format::render_drawn(scenario, Seed(seed)))?;

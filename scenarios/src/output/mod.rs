@@ -7,4 +7,5 @@ pub(crate) mod interrupt;
 pub(crate) mod overwrite;
 pub(crate) mod progress;
 pub(crate) mod report_file;
+pub(crate) mod streams;
 pub(crate) mod terminal;

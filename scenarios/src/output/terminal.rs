@@ -5,9 +5,8 @@ use std::io::{self, ErrorKind, IsTerminal, Write};
 
 use shaketable_reports::Style;
 
-use terminal_size::{Width, terminal_size_of};
-
 use crate::cli::When;
+use crate::output::streams;
 
 /// Minimum and maximum width of a diagram, in columns.
 pub(crate) const NARROWEST: u16 = 20;
@@ -15,7 +14,7 @@ pub(crate) const WIDEST: u16 = 1_000;
 
 /// Returns whether to write colours to stdout.
 pub(crate) fn stdout_style(when: When) -> Style {
-    style(when, io::stdout().is_terminal())
+    style(when, streams::stdout_is_terminal())
 }
 
 /// Returns whether to write colours to stderr.
@@ -38,7 +37,7 @@ fn style(when: When, terminal: bool) -> Style {
 pub(crate) fn width() -> Option<usize> {
     let told =
         env::var("COLUMNS").ok().and_then(|text| text.trim().parse().ok()).filter(|columns: &usize| *columns > 0);
-    let terminal = || terminal_size_of(io::stdout()).map(|(Width(columns), _)| columns.into());
+    let terminal = || streams::stdout_columns().map(usize::from);
     told.or_else(terminal).map(|columns| columns.clamp(NARROWEST.into(), WIDEST.into()))
 }
 
@@ -52,14 +51,14 @@ pub(crate) fn columns(asked: Option<u16>) -> usize {
 /// # Errors
 /// If stdout cannot be written to.
 pub(crate) fn print(text: &str) -> io::Result<()> {
-    let mut out = io::stdout().lock();
+    let mut out = streams::stdout();
     unless_closed(out.write_all(text.as_bytes()).and_then(|()| out.flush()))
 }
 
 /// Writes to stderr, if that is possible.
 pub(crate) fn tell(text: &str) {
     // There is nowhere left to report an error.
-    let _ = io::stderr().lock().write_all(text.as_bytes());
+    let _ = streams::stderr().write_all(text.as_bytes());
 }
 
 /// Ignores the error of a closed pipe.

@@ -52,6 +52,8 @@ pub(crate) struct Scenario {
     pub(crate) strategy: Strategy,
     /// The seeds to run, unless the command line names others.
     pub(crate) seeds: Range<u64>,
+    /// Whether every seed runs twice, to detect nondeterminism.
+    pub(crate) twice: bool,
     /// The expected outcome.
     pub(crate) expect: Expect,
     /// The record of the saved run, if this is a saved case.

@@ -154,6 +154,12 @@ pub(crate) static TOP: &[Param] = &[
         doc: "the range of seeds, end excluded: \"0..200\"; by default 100 seeds, or as many as the expected \
              violation needs",
     },
+    Param {
+        name: "twice",
+        shape: Shape::Flag,
+        default: DefaultValue::Value(Literal::Flag(false)),
+        doc: "whether every seed runs twice, to detect nondeterminism; otherwise only failing seeds and one in 64 do",
+    },
 ];
 
 /// The keys of `[expect]`.

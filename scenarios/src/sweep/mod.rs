@@ -2,6 +2,7 @@
 
 mod controls;
 pub(crate) mod counts;
+mod divergence;
 mod hex;
 pub(crate) mod panics;
 pub(crate) mod parallel;
@@ -118,7 +119,7 @@ impl<'a> Task<'a> {
     /// Runs the seed at this index. If the scenario expects a violation and has a planted bug, the
     /// correct protocol runs too: it must survive the same seeds.
     fn trial(&self, place: u64) -> Trial {
-        let (seed, repeat) = (Seed(self.seeds.start + place), place.is_multiple_of(REPEATED));
+        let (seed, repeat) = (Seed(self.seeds.start + place), self.scenario.twice || place.is_multiple_of(REPEATED));
         let attempt = |side| Subject { scenario: self.scenario, side }.attempt(seed, repeat);
         let compares =
             matches!(self.scenario.expect.verdict, Expected::Violation { .. }) && self.scenario.bug.is_some();

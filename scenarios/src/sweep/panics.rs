@@ -1,6 +1,7 @@
 //! Catches panics of a run silently and records their location, because a panic is a finding.
 
 use std::any::Any;
+use std::backtrace::Backtrace;
 use std::cell::RefCell;
 use std::panic::{self, AssertUnwindSafe, PanicHookInfo};
 use std::sync::Once;
@@ -19,6 +20,17 @@ thread_local! {
     /// `None`: this thread handles panics as usual. `Some`: it catches them and keeps the last one
     /// here.
     static CAUGHT: RefCell<Option<Option<Panic>>> = const { RefCell::new(None) };
+
+    /// `Some` if this thread keeps the backtrace of its last panic. It is no part of [`Panic`],
+    /// whose hash is the digest of the run.
+    static BACKTRACE: RefCell<Option<Option<Backtrace>>> = const { RefCell::new(None) };
+}
+
+/// Calls `body`, and returns the backtrace of the last panic that was caught within it.
+pub(crate) fn backtrace_of(body: impl FnOnce()) -> Option<Backtrace> {
+    BACKTRACE.set(Some(None));
+    body();
+    BACKTRACE.take().flatten()
 }
 
 /// Calls `body`. If it panics, prints nothing and returns the panic.
@@ -61,6 +73,7 @@ fn record_panic(info: &PanicHookInfo<'_>) -> bool {
         Some(seen) => {
             let place = info.location().and_then(|place| short_place(place.file(), place.line()));
             *seen = Some(Panic { message: message(info.payload()).to_owned(), place });
+            BACKTRACE.with_borrow_mut(|kept| *kept = kept.take().map(|_| Some(Backtrace::force_capture())));
             true
         }
         None => false,

@@ -1,7 +1,7 @@
 //! Runs one seed of a scenario, and repeats it to see whether the run is deterministic.
 
 use serde_json::Value;
-use shaketable_reports::{Side, Split};
+use shaketable_reports::{Length, Side, Split, describe_event, grouped};
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::plan::{Limits, Plan};
 use shaketable_sim::rng::Seed;
@@ -10,16 +10,26 @@ use shaketable_sim::time::Instant;
 use shaketable_sim::trace::{Sink, TextSink, json};
 use shaketable_sim::world::Continuation;
 
+use crate::debug::backtrace;
+use crate::debug::logs::with_logs;
+use crate::output::streams::Muted;
 use crate::registry::{AnyService, Bug, CANNOT_SIMULATE};
 use crate::scenario::Scenario;
 use crate::sweep::controls;
+use crate::sweep::divergence::first_difference;
 use crate::sweep::panics::{self, Panic};
 
 /// The name of the check that reports panics.
 const PANIC: &str = "panic";
 
-/// Maximum number of trace lines to keep for comparison.
-const LINES_MAX: usize = 500_000;
+/// Maximum number of effects, and of characters in each, that the report of a panic shows.
+const EFFECTS: usize = 30;
+const EFFECT_LENGTH: usize = 300;
+
+/// Maximum number of runs, and of events in all of them, with which [`Subject::varies`] looks for
+/// nondeterminism.
+const EXTRA_RUNS: u64 = 30;
+const EXTRA_EVENTS: u64 = 200_000;
 
 /// The scenario and protocol to run, without the seed.
 #[derive(Clone, Copy)]
@@ -63,7 +73,17 @@ impl Subject<'_> {
 
     /// Runs a seed once, and passes on the lines of its trace as text.
     pub(crate) fn run_traced(self, seed: Seed, trace: TextSink<'_>) -> Run<AnyService> {
-        self.run_within(self.scenario.plan.limits, seed, Some(trace))
+        let mut last = String::new();
+        let mut pass_on = |line: &str| {
+            line.clone_into(&mut last);
+            trace(line);
+        };
+        let mut run = self.run_within(self.scenario.plan.limits, seed, Some(&mut pass_on));
+        if is_panic(&run) && !last.is_empty() {
+            let number = |key| json::parse(&last)[key].as_u64().unwrap_or(0);
+            (run.end, run.coverage.events) = (Instant::nanos(number("t")), number("id"));
+        }
+        run
     }
 
     fn run_within(self, limits: Limits, seed: Seed, trace: Option<TextSink<'_>>) -> Run<AnyService> {
@@ -71,6 +91,7 @@ impl Subject<'_> {
         let mut setting = drawn.setting(self.bug(), seed);
         let limited = (limits != drawn.plan.limits).then(|| Plan { limits, ..drawn.plan.clone() });
         setting.plan = limited.as_ref().unwrap_or(&drawn.plan);
+        let _muted = Muted::if_repeated();
         let run = panics::catch(|| match trace {
             #[cfg(feature = "programs")]
             Some(sink) if drawn.runs_programs() => {
@@ -132,51 +153,62 @@ impl Subject<'_> {
     /// Repeats a run that panicked, with a trace, to find the event. Then runs it again and stops
     /// just before that event, to get everything that had happened.
     fn locate_panic(self, run: &mut Run<AnyService>) -> Run<AnyService> {
-        let mut last = None;
-        let again = self.run_traced(run.seed, &mut |line| line.clone_into(last.get_or_insert_default()));
-        let Some(line) = last.filter(|_| is_panic(&again)).map(|line: String| json::parse(&line)) else { return again };
-        let events = line.get("id").and_then(Value::as_u64).unwrap_or(1);
-        let limits = Limits { events, ..self.scenario.plan.limits };
-        let before = self.run_within(limits, run.seed, None);
-        if let (Verdict::Violation(violation), false) = (&mut run.verdict, is_panic(&before)) {
-            violation.at = before.end;
-            violation.story.push(format!("Last completed event: {line}"));
+        let mut last = String::new();
+        let again = with_logs(|| self.run_traced(run.seed, &mut |line| line.clone_into(&mut last)));
+        if last.is_empty() || !is_panic(&again) {
+            return again;
+        }
+        let (mut line, event) = (json::parse(&last), again.coverage.events);
+        // A panic outside the events of nodes, such as one in the history check, has no line.
+        let failing = line.get("panic").is_some();
+        let events = event - u64::from(failing);
+        let before = self.run_within(Limits { events, ..self.scenario.plan.limits }, run.seed, None);
+        if !is_panic(&before) {
             *run = Run { verdict: run.verdict.clone(), digest: run.digest, ..before };
+        }
+        if failing {
+            (run.end, run.coverage.events) = (again.end, event);
+            // The last effect repeats the message.
+            line["effects"].as_array_mut().and_then(Vec::pop);
+        }
+        if let Verdict::Violation(violation) = &mut run.verdict {
+            violation.at = run.end;
+            violation.story.extend(event_story(if failing { "In" } else { "After" }, event, &line));
         }
         again
     }
 
-    /// Compares the traces of two runs with one seed. Returns where they first differ.
+    /// Repeats a run that panicked. Returns the protocol's frames of the backtrace, as lines of a
+    /// report; none for any other run.
+    pub(crate) fn backtrace(self, run: &Run<AnyService>) -> Vec<String> {
+        let captured = is_panic(run).then(|| panics::backtrace_of(|| drop(self.run(run.seed, None))));
+        captured.flatten().map_or_else(Vec::new, |captured| backtrace::trimmed(&captured.to_string()))
+    }
+
+    /// Repeats a short run several times. Returns whether any repetition differs from it.
+    pub(crate) fn varies(self, run: &Run<AnyService>) -> bool {
+        let runs = if self.scenario.runs_programs() { 0 } else { EXTRA_EVENTS / run.coverage.events.max(1) };
+        (0..runs.min(EXTRA_RUNS)).any(|_| self.run(run.seed, None).digest != run.digest)
+    }
+
+    /// Traces a seed until two runs differ. Returns where they first do.
     pub(crate) fn split(self, seed: Seed) -> Split {
-        let mut first = Vec::new();
-        let mut keep = |line: &str| {
-            if first.len() < LINES_MAX {
-                first.push(line.to_string());
-            }
-        };
-        self.run_traced(seed, &mut keep);
-        let (mut place, mut split) = (0, None);
-        let mut compare = |line: &str| {
-            if split.is_none() && place < LINES_MAX {
-                let second = line.to_string();
-                if first.get(place) != Some(&second) {
-                    split = Some(split_at(place, first.get(place).cloned(), Some(second)));
-                }
-            }
-            place += 1;
-        };
-        self.run_traced(seed, &mut compare);
-        if split.is_none() && place < first.len() {
-            split = Some(split_at(place, first.get(place).cloned(), None));
-        }
-        split.unwrap_or(Split::Hidden { lines: first.len() as u64 })
+        let repetitions = if self.scenario.runs_programs() { 3 } else { 200 };
+        first_difference(repetitions, &|sink| drop(self.run_traced(seed, sink)))
     }
 }
 
-fn split_at(place: usize, first: Option<String>, second: Option<String>) -> Split {
-    let number = |line: &String| line.parse::<Value>().ok()?.get("id")?.as_u64();
-    let event = first.as_ref().or(second.as_ref()).and_then(number).unwrap_or(place as u64);
-    Split::Event { event, first, second }
+/// Describes an event with its effects, as lines of a report.
+fn event_story(preposition: &str, event: u64, line: &Value) -> Vec<String> {
+    let shorten = |text: String| match text.char_indices().nth(EFFECT_LENGTH) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text,
+    };
+    let mut words = describe_event(line, Length::FULL).into_iter().map(shorten);
+    let mut story = vec![format!("{preposition} event {}: {}", grouped(event), words.next().unwrap_or_default())];
+    story.extend(words.by_ref().take(EFFECTS).map(|effect| format!("  {effect}")));
+    story.extend((words.len() > 0).then(|| format!("  … and {} more", words.len())));
+    story
 }
 
 /// Returns whether a run has a violation with this signature.

@@ -131,7 +131,7 @@ fn a_panic_is_a_violation_with_its_seed_and_its_place_and_the_sweep_goes_on() {
     assert_eq!((example.seed, example.at.as_nanos(), example.events), (9, 4_000, 4));
     assert_eq!(example.faults, ["crash = { at = \"2us\" }"]);
     let story = example.story.join("\n");
-    assert!(story.contains("told to panic at seed 9") && story.contains(r#""id":4"#), "{story}");
+    assert!(story.contains("told to panic at seed 9") && story.contains("After event 4"), "{story}");
 }
 
 #[test]

@@ -18,7 +18,6 @@
 //!
 //! The lines between are those of the simulator.
 
-use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
 
@@ -30,7 +29,9 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Run;
 use shaketable_sim::trace::TextSink;
 
+use crate::debug::logs::with_logs;
 use crate::histories::drawn::involved;
+use crate::output::streams;
 use crate::output::terminal::unless_closed;
 use crate::registry::AnyService;
 use crate::sweep::run_once::Subject;
@@ -54,7 +55,7 @@ pub(crate) fn trace(subject: Subject<'_>, seed: Seed, line: TextSink<'_>) -> Run
         header["model"] = json!(scenario.workload.name); // Shipped operations need none.
     }
     line(&header.to_string());
-    let run = subject.run_traced(seed, line);
+    let run = with_logs(|| subject.run_traced(seed, line));
     let mut footer =
         json!({ "verdict": run.verdict, "digest": hex(run.digest), "events": run.coverage.events, "end": run.end });
     let check = &scenario.plan.check;
@@ -77,9 +78,7 @@ impl TraceFile {
     /// # Errors
     /// If the file cannot be created.
     pub(crate) fn create(path: &Path) -> io::Result<TraceFile> {
-        let out: Box<dyn Write> =
-            if path == Path::new("-") { Box::new(io::stdout().lock()) } else { Box::new(File::create(path)?) };
-        Ok(TraceFile::new(out))
+        streams::create(path).map(TraceFile::new)
     }
 
     fn new(out: Box<dyn Write>) -> TraceFile {

@@ -48,6 +48,7 @@ mod io;
 
 use std::cell::Ref;
 use std::future::Future;
+use std::panic::{self, AssertUnwindSafe};
 use std::rc::Rc;
 
 use crate::check::invariant::Invariants;
@@ -129,9 +130,10 @@ impl<A: AsyncNode> Tasks<A> {
     fn go_on(&mut self, ctx: &mut Ctx<'_, Self>) {
         self.shared.enter(ctx);
         let shared = &self.shared;
-        let ended = self.executor.run(|| shared.take_spawned());
+        // The trace of a panic shows the effects that were requested before it.
+        let ended = panic::catch_unwind(AssertUnwindSafe(|| self.executor.run(|| shared.take_spawned())));
         self.shared.leave(ctx);
-        if ended {
+        if ended.unwrap_or_else(|payload| panic::resume_unwind(payload)) {
             drop(self.shared.take_spawned()); // Nobody will start them, and they know this node.
             ctx.halt("its main task has ended");
         }

@@ -118,12 +118,9 @@ impl Core<'_> {
     pub(super) fn run(&mut self, mut trace: Option<TextSink<'_>>) {
         self.recorder = trace.is_some().then(|| Box::new(Recorder::new(self.traits.hosting.map(|_| self.plan.nodes))));
         self.inspects_messages |= trace.is_some();
-        let mut step = |core: &mut Core<'_>| {
-            let running = core.step();
-            if let (Some(recorder), Some(sink)) = (&mut core.recorder, &mut trace) {
-                recorder.flush(sink);
-            }
-            running
+        let mut step = |core: &mut Core<'_>| match &mut trace {
+            Some(sink) => core.traced_step(sink),
+            None => core.step(),
         };
         if let Some(Fork { events, seed }) = self.plan.fork {
             while self.coverage.events < events && step(self) {}

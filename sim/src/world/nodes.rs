@@ -114,6 +114,12 @@ pub(super) trait Nodes {
     fn named(&self, core: &Core<'_>, name: &str) -> Vec<NodeId>;
     fn serves_within(&self, round_trip: Span) -> Option<Span>;
 
+    // Debugging.
+    /// Calls `breakpoint` from a stack frame in which a debugger sees the nodes.
+    fn expose(&self, event: u64, breakpoint: fn());
+    /// Traces the effects of a handler that has panicked.
+    fn trace_requested_effects(&self, core: &mut Core<'_>);
+
     // The hooks of `Invariants`.
     fn before_crash(&mut self, node: NodeId, now: Now) -> CheckResult;
     fn after_crash(&mut self, node: NodeId, now: Now);
@@ -127,5 +133,32 @@ pub(super) trait Nodes {
 impl Clone for Box<dyn Nodes + '_> {
     fn clone(&self) -> Self {
         (**self).boxed_clone()
+    }
+}
+
+/// The nodes while they are outside the core. They return to it even if a handler panics.
+struct Lent<'c, 'a> {
+    nodes: Option<Box<dyn Nodes + 'a>>,
+    core: &'c mut Core<'a>,
+}
+
+impl Drop for Lent<'_, '_> {
+    #[inline(always)]
+    fn drop(&mut self) {
+        // `None` needs no destructor call.
+        std::mem::forget(std::mem::replace(&mut self.core.nodes, self.nodes.take()));
+    }
+}
+
+impl<'a> Core<'a> {
+    /// Calls `act` with mutable access to both the nodes and the core.
+    #[inline(always)]
+    pub(super) fn with_nodes<R>(&mut self, act: impl FnOnce(&mut (dyn Nodes + 'a), &mut Self) -> R) -> R {
+        let mut lent = Lent { nodes: self.nodes.take(), core: self };
+        let result = act(lent.nodes.as_deref_mut().expect("not called within `with_nodes`"), lent.core);
+        // Without optimization, the call of a destructor would not be inlined.
+        std::mem::forget(std::mem::replace(&mut lent.core.nodes, lent.nodes.take()));
+        std::mem::forget(lent);
+        result
     }
 }

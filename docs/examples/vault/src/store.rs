@@ -73,6 +73,7 @@ impl Store {
         }
         if self.config.reads_alone && Account::is_read(&op) {
             let mut balance = self.book.balances.get(&Account::key(&op)).copied().unwrap_or(0);
+            tracing::debug!(view = self.view.number, balance, "reading without the backup");
             return ctx.reply(id, Account::apply(&mut balance, &op));
         }
         let ret = match self.book.answers.get(&id.op.client) {
@@ -125,6 +126,7 @@ impl Store {
 
     fn enter(&mut self, view: View, ctx: &mut Ctx<'_, Server>) {
         self.view = view;
+        log::info!("entered view {}", view.number);
         if self.leads() {
             self.book.stamp = Stamp { view: view.number, life: self.life, ..self.book.stamp };
             self.waiting.clear(); // They will ask again.

@@ -4,6 +4,7 @@ use shaketable_sim::time::Instant;
 
 use super::{About, Examined, Property};
 use crate::results::checks::{CheckResult, Checklist};
+use crate::results::nondeterminism::CAUSES;
 use crate::results::summary::{Found, Outcome, Side, Sought, Split, Tested};
 use crate::text::{counted, grouped};
 
@@ -168,7 +169,7 @@ fn decided(tested: &Tested) -> Option<Status> {
 fn deterministic(tested: &Tested) -> Option<Status> {
     let wavering = tested.wavering.as_ref()?;
     let message = format!("seed {} gave two different runs", wavering.first);
-    let story = match &wavering.split {
+    let mut story = match &wavering.split {
         Split::Event { event, first, second } => {
             let line = |line: &Option<String>| line.clone().unwrap_or_else(|| "(end of run)".to_owned());
             vec![
@@ -177,7 +178,9 @@ fn deterministic(tested: &Tested) -> Option<Status> {
                 format!("second run: {}", line(second)),
             ]
         }
-        Split::Hidden { lines } => vec![format!("two traced reruns were identical for all {lines} lines")],
+        Split::Hidden { lines } => vec![format!("further traced runs were identical for all {lines} lines")],
     };
+    story.extend(wavering.split.field().map(|field| format!("difference: {field}")));
+    story.extend(CAUSES.lines().map(|cause| format!("check for {cause}")));
     Some(Status::Unsteady(Failure { message, story, reproduce: Some(wavering.reproduce.clone()), page: None }))
 }

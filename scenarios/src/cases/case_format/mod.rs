@@ -8,7 +8,7 @@
 mod sections;
 
 use std::fmt::Write;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use shaketable_reports::columns::wrap;
 use shaketable_reports::{Expects, command};
@@ -79,7 +79,7 @@ pub(crate) fn render_smaller(scenario: &Scenario, run: &Run<AnyService>, larger:
     let mut text = String::new();
     comment(&mut text, &format!("A shrunk case: {}.", describe(run)));
     comment(&mut text, &format!("{}, from {}.", larger.headline, larger.path.display()));
-    comment(&mut text, &format!("To replay it, pass this file to {}.", command("replay")));
+    comment(&mut text, &format!("To replay it, pass this file to {}.", replay_command()));
     body(&mut text, scenario, run.seed, &run.applied);
     outcome(&mut text, scenario, run, Some(larger));
     text
@@ -147,10 +147,20 @@ fn script(text: &mut String, scenario: &Scenario) {
 fn opening(text: &mut String, scenario: &Scenario, run: &Run<AnyService>) {
     let path = scenario.path.display();
     comment(text, &format!("A saved case: {}, from {path} with seed {}.", describe(run), run.seed));
-    comment(text, &format!("To replay it, pass this file to {}.", command("replay")));
+    comment(text, &format!("To replay it, pass this file to {}.", replay_command()));
     if !scenario.doc.is_empty() {
         comment(text, "");
         comment(text, &format!("Scenario description: {}", scenario.doc));
+    }
+}
+
+/// Returns the command that replays a case, without the program's folder: cases are committed.
+fn replay_command() -> String {
+    let called = command("");
+    let program = Path::new(called.trim_end());
+    match program.file_name() {
+        Some(name) if program.is_file() => format!("{} replay", name.to_string_lossy()),
+        _ => command("replay"),
     }
 }
 

@@ -83,6 +83,7 @@ impl Parser<'_> {
             swarm,
             strategy: Strategy::File,
             seeds,
+            twice: sections.top.get("twice") == Some(&Value::Flag(true)),
             expect,
             recorded,
         })

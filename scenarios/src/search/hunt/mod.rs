@@ -291,7 +291,7 @@ impl PreparedRun {
         let began = Instant::now();
         let subject = self.subject(scenarios);
         let attempt = match self.bug {
-            None => subject.attempt(self.seed, self.repeat),
+            None => subject.attempt(self.seed, self.repeat || subject.scenario.twice),
             Some(bug) => {
                 let planted = canary::with_bug(subject.scenario, bug);
                 Subject { scenario: &planted, ..subject }.attempt(self.seed, self.repeat)

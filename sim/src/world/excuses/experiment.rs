@@ -38,13 +38,15 @@ impl Core<'_> {
         &mut self,
         drive: &mut dyn FnMut(&mut Self),
     ) -> (Verdict, Option<Excuse>, Option<Box<dyn Any + Send>>) {
-        // After a panic, only the core's own records are read.
         let panic = panic::catch_unwind(AssertUnwindSafe(|| drive(self))).err();
         let mut verdict = match panic {
             None => self.conclude(),
             Some(_) => Verdict::Violation(Violation::new("panic", "panic", self.now, Vec::new())),
         };
         let excuse = self.find_excuse(&mut verdict);
+        if panic.is_some() {
+            self.nodes = None; // Their state may be inconsistent.
+        }
         (verdict, excuse, panic)
     }
 }

@@ -82,8 +82,7 @@ impl Core<'_> {
 
     /// Returns whether the protocol must avoid this violation despite the fault.
     fn is_tolerated(&self, excess: Excess, violation: &Violation) -> bool {
-        // A panic has destroyed the nodes.
-        violation.check != "liveness" && self.nodes.as_ref().is_some_and(|nodes| nodes.tolerates(excess))
+        violation.check != "liveness" && self.nodes().tolerates(excess)
     }
 
     /// The protocol does not say which injected fault it blames, so the experiment removes those

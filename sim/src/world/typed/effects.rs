@@ -155,6 +155,9 @@ impl<N: Node> Process<N> {
         effect: &EffectOf<N>,
         held: bool,
     ) -> Option<Interruption> {
+        if core.recorder.is_some() {
+            core.before_traced_effect();
+        }
         let interruption = if matches!(effect, Effect::Reached(_)) { None } else { core.interruption(node, !held) };
         if interruption.is_some() || held || core.recorder.is_none() {
             return interruption;

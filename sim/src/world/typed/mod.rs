@@ -2,6 +2,7 @@
 //! logic that does not need the protocol's types belongs in the core.
 
 mod checks;
+mod debugging;
 mod effects;
 
 use std::collections::{BTreeSet, VecDeque};
@@ -61,6 +62,16 @@ impl<N: Node> Process<N> {
     fn running(&mut self) -> &mut N {
         self.state.as_mut().expect("only a node that is up handles events")
     }
+
+    #[inline(never)]
+    fn start(&mut self, config: &N::Config, disk: &Recovered<RecordId>, ctx: &mut Ctx<'_, N>) {
+        let read = |stored: &Stored<RecordId>| match *stored {
+            Stored::Intact(id) => Stored::Intact(self.record(id).clone()),
+            Stored::Damaged => Stored::Damaged,
+        };
+        let disk = Recovered { first_boot: disk.first_boot, records: disk.records.iter().map(read).collect() };
+        self.state = Some(Box::new(N::boot(config, disk, ctx)));
+    }
 }
 
 impl<'a, N: Node> Typed<'a, N> {
@@ -109,6 +120,7 @@ impl<'a, N: Node> Typed<'a, N> {
         let changed = core.machines[node.index()].observation != observation;
         if let Some(recorder) = &mut core.recorder {
             recorder.observed(node, changed, observation, state.details());
+            core.applying = None;
         }
         if changed {
             core.observed(node, observation);
@@ -119,17 +131,6 @@ impl<'a, N: Node> Typed<'a, N> {
                 core.on_invariant_violation(self, Some(node), violation);
             }
         }
-    }
-
-    #[inline(never)]
-    fn start(&self, upgraded: bool, disk: &Recovered<RecordId>, ctx: &mut Ctx<'_, N>) -> Box<N> {
-        let process = &self.processes[ctx.me().index()];
-        let read = |stored: &Stored<RecordId>| match *stored {
-            Stored::Intact(id) => Stored::Intact(process.record(id).clone()),
-            Stored::Damaged => Stored::Damaged,
-        };
-        let disk = Recovered { first_boot: disk.first_boot, records: disk.records.iter().map(read).collect() };
-        Box::new(N::boot(self.next_version.as_ref().filter(|_| upgraded).unwrap_or(self.config), disk, ctx))
     }
 }
 
@@ -188,9 +189,8 @@ impl<N: Node> Nodes for Typed<'_, N> {
 
     fn boot(&mut self, core: &mut Core<'_>, node: NodeId, disk: &Recovered<RecordId>) -> Stop {
         let upgraded = !core.machines[node.index()].upgraded.is_empty();
-        let mut effects = mem::take(&mut self.effects);
-        self.processes[node.index()].state = Some(self.start(upgraded, disk, &mut context(core, node, &mut effects)));
-        self.effects = effects;
+        let config = self.next_version.as_ref().filter(|_| upgraded).unwrap_or(self.config);
+        self.processes[node.index()].start(config, disk, &mut context(core, node, &mut self.effects));
         self.after_handler(core, node)
     }
 
@@ -311,6 +311,14 @@ impl<N: Node> Nodes for Typed<'_, N> {
 
     fn serves_within(&self, round_trip: Span) -> Option<Span> {
         N::serves_within(self.config, round_trip)
+    }
+
+    fn expose(&self, event: u64, breakpoint: fn()) {
+        self.before_event(event, breakpoint);
+    }
+
+    fn trace_requested_effects(&self, core: &mut Core<'_>) {
+        debugging::trace_requested::<N>(core, &self.effects);
     }
 
     fn before_crash(&mut self, node: NodeId, now: Now) -> CheckResult {

@@ -1,0 +1,19 @@
+//! Debugging aids for custom protocols: log records in traces, backtraces and breakpoints.
+
+pub(crate) mod backtrace;
+pub(crate) mod breakpoint;
+mod filter;
+pub(crate) mod logs;
+mod records;
+mod subscriber;
+
+use shaketable_sim::world::probe::Probe;
+
+/// Connects the simulator's traced runs to the aids that their threads have asked for.
+fn install_probe() {
+    let before_event = |event| {
+        logs::before_event();
+        breakpoint::before_event(event)
+    };
+    Probe { before_event, take_logs: records::take }.install();
+}

@@ -1,0 +1,78 @@
+//! Debugging aids of traced runs: log records, breakpoints, and the event that panics. Untraced
+//! runs execute none of this, and nothing here influences a run.
+
+use std::any::Any;
+use std::panic::{self, AssertUnwindSafe};
+use std::sync::OnceLock;
+
+use super::Core;
+use crate::trace::TextSink;
+
+/// The functions through which the program observes traced runs. Both are called on the thread of
+/// the run. This is not a stable API.
+#[derive(Clone, Copy)]
+pub struct Probe {
+    /// Called at least once before each event, with its number. May return a breakpoint, which is
+    /// then called from a stack frame that has the nodes as a local variable.
+    pub before_event: fn(u64) -> Option<fn()>,
+    /// Returns the log records since the last call. They become notes of the current event.
+    pub take_logs: fn() -> Vec<String>,
+}
+
+static PROBE: OnceLock<Probe> = OnceLock::new();
+
+impl Probe {
+    /// Installs the probe for the whole process, unless there is one.
+    pub fn install(self) {
+        PROBE.get_or_init(|| self);
+    }
+}
+
+impl Core<'_> {
+    /// Takes a step and writes its line. The line of an event that panics is written too, before
+    /// the panic passes through.
+    pub(super) fn traced_step(&mut self, sink: &mut TextSink<'_>) -> bool {
+        let before = self.coverage.events;
+        if let Some(breakpoint) = PROBE.get().and_then(|probe| (probe.before_event)(before + 1)) {
+            self.nodes().expose(before + 1, breakpoint);
+        }
+        let running = panic::catch_unwind(AssertUnwindSafe(|| self.step()));
+        self.note_logs();
+        if let Err(payload) = &running
+            && self.coverage.events > before
+        {
+            self.trace_panic(payload.as_ref());
+        }
+        if let Some(recorder) = &mut self.recorder {
+            recorder.flush(sink);
+        }
+        running.unwrap_or_else(|payload| panic::resume_unwind(payload))
+    }
+
+    /// Marks that the handler has returned, and that its effects are traced as they are applied.
+    pub(super) fn before_traced_effect(&mut self) {
+        self.applying = Some(self.coverage.events);
+        self.note_logs();
+    }
+
+    fn note_logs(&mut self) {
+        for text in PROBE.get().map(|probe| (probe.take_logs)()).unwrap_or_default() {
+            self.note(text);
+        }
+    }
+
+    #[cold]
+    fn trace_panic(&mut self, payload: &(dyn Any + Send)) {
+        if self.applying != Some(self.coverage.events) {
+            // The protocol's serializers may be what panicked. Only the first panic is reported.
+            let trace = || self.with_nodes(|nodes, core| nodes.trace_requested_effects(core));
+            drop(panic::catch_unwind(AssertUnwindSafe(trace)));
+        }
+        let message = payload.downcast_ref::<&str>().copied();
+        let message = message.or(payload.downcast_ref::<String>().map(String::as_str)).unwrap_or_default();
+        self.note(format!("panic: {}", message.lines().next().unwrap_or_default()));
+        if let Some(recorder) = &mut self.recorder {
+            recorder.add("panic", message);
+        }
+    }
+}

@@ -1,0 +1,51 @@
+//! The debugging aids that need the protocol's types.
+
+use std::hint::black_box;
+
+use super::{Typed, message_ref};
+use crate::id::NodeId;
+use crate::node::{Effect, EffectOf, Node};
+use crate::world::Core;
+use crate::world::tracing::TracedEffect;
+
+impl<N: Node> Typed<'_, N> {
+    /// Calls `breakpoint` with the state of each node in a local variable, for a debugger.
+    #[cold]
+    #[inline(never)]
+    pub(super) fn before_event(&self, event: u64, breakpoint: fn()) {
+        let nodes: Vec<Option<&N>> = self.processes.iter().map(|process| process.state.as_deref()).collect();
+        breakpoint();
+        black_box((&nodes, event));
+    }
+}
+
+/// Traces the effects that a handler had requested when it panicked, without applying them.
+#[cold]
+pub(super) fn trace_requested<N: Node>(core: &mut Core<'_>, effects: &[EffectOf<N>]) {
+    for effect in effects {
+        match effect {
+            Effect::Send { to, msg } => core.trace_requested(TracedEffect::Send(*to, message_ref(msg))),
+            Effect::SetTimer { timer, after } => core.trace_requested(TracedEffect::SetTimer(timer, *after)),
+            Effect::CancelTimer { timer } => core.trace_requested(TracedEffect::CancelTimer(timer)),
+            Effect::Reply { to, ret } => core.note(format!("reply {to}: {ret}")),
+            Effect::Reject { to, .. } => core.note(format!("reject {to}")),
+            Effect::Write(record) => core.trace_requested_write(record),
+            Effect::Compact(records) => core.note(format!("compact to {} records", records.len())),
+            Effect::Sync { .. } => core.note("sync, and then:".to_owned()),
+            Effect::Note(text) => core.note(text.clone()),
+            Effect::Reached(milestone) => core.note(format!("reached {}", milestone.name)),
+            Effect::Halt(why) => core.note(format!("halt: {why}")),
+        }
+    }
+}
+
+impl Core<'_> {
+    fn trace_requested(&mut self, effect: TracedEffect<'_>) {
+        // Only the description of a milestone depends on the node.
+        self.trace_effect(NodeId::at(0), effect);
+    }
+
+    fn trace_requested_write(&mut self, record: &dyn erased_serde::Serialize) {
+        self.recorder.iter_mut().for_each(|recorder| recorder.wrote(record));
+    }
+}
