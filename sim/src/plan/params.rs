@@ -237,4 +237,6 @@ pub static LIMITS: &[Param] = &[
         default: DefaultValue::Value(Literal::Count(100_000)),
         doc: "the maximum number of events at one instant; reaching it is a liveness violation (time stands still)",
     },
+    Param::span("compute", "5s", "the maximum real CPU time of one event; exceeding it is a runaway violation"),
+    Param::count("memory-mib", 16..=1 << 30, 4_096, "the maximum memory of a run; beyond it the run is inconclusive"),
 ];

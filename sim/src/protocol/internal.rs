@@ -41,6 +41,7 @@ pub static CHECKS: &[(&str, &str)] = &[
         "after the heal, every client is served and every node catches up within the bound; simulated time never stops",
     ),
     ("panic", "no node panics"),
+    ("runaway", "every handler and invariant returns within `compute` in `[limits]`, without a stack overflow"),
 ];
 
 /// Checks that no parameter has the name of a common key in the same table.

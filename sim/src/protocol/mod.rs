@@ -18,7 +18,7 @@ use crate::spec::Spec;
 use crate::swarm::{FaultModel, TunableParam};
 use crate::trace::{Sink, TextSink};
 use crate::workload::Workload;
-use crate::world::Continuation;
+use crate::world::{Continuation, Watch};
 
 mod builder;
 pub(crate) mod hooks;
@@ -309,7 +309,19 @@ impl ProtocolType {
     /// Runs the protocol, and passes on the lines of its trace as text.
     #[doc(hidden)]
     pub fn run_traced(&self, setting: &Setting<'_>, trace: TextSink<'_>) -> Run<AnyService> {
-        self.runner().run_traced(&Setting { plan: &with_script(setting.plan, setting.script), ..*setting }, trace)
+        self.run_watched(setting, None, Some(trace))
+    }
+
+    /// Runs the protocol, and reports its progress.
+    #[doc(hidden)]
+    pub fn run_watched(
+        &self,
+        setting: &Setting<'_>,
+        watch: Option<&dyn Watch>,
+        trace: Option<TextSink<'_>>,
+    ) -> Run<AnyService> {
+        let plan = &with_script(setting.plan, setting.script);
+        self.runner().run_watched(&Setting { plan, ..*setting }, watch, trace)
     }
 
     /// Runs the protocol until this many events have happened, and passes on a function that
@@ -321,7 +333,20 @@ impl ProtocolType {
         events: u64,
         then: &mut dyn FnMut(Checkpoint, Continuation<'_, AnyService>),
     ) {
-        self.runner().fork(&Setting { plan: &with_script(setting.plan, setting.script), ..*setting }, events, then);
+        self.fork_watched(setting, None, events, then);
+    }
+
+    /// Like `fork`, and reports the progress.
+    #[doc(hidden)]
+    pub fn fork_watched(
+        &self,
+        setting: &Setting<'_>,
+        watch: Option<&dyn Watch>,
+        events: u64,
+        then: &mut dyn FnMut(Checkpoint, Continuation<'_, AnyService>),
+    ) {
+        let plan = &with_script(setting.plan, setting.script);
+        self.runner().fork(&Setting { plan, ..*setting }, watch, events, then);
     }
 }
 

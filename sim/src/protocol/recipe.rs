@@ -13,7 +13,7 @@ use crate::run::{Checkpoint, Run};
 use crate::spec::Spec;
 use crate::trace::{Sink, TextSink};
 use crate::workload::Workload;
-use crate::world::{Blueprint, Continuation, NodeType};
+use crate::world::{Blueprint, Continuation, NodeType, Watch};
 
 pub(super) type Configure = dyn Fn(&Args, &Plan) -> Box<dyn Any> + Send + Sync;
 pub(super) type WrapWorkload<S> = dyn Fn(Box<dyn Workload<S>>, &Setting<'_>) -> Box<dyn Workload<S>> + Send + Sync;
@@ -112,6 +112,7 @@ impl<S: Service> Recipe<S> {
             kinds,
             workload: &**workload,
             seed,
+            watch: None,
         })
     }
 }
@@ -124,10 +125,24 @@ impl<S: Service> Runner for Recipe<S> {
     }
 
     fn run_traced(&self, setting: &Setting<'_>, trace: TextSink<'_>) -> Run<S> {
-        self.with_blueprint(&self.inputs(setting), |blueprint| blueprint.run_with_text(Some(trace)))
+        self.run_watched(setting, None, Some(trace))
     }
 
     fn fork(&self, setting: &Setting<'_>, events: u64, then: &mut dyn FnMut(Checkpoint, Continuation<'_, S>)) {
         self.fork_with(&self.inputs(setting), events, then);
+    }
+
+    fn run_watched(&self, setting: &Setting<'_>, watch: Option<&dyn Watch>, trace: Option<TextSink<'_>>) -> Run<S> {
+        self.with_blueprint(&self.inputs(setting), |blueprint| blueprint.watched(watch).run_with_text(trace))
+    }
+
+    fn fork_watched(
+        &self,
+        setting: &Setting<'_>,
+        watch: Option<&dyn Watch>,
+        events: u64,
+        then: &mut dyn FnMut(Checkpoint, Continuation<'_, S>),
+    ) {
+        self.with_blueprint(&self.inputs(setting), |blueprint| blueprint.watched(watch).fork(events, then));
     }
 }

@@ -8,7 +8,7 @@ use crate::rng::Seed;
 use crate::run::{Checkpoint, Run};
 use crate::trace::{Sink, TextSink};
 use crate::workload::Workload;
-use crate::world::Continuation;
+use crate::world::{Continuation, Watch};
 
 /// Runs the worlds of a protocol.
 pub trait Runner: Send + Sync + 'static {
@@ -33,6 +33,32 @@ pub trait Runner: Send + Sync + 'static {
         events: u64,
         then: &mut dyn FnMut(Checkpoint, Continuation<'_, Self::Service>),
     );
+
+    /// Like `run` or `run_traced`, and reports its progress if it can.
+    #[doc(hidden)]
+    fn run_watched(
+        &self,
+        setting: &Setting<'_>,
+        _: Option<&dyn Watch>,
+        trace: Option<TextSink<'_>>,
+    ) -> Run<Self::Service> {
+        match trace {
+            Some(trace) => self.run_traced(setting, trace),
+            None => self.run(setting, None),
+        }
+    }
+
+    /// Like `fork`, and reports its progress if it can.
+    #[doc(hidden)]
+    fn fork_watched(
+        &self,
+        setting: &Setting<'_>,
+        _: Option<&dyn Watch>,
+        events: u64,
+        then: &mut dyn FnMut(Checkpoint, Continuation<'_, Self::Service>),
+    ) {
+        self.fork(setting, events, then);
+    }
 }
 
 /// Everything that determines a run.
@@ -89,8 +115,19 @@ impl<'a> Setting<'a> {
 /// A [`Runner`] for any service.
 pub(super) trait AnyRunner: Send + Sync {
     fn run(&self, setting: &Setting<'_>, trace: Option<Sink<'_>>) -> Run<AnyService>;
-    fn run_traced(&self, setting: &Setting<'_>, trace: TextSink<'_>) -> Run<AnyService>;
-    fn fork(&self, setting: &Setting<'_>, events: u64, then: &mut dyn FnMut(Checkpoint, Continuation<'_, AnyService>));
+    fn run_watched(
+        &self,
+        setting: &Setting<'_>,
+        watch: Option<&dyn Watch>,
+        trace: Option<TextSink<'_>>,
+    ) -> Run<AnyService>;
+    fn fork(
+        &self,
+        setting: &Setting<'_>,
+        watch: Option<&dyn Watch>,
+        events: u64,
+        then: &mut dyn FnMut(Checkpoint, Continuation<'_, AnyService>),
+    );
     fn serves(&self, workload: &WorkloadType) -> bool;
 }
 
@@ -99,12 +136,25 @@ impl<R: Runner> AnyRunner for R {
         service::untyped(Runner::run(self, setting, trace))
     }
 
-    fn run_traced(&self, setting: &Setting<'_>, trace: TextSink<'_>) -> Run<AnyService> {
-        service::untyped(Runner::run_traced(self, setting, trace))
+    fn run_watched(
+        &self,
+        setting: &Setting<'_>,
+        watch: Option<&dyn Watch>,
+        trace: Option<TextSink<'_>>,
+    ) -> Run<AnyService> {
+        service::untyped(Runner::run_watched(self, setting, watch, trace))
     }
 
-    fn fork(&self, setting: &Setting<'_>, events: u64, then: &mut dyn FnMut(Checkpoint, Continuation<'_, AnyService>)) {
-        Runner::fork(self, setting, events, &mut |moment, rest| then(moment, &|seed| service::untyped(rest(seed))));
+    fn fork(
+        &self,
+        setting: &Setting<'_>,
+        watch: Option<&dyn Watch>,
+        events: u64,
+        then: &mut dyn FnMut(Checkpoint, Continuation<'_, AnyService>),
+    ) {
+        self.fork_watched(setting, watch, events, &mut |moment, rest| {
+            then(moment, &|seed| service::untyped(rest(seed)))
+        });
     }
 
     fn serves(&self, workload: &WorkloadType) -> bool {

@@ -5,7 +5,7 @@ use std::marker::PhantomData;
 
 use super::nodes::Nodes;
 use super::typed::Typed;
-use super::{Core, operations};
+use super::{Core, Watch, operations};
 use crate::node::Node;
 use crate::plan::{Fork, Plan};
 use crate::protocol::hooks::{Hooks, NO_HOOKS};
@@ -87,6 +87,7 @@ pub(crate) struct Blueprint<'a, S: Spec> {
     pub(crate) model: Option<&'a FaultModel>,
     pub(crate) workload: &'a dyn Workload<S>,
     pub(crate) seed: Seed,
+    pub(crate) watch: Option<&'a dyn Watch>,
 }
 
 impl<'a, S: Spec> Blueprint<'a, S> {
@@ -105,12 +106,24 @@ impl<'a, S: Spec> Blueprint<'a, S> {
             model: None,
             workload,
             seed,
+            watch: None,
         }
     }
 
+    pub(crate) fn watched<'w>(self, watch: Option<&'w dyn Watch>) -> Blueprint<'w, S>
+    where
+        'a: 'w,
+    {
+        Blueprint { watch, ..self }
+    }
+
     pub(super) fn build(&self) -> Core<'a> {
+        self.watch.inspect(|watch| watch.running());
         let nodes = (self.nodes.0)(self.plan, self.config, self.hooks);
-        Core::new(self.plan, nodes, self.kinds, self.model, operations::new(self.plan, self.workload), self.seed)
+        let operations = operations::new(self.plan, self.workload);
+        let mut core = Core::new(self.plan, nodes, self.kinds, self.model, operations, self.seed);
+        core.watch = self.watch;
+        core
     }
 }
 

@@ -102,6 +102,8 @@ pub(super) trait Nodes {
     // Messages and records.
     fn message(&self, msg: Handle) -> MessageRef<'_>;
     fn discard(&mut self, msg: Handle);
+    /// Adds the expiry of a timer to the trace, without calling its handler.
+    fn record_timer(&self, core: &mut Core<'_>, node: NodeId, slot: Slot);
     /// Returns the file and the content of a record.
     fn record(&self, node: NodeId, record: RecordId) -> (&'static str, &dyn Serialize);
 

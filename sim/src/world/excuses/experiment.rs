@@ -38,7 +38,9 @@ impl Core<'_> {
         &mut self,
         drive: &mut dyn FnMut(&mut Self),
     ) -> (Verdict, Option<Excuse>, Option<Box<dyn Any + Send>>) {
+        self.report_running();
         let panic = panic::catch_unwind(AssertUnwindSafe(|| drive(self))).err();
+        self.report_checking();
         let mut verdict = match panic {
             None => self.conclude(),
             Some(_) => Verdict::Violation(Violation::new("panic", "panic", self.now, Vec::new())),

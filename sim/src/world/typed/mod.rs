@@ -277,6 +277,10 @@ impl<N: Node> Nodes for Typed<'_, N> {
         self.messages.discard(msg);
     }
 
+    fn record_timer(&self, core: &mut Core<'_>, node: NodeId, slot: Slot) {
+        core.record_timer(node, &self.processes[node.index()].timers.name(slot));
+    }
+
     fn record(&self, node: NodeId, record: RecordId) -> (&'static str, &dyn Serialize) {
         let record = self.processes[node.index()].record(record);
         (N::file(record), record)

@@ -1,0 +1,116 @@
+//! The limits on events and pending bytes, and the diagnosis of message storms.
+
+use std::collections::BTreeMap;
+use std::fmt::Display;
+
+use super::{Core, Event};
+use crate::id::NodeId;
+use crate::plan::Limits;
+use crate::run::Verdict;
+use crate::size::json_size;
+use crate::slab::Handle;
+
+/// Number of pending events above which their size is estimated.
+const FIRST_ESTIMATE: u64 = 1_024;
+
+/// Pending messages may take this many bytes as JSON for each event that may be pending, and at
+/// least [`MIN_PENDING_BYTES`].
+const BYTES_PER_EVENT: u64 = 500;
+const MIN_PENDING_BYTES: u64 = 500_000_000;
+
+/// The reason of an inconclusive verdict begins with this if the run exhausted its memory.
+pub const OUT_OF_MEMORY: &str = "out of memory";
+
+const MORE_THAN: &str = "more than";
+const REACHED: &str = "the run reached the limit of";
+
+/// Returns whether this is the reason of a run that exceeded one of its `[limits]`.
+pub fn exceeds_limits(why: &str) -> bool {
+    [OUT_OF_MEMORY, MORE_THAN, REACHED].iter().any(|start| why.starts_with(start))
+}
+
+/// Returns the number of pending events above which the limits are first examined.
+pub(super) fn first_threshold(limits: &Limits) -> u64 {
+    limits.pending.min(FIRST_ESTIMATE)
+}
+
+impl Core<'_> {
+    #[inline]
+    pub(super) fn keep_within_limits(&mut self) {
+        let limits = &self.plan.limits;
+        if self.at_this_instant >= limits.instant
+            || self.coverage.events >= limits.events
+            || self.queue.len() as u64 > self.pending_threshold
+        {
+            self.examine_limits();
+        }
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn examine_limits(&mut self) {
+        let (limits, pending) = (self.plan.limits, self.queue.len() as u64);
+        let bytes = limits.pending.saturating_mul(BYTES_PER_EVENT).max(MIN_PENDING_BYTES);
+        if self.at_this_instant >= limits.instant {
+            let mut story = vec![format!(
+                "time stands still: {} events at {}, with more pending at the same instant",
+                limits.instant, self.now
+            )];
+            story.extend(self.most_pending());
+            self.fail("liveness", "time-stands-still".to_owned(), story);
+        } else if self.coverage.events >= limits.events {
+            let sent = self.network.sent().into_iter().map(|sent| (sent.kind, sent.from, sent.count));
+            self.exceed(format!("{REACHED} {} events", limits.events), most_frequent("message", sent));
+        } else if pending > limits.pending {
+            self.stop_storm(&format!("{} events", limits.pending));
+        } else if [16, 512].into_iter().all(|sample| self.pending_bytes(sample) > bytes) {
+            self.stop_storm(&format!("{} MB of messages", bytes / 1_000_000));
+        } else {
+            self.pending_threshold = limits.pending.min(pending + pending / 4);
+        }
+    }
+
+    fn stop_storm(&mut self, limit: &str) {
+        let why = format!("{MORE_THAN} {limit} were pending after event {} at {}", self.coverage.events, self.now);
+        self.exceed(why, self.most_pending());
+    }
+
+    fn exceed(&mut self, why: String, culprit: Option<String>) {
+        self.stop(Verdict::Inconclusive(culprit.map_or(why.clone(), |culprit| format!("{why}; {culprit}"))));
+    }
+
+    /// Returns the pending messages with their senders.
+    fn pending_messages(&self) -> Vec<(NodeId, Handle)> {
+        let message = |event| match event {
+            Event::Message { from, msg, .. } | Event::SelfMessage { node: from, msg, .. } => Some((from, msg)),
+            _ => None,
+        };
+        self.queue.events().filter_map(message).collect()
+    }
+
+    /// Estimates the size of the pending messages from about this many of them.
+    fn pending_bytes(&self, sample: usize) -> u64 {
+        let messages = self.pending_messages();
+        // An odd stride does not fall into step with requests and replies that alternate.
+        let stride = (messages.len() / sample) | 1;
+        let sizes = messages.iter().step_by(stride).map(|&(_, msg)| json_size(self.nodes().message(msg).body));
+        sizes.sum::<u64>().saturating_mul(stride as u64)
+    }
+
+    fn most_pending(&self) -> Option<String> {
+        let messages = self.pending_messages().into_iter();
+        most_frequent("pending message", messages.map(|(from, msg)| (self.nodes().message(msg).name.kind, from, 1)))
+    }
+}
+
+/// Names the most frequent kind of message, and the sender of most of those.
+fn most_frequent<S: Ord + Display>(what: &str, counts: impl Iterator<Item = (&'static str, S, u64)>) -> Option<String> {
+    let mut kinds: BTreeMap<&str, BTreeMap<S, u64>> = BTreeMap::new();
+    for (kind, sender, count) in counts {
+        *kinds.entry(kind).or_default().entry(sender).or_default() += count;
+    }
+    let total = |senders: &BTreeMap<S, u64>| senders.values().sum::<u64>();
+    let (kind, senders) = kinds.iter().max_by_key(|(_, senders)| total(senders))?;
+    let (sender, count) = senders.iter().max_by_key(|(_, count)| **count)?;
+    Some(format!("the most frequent {what} is `{kind}` ({}), and {sender} sent the most ({count})", total(senders)))
+}
