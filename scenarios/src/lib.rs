@@ -16,6 +16,7 @@ mod commands;
 
 mod cases;
 mod debug;
+mod guard;
 mod histories;
 mod input;
 mod output;

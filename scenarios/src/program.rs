@@ -18,6 +18,7 @@ use crate::cases::case_store::Cases;
 use crate::cli::{Cli, grouped_command};
 use crate::commands;
 use crate::debug::logs;
+use crate::guard::{self, Restarts};
 use crate::histories::models;
 use crate::output::streams::{Diverted, with_stdout_path};
 use crate::output::{interrupt, terminal};
@@ -147,6 +148,9 @@ impl Program {
         };
         call_program(called);
         let tables = self.tables();
+        if let Some(code) = guard::serve_if_probe(tables).or_else(|| guard::supervise(Restarts::Once, false)) {
+            return code;
+        }
         let tests: Vec<Trial> = match files::find(&[SCENARIOS.into()], &tables) {
             Ok((files, wrong)) if wrong.is_empty() => files
                 .into_iter()
@@ -174,6 +178,10 @@ impl Program {
         terminal::width().into_iter().for_each(limit_width);
         let matches = without_empty_variables(grouped_command()).name(name).bin_name(name).get_matches_from(words);
         let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
+        let supervised = || guard::supervise(commands::restarts(&cli.command)?, cli.look.quiet);
+        if let Some(code) = guard::serve_if_probe(tables).or_else(supervised) {
+            return code;
+        }
         let _diverted = Diverted::new();
         // Catches only panics of the program itself: those of runs are caught much earlier. The
         // panic has been printed with its location.

@@ -7,6 +7,7 @@
 
 mod common;
 mod debugging;
+mod runaway;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -160,6 +161,9 @@ fn main() -> ExitCode {
         Ok(logging) => return debugging::faulty::program(logging).test(),
         Err(_) => {}
     }
+    if env::var_os(runaway::WITHIN).is_some() {
+        return runaway::protocols::program().test();
+    }
     let tests: [(&str, fn()); 11] = [
         ("a_run_has_metrics", a_run_has_metrics),
         ("a_failure_is_saved_replayed_and_made_smaller", a_failure_is_saved_replayed_and_made_smaller),
@@ -173,7 +177,7 @@ fn main() -> ExitCode {
         ("a_protocol_without_a_workload_says_so", a_protocol_without_a_workload_says_so),
         ("scenarios_are_chosen_as_tests_are", scenarios_are_chosen_as_tests_are),
     ];
-    let trials = tests.into_iter().chain(debugging::TESTS.iter().copied()).map(|(name, test)| {
+    let trials = tests.into_iter().chain(debugging::TESTS.iter().chain(runaway::TESTS).copied()).map(|(name, test)| {
         Trial::test(name, move || {
             test();
             Ok::<(), Failed>(())

@@ -73,6 +73,7 @@ fn anomaly(failure: &Failure<'_>, culprit: Option<&Operation>, expected: &[Strin
         ("invariant", _) => format!("Invariant violated: {property}"),
         ("liveness", _) => format!("Liveness failure: {property}"),
         ("panic", _) => "Panic".to_owned(),
+        ("runaway", _) => format!("Runaway code: {property}"),
         _ => signature.clone(),
     }
 }

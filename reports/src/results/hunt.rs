@@ -170,9 +170,7 @@ fn speed(runs: u64, simulated: u64, in_time: Span) -> String {
 /// The result as JSON. Only the values in `speed` depend on the machine and its load.
 pub fn hunted_json(hunted: &Hunted) -> Value {
     let millis = |time: Span| time.as_nanos() / 1_000_000;
-    let notice = |notice: &Option<Notice>| {
-        notice.as_ref().map(|notice| json!({ "runs": notice.seeds, "first": notice.first, "why": notice.why }))
-    };
+    let notice = |notice: &Option<Notice>| notice.as_ref().map(|notice| notice.json("runs"));
     let wavering = |wavering: &Nondeterminism| json!({ "runs": wavering.seeds, "first": wavering.first, "reproduce": wavering.reproduce });
     let scenario = |scenario: &HuntedScenario| {
         json!({

@@ -104,7 +104,7 @@ fn unmet(unmet: &Unmet) -> Value {
 }
 
 fn notice(notice: &Notice) -> Value {
-    value!({ "seeds": notice.seeds, "first": notice.first, "why": notice.why })
+    notice.json("seeds")
 }
 
 fn violation(found: &Found) -> Value {

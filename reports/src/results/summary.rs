@@ -160,6 +160,29 @@ pub struct Notice {
     pub why: String,
 }
 
+/// Separates a reason from the command that reproduces the run.
+const REPRODUCE: &str = "\nreproduce: ";
+
+impl Notice {
+    /// Returns the [`why`](Notice::why) of a run that this command reproduces.
+    pub fn with_command(reason: &str, command: &str) -> String {
+        format!("{reason}{REPRODUCE}{command}")
+    }
+
+    /// Returns the reason, and the command that reproduces the first run, if there is one.
+    pub fn reason_and_command(&self) -> (&str, Option<&str>) {
+        self.why.split_once(REPRODUCE).map_or((&self.why, None), |(reason, command)| (reason, Some(command)))
+    }
+
+    /// Returns the JSON object, with the number of runs under the key `count`.
+    pub(crate) fn json(&self, count: &str) -> serde_json::Value {
+        let (why, command) = self.reason_and_command();
+        let mut object = serde_json::json!({ count: self.seeds, "first": self.first, "why": why });
+        command.into_iter().for_each(|command| object["reproduce"] = command.into());
+        object
+    }
+}
+
 /// Seeds whose runs differed when they were repeated.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -156,13 +156,17 @@ fn doubt(scenario: &Tested, title: &str, notice: &Notice, style: Style) -> Block
     let others =
         if notice.seeds == 1 { String::new() } else { format!(", first of {}", counted(notice.seeds, "seed")) };
     block.line("seed", &format!("{}{others}", notice.first));
-    block.lines("reason", &notice.why.lines().map(str::to_owned).collect::<Vec<_>>());
+    let (why, reproduce) = notice.reason_and_command();
+    block.lines("reason", &why.lines().map(str::to_owned).collect::<Vec<_>>());
     if notice.why.starts_with(CANNOT_SIMULATE) {
         let trace = command(&format!("trace FILE --seed {} --full", notice.first));
         block.line("log", &format!("`{trace}` shows the programs' logs"));
+    } else if let Some(command) = reproduce {
+        block.reproduce(command);
     } else if notice.seeds * 10 > scenario.seeds.asked {
         let shares = format!("{} of {}", grouped(notice.seeds), counted(scenario.seeds.asked, "seed"));
-        block.line("untested", &format!("{shares} tested nothing; use fewer or milder faults"));
+        let advice = if scenario.coverage.faults > 0 { "; use fewer or milder faults" } else { "" };
+        block.line("untested", &format!("{shares} tested nothing{advice}"));
     }
     block
 }

@@ -53,7 +53,9 @@ pub(crate) fn unusable_runs(scenario: &HuntedScenario, style: Style) -> Vec<Bloc
         let mut block = Block::new(style);
         block.title(Tint::Doubtful, title, &scenario.name);
         block.line("seeds", &format!("{}, the first is {}", grouped(notice.seeds), notice.first));
-        block.line("reason", &notice.why);
+        let (why, reproduce) = notice.reason_and_command();
+        block.line("reason", why);
+        reproduce.into_iter().for_each(|command| block.reproduce(command));
         block
     };
     let exceeded = scenario.exceeded.as_ref().map(|why| notice("faults exceed the fault model", why));

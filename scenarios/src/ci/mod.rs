@@ -12,9 +12,11 @@ use std::time::Instant;
 
 use shaketable_reports::{Ci, CutShort, Examined, Fresh, Tested};
 use shaketable_sim::digest::digest_of;
+use shaketable_sim::world::{OUT_OF_MEMORY, RUNAWAY};
 
 use crate::cases::case_store::Cases;
 use crate::cases::regress::replay_all;
+use crate::guard;
 use crate::scenario::{Expected, Scenario};
 use crate::sweep::{Choice, Done, Task, sweep};
 
@@ -102,7 +104,7 @@ impl Work<'_, '_> {
         if self.options.interrupt.load(Ordering::Relaxed) {
             Some(CutShort::Interrupt)
         } else {
-            self.options.deadline.filter(|deadline| Instant::now() >= *deadline).map(|_| CutShort::Time)
+            self.options.deadline.filter(|deadline| guard::is_past(*deadline)).map(|_| CutShort::Time)
         }
     }
 
@@ -146,6 +148,7 @@ impl Work<'_, '_> {
         };
         let mut left: Vec<(&Scenario, Range<u64>)> = right
             .iter()
+            .filter(|scenario| !has_run_away(scenario, own))
             .map(|scenario| (scenario, fresh_seeds(wanted.from, most(scenario), &scenario.seeds)))
             .collect();
         let round = if self.options.deadline.is_some() { ROUND } else { u64::MAX };
@@ -156,13 +159,22 @@ impl Work<'_, '_> {
                 tasks.push(Task::new(scenario, &Choice::Range(seeds.start..end)));
                 seeds.start = end;
             }
-            left.retain(|(_, seeds)| !seeds.is_empty());
             fresh.add(self.run(&tasks, cases, watch));
+            left.retain(|(scenario, seeds)| !seeds.is_empty() && !has_run_away(scenario, &fresh.scenarios));
             // If two rounds have found the same violation, report one of its runs.
             cases.settle(&told(own.iter().chain(&fresh.scenarios)));
         }
         fresh
     }
+}
+
+/// Returns whether a run of the scenario has run away. Further seeds would take seconds each.
+fn has_run_away(scenario: &Scenario, examined: &[Examined]) -> bool {
+    let name = scenario.path.display().to_string();
+    examined.iter().map(|examined| &examined.tested).filter(|tested| tested.name == name).any(|tested| {
+        tested.violations.iter().any(|found| found.signature.starts_with(RUNAWAY))
+            || tested.inconclusive.as_ref().is_some_and(|notice| notice.why.starts_with(OUT_OF_MEMORY))
+    })
 }
 
 /// Returns the commands that reproduce the violations.

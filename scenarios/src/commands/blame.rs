@@ -2,7 +2,7 @@
 
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant as WallClock};
+use std::time::Duration;
 
 use serde_json::Value;
 use shaketable_reports::{
@@ -16,6 +16,7 @@ use shaketable_sim::time::Instant;
 
 use super::threads;
 use crate::cli::{self, Format, Look, Show};
+use crate::guard;
 use crate::output::interrupt;
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
 use crate::registry::AnyService;
@@ -90,7 +91,7 @@ fn report(
     let means = Means {
         samples: args.samples,
         points: args.points,
-        deadline: WallClock::now().checked_add(Duration::from_nanos(args.lasting.as_nanos())),
+        deadline: guard::deadline(Duration::from_nanos(args.lasting.as_nanos())),
         threads: threads(args.jobs),
         stop,
     };

@@ -2,14 +2,16 @@
 
 use std::io;
 use std::panic;
+use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::thread;
 
-use shaketable_reports::{Checked, Exit, checked, checked_all, checked_json, wrong};
+use shaketable_reports::{Checked, Exit, Wrong, checked, checked_all, checked_json, wrong};
 use shaketable_sim::check::linearizable::Budget;
 
 use crate::cli::{self, Format, Look};
+use crate::guard::{self, journal};
 use crate::histories::{CheckOptions, HistoryOptions, check_file};
 use crate::output::interrupt::{self, POLL_INTERVAL};
 use crate::output::terminal::{columns, print, stderr_style, stdout_style, tell};
@@ -48,21 +50,26 @@ pub(super) fn check(args: &cli::Check, look: &Look) -> io::Result<Exit> {
     let stop = interrupt::handle_with_message("stopping");
     let (sender, results) = channel();
     // A check cannot be stopped. After an interrupt, its thread goes on until the process ends.
-    let worker = thread::spawn(move || {
-        for path in paths.iter().take_while(|_| !stop.load(Ordering::Relaxed)) {
+    let worker = thread::Builder::new().spawn(move || {
+        for (index, path) in paths.iter().enumerate().take_while(|_| !stop.load(Ordering::Relaxed)) {
             let so_far = |known| drop(sender.send(Found::SoFar(known)));
-            if sender.send(Found::All(check_file(path, &how, &so_far))).is_err() {
+            if sender.send(Found::All(check_guarded(index, path, &|| check_file(path, &how, &so_far)))).is_err() {
                 return;
             }
         }
     });
+    let worker = worker.unwrap_or_else(|error| guard::cannot_start_thread(&error));
     let (mut all, mut partly) = (Vec::new(), false);
     while !partly && let Some(found) = next(&results, stop) {
         partly = matches!(found, Found::SoFar(_));
         let (Found::SoFar(one) | Found::All(one)) = found;
-        tell(&wrong(&one, stderr_style(look.color)));
-        if args.format == Format::Human {
-            print(&checked(&one, columns(args.width), stdout_style(look.color)))?;
+        let key = format!("printed history {}", all.len());
+        if journal::recall(&key).is_none() {
+            tell(&wrong(&one, stderr_style(look.color)));
+            if args.format == Format::Human {
+                print(&checked(&one, columns(args.width), stdout_style(look.color)))?;
+            }
+            journal::keep_now(&key, "");
         }
         all.push(one);
     }
@@ -81,8 +88,29 @@ pub(super) fn check(args: &cli::Check, look: &Look) -> io::Result<Exit> {
         tell(&format!("interrupted: {whole} of {of} histories were checked{rest}\n"));
         return Ok(Exit::Interrupted);
     }
-    let exit = all.iter().map(Checked::exit).fold(Exit::Pass, Exit::or);
+    let exit =
+        all.iter().enumerate().map(|(index, one)| if ended_worker(index) { Exit::Inconclusive } else { one.exit() });
+    let exit = exit.fold(Exit::Pass, Exit::or);
     Ok(if written && wrong_paths.is_empty() { exit } else { exit.or(Exit::Usage) })
+}
+
+/// Returns whether an earlier process ended while it checked the history at this index.
+fn ended_worker(index: usize) -> bool {
+    journal::recall(&format!("history {index}")) == Some("started")
+}
+
+/// Checks a history, unless an earlier process ran out of memory with it.
+fn check_guarded(index: usize, path: &Path, check: &dyn Fn() -> Checked) -> Checked {
+    if ended_worker(index) {
+        let given = "inconclusive: the check ran out of memory".to_owned();
+        let allowed = "allow more memory, lower `--budget-bytes`, or split the history".to_owned();
+        return Checked { name: path.display().to_string(), judged: Err(vec![Wrong { line: 0, given, allowed }]) };
+    }
+    let key = format!("history {index}");
+    journal::keep_now(&key, "started");
+    let checked = check();
+    journal::keep_now(&key, "finished");
+    checked
 }
 
 /// Returns the next result, or after an interrupt what is known of it. `None` if there is nothing.

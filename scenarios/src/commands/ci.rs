@@ -13,6 +13,7 @@ use crate::cases::case_format;
 use crate::cases::case_store::Cases;
 use crate::ci::{FreshSeeds, Options, ci as examine};
 use crate::cli::{self, CiFormat, Look};
+use crate::guard;
 use crate::output::atomic_file::{can_write, write_atomic};
 use crate::output::interrupt;
 use crate::output::progress::Progress;
@@ -39,7 +40,7 @@ pub(super) fn ci(args: &cli::Ci, look: &Look, tables: Tables) -> io::Result<Exit
     if !try_each(&files, OutputFile::check) || !args.report.can_be_written() || !can_save_into(&args.out) {
         return Ok(Exit::Usage);
     }
-    let deadline = args.lasting.map(|lasting| Instant::now() + Duration::from_nanos(lasting.as_nanos()));
+    let deadline = args.lasting.and_then(|lasting| guard::deadline(Duration::from_nanos(lasting.as_nanos())));
     let fresh = args.fresh_from.as_deref().map(|from| FreshSeeds { from, most: args.fresh });
     let options = Options { threads, deadline, fresh, interrupt: interrupt::handle() };
     let mut cases = Cases::new(&args.out, case_format::render, tables);

@@ -15,6 +15,7 @@ use super::{fresh, refuse, threads};
 use crate::cases::case_format;
 use crate::cases::case_store::{Cases, Exhibit, MOST_DRAWN};
 use crate::cli::{self, Format, Look, Search};
+use crate::guard;
 use crate::output::interrupt;
 use crate::output::progress::Progress;
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
@@ -78,12 +79,8 @@ pub(super) fn hunt(args: &cli::Hunt, look: &Look, tables: Tables) -> io::Result<
     let stop = interrupt::handle();
     let began = Instant::now();
     let lasting = args.lasting.map(|lasting| Duration::from_nanos(lasting.as_nanos()));
-    let budget = Budget {
-        runs: args.runs,
-        deadline: lasting.and_then(|lasting| began.checked_add(lasting)),
-        threads: threads(args.jobs),
-        stop,
-    };
+    let budget =
+        Budget { runs: args.runs, deadline: lasting.and_then(guard::deadline), threads: threads(args.jobs), stop };
     let mut hunt = Hunt::new(&scenarios, &cases, &store, state, search == Search::Guided);
     let mut progress = Progress::lines(look.progress, look.quiet);
     let before = hunt.runs();

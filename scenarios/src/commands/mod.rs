@@ -37,6 +37,7 @@ use shaketable_sim::time::Span;
 
 use crate::cases::case_store::Cases;
 use crate::cli::{Cli, Command, Details, Format, Look, Report};
+use crate::guard::{Restarts, journal};
 use crate::output::terminal::{print, stdout_style, tell};
 use crate::scenario::files::LoadError;
 use crate::scenario::tables::Tables;
@@ -78,6 +79,19 @@ pub(crate) fn dispatch(cli: &Cli, tables: Tables) -> Exit {
         tell(&format!("error: cannot write: {error}\n"));
         Exit::Usage
     })
+}
+
+/// Returns how the guard treats a command that ends abnormally. `None` if it needs no guard.
+pub(crate) fn restarts(command: &Command) -> Option<Restarts> {
+    match command {
+        Command::New(_) | Command::Explain { .. } | Command::Schema { .. } | Command::Completions { .. } => None,
+        #[cfg(feature = "programs")]
+        Command::Inspect(_) => None,
+        Command::Replay(args) if args.break_at.is_some() => None,
+        Command::List(_) => Some(Restarts::Never),
+        Command::Check(_) => Some(Restarts::PerInput),
+        _ => Some(Restarts::Once),
+    }
 }
 
 /// Prints why there is nothing to do, and returns the exit status.
@@ -137,6 +151,9 @@ pub(crate) fn threads(jobs: Option<NonZeroUsize>) -> NonZeroUsize {
 
 /// Returns this many random seeds. They have few digits, because people copy them.
 fn fresh(count: u64) -> Range<u64> {
-    let first = rand::rng().random_range(1_000_000..1_000_000_000_000);
+    const KEY: &str = "first random seed";
+    let first = journal::recall(KEY).and_then(|text| text.parse().ok());
+    let first: u64 = first.unwrap_or_else(|| rand::rng().random_range(1_000_000..1_000_000_000_000));
+    journal::keep_now(KEY, &first.to_string());
     first..first + count
 }

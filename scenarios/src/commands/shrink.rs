@@ -13,6 +13,7 @@ use shaketable_sim::sort::CompactSort;
 use super::threads;
 use crate::cases::case_format::{Larger, render_smaller};
 use crate::cli::{self, Format, Look, Show};
+use crate::guard;
 use crate::input;
 use crate::output::atomic_file::write_atomic;
 use crate::output::interrupt;
@@ -75,9 +76,10 @@ pub(super) struct Wanted<'a> {
 
 /// Returns the limits for shrinking one case, from now on.
 pub(super) fn budget<'a>(args: &cli::Shrink, stop: &'a AtomicBool) -> Budget<'a> {
+    let lasting = Duration::from_nanos(args.lasting.as_nanos());
     Budget {
         runs: args.runs.unwrap_or(u64::MAX),
-        deadline: Instant::now().checked_add(Duration::from_nanos(args.lasting.as_nanos())),
+        deadline: if args.table { Instant::now().checked_add(lasting) } else { guard::deadline(lasting) },
         threads: threads(args.jobs),
         stop,
     }

@@ -7,6 +7,8 @@ use std::sync::{Mutex, PoisonError};
 
 use flate2::read::MultiGzDecoder;
 
+use crate::guard::journal;
+
 pub(crate) mod alert_rules;
 pub(crate) mod pasted;
 mod text;
@@ -35,6 +37,9 @@ pub(crate) fn stem(path: &Path) -> String {
 /// # Errors
 /// If it cannot be opened or read.
 pub(crate) fn stream(path: &Path) -> io::Result<Box<dyn Read>> {
+    if is_stdin(path) || !fs::metadata(path)?.is_file() {
+        journal::forbid_restart();
+    }
     if is_stdin(path) { unpacked(io::stdin()) } else { unpacked(File::open(path)?) }
 }
 
@@ -51,7 +56,7 @@ pub(crate) fn open(path: &Path) -> io::Result<Box<dyn Read>> {
     if let Some(&(_, bytes)) = pipes.iter().find(|(known, _)| known == path) {
         return Ok(Box::new(bytes));
     }
-    let bytes: &[u8] = whole(stream(path)?)?.leak();
+    let bytes: &[u8] = journal::piped(path, &|| whole(stream(path)?))?.leak();
     pipes.push((path.to_owned(), bytes));
     Ok(Box::new(bytes))
 }

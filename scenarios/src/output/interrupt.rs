@@ -11,6 +11,7 @@ use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::flag::register;
 use signal_hook::low_level::emulate_default_handler;
 
+use crate::guard;
 use crate::output::terminal::tell;
 
 /// The signals that are interrupts.
@@ -41,6 +42,7 @@ pub(crate) fn handle() -> &'static AtomicBool {
 
 /// Like [`handle`], with another message for the first interrupt.
 pub(crate) fn handle_with_message(answer: &'static str) -> &'static AtomicBool {
+    STOP.fetch_or(guard::was_interrupted(), Ordering::Relaxed);
     if let Err(error) = watch(answer) {
         tell(&format!("warning: an interrupt will discard completed results: {error}\n"));
     }
@@ -61,7 +63,8 @@ fn watch(answer: &'static str) -> io::Result<()> {
         };
         wait();
         STOP.store(true, Ordering::Relaxed);
-        tell(&format!("\n{answer}\n"));
+        let runs: String = guard::runs_in_progress().iter().map(|run| format!("  in progress: {run}\n")).collect();
+        tell(&format!("\n{answer}\n{runs}"));
         thread::sleep(ONE_INTERRUPT);
         signalled.store(false, Ordering::Relaxed);
         wait();

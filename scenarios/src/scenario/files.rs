@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io;
+use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use shaketable_reports::command;
@@ -47,9 +48,19 @@ pub(crate) fn read(path: &Path, tables: &Tables, color: bool) -> Result<Scenario
     let carried = tables.carried.iter().find(|(name, _)| Path::new(name) == without_dot(path) && !path.exists());
     let text = match carried {
         Some((_, text)) => (*text).to_owned(),
-        None => input::open(path).and_then(input::whole).and_then(text).map_err(|error| cannot_read(path, &error))?,
+        None => input::open(path).and_then(within_limit).and_then(text).map_err(|error| cannot_read(path, &error))?,
     };
     load(path, &text, tables).map_err(|wrong| wrong.render(color))
+}
+
+/// Reads a scenario file to its end. Parsing takes many times its size in memory.
+fn within_limit(file: impl Read) -> io::Result<Vec<u8>> {
+    const MAX_MIB: u64 = 16;
+    let bytes = input::whole(file.take((MAX_MIB << 20) + 1))?;
+    if bytes.len() as u64 > MAX_MIB << 20 {
+        return Err(io::Error::other(format!("a scenario or saved case is limited to {MAX_MIB} MiB")));
+    }
+    Ok(bytes)
 }
 
 /// Returns the text of a file. What TOML allows as it is stays so: shards and hunts know a scenario

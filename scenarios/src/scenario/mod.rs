@@ -20,6 +20,7 @@ use shaketable_sim::plan::Plan;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Run;
 use shaketable_sim::swarm::{FaultModel, Swarm};
+use shaketable_sim::time::Span;
 
 use crate::cases::case_record::CaseRecord;
 use crate::cases::provenance::Provenance;
@@ -42,6 +43,8 @@ pub(crate) struct Scenario {
     pub(crate) config: Args,
     /// The simulated world. It leaves out the script, which is in `script`.
     pub(crate) plan: Plan,
+    /// The limits that the guard enforces.
+    pub(crate) host_limits: HostLimits,
     /// The operations that clients may invoke.
     pub(crate) workload: &'static WorkloadType,
     /// The operations that clients invoke instead of those that the workload would draw.
@@ -58,6 +61,27 @@ pub(crate) struct Scenario {
     pub(crate) expect: Expect,
     /// The record of the saved run, if this is a saved case.
     pub(crate) recorded: Option<CaseRecord>,
+}
+
+/// The keys of `[limits]` that are measured on the host, and not counted by the simulator.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct HostLimits {
+    /// The CPU time of one event.
+    pub(crate) compute: Span,
+    /// The memory of one run, in MiB.
+    pub(crate) memory_mib: u64,
+}
+
+impl HostLimits {
+    /// Reads the values of `[limits]`.
+    pub(crate) fn from_args(limits: &Args) -> HostLimits {
+        HostLimits { compute: limits.span("compute"), memory_mib: limits.count("memory-mib") }
+    }
+
+    /// Returns the memory of one run, in bytes.
+    pub(crate) fn memory(self) -> u64 {
+        self.memory_mib << 20
+    }
 }
 
 impl Scenario {

@@ -110,8 +110,8 @@ pub(crate) static SECTIONS: &[Section] = &[
     Section { name: "check", doc: "the checks to run", params: CHECK },
     Section {
         name: "limits",
-        doc: "resource limits beyond which a run is inconclusive; they are counts, so the verdict is the same on \
-             every machine",
+        doc: "resource limits of a run; all but `compute` and `memory-mib` are counts, which give the same verdict \
+             on every machine",
         params: LIMITS,
     },
     Section { name: "expect", doc: "the expected result of the scenario", params: EXPECT },

@@ -11,6 +11,7 @@ use shaketable_reports::{Check, Example, Found, Nondeterminism, Notice, Outcome,
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::run::Coverage;
 use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::world::{OUT_OF_MEMORY, RUNAWAY};
 
 use crate::cases::case_store::Cases;
 use crate::registry::CANNOT_SIMULATE;
@@ -199,17 +200,23 @@ impl Counts {
         counted.into_iter().all(|count| count < MOST)
     }
 
-    /// Returns whether a program could not be simulated. No seed runs after that: it would waste
-    /// as much time.
+    /// Returns whether a program could not be simulated, or a run has run away. No seed runs after
+    /// that: it would waste as much time.
     pub(crate) fn is_aborted(&self) -> bool {
-        self.inconclusive.as_ref().is_some_and(|notice| notice.why.starts_with(CANNOT_SIMULATE))
+        let ran_away = |met: &ViolationGroup| met.signature.split('/').next() == Some(RUNAWAY);
+        self.has_final_notice() || (self.caught.is_none() && self.violations.iter().any(ran_away))
+    }
+
+    fn has_final_notice(&self) -> bool {
+        let is_final = |notice: &Notice| [CANNOT_SIMULATE, OUT_OF_MEMORY].iter().any(|why| notice.why.starts_with(why));
+        self.inconclusive.as_ref().is_some_and(is_final)
     }
 
     /// Adds the counts of the seeds that follow these.
     pub(crate) fn append(&mut self, later: Counts) {
         if self.is_aborted() {
             return;
-        } else if later.is_aborted() {
+        } else if later.has_final_notice() {
             self.inconclusive = None;
         }
         self.ran += later.ran;

@@ -12,13 +12,16 @@ pub(crate) mod shards;
 mod tally;
 
 use std::num::NonZeroUsize;
-use std::ops::Range;
-use std::sync::atomic::AtomicBool;
+use std::ops::{ControlFlow, Range};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Instant;
 
 use shaketable_reports::{Side, Summary};
+use shaketable_sim::digest::digest_of;
 use shaketable_sim::rng::Seed;
 
 use crate::cases::case_store::Cases;
+use crate::guard::{self, journal};
 use crate::scenario::{Expected, Scenario};
 use crate::sweep::counts::Part;
 use crate::sweep::parallel::{WorkItem, run_ordered};
@@ -116,6 +119,12 @@ impl<'a> Task<'a> {
         self.scenario.plan.duration.as_nanos() / 1_000_000 + 1
     }
 
+    /// Returns the name of this task in the journal.
+    fn key(&self) -> String {
+        let Task { scenario: Scenario { path, text, strategy, .. }, seeds, share } = self;
+        format!("{} {} {strategy:?} {seeds:?} {share:?}", path.display(), digest_of(text))
+    }
+
     /// Runs the seed at this index. If the scenario expects a violation and has a planted bug, the
     /// correct protocol runs too: it must survive the same seeds.
     fn trial(&self, place: u64) -> Trial {
@@ -164,14 +173,37 @@ pub(crate) fn count(
     mut watch: impl FnMut(Done),
 ) -> Swept {
     let mut tallies: Vec<Tally<'_>> = tasks.iter().map(|task| Tally::new(task.scenario, &task.seeds)).collect();
-    let lengths: Vec<u64> = tasks.iter().map(Task::len).collect();
+    // The journal has no digests.
+    let recalls = cases.digests.is_none();
+    let keys: Vec<String> = tasks.iter().map(Task::key).collect();
+    let recalled: Vec<u64> =
+        tallies.iter_mut().zip(&keys).map(|(tally, key)| if recalls { tally.recall(key) } else { 0 }).collect();
+    let rest = |lane: usize| if tallies[lane].is_over() { 0 } else { tasks[lane].len() - recalled[lane] };
+    let lengths: Vec<u64> = (0..tasks.len()).map(rest).collect();
     let sum = |numbers: &[u64]| numbers.iter().fold(0, |sum: u64, number| sum.saturating_add(*number));
-    let mut work_left: Vec<u64> = tasks.iter().map(Task::work).collect();
-    let mut done = Done { seeds: 0, left: sum(&lengths), failing: 0, work: (0, sum(&work_left)) };
-    let work = |item: WorkItem| tasks[item.lane].trial(tasks[item.lane].share.start + item.place);
+    let mut work_left: Vec<u64> =
+        tasks.iter().zip(&lengths).map(|(task, length)| task.work().min(length.saturating_mul(task.each()))).collect();
+    let failing = tallies.iter().filter(|tally| tally.is_failing()).count();
+    let mut done = Done { seeds: sum(&recalled), left: sum(&lengths), failing, work: (0, sum(&work_left)) };
+    // The first place of each lane that ran away. Its result ends the lane, but others are claimed
+    // before it is taken.
+    let ran_away: Vec<AtomicU64> = tasks.iter().map(|_| AtomicU64::new(u64::MAX)).collect();
+    let work = |WorkItem { lane, place }| {
+        let is_wanted = place < ran_away[lane].load(Ordering::Relaxed);
+        let trial = is_wanted.then(|| tasks[lane].trial(tasks[lane].share.start + recalled[lane] + place))?;
+        if trial.own.deterministic && guard::is_runaway(&trial.own.run.verdict) {
+            ran_away[lane].fetch_min(place, Ordering::Relaxed);
+        }
+        Some(trial)
+    };
+    let mut kept = Instant::now();
     run_ordered(&lengths, threads, stop, work, |WorkItem { lane, place }, trial| {
         let was_failing = tallies[lane].is_failing();
-        let flow = tallies[lane].take(&trial, cases);
+        let flow = trial.map_or(ControlFlow::Break(()), |trial| tallies[lane].take(&trial, cases));
+        if flow.is_break() || place + 1 == lengths[lane] || kept.elapsed() >= journal::INTERVAL {
+            tallies[lane].keep(&keys[lane]);
+            kept = Instant::now();
+        }
         done.seeds += 1;
         done.left -= if flow.is_break() { lengths[lane] - place } else { 1 };
         done.failing += usize::from(!was_failing && tallies[lane].is_failing());

@@ -12,8 +12,11 @@ use std::panic::{self, AssertUnwindSafe};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError, mpsc};
 use std::thread;
+use std::time::Duration;
 
 use shaketable_sim::sorted::Map;
+
+use crate::guard;
 
 /// Number of items per thread that may be done before their results can be taken. It is large
 /// enough that threads do not wait for a slow item, and small enough that the results fit in
@@ -75,16 +78,29 @@ fn on_threads(
     thread::scope(|scope| {
         // Ends the queue if `take` panics, so that the threads do not wait forever.
         let _end = EndOnDrop(&queue);
-        for _ in 0..threads.get() {
+        for index in 0..threads.get() {
             let (sender, queue) = (sender.clone(), &queue);
-            scope.spawn(move || {
-                while let Some((turn, item)) = queue.claim(stop) {
+            let claim = move || {
+                while index > 0 && guard::is_serial() && !queue.lock().ended {
+                    thread::sleep(Duration::from_millis(20));
+                }
+                queue.claim(stop)
+            };
+            let spawned = thread::Builder::new().stack_size(guard::STACK).spawn_scoped(scope, move || {
+                let _end = EndOnDrop(queue);
+                while let Some((turn, item)) = claim() {
                     let result = panic::catch_unwind(AssertUnwindSafe(|| work(turn, item)));
                     if sender.send((turn, item, result)).is_err() {
                         return;
                     }
                 }
             });
+            // Under a tight `ulimit`, fewer threads do the work.
+            match spawned {
+                Ok(_) => {}
+                Err(error) if index == 0 => guard::cannot_start_thread(&error),
+                Err(_) => break,
+            }
         }
         drop(sender);
         let mut waiting = Map::new();
@@ -179,7 +195,6 @@ impl Queue {
 mod tests {
     use super::*;
     use std::sync::atomic::AtomicU64;
-    use std::time::Duration;
 
     fn threads(count: usize) -> NonZeroUsize {
         NonZeroUsize::new(count).unwrap()

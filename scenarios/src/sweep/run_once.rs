@@ -3,7 +3,7 @@
 use serde_json::Value;
 use shaketable_reports::{Length, Side, Split, describe_event, grouped};
 use shaketable_sim::digest::digest_of;
-use shaketable_sim::plan::{Limits, Plan};
+use shaketable_sim::plan::{Fork, Limits, Plan};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Checkpoint, Coverage, Run, Verdict, Violation};
 use shaketable_sim::time::Instant;
@@ -12,6 +12,7 @@ use shaketable_sim::world::Continuation;
 
 use crate::debug::backtrace;
 use crate::debug::logs::with_logs;
+use crate::guard::Guard;
 use crate::output::streams::Muted;
 use crate::registry::{AnyService, Bug, CANNOT_SIMULATE};
 use crate::scenario::Scenario;
@@ -91,14 +92,17 @@ impl Subject<'_> {
         let mut setting = drawn.setting(self.bug(), seed);
         let limited = (limits != drawn.plan.limits).then(|| Plan { limits, ..drawn.plan.clone() });
         setting.plan = limited.as_ref().unwrap_or(&drawn.plan);
+        let guard = Guard::new(&drawn, self.bug(), seed, trace.is_some());
+        if let Err(verdict) = guard.prepare() {
+            return bare_run(seed, verdict);
+        }
         let _muted = Muted::if_repeated();
         let run = panics::catch(|| match trace {
             #[cfg(feature = "programs")]
             Some(sink) if drawn.runs_programs() => {
                 drawn.protocol.run_traced(&setting, &mut |line| shaketable_guest::unrestricted(&mut || sink(line)))
             }
-            Some(sink) => drawn.protocol.run_traced(&setting, sink),
-            None => drawn.protocol.run(&setting, None),
+            trace => drawn.protocol.run_watched(&setting, guard.watch(), trace),
         });
         let mut run = run.unwrap_or_else(|panic| panicked_run(seed, &panic));
         if drawn.runs_programs() {
@@ -112,8 +116,16 @@ impl Subject<'_> {
     /// drawn from the seed it is given.
     pub(crate) fn fork(self, seed: Seed, events: u64, mut then: impl FnMut(Checkpoint, Continuation<'_, AnyService>)) {
         let drawn = self.scenario.drawn(seed);
-        drawn.protocol.fork(&drawn.setting(self.bug(), seed), events, &mut |moment, rest| {
+        let guard = Guard::new(&drawn, self.bug(), seed, false);
+        if let Err(verdict) = guard.prepare() {
+            let start = Checkpoint { event: 0, at: Instant::ZERO, digest: 0 };
+            return then(start, &|other| bare_run(other.unwrap_or(seed), verdict.clone()));
+        }
+        drawn.protocol.fork_watched(&drawn.setting(self.bug(), seed), guard.watch(), events, &mut |moment, rest| {
             then(moment, &|other| {
+                if let Err(verdict) = guard.prepare_fork(other.map(|seed| Fork { events, seed })) {
+                    return bare_run(other.unwrap_or(seed), verdict);
+                }
                 let run = panics::catch(|| rest(other));
                 run.unwrap_or_else(|panic| panicked_run(other.unwrap_or(seed), &panic))
             });
@@ -226,10 +238,15 @@ fn panicked_run(seed: Seed, panic: &Panic) -> Run<AnyService> {
     let mut story = vec![format!("The code panicked at {place}:")];
     story.extend(panic.message.lines().map(|line| format!("  {line}")));
     let violation = Violation::new(PANIC, panic.name(), Instant::ZERO, story);
+    Run { digest: digest_of(panic), ..bare_run(seed, Verdict::Violation(violation)) }
+}
+
+/// Returns a run of which only the verdict is known.
+fn bare_run(seed: Seed, verdict: Verdict) -> Run<AnyService> {
     Run {
         seed,
-        verdict: Verdict::Violation(violation),
-        digest: digest_of(panic),
+        digest: digest_of(&verdict.to_string()),
+        verdict,
         checkpoints: Vec::new(),
         end: Instant::ZERO,
         applied: Vec::new(),

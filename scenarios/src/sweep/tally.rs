@@ -5,8 +5,10 @@ use std::ops::{ControlFlow, Range};
 use shaketable_reports::{Nondeterminism, Notice, Side};
 use shaketable_sim::run::{Run, Verdict, Violation};
 use shaketable_sim::time::Span;
+use shaketable_sim::world::{OUT_OF_MEMORY, exceeds_limits};
 
 use crate::cases::case_store::Cases;
+use crate::guard::journal;
 use crate::registry::{AnyService, CANNOT_SIMULATE};
 use crate::scenario::{Scenario, Strategy};
 use crate::sweep::counts::{Counts, Part, Terms, ViolatingRun, ViolationGroup};
@@ -37,8 +39,8 @@ impl<'a> Tally<'a> {
         Tally { scenario, terms: Terms::new(scenario, seeds.start, asked), counts: Counts::default() }
     }
 
-    /// Counts the next seed. Returns `Break` once the expected violation has occurred, or a
-    /// program cannot be simulated.
+    /// Counts the next seed. Returns `Break` once the expected violation has occurred, or the
+    /// scenario is [aborted](Counts::is_aborted).
     pub(crate) fn take(&mut self, trial: &Trial, cases: &mut Cases) -> ControlFlow<()> {
         self.counts.ran += 1;
         if let Some(digests) = &mut cases.digests {
@@ -54,11 +56,23 @@ impl<'a> Tally<'a> {
         if let Some(right) = &trial.right {
             self.attempt(Side::Reference, right, true, cases);
         }
-        if self.counts.caught.is_some() || self.counts.is_aborted() {
-            ControlFlow::Break(())
-        } else {
-            ControlFlow::Continue(())
-        }
+        if self.is_over() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+    }
+
+    /// Returns whether no further seed may run.
+    pub(crate) fn is_over(&self) -> bool {
+        self.counts.caught.is_some() || self.counts.is_aborted()
+    }
+
+    /// Keeps the counts for the case that this process does not survive a later run.
+    pub(crate) fn keep(&self, key: &str) {
+        journal::keep(key, &|| serde_json::to_string(&self.counts).expect("counts are plain data"));
+    }
+
+    /// Takes over the counts that an earlier process kept. Returns the number of their seeds.
+    pub(crate) fn recall(&mut self, key: &str) -> u64 {
+        self.counts = journal::recall(key).and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default();
+        self.counts.ran
     }
 
     /// Counts the run of one side. `counts` says whether its operations are the evidence that
@@ -83,6 +97,18 @@ impl<'a> Tally<'a> {
             Verdict::Violation(violation) => self.violation(subject, run, violation, cases),
             Verdict::Inconclusive(why) if why.starts_with(CANNOT_SIMULATE) => {
                 self.counts.inconclusive = Some(Notice { seeds: 1, first: seed, why: why.clone() });
+            }
+            Verdict::Inconclusive(why) if exceeds_limits(why) => {
+                // Only the first seed is shown, and exhausted memory is why the scenario ends.
+                let is_final = why.starts_with(OUT_OF_MEMORY);
+                let why = if is_final && side == Side::Reference {
+                    format!("{why} (reference implementation)")
+                } else {
+                    with_side(side, why)
+                };
+                let command = from_seed(&self.scenario.path, self.scenario.strategy, side, seed);
+                self.counts.inconclusive.take_if(|_| is_final);
+                count_notice(&mut self.counts.inconclusive, seed, &Notice::with_command(&why, &command));
             }
             // An undecided run of the protocol with the bug does not matter if another seed catches
             // the bug.

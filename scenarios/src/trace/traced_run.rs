@@ -12,6 +12,7 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::sort::CompactSort;
 
 use crate::cli::Which;
+use crate::guard::journal;
 use crate::input::{self, Text, UNDECODED, pasted};
 use crate::registry::CHECKS;
 use crate::scenario::files::read;
@@ -109,6 +110,8 @@ pub(crate) fn is_trace(path: &Path) -> bool {
 }
 
 fn read_trace(path: &Path, tables: &Tables) -> Result<TracedRun, String> {
+    // Isolating runs would not make a large trace fit into memory.
+    journal::forbid_restart();
     let unreadable = |error| format!("error: cannot read {}: {error}\n", path.display());
     let mut input = input::open(path).and_then(Text::new).map_err(unreadable)?;
     let mut reader = Reader::new();

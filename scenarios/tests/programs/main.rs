@@ -299,7 +299,8 @@ fn guests_die_with_the_supervisor() {
     };
     let mut guests = Vec::new();
     let started = wait_for(&mut || {
-        guests = children(&supervisor.id().to_string()).iter().flat_map(|init| children(init)).collect();
+        let inits = children(&supervisor.id().to_string()).into_iter().flat_map(|worker| children(&worker));
+        guests = inits.flat_map(|init| children(&init)).collect();
         guests.len() >= 5
     });
     supervisor.kill().and_then(|()| supervisor.wait()).expect("the supervisor dies");

@@ -163,7 +163,9 @@ fn decided(tested: &Tested) -> Option<Status> {
     let matters = tested.outcome == Outcome::Inconclusive || tested.outcome == Outcome::NothingTested;
     let (what, notice) = notices.into_iter().find_map(|(what, notice)| notice.as_ref().map(|notice| (what, notice)))?;
     let seeds = counted(notice.seeds, "seed");
-    matters.then(|| Status::Unknown(format!("{what}: {}; {seeds}, the first is {}", notice.why, notice.first)))
+    let (why, command) = notice.reason_and_command();
+    let reproduce = command.map(|command| format!("; reproduce: {command}")).unwrap_or_default();
+    matters.then(|| Status::Unknown(format!("{what}: {why}; {seeds}, the first is {}{reproduce}", notice.first)))
 }
 
 fn deterministic(tested: &Tested) -> Option<Status> {

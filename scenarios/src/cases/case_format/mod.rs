@@ -18,10 +18,10 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
 
 use crate::cases::case_record::CaseRecord;
-use crate::registry::AnyService;
+use crate::registry::{AnyService, Bug};
 use crate::scenario::{Scenario, Strategy};
 
-use sections::{heal_args, network_args, sections, since_start};
+use sections::{heal_args, host_limit_args, network_args, sections, since_start};
 
 /// The case from which a smaller one was made.
 pub(crate) struct Larger {
@@ -62,6 +62,17 @@ pub(crate) fn render_drawn(scenario: &Scenario, seed: Seed) -> String {
     for fault in &drawn.plan.faults {
         text += "\n[[fault]]\n";
         keys(&mut text, &Args::new(vec![(fault.kind.name, Value::Table(non_default_args(fault)))]));
+    }
+    text
+}
+
+/// Writes a scenario in which nothing is left to draw, with its faults as they are planned.
+pub(crate) fn render_planned(drawn: &Scenario, bug: Option<&'static Bug>, seed: Seed) -> String {
+    let mut text = String::new();
+    body(&mut text, &Scenario { bug, ..drawn.clone() }, seed, &[]);
+    for fault in &drawn.plan.faults {
+        text += "\n[[fault]]\n";
+        keys(&mut text, &Args::new(vec![(fault.kind.name, Value::Table(fault.written()))]));
     }
     text
 }
@@ -127,6 +138,9 @@ fn body(text: &mut String, scenario: &Scenario, seed: Seed, faults: &[InjectedFa
     table(text, scenario.protocol.name, &scenario.config);
     for (name, args) in sections(&scenario.plan, scenario.script.is_some()) {
         table(text, name, &args);
+        if name == "limits" {
+            keys(text, &host_limit_args(scenario.host_limits));
+        }
         if name == "clients" {
             script(text, scenario);
         }

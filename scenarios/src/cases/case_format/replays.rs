@@ -12,9 +12,10 @@ use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::script;
 
-use super::{render, render_drawn};
+use super::{render, render_drawn, render_planned};
 use crate::registry::AnyService;
-use crate::scenario::load::load;
+use crate::scenario::files;
+use crate::scenario::load::{load, load_unchecked};
 use crate::scenario::tables::Tables;
 use crate::scenario::{Scenario, Strategy};
 use crate::sweep::run_once::Subject;
@@ -186,5 +187,29 @@ fn what_a_seed_draws_is_written_as_it_is_read_and_its_case_replays() {
             let again = Subject { scenario: &case, side: Side::Own }.run(seed, None);
             assert_eq!(again.digest, run.digest, "{protocol}");
         }
+    }
+}
+
+#[test]
+fn a_probe_gets_the_plan_of_the_run() {
+    let tables = Tables::shipped();
+    let folder = |protocol: &crate::ProtocolType| Path::new(env!("CARGO_MANIFEST_DIR")).join(protocol.name);
+    let folders: Vec<_> = tables.protocols.iter().map(folder).filter(|folder| folder.is_dir()).collect();
+    let Ok((paths, _)) = files::find(&folders, &tables) else { panic!("no scenarios") };
+    assert!(paths.len() > 100);
+    for (seed, path) in (0..).zip(paths.iter().step_by(2)) {
+        let mut scenario = files::read(path, &tables, false).expect("a shipped scenario");
+        scenario.strategy = [Strategy::File, Strategy::Swarm, Strategy::Pct, Strategy::Aimed][seed as usize % 4];
+        scenario.plan.limits.events = 2_000;
+        let drawn = scenario.drawn(Seed(seed));
+        let back = load_unchecked(path, &render_planned(&drawn, drawn.bug, Seed(seed)), &tables);
+        let back = back.unwrap_or_else(|| panic!("{} does not load", path.display()));
+        let faults = |scenario: &Scenario| -> Vec<BTreeMap<&str, String>> {
+            let keys =
+                |fault: &PlannedFault| fault.written().iter().map(|(name, value)| (name, value.to_string())).collect();
+            scenario.plan.faults.iter().map(keys).collect()
+        };
+        assert_eq!(faults(&back), faults(&drawn), "{}", path.display());
+        assert_eq!(run(&back, seed).digest, run(&drawn, seed).digest, "{}", path.display());
     }
 }

@@ -1,9 +1,12 @@
 //! Writes a plan as the sections of a scenario file: network, disk, clock, clients, heal.
 
 use shaketable_sim::param::{Args, Value};
-use shaketable_sim::plan::{CheckPlan, ClientPlan, ClockPlan, DiskPlan, Heal, ISOLATION, Limits, NetworkPlan, Plan};
+use shaketable_sim::plan::{
+    CheckPlan, ClientPlan, ClockPlan, DiskPlan, Heal, ISOLATION, LIMITS, Limits, NetworkPlan, Plan,
+};
 use shaketable_sim::time::{Instant, Span};
 
+use crate::scenario::HostLimits;
 use crate::scenario::program::CLIENT_COMMAND;
 
 /// Returns an instant as files write it: the time since the start of the run.
@@ -105,6 +108,13 @@ fn check_args(plan: &CheckPlan) -> Args {
         ("states", Value::Count(*states)),
         ("bytes", Value::Count(*bytes)),
     ])
+}
+
+/// These do not determine a run, so their defaults are left out.
+pub(super) fn host_limit_args(HostLimits { compute, memory_mib }: HostLimits) -> Args {
+    let defaults = Args::defaults(LIMITS);
+    let values = [("compute", Value::Span(compute)), ("memory-mib", Value::Count(memory_mib))];
+    Args::new(values.into_iter().filter(|(name, value)| defaults.get(name) != Some(value)).collect())
 }
 
 fn limit_args(plan: &Limits) -> Args {

@@ -12,7 +12,7 @@ use shaketable_sim::param::{Args, Param, ParamError, Raw, Value, parse_table_nam
 use shaketable_sim::time::Span;
 
 use crate::scenario::tables::Tables;
-use crate::scenario::{Scenario, Strategy};
+use crate::scenario::{HostLimits, Scenario, Strategy};
 
 mod diagnostics;
 mod expect;
@@ -39,6 +39,12 @@ pub(crate) fn load(path: &Path, text: &str, tables: &Tables) -> Result<Scenario,
         Some(scenario) if parser.errors.is_empty() => Ok(scenario),
         _ => Err(wrong(parser.errors)),
     }
+}
+
+/// Reads a scenario that the program has generated, even if it is implausible, such as one with a
+/// fault after its end.
+pub(crate) fn load_unchecked(path: &Path, text: &str, tables: &Tables) -> Option<Scenario> {
+    Parser { tables, root: &raw::read(text).ok()?, errors: Vec::new(), program: None }.scenario(path, text)
 }
 
 /// The state of the parser.
@@ -78,6 +84,7 @@ impl Parser<'_> {
             bug,
             config: sections.config,
             plan,
+            host_limits: HostLimits::from_args(&sections.limits),
             workload,
             script,
             swarm,

@@ -20,6 +20,7 @@
 mod canary;
 mod finds;
 mod guide;
+mod limits;
 mod mutate;
 mod scheduling;
 mod state;
@@ -36,6 +37,7 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Verdict;
 
 use crate::cases::case_store::Cases;
+use crate::guard;
 use crate::registry::Bug;
 use crate::registry::CANNOT_SIMULATE;
 use crate::scenario::Scenario;
@@ -80,6 +82,8 @@ pub(crate) struct Hunt<'a> {
     /// The corpus of each scenario; empty if the search is not guided.
     corpora: Vec<Corpus>,
     clocks: Vec<Clock>,
+    /// Set when a run has run away unexpectedly.
+    ran_away: bool,
     /// Messages about what could not be saved.
     pub(crate) troubles: Vec<String>,
 }
@@ -122,7 +126,17 @@ impl<'a> Hunt<'a> {
         let planted = |due: &DueRun| due.bug.is_none() || canary::planted_bug(&scenarios[due.lane], due).is_some();
         state.rest.retain(planted);
         let clocks = vec![Clock::default(); scenarios.len()];
-        Hunt { scenarios, cases, store, state, guided, corpora: Vec::new(), clocks, troubles: Vec::new() }
+        Hunt {
+            scenarios,
+            cases,
+            store,
+            state,
+            guided,
+            corpora: Vec::new(),
+            clocks,
+            ran_away: false,
+            troubles: Vec::new(),
+        }
     }
 
     /// Hunts until the budget is spent. Calls `watch` after each run.
@@ -155,13 +169,14 @@ impl<'a> Hunt<'a> {
         self.store.keep(&self.state)
     }
 
-    /// Returns whether there is no scenario besides programs that could never be simulated.
+    /// Returns whether a run has run away, or all scenarios are programs that cannot be simulated.
     fn is_hopeless(&self) -> bool {
-        self.state.lanes.iter().all(|lane| {
-            lane.inconclusive
-                .as_ref()
-                .is_some_and(|doubt| doubt.runs == lane.runs && doubt.why.starts_with(CANNOT_SIMULATE))
-        })
+        self.ran_away
+            || self.state.lanes.iter().all(|lane| {
+                lane.inconclusive
+                    .as_ref()
+                    .is_some_and(|doubt| doubt.runs == lane.runs && doubt.why.starts_with(CANNOT_SIMULATE))
+            })
     }
 
     /// Rebuilds the corpora from the state. Returns `None` if the budget is spent first.
@@ -263,6 +278,7 @@ impl<'a> Hunt<'a> {
                 }
             }
         }
+        self.note_limits(one, &run.verdict);
         let lane = &mut self.state.lanes[one.lane];
         lane.charge += scheduling::charge(run.coverage.events, met_before);
         if let (Some(guided), Some(corpus), true, None) =
@@ -276,7 +292,7 @@ impl<'a> Hunt<'a> {
 
 impl Budget<'_> {
     fn is_spent(&self) -> bool {
-        self.stop.load(Ordering::Relaxed) || self.deadline.is_some_and(|deadline| Instant::now() >= deadline)
+        self.stop.load(Ordering::Relaxed) || self.deadline.is_some_and(guard::is_past)
     }
 }
 

@@ -1,0 +1,170 @@
+//! The operating system's part of the guard. What a platform lacks is `None`, or does nothing.
+
+use std::process::{Command, ExitStatus};
+use std::time::Duration;
+use std::{env, fs};
+
+#[cfg(unix)]
+use nix::sys::resource::{Resource, UsageWho, getrlimit, getrusage, setrlimit};
+#[cfg(unix)]
+use nix::sys::signal::{Signal, kill};
+#[cfg(unix)]
+use nix::unistd::Pid;
+#[cfg(unix)]
+use std::os::unix::process::{CommandExt, ExitStatusExt, parent_id};
+
+/// Returns the command that starts this program with the same arguments. Unless it is to start
+/// `at_once`, it avoids the program's path, which a rebuild may have replaced by then.
+pub(super) fn this_program(at_once: bool) -> Option<Command> {
+    let by_path = at_once || !cfg!(target_os = "linux");
+    let mut command = Command::new(if by_path { env::current_exe().ok()? } else { "/proc/self/exe".into() });
+    #[cfg(unix)]
+    command.arg0(env::args_os().next()?);
+    command.args(env::args_os().skip(1));
+    Some(command)
+}
+
+/// Reads a number from a file of `/proc` with lines such as `Name: 12 kB`.
+fn proc_field(file: &str, name: &str) -> Option<u64> {
+    let text = fs::read_to_string(file).ok()?;
+    text.lines().find_map(|line| line.strip_prefix(name)?.split_whitespace().next()?.parse().ok())
+}
+
+/// Returns whether a debugger or another tracer is attached.
+pub(super) fn is_traced() -> bool {
+    proc_field("/proc/self/status", "TracerPid:").is_some_and(|tracer| tracer != 0)
+}
+
+/// Returns the machine's memory in bytes.
+pub(super) fn physical_memory() -> Option<u64> {
+    Some(proc_field("/proc/meminfo", "MemTotal:")? << 10)
+}
+
+/// Reads a field of `/proc/self/statm`, in bytes. It is cheap enough for every run.
+#[cfg(target_os = "linux")]
+fn statm(field: usize) -> Option<u64> {
+    use std::os::unix::fs::FileExt;
+    use std::sync::LazyLock;
+
+    use nix::unistd::{SysconfVar, sysconf};
+
+    static FILE: LazyLock<Option<fs::File>> = LazyLock::new(|| fs::File::open("/proc/self/statm").ok());
+    let mut text = [0; 128];
+    let length = FILE.as_ref()?.read_at(&mut text, 0).ok()?;
+    let pages: u64 = str::from_utf8(&text[..length]).ok()?.split(' ').nth(field)?.parse().ok()?;
+    Some(pages * u64::try_from(sysconf(SysconfVar::PAGE_SIZE).ok()??).ok()?)
+}
+
+#[cfg(not(target_os = "linux"))]
+fn statm(_: usize) -> Option<u64> {
+    None
+}
+
+/// Returns the bytes of this process that are in physical memory.
+pub(super) fn resident_memory() -> Option<u64> {
+    statm(1)
+}
+
+/// Returns the bytes that this process has allocated. On macOS, it is the peak resident size.
+pub(super) fn memory() -> Option<u64> {
+    #[cfg(target_os = "macos")]
+    return u64::try_from(getrusage(UsageWho::RUSAGE_SELF).ok()?.max_rss()).ok();
+    #[cfg(not(target_os = "macos"))]
+    return statm(5);
+}
+
+#[cfg(unix)]
+mod platform {
+    use super::*;
+
+    pub(crate) fn parent() -> Option<u32> {
+        Some(parent_id())
+    }
+
+    pub(crate) fn is_alive(process: u32) -> bool {
+        kill(Pid::from_raw(process.cast_signed()), None).is_ok()
+    }
+
+    pub(crate) fn send_signal(process: u32, signal: i32) {
+        // The process may have ended.
+        let _ = Signal::try_from(signal).and_then(|signal| kill(Pid::from_raw(process.cast_signed()), signal));
+    }
+
+    /// Asks the kernel to kill this process when its parent ends. Watchdogs notice that later.
+    pub(crate) fn die_with_parent() {
+        #[cfg(target_os = "linux")]
+        let _ = nix::sys::prctl::set_pdeathsig(Signal::SIGKILL);
+    }
+
+    /// Keeps the terminal's signals from a process.
+    pub(crate) fn detach(command: &mut Command) {
+        command.process_group(0);
+    }
+
+    pub(crate) fn fatal_signal(status: ExitStatus) -> Option<i32> {
+        status.signal()
+    }
+
+    /// Returns the CPU time of all threads of this process.
+    pub(crate) fn cpu_time() -> Option<Duration> {
+        use nix::sys::time::TimeValLike;
+        let usage = getrusage(UsageWho::RUSAGE_SELF).ok()?;
+        Some(Duration::from_micros((usage.user_time() + usage.system_time()).num_microseconds().try_into().ok()?))
+    }
+
+    /// Returns the lower of `ulimit -v` and `ulimit -d`, in bytes.
+    pub(crate) fn memory_ulimit() -> Option<u64> {
+        let limits = [Resource::RLIMIT_AS, Resource::RLIMIT_DATA].map(|resource| getrlimit(resource).ok());
+        limits.into_iter().flatten().map(|(soft, _)| soft).min()
+    }
+
+    /// Makes allocations fail beyond this many bytes, and disables core dumps. The watchdog
+    /// enforces the limit where the kernel does not.
+    pub(crate) fn limit_memory(bytes: u64) {
+        for (resource, limit) in [(Resource::RLIMIT_DATA, bytes), (Resource::RLIMIT_CORE, 0)] {
+            let _ = getrlimit(resource).and_then(|(_, hard)| setrlimit(resource, limit.min(hard), hard));
+        }
+    }
+}
+
+#[cfg(not(unix))]
+mod platform {
+    use super::*;
+
+    pub(crate) fn parent() -> Option<u32> {
+        None
+    }
+
+    pub(crate) fn is_alive(_: u32) -> bool {
+        true
+    }
+
+    /// The console delivers Ctrl-C to all of its processes.
+    pub(crate) fn send_signal(_: u32, _: i32) {}
+
+    pub(crate) fn die_with_parent() {}
+
+    pub(crate) fn detach(_: &mut Command) {}
+
+    /// An exit code with the highest bit set is an exception, such as a stack overflow.
+    pub(crate) fn fatal_signal(status: ExitStatus) -> Option<i32> {
+        const CONTROL_C: i32 = 0xC000_013A_u32.cast_signed();
+        let code = status.code().filter(|code| *code < 0)?;
+        Some(if code == CONTROL_C { signal_hook::consts::SIGINT } else { signal_hook::consts::SIGABRT })
+    }
+
+    pub(crate) fn cpu_time() -> Option<Duration> {
+        None
+    }
+
+    pub(crate) fn memory_ulimit() -> Option<u64> {
+        None
+    }
+
+    pub(crate) fn limit_memory(_: u64) {}
+}
+
+pub(super) use platform::*;
+
+/// The signal with which the kernel ends a process when the machine is out of memory.
+pub(super) const SIGKILL: i32 = 9;

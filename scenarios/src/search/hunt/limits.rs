@@ -1,0 +1,42 @@
+//! Runs of a hunt that run away or exceed a limit.
+
+use shaketable_reports::{Notice, Side, command};
+use shaketable_sim::run::Verdict;
+use shaketable_sim::world::{OUT_OF_MEMORY, exceeds_limits};
+
+use super::{Doubt, Hunt, PreparedRun};
+use crate::cases::case_format::render_planned;
+use crate::output::atomic_file::write_anew;
+use crate::scenario::Expected;
+use crate::sweep::reproduce::{from_seed, quoted};
+use crate::{guard, input};
+
+impl Hunt<'_> {
+    /// Ends the hunt after an unexpected runaway run, because each takes seconds. Adds a replay
+    /// command to the report of a run that exceeded a limit. The run must be counted already.
+    pub(super) fn note_limits(&mut self, one: &PreparedRun, verdict: &Verdict) {
+        let is_expected = matches!(self.scenarios[one.lane].expect.verdict, Expected::Violation { .. });
+        if guard::is_runaway(verdict) && !is_expected && !self.ran_away {
+            self.ran_away = true;
+            self.troubles.push(format!("the hunt stopped early, after seed {} ran away", one.seed));
+        }
+        let Verdict::Inconclusive(why) = verdict else { return };
+        let Some(Doubt { runs, .. }) = self.state.lanes[one.lane].inconclusive else { return };
+        if exceeds_limits(why) && (runs == 1 || why.starts_with(OUT_OF_MEMORY)) {
+            let why = self.replay_command(one).map_or(why.clone(), |command| Notice::with_command(why, &command));
+            self.state.lanes[one.lane].inconclusive = Some(Doubt { runs, first: one.seed.0, why });
+        }
+    }
+
+    /// Returns the command that replays a run. A mutated run needs a scenario file of its own.
+    fn replay_command(&self, one: &PreparedRun) -> Option<String> {
+        let scenario = one.subject(self.scenarios).scenario;
+        if one.guided.is_none() {
+            return Some(from_seed(&scenario.path, scenario.strategy, Side::Own, one.seed.0));
+        }
+        let text = render_planned(&scenario.drawn(one.seed), scenario.bug, one.seed);
+        let (path, _) =
+            write_anew(&self.cases.folder.join("inconclusive"), &input::stem(&scenario.path), &text).ok()?;
+        Some(command(&format!("replay {} --seed {}", quoted(&path), one.seed)))
+    }
+}
