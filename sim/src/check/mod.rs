@@ -68,6 +68,8 @@ pub mod consistency;
 pub mod intern;
 pub mod invariant;
 pub mod linearizable;
+#[doc(hidden)]
+pub mod ordered;
 mod packed;
 pub mod transactions;
 

@@ -57,7 +57,7 @@ mod minimal;
 mod order;
 mod prepare;
 mod report;
-mod sequential;
+pub(super) mod sequential;
 mod sessions;
 
 pub use super::linearizable::Budget;
@@ -109,6 +109,14 @@ pub fn check(history: &[Call], budget: Budget) -> Report {
         clashes(history, &prepared, budget, &mut report);
     }
     report
+}
+
+/// Checks a history for one level. The report has no other verdict. If it is undecided, [`check`]
+/// may still derive one from another level.
+#[doc(hidden)]
+pub fn check_level(history: &[Call], level: Level, budget: Budget) -> Report {
+    let verdict = judged(history, &Prepared::new(history), level.into(), budget);
+    Report { verdicts: vec![(level, verdict)], clashes: Vec::new() }
 }
 
 /// All levels, each after those that it implies, with one exception: a violation of session

@@ -243,7 +243,7 @@ impl<'p> State<'p> {
 
 /// Returns a random-looking number for a part of a state. The number of a state is the sum of those
 /// of its parts in GF(2).
-fn mark(kind: u64, place: u32, value: u32) -> u128 {
+pub(in crate::check) fn mark(kind: u64, place: u32, value: u32) -> u128 {
     let bits = (kind << 63) ^ (u64::from(place) << 32) ^ u64::from(value);
     let high = mix(bits.wrapping_add(0x9e37_79b9_7f4a_7c15));
     u128::from(high) << 64 | u128::from(mix(high ^ 0xd1b5_4a32_d192_ed03))

@@ -99,7 +99,8 @@ impl<S: Spec> Counterexample<S> {
 }
 
 /// Describes an operation, its outcome and its time on one line.
-pub(crate) fn describe_operation<S: Spec>(operation: &Operation<S>) -> String {
+#[doc(hidden)]
+pub fn describe_operation<S: Spec>(operation: &Operation<S>) -> String {
     let Operation { id, op, invoked, outcome, .. } = operation;
     match outcome {
         Outcome::Ok { ret, returned } => format!("{id} {op} → {}   {} … {}", shortened(ret), invoked.at, returned.at),

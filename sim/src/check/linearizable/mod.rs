@@ -61,7 +61,8 @@ mod typed;
 mod zones;
 
 pub use counterexample::Counterexample;
-pub(crate) use counterexample::describe_operation;
+#[doc(hidden)]
+pub use counterexample::describe_operation;
 #[doc(hidden)]
 pub use explain::{Conclusion, Explanation};
 pub use online::{Configuration, Online, OnlineVerdict};
