@@ -155,6 +155,12 @@ pub trait Node: Sized + Clone + 'static {
         let _ = (timer, ctx);
     }
 
+    /// Returns whether traces omit the setting and cancelling of a timer.
+    #[doc(hidden)]
+    fn is_internal(_: &Self::Timer) -> bool {
+        false
+    }
+
     /// Handles a command of an operator. The default ignores it, for protocols that know no such
     /// command.
     fn on_command(&mut self, command: &Command, ctx: &mut Ctx<'_, Self>) {

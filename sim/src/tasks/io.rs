@@ -10,16 +10,13 @@ use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
 use super::executor::Job;
+use super::signal::{Purpose, Signal};
 use super::{AsyncNode, Tasks};
 use crate::id::{NodeId, RequestId};
-use crate::node::{Command, Ctx, Effect, EffectOf, Milestone, Op, Ret};
+use crate::node::{Command, Ctx, DiskError, Effect, EffectOf, Milestone, Op, Ret};
 use crate::rng::Stream;
 use crate::sorted::Map;
 use crate::time::{Instant, Span};
-
-/// Names a timer or a sync that a task waits for.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Signal(pub(super) u64);
 
 /// What all tasks of a node share with it.
 pub(super) struct Shared<A: AsyncNode> {
@@ -35,6 +32,9 @@ pub(super) struct Shared<A: AsyncNode> {
     pub(super) connections: Mailbox<(NodeId, bool)>,
     pub(super) requests: Mailbox<(RequestId, Op<Tasks<A>>)>,
     pub(super) commands: Mailbox<Command>,
+    pub(super) disk_errors: Mailbox<DiskError>,
+    /// The sleeps that the last event began after a write. A full disk drops their timers.
+    sleeps_after_write: RefCell<Vec<(Signal, Span)>>,
     /// The signals that tasks wait for: `None` once they have come.
     signals: RefCell<Map<Signal, Option<Waker>>>,
     last_signal: Cell<u64>,
@@ -85,6 +85,8 @@ impl<A: AsyncNode> Shared<A> {
             connections: Mailbox::new(),
             requests: Mailbox::new(),
             commands: Mailbox::new(),
+            disk_errors: Mailbox::new(),
+            sleeps_after_write: RefCell::default(),
             signals: RefCell::default(),
             last_signal: Cell::new(0),
             state: RefCell::default(),
@@ -101,7 +103,24 @@ impl<A: AsyncNode> Shared<A> {
     /// Ends that, and passes on what they have asked for.
     pub(super) fn leave(&self, ctx: &mut Ctx<'_, Tasks<A>>) {
         mem::swap(&mut *self.rng.borrow_mut(), ctx.rng());
-        ctx.pass(self.effects.take());
+        let effects = self.effects.take();
+        if A::HANDLES_DISK_ERRORS {
+            let later = effects.iter().skip_while(|effect| !matches!(effect, Effect::Write(_) | Effect::Compact(_)));
+            let sleeps = later.filter_map(|effect| match *effect {
+                Effect::SetTimer { timer, after } if timer.purpose != Purpose::Sync => Some((timer, after)),
+                _ => None,
+            });
+            self.sleeps_after_write.replace(sleeps.collect());
+        }
+        ctx.pass(effects);
+    }
+
+    /// Sets the timers again that a refused write has dropped, so that no task sleeps for ever.
+    pub(super) fn restart_sleeps(&self) {
+        self.sleeps_after_write
+            .take()
+            .into_iter()
+            .for_each(|(timer, after)| self.ask(Effect::SetTimer { timer, after }));
     }
 
     pub(super) fn take_spawned(&self) -> Vec<Job> {
@@ -182,7 +201,7 @@ impl<A: AsyncNode> Io<A> {
     /// Waits this long by the node's own clock, and never less, unless the clock is set meanwhile:
     /// timers do not notice that.
     pub fn sleep(&self, span: Span) -> Waiting<A> {
-        let signal = self.signal();
+        let signal = self.signal(if span == Span::ZERO { Purpose::Yield } else { Purpose::Sleep });
         self.0.ask(Effect::SetTimer { timer: signal, after: span });
         Waiting { shared: Rc::clone(&self.0), signal }
     }
@@ -240,12 +259,24 @@ impl<A: AsyncNode> Io<A> {
     }
 
     /// Makes everything that was written so far durable. It begins now, and a task that waits for
-    /// it goes on when it is over. If it fails, the process ends.
+    /// it goes on when it is over. If it fails, the process ends, unless the node
+    /// [handles disk errors](AsyncNode::HANDLES_DISK_ERRORS).
     pub fn sync(&self) -> Waiting<A> {
-        let signal = self.signal();
+        let signal = self.signal(Purpose::Sync);
         self.0.ask(Effect::Sync { held: 1 });
         self.0.ask(Effect::SetTimer { timer: signal, after: Span::ZERO });
         Waiting { shared: Rc::clone(&self.0), signal }
+    }
+
+    /// Waits for the next disk error. Only if the node
+    /// [handles them](AsyncNode::HANDLES_DISK_ERRORS).
+    pub async fn disk_error(&self) -> DiskError {
+        self.0.disk_errors.take().await
+    }
+
+    /// Stops this node as a crash does, and drops all later effects. See [`Ctx::halt`].
+    pub fn halt(&self, why: &'static str) {
+        self.0.ask(Effect::Halt(why));
     }
 
     /// Changes what the tasks show to invariants and observers.
@@ -258,14 +289,14 @@ impl<A: AsyncNode> Io<A> {
         self.0.ask(Effect::Note(text.into()));
     }
 
-    /// Counts a milestone.
+    /// Counts one of the node's [`MILESTONES`](AsyncNode::MILESTONES).
     pub fn reached(&self, milestone: Milestone) {
         self.0.ask(Effect::Reached(milestone));
     }
 
-    fn signal(&self) -> Signal {
+    fn signal(&self, purpose: Purpose) -> Signal {
         self.0.last_signal.set(self.0.last_signal.get() + 1);
-        let signal = Signal(self.0.last_signal.get());
+        let signal = Signal { number: self.0.last_signal.get(), purpose };
         self.0.signals.borrow_mut().insert(signal, Some(Waker::noop().clone()));
         signal
     }

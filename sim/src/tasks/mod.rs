@@ -45,22 +45,27 @@
 
 mod executor;
 mod io;
+mod signal;
 
 use std::cell::Ref;
+use std::collections::BTreeSet;
 use std::future::Future;
 use std::panic::{self, AssertUnwindSafe};
 use std::rc::Rc;
 
 use crate::check::invariant::Invariants;
 use crate::id::{NodeId, RequestId};
-use crate::node::{Cluster, Command, Ctx, Message, Node, Observation, Op, Recovered, VoterSet};
+use crate::node::{
+    Cluster, Command, Ctx, DiskError, LeaseReads, Message, Milestone, Node, Observation, Op, Recovered, VoterSet,
+};
 use crate::spec::{Data, Spec};
-use crate::time::{Ppm, Span};
+use crate::time::{Instant, Ppm, Span};
 
 use executor::Executor;
 pub(crate) use io::Mailbox;
+use io::Shared;
 pub use io::{Io, Request, Task, Waiting};
-use io::{Shared, Signal};
+use signal::{Purpose, Signal};
 
 /// A service written as async code.
 pub trait AsyncNode: Sized + 'static {
@@ -80,6 +85,16 @@ pub trait AsyncNode: Sized + 'static {
 
     /// Whether nodes talk over connections: see [`Node::CONNECTED`] and [`Io::connection`].
     const CONNECTED: bool = false;
+
+    /// The steps that [`Io::reached`] counts. See [`Node::MILESTONES`].
+    const MILESTONES: &'static [Milestone] = &[];
+
+    /// Whether tasks receive disk errors from [`Io::disk_error`]. By default, an error stops the
+    /// node: see [`Node::on_disk_error`].
+    ///
+    /// A [sync](Io::sync) that fails never returns, so wait for both. A write to a full disk drops
+    /// the writes, syncs, messages and responses that follow it in the same event.
+    const HANDLES_DISK_ERRORS: bool = false;
 
     /// The main task: starts when the node boots, for the first time or after a crash, with what
     /// its disk has kept. If it ends, the process does, and is started again after a while.
@@ -111,6 +126,61 @@ pub trait AsyncNode: Sized + 'static {
     fn clock_bound(config: &Self::Config) -> Option<Ppm> {
         let _ = config;
         None
+    }
+
+    /// Returns how this service answers reads by a lease. See [`Node::lease_reads`].
+    fn lease_reads(config: &Self::Config) -> Option<LeaseReads> {
+        let _ = config;
+        None
+    }
+
+    /// Returns when this node's lease ends, on its own clock. See [`Node::lease_until`].
+    fn lease_until(state: &Self::State) -> Option<Instant> {
+        let _ = state;
+        None
+    }
+
+    /// Returns the nodes that hold a replica: all, by default. See [`Node::replicas`].
+    fn replicas(config: &Self::Config, nodes: usize) -> BTreeSet<NodeId> {
+        let _ = config;
+        NodeId::all(nodes).collect()
+    }
+
+    /// Returns the voter sets of nodes that hold no replica but are needed to serve. See
+    /// [`Node::other_quorums`].
+    fn other_quorums(config: &Self::Config, nodes: usize) -> Vec<VoterSet> {
+        let _ = (config, nodes);
+        Vec::new()
+    }
+
+    /// Returns the nodes that a name means as the target of a fault. `states` holds `None` for
+    /// those that are down. See [`Node::named`].
+    fn named(config: &Self::Config, name: &str, states: &[Option<&Self::State>]) -> Vec<NodeId> {
+        let _ = (config, name, states);
+        Vec::new()
+    }
+
+    /// Returns whether a node has recovered the data that its disk lost. See [`Node::is_restored`].
+    fn is_restored(state: &Self::State) -> bool {
+        let _ = state;
+        true
+    }
+
+    /// Returns the file that a record is in. See [`Node::file`].
+    fn file(record: &Self::Record) -> &'static str {
+        let _ = record;
+        "journal"
+    }
+
+    /// Returns the configuration that the fault `upgrade` starts. See [`Node::upgraded`].
+    fn upgraded(config: &Self::Config) -> Self::Config {
+        config.clone()
+    }
+
+    /// Returns anything else that is worth showing in a trace, by name. See [`Node::details`].
+    fn details(state: &Self::State) -> Vec<(&'static str, String)> {
+        let _ = state;
+        Vec::new()
     }
 }
 
@@ -157,6 +227,7 @@ impl<A: AsyncNode> Node for Tasks<A> {
 
     const COPYABLE: bool = false;
     const CONNECTED: bool = A::CONNECTED;
+    const MILESTONES: &'static [Milestone] = A::MILESTONES;
 
     fn boot(config: &A::Config, disk: Recovered<A::Record>, ctx: &mut Ctx<'_, Self>) -> Self {
         let shared = Shared::new(ctx);
@@ -191,6 +262,21 @@ impl<A: AsyncNode> Node for Tasks<A> {
         self.go_on(ctx);
     }
 
+    fn on_disk_error(&mut self, error: DiskError, ctx: &mut Ctx<'_, Self>) {
+        if !A::HANDLES_DISK_ERRORS {
+            return ctx.halt(error.name());
+        }
+        if error == DiskError::Full {
+            self.shared.restart_sleeps();
+        }
+        self.shared.disk_errors.push(error);
+        self.go_on(ctx);
+    }
+
+    fn is_internal(timer: &Signal) -> bool {
+        timer.purpose != Purpose::Sleep
+    }
+
     fn observe(&self) -> Observation {
         A::observe(&self.state())
     }
@@ -205,5 +291,42 @@ impl<A: AsyncNode> Node for Tasks<A> {
 
     fn clock_bound(config: &A::Config) -> Option<Ppm> {
         A::clock_bound(config)
+    }
+
+    fn lease_reads(config: &A::Config) -> Option<LeaseReads> {
+        A::lease_reads(config)
+    }
+
+    fn lease_until(&self) -> Option<Instant> {
+        A::lease_until(&self.state())
+    }
+
+    fn replicas(config: &A::Config, nodes: usize) -> BTreeSet<NodeId> {
+        A::replicas(config, nodes)
+    }
+
+    fn other_quorums(config: &A::Config, nodes: usize) -> Vec<VoterSet> {
+        A::other_quorums(config, nodes)
+    }
+
+    fn named(config: &A::Config, name: &str, nodes: &[Option<&Self>]) -> Vec<NodeId> {
+        let borrowed: Vec<_> = nodes.iter().map(|node| node.map(Tasks::state)).collect();
+        A::named(config, name, &borrowed.iter().map(Option::as_deref).collect::<Vec<_>>())
+    }
+
+    fn is_restored(&self) -> bool {
+        A::is_restored(&self.state())
+    }
+
+    fn file(record: &A::Record) -> &'static str {
+        A::file(record)
+    }
+
+    fn upgraded(config: &A::Config) -> A::Config {
+        A::upgraded(config)
+    }
+
+    fn details(&self) -> Vec<(&'static str, String)> {
+        A::details(&self.state())
     }
 }

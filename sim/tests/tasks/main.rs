@@ -2,6 +2,7 @@
 
 extern crate shaketable_sim as shaketable; // The example uses it by that name.
 
+mod hooks;
 #[path = "../../../docs/examples/register/src/server.rs"]
 mod quorum;
 

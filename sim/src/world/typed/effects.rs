@@ -164,6 +164,7 @@ impl<N: Node> Process<N> {
         }
         let traced = match effect {
             Effect::Send { to, msg } => TracedEffect::Send(*to, message_ref(msg)),
+            Effect::SetTimer { timer, .. } | Effect::CancelTimer { timer } if N::is_internal(timer) => return None,
             Effect::SetTimer { timer, after } => TracedEffect::SetTimer(timer, *after),
             Effect::CancelTimer { timer } => TracedEffect::CancelTimer(timer),
             Effect::Reached(milestone) => {
