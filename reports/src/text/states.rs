@@ -13,6 +13,16 @@ const LONGEST: usize = 24;
 /// Fields that come first, in this order.
 const FIRST: [&str; 3] = ["role", "epoch", "commit"];
 
+/// The fields that every node has, with their values if it reports nothing.
+const DEFAULTS: [(&str, &str); 6] = [
+    ("role", "peer"),
+    ("epoch", "0"),
+    ("leader", "none"),
+    ("commit", "0"),
+    ("applied", "0"),
+    ("reconfigurations", "0"),
+];
+
 /// The value of a field.
 struct Part {
     text: String,
@@ -24,7 +34,8 @@ struct Part {
 /// - If there is not enough room, fields are left out: first those that the event did not change,
 ///   and of these first the ones in which all nodes agree.
 /// - A node that is down is shown with its last state.
-/// - The table is empty if no node has reported its state by then.
+/// - The fields that every node has are left out if no node has set any of them by then.
+/// - The table is empty if no node has reported anything.
 pub fn states(recording: &Recording, at: Place, columns: usize, style: Style) -> String {
     let states = states_at(recording, at);
     let now = recording.event(at).at;
@@ -52,6 +63,8 @@ pub fn states(recording: &Recording, at: Place, columns: usize, style: Style) ->
 
 fn states_at(recording: &Recording, at: Place) -> Map<LaneAt, Map<Name, Part>> {
     let mut states: Map<LaneAt, Map<Name, Part>> = Map::new();
+    let default = |field: Name| DEFAULTS.iter().find(|(name, _)| *name == recording.fields.word(field));
+    let mut observed = false;
     for change in recording.changes.iter().take_while(|change| change.event <= at) {
         let lane = recording.event(change.event).lane;
         if recording.lane(lane).kind != LaneKind::Node {
@@ -59,6 +72,7 @@ fn states_at(recording: &Recording, at: Place) -> Map<LaneAt, Map<Name, Part>> {
         }
         let changed = change.event == at;
         let (was, value) = recording.before_and_after(change);
+        observed |= default(change.field).is_some_and(|(_, default)| *default != value);
         let text = match was.filter(|_| changed) {
             Some(was) => format!("{} → {}", cut(was), cut(value)),
             None => cut(value),
@@ -69,6 +83,9 @@ fn states_at(recording: &Recording, at: Place) -> Map<LaneAt, Map<Name, Part>> {
         } else {
             state.insert(change.field, Part { text, changed });
         }
+    }
+    if !observed {
+        states.values_mut().for_each(|state| state.retain(|field, _| default(*field).is_none()));
     }
     states
 }
@@ -144,6 +161,20 @@ mod tests {
         assert!(text.contains("epoch") && text.contains("role") && !text.contains("hints"), "{text}");
         assert!(text.lines().all(|line| width(line) <= 38), "{text}");
         assert_eq!(states(&run(), Place(3), 9, Style::Plain), "");
+    }
+
+    #[test]
+    fn an_observation_that_no_node_sets_is_left_out() {
+        let now = json!(shaketable_sim::node::Observation::default());
+        let run = read(&[
+            json!({ "t": 0, "id": 1, "kind": "boot", "node": "n1", "now": now }),
+            json!({ "t": 0, "id": 2, "kind": "boot", "node": "n2", "now": now, "details": { "hints": 3 } }),
+            json!({ "t": 1, "id": 3, "kind": "boot", "node": "n3", "now": { "role": "leader" } }),
+        ]);
+        let words = |at| states(&run, Place(at), 100, Style::Plain).split_whitespace().collect::<Vec<_>>().join(" ");
+        assert_eq!(words(0), "");
+        assert_eq!(words(1), "hints n1 n2 3");
+        assert!(words(2).contains("n1 peer 0 0"), "{}", words(2));
     }
 
     #[test]
