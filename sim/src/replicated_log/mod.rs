@@ -1,39 +1,47 @@
 //! Consensus crates as nodes: a host that has all that they leave to their users.
 //!
-//! A crate that agrees on a log, such as an implementation of Raft, becomes a cluster by a few
-//! functions: [`Consensus`]. The host has the rest: clients and their sessions, a disk, a state
+//! A crate that agrees on a log, by Raft, Paxos or Viewstamped Replication, becomes a cluster by a
+//! few functions: [`Consensus`]. The host has the rest: clients and their sessions, a disk, a state
 //! machine with its snapshots, and invariants. It is an [`AsyncNode`], so what a crate spawns and
 //! awaits works as described there.
 //!
 //! | property | what must hold |
 //! |---|---|
 //! | `agreement` | all nodes apply the same commands |
-//! | `quorum` | what a node applies is on the disks of a majority |
-//! | `no-retreat` | entries are applied in order, and removed only while a majority has them |
+//! | `quorum` | what a node applies or reports as committed is on the disks of a majority |
+//! | `no-retreat` | indexes only advance; committed entries stay on a majority |
 
 mod invariants;
 mod messages;
+mod progress;
 mod replica;
 mod store;
+mod tracked;
 
+use std::borrow::Cow;
 use std::fmt::Debug;
 use std::future::{self, Future};
 use std::marker::PhantomData;
 use std::pin::{Pin, pin};
+use std::rc::Rc;
 use std::str::FromStr;
 use std::task::Poll;
 
 use serde::de::DeserializeOwned;
 
 use crate::id::NodeId;
-use crate::node::{Observation, Recovered};
+use crate::node::{Milestone, Observation, Recovered};
 use crate::spec::Spec;
-use crate::tasks::{AsyncNode, Io, Request};
+use crate::tasks::{AsyncNode, Io, Mailbox, Request};
 use crate::time::Span;
 
 pub use crate::sessions::{Applied, Known, Service};
-pub use invariants::{AGREEMENT, Change, LogInvariants, NO_RETREAT, Progress, QUORUM};
+pub use invariants::{AGREEMENT, LogInvariants, NO_RETREAT, QUORUM};
 pub use messages::{Answer, Packet};
+#[doc(hidden)]
+#[allow(deprecated)]
+pub use progress::Change;
+pub use progress::Progress;
 pub use replica::{ReadId, Replica};
 use store::Store;
 pub use store::{Content, Record, readable};
@@ -49,12 +57,34 @@ pub trait Consensus: Sized + 'static {
     /// The time between two [ticks](Consensus::tick), if the crate counts them.
     const TICK: Option<Span> = None;
 
+    /// Whether the crate has Raft's log matching property: an entry keeps its term for ever, and
+    /// logs with the same term at an index are equal up to there. The invariants then identify
+    /// entries by their terms.
+    ///
+    /// Set it to `false` for Paxos and Viewstamped Replication. Entries are then identified by
+    /// their [commands](Consensus::command), and their terms are ignored.
+    const LOG_MATCHING: bool = true;
+
+    /// Whether nodes talk over connections, as over TCP: see [`AsyncNode::CONNECTED`] and
+    /// [`connection`](Consensus::connection).
+    const CONNECTED: bool = false;
+
+    /// The milestones that the adapter [reaches](Io::reached).
+    const MILESTONES: &'static [Milestone] = &[];
+
     /// Starts the crate, for the first time or after a crash, with what the [`Replica`] has stored.
     fn start(config: Self::Config, replica: Replica<Self>) -> impl Future<Output = Self> + 'static;
 
     /// Handles a message. `answer` is where its answer goes, if the sender has
     /// [asked](Replica::ask).
     fn receive(&mut self, from: NodeId, message: Vec<u8>, answer: Option<Answer<Self>>);
+
+    /// Handles a new connection to another node, or the loss of one, in order with that node's
+    /// messages. Only called if nodes are [`CONNECTED`](Consensus::CONNECTED); at first there is no
+    /// connection.
+    fn connection(&mut self, peer: NodeId, up: bool) {
+        let _ = (peer, up);
+    }
 
     /// Proposes a command for the log. It is answered once this node has
     /// [applied](Replica::apply) it.
@@ -66,9 +96,13 @@ pub trait Consensus: Sized + 'static {
     /// Asks for the index up to which this node must have applied the log before it answers a read.
     /// [`Replica::answer_read`] takes it, now or later.
     ///
+    /// By default, the read goes through the log: its [command](ReadId::command) is proposed.
+    ///
     /// # Errors
     /// If this node cannot read: the node that might, if known.
-    fn read(&mut self, read: ReadId) -> Result<(), Option<NodeId>>;
+    fn read(&mut self, read: ReadId) -> Result<(), Option<NodeId>> {
+        self.propose(read.command())
+    }
 
     /// Handles a tick.
     fn tick(&mut self) {}
@@ -76,6 +110,13 @@ pub trait Consensus: Sized + 'static {
     /// Does what has become due by any of the functions above: sends, stores and applies.
     fn work(&mut self) -> impl Future<Output = ()> {
         future::ready(())
+    }
+
+    /// Returns the command in a stored entry, as it is passed to [`Replica::apply`]: by default,
+    /// the whole entry. A crate without [`LOG_MATCHING`](Consensus::LOG_MATCHING) must implement
+    /// this if its entries contain anything else, such as a ballot.
+    fn command(entry: &[u8]) -> Cow<'_, [u8]> {
+        Cow::Borrowed(entry)
     }
 
     /// Returns a message as text, for traces.
@@ -90,8 +131,30 @@ pub struct ReplicatedLog<C>(PhantomData<C>);
 /// What the main task waits for.
 enum Event<C: Consensus> {
     Message(NodeId, Packet),
+    Connection(NodeId, bool),
     Request(Request<ReplicatedLog<C>>),
     Tick,
+}
+
+/// Returns a mailbox that receives all messages and connection events in the order of their
+/// arrival, even while the main task is busy.
+fn ordered_inbox<C: Consensus>(io: &Io<ReplicatedLog<C>>) -> Rc<Mailbox<Event<C>>> {
+    let inbox = Rc::new(Mailbox::new());
+    let (node, events) = (io.clone(), Rc::clone(&inbox));
+    io.spawn(async move {
+        loop {
+            let (from, packet) = node.receive().await;
+            events.push(Event::Message(from, packet));
+        }
+    });
+    let (node, events) = (io.clone(), Rc::clone(&inbox));
+    io.spawn(async move {
+        loop {
+            let (peer, up) = node.connection().await;
+            events.push(Event::Connection(peer, up));
+        }
+    });
+    inbox
 }
 
 impl<C: Consensus> AsyncNode for ReplicatedLog<C> {
@@ -101,6 +164,9 @@ impl<C: Consensus> AsyncNode for ReplicatedLog<C> {
     type Service = C::Service;
     type State = Progress;
     type Invariants = LogInvariants;
+
+    const CONNECTED: bool = C::CONNECTED;
+    const MILESTONES: &'static [Milestone] = C::MILESTONES;
 
     async fn run(config: C::Config, disk: Recovered<Record>, io: Io<Self>) {
         let store = match Store::read(disk) {
@@ -112,19 +178,24 @@ impl<C: Consensus> AsyncNode for ReplicatedLog<C> {
             }
             Err(lost) => return io.note(lost),
         };
-        io.update(|progress| progress.changes.push(Change::Started(store.last_index())));
-        // What a killed process has written may still be lost, and the crate takes it for durable.
-        io.sync().await;
-        let replica = Replica::new(store, io.clone());
+        let inbox = C::CONNECTED.then(|| ordered_inbox(&io));
+        let replica = Replica::recover(store, io.clone()).await;
         let mut node = C::start(config, replica.clone()).await;
         let mut tick = C::TICK.map(|span| io.sleep(span));
         loop {
             node.work().await;
             let event = {
-                let (mut message, mut request) = (pin!(io.receive()), pin!(io.request()));
+                let mut network = pin!(async {
+                    if let Some(inbox) = &inbox {
+                        return inbox.take().await;
+                    }
+                    let (from, packet) = io.receive().await;
+                    Event::Message(from, packet)
+                });
+                let mut request = pin!(io.request());
                 future::poll_fn(|cx| {
-                    if let Poll::Ready((from, packet)) = message.as_mut().poll(cx) {
-                        return Poll::Ready(Event::Message(from, packet));
+                    if let Poll::Ready(event) = network.as_mut().poll(cx) {
+                        return Poll::Ready(event);
                     }
                     if tick.as_mut().is_some_and(|tick| Pin::new(tick).poll(cx).is_ready()) {
                         return Poll::Ready(Event::Tick);
@@ -135,6 +206,7 @@ impl<C: Consensus> AsyncNode for ReplicatedLog<C> {
             };
             match event {
                 Event::Message(from, packet) => replica.hear(&mut node, from, packet),
+                Event::Connection(peer, up) => node.connection(peer, up),
                 Event::Request(request) => replica.serve(&mut node, request),
                 Event::Tick => {
                     tick = C::TICK.map(|span| io.sleep(span));

@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::rc::Rc;
 
-use super::store::{Record, SERVICE, Store};
-use super::{Applied, Change, Consensus, ReplicatedLog, Service};
+use super::progress::{Entry, LogEvent};
+use super::store::{Record, SERVICE, Store, batch_header};
+use super::{Applied, Consensus, ReplicatedLog, Service};
 use crate::digest::digest_of;
 use crate::id::{Key, NodeId, OpId};
 use crate::node::Observation;
@@ -17,6 +18,18 @@ use crate::time::Span;
 /// A read that waits for its index.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct ReadId(pub u64);
+
+impl ReadId {
+    /// Returns a command for the log that changes nothing. The node that has received the read
+    /// answers it when it [applies](Replica::apply) this command.
+    pub fn command(self) -> Vec<u8> {
+        format!("read {}", self.0).into_bytes()
+    }
+
+    fn from_command(command: &[u8]) -> Option<ReadId> {
+        std::str::from_utf8(command.strip_prefix(b"read ")?).ok()?.parse().ok().map(ReadId)
+    }
+}
 
 /// Everything that a consensus crate needs on its node. All its clones are the same.
 pub struct Replica<C: Consensus> {
@@ -40,10 +53,8 @@ type Waiting<C> = Request<ReplicatedLog<C>>;
 
 pub(super) struct State<C: Consensus> {
     store: Store,
-    /// The log is on the disk up to here.
-    durable: u64,
-    /// By number: up to where each sync makes the log durable.
-    syncs: BTreeMap<u64, u64>,
+    /// The writes of the [atomic batch](Replica::atomically) in progress.
+    batch: Option<Batch>,
     service: Service<C::Service>,
     /// The index and the term of the last entry that was applied.
     applied: (u64, u64),
@@ -55,14 +66,31 @@ pub(super) struct State<C: Consensus> {
     pub(super) last: u64,
 }
 
+#[derive(Default)]
+struct Batch {
+    records: Vec<Record>,
+    /// Whether the whole journal is replaced, which makes `records` unnecessary.
+    compacts: bool,
+}
+
 /// The state of a service as bytes: its objects, and the last operation of each client.
 type Snapshot<S> = (Vec<(Key, <S as Spec>::State)>, Vec<(OpId, String)>);
 
 impl<C: Consensus> Replica<C> {
-    pub(super) fn new(store: Store, io: Io<ReplicatedLog<C>>) -> Self {
+    /// Starts with what the disk has kept.
+    pub(super) async fn recover(store: Store, io: Io<ReplicatedLog<C>>) -> Self {
+        let (first, last) = (store.first_index(), store.last_index());
+        let events = io.update(|progress| {
+            progress.events.push(LogEvent::Started { first, last });
+            for (index, entry) in (first..).zip(store.entries(first, last + 1)) {
+                progress.events.push(Self::written(index, store.term(index).unwrap_or(0), entry));
+            }
+            progress.events.len()
+        });
+        // What a killed process has written may still be lost, and the crate takes it for durable.
+        io.sync().await;
         let state = State {
-            durable: 0,
-            syncs: BTreeMap::new(),
+            batch: None,
             service: Service::new(),
             applied: (0, 0),
             writes: BTreeMap::new(),
@@ -72,7 +100,7 @@ impl<C: Consensus> Replica<C> {
             store,
         };
         let replica = Replica { io, state: Rc::new(RefCell::new(state)) };
-        replica.note_durable(u64::MAX);
+        replica.report(LogEvent::Synced(events));
         let stored = replica.get(SERVICE);
         if let Some((index, rest)) = stored.split_first_chunk()
             && let Some((term, snapshot)) = rest.split_first_chunk()
@@ -80,9 +108,17 @@ impl<C: Consensus> Replica<C> {
             replica.replace_service(u64::from_be_bytes(*index), u64::from_be_bytes(*term), snapshot);
         } else {
             // The invariants must not count on a snapshot that a crash has lost.
-            replica.io.update(|progress| progress.changes.push(Change::Restored(0)));
+            replica.report(LogEvent::Restored(0));
         }
         replica
+    }
+
+    fn report(&self, event: LogEvent) {
+        self.io.update(|progress| progress.events.push(event));
+    }
+
+    fn written(index: u64, term: u64, entry: &[u8]) -> LogEvent {
+        LogEvent::Written(index, Entry { term, command: digest_of(&&*C::command(entry)) })
     }
 
     /// Returns the node's clock, tasks, timers and random numbers.
@@ -95,11 +131,15 @@ impl<C: Consensus> Replica<C> {
     /// Appends an entry to the log. If there are others from this index on, it replaces them. It is
     /// not durable before a [sync](Replica::sync) has returned.
     ///
+    /// Without [`LOG_MATCHING`](Consensus::LOG_MATCHING), `term` is only stored: pass a ballot, a
+    /// view or 0.
+    ///
     /// # Panics
     /// If there is no entry before it.
     pub fn append(&self, index: u64, term: u64, entry: Vec<u8>) {
         self.truncate(index);
         assert_eq!(index, self.last_index() + 1, "the log would have a gap");
+        self.report(Self::written(index, term, &entry));
         self.write(|store| store.append(term, entry));
     }
 
@@ -107,10 +147,7 @@ impl<C: Consensus> Replica<C> {
     pub fn truncate(&self, index: u64) {
         if index <= self.last_index() {
             self.write(|store| store.truncate(index));
-            let mut state = self.state.borrow_mut();
-            state.durable = state.durable.min(index - 1);
-            state.syncs.values_mut().for_each(|upto| *upto = (*upto).min(index - 1));
-            self.io.update(|progress| progress.changes.push(Change::Removed(index)));
+            self.report(LogEvent::Removed(index.max(self.first_index())));
         }
     }
 
@@ -123,10 +160,32 @@ impl<C: Consensus> Replica<C> {
     /// the state of the service at once: after a crash, the node starts with that.
     pub fn discard(&self, index: u64, term: u64) {
         let service = self.stored_service();
-        let store = &mut self.state.borrow_mut().store;
+        let State { store, batch, .. } = &mut *self.state.borrow_mut();
         store.discard(index, term);
         store.put(SERVICE, service);
-        self.io.compact(store.records());
+        match batch {
+            Some(batch) => batch.compacts = true,
+            None => self.io.compact(store.records()),
+        }
+    }
+
+    /// Makes all that `writes` stores atomic: a crash keeps all of it or nothing. It is not durable
+    /// before a [sync](Replica::sync) has returned. A nested call joins the outer batch.
+    pub fn atomically<T>(&self, writes: impl FnOnce() -> T) -> T {
+        if self.state.borrow().batch.is_some() {
+            return writes();
+        }
+        self.state.borrow_mut().batch = Some(Batch::default());
+        let result = writes();
+        let mut state = self.state.borrow_mut();
+        let Batch { records, compacts } = state.batch.take().unwrap_or_default();
+        if compacts {
+            self.io.compact(state.store.records());
+        } else {
+            let header = (records.len() > 1).then(|| batch_header(records.len()));
+            header.into_iter().chain(records).for_each(|record| self.io.write(record));
+        }
+        result
     }
 
     fn stored_service(&self) -> Vec<u8> {
@@ -135,33 +194,22 @@ impl<C: Consensus> Replica<C> {
     }
 
     fn write(&self, change: impl FnOnce(&mut Store) -> Record) {
-        self.io.write(change(&mut self.state.borrow_mut().store));
+        let State { store, batch, .. } = &mut *self.state.borrow_mut();
+        match batch {
+            Some(batch) => batch.records.push(change(store)),
+            None => self.io.write(change(store)),
+        }
     }
 
     /// Makes everything that was stored so far durable.
     pub async fn sync(&self) {
-        let number = {
-            let mut state = self.state.borrow_mut();
-            state.last += 1;
-            let (number, upto) = (state.last, state.store.last_index());
-            state.syncs.insert(number, upto);
-            number
-        };
+        self.state.borrow_mut().last += 1; // The digests of saved cases depend on this numbering.
+        let events = self.io.update(|progress| progress.events.len());
         self.io.sync().await;
-        let upto = self.state.borrow_mut().syncs.remove(&number);
-        self.note_durable(upto.unwrap_or_default());
+        self.report(LogEvent::Synced(events));
         // Invariants look after each event, and a crash may come in the middle of one: they must
         // have seen this before anybody hears of it.
         self.io.sleep(Span::ZERO).await;
-    }
-
-    /// Shows the invariants what is on the disk by now.
-    fn note_durable(&self, upto: u64) {
-        let mut state = self.state.borrow_mut();
-        let (from, upto) = (state.durable.max(state.store.first_index() - 1) + 1, upto.min(state.store.last_index()));
-        let terms = (from..=upto).filter_map(|index| Some(Change::Durable(index, state.store.term(index)?)));
-        self.io.update(|progress| progress.changes.extend(terms));
-        state.durable = state.durable.max(upto);
     }
 
     /// Returns a value that was [put](Replica::put), or nothing.
@@ -198,7 +246,7 @@ impl<C: Consensus> Replica<C> {
     pub fn apply(&self, index: u64, command: &[u8]) {
         let mut state = self.state.borrow_mut();
         let term = state.store.term(index).unwrap_or(0);
-        self.io.update(|progress| progress.changes.push(Change::Applied(index, term, digest_of(&command))));
+        self.report(LogEvent::Applied(index, Entry { term, command: digest_of(&command) }));
         state.applied = (index, term);
         if let Some((id, op)) = read_command::<C::Service>(command) {
             let waiting = state.writes.remove(&id);
@@ -207,6 +255,8 @@ impl<C: Consensus> Replica<C> {
             {
                 request.reply(ret.clone());
             }
+        } else if let Some((_, due)) = ReadId::from_command(command).and_then(|read| state.reads.get_mut(&read)) {
+            *due = Some(index);
         }
         state.answer_reads();
         self.show_applied(index);
@@ -237,13 +287,14 @@ impl<C: Consensus> Replica<C> {
     }
 
     /// [Restores](Replica::restore) the service, and lets the log begin after the snapshot, both at
-    /// once. If the log does not have the last entry of the snapshot, nothing of it stays.
+    /// once. With [`LOG_MATCHING`](Consensus::LOG_MATCHING), later entries stay only if the log has
+    /// the last entry of the snapshot. Without it, they always stay.
     ///
     /// # Panics
     /// If it is no snapshot, or an older one than that after which the log begins.
     pub fn install(&self, index: u64, term: u64, snapshot: &[u8]) {
         assert!(index + 1 >= self.first_index(), "the log begins after the snapshot");
-        if self.term(index) != Some(term) {
+        if C::LOG_MATCHING && self.term(index) != Some(term) {
             self.truncate(index + 1);
         }
         self.replace_service(index, term, snapshot);
@@ -258,7 +309,7 @@ impl<C: Consensus> Replica<C> {
         sessions.into_iter().for_each(|(last, ret)| service.restore_session(last, read(&ret)));
         let mut state = self.state.borrow_mut();
         (state.service, state.applied) = (service, (index, term));
-        self.io.update(|progress| progress.changes.push(Change::Restored(index)));
+        self.report(LogEvent::Restored(index));
         state.answer_reads();
         self.show_applied(index);
     }
@@ -305,14 +356,26 @@ impl<C: Consensus> Replica<C> {
         read.into_iter().for_each(|(request, _)| request.reject(hint));
     }
 
-    /// Shows the role of this node, its term and its leader. The host adds what was applied.
+    /// Shows the role of this node, its term, its leader and its commit index. The host adds what
+    /// was applied.
+    ///
+    /// The invariants check the commit index, so report it only once this node's own share of the
+    /// quorum is durable. A `commit` of 0 reports none; until one is reported, the applied index is
+    /// shown instead.
     pub fn observe(&self, observation: Observation) {
-        self.io.update(|progress| progress.observation = observation);
+        self.io.update(|progress| {
+            progress.observation = observation;
+            if observation.commit > 0 && progress.commit.replace(observation.commit) != Some(observation.commit) {
+                progress.events.push(LogEvent::Committed(observation.commit));
+            }
+        });
         self.show_applied(self.applied());
     }
 
     fn show_applied(&self, index: u64) {
-        self.io.update(|progress| (progress.observation.commit, progress.observation.applied) = (index, index));
+        self.io.update(|progress| {
+            (progress.observation.commit, progress.observation.applied) = (progress.commit.unwrap_or(index), index);
+        });
     }
 }
 

@@ -77,6 +77,21 @@ pub enum Record {
 /// The name of the value that is the state of the service.
 pub(super) const SERVICE: &str = "service";
 
+/// The name of a value that announces a batch: the number of following records that take effect
+/// together.
+const BATCH: &str = "atomic batch";
+
+/// Returns the record that makes the next `count` records atomic.
+pub(super) fn batch_header(count: usize) -> Record {
+    Record::Value { name: BATCH, content: content(count.to_string().into_bytes()) }
+}
+
+/// Returns the number of records in the batch, if this is the header of one.
+fn batch_size(record: &Record) -> Option<usize> {
+    let Record::Value { name: BATCH, content } = record else { return None };
+    std::str::from_utf8(&content.bytes).ok()?.parse().ok()
+}
+
 /// What the disk holds, in memory. Entries are counted from 1.
 #[derive(Default)]
 pub(super) struct Store {
@@ -92,18 +107,26 @@ fn content(bytes: Vec<u8>) -> Content {
 
 impl Store {
     /// Reads the journal. Returns also whether it must be [rewritten](Store::records), because a
-    /// crash has torn its last record.
+    /// crash has torn its last record or batch.
     ///
     /// # Errors
     /// If anything is lost that was durable: a sentence that says so.
     pub(super) fn read(disk: Recovered<Record>) -> Result<(Store, bool), &'static str> {
         let mut store = Store::default();
         let lost = Lost { journal: "its disk is empty", record: "a record on its disk is damaged" };
+        let (mut batch, mut size) = (Vec::new(), 0);
         let torn = journal::replay(disk, &lost, journal::is_last, |record| {
-            store.replay(record);
+            match batch_size(&record) {
+                Some(announced) => size = announced,
+                None => batch.push(record),
+            }
+            if batch.len() >= size {
+                batch.drain(..).for_each(|record| store.replay(record));
+                size = 0;
+            }
             Ok(())
         })?;
-        Ok((store, torn))
+        Ok((store, torn || size > 0))
     }
 
     fn replay(&mut self, record: Record) {

@@ -1,6 +1,10 @@
 //! The host of consensus crates: a small crate on it is right, and each of its mistakes breaks what
 //! the host promises.
 
+mod services;
+mod views;
+mod viewstamped;
+
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
@@ -182,16 +186,17 @@ impl Workload<Kv> for Puts {
     }
 }
 
+fn fault(kind: &str, params: &[(&str, &str)]) -> PlannedFault {
+    let fault = PlannedFault::new(kind, params).expect("a fault");
+    fault.every(Span::millis(200), Span::millis(900)).lasting(Span::millis(20), Span::millis(300))
+}
+
 fn run(mistake: Mistake, seed: u64) -> Run<Kv> {
     run_with(mistake, seed, &[])
 }
 
 /// Runs the crate with crashes, partitions and more faults: their kinds and parameters.
 fn run_with(mistake: Mistake, seed: u64, more: &[(&str, &[(&str, &str)])]) -> Run<Kv> {
-    let fault = |kind: &str, params: &[(&str, &str)]| {
-        let fault = PlannedFault::new(kind, params).expect("a fault");
-        fault.every(Span::millis(200), Span::millis(900)).lasting(Span::millis(20), Span::millis(300))
-    };
     let mut plan = Plan::without_faults(3, Span::secs(5));
     plan.disk.restart = (Span::millis(5), Span::millis(50));
     plan.faults = vec![fault("crash", &[("node", "random"), ("disk", "lose-unsynced")]), fault("partition", &[])];

@@ -1,0 +1,58 @@
+//! What a node reports to the invariants.
+
+use crate::node::Observation;
+
+/// What a node shows: its observation, and what has happened to its log since it started.
+#[derive(Clone, Debug, Default)]
+pub struct Progress {
+    pub(super) observation: Observation,
+    pub(super) commit: Option<u64>,
+    pub(super) events: Vec<LogEvent>,
+}
+
+impl Progress {
+    /// Returns the commit index that the crate has [reported](super::Replica::observe) since the
+    /// node started, if any.
+    pub fn commit(&self) -> Option<u64> {
+        self.commit
+    }
+}
+
+/// A log entry, as far as the invariants compare it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) struct Entry {
+    pub(super) term: u64,
+    /// The hash of its command.
+    pub(super) command: u64,
+}
+
+/// Something that has happened to the log of a node.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum LogEvent {
+    /// The node has recovered this range of its log. Each entry follows as `Written`.
+    Started { first: u64, last: u64 },
+    /// An entry is written at this index. It is not durable yet.
+    Written(u64, Entry),
+    /// A sync has returned that began after this many events.
+    Synced(usize),
+    /// The entries from this index on are removed.
+    Removed(u64),
+    /// The crate has reported this commit index.
+    Committed(u64),
+    /// The entry at this index is applied.
+    Applied(u64, Entry),
+    /// The state is that of a snapshot up to this index.
+    Restored(u64),
+}
+
+/// Something that has happened to the log of a node.
+#[deprecated(note = "the host no longer uses this type")]
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug)]
+pub enum Change {
+    Started(u64),
+    Durable(u64, u64),
+    Removed(u64),
+    Applied(u64, u64, u64),
+    Restored(u64),
+}

@@ -1,0 +1,77 @@
+//! The host accepts Viewstamped Replication, and detects its mistakes.
+
+use shaketable_sim::plan::{Heal, Plan};
+use shaketable_sim::replicated_log::ReplicatedLog;
+use shaketable_sim::rng::Seed;
+use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::spec::kv::Kv;
+use shaketable_sim::tasks::Tasks;
+use shaketable_sim::time::{Instant, Ppm, Span};
+use shaketable_sim::world;
+
+use crate::viewstamped::{Config, Mistake, Viewstamped};
+use crate::{Puts, fault};
+
+fn plan(nodes: usize) -> Plan {
+    let mut plan = Plan::without_faults(nodes, Span::secs(4));
+    plan.disk.restart = (Span::millis(5), Span::millis(50));
+    plan.network.loss = Ppm::percent(5);
+    plan.clients.timeout = Span::millis(100);
+    plan.faults = vec![
+        fault("crash", &[("node", "random")]),
+        fault("crash", &[("node", "random"), ("after-effects", "8"), ("disk", "keep-unsynced")]),
+        fault("partition", &[]),
+        fault("isolate", &[("node", "leader")]),
+    ];
+    plan.heal = Some(Heal { at: Instant::ZERO + Span::millis(2_500), within: Span::millis(1_500) });
+    plan
+}
+
+fn run<const LOG_MATCHING: bool>(plan: &Plan, config: Config, seed: u64) -> Run<Kv> {
+    world::run::<Tasks<ReplicatedLog<Viewstamped<LOG_MATCHING>>>>(plan, &config, &Puts, Seed(seed), None)
+}
+
+/// Returns the signature and the explanation of a run's violation.
+fn violation(run: Run<Kv>) -> Option<String> {
+    let Verdict::Violation(violation) = run.verdict else { return None };
+    Some(format!("{}: {}", violation.signature(), violation.story.join(" ")))
+}
+
+#[test]
+fn logs_may_be_rewritten_with_other_ballots_or_none() {
+    for (nodes, ballots) in [(3, false), (3, true), (5, false)] {
+        let (mut completed, mut views) = (0, 0);
+        for seed in 0..20 {
+            let run = run::<false>(&plan(nodes), Config { mistake: Mistake::None, ballots }, seed);
+            assert_eq!(run.verdict, Verdict::Pass, "{nodes} nodes, ballots: {ballots}, seed {seed}");
+            completed += run.coverage.completed_ops;
+            views += run.coverage.leader_changes;
+        }
+        assert!(completed > 2_000 && views > 60, "{completed} operations in {views} views test too little");
+    }
+}
+
+#[test]
+fn a_crate_that_promises_log_matching_must_keep_the_terms_of_its_entries() {
+    let config = Config { mistake: Mistake::None, ballots: true };
+    let found = (0..20).find_map(|seed| violation(run::<true>(&plan(3), config, seed))).unwrap();
+    assert!(found.starts_with("invariant/no-retreat") && found.contains("`LOG_MATCHING` forbids"), "{found}");
+}
+
+#[test]
+fn each_check_detects_a_mistake_without_terms() {
+    for (mistake, property, story) in [
+        (Mistake::NoSync, "invariant/quorum", " applies entry "),
+        (Mistake::ReportsUncommitted, "invariant/quorum", " reports commit index "),
+        (Mistake::LowersCommit, "invariant/no-retreat", " lowers its commit index "),
+        (Mistake::IgnoresLogs, "invariant/no-retreat", " removes entry "),
+        (Mistake::TruncatesEarly, "invariant/no-retreat", " removes entry "),
+        (Mistake::NoBatch, "invariant/no-retreat", " crashed while rewriting its log "),
+        (Mistake::KeepsOldLog, "invariant/agreement", " apply different commands "),
+        (Mistake::ReadsLocally, "linearizability", ""),
+    ] {
+        let config = Config { mistake, ballots: false };
+        let mut found = (0..100).filter_map(|seed| violation(run::<false>(&plan(3), config, seed)));
+        assert!(found.any(|found| found.starts_with(property) && found.contains(story)), "{mistake:?}");
+    }
+}
