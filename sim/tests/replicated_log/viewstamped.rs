@@ -17,7 +17,7 @@ use shaketable_sim::time::Span;
 const TIMEOUT: u32 = 5;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Mistake {
+pub(crate) enum Mistake {
     None,
     /// Messages leave before the disk has what they promise.
     NoSync,
@@ -39,10 +39,10 @@ pub enum Mistake {
 }
 
 #[derive(Clone, Copy, Debug)]
-pub struct Config {
-    pub mistake: Mistake,
+pub(crate) struct Config {
+    pub(crate) mistake: Mistake,
     /// Whether each entry is stored with the view that last wrote it, as Paxos stores its ballot.
-    pub ballots: bool,
+    pub(crate) ballots: bool,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -83,7 +83,7 @@ impl Msg {
 }
 
 /// One replica. With `LOG_MATCHING`, it makes a promise that it does not keep.
-pub struct Viewstamped<const LOG_MATCHING: bool> {
+pub(crate) struct Viewstamped<const LOG_MATCHING: bool> {
     replica: Replica<Self>,
     config: Config,
     view: u64,
