@@ -28,10 +28,11 @@ serve() {
 fn run(name: &str, handlers: &str, workload: &str, rest: &str) -> Output {
     let folder = folder(&format!("maelstrom-{name}"));
     file(&folder, "node.sh", &format!("{LIBRARY}\n{handlers}\nserve\n"));
+    let pause = if rest.starts_with("script") { "" } else { "pause = \"500ms\"\n" };
     let scenario = format!(
         "protocol = \"program\"\nnodes = 2\nduration = \"12s\"\nseeds = \"0..1\"\n\
          [program]\ninterface = \"maelstrom\"\ncommand = \"/bin/sh node.sh\"\n\
-         [clients]\nworkload = \"{workload}\"\npause = \"500ms\"\n{rest}"
+         [clients]\nworkload = \"{workload}\"\n{pause}{rest}"
     );
     let out = folder.join("out");
     shaketable(&["run", &file(&folder, "scenario.toml", &scenario), "--out", out.to_str().expect("a path of text")])
@@ -123,4 +124,36 @@ fn a_broadcast_that_stays_on_its_node_is_caught() {
 #[test]
 fn an_unsupported_workload_lists_the_supported_ones() {
     assert_ends(&run("unsupported", "", "files", ""), USAGE, &["`g-set`", "`txn-list-append`"]);
+}
+
+/// A register at each node, without any replication.
+const LOCAL_REGISTER: &str = r#"
+    value=0
+    on_write() { number value; value=$found; reply; }
+    on_read() { [ "$value" = 0 ] && send "$src" "\"type\":\"error\",\"code\":20,\"in_reply_to\":$id" || reply "\"value\":$value"; }"#;
+
+#[test]
+fn a_program_is_checked_for_a_weaker_level() {
+    let script = "c1→n1 1s put k1 1\", \"c1→n2 2s get k1\", \"c1→n1 3s get k1";
+    let rest = |sessions| format!("script = [\"{script}\"]\n[check]\nlevel = \"causal\"\nsessions = \"{sessions}\"\n");
+    let run = |sessions| run(&format!("causal-{sessions}"), LOCAL_REGISTER, "lin-kv", &rest(sessions));
+    assert_ends(&run("node"), PASS, &[]);
+    assert_ends(&run("client"), VIOLATION, &["consistency/causal", "WriteCOInitRead"]);
+}
+
+#[test]
+fn final_reads_show_whether_a_program_converges() {
+    let forward = r#"
+        forward() { printf '%s"dest":"lin-kv"%s\n' "${line%%\"dest\"*}" "${line#*\"dest\":\"$me\"}"; }
+        on_read() { forward; }; on_write() { forward; }"#;
+    let rest =
+        "keys = 1\ncas = 0\nuntil = \"3s\"\n[heal]\nat = \"3s\"\nwithin = \"4s\"\n[check]\nlevel = \"eventual\"\n";
+    assert_ends(&run("converges", forward, "lin-kv", rest), PASS, &[]);
+    assert_ends(
+        &run("diverges", LOCAL_REGISTER, "lin-kv", rest),
+        VIOLATION,
+        &["consistency/eventual", "reads of k1 differ"],
+    );
+    let late = run("no-quiet-time", LOCAL_REGISTER, "lin-kv", &rest.replace("until = \"3s\"", "until = \"7s\""));
+    assert_ends(&late, PASS, &["not checked consistency/eventual: the final reads start at 9.6s"]);
 }

@@ -30,7 +30,8 @@ pub struct Operation<S: Spec> {
     pub op: S::Op,
     /// When the client invoked it.
     pub invoked: Moment,
-    /// The node that got the last request.
+    /// The node that got the last request. With `sessions = "node"` in `[check]`, the node that
+    /// responded, if one did.
     pub node: NodeId,
     /// The outcome.
     pub outcome: Outcome<S::Ret>,

@@ -4,11 +4,13 @@
 //! client's last result. Written values are unique, so that a read identifies the write that it
 //! saw.
 
+use crate::history::History;
 use crate::hosted_workload::HostedWorkload;
 use crate::id::{Key, NodeId, OpId};
 use crate::param::{Args, DefaultValue, Literal, Param, Shape};
-use crate::plan::ClientPlan;
+use crate::plan::{ClientPlan, Plan};
 use crate::rng::Stream;
+use crate::run::Verdict;
 use crate::script::Script;
 use crate::spec::{NotAnOperation, Spec, any, consensus, counter, files, kv, list, lists, queue, register};
 use crate::time::Instant;
@@ -37,6 +39,12 @@ pub trait Workload<S: Spec> {
 
     #[doc(hidden)]
     fn hosted(&self) -> Option<&dyn HostedWorkload<S>> {
+        None
+    }
+
+    /// Checks a history for the level of the plan. `None` if the workload has no such check.
+    #[doc(hidden)]
+    fn check_level(&self, _: &History<S>, _: &Plan) -> Option<Verdict> {
         None
     }
 }

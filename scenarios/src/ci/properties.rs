@@ -49,7 +49,7 @@ fn checks(scenario: &Scenario) -> Vec<Property> {
         let keys: &[&str] = match (check.name.as_str(), check.stage) {
             ("liveness", _) => &["[heal]"],
             ("panic", _) => &[],
-            (_, Stage::History) => &["linearizable", "[check]"],
+            (_, Stage::History) => &["level", "linearizable", "[check]"],
             _ => &["invariants", "[check]"],
         };
         Property { line: line_of(&scenario.text, keys), about: About::Never(check.name) }

@@ -313,6 +313,7 @@ impl ValueEnum for Listed {
             Listed::Tables(What::Bugs),
             Listed::Tables(What::Faults),
             Listed::Tables(What::Checks),
+            Listed::Tables(What::Levels),
             Listed::Tables(What::Workloads),
             Listed::Tables(What::Models),
         ]

@@ -139,7 +139,7 @@ fn write_history(path: &Path, subject: Subject<'_>, run: &Run<AnyService>) -> io
     });
     let about = about.as_object().cloned().unwrap_or_default();
     let mut out = BufWriter::new(streams::create(path)?);
-    unless_closed(export(&run.history, subject.scenario.workload.name, about, &mut out).and_then(|()| out.flush()))
+    unless_closed(export(&run.history, &subject.scenario.plan, about, &mut out).and_then(|_| out.flush()))
 }
 
 fn wrong(why: &str) -> Exit {

@@ -4,13 +4,16 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use shaketable_sim::check::invariant::Property;
+use shaketable_sim::history::History;
 use shaketable_sim::id::{NodeId, OpId};
 use shaketable_sim::node::Milestone;
 use shaketable_sim::param::{Args, ParamError};
 use shaketable_sim::plan::Plan;
+use shaketable_sim::plan::guarantee::EVENTUAL;
 use shaketable_sim::protocol::internal::{CrashPoint, HostedWorkload, Hosting, Requirement};
 use shaketable_sim::protocol::{Protocol, ProtocolType, Service, Setting};
 use shaketable_sim::rng::Stream;
+use shaketable_sim::run::Verdict;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::any::Any;
 use shaketable_sim::swarm::FaultModel;
@@ -45,7 +48,8 @@ pub(super) fn network(program: &Arc<Program>, workload: &str) -> Result<Protocol
 
 pub(super) fn shipped_workload(setting: &Setting<'_>) -> Box<dyn HostedWorkload<Any>> {
     // A script runs as it is written, and consensus objects have no read.
-    Box::new(ReadEveryKey { enabled: setting.script.is_none() && setting.workload.name != "consensus" })
+    let enabled = setting.script.is_none() && setting.workload.name != "consensus";
+    Box::new(ReadEveryKey { enabled, nodes: (setting.plan.level() == Some(EVENTUAL)).then_some(setting.plan.nodes) })
 }
 
 /// Returns a descriptor. `properties` are those that the workload checks.
@@ -168,6 +172,10 @@ impl<S: Spec> Workload<S> for Hosted<S> {
 
     fn first(&self, id: OpId) -> Option<NodeId> {
         self.0.first(id)
+    }
+
+    fn check_level(&self, history: &History<S>, plan: &Plan) -> Option<Verdict> {
+        self.0.check_level(history, plan)
     }
 
     fn hosted(&self) -> Option<&dyn HostedWorkload<S>> {

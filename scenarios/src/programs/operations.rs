@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 use shaketable_sim::history::{History, Outcome};
-use shaketable_sim::id::Key;
+use shaketable_sim::id::{Key, NodeId};
 use shaketable_sim::protocol::internal::{FinalRead, HostedWorkload};
 use shaketable_sim::run::Verdict;
 use shaketable_sim::spec::any::{Any, Op, Ret};
@@ -112,6 +112,8 @@ fn decode(op: &Op, response: &Value) -> Result<Response<Ret>, String> {
 pub(super) struct ReadEveryKey {
     /// Whether there are final reads at all.
     pub(super) enabled: bool,
+    /// The number of nodes, if each key must be read at every node.
+    pub(super) nodes: Option<usize>,
 }
 
 /// Returns the keys that an operation uses, each with an operation that reads it.
@@ -142,18 +144,26 @@ impl HostedWorkload<Any> for ReadEveryKey {
     }
 
     fn missing_reads(&self, history: &History<Any>, since: Instant) -> Option<Vec<FinalRead<Any>>> {
-        let mut missing: BTreeMap<Key, Op> = BTreeMap::new();
+        let nodes: Vec<_> = self.nodes.map_or(vec![None], |nodes| NodeId::all(nodes).map(Some).collect());
+        let mut missing: BTreeMap<(Key, Option<NodeId>), Op> = BTreeMap::new();
         for operation in history {
+            let served = self.nodes.map(|_| operation.node);
             match &operation.outcome {
-                _ if operation.invoked.at < since => missing.extend(reads_of(&operation.op)),
+                _ if operation.invoked.at < since => {
+                    for (key, read) in reads_of(&operation.op) {
+                        missing.extend(nodes.iter().map(|&node| ((key, node), read.clone())));
+                    }
+                }
                 // A queue is read until it is empty.
                 Outcome::Ok { ret: Ret::Queue(queue::Ret::Value(Some(_))), .. }
                 | Outcome::Failed
                 | Outcome::Unknown => {}
-                Outcome::Ok { .. } => reads_of(&operation.op).iter().for_each(|(key, _)| drop(missing.remove(key))),
+                Outcome::Ok { .. } => {
+                    reads_of(&operation.op).iter().for_each(|(key, _)| drop(missing.remove(&(*key, served))))
+                }
             }
         }
-        self.enabled.then(|| missing.into_values().map(|read| (read, None)).collect())
+        self.enabled.then(|| missing.into_iter().map(|((_, node), read)| (read, node)).collect())
     }
 
     fn judge(&self, _: &History<Any>) -> Option<Verdict> {

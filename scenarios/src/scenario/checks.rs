@@ -1,7 +1,10 @@
 //! The properties that apply to a scenario, and which of them it does not check.
 
 use shaketable_reports::{Check, Checklist, Stage};
+use shaketable_sim::plan::guarantee::{CONVERGENCE, EVENTUAL};
 
+use crate::histories::final_reads;
+use crate::histories::simulated::{self, CONSISTENCY};
 use crate::scenario::{Scenario, program};
 
 const NO_HEAL: &str = "the scenario has no [heal]";
@@ -24,19 +27,30 @@ impl Scenario {
         let of_maelstrom = self.runs_programs() && self.workload.reads_answers();
         for name in protocol.properties.iter().map(|property| property.name) {
             let of_history = of_maelstrom && name != program::NO_UNPLANNED_EXIT;
-            let stage = match protocol.after_heal.contains(&name) {
+            let at_rest = protocol.converges && name == CONVERGENCE;
+            let stage = match at_rest || protocol.after_heal.contains(&name) {
                 true => Stage::Heal,
                 false if of_history => Stage::History,
                 false => Stage::Event,
             };
             let disabled = plan.check.invariants.as_ref().is_some_and(|names| names.iter().all(|kept| kept != name));
-            checks.push(check(
+            let mut check = check(
                 format!("invariant/{name}"),
                 stage,
                 disabled || (stage == Stage::History && !plan.check.linearizable),
-            ));
+            );
+            check.skipped = check.skipped.or_else(|| plan.convergence_obstacle().filter(|_| at_rest));
+            checks.push(check);
         }
-        if checks.iter().all(|check| check.stage != Stage::History) {
+        if let Some(property) = simulated::property(plan) {
+            let name = format!("{CONSISTENCY}/{property}");
+            let mut check = check(name, Stage::History, !plan.check.linearizable);
+            if property == EVENTUAL {
+                check.skipped = check.skipped.or_else(|| final_reads::obstacle(plan, self.script.is_some()));
+            }
+            // Other protocols check `eventual` with their invariant `convergence`.
+            checks.extend((property != EVENTUAL || self.runs_programs()).then_some(check));
+        } else if checks.iter().all(|check| check.stage != Stage::History) {
             let of_history =
                 self.workload.history_check().unwrap_or(if of_maelstrom { "isolation" } else { "linearizability" });
             checks.push(check(of_history.to_owned(), Stage::History, !plan.check.linearizable));

@@ -24,6 +24,7 @@ use shaketable_sim::time::Span;
 
 use crate::cases::case_record::CaseRecord;
 use crate::cases::provenance::Provenance;
+use crate::histories::simulated::check_level;
 use crate::registry::{AnyService, Bug, Line, ProtocolType, Setting, WorkloadType};
 
 /// A valid scenario, as read from its file.
@@ -89,7 +90,7 @@ impl Scenario {
     /// [`drawn`](Scenario::drawn) first.
     pub(crate) fn setting<'a>(&'a self, bug: Option<&'a Bug>, seed: Seed) -> Setting<'a> {
         let Scenario { plan, config: args, workload, script, .. } = self;
-        Setting { plan, args, bug, seed, workload, script: script.as_deref() }
+        Setting { plan, args, bug, seed, workload, script: script.as_deref(), check_level }
     }
 
     /// Returns what the protocol rejects in these parameters and this plan.

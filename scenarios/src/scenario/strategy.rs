@@ -108,7 +108,9 @@ impl Scenario {
         let Some(heal) = &mut self.plan.heal else { return };
         if self.config != own.config {
             heal.within = heal.within + heal.at.since(Instant::ZERO);
-            self.plan.duration = self.plan.duration.max(heal.at.since(Instant::ZERO) + heal.within);
+            // Replicas get as much more time to converge after the clients have stopped.
+            let quiet = self.plan.clients.until().map(|_| self.plan.duration + heal.at.since(Instant::ZERO));
+            self.plan.duration = quiet.unwrap_or(self.plan.duration.max(heal.at.since(Instant::ZERO) + heal.within));
         }
     }
 

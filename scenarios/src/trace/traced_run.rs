@@ -8,6 +8,7 @@ use serde_json::Value;
 use shaketable_reports::page::{Property, Shown, annotated_page};
 use shaketable_reports::recording::{Reader, Recording};
 use shaketable_reports::{Annotations, Check, CheckResult, Side, Stage, Verdicts, command};
+use shaketable_sim::plan::guarantee::LEVELS;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::sort::CompactSort;
 
@@ -185,7 +186,8 @@ fn properties(recording: &Recording, checks: Option<Vec<Check>>, tables: &Tables
     let property = |check: &Check| {
         let (name, result) = (check.short_name(), check.result(&runs));
         let docs = invariants.iter().map(|known| (known.name, known.doc)).chain(CHECKS.iter().copied());
-        let doc = docs.into_iter().find(|(known, _)| *known == name).map_or("", |(_, doc)| doc);
+        let subject = name.strip_prefix("consistency/").unwrap_or(name);
+        let doc = docs.chain(LEVELS.iter().copied()).find(|(known, _)| *known == subject).map_or("", |(_, doc)| doc);
         Property {
             name: if name == "panic" { "no-panic" } else { name }.to_owned(),
             doc: match &result {

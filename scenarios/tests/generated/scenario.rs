@@ -239,9 +239,11 @@ impl<'a> Generator<'a> {
         if let Some(heal) = plan.heal {
             line(format_args!("\n[heal]\nat = \"{}\"\nwithin = \"{}\"", heal.at, heal.within));
         }
-        // A protocol's swarm scenario states whether it guarantees linearizability.
+        // A protocol's swarm scenario states whether it guarantees anything about the history.
         let swarm = std::fs::read_to_string(format!("{ROOT}/scenarios/{name}/swarm.toml")).expect("a swarm scenario");
-        if swarm.contains("linearizable = false") {
+        // A level for single operations says nothing about transactions.
+        let no_level = swarm.contains("\nlevel = ") && (swarm.contains("eventual") || self.workload.name == "lists");
+        if swarm.contains("linearizable = false") || no_level {
             line(format_args!("\n[check]\nlinearizable = false"));
         }
         for fault in &plan.faults {

@@ -13,6 +13,8 @@ use crate::spec::any::Any;
 use crate::time::{Instant, Ppm, Span};
 use crate::workload::WorkloadType;
 
+#[doc(hidden)]
+pub mod guarantee;
 mod params;
 
 pub use params::{CHECK, CLIENTS, CLOCK, DISK, HEAL, LIMITS, NETWORK};
@@ -265,6 +267,10 @@ impl ClientPlan {
     /// Does the same for clients without a script. `workload` is the name of their workload and
     /// `params` are its parameters.
     pub fn drawing(args: &Args, workload: &'static str, params: &[Param]) -> ClientPlan {
+        let mut mix = args.only(params);
+        if let Some(until) = args.get("until").filter(|_| mix.get("until").is_none()) {
+            mix.set(guarantee::UNTIL, until.clone());
+        }
         ClientPlan {
             count: args.count("count") as usize,
             start: Instant::ZERO + args.span("start"),
@@ -273,7 +279,7 @@ impl ClientPlan {
             timeout: args.span("timeout"),
             give_up: args.span("give-up"),
             workload,
-            mix: args.only(params),
+            mix,
             script: None,
         }
     }

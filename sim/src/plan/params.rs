@@ -1,5 +1,6 @@
 //! The keys of each section of a scenario file.
 
+use super::guarantee::{ISOLATION_LEVELS, LEVELS};
 use crate::param::{DefaultValue, Literal, Param, Shape};
 
 /// `[network]`.
@@ -135,6 +136,13 @@ pub static CLIENTS: &[Param] = &[
         doc: "run exactly these operations of the workload, each written as \"c1 1.5s put k1 7\", or as \"c1→n2 1.5s \
              put k1 7\" to choose the first node to contact",
     },
+    // `client_keys` requires this to be the last.
+    Param {
+        name: "until",
+        shape: Shape::Span,
+        default: DefaultValue::Absent,
+        doc: "the time from which clients invoke no more operations, so that replicas can converge",
+    },
 ];
 
 /// `[heal]`.
@@ -159,33 +167,34 @@ pub static CHECK: &[Param] = &[
         name: "linearizable",
         shape: Shape::Flag,
         default: DefaultValue::Value(Literal::Flag(true)),
-        doc: "check that the client history is linearizable",
+        doc: "check that the client history is linearizable; `false` disables every check of the history",
+    },
+    Param {
+        name: "level",
+        shape: Shape::Choice(LEVELS),
+        default: DefaultValue::Absent,
+        doc: "the consistency level that the client history must satisfy; by default the protocol's, or else the \
+             first level of the model",
+    },
+    Param {
+        name: "model",
+        shape: Shape::Text,
+        default: DefaultValue::Absent,
+        doc: "the model against which the client history is checked; by default the protocol's, or else the \
+             workload's own",
+    },
+    Param {
+        name: "sessions",
+        shape: Shape::Choice(&[
+            ("client", "all operations of a client form one session"),
+            ("node", "the operations of a client that one node has served form one session"),
+        ]),
+        default: DefaultValue::Absent,
+        doc: "the sessions whose order a weaker level preserves; by default the protocol's, or else `client`",
     },
     Param {
         name: "isolation",
-        shape: Shape::Choice(&[
-            (
-                "strict-serializable",
-                "transactions appear to execute one at a time, each between its invocation and its return",
-            ),
-            (
-                "strong-snapshot-isolation",
-                "snapshot isolation, and each snapshot includes all previously completed transactions",
-            ),
-            ("strong-session-serializable", "serializable, in an order that preserves each client's transaction order"),
-            (
-                "strong-session-snapshot-isolation",
-                "snapshot isolation, and each snapshot includes the client's earlier transactions",
-            ),
-            ("serializable", "transactions appear to execute one at a time, in some order"),
-            (
-                "snapshot-isolation",
-                "each transaction reads from one snapshot, and concurrent transactions do not write the same key",
-            ),
-            ("repeatable-read", "equivalent to serializable, because there are no predicate reads"),
-            ("read-committed", "transactions read only committed data"),
-            ("read-uncommitted", "appends of different transactions are not interleaved"),
-        ]),
+        shape: Shape::Choice(ISOLATION_LEVELS),
         default: DefaultValue::Absent,
         doc: "the isolation level checked instead of linearizability for transactional workloads; strict-serializable \
              by default",

@@ -57,8 +57,8 @@ use super::{FaultModel, ProtocolType};
 ///     });
 /// ```
 pub struct Protocol<N: Node> {
-    about: ProtocolType,
-    recipe: Box<Recipe<N::Service>>,
+    pub(super) about: ProtocolType,
+    pub(super) recipe: Box<Recipe<N::Service>>,
 }
 
 impl<N: Node<Service: Service>> From<Protocol<N>> for ProtocolType {
@@ -67,7 +67,7 @@ impl<N: Node<Service: Service>> From<Protocol<N>> for ProtocolType {
     }
 }
 
-fn downcast<N: Node>(node: &dyn Any) -> &N {
+pub(super) fn downcast<N: Node>(node: &dyn Any) -> &N {
     node.downcast_ref().expect("hooks are called with nodes of their protocol")
 }
 

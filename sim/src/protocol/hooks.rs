@@ -7,6 +7,7 @@ use super::hosting::Hosting;
 use crate::check::invariant::{Excess, InvariantViolation, Property};
 use crate::id::NodeId;
 use crate::plan::Plan;
+use crate::plan::guarantee::CONVERGENCE;
 use crate::world::CheckResult;
 
 /// Returns the state of a node, or `None` if it is down.
@@ -15,11 +16,19 @@ type States<'a> = &'a dyn Fn(NodeId) -> Option<&'a dyn Any>;
 pub(super) type EditConfig = dyn Fn(&mut dyn Any) + Send + Sync;
 type NewInvariant = dyn Fn() -> Box<dyn NodeInvariant> + Send + Sync;
 type ClusterInvariant = dyn Fn(usize, States<'_>) -> Result<(), String> + Send + Sync;
+type Divergence = dyn Fn(&[(NodeId, &dyn Any)]) -> Option<String> + Send + Sync;
 type TargetFilter = dyn Fn(NodeId, &dyn Any) -> bool + Send + Sync;
+
+const CONVERGES: Property = Property {
+    name: CONVERGENCE,
+    doc: "all replicas have the same state once the faults and the clients have stopped for `within` in [heal]",
+};
 
 pub(crate) struct Hooks {
     pub(super) node_invariants: Vec<(Property, Box<NewInvariant>)>,
     pub(super) cluster_invariants: Vec<(Property, Box<ClusterInvariant>)>,
+    /// Describes how the states of replicas differ, if they do.
+    pub(super) divergence: Option<Box<Divergence>>,
     pub(super) targets: Vec<(&'static str, Box<TargetFilter>)>,
     pub(super) upgrades: Vec<Box<EditConfig>>,
     pub(crate) tolerates: fn(Excess) -> bool,
@@ -33,6 +42,7 @@ impl Hooks {
         Hooks {
             node_invariants: Vec::new(),
             cluster_invariants: Vec::new(),
+            divergence: None,
             targets: Vec::new(),
             upgrades: Vec::new(),
             tolerates: |_| false,
@@ -42,7 +52,18 @@ impl Hooks {
 
     pub(super) fn properties(&self) -> impl Iterator<Item = &Property> {
         let of_nodes = self.node_invariants.iter().map(|(property, _)| property);
-        of_nodes.chain(self.cluster_invariants.iter().map(|(property, _)| property))
+        let of_cluster = self.cluster_invariants.iter().map(|(property, _)| property);
+        of_nodes.chain(of_cluster).chain(self.converges().then_some(&CONVERGES))
+    }
+
+    pub(crate) fn converges(&self) -> bool {
+        self.divergence.is_some()
+    }
+
+    /// Describes how these nodes differ. Returns `None` if they have converged.
+    pub(crate) fn divergence(&self, nodes: &[NodeId], states: States<'_>) -> Option<String> {
+        let replicas: Vec<_> = nodes.iter().filter_map(|&node| Some((node, states(node)?))).collect();
+        self.divergence.as_ref()?(&replicas)
     }
 
     pub(crate) fn doc(&self, property: &str) -> Option<&'static str> {

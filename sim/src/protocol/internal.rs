@@ -1,6 +1,9 @@
 //! Items that the other Shaketable crates share. They are not public API.
 
+use crate::history::History;
 use crate::param::Param;
+use crate::plan::Plan;
+use crate::run::Verdict;
 use crate::script::Scripted;
 
 pub use super::hosting::{CANNOT_SIMULATE, Hosting, Requirement, UNLESS_MISCONFIGURED, final_reads_start};
@@ -12,6 +15,10 @@ pub use crate::hosted_workload::{FinalRead, HostedWorkload};
 
 /// A line of a script, for any service.
 pub type Line = Scripted<Op>;
+
+/// Checks a history for the level and the model of a plan. The program provides it, because it has
+/// the models.
+pub type HistoryCheck = fn(&History<AnyService>, &Plan) -> Verdict;
 
 /// A planted bug.
 #[derive(Clone, Copy, Debug)]
@@ -35,6 +42,7 @@ pub static CHECKS: &[(&str, &str)] = &[
          and its return",
     ),
     ("isolation", "client transactions satisfy the isolation level set by `isolation` in `[check]`"),
+    ("consistency", "the client history satisfies the level and model set by `level` and `model` in `[check]`"),
     ("invariant", "the protocol's invariants hold in every state that its nodes reach"),
     (
         "liveness",

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use crate::check::invariant::Property;
 use crate::node::Milestone;
 use crate::param::{Args, Param, ParamError, Value};
+use crate::plan::guarantee::client_keys;
 use crate::plan::{CLIENTS, Plan};
 use crate::run::{Checkpoint, Run};
 use crate::script::Scripted;
@@ -21,6 +22,8 @@ use crate::workload::Workload;
 use crate::world::{Continuation, Watch};
 
 mod builder;
+mod divergence;
+mod guarantees;
 pub(crate) mod hooks;
 #[allow(missing_docs)] // Exported only through `internal`.
 pub(crate) mod hosting;
@@ -80,6 +83,12 @@ pub struct ProtocolType {
     /// The names of the properties that are checked only after a heal.
     #[doc(hidden)]
     pub after_heal: &'static [&'static str],
+    /// Whether `convergence` is checked at the end of a run, which requires quiet time.
+    #[doc(hidden)]
+    pub converges: bool,
+    /// The protocol's defaults for keys of `[check]`.
+    #[doc(hidden)]
+    pub check_defaults: Args,
     #[doc(hidden)]
     pub milestones: &'static [Milestone],
     #[doc(hidden)]
@@ -119,6 +128,8 @@ impl ProtocolType {
             lists_all_messages: false,
             properties: Vec::new(),
             after_heal: &[],
+            converges: false,
+            check_defaults: Args::default(),
             milestones: &[],
             bugs: Vec::new(),
             targets: Vec::new(),
@@ -229,7 +240,11 @@ impl ProtocolType {
         params: &'static [Param],
         make: impl Fn(&Args) -> Box<dyn Workload<S>> + Send + Sync + 'static,
     ) -> Self {
-        refuse_common(params, CLIENTS, &format!("`[clients]` and cannot be redefined by the workload `{name}`"));
+        refuse_common(
+            params,
+            client_keys(params),
+            &format!("`[clients]` and cannot be redefined by the workload `{name}`"),
+        );
         // Programs may have a `queue` of their own, which hides the shipped one.
         let mut known = shipped_workloads().iter().filter(|shipped| shipped.name != "queue").chain(&self.workloads);
         assert!(known.all(|known| known.name != name), "duplicate workload `{name}`");

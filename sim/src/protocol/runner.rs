@@ -1,13 +1,15 @@
 //! The interface through which commands run a protocol.
 
-use super::internal::{AnyService, Bug, Line, WorkloadType};
+use super::internal::{AnyService, Bug, HistoryCheck, Line, WorkloadType};
 use super::service::{self, Service};
+use crate::history::History;
+use crate::id::{NodeId, OpId};
 use crate::param::Args;
 use crate::plan::Plan;
-use crate::rng::Seed;
-use crate::run::{Checkpoint, Run};
+use crate::rng::{Seed, Stream};
+use crate::run::{Checkpoint, Run, Verdict};
 use crate::trace::{Sink, TextSink};
-use crate::workload::Workload;
+use crate::workload::{NextRequest, Workload};
 use crate::world::{Continuation, Watch};
 
 /// Runs the worlds of a protocol.
@@ -79,6 +81,31 @@ pub struct Setting<'a> {
     pub workload: &'static WorkloadType,
     #[doc(hidden)]
     pub script: Option<&'a [Line]>,
+    /// Checks the history if the plan selects a level or a model.
+    #[doc(hidden)]
+    pub check_level: HistoryCheck,
+}
+
+/// A workload with the check of its history. The workload carries it because that is the only input
+/// of a run that a custom [`Runner`] passes on.
+struct Checked<S: Service>(Box<dyn Workload<S>>, HistoryCheck);
+
+impl<S: Service> Workload<S> for Checked<S> {
+    fn next(&self, id: OpId, last: Option<&(S::Op, S::Ret)>, rng: &mut Stream) -> S::Op {
+        self.0.next(id, last, rng)
+    }
+
+    fn turn(&self, id: OpId) -> NextRequest {
+        self.0.turn(id)
+    }
+
+    fn first(&self, id: OpId) -> Option<NodeId> {
+        self.0.first(id)
+    }
+
+    fn check_level(&self, history: &History<S>, plan: &Plan) -> Option<Verdict> {
+        Some(self.1(&service::untyped_history(history.clone()), plan))
+    }
 }
 
 impl<'a> Setting<'a> {
@@ -108,7 +135,8 @@ impl<'a> Setting<'a> {
     /// If the nodes do not serve it. This does not happen for a scenario file: one with such a
     /// workload is refused.
     pub fn workload<S: Service>(&self) -> Box<dyn Workload<S>> {
-        self.workload.of(&self.plan.clients.mix, self.script)
+        let workload = self.workload.of(&self.plan.clients.mix, self.script);
+        if self.plan.level().is_some() { Box::new(Checked(workload, self.check_level)) } else { workload }
     }
 }
 

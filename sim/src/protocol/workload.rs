@@ -4,12 +4,12 @@ use std::any::{Any as Dynamic, TypeId};
 use std::fmt;
 use std::sync::LazyLock;
 
-use crate::id::{NodeId, OpId};
+use crate::id::{ClientId, NodeId, OpId};
 use crate::param::{Args, Param, Shape};
-use crate::rng::Stream;
+use crate::rng::{Seed, Stream};
 use crate::script::{Script, Scripted, WrongLine};
-use crate::spec::Spec;
 use crate::spec::any::{self, Any};
+use crate::spec::{Objects, Spec};
 use crate::workload::{self, NextRequest, WORKLOADS, Workload};
 
 use super::Line;
@@ -29,6 +29,7 @@ pub struct WorkloadType {
     spec: TypeId,
     /// Creates the workload, as a `Box<dyn Workload<S>>` for its specification.
     build: Box<Build>,
+    sample: fn(&WorkloadType, &Args) -> Vec<(ClientId, Op)>,
     read: Box<ReadOp>,
     /// Parses a result as it is printed. `None` for shipped workloads.
     read_ret: Option<Box<ReadRet>>,
@@ -48,6 +49,7 @@ impl From<&'static workload::WorkloadType> for WorkloadType {
             params: shipped.params,
             spec: TypeId::of::<Any>(),
             build: Box::new(|args| Box::new((shipped.build)(args))),
+            sample: sample::<Any>,
             read: Box::new(|text| (shipped.read)(text).map(Op::Shipped).map_err(|wrong| wrong.to_string())),
             read_ret: None,
         }
@@ -75,9 +77,16 @@ impl WorkloadType {
             params,
             spec: TypeId::of::<S>(),
             build: Box::new(move |args| Box::new(build(args))),
+            sample: sample::<S>,
             read: Box::new(move |text| read(text).map(Op::of::<S>)),
             read_ret: Some(Box::new(move |text| read_ret(text).map(Ret::of::<S>))),
         }
+    }
+
+    /// Returns the first operations that a few clients would invoke, one at a time, on a correct
+    /// service.
+    pub fn sample(&self, mix: &Args) -> Vec<(ClientId, Op)> {
+        (self.sample)(self, mix)
     }
 
     /// Parses an operation, as it is printed.
@@ -152,6 +161,23 @@ impl WorkloadType {
             Err(other) => Box::new(Member(*other.downcast::<Box<dyn Workload<Any>>>().expect(of_service))),
         }
     }
+}
+
+fn sample<S: Service>(workload: &WorkloadType, mix: &Args) -> Vec<(ClientId, Op)> {
+    const CLIENTS: usize = 2;
+    const OPERATIONS: usize = 60;
+    let (workload, rng) = (workload.of::<S>(mix, None), &mut Seed(0).stream("sample"));
+    let (mut objects, mut last, mut sample) = (Objects::<S>::default(), [const { None }; CLIENTS], Vec::new());
+    for step in 0..OPERATIONS {
+        let id = OpId { client: ClientId::at(step % CLIENTS), seq: (step / CLIENTS) as u32 + 1 };
+        if workload.turn(id) == NextRequest::Over {
+            break;
+        }
+        let op = workload.next(id, last[step % CLIENTS].as_ref(), rng);
+        last[step % CLIENTS] = Some((op.clone(), objects.apply(&op)));
+        sample.push((id.client, Op::of::<S>(op)));
+    }
+    sample
 }
 
 /// A shipped workload, for nodes that serve one member of [`Any`].

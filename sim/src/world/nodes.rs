@@ -51,6 +51,7 @@ pub(super) enum Input<'a> {
 pub(super) struct Traits {
     pub(super) connected: bool,
     pub(super) copyable: bool,
+    pub(super) converges: bool,
     pub(super) milestones: &'static [Milestone],
     pub(super) clock_bound: Option<Ppm>,
     pub(super) lease_reads: Option<LeaseReads>,
@@ -127,6 +128,8 @@ pub(super) trait Nodes {
     fn after_crash(&mut self, node: NodeId, now: Now);
     fn after_silent_loss(&mut self, node: NodeId);
     fn after_heal(&mut self, core: &Core<'_>, included: &dyn Fn(NodeId) -> bool) -> CheckResult;
+    /// Describes how the states of these nodes differ, if they do.
+    fn divergence(&self, replicas: &[NodeId]) -> Option<String>;
     fn excuse(&self, violation: &InvariantViolation) -> Option<String>;
     fn doc(&self, property: &str) -> Option<&'static str>;
     fn tolerates(&self, excess: Excess) -> bool;

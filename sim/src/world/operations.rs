@@ -277,6 +277,12 @@ impl<S: Spec> Operations for TypedOperations<'_, S> {
             }
             _ => false,
         };
+        let judge_history = |history: &History<S>, plan: &Plan| match plan.level() {
+            None => judge_history(history, plan),
+            Some(level) => self.workload.check_level(history, plan).unwrap_or_else(|| {
+                Verdict::Inconclusive(format!("the level `{level}` needs the workload of `Setting::workload`"))
+            }),
+        };
         if let Responses::All = responses {
             return self.hosted.and_then(|hosted| hosted.judge(all)).unwrap_or_else(|| judge_history(all, plan));
         }

@@ -1,9 +1,8 @@
 //! Writes a plan as the sections of a scenario file: network, disk, clock, clients, heal.
 
 use shaketable_sim::param::{Args, Value};
-use shaketable_sim::plan::{
-    CheckPlan, ClientPlan, ClockPlan, DiskPlan, Heal, ISOLATION, LIMITS, Limits, NetworkPlan, Plan,
-};
+use shaketable_sim::plan::guarantee::{CHECK_KEYS, EVENTUAL, UNTIL};
+use shaketable_sim::plan::{CheckPlan, ClientPlan, ClockPlan, DiskPlan, Heal, LIMITS, Limits, NetworkPlan, Plan};
 use shaketable_sim::time::{Instant, Span};
 
 use crate::scenario::HostLimits;
@@ -38,8 +37,15 @@ pub(super) fn sections(plan: &Plan, scripted: bool) -> Vec<(&'static str, Args)>
         ("clients", client_args(clients, scripted)),
     ];
     sections.extend(heal.iter().map(|heal| ("heal", heal_args(heal))));
+    // A file has either a level or `linearizable`, which disables the check of any level.
+    let has_level = plan.level().is_some_and(|level| check.linearizable || level == EVENTUAL);
     let mut check = check_args(check);
-    clients.mix.get(ISOLATION).into_iter().for_each(|level| check.set("isolation", level.clone()));
+    if has_level {
+        check.remove("linearizable");
+    }
+    for (key, name) in CHECK_KEYS.into_iter().filter(|(key, _)| has_level || *key == "isolation") {
+        clients.mix.get(name).into_iter().for_each(|value| check.set(key, value.clone()));
+    }
     sections.extend([("check", check), ("limits", limit_args(limits))]);
     sections
 }
@@ -77,7 +83,9 @@ fn client_args(plan: &ClientPlan, scripted: bool) -> Args {
         ("give-up", Value::Span(*give_up)),
         ("workload", Value::Text((*workload).to_owned())),
     ]);
-    mix.iter().filter(|(name, _)| *name != ISOLATION).for_each(|(name, value)| args.set(name, value.clone()));
+    for (name, value) in mix.iter().filter(|(name, _)| CHECK_KEYS.iter().all(|(_, stored)| stored != name)) {
+        args.set(if name == UNTIL { "until" } else { name }, value.clone());
+    }
     if scripted {
         // The script replaces the parameters for drawing operations.
         ["loop", "pause"]

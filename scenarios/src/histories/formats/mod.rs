@@ -6,6 +6,7 @@ use super::event::{Mistake, Reader};
 use crate::input::{self, Encoding, Text};
 use source::Format;
 
+mod as_model;
 mod columns;
 mod edn;
 pub(crate) mod export;

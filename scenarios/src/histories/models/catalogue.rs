@@ -6,7 +6,7 @@ use super::{
     bag, bank, cell, consensus, counter, files, list, map, numbered, offsets, priority, queue, reentrant, semaphore,
     set, signed, stack, string,
 };
-use super::{transactions, weaker};
+use super::{ordered, transactions, weaker};
 use crate::histories::calls::History;
 use crate::histories::check::judge::{LINEARIZABLE, linearizable};
 use crate::histories::check::model::{Judge, Model, Verb, verb};
@@ -23,6 +23,11 @@ const fn model<T: Translate>(name: &'static str, doc: &'static str, verbs: &'sta
         has_initial: false,
         service: None,
     }
+}
+
+/// Creates a model that can be checked for ordered sequential consistency, too.
+const fn ordered<T: Translate>(name: &'static str, doc: &'static str, verbs: &'static [Verb]) -> Model {
+    Model { levels: ordered::LEVELS, judge: ordered::judge::<T>, ..model::<T>(name, doc, verbs) }
 }
 
 /// Creates a model of registers or entries of maps, which has weaker levels, too.
@@ -76,7 +81,7 @@ pub(crate) static MODELS: &[Model] = &[
             verb("append", "a string", ""),
         ],
     ),
-    model::<counter::Words>(
+    ordered::<counter::Words>(
         "counter",
         "counters: read and add; initially 0",
         &[
@@ -94,7 +99,7 @@ pub(crate) static MODELS: &[Model] = &[
             verb("add-and-get", SIGNED, "the sum, an integer"),
         ],
     ),
-    model::<list::Words>(
+    ordered::<list::Words>(
         "list",
         "append-only lists: read and append; initially empty",
         &[
@@ -103,7 +108,7 @@ pub(crate) static MODELS: &[Model] = &[
             verb("append-and-count", "a value", "the length, a non-negative integer"),
         ],
     ),
-    model::<consensus::Words>(
+    ordered::<consensus::Words>(
         "consensus",
         "consensus: every proposal returns the first proposed value",
         &[verb("propose", "a value", "the decided value")],
@@ -123,7 +128,7 @@ pub(crate) static MODELS: &[Model] = &[
             ],
         )
     },
-    model::<queue::Words>(
+    ordered::<queue::Words>(
         "queue",
         "FIFO queues; initially empty",
         &[verb("enqueue", SOME_VALUE, ""), verb("dequeue", "", "the value, or nil if it was empty")],
@@ -153,7 +158,7 @@ pub(crate) static MODELS: &[Model] = &[
             verb("take-min", "", "the value, or nil if it was empty"),
         ],
     ),
-    model::<files::Words>(
+    ordered::<files::Words>(
         "files",
         "directories of files that consist of pieces, numbered from 1; initially empty",
         &[

@@ -16,6 +16,7 @@ mod list;
 mod map;
 mod numbered;
 mod offsets;
+mod ordered;
 mod own;
 mod priority;
 mod queue;
@@ -34,3 +35,5 @@ pub(crate) use super::check::model::Model;
 #[cfg(test)]
 pub(crate) use catalogue::MODELS;
 pub(crate) use choice::{all, guess, named, register_own};
+pub(crate) use ordered::ORDERED;
+pub(crate) use weaker::judge_level;

@@ -9,9 +9,9 @@ use shaketable_sim::id::Key;
 use shaketable_sim::sorted::Set;
 use shaketable_sim::spec::Spec;
 
+use super::ordered;
 use crate::histories::calls::{Call, History};
 use crate::histories::check::custom::{rest, text, words};
-use crate::histories::check::judge::{LINEARIZABLE, linearizable};
 use crate::histories::check::model::{CheckOptions, Model, Verb, verb};
 use crate::histories::check::translate::{Translate, each};
 use crate::histories::event::Mistake;
@@ -27,7 +27,7 @@ pub(super) fn model(workload: &'static WorkloadType) -> Model {
         name: workload.name,
         doc: workload.doc,
         verbs: ANY,
-        levels: &[LINEARIZABLE],
+        levels: ordered::LEVELS,
         judge,
         // Report an impossible result as such, instead of saying that no model fits.
         fits: |model, history| history.calls.iter().all(|call| reads(model.service, history, call)),
@@ -41,7 +41,7 @@ fn judge(model: &'static Model, history: &History, options: &CheckOptions) -> Re
     each::<Words>(model, history, &mut |_, translated| {
         keys.insert(AnyService::key(&translated.op));
     })?;
-    Ok(Findings { keys: keys.len() as u64, ..linearizable::<Words>(model, history, options)? })
+    Ok(Findings { keys: keys.len() as u64, ..ordered::judge::<Words>(model, history, options)? })
 }
 
 struct Words;

@@ -1,11 +1,14 @@
 //! Consistency levels below linearizability, for registers and entries of maps.
 
 use shaketable_reports::{Act, Clash, Exclusion, Finding, Findings, Judged, Spot, Violation};
-use shaketable_sim::check::consistency::{self, Content, Doubt, Evidence, Level, Process, Report, Verdict, check};
+use shaketable_sim::check::consistency::{
+    self, Content, Doubt, Evidence, Level, Process, Report, Verdict, check, check_level,
+};
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::spec::cell::{Action, Cell, Ret};
 
 use super::cell::Words;
+use super::ordered::{self, ORDERED, only};
 use crate::histories::calls::{Fate, History, key_shown, process_shown};
 use crate::histories::check::judge::{INTERRUPTED, LINEARIZABLE, linearizable};
 use crate::histories::check::model::{CheckOptions, Model};
@@ -14,8 +17,9 @@ use crate::histories::event::Mistake;
 use crate::histories::value::Names;
 
 /// Names of the levels, for `--level`.
-pub(crate) static LEVELS: [&str; 10] = [
+pub(crate) static LEVELS: [&str; 11] = [
     LINEARIZABLE,
+    ORDERED,
     "sequential",
     "causal-convergence",
     "causal-memory",
@@ -42,6 +46,9 @@ pub(crate) fn judge(
     options: &CheckOptions,
 ) -> Result<Findings, Vec<Mistake>> {
     let asked = options.level.unwrap_or(LINEARIZABLE);
+    if asked == ORDERED {
+        return ordered::judge::<Words>(model, history, options);
+    }
     let so_far = |mut found: Findings| {
         let verdict = Judged::Undecided { key: None, why: INTERRUPTED.to_owned(), reached: None };
         found.levels.extend((asked != LINEARIZABLE).then_some(Finding { level: asked, verdict }));
@@ -69,6 +76,29 @@ pub(crate) fn judge(
         .extend(Level::ALL.into_iter().map(|level| Finding { level: level.name(), verdict: explainer.judged(level) }));
     found.strongest = report.strongest().into_iter().map(Level::name).collect();
     Ok(found)
+}
+
+/// Checks a history against any model, for the selected level alone if that is possible. The
+/// verdict on that level is the model's own.
+///
+/// # Errors
+/// If the history has operations that the model does not know.
+pub(crate) fn judge_level(
+    model: &'static Model,
+    history: &History,
+    options: &CheckOptions,
+) -> Result<Findings, Vec<Mistake>> {
+    if let Some(level) = Level::ALL.into_iter().find(|level| Some(level.name()) == options.level) {
+        let mut operations = Vec::new();
+        let names = each::<Words>(model, history, &mut |place, translated| operations.push((place, translated)))?;
+        let calls: Vec<_> = operations.iter().map(|(place, translated)| call(history, *place, translated)).collect();
+        let report = &check_level(&calls, level, options.budget);
+        let verdict = Explainer { model, history, names: &names, operations: &operations, report }.judged(level);
+        if !matches!(verdict, Judged::Undecided { .. }) {
+            return Ok(only(history, level.name(), verdict));
+        }
+    }
+    (model.judge)(model, history, options)
 }
 
 fn call(history: &History, place: u32, of: &Translated<Cell>) -> consistency::Call {
@@ -186,6 +216,6 @@ mod tests {
     #[test]
     fn all_levels_can_be_asked_for() {
         let names: Vec<&str> = Level::ALL.into_iter().map(Level::name).collect();
-        assert_eq!(LEVELS[1..], names);
+        assert_eq!(LEVELS[2..], names);
     }
 }

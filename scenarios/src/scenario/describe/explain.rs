@@ -5,6 +5,7 @@ use shaketable_sim::faults::trigger::{ON_MESSAGE, WHEN};
 use shaketable_sim::faults::{FaultType, SCHEDULE, target};
 use shaketable_sim::param::{DefaultValue, Param, Shape, nearest};
 use shaketable_sim::plan::CLIENTS;
+use shaketable_sim::plan::guarantee::LEVELS;
 use shaketable_sim::run::Coverage;
 
 use super::layout::{Page, column, unbroken};
@@ -106,6 +107,9 @@ fn meanings(tables: &Tables) -> Vec<Meaning> {
         Meaning::new(&[model.name], format!("a model for `{}`", command("check")), move |page| write_model(page, model))
     }));
     all.extend(CHECKS.iter().map(|(name, doc)| Meaning::new(&[name], "a check", |page| page.paragraph(2, doc))));
+    all.extend(LEVELS.iter().map(|(name, doc)| {
+        Meaning::new(&[name], "a consistency level, for `level` in `[check]`", |page| write_level(page, name, doc))
+    }));
     all.extend(target::WORDS.iter().map(|(word, doc)| {
         Meaning::new(&[word, word.split('(').next().unwrap_or(word)], "a fault target", |page| page.paragraph(2, doc))
     }));
@@ -152,6 +156,10 @@ fn write_protocol(page: &mut Page, protocol: &ProtocolType) {
     page.paragraph(2, protocol.doc);
     page.paragraph(2, &format!("Tolerates: {}", protocol.tolerates));
     page.paragraph(2, &format!("Notation: {}", protocol.notation));
+    let defaults: Vec<String> = protocol.check_defaults.iter().map(|(key, value)| format!("{key} = {value}")).collect();
+    if !defaults.is_empty() {
+        page.paragraph(2, &format!("Defaults of `[check]`: {}", defaults.join(", ")));
+    }
     write_params(page, &format!("Keys of `[{}]`", protocol.name), protocol.params);
     write_names(page, "Properties", protocol.properties.iter().map(|property| (property.name, property.doc)));
     write_names(page, "Milestones", protocol.milestones.iter().map(|milestone| (milestone.name, milestone.doc)));
@@ -208,6 +216,14 @@ fn write_workload(page: &mut Page, workload: &WorkloadType) {
     let common: Vec<String> = CLIENTS.iter().map(|param| format!("`{}`", param.name)).collect();
     page.gap();
     page.paragraph(2, &format!("Keys common to all workloads: {}.", common.join(", ")));
+}
+
+fn write_level(page: &mut Page, name: &str, doc: &str) {
+    page.paragraph(2, doc);
+    let models: Vec<&str> = models::all().filter(|model| model.levels.contains(&name)).map(|it| it.name).collect();
+    if !models.is_empty() {
+        page.paragraph(2, &format!("Models: {}", models.join(", ")));
+    }
 }
 
 fn write_model(page: &mut Page, model: &'static Model) {

@@ -1,6 +1,7 @@
 //! The texts of `list` and `explain`, printed from the tables of scenario files.
 
 use serde_json::{Map, Value as Json, json};
+use shaketable_sim::plan::guarantee::LEVELS;
 
 use crate::histories::models::{self, Model};
 use crate::registry::CHECKS;
@@ -24,6 +25,8 @@ pub(crate) enum What {
     Faults,
     /// Checks and invariants
     Checks,
+    /// Consistency levels
+    Levels,
     /// Client workloads
     Workloads,
     /// Models for checking recorded histories
@@ -116,6 +119,7 @@ fn rows(what: What, tables: &Tables) -> Vec<Row> {
             });
             checks.chain(properties).collect()
         }
+        What::Levels => LEVELS.iter().map(|(name, doc)| plain(name, doc)).collect(),
         What::Workloads => tables.workloads.iter().map(|workload| plain(workload.name, workload.doc)).collect(),
         What::Models => {
             let row = |model: &Model| {

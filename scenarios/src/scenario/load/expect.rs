@@ -177,6 +177,19 @@ impl Parser<'_> {
             return;
         }
         let checked = match (check, sections.check.get("invariants")) {
+            ("consistency", _) => {
+                let selected = match (sections.check.get("level"), sections.check.get("model")) {
+                    (Some(Value::Choice("linearizable")), Some(Value::Text(model))) => Some(model.as_str()),
+                    (Some(&Value::Choice(level)), _)
+                        if sections.check.get("linearizable") != Some(&Value::Flag(false)) =>
+                    {
+                        Some(level)
+                    }
+                    _ => None,
+                };
+                selected.is_some_and(|selected| property.is_none_or(|expected| expected == selected))
+            }
+            ("linearizability" | "isolation", _) if sections.check.get("level").is_some() => false,
             ("linearizability" | "isolation", _) => {
                 let other = sections.workload.and_then(WorkloadType::history_check).is_some_and(|own| own != check);
                 !other && sections.check.get("linearizable") != Some(&Value::Flag(false))

@@ -17,6 +17,7 @@ use crate::scenario::{HostLimits, Scenario, Strategy};
 mod diagnostics;
 mod expect;
 mod fault;
+mod level;
 mod program;
 mod raw;
 mod sections;
@@ -62,7 +63,8 @@ impl Parser<'_> {
         let what =
             if self.runs_programs() { self.program(path).map(|protocol| (protocol, None)) } else { self.protocol() };
         let workload = self.workload(what.map(|(protocol, _)| protocol));
-        let sections = self.sections(what.map(|(protocol, _)| protocol), workload);
+        let mut sections = self.sections(what.map(|(protocol, _)| protocol), workload);
+        self.select_level(&mut sections);
         // A plan needs every value, so it is built only if all of them were read.
         let plan = if self.errors.is_empty() { Some(sections.plan(workload?)) } else { None };
         self.validate(&sections, what.map(|(protocol, _)| protocol), workload);

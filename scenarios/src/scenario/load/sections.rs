@@ -2,9 +2,8 @@
 
 use shaketable_sim::faults::SCHEDULE;
 use shaketable_sim::param::{Args, Entry, Param, ParamError, Raw, RawKind, Value, suggest};
-use shaketable_sim::plan::{
-    CLIENTS, CheckPlan, ClientPlan, ClockPlan, DiskPlan, Heal, ISOLATION, Limits, NetworkPlan, Plan,
-};
+use shaketable_sim::plan::guarantee::{CHECK_KEYS, client_keys};
+use shaketable_sim::plan::{CLIENTS, CheckPlan, ClientPlan, ClockPlan, DiskPlan, Heal, Limits, NetworkPlan, Plan};
 
 use super::Parser;
 use crate::registry::{Bug, Line, ProtocolType, WorkloadType};
@@ -36,8 +35,8 @@ impl Sections {
     /// If a value is missing.
     pub(super) fn plan(&self, workload: &WorkloadType) -> Plan {
         let mut clients = ClientPlan::drawing(&self.clients, workload.name, workload.params);
-        if let Some(level) = self.check.get("isolation") {
-            clients.mix.set(ISOLATION, level.clone());
+        for (key, name) in CHECK_KEYS {
+            self.check.get(key).into_iter().for_each(|value| clients.mix.set(name, value.clone()));
         }
         if let Some(command) = self.clients.get(CLIENT_COMMAND) {
             clients.mix.set(CLIENT_COMMAND, command.clone());
@@ -270,7 +269,9 @@ impl Parser<'_> {
     fn clients(&mut self, workload: Option<&'static WorkloadType>) -> Args {
         let raw = self.table_or_empty("clients");
         match workload {
-            Some(workload) => self.table("clients", &[CLIENTS, workload.params, self.client_params()], &raw),
+            Some(workload) => {
+                self.table("clients", &[client_keys(workload.params), workload.params, self.client_params()], &raw)
+            }
             None if self.runs_programs() => Args::default(), // Its workloads are not known.
             None => {
                 let all = self.tables.workloads.iter().map(|workload| workload.params);

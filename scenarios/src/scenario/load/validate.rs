@@ -4,6 +4,7 @@ use shaketable_sim::faults::target::Target;
 use shaketable_sim::id::Endpoint;
 use shaketable_sim::param::{Args, Param, ParamError, Raw, RawKind, Shape, Value, suggest};
 use shaketable_sim::plan::Plan;
+use shaketable_sim::plan::guarantee::CONVERGENCE;
 use shaketable_sim::time::{Instant, Span};
 
 use crate::registry::{Line, ProtocolType, WorkloadType};
@@ -132,12 +133,23 @@ impl Parser<'_> {
         let (Some(start), Some(end)) = (span(&sections.clients, "start"), span(&sections.top, "duration")) else {
             return;
         };
+        if let (Some(until), Some(place)) = (self.clients_until(sections, workload), raw.get("until"))
+            && until <= start
+        {
+            self.error(place.error(format!("the clients stop at {until}, which is not after their start at {start}")));
+        }
         if start >= end {
             let place = raw.get("start").unwrap_or(raw);
             self.error(
                 place.error(format!("the clients start at {start}, which is not before the end of the run at {end}")),
             );
         }
+    }
+
+    /// Returns `until` in `[clients]`, unless this is a saved case, which must load as written.
+    fn clients_until(&self, sections: &Sections, workload: &WorkloadType) -> Option<Span> {
+        let is_hidden = workload.params.iter().any(|param| param.name == "until");
+        span(&sections.clients, "until").filter(|_| !is_hidden && self.root.get("recorded").is_none())
     }
 
     fn validate_script(&mut self, script: &Raw, sections: &Sections, workload: &WorkloadType, clients: &Raw) {
@@ -164,6 +176,10 @@ impl Parser<'_> {
                     line.to.into_iter().for_each(|to| self.validate_endpoint(raw, Endpoint::Node(to), sections));
                     if let Some(end) = span(&sections.top, "duration").filter(|end| line.at > Instant::ZERO + *end) {
                         self.error(raw.error(format!("{} is after the end of the run at {end}", line.at)));
+                    } else if let Some(until) = self.clients_until(sections, workload)
+                        && line.at >= Instant::ZERO + until
+                    {
+                        self.error(raw.error(format!("{} is not before the clients stop at {until}", line.at)));
                     }
                 }
             }
@@ -176,7 +192,7 @@ impl Parser<'_> {
             let names = if let RawKind::List(names) = &raw.kind { names } else { std::slice::from_ref(raw) };
             for name in names {
                 if let RawKind::Text(given) = &name.kind
-                    && protocol.after_heal.contains(&given.as_str())
+                    && (protocol.after_heal.contains(&given.as_str()) || (protocol.converges && given == CONVERGENCE))
                 {
                     let error =
                         name.error(format!("`{given}` is checked only after a heal, but the scenario has no `[heal]`"));

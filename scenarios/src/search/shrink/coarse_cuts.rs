@@ -75,7 +75,7 @@ pub(super) fn checks(shrinker: &mut Shrinker<'_>) {
 
 /// Returns whether the check of the clients' history finds such violations.
 fn is_of_history(signature: &str) -> bool {
-    ["linearizability", "isolation"].iter().any(|check| signature.starts_with(check))
+    ["linearizability", "isolation", "consistency"].iter().any(|check| signature.starts_with(check))
 }
 
 /// Keeps only the last part of the run: shifted to the beginning, or at its original time.

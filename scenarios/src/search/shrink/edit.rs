@@ -210,6 +210,9 @@ pub(super) fn with_times(scenario: &Scenario, moved: &dyn Fn(Instant) -> Instant
             }
         }
         scenario.script.iter_mut().flatten().for_each(|line| line.at = moved(line.at));
+        if let Some(until) = scenario.plan.clients.until() {
+            scenario.plan.clients.set_until(moved(until));
+        }
     })
 }
 
@@ -224,6 +227,7 @@ pub(super) fn times(scenario: &Scenario) -> Vec<Instant> {
     }
     times.extend(scenario.script.iter().flatten().map(|line| line.at));
     times.extend(scenario.plan.heal.map(|heal| heal.at));
+    times.extend(scenario.plan.clients.until().filter(|&until| until < Instant::ZERO + scenario.plan.duration));
     times.compact_sort();
     times.dedup();
     times

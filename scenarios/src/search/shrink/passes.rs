@@ -2,7 +2,8 @@
 
 use shaketable_sim::id::{NodeId, OpId};
 use shaketable_sim::param::{Args, Param, Shape, Value};
-use shaketable_sim::plan::{CLIENTS, ClockPlan, DiskPlan, Heal, ISOLATION, NetworkPlan};
+use shaketable_sim::plan::guarantee::{CHECK_KEYS, UNTIL};
+use shaketable_sim::plan::{CLIENTS, ClockPlan, DiskPlan, Heal, NetworkPlan};
 use shaketable_sim::rng::Delay;
 use shaketable_sim::script;
 use shaketable_sim::sort::CompactSort;
@@ -110,8 +111,13 @@ fn write_script(shrinker: &mut Shrinker<'_>) {
             clients.open = false;
             clients.pause = Args::defaults(CLIENTS).delay("pause");
             let old = std::mem::replace(&mut clients.mix, Args::defaults(scenario.workload.params));
-            let kept = old.iter().filter(|(name, _)| [ISOLATION, CLIENT_COMMAND].contains(name));
+            let of_check = |name: &str| CHECK_KEYS.iter().any(|(_, stored)| *stored == name);
+            let kept = old.iter().filter(|(name, _)| of_check(name) || [UNTIL, CLIENT_COMMAND].contains(name));
             kept.for_each(|(name, value)| clients.mix.set(name, value.clone()));
+            if scenario.runs_programs() {
+                // The script contains the final reads, which come after `until`.
+                scenario.plan.clients.mix.remove(UNTIL);
+            }
             scenario.script = Some(script);
         });
         shrinker.try_one(change, MANY);

@@ -117,7 +117,7 @@ impl Core<'_> {
     pub(in crate::world) fn clock_excuse(&self, verdict: &mut Verdict) -> Option<Excuse> {
         let Verdict::Violation(violation) = &*verdict else { return None };
         match (self.traits.clock_bound, violation.check) {
-            (Some(bound), "linearizability" | "isolation") => self.stale_read_excuse(bound, verdict),
+            (Some(bound), "linearizability" | "isolation" | "consistency") => self.stale_read_excuse(bound, verdict),
             (None, _) | (_, "liveness") => self.clock_model_excuse(violation),
             (Some(_), _) => None,
         }

@@ -42,6 +42,8 @@ pub(in crate::world) struct Healed {
     /// Whether a change of the members was still in progress when the bound had passed, although
     /// nothing was in its way.
     pub(in crate::world) changing: bool,
+    /// The nodes that had to recover, once they have.
+    pub(super) recovered: BTreeSet<NodeId>,
     /// Whether an invariant that is checked after the heal has failed.
     pub(in crate::world) invariant_failed: bool,
 }
@@ -83,6 +85,7 @@ impl Core<'_> {
             applied: self.machines.iter().map(|machine| machine.observation.applied).collect(),
             commit: commit.unwrap_or(0),
             changing: false,
+            recovered: BTreeSet::new(),
             invariant_failed: false,
         });
     }
@@ -127,7 +130,7 @@ impl Core<'_> {
         let behind: Vec<NodeId> = required.iter().copied().filter(is_behind).collect();
         if unserved.is_empty() && behind.is_empty() {
             let changing = self.unfinished_change(&healed).is_some();
-            self.healed = Some(Healed { changing, ..healed });
+            self.healed = Some(Healed { changing, recovered: required.clone(), ..healed });
             return self.check_protocol_after_heal(&|node| required.contains(&node));
         }
         if behind.is_empty() && views.without_quorum(&(&core - &catching_up)).is_some() {

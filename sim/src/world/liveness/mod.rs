@@ -3,11 +3,13 @@
 //! - `progress` requires a connected quorum to serve while faults are active.
 //! - `healing` ends the faults and requires the cluster to recover.
 //! - `service` requires it to serve every client from then on.
+//! - `convergence` compares the replicas at the end of the run.
 //! - `deadlock` detects a cluster that has stopped, in runs without a heal.
 //! - `health` grades nodes and links, and `reachability` exempts the nodes and clients that are cut
 //!   off from a working leader.
 //! - `release` completes the work that faults were delaying at the heal.
 
+mod convergence;
 mod deadlock;
 mod healing;
 mod health;

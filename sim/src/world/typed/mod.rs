@@ -172,6 +172,7 @@ impl<N: Node> Nodes for Typed<'_, N> {
         Traits {
             connected: N::CONNECTED,
             copyable: N::COPYABLE,
+            converges: self.hooks.converges(),
             milestones: self.hooks.hosting.map_or(N::MILESTONES, |hosting| hosting.milestones),
             hosting: self.hooks.hosting,
             clock_bound: N::clock_bound(self.config),
@@ -342,6 +343,10 @@ impl<N: Node> Nodes for Typed<'_, N> {
     fn after_heal(&mut self, core: &Core<'_>, included: &dyn Fn(NodeId) -> bool) -> CheckResult {
         self.checks.own.at(core.present());
         self.checks.own.after_heal(&states(core, &self.processes, included), core.history())
+    }
+
+    fn divergence(&self, replicas: &[NodeId]) -> Option<String> {
+        self.hooks.divergence(replicas, &|node| Some(self.processes[node.index()].state.as_deref()?))
     }
 
     fn excuse(&self, violation: &InvariantViolation) -> Option<String> {

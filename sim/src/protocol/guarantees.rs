@@ -1,0 +1,81 @@
+//! The guarantees of a protocol that is not linearizable: a consistency level, and convergence.
+
+use std::any::Any;
+use std::fmt::Debug;
+
+use serde::Serialize;
+
+use super::Protocol;
+use super::builder::downcast;
+use super::divergence::describe;
+use super::service::Service;
+use crate::id::NodeId;
+use crate::node::Node;
+use crate::param::{Value, suggest};
+use crate::plan::guarantee::{CONVERGENCE, LEVELS};
+
+impl<N: Node<Service: Service>> Protocol<N> {
+    /// Sets the consistency level of scenarios that select none, such as `causal` or `eventual`.
+    /// The default is `linearizable`, or `strict-serializable` for transactions.
+    ///
+    /// # Panics
+    /// If there is no such level. `list levels` prints all of them.
+    #[must_use]
+    pub fn level(mut self, level: &'static str) -> Self {
+        let names = || LEVELS.iter().map(|(name, _)| *name);
+        assert!(names().any(|name| name == level), "unknown level `{level}`: {}", suggest(level, names()));
+        self.about.check_defaults.set("level", Value::Choice(level));
+        self
+    }
+
+    /// Sets the model of scenarios that select none, such as `register` or `bank`. Histories are
+    /// checked against it instead of the service's own specification, and can have its levels.
+    #[must_use]
+    pub fn model(mut self, model: &'static str) -> Self {
+        self.about.check_defaults.set("model", Value::Text(model.to_owned()));
+        self
+    }
+
+    /// Declares that the level holds only among the operations of a client that one node has
+    /// served, as in a store with sticky sessions. This is the default of `sessions` in `[check]`.
+    #[must_use]
+    pub fn node_sessions(mut self) -> Self {
+        self.about.check_defaults.set("sessions", Value::Choice("node"));
+        self
+    }
+
+    /// Adds the invariant `convergence`: `state` returns equal values for all replicas at the end
+    /// of a run.
+    ///
+    /// It is checked if the scenario has a `[heal]`, and its clients stop (`until` in `[clients]`)
+    /// more than the heal's `within` before the end. Otherwise it is reported as not checked. Nodes
+    /// that hold no replica, and those that a permanent fault affects, are not compared.
+    ///
+    /// # Panics
+    /// If the protocol already has an invariant with that name.
+    #[must_use]
+    pub fn converges<S: PartialEq + Debug + Serialize>(
+        mut self,
+        state: impl Fn(&N) -> S + Send + Sync + 'static,
+    ) -> Self {
+        let mut known = self.about.properties.iter().chain(self.recipe.hooks.properties());
+        assert!(known.all(|known| known.name != CONVERGENCE), "duplicate invariant `{CONVERGENCE}`");
+        drop(known);
+        self.about.converges = true;
+        self.recipe.hooks.divergence = Some(Box::new(move |replicas: &[(NodeId, &dyn Any)]| {
+            let mut groups: Vec<(Vec<NodeId>, S)> = Vec::new();
+            for &(id, node) in replicas {
+                let state = state(downcast(node));
+                match groups.iter_mut().find(|(_, known)| *known == state) {
+                    Some((nodes, _)) => nodes.push(id),
+                    None => groups.push((vec![id], state)),
+                }
+            }
+            let shown = |(nodes, state): &(Vec<NodeId>, S)| {
+                (nodes.clone(), serde_json::to_value(state).ok(), format!("{state:?}"))
+            };
+            (groups.len() > 1).then(|| describe(groups.iter().map(shown).collect()))
+        }));
+        self
+    }
+}
