@@ -3,6 +3,10 @@
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program and reads its files.
 
 mod common;
+#[path = "levels/ordered.rs"]
+mod ordered;
+#[path = "levels/scenarios.rs"]
+mod scenarios;
 
 use std::fs;
 

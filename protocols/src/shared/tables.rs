@@ -72,12 +72,14 @@ macro_rules! bugs {
 /// folder has `PARAMS`, `PROPERTIES`, `BUGS`, `planted` and `swarm`.
 ///
 /// `config` reads the configuration of a node from the parameters and the plan; `misfits` are
-/// errors in the parameters that it does not find. `kinds` are calls of the builder.
+/// errors in the parameters that it does not find. `kinds` and `guarantees` are calls of the
+/// builder.
 macro_rules! protocol {
     ($(#[$meta:meta])* $protocol:ident = $name:literal,
      doc: $doc:literal, tolerates: $tolerates:literal, notation: $notation:literal, milestones: $milestones:expr,
      nodes: $node:ty, config: |$args:ident, $plan:ident| $config:expr, misfits: $misfits:expr
-     $(, kinds: [$($kind:ident($($argument:expr),*)),* $(,)?])? $(,)?) => {
+     $(, kinds: [$($kind:ident($($argument:expr),*)),* $(,)?])?
+     $(, guarantees: [$($guarantee:ident($($value:expr),*)),*])? $(,)?) => {
         $(#[$meta])*
         pub const $protocol: $crate::Protocol = $crate::Protocol {
             name: $name,
@@ -129,7 +131,8 @@ macro_rules! protocol {
             .messages(swarm::MESSAGES)
             .fault_model_by($tolerates, swarm::fault_model)
             .notation($notation)
-            $($(.$kind($($argument),*))*)?;
+            $($(.$kind($($argument),*))*)?
+            $($(.$guarantee($($value),*))*)?;
             for bug in BUGS {
                 protocol = protocol
                     .bug(bug.name, bug.doc, bug.caught_by, |setup| {

@@ -17,7 +17,7 @@ protocol! {
     doc: "Zab: ZooKeeper's atomic broadcast, with observers, sessions and watches (Junqueira et al. 2011; Hunt et al. 2010)",
     tolerates: "fewer than half of the servers down, partitioned or with a lost or corrupted disk (except corruption \
                 of the newest record); any fault on observers and on all but one agent; any message loss and delay, \
-                but no single link that stays cut; any clock error. Reads are not linearizable",
+                but no single link that stays cut; any clock error. Reads are ordered within a session, but not linearizable",
     notation: "`2.7` is a zxid: transaction 7 of epoch 2; a session is identified by the zxid that opened it; `#3 of 1f` is packet 3 on the link with ID 1f",
     milestones: milestones::ALL,
     nodes: Zab,
@@ -28,6 +28,8 @@ protocol! {
         kind_by("observer", "the non-voting servers", |args| args.count("observers") as usize, Duty::Nothing),
         kind("agent", "the application nodes, which hold the sessions", 1.., Duty::Custom),
     ],
+    // A session belongs to an agent, so a client that moves to another agent starts a new one.
+    guarantees: [level("ordered-sequential"), node_sessions()],
 }
 
 fn agents(args: &Args, plan: &Plan) -> Agents {

@@ -25,7 +25,7 @@ pub static PARAMS: &[Param] = &[
             ("watch", "like `local`, but the agent caches the result until its watch on the entry fires"),
         ],
         "local",
-        "how agents read; no mode is linearizable under all faults, so set `linearizable = false` in [check]",
+        "how agents read; no mode is linearizable under all faults, so the default level is `ordered-sequential`",
     ),
     Param::span(
         "heartbeat",
