@@ -8,6 +8,8 @@
 mod common;
 mod debugging;
 mod runaway;
+#[path = "own/weaker.rs"]
+mod weaker;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -153,6 +155,9 @@ fn program() -> Program {
 }
 
 fn main() -> ExitCode {
+    if env::var_os(weaker::WITHIN).is_some() {
+        return weaker::program().main();
+    }
     if env::var_os(WITHIN).is_some() {
         return program().test();
     }
@@ -177,7 +182,8 @@ fn main() -> ExitCode {
         ("a_protocol_without_a_workload_says_so", a_protocol_without_a_workload_says_so),
         ("scenarios_are_chosen_as_tests_are", scenarios_are_chosen_as_tests_are),
     ];
-    let trials = tests.into_iter().chain(debugging::TESTS.iter().chain(runaway::TESTS).copied()).map(|(name, test)| {
+    let others = debugging::TESTS.iter().chain(runaway::TESTS).chain(&weaker::TESTS);
+    let trials = tests.into_iter().chain(others.copied()).map(|(name, test)| {
         Trial::test(name, move || {
             test();
             Ok::<(), Failed>(())
