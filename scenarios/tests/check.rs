@@ -151,7 +151,7 @@ fn what_is_wrong_is_said_with_its_line_and_what_is_allowed() {
                 "{\"process\":1,\"f\":\"read\"}\n",
                 "{\"type\":\"invoke\",\"f\":\"read\"}\n",
                 "{\"type\":\"invoke\",\"process\":1}\n",
-                "{\"type\":\"invoke\",\"process\":1,\"f\":7}\n",
+                "{\"type\":\"invoke\",\"process\":1,\"f\":[7]}\n",
                 "{\"type\":\"invoke\",\"process\":0,\"f\":\"write\",\"value\":1}\n",
                 "{\"type\":\"ok\",\"process\":2}\n",
                 "{\"type\":\"ok\",\"process\":0,\"f\":\"write\"}\n",
@@ -198,13 +198,13 @@ fn what_is_wrong_is_said_with_its_line_and_what_is_allowed() {
             "maps.edn",
             concat!(
                 "[7\n{:type :invoke, :f :read}\n{:process 1, :f :read}\n{:process 1, :type :begin, :f :read}\n",
-                "{:process 1, :type :invoke, :f 7}]",
+                "{:process 1, :type :invoke, :f [7]}]",
             ),
         ),
         ("lines.log", "0\t:invoke\t:read\tnil\n0 :invoke\n0\t:begin\t:read\tnil\nsomething else\n"),
         ("queue.edn", "{:process 0, :type :invoke, :f :enqueue, :value 1}\n{:process 0, :type :invoke, :f :dequeue}"),
         ("unknown.edn", "{:process 0, :type :invoke, :f :swim, :value 1}\n"),
-        ("several.edn", "{:process 0, :type :invoke, :f :get}\n"),
+        ("several.edn", "0 :invoke :get\n0 :ok :get \"\"\n"),
         (
             "values.edn",
             concat!(

@@ -199,14 +199,12 @@ fn options_say_what_a_history_does_not() {
 #[test]
 fn text_that_cannot_be_read_is_refused_with_its_line_and_cause() {
     let folder = folder("check-text");
-    let sixteen: Vec<u8> = "{:process 0}".encode_utf16().flat_map(u16::to_le_bytes).collect();
     let log = |answer: &str| {
         format!("0\t:invoke\t:add\t1\n0\t:ok\t:add\t1\n1\t:invoke\t:read\tnil\n1\t:ok\t:read\t{answer}\n").into_bytes()
     };
     let event = |value: &str| format!("{{:process 0, :type :invoke, :f :write, :value {value}}}").into_bytes();
     for (input, line, told) in [
-        (sixteen, 1, "UTF-16"),
-        ([event("\"gr").as_slice(), &[0xfc], b"n\"}"].concat(), 1, "Latin-1"),
+        ([event("\"ä").as_slice(), &[0xfc], b"n\"}"].concat(), 1, "mixed"),
         (log("#<Row shop.Row@1f2e>"), 4, "`#`"),
         (log("#{1 2"), 4, "unexpected end of file"),
         (log("[1]]"), 4, "`]` after the value"),

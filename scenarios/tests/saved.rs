@@ -3,6 +3,7 @@
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program and reads its files.
 
 mod common;
+mod recorded;
 
 use std::fs;
 use std::io::Write;
@@ -76,12 +77,7 @@ fn histories_mean_the_same_however_they_were_saved() {
         let clean = given(&folder, text.as_bytes(), "check input");
         assert_eq!(clean.0, i32::from(!name.contains("-ok")), "{name}: {}", clean.1);
         for (how, bytes) in saved(&text).into_iter().chain([pasted(&text)]) {
-            let got = given(&folder, &bytes, "check input");
-            if is_edn && ["UTF-16", "Latin-1"].contains(&how) {
-                assert!(got.0 == 2 && got.1.contains(how), "{name}, {how}: {}", got.1);
-            } else {
-                assert_eq!(got, clean, "{name}, {how}");
-            }
+            assert_eq!(given(&folder, &bytes, "check input"), clean, "{name}, {how}");
         }
     }
 }

@@ -93,7 +93,21 @@ pub struct Scanned {
 
 /// Scans the event at the start of `bytes`, replacing the contents of `tokens`.
 pub fn event(syntax: Syntax, bytes: &[u8], tokens: &mut Vec<Token>) -> Option<Scanned> {
+    event_with_others(syntax, bytes, tokens, &mut Vec::new())
+}
+
+/// The name of a field that is not in [`Scanned::fields`], and the index of its first token.
+pub type OtherField = (Range<usize>, usize);
+
+/// Scans an event like [`event`], and replaces the contents of `others` with its other fields.
+pub fn event_with_others(
+    syntax: Syntax,
+    bytes: &[u8],
+    tokens: &mut Vec<Token>,
+    others: &mut Vec<OtherField>,
+) -> Option<Scanned> {
     tokens.clear();
+    others.clear();
     let bytes = &bytes[..bytes.len().min(MAX_LENGTH)];
     let is_edn = syntax == Syntax::Edn;
     let space = if is_edn { SPACE | COMMA } else { SPACE };
@@ -103,7 +117,7 @@ pub fn event(syntax: Syntax, bytes: &[u8], tokens: &mut Vec<Token>) -> Option<Sc
     let mut fields = [None; 7];
     loop {
         scanner.skip_space();
-        if let Some(field) = scanner.field().map(Some).or_else(|| scanner.any_field())? {
+        if let Some(field) = scanner.field().map(Some).or_else(|| scanner.any_field(others))? {
             fields[field].replace(scanner.tokens.len()).is_none().then_some(())?;
         }
         scanner.value(0)?;
@@ -192,12 +206,14 @@ impl Scanner<'_> {
         Some(field)
     }
 
-    /// Reads any key. Returns its index in [`FIELDS`], if it has one.
+    /// Reads any key. Returns its index in [`FIELDS`], or adds it to `others`.
     #[inline(never)]
-    fn any_field(&mut self) -> Option<Option<usize>> {
-        let name = &self.bytes[self.key()?];
+    fn any_field(&mut self, others: &mut Vec<OtherField>) -> Option<Option<usize>> {
+        let key = self.key()?;
+        let name = &self.bytes[key.clone()];
         let local = name.rsplit(|&byte| byte == b'/').next()?;
         let field = FIELDS.iter().position(|&field| field == local);
+        others.extend(field.is_none().then_some((key, self.tokens.len())));
         // A namespaced key may stand for a field.
         (field.is_none() || local == name).then_some(field)
     }

@@ -52,7 +52,7 @@ impl Checked {
 fn tint(exit: Exit) -> Tint {
     match exit {
         Exit::Pass => Tint::Good,
-        Exit::Inconclusive => Tint::Doubtful,
+        Exit::Inconclusive | Exit::NothingTested => Tint::Doubtful,
         _ => Tint::Bad,
     }
 }
@@ -83,6 +83,7 @@ fn overview(all: &[&Checked]) -> Table {
                 result(match one.exit() {
                     Exit::Pass => "holds",
                     Exit::Inconclusive => "inconclusive",
+                    Exit::NothingTested => "nothing tested",
                     _ => "violated",
                 }),
                 Cell::new(judged.found.asked),

@@ -11,6 +11,7 @@ use super::number::number_in;
 use super::{Format, Report};
 use crate::histories::calls::Keyed;
 use crate::histories::models::{Model, all, named};
+use crate::histories::rename::Rename;
 use crate::histories::source;
 use crate::histories::typed::parse_value;
 use crate::histories::value::Value;
@@ -22,7 +23,8 @@ pub(crate) struct Check {
     /// Histories to check: files, directories, or `-` for stdin
     ///
     /// Files may be gzip-compressed. Directories are searched recursively for *.ndjson, *.jsonl,
-    /// *.json, *.edn, *.log, *.txt, *.csv, *.tsv and *.jepsen.
+    /// *.json, *.edn, *.log, *.txt, *.csv, *.tsv and *.jepsen. A test in Jepsen's store, or a
+    /// report of etcd's robustness tests, is one history.
     #[arg(required = true, value_name = "PATH")]
     pub(crate) paths: Vec<PathBuf>,
 
@@ -40,6 +42,10 @@ pub(crate) struct Check {
     /// Whether to read values as key-value pairs when events have no `key`
     #[arg(long, value_enum, default_value_t, value_name = "WHEN")]
     pub(crate) keyed: Keyed,
+
+    /// Rename operations to those of the model, such as `set=write` or `0=get,1=put`
+    #[arg(long, value_parser = Rename::parse, value_delimiter = ',', value_name = "OLD=NEW")]
+    pub(crate) rename: Vec<Rename>,
 
     /// Initial value of every register and map entry, such as `0` [default: nil]
     #[arg(long, value_parser = parse_value, allow_hyphen_values = true, value_name = "VALUE")]

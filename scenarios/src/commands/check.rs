@@ -39,6 +39,7 @@ pub(super) fn check(args: &cli::Check, look: &Look) -> io::Result<Exit> {
         format: args.input,
         model: args.model,
         keyed: args.keyed,
+        renames: args.rename.clone(),
         initial: args.initial.clone(),
         options: CheckOptions {
             budget: Budget { states: args.budget_states, bytes: args.budget_bytes },

@@ -42,8 +42,24 @@ pub(crate) struct History {
     pub(crate) only_completions: bool,
     /// What a reader of the verdict should know about how the history was read.
     pub(crate) notes: Vec<String>,
+    /// Fields that may hold a value, but were not used.
+    pub(crate) ignored: Vec<IgnoredField>,
+    /// Estimated memory, in bytes.
+    pub(super) bytes: u64,
     /// If the order of the events says more than their times do: one that says less.
     pub(super) looser: Option<Box<Order>>,
+}
+
+/// A field that was ignored in the invocations, or in the completions, of one operation name.
+#[derive(Debug)]
+pub(crate) struct IgnoredField {
+    pub(crate) name: String,
+    pub(crate) f: String,
+    pub(crate) in_result: bool,
+    /// Whether one of these events had a value.
+    pub(crate) beside_value: bool,
+    /// Line of the first one.
+    pub(crate) line: u64,
 }
 
 /// An operation.
@@ -55,6 +71,8 @@ pub(crate) struct Call {
     pub(crate) f: u32,
     /// Key of its object: the number in [`History::keys`].
     pub(crate) key: u32,
+    /// Whether it is marked as final: it ran after the system had time to converge.
+    pub(crate) is_final: bool,
     /// Argument.
     pub(crate) argument: Value,
     /// Where and when it was invoked.

@@ -39,7 +39,14 @@ fn what_has_no_end_is_not_waited_for() {
         (b"[", b"{:process 0, :type :invoke, :f :read} "),
     ] {
         let input = Box::new(BufReader::new(io::Read::chain(head, Endless(tail))));
-        let how = HistoryOptions { format: None, model: None, keyed: Keyed::Auto, initial: None, options };
+        let how = HistoryOptions {
+            format: None,
+            model: None,
+            keyed: Keyed::Auto,
+            renames: Vec::new(),
+            initial: None,
+            options,
+        };
         let mistakes = check(input, &how, &|_| {}).expect_err("it has no end");
         assert!(!mistakes.is_empty() && mistakes.len() <= MOST_MISTAKES);
     }

@@ -18,6 +18,8 @@ pub(crate) enum Item {
     Timed,
     /// The time in this line is neither a number nor a date.
     UnknownTime(u64),
+    /// A remark for the reader of the verdict. Repetitions are dropped.
+    Note(String),
     /// An event.
     Event(Event),
 }
@@ -27,7 +29,7 @@ pub(crate) enum Item {
 pub(crate) struct Event {
     /// Line where it begins in the file, from 1.
     pub(crate) line: u64,
-    /// Process of the client.
+    /// Process of the client. Nil for a completion that names none.
     pub(crate) process: Value,
     /// Kind of event.
     pub(crate) kind: Kind,
@@ -41,6 +43,21 @@ pub(crate) struct Event {
     pub(crate) time: Option<Time>,
     /// Index among all events, if it is known.
     pub(crate) index: Option<u64>,
+    /// Other fields of an invocation or an `ok` that may hold a value or an error.
+    pub(crate) others: Vec<(String, Value)>,
+}
+
+/// The fields of an event in JSON and EDN.
+pub(crate) const FIELDS: [&str; 7] = ["type", "process", "f", "key", "value", "time", "index"];
+
+/// Returns the name of an operation. Programs also use numbers or booleans, for `--rename`.
+pub(crate) fn operation_name(f: &Value) -> Option<String> {
+    match f {
+        Value::Word(name) => Some(name.trim_start_matches(':').to_owned()),
+        Value::Text(name) => Some(name.clone()),
+        Value::Int(_) | Value::Bool(_) => Some(f.to_string()),
+        _ => None,
+    }
 }
 
 /// Kinds of events.
@@ -62,9 +79,14 @@ impl Kind {
     pub(crate) const NAMES: [(&str, Kind); 4] =
         [("invoke", Kind::Invoke), ("ok", Kind::Ok), ("fail", Kind::Fail), ("info", Kind::Info)];
 
-    /// Returns the kind with this name.
+    /// Returns whether the value and the other fields of such an event matter.
+    pub(crate) fn has_value(self) -> bool {
+        matches!(self, Kind::Invoke | Kind::Ok)
+    }
+
+    /// Returns the kind with this name, in any case.
     pub(crate) fn named(name: &str) -> Option<Kind> {
-        Kind::NAMES.iter().find(|(known, _)| *known == name).map(|(_, kind)| *kind)
+        Kind::NAMES.iter().find(|(known, _)| known.eq_ignore_ascii_case(name.trim())).map(|(_, kind)| *kind)
     }
 }
 

@@ -17,10 +17,11 @@ use shaketable_sim::check::transactions::Assumptions;
 use super::calls::{Keyed, MOST_MISTAKES};
 use super::check::model::CheckOptions;
 use super::event::{Event, Item, Mistake};
+use super::formats::read;
 use super::formats::source::{Format, unreadable};
 use super::models::MODELS;
 use super::value::Value;
-use super::{HistoryOptions, check, read};
+use super::{HistoryOptions, check};
 use crate::input::unpacked;
 use crate::testing::fuzz::{Fuzz, files};
 
@@ -91,6 +92,7 @@ fn settings(byte: u8, format: Option<Format>) -> HistoryOptions {
         format,
         model,
         keyed,
+        renames: Vec::new(),
         initial: None,
         options: CheckOptions { budget, level, assume: Assumptions::default(), so_far: &|_| {} },
     }
@@ -136,14 +138,14 @@ fn lines(bytes: &[u8]) -> u64 {
 
 /// Returns all items of a text, or `None` if it has a mistake.
 fn items(bytes: &[u8], format: Option<Format>) -> Option<Vec<Item>> {
-    read(Box::new(bytes), format, |reader| reader.collect::<Result<_, _>>()).ok()?.1.ok()
+    read(Box::new(bytes), format, &[], |reader| reader.collect::<Result<_, _>>()).ok()?.1.ok()
 }
 
 /// Renders the events as EDN maps, one per line.
 fn as_edn(items: &[Item]) -> String {
     let line = |item: &Item| match item {
-        Item::Model(_) | Item::Initial(_) | Item::Timed | Item::UnknownTime(_) => String::new(),
-        Item::Event(Event { line: _, process, kind, f, key, value, time, index }) => {
+        Item::Model(_) | Item::Initial(_) | Item::Timed | Item::UnknownTime(_) | Item::Note(_) => String::new(),
+        Item::Event(Event { line: _, process, kind, f, key, value, time, index, others: _ }) => {
             let part =
                 |name: &str, value: Option<String>| value.map_or(String::new(), |value| format!(", {name} {value}"));
             let f = f.clone().map(|f| Value::Text(f).to_string());
@@ -166,8 +168,8 @@ fn as_edn(items: &[Item]) -> String {
 /// Returns the events without their lines.
 fn without_lines(items: Vec<Item>) -> Vec<Event> {
     let event = |item| match item {
-        Item::Event(event) => Some(Event { line: 0, ..event }),
-        Item::Model(_) | Item::Initial(_) | Item::Timed | Item::UnknownTime(_) => None,
+        Item::Event(event) => Some(Event { line: 0, others: Vec::new(), ..event }),
+        Item::Model(_) | Item::Initial(_) | Item::Timed | Item::UnknownTime(_) | Item::Note(_) => None,
     };
     items.into_iter().filter_map(event).collect()
 }
@@ -182,7 +184,7 @@ fn assert_same_in_edn(bytes: &[u8], format: Option<Format>) {
         }
         Item::Model(name) => name.len() as u64,
         Item::Initial(value) => value.bytes(),
-        Item::Timed | Item::UnknownTime(_) => 0,
+        Item::Timed | Item::UnknownTime(_) | Item::Note(_) => 0,
     };
     let taken: u64 = items.iter().map(size).sum();
     assert!(taken <= 1_000 + 64 * bytes.len() as u64, "{taken} bytes for {}", bytes.len());

@@ -7,50 +7,20 @@ use shaketable_reports::Spot;
 
 use super::calls::{Call, Fate, History, Keyed, MOST_MISTAKES, is_nemesis};
 use super::event::{Event, Item, Kind, Mistake, Reader};
+use super::fields::OtherFields;
+use super::keyed::{NO_KEY, is_keyed, join, split};
+use super::memory::Meter;
 use super::order::{self, Clock, Interval};
+use super::rename::{Rename, renamed};
 use super::steps::is_transaction;
 use super::time::Time;
 use super::value::{Names, Value, cut};
 
-/// Maximum memory for a history, in bytes.
-const MOST_BYTES: u64 = 4 << 30;
-
-/// The key of a call whose events name none, until the whole history is read.
-const NO_KEY: u32 = u32::MAX;
-
-impl History {
-    /// Reads a whole history.
-    ///
-    /// # Errors
-    /// If something is wrong with it. Returns the mistakes in the order of their lines,
-    /// [`MOST_MISTAKES`] at most.
-    pub(crate) fn read(reader: &mut Reader<'_>, keyed: Keyed) -> Result<History, Vec<Mistake>> {
-        let mut pairing = Pairing { is_split: keyed != Keyed::Never, ..Pairing::default() };
-        let mut mistakes = Vec::new();
-        let mut event = Event::default();
-        while mistakes.len() < MOST_MISTAKES && pairing.bytes <= MOST_BYTES {
-            let taken = match reader.fast_event(&mut event) {
-                Ok(true) => pairing.take(&mut event),
-                Ok(false) => match reader.next() {
-                    Some(item) => item.and_then(|item| pairing.take_item(item)),
-                    None => break,
-                },
-                Err(mistake) => Err(mistake),
-            };
-            if let Err(mistake) = taken {
-                mistakes.push(mistake);
-            }
-        }
-        if !mistakes.is_empty() {
-            return Err(mistakes);
-        }
-        pairing.finish(keyed)
-    }
-}
-
 /// The operations that have been read so far, while their events are paired.
 #[derive(Debug, Default)]
-struct Pairing {
+pub(super) struct Pairing<'a> {
+    keyed: Keyed,
+    renames: &'a [Rename],
     calls: Vec<Call>,
     /// The keys of calls. Calls without one have [`NO_KEY`].
     keys: Names,
@@ -73,35 +43,87 @@ struct Pairing {
     clock: Clock,
     /// Number of client events so far.
     events: u32,
-    bytes: u64,
+    memory: Meter,
+    others: OtherFields,
+    notes: Vec<String>,
 }
 
-impl Pairing {
-    fn take_item(&mut self, item: Item) -> Result<(), Mistake> {
-        match item {
-            Item::Model(name) => {
-                self.model = Some(name);
-                Ok(())
+impl<'a> Pairing<'a> {
+    pub(super) fn new(keyed: Keyed, renames: &'a [Rename]) -> Pairing<'a> {
+        Pairing { keyed, renames, is_split: keyed != Keyed::Never, ..Pairing::default() }
+    }
+
+    /// Adds all events of a file. `process` replaces their processes.
+    ///
+    /// # Errors
+    /// If something is wrong with it. Returns the mistakes in the order of their lines,
+    /// [`MOST_MISTAKES`] at most.
+    pub(super) fn read(&mut self, reader: &mut Reader<'_>, process: Option<&Value>) -> Result<(), Vec<Mistake>> {
+        let mut mistakes = Vec::new();
+        let mut event = Event::default();
+        while mistakes.len() < MOST_MISTAKES {
+            let is_event = match reader.fast_event(&mut event) {
+                Ok(false) => match reader.next() {
+                    Some(item) => item.and_then(|item| self.take_item(item, &mut event)),
+                    None => break,
+                },
+                other => other,
+            };
+            if let Some(process) = process {
+                event.process.clone_from(process);
             }
-            Item::UnknownTime(line) => {
-                self.unknown_time.get_or_insert(line);
-                Ok(())
+            if let Err(mistake) = is_event.and_then(|is_event| if is_event { self.take(&mut event) } else { Ok(()) }) {
+                mistakes.push(mistake);
+            } else if let Err(mistake) = self.memory.check(event.line) {
+                mistakes.push(mistake);
+                break;
             }
-            Item::Initial(value) if self.events > 0 && value != self.initial => Err(Mistake::new(
-                1,
-                "concatenated logs have different initial values",
-                "all logs must have the same `initial`",
-            )),
-            Item::Initial(value) => {
-                self.initial = value;
-                Ok(())
-            }
-            Item::Timed => {
-                self.timed = true;
-                Ok(())
-            }
-            Item::Event(mut event) => self.take(&mut event),
         }
+        if mistakes.is_empty() { Ok(()) } else { Err(mistakes) }
+    }
+
+    /// Applies an item, or moves it into `event` if it is one. Returns whether it is.
+    fn take_item(&mut self, item: Item, event: &mut Event) -> Result<bool, Mistake> {
+        match item {
+            Item::Model(name) => self.model = Some(name),
+            Item::UnknownTime(line) => self.unknown_time = self.unknown_time.or(Some(line)),
+            Item::Initial(value) if self.events > 0 && value != self.initial => {
+                let given = "concatenated logs have different initial values";
+                return Err(Mistake::new(1, given, "all logs must have the same `initial`"));
+            }
+            Item::Initial(value) => self.initial = value,
+            Item::Timed => self.timed = true,
+            Item::Note(note) => self.notes.extend((!self.notes.contains(&note)).then_some(note)),
+            Item::Event(next) => {
+                *event = next;
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Returns the number of an event's process.
+    #[inline]
+    fn process(&mut self, process: &Value) -> u32 {
+        let number = self.processes.number(process);
+        if self.processes.len() > self.open.len() {
+            self.memory.bytes += 2 * process.bytes() + 64;
+            self.open.push(None);
+        }
+        number
+    }
+
+    /// Renames an event's operation, and applies its other fields. Returns whether it is final.
+    #[inline(never)]
+    fn normalize(&mut self, event: &mut Event, process: u32) -> bool {
+        if let Some(new) = event.f.as_deref().and_then(|f| renamed(self.renames, f)) {
+            event.f = Some(new.to_owned());
+        }
+        let pending = self.open[process as usize].and_then(|place| self.fs.value(self.calls[place].f).text());
+        let f = event.f.take();
+        let is_final = self.others.apply(event, f.as_deref().or(pending).unwrap_or_default(), self.timed);
+        event.f = f;
+        is_final
     }
 
     /// Adds an event, and may move values out of it.
@@ -109,18 +131,14 @@ impl Pairing {
         if is_nemesis(&event.process) {
             return Ok(());
         }
-        let Event { line, ref process, kind, ref f, ref key, ref mut value, time, index } = *event;
+        let process = self.process(&event.process);
+        let is_final = !(event.others.is_empty() && self.renames.is_empty()) && self.normalize(event, process);
+        let Event { line, kind, ref f, ref key, ref mut value, time, index, .. } = *event;
         if key.is_some() {
             self.rejoin();
         }
         self.clock.see(line, time, index);
         let f = self.named_by_value(f.as_deref(), value);
-        let known = self.processes.len();
-        let process = self.processes.number(process);
-        if self.processes.len() > known {
-            self.bytes += 2 * self.processes.value(process).bytes() + 64;
-            self.open.push(None);
-        }
         let spot = Spot { order: self.events, line, time: time.and_then(Time::whole) };
         self.events += 1;
         if kind == Kind::Invoke {
@@ -136,7 +154,7 @@ impl Pairing {
                 return Err(Mistake::new(line, given, "a process can have only one pending operation"));
             }
             self.open[process as usize] = Some(self.calls.len());
-            self.bytes += value.bytes() + key.as_ref().map_or(0, Value::bytes) + 200;
+            self.memory.bytes += value.bytes() + key.as_ref().map_or(0, Value::bytes) + 200;
             let has_key = self.is_split && is_keyed(f, value);
             let f = self.fs.number_of_text(f);
             let (key, argument) = match (has_key, value) {
@@ -146,17 +164,25 @@ impl Pairing {
                     (key.as_ref().map_or(NO_KEY, |key| self.keys.number(key)), take(value))
                 }
             };
-            self.calls.push(Call { process, f, key, argument, asked: spot, fate: Fate::Unknown });
+            self.calls.push(Call { process, f, key, is_final, argument, asked: spot, fate: Fate::Unknown });
             return Ok(());
         }
         let Some(place) = self.open[process as usize].take() else {
-            let given = format!("process {}: completion without a matching `invoke`", self.named(process));
+            let is_anonymous = event.process == Value::Nil;
+            let given = match is_anonymous {
+                true => "completion without a process".to_owned(),
+                false => format!("process {}: completion without a matching `invoke`", self.named(process)),
+            };
             let mistake = Mistake::new(line, given, "every `ok`, `fail` or `info` must follow an `invoke`");
             return match f.filter(|_| self.calls.is_empty() || self.uninvoked.is_some()) {
                 Some(f) => {
                     self.uninvoked.get_or_insert(mistake);
                     self.rejoin();
+                    let place = self.calls.len();
+                    let process =
+                        if is_anonymous { self.process(&Value::Text(format!("#{}", place + 1))) } else { process };
                     self.answered(process, f, (key.clone(), take(value)), kind, spot);
+                    self.calls[place].is_final = is_final;
                     Ok(())
                 }
                 None => Err(mistake),
@@ -179,7 +205,8 @@ impl Pairing {
                 format!("its pending operation is {}, on key {asked}", self.told(place)),
             ));
         }
-        self.bytes += value.bytes();
+        self.memory.bytes += value.bytes();
+        self.calls[place].is_final |= is_final;
         self.calls[place].fate = match kind {
             Kind::Ok => Fate::Answered(self.result(place, value), spot),
             Kind::Fail => Fate::Failed,
@@ -224,7 +251,7 @@ impl Pairing {
     /// the one before it of its process.
     fn answered(&mut self, process: u32, f: &str, (key, value): (Option<Value>, Value), kind: Kind, spot: Spot) {
         self.events += 1;
-        self.bytes += 2 * value.bytes() + key.as_ref().map_or(0, Value::bytes) + 200;
+        self.memory.bytes += 2 * value.bytes() + key.as_ref().map_or(0, Value::bytes) + 200;
         let fate = match kind {
             Kind::Ok => Fate::Answered(value.clone(), Spot { order: spot.order + 1, ..spot }),
             Kind::Fail => Fate::Failed,
@@ -232,7 +259,7 @@ impl Pairing {
         };
         let f = self.fs.number_of_text(f);
         let key = key.map_or(NO_KEY, |key| self.keys.number(&key));
-        self.calls.push(Call { process, f, key, argument: value, asked: spot, fate });
+        self.calls.push(Call { process, f, key, is_final: false, argument: value, asked: spot, fate });
     }
 
     /// Returns a process as people are shown it.
@@ -247,23 +274,18 @@ impl Pairing {
         format!("the `{}` at line {}", cut(f, 40), call.asked.line)
     }
 
-    fn finish(self, keyed: Keyed) -> Result<History, Vec<Mistake>> {
-        let last = self.calls.last().map_or(1, |call| call.asked.line);
-        if self.bytes > MOST_BYTES {
-            let given = format!("more than {} GiB of operations", MOST_BYTES >> 30);
-            return Err(vec![Mistake::new(
-                last,
-                given,
-                "split the history by key and check each part: keys are independent",
-            )]);
-        }
+    /// Returns the history.
+    ///
+    /// # Errors
+    /// If it is empty, or its keys or times are inconsistent.
+    pub(super) fn finish(self) -> Result<History, Vec<Mistake>> {
         if self.calls.is_empty() {
             return Err(vec![Mistake::new(1, "the history contains no operations", "an empty history proves nothing")]);
         }
         let Pairing {
             mut calls, mut keys, fs, processes, unknown_time, model, initial, timed, uninvoked, clock, ..
         } = self;
-        let paired = match keyed {
+        let paired = match self.keyed {
             _ if self.is_split => false,
             Keyed::Always => true,
             Keyed::Never => false,
@@ -302,8 +324,10 @@ impl Pairing {
         };
         let note =
             |line| format!("the timestamp at line {line} is neither a number nor a date: timestamps are ignored");
-        let notes = unknown_time.map(note).into_iter().collect();
-        let mut history = History { calls, fs, processes, keys, model, initial, only_completions, notes, looser: None };
+        let notes = [self.notes, unknown_time.map(note).into_iter().collect(), self.others.notes()].concat();
+        let (ignored, bytes, looser) = (self.others.ignored, self.memory.bytes, None);
+        let mut history =
+            History { calls, fs, processes, keys, model, initial, only_completions, notes, ignored, bytes, looser };
         if let Some(order) = order.map_err(|mistake| vec![mistake])? {
             history.reorder(order);
         }
@@ -313,74 +337,4 @@ impl Pairing {
 
 fn interval(call: &Call) -> Interval {
     Interval { process: call.process, key: call.key, invoked: call.asked.order, returned: call.returned() }
-}
-
-/// Returns whether the argument of a call can be a key and a value. For a compare-and-set, the
-/// value is a pair itself, or two values follow the key; for a transaction, it is a list of lists.
-fn is_keyed(f: &str, argument: &Value) -> bool {
-    if let ("cas", Value::List(items)) = (f, argument)
-        && items.len() == 3
-    {
-        return true;
-    }
-    argument.pair().is_some_and(|(_, value)| match (f, value) {
-        ("cas", value) => value.pair().is_some(),
-        ("txn", Value::List(steps)) => steps.iter().all(|step| matches!(step, Value::List(_))),
-        ("txn", _) => false,
-        _ => true,
-    })
-}
-
-/// Removes the key from the argument and the result of a call, and returns it.
-fn split(call: &mut Call) -> Result<Value, Mistake> {
-    let part = |value: &mut Value, line: u64| match take(value) {
-        Value::List(mut items) if items.len() == 2 => Ok((take(&mut items[0]), take(&mut items[1]))),
-        // A compare-and-set of `[key expected new]`.
-        Value::List(mut items) if items.len() == 3 => Ok((items.remove(0), Value::List(items))),
-        value => {
-            let given = format!("value without a key: {}", cut(&value.to_string(), 60));
-            Err(Mistake::new(line, given, "values must be `[key value]` pairs"))
-        }
-    };
-    let (key, argument) = part(&mut call.argument, call.asked.line)?;
-    if let Fate::Answered(value, spot) = &mut call.fate {
-        let (of, answer) = part(value, spot.line)?;
-        if of != key {
-            let given = format!("response for key {}", cut(&of.to_string(), 60));
-            return Err(Mistake::new(spot.line, given, format!("the invocation was for key {key}")));
-        }
-        *value = answer;
-    }
-    call.argument = argument;
-    Ok(key)
-}
-
-/// Moves the key of each call into its argument and its result.
-fn join(calls: &mut [Call], keys: &Names) {
-    for call in calls {
-        let key = keys.value(std::mem::replace(&mut call.key, NO_KEY));
-        let pair = |value: &mut Value| *value = Value::List(vec![key.clone(), take(value)]);
-        pair(&mut call.argument);
-        if let Fate::Answered(result, _) = &mut call.fate {
-            pair(result);
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::histories::formats::read;
-
-    #[test]
-    fn pairs_are_keys_and_values_only_if_all_arguments_are_pairs() {
-        for (last, keys, first) in [(":read [3 nil]", 2, "2"), (":cas [3 4 5]", 2, "2"), (":read nil", 1, "[1 2]")] {
-            let text = format!("0 :invoke :write [1 2]\n0 :ok :write [1 2]\n0 :invoke {last}\n");
-            let (_, history) =
-                read(Box::new(text.as_bytes()), None, |reader| History::read(reader, Keyed::Auto)).unwrap();
-            let history = history.unwrap();
-            let Call { argument, fate: Fate::Answered(result, _), .. } = &history.calls[0] else { panic!("{last}") };
-            assert_eq!((history.keys.len(), argument.to_string().as_str(), result), (keys, first, argument));
-        }
-    }
 }

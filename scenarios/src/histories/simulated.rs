@@ -15,11 +15,12 @@ use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::time::Instant;
 
-use super::calls::{self, Keyed};
+use super::calls::Keyed;
 use super::check::judge::LINEARIZABLE;
 use super::check::model::CheckOptions;
 use super::event::Mistake;
-use super::formats::{export::export, read, source::Format};
+use super::formats::{export::export, source::Format};
+use super::stores::Loader;
 use super::{final_reads, models};
 use crate::registry::{AnyService, Op};
 
@@ -114,8 +115,8 @@ fn findings(history: &History<AnyService>, plan: &Plan) -> Result<(Findings, Vec
     };
     let mut text = Vec::new();
     let lines = export(history, plan, Default::default(), &mut text).map_err(|error| error.to_string())?;
-    let read = read(Box::new(&text[..]), Some(Format::Ndjson), |reader| calls::History::read(reader, Keyed::Auto));
-    let recorded = read.map_err(|mistake| vec![mistake]).and_then(|(_, history)| history).map_err(first)?;
+    let loader = Loader { format: Some(Format::Ndjson), keyed: Keyed::Auto, renames: &[] };
+    let (_, recorded) = loader.stream(Box::new(&text[..])).map_err(first)?;
     let model = models::named(recorded.model.as_deref().ok_or("the operations have no common model")?)?;
     if plan.level().is_some_and(|level| !model.levels.contains(&level)) {
         return Err(format!("the model `{}` does not have this level", model.name));

@@ -13,7 +13,7 @@ pub(crate) mod alert_rules;
 pub(crate) mod pasted;
 mod text;
 
-pub(crate) use text::{Encoding, Text, UNDECODED, decode};
+pub(crate) use text::{Text, UNDECODED, decode};
 
 /// Maximum size of an input that is held in memory as a whole, in bytes.
 const LARGEST: u64 = 2 << 30;

@@ -21,7 +21,7 @@ const WINDOWS: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90
 
 /// The encoding of a text, as far as it has been read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Encoding {
+enum Encoding {
     Ascii,
     Utf8,
     /// With the additions of Windows-1252.
@@ -73,17 +73,6 @@ impl<'a> Text<'a> {
         let mut head = Vec::new();
         self.decoder.clone().decode(false, &mut head);
         String::from_utf8_lossy(&head).into_owned()
-    }
-
-    pub(crate) fn encoding(&self) -> Encoding {
-        self.decoder.encoding
-    }
-
-    /// Rules out Latin-1.
-    pub(crate) fn expect_unicode(&mut self) {
-        if self.decoder.encoding == Encoding::Ascii {
-            self.decoder.encoding = Encoding::Utf8;
-        }
     }
 
     #[cold]

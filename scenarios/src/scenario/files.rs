@@ -10,6 +10,7 @@ use shaketable_reports::command;
 use shaketable_sim::sort::CompactSort;
 use toml::de::DeTable;
 
+use crate::histories::stores::{self, JEPSEN_FILES};
 use crate::input;
 use crate::scenario::Scenario;
 use crate::scenario::load::load;
@@ -147,26 +148,35 @@ fn first_steps(tables: &Tables) -> String {
 /// Extensions of history files, before `.gz` if they are compressed.
 const HISTORIES: [&str; 9] = [".ndjson", ".jsonl", ".json", ".edn", ".log", ".txt", ".csv", ".tsv", ".jepsen"];
 
-/// The files in which Jepsen stores the history of a test, the best one first.
-const STORED: [&str; 4] = ["history.edn", "test.jepsen", "history.txt", "jepsen.log"];
-
 /// Files that only the folder of a test of Jepsen has.
 const OF_JEPSEN: [&str; 4] = ["results.edn", "test.edn", "test.jepsen", "jepsen.log"];
 
 /// Returns the history files, each once, and messages about folders that cannot be read or contain
-/// no history. A folder stands for the histories below it; a note names its other files.
+/// no history. A folder stands for the histories below it; a note names its other files. A
+/// report of etcd is returned as its directory.
 pub(crate) fn histories(paths: &[PathBuf]) -> (Vec<PathBuf>, String, String) {
     let (mut files, mut wrong, mut known) = (Vec::new(), String::new(), BTreeSet::new());
     let mut skipped = Vec::new();
     for path in paths {
         let mut below = Vec::new();
+        if let Some(report) = stores::report_of(path) {
+            files.extend(known.insert(report.clone()).then_some(report));
+            continue;
+        }
         if !path.is_dir() {
             known.insert(path.clone());
             files.push(path.clone()); // A file given twice is read twice.
             continue;
         }
         let walked = walk(path, &|_| true, &mut below);
-        let (found, others) = histories_among(&below);
+        let (mut found, mut others) = histories_among(&below);
+        let reports: BTreeSet<PathBuf> = found.iter().filter_map(|file| stores::report_of(file)).collect();
+        found.iter_mut().for_each(|file| *file = stores::report_of(file).unwrap_or_else(|| file.clone()));
+        let is_attachment = |file: &mut PathBuf| reports.iter().any(|report| stores::is_attachment(file, report));
+        others.extend(found.extract_if(.., is_attachment));
+        // The log may replace the `test.jepsen` of an interrupted test.
+        let is_log = |file: &Path| JEPSEN_FILES[2..].iter().any(|name| file.ends_with(name));
+        others.retain(|file| !(is_log(file) && found.contains(&file.with_file_name(JEPSEN_FILES[1]))));
         if let Err((path, error)) = walked {
             wrong += &cannot_read(&path, &error);
         } else if found.is_empty() {
@@ -198,7 +208,7 @@ fn histories_among(files: &[PathBuf]) -> (Vec<PathBuf>, Vec<PathBuf>) {
     let is_of_jepsen = |file: &&PathBuf| OF_JEPSEN.contains(&name(file).as_str());
     let tests: BTreeSet<&Path> = files.iter().filter(is_of_jepsen).filter_map(|file| file.parent()).collect();
     let mut stored: BTreeMap<&Path, &PathBuf> = BTreeMap::new();
-    for file in STORED.iter().flat_map(|wanted| files.iter().filter(move |file| name(file) == *wanted)) {
+    for file in JEPSEN_FILES.iter().flat_map(|wanted| files.iter().filter(move |file| name(file) == *wanted)) {
         if let Some(test) = file.parent().filter(|folder| tests.contains(folder)) {
             stored.entry(test).or_insert(file);
         }
@@ -207,7 +217,9 @@ fn histories_among(files: &[PathBuf]) -> (Vec<PathBuf>, Vec<PathBuf>) {
         let name = name(file);
         let is_common = [".log", ".txt", ".json", ".csv", ".tsv"].iter().any(|end| name.ends_with(end));
         match file.ancestors().find_map(|folder| stored.get(folder)) {
-            Some(history) if history.parent() == file.parent() && STORED.contains(&name.as_str()) => *history == file,
+            Some(history) if history.parent() == file.parent() && JEPSEN_FILES.contains(&name.as_str()) => {
+                *history == file
+            }
             Some(history) if history.parent() != file.parent() && is_common => false,
             _ => HISTORIES.iter().any(|end| name.ends_with(end)) && !is_of_jepsen(&file),
         }

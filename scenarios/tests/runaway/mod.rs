@@ -239,13 +239,13 @@ fn the_shipped_program_survives_a_ulimit() {
     let output = finish(&mut shipped(&folder, MIB, "run long.toml --seed 0"), 3);
     assert_has(&output.stdout, &["out of memory", "reproduce: "]);
 
-    // A value of 4 MB takes far more as a tree.
+    // The reader does not predict the memory for the cells of one row.
     let write = |value: &str| format!("{{\"process\":0,\"type\":\"invoke\",\"f\":\"write\",\"value\":{value}}}\n");
     let pair = |value: &str| write(value) + &write(value).replace("invoke", "ok");
     common::file(&folder, "small.ndjson", &pair("1"));
-    common::file(&folder, "large.ndjson", &pair(&format!("[{}[1]]", "[1],".repeat(1 << 20))).repeat(4));
-    let output = finish(&mut shipped(&folder, MIB, "check small.ndjson large.ndjson --format json"), 3);
-    assert_has(&output.stderr, &["large.ndjson", "ran out of memory"]);
+    common::file(&folder, "large.csv", &format!("process,type,f,value\n{}\n", ",".repeat(15 << 20)));
+    let output = finish(&mut shipped(&folder, MIB, "check small.ndjson large.csv --format json"), 3);
+    assert_has(&output.stderr, &["large.csv", "ran out of memory"]);
     let result: Value = serde_json::from_str(&output.stdout).expect("JSON");
     assert_eq!(result["files"].as_array().map(Vec::len), Some(2), "{result:#}");
 

@@ -22,7 +22,8 @@ use super::{Act, Anomaly, Checked, Clash, Finding, Judged, Origin, Reached, Spot
 /// A level that holds has `states`, the number of states that the search visited. It is null if
 /// there was no search, or if a stronger level implies this one.
 ///
-/// An inconclusive level has a `reason`. For `linearizable` it also has:
+/// An inconclusive level has a `reason`, and `"nothing-tested": true` if the history has nothing to
+/// check. For `linearizable` it may also have:
 ///
 /// - `key`, and `explained`: how many answers on that key are certainly correct.
 /// - `next`: the operation whose answer comes next.
@@ -104,6 +105,9 @@ fn finding_json(finding: &Finding) -> Value {
             "next": next.as_ref().map(Act::json),
             "open": open,
         }),
+        Judged::Undecided { why, .. } if finding.verdict.is_untested() => {
+            json!({ "level": level, "verdict": "inconclusive", "reason": why, "nothing-tested": true })
+        }
         Judged::Undecided { why, .. } => json!({ "level": level, "verdict": "inconclusive", "reason": why }),
         Judged::Violated(Violation::Contradiction(found)) => json!({
             "level": level,

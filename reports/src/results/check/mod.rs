@@ -233,11 +233,26 @@ pub struct Spot {
     pub time: Option<u64>,
 }
 
+/// The beginning of the reason of a verdict on a history that tests nothing.
+const UNTESTED: &str = "nothing was tested: ";
+
 impl Judged {
+    /// Creates the verdict on a history that tests nothing, for this reason. It is a special case
+    /// of [`Judged::Undecided`].
+    pub fn untested(why: &str) -> Judged {
+        Judged::Undecided { key: None, why: format!("{UNTESTED}{why}"), reached: None }
+    }
+
+    /// Returns whether this verdict was created by [`Judged::untested`].
+    pub fn is_untested(&self) -> bool {
+        matches!(self, Judged::Undecided { why, .. } if why.starts_with(UNTESTED))
+    }
+
     fn exit(&self) -> Exit {
         match self {
             Judged::Holds { .. } => Exit::Pass,
             Judged::Violated(_) => Exit::Violation,
+            Judged::Undecided { .. } if self.is_untested() => Exit::NothingTested,
             Judged::Undecided { .. } => Exit::Inconclusive,
         }
     }

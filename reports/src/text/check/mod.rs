@@ -41,7 +41,8 @@ pub fn checked(checked: &Checked, width: usize, style: Style) -> String {
         }
         Judged::Undecided { key, why, reached } => {
             let reached = reached.as_ref().map(|reached| reached.sentence(key)).unwrap_or_default();
-            (Tint::Doubtful, "inconclusive".to_owned(), paragraph(&format!("{why}{reached}"), width))
+            let word = if judged.found.decisive().is_untested() { "nothing tested" } else { "inconclusive" };
+            (Tint::Doubtful, word.to_owned(), paragraph(&format!("{why}{reached}"), width))
         }
     };
     let word = style.paint(tint, &format!("{word:<16}"));
@@ -70,6 +71,7 @@ pub fn checked_all(all: &[Checked]) -> String {
         (count(Exit::Pass), "hold"),
         (count(Exit::Violation), "violated"),
         (count(Exit::Inconclusive), "inconclusive"),
+        (count(Exit::NothingTested), "untested"),
         (count(Exit::Usage), "unreadable"),
     ];
     let parts: Vec<String> =

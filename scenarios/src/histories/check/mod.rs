@@ -4,6 +4,7 @@
 
 pub(super) mod custom;
 pub(super) mod direct;
+pub(super) mod evidence;
 pub(super) mod judge;
 pub(super) mod model;
 pub(super) mod notes;

@@ -59,14 +59,21 @@ pub(crate) struct Verb {
     pub(crate) takes: &'static str,
     /// Description of the result. Empty if there is none that matters.
     pub(crate) answers: &'static str,
+    /// Whether a history is meaningful if all its arguments or results are nil.
+    pub(crate) is_optional: bool,
 }
 
 pub(crate) const fn verb(name: &'static str, takes: &'static str, answers: &'static str) -> Verb {
-    Verb { name, takes, answers }
+    Verb { name, takes, answers, is_optional: false }
+}
+
+/// Creates an operation whose argument and result need not be recorded.
+pub(crate) const fn optional(name: &'static str, takes: &'static str, answers: &'static str) -> Verb {
+    Verb { name, takes, answers, is_optional: true }
 }
 
 /// Returns the argument of an operation. Some clients record it only with the result. If both have
-/// one, they must be equal.
+/// one, they must be equal, except for the 0 that Go writes for an unused result.
 pub(super) fn argument<'c>(call: &'c Call, verb: &Verb) -> Result<&'c Value, Mistake> {
     let Fate::Answered(answer, spot) = &call.fate else { return Ok(&call.argument) };
     if verb.takes.is_empty() || !verb.answers.is_empty() {
@@ -74,7 +81,7 @@ pub(super) fn argument<'c>(call: &'c Call, verb: &Verb) -> Result<&'c Value, Mis
     }
     match (&call.argument, answer) {
         (Value::Nil, late) => Ok(late),
-        (Value::Int(asked), Value::Int(done)) if asked != done => {
+        (Value::Int(asked), Value::Int(done)) if asked != done && *done != 0 => {
             let given = format!("`{}` completed with the argument {done}", verb.name);
             Err(Mistake::new(spot.line, given, format!("line {} invoked it with {asked}", call.asked.line)))
         }

@@ -1,6 +1,6 @@
 //! Hints for a history that violates its model, but may only have been recorded wrongly.
 
-use shaketable_reports::{Origin, Violation};
+use shaketable_reports::{Finding, Findings, Judged, Violation};
 use shaketable_sim::check::intern::Table;
 
 use super::model::Model;
@@ -8,14 +8,22 @@ use crate::histories::calls::{Fate, History, key_shown};
 use crate::histories::value::{Value, cut};
 
 /// Returns what a reader of the verdict should think of.
-pub(crate) fn hints(model: &Model, history: &History, violation: &Violation) -> Vec<String> {
-    let lacks_initial = model.has_initial && history.initial == Value::Nil && is_first(model, history, violation);
+pub(crate) fn hints(model: &Model, history: &History, found: &Findings) -> Vec<String> {
+    let reads_initial = |finding: &Finding| match &finding.verdict {
+        Judged::Violated(violation) => is_first(model, history, violation),
+        _ => false,
+    };
+    let lacks_initial = model.has_initial && history.initial == Value::Nil && found.levels.iter().any(reads_initial);
     let initial =
         lacks_initial.then(|| "if this is the initial value, pass it with `--initial`; the default is nil".to_owned());
-    mixed(history).into_iter().chain(initial).collect()
+    let eventual = (model.name == "set" && history.calls.iter().any(|call| call.is_final)).then(|| {
+        "if only the final reads must be complete, as in Maelstrom's `g-set`, pass `--rename add=broadcast`".to_owned()
+    });
+    // The values of etcd are strings, and its numbers are revisions.
+    mixed(history).filter(|_| model.name != "etcd").into_iter().chain(initial).chain(eventual).collect()
 }
 
-/// Returns whether a value that nobody wrote was read before any write was over.
+/// Returns whether a value that nobody had written yet was found before any write was over.
 fn is_first(model: &Model, history: &History, violation: &Violation) -> bool {
     let found = match violation {
         Violation::Contradiction(found) => found,
@@ -24,10 +32,12 @@ fn is_first(model: &Model, history: &History, violation: &Violation) -> bool {
     };
     let written = history.calls.iter().filter(|call| model.argument(history, call).is_some());
     let mut before = written.filter(|call| {
-        matches!(&call.fate, Fate::Answered(_, spot) if spot.order < found.culprit.from.order)
+        let is_swap = |answer: &Value| history.f(call) != "cas" || *answer != Value::Bool(false);
+        matches!(&call.fate, Fate::Answered(answer, spot) if spot.order < found.culprit.from.order && is_swap(answer))
             && key_shown(history, call.key) == found.key
     });
-    matches!(found.origin, Some(Origin::Nobody { .. })) && before.next().is_none()
+    let is_unwritten = found.origin.is_some() || found.story.is_empty() && !found.late;
+    is_unwritten && before.next().is_none()
 }
 
 /// Returns a note if the same number was recorded as values of several kinds: `1`, `"1"`, `1.0`.

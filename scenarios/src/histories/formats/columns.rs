@@ -2,6 +2,8 @@
 
 use csv::{ReaderBuilder, StringRecord};
 
+use crate::histories::roles::Role;
+
 /// Maximum number of lines above the names of the columns: titles, comments, `sep=;`.
 const MOST_ABOVE: usize = 20;
 
@@ -101,6 +103,11 @@ impl Header {
         self.place(column).is_some()
     }
 
+    /// Returns the positions and names of the columns that have no meaning of their own in tables.
+    pub(super) fn others(&self) -> impl Iterator<Item = (usize, &str)> {
+        self.names.iter().map(str::trim).enumerate().filter(|(place, _)| self.columns[*place].is_none())
+    }
+
     /// Returns the name of a column that the table needs and does not have.
     pub(super) fn missing(&self) -> Option<&'static str> {
         let needed: [(&str, &[Column]); 4] = [
@@ -110,7 +117,9 @@ impl Header {
             ("end", &[Column::Type, Column::Returned]),
         ];
         // If values are in a column that is not understood, every history of registers is right.
-        let values = self.columns.contains(&None).then_some(("value", &[Column::Value, Column::Answer][..]));
+        let is_unknown = self.others().any(|(_, name)| Role::of(name) == Role::Unknown);
+        let has_alias = self.others().any(|(_, name)| Role::of(name) == Role::Value);
+        let values = (is_unknown && !has_alias).then_some(("value", &[Column::Value, Column::Answer][..]));
         needed
             .into_iter()
             .chain(values)

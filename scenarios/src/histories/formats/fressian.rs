@@ -3,6 +3,8 @@
 //! A value begins with a byte that says its kind, and often its size. Values and the tags of
 //! structures can be put into caches, and are named by their numbers from then on.
 
+use crate::histories::event::Mistake;
+use crate::histories::memory::Meter;
 use crate::histories::value::Value;
 
 /// Maximum depth of nested values.
@@ -26,20 +28,27 @@ pub(super) struct Fressian<'a> {
     /// Number of bytes that may still be copied out of the caches.
     copies: u64,
     depth: usize,
+    memory: Meter,
+    /// Why decoding stopped, if the values are too large.
+    pub(super) too_large: Option<Mistake>,
 }
 
 impl<'a> Fressian<'a> {
     pub(super) fn new(bytes: &'a [u8]) -> Fressian<'a> {
-        Fressian { rest: bytes, values: Vec::new(), tags: Vec::new(), copies: COPIED * bytes.len() as u64, depth: 0 }
+        let (copies, memory) = (COPIED * bytes.len() as u64, Meter::default());
+        Fressian { rest: bytes, values: Vec::new(), tags: Vec::new(), copies, depth: 0, memory, too_large: None }
     }
 
     /// Reads all values. Returns `None` if this is no Fressian, or is nested too deeply.
-    pub(super) fn all(mut self) -> Option<Vec<Value>> {
+    pub(super) fn all(&mut self) -> Option<Vec<Value>> {
         std::iter::from_fn(|| (!self.rest.is_empty()).then(|| self.value())).collect()
     }
 
     fn value(&mut self) -> Option<Value> {
         self.depth += 1;
+        self.memory.bytes += size_of::<Value>() as u64;
+        self.too_large = self.memory.check(1).err();
+        self.too_large.is_none().then_some(())?;
         let code = self.take(1).filter(|_| self.depth <= DEEPEST)?[0];
         let value = self.coded(code);
         self.depth -= 1;
@@ -53,6 +62,7 @@ impl<'a> Fressian<'a> {
                 let number = self.size(code, 0x80..0xa0)?;
                 let value = self.values.get(number)?;
                 self.copies = self.copies.checked_sub(value.bytes())?;
+                self.memory.bytes += value.bytes();
                 value.clone()
             }
             0xcd => {
@@ -61,6 +71,7 @@ impl<'a> Fressian<'a> {
                 self.values.push(Value::Nil);
                 let value = self.value().filter(|value| depth(value) <= DEEPEST)?;
                 self.copies = self.copies.checked_sub(value.bytes())?;
+                self.memory.bytes += value.bytes();
                 *self.values.get_mut(number)? = value.clone();
                 value
             }

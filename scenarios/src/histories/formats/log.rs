@@ -3,6 +3,7 @@
 //! - A line may consist of only the part after the dash or the colon.
 //! - Lines that other parts of a program have logged are skipped, with all that follows them: maps
 //!   on several lines, stack traces, results.
+//! - The error of an `:info` or a `:fail` may continue on further lines.
 //! - A compare-and-set that failed without a reason found another value. That is a result: it tells
 //!   what the register did not hold.
 //! - One that failed with a reason, such as `:connection-refused`, did not happen.
@@ -10,30 +11,74 @@
 use std::io::BufRead;
 
 use super::edn::Edn;
-use super::source::{Lines, is_log};
+use super::source::{Lines, is_log, not_utf8};
 use crate::histories::calls::is_nemesis;
-use crate::histories::event::{Event, Item, Items, Kind, Mistake};
+use crate::histories::event::{Event, Item, Items, Kind, Mistake, operation_name};
+use crate::histories::rename::{Rename, renamed};
 use crate::histories::value::{Value, cut};
 
 /// Loggers of the events that clients saw: the second one since Jepsen 0.3.12.
 const LOGGERS: [&str; 2] = ["jepsen.util", "jepsen.print"];
 
 /// Reads a Jepsen log.
-pub(crate) struct Log<R> {
+pub(crate) struct Log<'a, R> {
     lines: Lines<R>,
-    /// Whether lines name their loggers. Those that do not continue one before.
-    named: bool,
+    renames: &'a [Rename],
+    /// Whether events name their loggers, once a line has shown it.
+    is_prefixed: Option<bool>,
+    /// Whether the last message may continue on further lines.
+    may_continue: bool,
+    /// Whether a line was skipped that looks like an event.
+    has_skipped_event: bool,
 }
 
-impl<R: BufRead> Log<R> {
-    pub(crate) fn new(input: R) -> Log<R> {
-        Log { lines: Lines::new(input), named: false }
+impl<R: BufRead> Log<'_, R> {
+    pub(crate) fn new(input: R, renames: &[Rename]) -> Log<'_, R> {
+        Log { lines: Lines::lossy(input), renames, is_prefixed: None, may_continue: false, has_skipped_event: false }
+    }
+
+    /// Returns the event in a line, or `None` if the line is to be skipped.
+    fn event_text<'t>(&mut self, text: &'t str) -> Option<&'t str> {
+        if self.is_prefixed != Some(true) && resembles_event(text) {
+            self.is_prefixed = Some(false);
+            return Some(text);
+        }
+        let message = LOGGERS.iter().find_map(|logger| text.split_once(logger));
+        if message.is_none() && !is_log(text) {
+            return (self.is_prefixed != Some(true) && !self.may_continue && !text.is_empty()).then_some(text);
+        }
+        self.is_prefixed.get_or_insert(true);
+        self.may_continue = true;
+        let message = message?.1.trim_start_matches(|letter: char| letter.is_whitespace() || ":-".contains(letter));
+        message.split_whitespace().nth(1).is_some_and(|kind| kind.starts_with(':')).then_some(message)
+    }
+
+    fn read(&mut self, text: &str, line: u64) -> Result<Event, Mistake> {
+        let mut event = event(text, line)?;
+        let is_client = !is_nemesis(&event.process);
+        self.may_continue = !is_client || !event.kind.has_value();
+        // Different values could become equal. The text of an error does not matter.
+        let is_replaced = |value: &Value| value.to_string().contains(char::REPLACEMENT_CHARACTER);
+        if self.lines.has_replaced
+            && is_client
+            && (is_replaced(&event.process) || !self.may_continue && is_replaced(&event.value))
+        {
+            return Err(not_utf8(line));
+        }
+        let f = event.f.as_deref().map(|f| renamed(self.renames, f).unwrap_or(f));
+        if f == Some("cas")
+            && event.kind == Kind::Fail
+            && matches!(&event.value, Value::List(items) if (2..=3).contains(&items.len()))
+        {
+            (event.kind, event.value) = (Kind::Ok, Value::Bool(false));
+        }
+        Ok(event)
     }
 }
 
-impl<R: BufRead> Items for Log<R> {}
+impl<R: BufRead> Items for Log<'_, R> {}
 
-impl<R: BufRead> Iterator for Log<R> {
+impl<R: BufRead> Iterator for Log<'_, R> {
     type Item = Result<Item, Mistake>;
 
     fn next(&mut self) -> Option<Self::Item> {
@@ -42,25 +87,27 @@ impl<R: BufRead> Iterator for Log<R> {
                 Ok(read) => read,
                 Err(mistake) => return Some(Err(mistake)),
             };
-            let of_clients = LOGGERS.iter().find_map(|logger| text.split_once(logger));
-            let rest = match of_clients {
-                Some((_, rest)) => {
-                    rest.trim_start_matches(|letter: char| letter.is_whitespace() || ":-".contains(letter))
-                }
-                None => &text,
-            };
-            self.named |= of_clients.is_some() || is_log(&text);
-            let is_event = match of_clients {
-                Some(_) => rest.split_whitespace().nth(1).is_some_and(|kind| kind.starts_with(':')),
-                None => !self.named && !rest.is_empty(),
-            };
-            if is_event {
-                return Some(event(rest, line).map(Item::Event));
+            if let Some(event) = self.event_text(&text) {
+                return Some(self.read(event, line).map(Item::Event));
+            }
+            if resembles_event(&text) && !std::mem::replace(&mut self.has_skipped_event, true) {
+                let note = format!("line {line} resembles an event, but was skipped because it names no logger");
+                return Some(Ok(Item::Note(note)));
             }
         }
     }
 }
 
+/// Returns whether a line begins with a process and a type, even a misspelled one.
+fn resembles_event(text: &str) -> bool {
+    let mut words = text.split_whitespace();
+    let (Some(process), Some(kind)) = (words.next(), words.next()) else { return false };
+    let (is_number, is_keyword) = (process.parse::<i64>().is_ok(), kind.starts_with(':'));
+    let is_type = Kind::named(kind.trim_start_matches(':')).is_some();
+    is_number && (is_keyword || is_type) || is_keyword && is_type && !process.ends_with(":type")
+}
+
+/// Parses an event. A `fail` keeps its value only if no reason follows.
 fn event(text: &str, line: u64) -> Result<Event, Mistake> {
     let wrong = || {
         let allowed = "an event consists of a process, a type, an operation and a value: `2  :invoke  :write  3`";
@@ -69,12 +116,11 @@ fn event(text: &str, line: u64) -> Result<Event, Mistake> {
     let mut edn = Edn::new(text.as_bytes(), line);
     let mut form = || edn.form().ok().flatten();
     let (Some(process), Some(kind), Some(f)) = (form(), form(), form()) else { return Err(wrong()) };
-    let (Value::Word(kind), Value::Word(f)) = (&kind, &f) else { return Err(wrong()) };
+    let (Value::Word(kind), f @ Some(_)) = (&kind, operation_name(&f)) else { return Err(wrong()) };
     let named = Kind::named(kind.trim_start_matches(':'));
-    let mut kind = named.ok_or_else(|| Mistake::kind(line, &format!("`{kind}`")))?;
-    let f = f.trim_start_matches(':').to_owned();
+    let kind = named.ok_or_else(|| Mistake::kind(line, &format!("`{kind}`")))?;
     // A description of the error may follow the value, in any words, or stand in its place.
-    let means_something = matches!(kind, Kind::Invoke | Kind::Ok) && !is_nemesis(&process);
+    let means_something = kind.has_value() && !is_nemesis(&process);
     let mut value = match edn.form() {
         Ok(value) => value.unwrap_or_default(),
         Err(mistake) if means_something => return Err(mistake),
@@ -84,8 +130,8 @@ fn event(text: &str, line: u64) -> Result<Event, Mistake> {
         let given = format!("unexpected `{}` after the value {}", char::from(close), cut(&value.to_string(), 40));
         return Err(Mistake::new(line, given, "brackets must be balanced"));
     }
-    if f == "cas" && kind == Kind::Fail && value.pair().is_some() && edn.form().ok().flatten().is_none() {
-        (kind, value) = (Kind::Ok, Value::Bool(false));
+    if kind == Kind::Fail && edn.ahead() != Ok(None) {
+        value = Value::Nil;
     }
-    Ok(Event { line, process, kind, f: Some(f), key: None, value, time: None, index: None })
+    Ok(Event { line, process, kind, f, value, ..Event::default() })
 }

@@ -9,7 +9,8 @@ use shaketable_sim::scan::Syntax;
 
 use super::edn::Edn;
 use super::fast::FastPath;
-use crate::histories::event::{Event, Item, Items, Kind, Mistake};
+use crate::histories::event::{Event, FIELDS, Item, Items, Kind, Mistake, operation_name};
+use crate::histories::roles::relevant;
 use crate::histories::time::Time;
 use crate::histories::value::Value;
 
@@ -119,25 +120,23 @@ pub(super) fn event(form: Value, line: u64) -> Result<Event, Mistake> {
         return Err(Mistake::new(line, "expected a map", ALLOWED));
     }
     let missing = |name: &str| Mistake::new(line, format!("event without `{name}`"), ALLOWED);
-    let name = |value: &Value| match value {
-        Value::Word(word) => Some(word.trim_start_matches(':').to_owned()),
-        Value::Text(text) => Some(text.clone()),
-        _ => None,
-    };
     let kind = form.field(":type").ok_or_else(|| missing(":type"))?;
-    let known = name(kind).and_then(|name| Kind::named(&name));
-    let f = match form.field(":f") {
-        None => None,
-        Some(f) => Some(name(f).ok_or_else(|| Mistake::new(line, format!("`:f {f}`"), "`:f` must be a keyword"))?),
-    };
+    let known = operation_name(kind).and_then(|name| Kind::named(&name));
+    let invalid = |f| Mistake::new(line, format!("`:f {f}`"), "`:f` must be a keyword");
+    let f = form.field(":f").map(|f| operation_name(f).ok_or_else(|| invalid(f))).transpose()?;
+    let process = form.field(":process").or((known != Some(Kind::Invoke)).then_some(&Value::Nil));
+    let process = process.ok_or_else(|| missing(":process"))?.clone();
+    let kind = known.ok_or_else(|| Mistake::kind(line, &format!("`{kind}`")))?;
+    let is_other = |name: &str| kind.has_value() && !FIELDS.contains(&name.rsplit('/').next().unwrap_or(name));
     Ok(Event {
         line,
-        process: form.field(":process").ok_or_else(|| missing(":process"))?.clone(),
-        kind: known.ok_or_else(|| Mistake::kind(line, &format!("`{kind}`")))?,
+        process,
+        kind,
         f,
         key: form.field(":key").cloned(),
         value: form.field(":value").cloned().unwrap_or_default(),
         time: form.field(":time").filter(|time| **time != NO_TIME).and_then(Time::of),
         index: form.field(":index").and_then(Value::count),
+        others: relevant(&mut form.members().filter(|(name, _)| is_other(name))),
     })
 }

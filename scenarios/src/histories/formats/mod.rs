@@ -3,12 +3,14 @@
 use std::io::Read;
 
 use super::event::{Mistake, Reader};
-use crate::input::{self, Encoding, Text};
+use super::rename::Rename;
+use crate::input::{self, Text};
 use source::Format;
 
 mod as_model;
 mod columns;
 mod edn;
+mod etcd;
 pub(crate) mod export;
 mod fast;
 mod fressian;
@@ -31,6 +33,7 @@ pub(crate) mod words;
 pub(super) fn read<T>(
     input: Box<dyn Read + '_>,
     format: Option<Format>,
+    renames: &[Rename],
     then: impl FnOnce(&mut Reader<'_>) -> T,
 ) -> Result<(&'static str, T), Mistake> {
     let unreadable = |error| source::unreadable(1, &error);
@@ -38,19 +41,13 @@ pub(super) fn read<T>(
     if is_stored {
         return Ok(("jepsen", then(&mut stored::Stored::new(&input::whole(input).map_err(unreadable)?)?)));
     }
-    let mut text = Text::new(input).map_err(unreadable)?;
+    let text = Text::new(input).map_err(unreadable)?;
     let head = text.head();
     let format = format.map_or_else(|| source::recognised(&head), Ok)?;
     let read = match format {
         Format::Ndjson => then(&mut ndjson::Ndjson::new(&head, text)),
-        Format::Edn if matches!(text.encoding(), Encoding::Utf16 { .. }) => {
-            return Err(Mistake::new(1, "the file is encoded in UTF-16", "EDN requires UTF-8: save the file as UTF-8"));
-        }
-        Format::Edn => {
-            text.expect_unicode();
-            then(&mut maps::Maps::new(text))
-        }
-        Format::Log => then(&mut log::Log::new(text)),
+        Format::Edn => then(&mut maps::Maps::new(text)),
+        Format::Log => then(&mut log::Log::new(text, renames)),
         Format::Csv => then(&mut table::Table::new(&head, text.chain(&b"\n"[..]))),
     };
     Ok((format.name(), read))

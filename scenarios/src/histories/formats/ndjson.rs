@@ -2,7 +2,8 @@
 //! objects on several lines](super::objects) are read as well.
 //!
 //! - An event has `type` (`invoke`, `ok`, `fail` or `info`), `process`, `f` and `value`; `key`, if
-//!   there are several objects; and a `time`. Other names are ignored.
+//!   there are several objects; and a `time`. [`fields`](crate::histories::fields) interprets
+//!   other names.
 //! - An object with `Call` and `Return` is a whole operation: see [`operation`].
 //! - The first line may name the model for the check: `{"history":1,"model":"kv"}`; and what
 //!   registers hold at first, as `initial`.
@@ -21,13 +22,28 @@ use super::objects::Objects;
 use super::operation;
 use super::source::{Lines, Records};
 use super::words::{Asked, answered, asked, own_asked, own_word};
-use crate::histories::event::{Event, Item, Items, Kind, Mistake};
+use crate::histories::event::{Event, FIELDS, Item, Items, Kind, Mistake, operation_name};
+use crate::histories::memory;
+use crate::histories::roles::{Role, relevant};
 use crate::histories::time::Time;
 use crate::histories::value::{Value, cut};
 use crate::input::pasted;
 
 /// Version of the format that is read and written.
 pub(crate) const VERSION: u64 = 1;
+
+/// Length from which the memory for parsing a line is checked first, in bytes.
+const LONG_LINE: usize = 64 << 10;
+
+/// Returns an upper bound on the memory for the values in a JSON text, in bytes.
+fn parsed_size(text: &str) -> u64 {
+    let size = |byte| match byte {
+        b'{' => 512,
+        b'[' | b',' | b':' => 128,
+        _ => 4,
+    };
+    text.bytes().map(size).sum()
+}
 
 /// Reads a history or a trace.
 pub(crate) struct Ndjson<'a> {
@@ -63,6 +79,9 @@ impl<'a> Ndjson<'a> {
     }
 
     fn read(&mut self, line: u64, text: &str) -> Result<(), Mistake> {
+        if text.len() > LONG_LINE && !memory::is_available(parsed_size(text)) {
+            return Err(memory::exhausted(line));
+        }
         let read: Value = pasted::json(text).map_err(|error| {
             // The error has the column, but counts lines from this one. The line number is known
             // here.
@@ -86,9 +105,8 @@ impl<'a> Ndjson<'a> {
         }
         match &mut self.trace {
             Some(waits) => traced(line, &object, self.own, waits, &mut self.ready),
-            None if object.get("Call").is_some() && object.get("type").is_none() => {
-                let [call, done] = operation::events(line, &Value::Map(object.0))?;
-                self.ready.extend([Item::Timed, Item::Event(call), Item::Event(done)]);
+            None if object.get("type").is_none() && object.get("Call").or(object.get("call")).is_some() => {
+                self.ready.extend(operation::items(line, &Value::Map(object.0))?);
                 Ok(())
             }
             None => {
@@ -172,7 +190,10 @@ impl Object {
 fn event(line: u64, object: &mut Object, text: &str) -> Result<Event, Mistake> {
     const ALLOWED: &str = r#"an event is `{"type":"invoke","process":0,"f":"write","value":3}`"#;
     let missing = |name: &str| Mistake::new(line, format!("event without `{name}`"), ALLOWED);
-    if let Some(inexact) = ["process", "key", "value"].iter().find_map(|name| inexact(object.get(name)?, text)) {
+    let members = || object.0.iter().filter_map(|(name, value)| Some((name.text()?, value)));
+    let is_compared =
+        |name| name == "process" || !matches!(Role::of(name), Role::Unknown | Role::Metadata | Role::Error);
+    if let Some(inexact) = members().find_map(|(name, value)| inexact(value, text).filter(|_| is_compared(name))) {
         let allowed = "use integers below 2^64 and decimals in their shortest form; write other numbers as strings";
         return Err(Mistake::new(
             line,
@@ -185,22 +206,25 @@ fn event(line: u64, object: &mut Object, text: &str) -> Result<Event, Mistake> {
     let f = match object.get("f") {
         None => None,
         Some(Value::Text(f)) => Some(f.trim_start_matches(':').to_owned()),
-        Some(other) => {
-            let given = format!("`f` is {}", cut(&json(other).to_string(), 60));
-            return Err(Mistake::new(line, given, "`f` must be a string"));
-        }
+        Some(other) => Some(operation_name(other).ok_or_else(|| {
+            Mistake::new(line, format!("`f` is {}", cut(&json(other).to_string(), 60)), "`f` must be a string")
+        })?),
     };
     let unknown = |kind: &Value| Mistake::kind(line, &format!("`{}`", cut(&json(kind).to_string(), 60)));
     let kind = known.ok_or_else(|| unknown(kind));
+    let has_value = known.is_some_and(Kind::has_value);
+    let others = relevant(&mut members().filter(|(name, _)| has_value && !FIELDS.contains(name)));
+    let process = object.take("process").or((known != Some(Kind::Invoke)).then_some(Value::Nil));
     Ok(Event {
         line,
-        process: object.take("process").ok_or_else(|| missing("process"))?,
+        process: process.ok_or_else(|| missing("process"))?,
         kind: kind?,
         f,
         key: object.take("key").filter(|key| *key != Value::Nil),
         value: object.take("value").unwrap_or_default(),
         time: object.get("time").and_then(Time::of),
         index: object.get("index").and_then(Value::count),
+        others,
     })
 }
 
@@ -224,7 +248,7 @@ fn traced(
     let time = object.get("t").and_then(Time::of);
     let mut push = |client: &str, kind, f, key, value| {
         let process = Value::Text(client.to_owned());
-        ready.push_back(Item::Event(Event { line, process, kind, f, key, value, time, index: None }));
+        ready.push_back(Item::Event(Event { line, process, kind, f, key, value, time, ..Event::default() }));
     };
     if let (Some(request), Some(ret)) = (text("request"), text("ret"))
         && ret != "rejected"

@@ -100,11 +100,20 @@ pub(crate) struct Lines<R> {
     input: R,
     number: u64,
     over: bool,
+    /// Whether invalid UTF-8 is replaced instead of being an error.
+    is_lossy: bool,
+    /// Whether that happened in the last line.
+    pub(super) has_replaced: bool,
 }
 
 impl<R: BufRead> Lines<R> {
     pub(crate) fn new(input: R) -> Lines<R> {
-        Lines { input, number: 0, over: false }
+        Lines { input, number: 0, over: false, is_lossy: false, has_replaced: false }
+    }
+
+    /// Creates lines in which U+FFFD stands for invalid UTF-8.
+    pub(crate) fn lossy(input: R) -> Lines<R> {
+        Lines { is_lossy: true, ..Lines::new(input) }
     }
 }
 
@@ -151,7 +160,13 @@ impl<R: BufRead> Iterator for Lines<R> {
             Err(error) => unreadable(self.number, &error),
             Ok(_) if line.len() > LONGEST => too_long(self.number),
             Ok(_) => {
-                let Ok(mut text) = String::from_utf8(line) else { return Some(Err(not_utf8(self.number))) };
+                let text = String::from_utf8(line);
+                self.has_replaced = text.is_err();
+                let mut text = match text {
+                    Ok(text) => text,
+                    Err(error) if self.is_lossy => String::from_utf8_lossy(error.as_bytes()).into_owned(),
+                    Err(_) => return Some(Err(not_utf8(self.number))),
+                };
                 text.truncate(text.trim_end().len());
                 text.drain(..text.len() - text.trim_start().len());
                 return Some(Ok((self.number, text)));

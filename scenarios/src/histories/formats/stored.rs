@@ -119,7 +119,11 @@ impl<'a> Stored<'a> {
 }
 
 fn values(block: i64, data: &[u8]) -> Result<Vec<Value>, String> {
-    Fressian::new(data).all().ok_or_else(|| format!("block {block} is not valid Fressian, or is nested too deeply"))
+    let mut decoder = Fressian::new(data);
+    decoder.all().ok_or_else(|| match decoder.too_large {
+        Some(mistake) => mistake.given,
+        None => format!("block {block} is not valid Fressian, or is nested too deeply"),
+    })
 }
 
 impl Items for Stored<'_> {}

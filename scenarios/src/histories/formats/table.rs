@@ -1,7 +1,8 @@
 //! Reads tables: those of `shaketable trace --as csv`, and those that people make of their logs.
 //!
 //! - One of the first rows has the names of the columns: [`columns`](super::columns) has those that
-//!   are understood. Other columns, and the rows above, are ignored.
+//!   are understood. [`fields`](crate::histories::fields) interprets the others. The rows above
+//!   are ignored.
 //! - With a column for the type, a row is an event. Without it, a row is an operation with the
 //!   times of its call and its return.
 //! - Cells have no types: `1`, `"1"` and `1.0` are one value.
@@ -16,6 +17,7 @@ use super::source::{LONGEST, not_utf8, too_long, unreadable};
 use super::typed::cell_value;
 use super::words::{answered, asked, own_asked, own_word};
 use crate::histories::event::{Event, Item, Items, Kind, Mistake};
+use crate::histories::roles::relevant;
 use crate::histories::time::Time;
 use crate::histories::value::{Value, cut};
 use crate::input::pasted::{is_blank, straight_quote};
@@ -92,7 +94,9 @@ impl<R: BufRead> Table<R> {
 fn unusable(header: &Header, head: &str) -> Option<Mistake> {
     let line = header.above + 1;
     if let Some(name) = header.missing() {
-        return Some(Mistake::new(line, format!("missing column `{name}`"), ALLOWED));
+        let others: Vec<String> = header.others().take(8).map(|(_, name)| format!("`{}`", cut(name, 40))).collect();
+        let others = if others.is_empty() { String::new() } else { format!("; unrecognised: {}", others.join(", ")) };
+        return Some(Mistake::new(line, format!("missing column `{name}`{others}"), ALLOWED));
     }
     if header.mixes_units() {
         return Some(Mistake::new(
@@ -139,6 +143,14 @@ impl Row<'_> {
         self.cell(column).map(cell_value)
     }
 
+    fn others(&self) -> Vec<(String, Value)> {
+        let columns = self.header.others().filter(|_| !self.header.is_own);
+        let cells = columns.filter_map(|(place, name)| Some((name, text(self.cells.get(place)?))));
+        let values: Vec<_> =
+            cells.filter(|(_, cell)| !cell.is_empty()).map(|(name, cell)| (name, cell_value(cell))).collect();
+        relevant(&mut values.iter().map(|(name, value)| (*name, value)))
+    }
+
     /// Returns a name, in lower case and without the colon of a keyword.
     fn word(&self, column: Column) -> Option<String> {
         self.cell(column).map(|cell| cell.trim_start_matches(':').to_lowercase())
@@ -181,11 +193,12 @@ impl Row<'_> {
             value: answer.or_else(|| self.value(Column::Value)).unwrap_or_default(),
             time: times.read(self, Column::Time)?,
             index: self.value(Column::Index).and_then(|index| index.count()),
+            others: self.others(),
         })
     }
 
     fn operation(&self, times: &mut Times) -> Result<[Event; 2], Mistake> {
-        let (line, index) = (self.line, None);
+        let line = self.line;
         let process = self.value(Column::Process).ok_or_else(|| self.without("a process"))?;
         let written = self.cell(Column::F).ok_or_else(|| self.without("an operation"))?;
         let called = times.read(self, Column::Called)?.ok_or_else(|| self.without("a call time"))?;
@@ -209,9 +222,10 @@ impl Row<'_> {
             let value = |column| self.value(column).unwrap_or_default();
             (self.word(Column::F), self.value(Column::Key), value(Column::Value), value(answer))
         };
+        let row = Event { line, process, others: self.others(), ..Event::default() };
         Ok([
-            Event { line, process: process.clone(), kind: Kind::Invoke, f, key, value, time: Some(called), index },
-            Event { line, process, kind, f: None, key: None, value: answer, time: returned.or(Some(called)), index },
+            Event { kind: Kind::Invoke, f, key, value, time: Some(called), ..row.clone() },
+            Event { kind, value: answer, time: returned.or(Some(called)), ..row },
         ])
     }
 

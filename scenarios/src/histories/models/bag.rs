@@ -80,7 +80,7 @@ mod tests {
 
     use super::*;
     use crate::histories::calls::Keyed;
-    use crate::histories::formats::ndjson::Ndjson;
+    use crate::histories::stores::Loader;
 
     /// A random history of three clients: an event per line. Answers need not be right.
     fn random(rng: &mut Stream) -> String {
@@ -143,7 +143,8 @@ mod tests {
         let (mut right, mut wrong) = (0, 0);
         for seed in 0..20_000 {
             let text = random(&mut Seed(seed).stream("bag"));
-            let history = History::read(&mut Ndjson::new("", text.as_bytes()), Keyed::Never).expect("a history");
+            let loader = Loader { format: None, keyed: Keyed::Never, renames: &[] };
+            let (_, history) = loader.stream(Box::new(text.as_bytes())).expect("a history");
             let calls: Vec<&Call> = history.calls.iter().collect();
             // Where values are not unique, it may be refused.
             let Ok(blame) = linearizable(&calls, &Words { history: &history }) else { continue };

@@ -12,11 +12,17 @@ use crate::histories::value::{Value, cut};
 /// Levels, the strongest first: whether accounts can be below 0.
 pub(super) const LEVELS: &[&str] = &["solvent", "balanced"];
 
-/// Returns whether a history has accounts: maps of whole numbers were read.
+/// Returns whether a history has accounts: maps of whole numbers were read. If it has transfers,
+/// some reads may be incomplete, or all may have failed.
 pub(super) fn fits(_: &'static Model, history: &History) -> bool {
-    let is_read = |call: &&Call| history.f(call) == "read";
-    let mut reads = history.calls.iter().filter(is_read).filter_map(answered).peekable();
-    reads.peek().is_some() && reads.all(|(answer, _)| amounts(answer).is_some_and(|amounts| !amounts.is_empty()))
+    let named = |f| history.calls.iter().filter(move |call| history.f(call) == f);
+    let reads = || named("read").filter_map(answered).map(|(answer, _)| accounts(answer).unwrap_or_default());
+    let is_integer = |(_, balance): &(Value, Value)| matches!(balance, Value::Int(_));
+    match (named("transfer").next(), reads().next()) {
+        (Some(transfer), _) if matches!(transfer.argument, Value::Map(_)) => true,
+        (Some(_), _) => reads().any(|accounts| accounts.iter().any(is_integer)),
+        (None, first) => first.is_some() && reads().all(|all| !all.is_empty() && all.iter().all(is_integer)),
+    }
 }
 
 /// Judges a history.
@@ -39,10 +45,10 @@ pub(super) fn judge(
     )
 }
 
-/// Returns what is on the accounts, if these are accounts.
-fn amounts(answer: &Value) -> Option<Vec<i64>> {
+/// Returns the accounts and their balances, if each is an integer or nil.
+fn accounts(answer: &Value) -> Option<&[(Value, Value)]> {
     let Value::Map(accounts) = answer else { return None };
-    accounts.iter().map(|(_, amount)| if let Value::Int(amount) = amount { Some(*amount) } else { None }).collect()
+    accounts.iter().all(|(_, balance)| matches!(balance, Value::Int(_) | Value::Nil)).then_some(accounts)
 }
 
 fn blame<'h>(
@@ -54,10 +60,19 @@ fn blame<'h>(
     for &call in calls.iter().filter(|call| words.is(call, "read")) {
         let Some((answer, _)) = answered(call) else { continue };
         reads.push(call);
-        balances.push(amounts(answer).ok_or_else(|| {
+        let accounts = accounts(answer).ok_or_else(|| {
             let given = format!("`read` returned {}", cut(&answer.to_string(), 60));
             Mistake::new(call.asked.line, given, "`read` returns a map from accounts to integer balances")
-        })?);
+        })?;
+        let mut amounts = Vec::new();
+        for (account, balance) in accounts {
+            let Value::Int(amount) = balance else {
+                let expected = format!("a balance for account {}", cut(&account.to_string(), 40));
+                return Ok(Some(Blame::expected(call, expected, Vec::new())));
+            };
+            amounts.push(*amount);
+        }
+        balances.push(amounts);
     }
     Ok(check(&balances).err().map(|violation| match violation {
         Violation::WrongTotal { read, expected, actual } => {

@@ -3,13 +3,13 @@
 use shaketable_sim::check::transactions::{ListOp, RegisterOp};
 
 use super::{
-    bag, bank, cell, consensus, counter, files, list, map, numbered, offsets, priority, queue, reentrant, semaphore,
-    set, signed, stack, string,
+    bag, bank, broadcast, cell, consensus, counter, etcd, files, list, map, numbered, offsets, priority, queue,
+    reentrant, semaphore, set, signed, stack, string,
 };
 use super::{ordered, transactions, weaker};
 use crate::histories::calls::History;
 use crate::histories::check::judge::{LINEARIZABLE, linearizable};
-use crate::histories::check::model::{Judge, Model, Verb, verb};
+use crate::histories::check::model::{Judge, Model, Verb, optional, verb};
 use crate::histories::check::translate::{Translate, fits};
 
 const fn model<T: Translate>(name: &'static str, doc: &'static str, verbs: &'static [Verb]) -> Model {
@@ -184,7 +184,7 @@ pub(crate) static MODELS: &[Model] = &[
     direct(
         "fenced-lock",
         "locks with fencing tokens: each holder gets a higher token than all earlier holders",
-        &[verb("acquire", "the holder's name, or nil", "the token, a non-negative integer, or false"), RELEASE],
+        &[optional("acquire", "the holder's name, or nil", "the token, a non-negative integer, or false"), RELEASE],
         numbered::FENCED,
         numbered::fenced,
         numbered::has_tokens,
@@ -207,7 +207,7 @@ pub(crate) static MODELS: &[Model] = &[
         "bank accounts: transfers preserve the total; the stronger level also forbids negative balances",
         &[
             verb("read", "", "a map from accounts to integers"),
-            verb("transfer", "a map with `from`, `to` and `amount`", ""),
+            optional("transfer", "a map with `from`, `to` and `amount`", ""),
         ],
         bank::LEVELS,
         bank::judge,
@@ -220,13 +220,41 @@ pub(crate) static MODELS: &[Model] = &[
             verb("send", "a list of `[send log message]`", "the same, with `[offset message]` in place of the message"),
             verb("poll", "a list of `[poll]`", "the same, with a map from logs to lists of `[offset message]`"),
             verb("txn", "a list of both", "the same, with each element completed as for `send` or `poll`"),
-            verb("assign", "the logs to read from", ""),
-            verb("subscribe", "the logs to read from", ""),
+            optional("assign", "the logs to read from", ""),
+            optional("subscribe", "the logs to read from", ""),
+            verb("crash", "", ""),
+            verb("debug-topic-partitions", "", ""),
         ],
         &["consistent"],
         offsets::judge,
         |_, _| true,
     ),
+    direct(
+        "broadcast",
+        "eventually consistent broadcast: reads may be stale, but final reads have every acknowledged message",
+        &[verb("broadcast", "a message", ""), verb("read", "", "a list or set of messages, or nil if there is none")],
+        &["convergent"],
+        broadcast::judge,
+        broadcast::fits,
+    ),
+    Model {
+        judge: etcd::judge,
+        ..model::<etcd::Words<true>>(
+            "etcd",
+            "etcd's store, as in its robustness reports: ranges, transactions, leases and revisions",
+            &[
+                verb("range", "a key, or `[start end limit revision]`", ETCD_RESPONSE),
+                verb(
+                    "txn",
+                    "a list of `[if-revision key n]`, `[if-version key n]`, `[range key]`, `[put key value]`, \
+                     `[put key value lease]`, `[delete key]` and `[else]`",
+                    ETCD_RESPONSE,
+                ),
+                verb("grant", "a lease ID", ETCD_RESPONSE),
+                verb("revoke", "a lease ID", ETCD_RESPONSE),
+            ],
+        )
+    },
     transactions::<ListOp>(
         "list-append",
         "transactions on append-only lists; initially empty",
@@ -248,14 +276,16 @@ pub(crate) static MODELS: &[Model] = &[
     ),
 ];
 
+const ETCD_RESPONSE: &str = "`[revision succeeded results]`; a result is `[count [key value revision version] …]`";
+
 const SIGNED: &str = "an integer of at most 31 bits";
 
 const SOME_VALUE: &str = "a non-nil value";
 
 const DID: &str = "true, nil or the argument on success; false on failure";
 
-const ACQUIRE: Verb = verb("acquire", "the holder's name, or nil if holders are anonymous", DID);
+const ACQUIRE: Verb = optional("acquire", "the holder's name, or nil if holders are anonymous", DID);
 
-const RELEASE: Verb = verb("release", "the holder's name, or nil if holders are anonymous", DID);
+const RELEASE: Verb = optional("release", "the holder's name, or nil if holders are anonymous", DID);
 
 const CAS: Verb = verb("cas", "a pair `[expected new]`", "true or false; the same pair also means true");

@@ -47,6 +47,24 @@ pub(crate) fn named(name: &str) -> Result<&'static Model, String> {
     })
 }
 
+/// What the built-in models agree on about an operation, before one of them is chosen.
+pub(crate) struct Signature {
+    pub(crate) takes_argument: bool,
+    /// Whether it may have a result. That is assumed for an unknown operation.
+    pub(crate) returns: bool,
+    /// Whether its result may be success or failure.
+    pub(crate) is_boolean: bool,
+}
+
+pub(crate) fn signature(f: &str) -> Signature {
+    let verbs = || MODELS.iter().filter_map(|model| model.verb(f));
+    Signature {
+        takes_argument: verbs().all(|verb| !verb.takes.is_empty()),
+        returns: verbs().next().is_none() || verbs().any(|verb| !verb.answers.is_empty()),
+        is_boolean: verbs().any(|verb| verb.answers.starts_with("true")),
+    }
+}
+
 /// Returns whether it does not matter if objects are strings or entries of maps: something was
 /// read, and nowhere is an empty string, which one of them is at first.
 fn are_alike(history: &History, seen: &[&str]) -> bool {
@@ -65,13 +83,18 @@ fn closest(seen: &[&str]) -> String {
     let near = seen.iter().find_map(|f| nearest(f, verbs()));
     let told = |model: &'static Model| format!("{} ({})", model.name, model.named_verbs());
     let closest: Vec<String> = all().filter(|model| most > 0 && has(model) == most).take(3).map(told).collect();
-    match (closest.is_empty(), near) {
+    if let Some(model) = MODELS.iter().find(|model| has(model) == seen.len()) {
+        let explain = command(&format!("explain {}", model.name));
+        return format!("`{}` has these operations, but with other values: see `{explain}`", model.name);
+    }
+    let help = match (closest.is_empty(), near) {
         (false, _) => {
             format!("the closest models are {}; `{}` lists all models", closest.join(", "), command("list models"))
         }
         (true, Some(near)) => format!("did you mean `{near}`? `{}` lists all operations", command("list models")),
         (true, None) => format!("`{}` lists all models and their operations", command("list models")),
-    }
+    };
+    format!("{help}; `--rename OLD=NEW` renames an operation")
 }
 
 /// Guesses the model of a history from the operations that occur in it:
@@ -109,7 +132,9 @@ pub(crate) fn guess(history: &History) -> Result<&'static Model, Mistake> {
         if let Some(&bank) = left.iter().find(|model| model.name == "bank") {
             left = vec![bank];
         }
-        if are_alike(history, &seen) || left.iter().all(|model| model.is_part_of(left[0])) {
+        // Without results, no model has anything to check.
+        let is_untested = history.calls.iter().all(|call| call.returned().is_none());
+        if is_untested || are_alike(history, &seen) || left.iter().all(|model| model.is_part_of(left[0])) {
             left.truncate(1);
         }
     }

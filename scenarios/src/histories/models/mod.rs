@@ -6,11 +6,13 @@
 
 mod bag;
 mod bank;
+mod broadcast;
 mod catalogue;
 mod cell;
 mod choice;
 mod consensus;
 mod counter;
+mod etcd;
 mod files;
 mod list;
 mod map;
@@ -32,8 +34,7 @@ mod twins;
 mod weaker;
 
 pub(crate) use super::check::model::Model;
-#[cfg(test)]
 pub(crate) use catalogue::MODELS;
-pub(crate) use choice::{all, guess, named, register_own};
+pub(crate) use choice::{all, guess, named, register_own, signature};
 pub(crate) use ordered::ORDERED;
 pub(crate) use weaker::judge_level;

@@ -12,14 +12,14 @@ use shaketable_sim::spec::Spec;
 use super::ordered;
 use crate::histories::calls::{Call, History};
 use crate::histories::check::custom::{rest, text, words};
-use crate::histories::check::model::{CheckOptions, Model, Verb, verb};
+use crate::histories::check::model::{CheckOptions, Model, Verb, optional};
 use crate::histories::check::translate::{Translate, each};
 use crate::histories::event::Mistake;
 use crate::histories::value::{Names, Value};
 use crate::registry::{AnyService, Op, Ret, WorkloadType};
 
 static ANY: &[Verb] =
-    &[verb("any", "the rest of the operation, as the service prints it", "a result, as the service prints it")];
+    &[optional("any", "the rest of the operation, as the service prints it", "a result, as the service prints it")];
 
 /// Creates the model for the operations of a workload.
 pub(super) fn model(workload: &'static WorkloadType) -> Model {

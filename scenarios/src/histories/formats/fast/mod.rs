@@ -1,4 +1,4 @@
-//! The fast path for JSON and EDN events: converts only the known fields, in place.
+//! The fast path for JSON and EDN events: converts the fields that matter, in place.
 //!
 //! It declines anything unusual or invalid. The general reader then parses the same bytes, so it
 //! alone defines the formats and their error messages.
@@ -6,9 +6,11 @@
 use std::ops::Range;
 use std::slice::Iter;
 
-use shaketable_sim::scan::{self, Syntax, Token};
+use shaketable_sim::scan::{self, OtherField, Syntax, Token};
+use shaketable_sim::sort::CompactSort;
 
 use crate::histories::event::{Event, Kind};
+use crate::histories::roles::Role;
 use crate::histories::time::Time;
 use crate::histories::value::Value;
 
@@ -19,7 +21,11 @@ mod tests;
 pub(super) struct FastPath {
     syntax: Syntax,
     tokens: Vec<Token>,
+    others: Vec<OtherField>,
 }
+
+/// Maximum number of other fields in an event.
+const MAX_OTHERS: usize = 16;
 
 /// The extent of an event's text.
 pub(super) struct Parsed {
@@ -29,13 +35,15 @@ pub(super) struct Parsed {
 
 impl FastPath {
     pub(super) fn new(syntax: Syntax) -> FastPath {
-        FastPath { syntax, tokens: Vec::new() }
+        FastPath { syntax, tokens: Vec::new(), others: Vec::new() }
     }
 
     /// Reads the event at the start of `bytes`, which begins in `line`. Overwrites `event` and
     /// reuses its allocations, even if it then declines.
     pub(super) fn parse(&mut self, bytes: &[u8], line: u64, event: &mut Event) -> Option<Parsed> {
-        let Some(scanned) = &scan::event(self.syntax, bytes, &mut self.tokens) else { return None };
+        let Some(scanned) = &scan::event_with_others(self.syntax, bytes, &mut self.tokens, &mut self.others) else {
+            return None;
+        };
         let fields = Fields { is_edn: matches!(self.syntax, Syntax::Edn), bytes, tokens: &self.tokens };
         let [kind, process, f, key, value, time, index] = scanned.fields;
         event.line = line;
@@ -70,6 +78,9 @@ impl FastPath {
             Some(&Token::Int(index)) => u64::try_from(index).ok(),
             _ => None,
         };
+        if !(self.others.is_empty() && event.others.is_empty()) {
+            event.others = if event.kind.has_value() { fields.others(&self.others)? } else { Vec::new() };
+        }
         Some(Parsed { length: scanned.length, newlines: scanned.newlines })
     }
 }
@@ -93,6 +104,25 @@ impl Fields<'_> {
             name = rest;
         }
         Some(name)
+    }
+
+    /// Returns the same fields as [`relevant`](crate::histories::roles::relevant).
+    #[inline(never)]
+    fn others(&self, others: &[OtherField]) -> Option<Vec<(String, Value)>> {
+        let mut relevant = Vec::new();
+        for (index, (name, at)) in others.iter().enumerate() {
+            let name = self.text(name)?;
+            if index == MAX_OTHERS
+                || others[..index].iter().any(|(other, _)| self.bytes[other.clone()] == *name.as_bytes())
+            {
+                return None;
+            }
+            if self.tokens[*at] != Token::Nil && Role::of(name) != Role::Metadata {
+                relevant.push((name.to_owned(), self.next(&mut self.tokens[*at..].iter())?));
+            }
+        }
+        relevant.compact_sort();
+        Some(relevant)
     }
 
     fn text(&self, range: &Range<usize>) -> Option<&str> {

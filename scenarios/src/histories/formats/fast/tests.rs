@@ -12,6 +12,7 @@ const JSON: &[&str] = &[
     r#"{"index": 7, "type": ":ok", "process": "ä", "f": ":txn", "value": [["r", -1, []], null], "time": -1}"#,
     r#"{"type":"info","process":1,"key":null,"error":{"why":"a \"b\"\n","after":0.25},"time":1700000000.123456789}"#,
     r#"{"type":"fail","process":1,"value":{"b":true,"a":{},"b":false},"time":"2024-01-01T00:00:00Z"}"#,
+    r#"{"type":"ok","process":1,"result":[1,"a"],"node":"n1","error":null,"extra":{"a":false}}"#,
 ];
 
 const EDN: &[&str] = &[
