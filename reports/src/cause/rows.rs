@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use super::contents::{body, cut, log_line, record};
 use super::{Failure, Mark, Row, effects, faults, notes, rounded};
+use crate::recording::routine::is_log_record;
 use crate::recording::{Change, LaneAt, LaneKind, Operation, Place, Stop};
 use crate::text::counted;
 use crate::text::event_text::{COMMANDS, event_sentence};
@@ -16,7 +17,7 @@ const EFFECT: usize = 110;
 const EACH: usize = 3;
 
 /// Beginnings of the textual effects that have a wording of their own, or none.
-const KNOWN: [&str; 11] = [
+const KNOWN: [&str; 12] = [
     "set timer ",
     "cancel timer ",
     "sync",
@@ -27,6 +28,7 @@ const KNOWN: [&str; 11] = [
     "reply ",
     "reject ",
     "halt: ",
+    "panic: ",
     "log: ",
 ];
 
@@ -186,11 +188,12 @@ fn of_client(failure: &Failure<'_>, line: &Value, row: &mut Row) -> String {
 /// What an event destroyed, replied, wrote, changed and sent.
 fn describe_effects(failure: &Failure<'_>, place: Place, line: &Value) -> Vec<String> {
     let mut all = losses(line);
+    all.extend(notes(line, "panic: ").map(|message| format!("panics: {}", cut(message, EFFECT))));
     all.extend(notes(line, "halt: ").map(|why| format!("halts: {why}")));
     all.extend(notes(line, "reply ").map(|reply| format!("replies to {}", cut(reply, EFFECT))));
     all.extend(notes(line, "reject ").map(|_| "rejects the request".to_owned()));
-    let mut remarks: Vec<&str> =
-        notes(line, "").filter(|note| !KNOWN.iter().any(|known| note.starts_with(known))).collect();
+    let remarks = notes(line, "").filter(|note| !KNOWN.iter().any(|known| note.starts_with(known)));
+    let (logs, mut remarks): (Vec<&str>, Vec<&str>) = remarks.partition(|note| is_log_record(note));
     remarks.dedup();
     all.extend(remarks.into_iter().take(EACH).map(|remark| cut(remark, EFFECT)));
     let mut milestones: Vec<&str> = notes(line, "reached ").collect();
@@ -211,6 +214,7 @@ fn describe_effects(failure: &Failure<'_>, place: Place, line: &Value) -> Vec<St
     }
     all.extend(sends(line));
     all.extend(notes(line, "…").filter(|note| *note != "lost").map(|fault| format!("the {fault} interrupts it here")));
+    all.extend(logs.into_iter().take(EACH).map(|record| cut(record, EFFECT)));
     all
 }
 

@@ -16,7 +16,7 @@ mod origin;
 #[cfg(test)]
 pub(crate) mod random;
 mod read;
-mod routine;
+pub(crate) mod routine;
 mod select;
 #[cfg(test)]
 mod select_tests;

@@ -9,6 +9,13 @@ pub(super) struct EffectKinds {
     pub(super) real: bool,
     /// Whether there are messages that the protocol does not call routine.
     pub(super) sends: bool,
+    /// Whether there are log records at `info` or above.
+    pub(super) logs: bool,
+}
+
+/// Whether a textual effect is a record of the `log` or `tracing` crate.
+pub(crate) fn is_log_record(text: &str) -> bool {
+    ["TRACE ", "DEBUG ", "INFO ", "WARN ", "ERROR "].iter().any(|level| text.starts_with(level))
 }
 
 /// Classifies the effects of an event.
@@ -18,9 +25,11 @@ pub(super) fn effects(line: &Map<String, Value>) -> EffectKinds {
         match effect {
             Value::Object(send) if send.get("routine") == Some(&Value::Bool(true)) => {}
             Value::Object(send) if send.contains_key("send") => effects.sends = true,
+            Value::String(text) if is_log_record(text) => {
+                effects.logs |= !text.starts_with("TRACE") && !text.starts_with("DEBUG");
+            }
             Value::String(text) if text.contains("set timer ") || text.starts_with("cancel timer ") => {}
             Value::String(text) if text.starts_with('…') || text.starts_with("reject ") => {}
-            Value::String(text) if ["TRACE ", "DEBUG ", "INFO "].iter().any(|level| text.starts_with(level)) => {}
             _ => effects.real = true,
         }
     }
@@ -31,7 +40,7 @@ pub(super) fn effects(line: &Map<String, Value>) -> EffectKinds {
 pub(super) fn is_routine(line: &Map<String, Value>, effects: EffectKinds, cause: Option<CauseState>) -> bool {
     let unmoved = !line.contains_key("now");
     match line.get("kind").and_then(Value::as_str) {
-        _ if line.contains_key("panic") => false,
+        _ if effects.logs || line.contains_key("panic") => false,
         Some("message" | "own") => {
             let answers_routine = cause.is_some_and(|cause| cause.routine && cause.unmoved);
             line.get("routine") == Some(&Value::Bool(true))

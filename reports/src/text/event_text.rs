@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use crate::cause::faults::without_defaults;
+use crate::recording::routine::is_log_record;
 use crate::text::counted;
 
 /// How much of an event a description contains.
@@ -34,9 +35,14 @@ pub fn describe_event(line: &Value, length: Length) -> Vec<String> {
         words.push(format!("{node} now has {}{details}", plain(now)));
     }
     let effects = line.get("effects").and_then(Value::as_array).map_or(&[][..], Vec::as_slice);
-    words.extend(effects.iter().take(length.effects).map(|asked| effect_sentence_at(asked, length)));
-    if let Some(more) = effects.len().checked_sub(length.effects + 1) {
-        words.push(format!("… and {} more", more + 1));
+    // Log records have a limit of their own, so that they do not hide the effects.
+    let (logs, effects): (Vec<&Value>, _) =
+        effects.iter().partition(|effect| effect.as_str().is_some_and(is_log_record));
+    for group in [logs, effects] {
+        words.extend(group.iter().take(length.effects).map(|asked| effect_sentence_at(asked, length)));
+        if let Some(more) = group.len().checked_sub(length.effects + 1) {
+            words.push(format!("… and {} more", more + 1));
+        }
     }
     words
 }

@@ -10,7 +10,7 @@ struct Frame<'a> {
 }
 
 impl Frame<'_> {
-    /// Returns whether the function is in one of these modules, or its file in one of these folders.
+    /// Returns whether it is in one of these modules, or its file in one of these folders.
     /// Names have no module if only line tables were built.
     fn is_in(&self, modules: &[&str], folders: &[&str]) -> bool {
         let function = self.function.trim_start_matches(['<', '&']);

@@ -25,8 +25,8 @@ pub(super) fn before_event(event: u64) -> Option<fn()> {
 fn stop() {
     let event = EVENT.take().unwrap_or_default();
     trap(&format!(
-        "stopping before event {event}: set a breakpoint in your handler and continue; the frame `before_event` \
-         has the state of all nodes in `nodes`\n"
+        "stopping before event {event}\n  = help: set a breakpoint in your handler, such as \
+         `break src/lib.rs:33`, and `continue`\n  = help: the stack frame `before_event` has all nodes in `nodes`\n"
     ));
 }
 

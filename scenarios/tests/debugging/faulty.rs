@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use shaketable::check::invariant::Excess;
 use shaketable::node::Milestone;
 use shaketable::spec::register::{Op, Register};
+use shaketable::time::Span;
 use shaketable::{AsyncNode, Ctx, Io, NoInvariants, NoMessage, Node, NodeId, Objects, Program, Protocol};
 use shaketable::{Recovered, RequestId, Tasks};
 
@@ -47,7 +48,16 @@ impl Node for Server {
         if mistake == "logs" {
             log::info!("{} is up", ctx.me());
         }
+        if mistake == "chatty" {
+            ctx.set_timer(1, Span::millis(10));
+        }
         Server { mistake, requests: 0, registers: Objects::default() }
+    }
+
+    fn on_timer(&mut self, tick: u64, ctx: &mut Ctx<'_, Self>) {
+        let level = if tick == 3 { log::Level::Info } else { log::Level::Debug };
+        (0..10).for_each(|_| log::log!(level, "tick {tick}"));
+        ctx.set_timer(tick + 1, Span::millis(10));
     }
 
     fn on_request(&mut self, id: RequestId, op: Op, ctx: &mut Ctx<'_, Self>) {
@@ -56,7 +66,7 @@ impl Node for Server {
         }
         self.requests += 1;
         ctx.write(op.clone());
-        ctx.set_timer(0, shaketable::time::Span::secs(60));
+        ctx.set_timer(0, Span::secs(60));
         match (self.mistake, self.requests) {
             ("panic", requests) => {
                 ctx.note("counted");
@@ -147,7 +157,7 @@ impl tracing::Subscriber for Subscriber {
 /// Returns the program. `logging` says how it sets up logging of its own.
 pub(crate) fn program(logging: &str) -> Program {
     let mut sync = Protocol::<Server>::new("sync", "registers", |_| "");
-    for mistake in ["panic", "boot", "milestone", "amnesia", "logs", "prints", "hash", "rare"] {
+    for mistake in ["panic", "boot", "milestone", "amnesia", "logs", "chatty", "prints", "hash", "rare"] {
         sync = sync.bug(mistake, "a mistake", "panic", move |config| *config = mistake);
     }
     let robust = Protocol::<Server>::new("robust", "survives data loss", |_| "amnesia");

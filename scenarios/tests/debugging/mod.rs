@@ -118,7 +118,7 @@ fn a_saved_panic_replays_with_a_backtrace_and_shrinks() {
         output.stdout.split_whitespace().find(|word| word.starts_with("shaketable-out") && word.ends_with(".toml"));
     let case = case.expect("a saved case");
     let replay = project.run(&format!("replay {case}"));
-    has_all(&replay.stdout, &["exactly as recorded", "panic: quota of 5 exceeded"]);
+    has_all(&replay.stdout, &["exactly as recorded", "panics: quota"]);
     let (_, frames) = replay.stdout.split_once("Backtrace:").expect("a backtrace");
     has_all(frames, &["check_quota", "on_request"]);
     assert!(!frames.contains("panicking") && !frames.contains("world"), "{frames}");
@@ -169,6 +169,9 @@ fn logs_appear_beside_their_events() {
         let silent = Project::new("no-logs", "sync", faults).trace();
         assert_eq!(trace[trace.len() - 1]["digest"], silent[silent.len() - 1]["digest"]);
     }
+    let shown = Project::new("log-routine", "sync/chatty", "").run("trace scenarios/it.toml --seed 0 --kind timer");
+    has_all(&shown.stdout, &["tick 3", "… and 4 more", "set timer 4"]);
+    assert_eq!(shown.stdout.matches("fires timer").count(), 1, "{}", shown.stdout);
     let trace = Project::new("log-levels", "sync/logs", "").with("SHAKETABLE_LOG", "off,own::debugging=trace").trace();
     assert_eq!(notes_beside(&trace, "a detail").len(), 1);
     let trace = Project::new("log-levels", "sync/logs", "").with("SHAKETABLE_LOG", "warn").trace();
