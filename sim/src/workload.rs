@@ -15,6 +15,10 @@ use crate::script::Script;
 use crate::spec::{NotAnOperation, Spec, any, consensus, counter, files, kv, list, lists, queue, register};
 use crate::time::Instant;
 
+mod keys;
+
+use keys::Keys;
+
 #[doc(hidden)]
 pub use self::NextRequest as Turn;
 
@@ -122,8 +126,22 @@ pub static WORKLOADS: &[WorkloadType] = &[
     WorkloadType {
         name: "list",
         doc: "reads and appends on append-only lists; a read reveals all appends and their order",
-        params: &[KEYS, READS],
-        build: |args| Box::new(Mix::new(args, Object::List)),
+        params: &[
+            KEYS,
+            READS,
+            Param {
+                name: "renew",
+                shape: Shape::Count(1, 1_000_000),
+                default: DefaultValue::Absent,
+                doc: "the number of operations after which a client moves to new lists, which keeps lists short (if \
+                     unset, after 2000, and then after every 50 per list)",
+            },
+        ],
+        build: |args| {
+            let late = Keys::RenewedLate { keys: keys(args) };
+            let keys = args.get("renew").map_or(late, |_| renewed(args));
+            Box::new(Mix { keys, ..Mix::new(args, Object::List) })
+        },
         read: |text| text.parse().map(any::Op::List),
     },
     WorkloadType {
@@ -167,12 +185,7 @@ pub static WORKLOADS: &[WorkloadType] = &[
             },
         ],
         build: |args| {
-            Box::new(Transactions {
-                keys: keys(args),
-                weights: weights(args, &[]),
-                steps: args.count("steps"),
-                renew: args.count("renew"),
-            })
+            Box::new(Transactions { keys: renewed(args), weights: weights(args, &[]), steps: args.count("steps") })
         },
         read: |text| text.parse().map(any::Op::Lists),
     },
@@ -199,16 +212,15 @@ pub static WORKLOADS: &[WorkloadType] = &[
                 shape: Shape::Count(1, 10_000),
                 default: DefaultValue::Value(Literal::Count(20)),
                 doc: "the number of operations after which a client moves to new directories; short histories are \
-                     faster to check",
+                     faster to check; after 100 moves and 2000 operations, it returns to the first directories",
             },
         ],
         build: |args| {
             Box::new(FileMix {
-                keys: keys(args),
+                keys: Keys::Rotated { keys: keys(args), renew: args.count("renew") },
                 weights: weights(args, &[]),
                 names: args.count("names"),
                 pieces: args.count("pieces"),
-                renew: args.count("renew"),
             })
         },
         read: |text| text.parse().map(any::Op::Files),
@@ -222,7 +234,8 @@ pub static WORKLOADS: &[WorkloadType] = &[
         ],
         build: |args| {
             let dequeues = args.count("dequeues") as u32;
-            Box::new(Mix { keys: keys(args), weights: vec![dequeues, 100 - dequeues], object: Object::Queue })
+            let keys = Keys::Fixed { keys: keys(args) };
+            Box::new(Mix { keys, weights: vec![dequeues, 100 - dequeues], object: Object::Queue })
         },
         read: |text| text.parse().map(any::Op::Queue),
     },
@@ -245,6 +258,10 @@ fn keys(args: &Args) -> u64 {
     args.count("keys")
 }
 
+fn renewed(args: &Args) -> Keys {
+    Keys::Renewed { keys: keys(args), renew: args.count("renew") }
+}
+
 /// Returns the weights of reads, of `others`, and of the rest up to 100.
 fn weights(args: &Args, others: &[&str]) -> Vec<u32> {
     let mut weights = vec![args.count("reads") as u32];
@@ -262,7 +279,7 @@ fn unique(id: OpId) -> u64 {
 
 /// Reads and one kind of write, on one kind of object.
 struct Mix {
-    keys: u64,
+    keys: Keys,
     weights: Vec<u32>,
     object: Object,
 }
@@ -277,13 +294,13 @@ enum Object {
 
 impl Mix {
     fn new(args: &Args, object: Object) -> Mix {
-        Mix { keys: keys(args), weights: weights(args, &[]), object }
+        Mix { keys: Keys::Fixed { keys: keys(args) }, weights: weights(args, &[]), object }
     }
 }
 
 impl Workload<any::Any> for Mix {
     fn next(&self, id: OpId, _: Option<&(any::Op, any::Ret)>, rng: &mut Stream) -> any::Op {
-        let key = Key::at(rng.below(self.keys) as usize);
+        let key = self.keys.pick(id, rng);
         let read = rng.weighted(&self.weights) == 0;
         match self.object {
             Object::Register => any::Op::Register(register::Op {
@@ -351,25 +368,16 @@ impl Workload<any::Any> for Proposals {
 
 /// Transactions on a few lists at a time.
 struct Transactions {
-    keys: u64,
+    keys: Keys,
     weights: Vec<u32>,
     steps: u64,
-    renew: u64,
-}
-
-/// Returns the object that a client uses of `keys`, which are new ones after every `renew`
-/// operations.
-fn renewed(id: OpId, keys: u64, renew: u64, rng: &mut Stream) -> Key {
-    let generations = (u64::from(u16::MAX) - 1) / keys;
-    let generation = (u64::from(id.seq - 1) / renew).min(generations - 1);
-    Key::at((generation * keys + rng.below(keys)) as usize)
 }
 
 impl Workload<any::Any> for Transactions {
     fn next(&self, id: OpId, _: Option<&(any::Op, any::Ret)>, rng: &mut Stream) -> any::Op {
         let mut appended = 0;
         let steps = (0..rng.between(1, self.steps)).map(|_| {
-            let key = renewed(id, self.keys, self.renew, rng);
+            let key = self.keys.pick(id, rng);
             if rng.weighted(&self.weights) == 0 {
                 return list::Op { key, action: list::Action::Read };
             }
@@ -382,16 +390,15 @@ impl Workload<any::Any> for Transactions {
 
 /// Operations on the files of a few directories at a time.
 struct FileMix {
-    keys: u64,
+    keys: Keys,
     weights: Vec<u32>,
     names: u64,
     pieces: u64,
-    renew: u64,
 }
 
 impl Workload<any::Any> for FileMix {
     fn next(&self, id: OpId, _: Option<&(any::Op, any::Ret)>, rng: &mut Stream) -> any::Op {
-        let key = renewed(id, self.keys, self.renew, rng);
+        let key = self.keys.pick(id, rng);
         let (name, piece) = (rng.between(1, self.names), rng.between(1, self.pieces));
         let content = |piece: u64| unique(id) * 100 + piece;
         let action = if rng.weighted(&self.weights) == 0 {
