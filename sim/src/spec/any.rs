@@ -84,6 +84,15 @@ macro_rules! union {
                 }
             }
 
+            fn apply_read(state: &State, op: &Op) -> Ret {
+                match (state, op) {
+                    $((State::$variant(state), Op::$variant(op)) => {
+                        Ret::$variant($module::$spec::apply_read(state, op))
+                    })*
+                    _ => Any::apply(&mut State::Fresh, op),
+                }
+            }
+
             fn transaction(op: &Op, ret: Option<&Ret>) -> Option<(lists::Op, Option<lists::Ret>)> {
                 match (op, ret) {
                     $((Op::$variant(op), None) => $module::$spec::transaction(op, None),)*

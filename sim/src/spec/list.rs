@@ -64,6 +64,10 @@ impl Spec for List {
         op.action == Action::Read
     }
 
+    fn apply_read(state: &Vec<u64>, _: &Op) -> Ret {
+        Ret::Items(state.clone())
+    }
+
     fn too_late(state: &Vec<u64>, _: &Op, ret: &Ret) -> bool {
         match ret {
             Ret::Items(items) => !items.starts_with(state),

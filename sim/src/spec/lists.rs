@@ -56,6 +56,10 @@ impl Spec for Lists {
         op.steps.iter().all(|step| step.action == list::Action::Read)
     }
 
+    fn apply_read(state: &Self::State, op: &Op) -> Ret {
+        Ret(op.steps.iter().map(|step| state.get(&step.key).cloned().unwrap_or_default()).collect())
+    }
+
     fn too_late(state: &Self::State, op: &Op, Ret(read): &Ret) -> bool {
         let reads = op.steps.iter().filter(|step| step.action == list::Action::Read);
         reads.zip(read).any(|(step, items)| state.get(&step.key).is_some_and(|list| !items.starts_with(list)))
