@@ -101,6 +101,11 @@ impl<S: Spec> Service<S> {
         self.objects.iter()
     }
 
+    /// Returns an object, unless it is beyond those of [`objects`](Service::objects).
+    pub fn object(&self, key: Key) -> Option<&S::State> {
+        self.objects.get(key)
+    }
+
     /// Returns the last operation of each client and its result, by client, for a snapshot.
     pub fn sessions(&self) -> impl Iterator<Item = (OpId, &S::Ret)> {
         self.sessions.iter().enumerate().filter_map(|(index, session)| {

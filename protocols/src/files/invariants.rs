@@ -21,6 +21,7 @@ use crate::host::follower::{Follower, News};
 use crate::host::invariants::PROPERTY;
 use crate::raft::invariants::PROPERTIES as RAFT;
 use crate::raft::types::Payload;
+use crate::shared::nested_map::NestedMap;
 use crate::shared::tables::joined;
 
 /// Copies of what is published stay. GFS §3.1, §4.3
@@ -66,11 +67,11 @@ pub struct Copies {
     /// What is published, and since when.
     live: Map<Version, NodeEvent>,
     /// What was published or could have been, and is over, with the time when that became so.
-    over: Map<Version, NodeEvent>,
+    over: NestedMap<Key, Version, NodeEvent>,
     /// Who has each version.
     holders: Map<Version, Map<NodeId, Holder>>,
     /// The content of each version, and where it was stored first.
-    contents: Map<Version, (u64, NodeEvent)>,
+    contents: NestedMap<Key, Version, (u64, NodeEvent)>,
     /// The servers that are down, and may find less on their disks when they start again.
     down: BTreeSet<NodeId>,
     /// The servers whose disks have lost something without a sign.
@@ -98,9 +99,9 @@ impl Invariants<FileSystem> for Copies {
             log: Follower::new(),
             directories: Map::new(),
             live: Map::new(),
-            over: Map::new(),
+            over: NestedMap::default(),
             holders: Map::new(),
-            contents: Map::new(),
+            contents: NestedMap::default(),
             down: BTreeSet::new(),
             silent_losses: BTreeSet::new(),
             selection: Selection::default(),
@@ -164,9 +165,9 @@ impl Invariants<FileSystem> for Copies {
                 self.selection.report(InvariantViolation::new(FULLY_REPLICATED, story).against(*since, PUBLISHED))?;
             }
         }
-        for (version, since) in self.over.iter().filter(|(_, since)| old(since)) {
+        for ((_, version), since) in self.over.iter().filter(|(_, since)| old(since)) {
             let mut relied_on = NodeId::all(nodes.len()).filter(|server| nodes[server.index()].is_some());
-            if let Some(server) = relied_on.find(|server| has(version, server)) {
+            if let Some(server) = relied_on.find(|server| has(&version, server)) {
                 let story = format!("{version} has been unreferenced since {}, but {server} still stores it", since.at);
                 return Err(
                     InvariantViolation::new(NO_GARBAGE, story).against(*since, "held no reference to the version")
@@ -206,12 +207,12 @@ impl Copies {
         // What somebody has stored without publishing it is over as well.
         let stored = self.holders.range(first..=last).map(|(version, _)| *version);
         for version in stored.filter(|version| !published.contains(version) && !open.contains(version)) {
-            self.over.get_or_insert_with(version, || here);
+            self.over.get_or_insert_with((key, version), || here);
         }
         let new: Vec<Version> = published.iter().copied().filter(|version| !self.live.contains_key(version)).collect();
         for version in new {
             self.live.insert(version, here);
-            let stored = || self.contents.get(&version).map(|(_, first)| *first);
+            let stored = || self.contents.get(&(key, version)).map(|(_, first)| *first);
             self.is_stored(version, "is being published").or_else(|violation| {
                 self.selection.report(violation.against_any(stored(), "stored the first replica"))
             })?;
@@ -274,7 +275,8 @@ impl Copies {
 
     fn stored(&mut self, id: NodeId, version: Version, content: u64) -> Result<(), Box<InvariantViolation>> {
         self.holders.get_or_default(version).insert(id, Holder::Stored);
-        let (first, by) = *self.contents.get_or_insert_with(version, || (content, NodeEvent::of(id, self.now)));
+        let key = (version.chunk.directory, version);
+        let (first, by) = *self.contents.get_or_insert_with(key, || (content, NodeEvent::of(id, self.now)));
         if first == content {
             return Ok(());
         }

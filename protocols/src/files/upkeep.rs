@@ -3,6 +3,8 @@
 //!
 //! Where copies are is not in the log: servers report it (GFS §2.6.2). So a new leader begins with
 //! nothing, and asks every server for all that it has.
+//!
+//! A patrol visits only the directories that have changed, or in which the last one found work.
 
 use shaketable_sim::id::{Key, NodeId, RequestId};
 use shaketable_sim::node::{Node, Role};
@@ -15,6 +17,8 @@ use super::front::places;
 use super::names::{Directory, Grant, Op, Step};
 use super::types::{Chunk, Msg, Stamp, Turn, Version};
 use super::{Ctx, Settings, Timer, milestones};
+use crate::host::follower::{Follower, News};
+use crate::raft::types::Payload;
 
 /// The knowledge of a leader.
 #[derive(Clone, Debug)]
@@ -25,16 +29,17 @@ pub struct Upkeep {
     servers: Map<NodeId, Reported>,
     /// Since when it has known that copies are missing.
     lacking: Map<Version, Instant>,
-    /// The versions known to have exactly the right number of replicas. A report about a chunk
-    /// removes its entry, and a change of `live` removes all.
-    healthy: Map<u64, Stamp>,
+    /// The directories that the next patrol must visit. `None` stands for all.
+    dirty: Option<Set<Key>>,
+    /// The position in the log up to which changed directories were marked as dirty.
+    log: Follower,
     /// The servers whose replicas counted in the last patrol.
     live: Vec<NodeId>,
     /// Since when it has known that somebody writes to a file.
     open: Map<RequestId, Instant>,
 }
 
-/// The directories, as this replica knows them, indexed by key.
+/// The directories of a patrol, as this replica knows them, in the order of their keys.
 type Directories<'a> = [(Key, &'a Directory)];
 
 /// What a server has reported.
@@ -61,7 +66,8 @@ impl Upkeep {
             term: 0,
             servers: Map::new(),
             lacking: Map::new(),
-            healthy: Map::new(),
+            dirty: None,
+            log: Follower::new(),
             live: Vec::new(),
             open: Map::new(),
         }
@@ -77,7 +83,7 @@ impl Upkeep {
             self.term = seen.epoch;
             self.servers.clear();
             self.lacking.clear();
-            self.healthy.clear();
+            self.dirty = None;
             self.open.clear();
         }
         Some(self.term)
@@ -100,48 +106,87 @@ impl Upkeep {
             known.turn += 1;
             known.whole = true;
             known.copies.clear();
-            self.healthy.clear();
+            self.dirty = None;
         } else if turn.number == known.turn {
             known.turn += 1;
             known.whole = false;
             for (chunk, stamps) in chunks {
                 known.evicted.retain(|version| version.chunk != chunk || stamps.contains(&version.stamp));
-                known.copies.insert(chunk, stamps);
-                self.healthy.remove(&packed(chunk));
+                if stamps.is_empty() {
+                    known.copies.remove(&chunk);
+                } else {
+                    known.copies.insert(chunk, stamps);
+                }
+                if let Some(dirty) = &mut self.dirty {
+                    dirty.insert(chunk.directory);
+                }
             }
-            known.copies.retain(|_, stamps| !stamps.is_empty());
         }
         let next = Turn { life: known.life, term, number: known.turn };
         ctx.send(server, Msg::Noted { turn: next, whole: known.whole });
     }
 
-    /// Looks at everything.
+    /// Removes garbage, restores copies and ends abandoned writes.
     pub(super) fn patrol(&mut self, ctx: &mut Ctx<'_, '_>) {
         ctx.set_timer(Timer::Patrol, self.config.report);
         if self.leads(ctx).is_none() {
             return;
         }
         let now = ctx.monotonic();
-        let directories: Vec<_> = ctx.groups()[0].service().objects().collect();
-        self.collect(&directories, ctx);
-        self.restore(&directories, now, ctx);
-        self.end_abandoned(&directories, now, ctx);
+        let (names, nothing) = (ctx.groups()[0].service(), Directory::default());
+        let keys = self.take_dirty(now, ctx);
+        let directories: Vec<_> = keys.iter().map(|&key| (key, names.object(key).unwrap_or(&nothing))).collect();
+        let mut dirty = Set::new();
+        self.collect(&directories, &mut dirty, ctx);
+        self.restore(&directories, now, &mut dirty, ctx);
+        self.end_abandoned(&directories, now, &mut dirty, ctx);
+        self.dirty = Some(dirty);
+    }
+
+    /// Returns the directories to visit: the dirty ones, and those that the log has changed. After
+    /// a snapshot or a change of the live servers, any directory may need work.
+    fn take_dirty(&mut self, now: Instant, ctx: &Ctx<'_, '_>) -> Set<Key> {
+        let (Settings { missing, rules, .. }, group) = (self.config, &ctx.groups()[0]);
+        let live = self.servers.iter().filter(|(_, reported)| rules.counts(now.since(reported.heard), missing));
+        let live = live.map(|(server, _)| *server);
+        if !live.clone().eq(self.live.iter().copied()) {
+            self.live = live.collect();
+            self.dirty = None;
+        }
+        match (self.dirty.take(), self.log.news(group)) {
+            (Some(dirty), None) => dirty,
+            (Some(mut dirty), Some(News::Entries(entries))) => {
+                for entry in entries {
+                    if let Payload::Command { op, .. } = &entry.payload {
+                        dirty.insert(op.directory);
+                    }
+                }
+                dirty
+            }
+            (None, _) | (_, Some(News::Restored)) => {
+                let reported = self.servers.values().filter_map(|reported| reported.copies.last_key_value());
+                let end = reported.map(|(chunk, _)| chunk.directory.index() + 1).max().unwrap_or(0);
+                (0..end.max(group.service().objects().count())).map(Key::at).collect()
+            }
+        }
     }
 
     /// Has every server remove what is garbage.
-    fn collect(&self, directories: &Directories<'_>, ctx: &mut Ctx<'_, '_>) {
+    fn collect(&self, directories: &Directories<'_>, dirty: &mut Set<Key>, ctx: &mut Ctx<'_, '_>) {
         let rules = self.config.rules;
-        let nothing = Directory::default();
         for (server, reported) in self.servers.iter() {
             let mut garbage = Vec::new();
-            for (chunk, stamps) in reported.copies.iter() {
-                let directory = directories.get(chunk.directory.index()).map_or(&nothing, |(_, directory)| directory);
+            for &(key, directory) in directories {
                 let files = rules.looks_at(directory.files.len());
-                for &stamp in stamps {
-                    let version = Version { chunk: *chunk, stamp };
-                    let known = directory.known(version, files);
-                    if rules.is_garbage(stamp, known) {
-                        garbage.push(Version { stamp: rules.removes(stamp, stamps, known.live), ..version });
+                let chunk = |number| Chunk { directory: key, number };
+                for (chunk, stamps) in reported.copies.range(chunk(0)..=chunk(u32::MAX)) {
+                    for &stamp in stamps {
+                        let version = Version { chunk: *chunk, stamp };
+                        let known = directory.known(version, files);
+                        if rules.is_garbage(stamp, known) {
+                            garbage.push(Version { stamp: rules.removes(stamp, stamps, known.live), ..version });
+                            dirty.insert(key);
+                        }
                     }
                 }
             }
@@ -152,34 +197,27 @@ impl Upkeep {
     }
 
     /// Sees to it that there are as many copies of everything that is published as there should be.
-    fn restore(&mut self, directories: &Directories<'_>, now: Instant, ctx: &mut Ctx<'_, '_>) {
+    fn restore(&mut self, directories: &Directories<'_>, now: Instant, dirty: &mut Set<Key>, ctx: &mut Ctx<'_, '_>) {
         let Settings { names, copies, report, missing, rules, .. } = self.config;
         let counted = |reported: &Reported| rules.counts(now.since(reported.heard), missing);
-        let live = || self.servers.iter().filter(|(_, reported)| counted(reported)).map(|(server, _)| *server);
-        if !live().eq(self.live.iter().copied()) {
-            self.live = live().collect();
-            self.healthy.clear();
-        }
         let mut lacking = Map::new();
         let mut evicted: Map<NodeId, Vec<Version>> = Map::new();
         for version in directories.iter().flat_map(|(_, directory)| directory.files.values().flatten()).copied() {
-            if self.healthy.get(&packed(version.chunk)) == Some(&version.stamp) {
-                continue;
-            }
             let has = |server: &NodeId| {
                 let reported = self.servers.get(server).filter(|reported| counted(reported));
                 let stamps = reported.and_then(|reported| reported.copies.get(&version.chunk));
                 stamps.is_some_and(|stamps| stamps.contains(&version.stamp))
             };
             let stays = |server: &NodeId| has(server) && !self.servers[server].evicted.contains(&version);
+            if places(version.chunk, names, ctx.nodes()).filter(stays).count() == copies {
+                continue;
+            }
+            dirty.insert(version.chunk.directory);
             let all: Vec<NodeId> = places(version.chunk, names, ctx.nodes()).collect();
             let mut holders: Vec<(usize, NodeId)> =
                 all.iter().copied().enumerate().filter(|(_, one)| stays(one)).collect();
             holders.compact_sort_by_key(|(place, server)| rules.rank(*place, now.since(self.servers[server].heard)));
             let holders: Vec<NodeId> = holders.into_iter().map(|(_, server)| server).collect();
-            if holders.len() == copies {
-                self.healthy.insert(packed(version.chunk), version.stamp);
-            }
             if holders.len() > copies {
                 for server in &holders[copies..] {
                     evicted.get_or_default(*server).push(version);
@@ -208,7 +246,13 @@ impl Upkeep {
     }
 
     /// Ends what somebody has been writing for long: its writer may be dead, and others wait.
-    fn end_abandoned(&mut self, directories: &Directories<'_>, now: Instant, ctx: &mut Ctx<'_, '_>) {
+    fn end_abandoned(
+        &mut self,
+        directories: &Directories<'_>,
+        now: Instant,
+        dirty: &mut Set<Key>,
+        ctx: &mut Ctx<'_, '_>,
+    ) {
         let rules = self.config.rules;
         let mut open = Map::new();
         let grants =
@@ -217,6 +261,7 @@ impl Upkeep {
         for (directory, (name, Grant { id, versions, .. })) in grants {
             let since = *self.open.get(id).unwrap_or(&now);
             open.insert(*id, since);
+            dirty.insert(directory);
             if now.since(since) > self.config.abandoned {
                 ctx.reached(milestones::ABANDONED);
                 let has = |reported: &Reported, version: Version| {
@@ -230,9 +275,4 @@ impl Upkeep {
         }
         self.open = open;
     }
-}
-
-/// Returns a key for a chunk that compares in one instruction.
-fn packed(chunk: Chunk) -> u64 {
-    (chunk.directory.index() as u64) << 32 | u64::from(chunk.number)
 }

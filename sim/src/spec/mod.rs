@@ -224,6 +224,11 @@ impl<S: Spec> Objects<S> {
         self.states.iter().enumerate().map(|(index, state)| (Key::at(index), state))
     }
 
+    /// Returns an object, unless it is beyond those of [`iter`](Objects::iter).
+    pub fn get(&self, key: Key) -> Option<&S::State> {
+        self.states.get(key.index())
+    }
+
     /// Replaces the object of this key. This restores a snapshot.
     pub fn insert(&mut self, key: Key, state: S::State) {
         if key.index() >= self.states.len() {
