@@ -7,6 +7,8 @@
 #![allow(clippy::disallowed_methods)] // It reads the scenarios.
 
 mod common;
+#[path = "scenarios/long_runs.rs"]
+mod long_runs;
 
 use common::{ROOT, command, folder, shaketable};
 use shaketable_protocols::CATALOGUE;

@@ -191,11 +191,8 @@ impl Atomicity {
             let violation = InvariantViolation::new(COMMIT_NEEDS_ALL_PREPARED, story).about(transaction.op);
             self.selection.report(violation.against_any(commit, "committed the transaction"))?;
         }
-        let mut missing: Set<Item> = seen.owed.iter().map(|(_, item)| *item).collect();
-        for (list, items) in node.lists().iter() {
-            missing.retain(|(key, item)| key != list || !items.contains(item));
-        }
-        let lost = |(owner, item): &&(RequestId, Item)| missing.contains(item) && !seen.in_doubt.contains(owner);
+        let has = |(list, item): &Item| node.lists().get(list).is_some_and(|items| items.contains(item));
+        let lost = |(owner, item): &&(RequestId, Item)| !has(item) && !seen.in_doubt.contains(owner);
         for (transaction, (list, item)) in seen.owed.iter().filter(lost) {
             let known = self.transactions.get(&(transaction.op.client, *transaction)).expect("it was decided");
             let breach = if known.decided.contains_key(&id) {

@@ -2,17 +2,21 @@
 //!
 //! A damaged record or a wiped disk may have held votes and decisions that others rely on. Then the
 //! node no longer takes part. Only a torn last record is cut off.
+//!
+//! In a long run, a node that boots replaces its journal by a checkpoint of the restored state.
 
-use shaketable_sim::id::RequestId;
+use std::collections::BTreeMap;
+
+use shaketable_sim::id::{ClientId, OpId, RequestId};
 use shaketable_sim::node::journal::{self, Lost};
 use shaketable_sim::node::{Ctx, Recovered};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::spec::{list, lists};
 
 use super::AtomicCommit;
 use super::coordinator::{Coordinated, Phase};
 use super::participant::Branch;
 use super::types::{Decision, News, Record};
-use crate::shared::locking;
+use crate::shared::{compaction, locking};
 
 const LOST: Lost = Lost {
     journal: "the journal is empty: the disk was lost, including votes and decisions",
@@ -37,13 +41,57 @@ impl AtomicCommit {
             ctx.compact(records.clone());
             ctx.after_sync(|_| {});
         }
+        let count = records.len();
         records.into_iter().for_each(|record| self.replay(record));
+        if compaction::is_due(count.saturating_sub(self.outcomes.len()) as u64, || self.outcomes.len() / 4, ctx) {
+            ctx.compact(self.checkpoint());
+            ctx.after_sync(|_| {});
+        }
         Ok(())
+    }
+
+    /// Returns a short journal with the state that was just restored.
+    fn checkpoint(&self) -> Vec<Record> {
+        let appends = self.lists.iter().flat_map(|(&key, items)| {
+            items.iter().map(move |&item| list::Op { key, action: list::Action::Append(item) })
+        });
+        let id = RequestId { op: OpId { client: ClientId::at(0), seq: 0 }, attempt: 0 };
+        let mut records =
+            vec![Record::Prepared { id, participants: Vec::new(), steps: appends.collect(), reads: Vec::new() }];
+        let mut latest: Option<OpId> = None;
+        for (&id, decision) in self.outcomes.iter().rev() {
+            latest = latest.filter(|latest| latest.client == id.op.client).or(Some(id.op));
+            // A client no longer waits for the answer to an earlier operation, and a transaction
+            // that is unknown counts as aborted.
+            let decision = match decision {
+                _ if latest == Some(id.op) => decision.clone(),
+                Decision::Commit(_) => Decision::Commit(lists::Ret(Box::default())),
+                Decision::Abort => continue,
+            };
+            records.push(Record::Settled { id, decision });
+        }
+        records[1..].reverse();
+        for (&id, branch) in self.branches.iter() {
+            let Branch { participants, steps, reads, pre_committed, .. } = branch.clone();
+            records.push(Record::Prepared { id, participants, steps, reads });
+            records.extend(pre_committed.map(|answer| Record::PreCommitted { id, answer }));
+        }
+        for (&id, Coordinated { participants, phase, .. }) in self.coordinated.iter() {
+            if let Phase::Telling { decision, .. } = phase {
+                records.push(Record::Decided { id, participants: participants.clone(), decision: decision.clone() });
+            }
+        }
+        // A corrupt last record is cut off as if it were torn, so it must not hold the lists.
+        records.push(Record::Formatted);
+        records
     }
 
     fn replay(&mut self, record: Record) {
         match record {
             Record::Formatted => {}
+            Record::Prepared { participants, steps, .. } if participants.is_empty() => {
+                locking::append(&mut self.lists, &steps);
+            }
             Record::Prepared { id, participants, steps, reads } => {
                 let branch = Branch { voted: true, recovered: true, ..Branch::new(participants, steps, reads) };
                 self.branches.insert(id, branch);
@@ -83,4 +131,4 @@ impl AtomicCommit {
 }
 
 /// How transactions have ended, by their names.
-pub(super) type Outcomes = Map<RequestId, Decision>;
+pub(super) type Outcomes = BTreeMap<RequestId, Decision>;

@@ -115,7 +115,8 @@ impl Message for Msg {
 pub enum Record {
     /// The journal exists. From now on, an empty one means that the disk was lost.
     Formatted,
-    /// The participant is about to vote yes.
+    /// The participant is about to vote yes. In a checkpoint, a record without participants holds
+    /// all committed appends.
     Prepared {
         /// The transaction.
         id: RequestId,

@@ -65,7 +65,7 @@ pub static PARAMS: &[Param] = &[
         name: "journal-limit",
         shape: Shape::Count(4, 1_000),
         default: DefaultValue::Absent,
-        doc: "compact a node's journal when it has more than this many records per key (if unset, never)",
+        doc: "compact a node's journal when it has more than this many records per key (if unset, 100 after the first minute of a run)",
     },
 ];
 
@@ -101,7 +101,7 @@ pub struct Config {
     pub(super) suspicion: Span,
     /// `None` if tombstones are kept for ever.
     pub(super) tombstone_grace: Option<Span>,
-    /// `None` if journals are never compacted.
+    /// `None` if journals are compacted only in long runs.
     pub(super) journal_limit: Option<usize>,
     pub(super) rules: &'static dyn Rules,
 }

@@ -8,6 +8,10 @@ use shaketable_sim::spec::Spec;
 use super::types::{Hint, Msg, Record, Timer};
 use super::versions::{Object, Past};
 use super::{Dynamo, milestones};
+use crate::shared::compaction::is_long_run;
+
+/// The default of `journal-limit` in long runs.
+const LONG_RUN_JOURNAL_LIMIT: usize = 100;
 
 impl<S: Spec> Dynamo<S> {
     /// Keeps versions of a key that it has received.
@@ -52,7 +56,8 @@ impl<S: Spec> Dynamo<S> {
         self.counter = self.counter.max(replica.counter());
         let changed = record.key();
         ctx.write(record);
-        if let Some(records) = self.config.journal_limit.and_then(|limit| replica.compacted(limit)) {
+        let limit = self.config.journal_limit.or_else(|| is_long_run(ctx).then_some(LONG_RUN_JOURNAL_LIMIT));
+        if let Some(records) = limit.and_then(|limit| replica.compacted(limit)) {
             ctx.reached(milestones::COMPACTED);
             ctx.compact(records);
         }

@@ -60,8 +60,8 @@
 //! - Clients have no context of their own. A client that repeats a put may therefore write it
 //!   twice; both versions are its own.
 //! - A node whose disk was lost no longer takes part.
-//! - Tombstones are kept for ever unless a grace is set for them, and a journal only grows unless a
-//!   limit is set for it.
+//! - Tombstones are kept for ever unless a grace is set for them, and a journal is compacted only
+//!   in long runs unless a limit is set for it.
 //! - Only an operator changes the ring, as a whole, through any node. Of two changes at once, one
 //!   is dropped with everything that it asked for (§4.8.1 merges histories of single changes).
 

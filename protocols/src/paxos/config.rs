@@ -8,6 +8,7 @@ use super::configuration::Configurations;
 use super::members::Configuration;
 use super::quorums::Sizes;
 use super::rules::{Paper, Rules};
+use crate::shared::compaction::SnapshotEvery;
 use crate::shared::params::{CHUNK, CLOCK_BOUND, election_errors, error, optional_count, written_count};
 
 /// `[paxos]`.
@@ -62,7 +63,7 @@ pub static PARAMS: &[Param] = &[
     optional_count(
         "snapshot-every",
         1_000_000,
-        "number of applied slots after which a node takes a snapshot and discards those slots (if unset, never)",
+        "number of applied slots after which a node takes a snapshot and discards those slots (if unset, every 1000 or more, after the first minute of a run)",
     ),
     CHUNK,
     optional_count(
@@ -103,7 +104,7 @@ pub struct Config {
     pub(super) read: Read,
     pub(super) window: usize,
     pub(super) batch: usize,
-    pub(super) snapshot_every: u64,
+    pub(super) snapshot_every: SnapshotEvery,
     pub(super) chunk: usize,
     /// Number of first members.
     members: usize,
@@ -161,7 +162,7 @@ impl Config {
                 },
                 window: args.count("window") as usize,
                 batch: args.count("batch") as usize,
-                snapshot_every: written_count(args, "snapshot-every").unwrap_or(u64::MAX),
+                snapshot_every: SnapshotEvery(written_count(args, "snapshot-every")),
                 chunk: args.count("chunk") as usize,
                 members,
                 sizes,
@@ -256,7 +257,7 @@ mod tests {
         assert_eq!(config.heartbeat, Span::millis(50));
         assert_eq!((config.elections, config.read), (Elections::Plain, Read::Lease(Ppm::percent(3))));
         assert_eq!((config.window, config.batch), (2, 3));
-        assert_eq!((config.snapshot_every, config.chunk), (5, 7));
+        assert_eq!((config.snapshot_every, config.chunk), (SnapshotEvery(Some(5)), 7));
         assert_eq!((config.members, config.alpha), (4, Some(6)));
         assert_eq!(config.first().of(Slot::ZERO).quorums(), Quorums::new(4, 4, 3).unwrap());
     }

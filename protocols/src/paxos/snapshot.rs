@@ -94,7 +94,8 @@ impl<S: Spec> Paxos<S> {
     /// it replaces.
     pub(super) fn compact_if_due(&mut self, ctx: &mut Ctx<'_, Self>) {
         let last = self.replica.applied();
-        if last.distance(self.ledger.start()) >= self.config.snapshot_every {
+        let size = || self.snapshots.own.as_ref().map_or(0, |snapshot| snapshot.pieces.len());
+        if self.config.snapshot_every.is_due(last.distance(self.ledger.start()), size, ctx) {
             self.keep(Snapshot { last, pieces: self.replica.pieces(self.config.rules) }, ctx);
             ctx.reached(milestones::SNAPSHOT_TAKEN);
         }
@@ -110,9 +111,10 @@ impl<S: Spec> Paxos<S> {
     /// Sends a node a window of parts of a snapshot, behind the pieces that it has. An empty
     /// snapshot is sent as one part.
     pub(super) fn send_snapshot(&mut self, to: NodeId, received: Option<Received>, ctx: &mut Ctx<'_, Self>) {
-        let (chunk, window) = (self.config.chunk, self.burst());
+        let window = self.burst();
         let (snapshot, start) = self.snapshots.outgoing(to, received);
         let total = snapshot.pieces.len();
+        let chunk = self.config.snapshot_every.chunk_size(self.config.chunk, total);
         let end = start.saturating_add(chunk.saturating_mul(window)).min(total);
         for offset in (start..end.max(start + 1)).step_by(chunk) {
             ctx.send(

@@ -55,7 +55,7 @@ const COMMITTED: &str = "committed the write on a write quorum";
 /// Checks the properties during a run.
 #[derive(Clone, Debug)]
 pub struct Register {
-    /// By node: how many of its changes and settled writes were checked since it booted.
+    /// By node: how many of its changes were checked, and how many settled writes since it booted.
     seen: Vec<(usize, usize)>,
     replicas: Map<Key, Vec<NodeId>>,
     /// By key: the first sight of a node that kept it.
@@ -97,7 +97,9 @@ impl<S: Spec> Invariants<Store<S>> for Register {
 
     fn after_event(&mut self, id: NodeId, node: &Store<S>) -> Result<(), Box<InvariantViolation>> {
         let (changes, settled) = self.seen[id.index()];
-        for &(key, op) in node.replica.iter().flat_map(|replica| &replica.changes()[changes..]) {
+        // After a restart, the changes are a prefix of those that were checked, perhaps followed by
+        // those of an event that the crash interrupted.
+        for &(key, op) in node.replica.iter().flat_map(|replica| replica.changes().iter().skip(changes)) {
             self.placed(id, key, &node.preferred(key), node.config.replicas)?;
             let accepted = node.replica.as_ref().and_then(|replica| replica.accepted(key, op));
             if let Some(proposal) = accepted {
@@ -135,7 +137,7 @@ impl<S: Spec> Invariants<Store<S>> for Register {
     }
 
     fn after_crash(&mut self, id: NodeId) {
-        self.seen[id.index()] = (0, 0);
+        self.seen[id.index()].1 = 0;
     }
 }
 

@@ -6,6 +6,7 @@ use shaketable_sim::time::{Ppm, Span};
 
 use super::members::Change;
 use super::rules::{Paper, Rules};
+use crate::shared::compaction::SnapshotEvery;
 use crate::shared::params::{CHUNK, CLOCK_BOUND, election_errors, optional_count, written_count};
 
 /// `[raft]`.
@@ -75,7 +76,7 @@ pub static PARAMS: &[Param] = &[
     optional_count(
         "snapshot-every",
         1_000_000,
-        "number of applied entries after which a server takes a snapshot and compacts its log (if unset, never)",
+        "number of applied entries after which a server takes a snapshot and compacts its log (if unset, every 1000 or more, after the first minute of a run)",
     ),
     CHUNK,
 ];
@@ -92,7 +93,7 @@ pub struct Config {
     pub(super) read: Read,
     pub(super) batch: usize,
     pub(super) window: usize,
-    pub(super) snapshot_every: usize,
+    pub(super) snapshot_every: SnapshotEvery,
     pub(super) chunk: usize,
     /// Number of first members; all servers, if there are fewer.
     pub(super) members: usize,
@@ -152,7 +153,7 @@ impl Config {
             },
             batch: args.count("batch") as usize,
             window: args.count("window") as usize,
-            snapshot_every: count_or_all("snapshot-every"),
+            snapshot_every: SnapshotEvery(written_count(args, "snapshot-every")),
             chunk: args.count("chunk") as usize,
             members: count_or_all("members"),
             change: match args.choice("membership") {
@@ -224,7 +225,7 @@ mod tests {
         assert_eq!(config.heartbeat, Span::millis(50));
         assert_eq!((config.elections, config.read), (Elections::CheckQuorum, Read::Lease(Ppm::percent(3))));
         assert_eq!((config.batch, config.window), (3, 2));
-        assert_eq!((config.snapshot_every, config.chunk), (5, 7));
+        assert_eq!((config.snapshot_every, config.chunk), (SnapshotEvery(Some(5)), 7));
         assert_eq!((config.members, config.change), (4, Some(Change::Joint)));
     }
 }

@@ -63,7 +63,8 @@ impl<S: Spec> Raft<S> {
     /// that it replaces.
     pub(super) fn compact_if_due(&mut self, ctx: &mut Ctx<'_, Self>) {
         let index = self.machine.applied();
-        if index.distance(self.log.start().index) >= self.config.snapshot_every {
+        let size = || self.snapshot.as_ref().map_or(0, |snapshot| snapshot.pieces.len());
+        if self.config.snapshot_every.is_due(index.distance(self.log.start().index) as u64, size, ctx) {
             self.compact_to(index, ctx);
         }
     }
@@ -162,7 +163,8 @@ impl<S: Spec> Raft<S> {
             outgoing.snapshot = snapshot.clone(); // Nothing of the old one has arrived.
         }
         let (last, rest) = (outgoing.snapshot.last, outgoing.rest());
-        let chunk = &rest[..rest.len().min(self.config.chunk)];
+        let size = self.config.snapshot_every.chunk_size(self.config.chunk, outgoing.snapshot.pieces.len());
+        let chunk = &rest[..rest.len().min(size)];
         let install = InstallSnapshot {
             term: self.term,
             last,

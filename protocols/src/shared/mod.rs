@@ -2,6 +2,7 @@
 //!
 //! | file | what it does |
 //! |---|---|
+//! | `compaction` | when nodes compact their storage in long runs |
 //! | `coordination` | agents, the expiry of their sessions, and their watches |
 //! | `lease` | how long a leader can rely on what others have promised on their own clocks |
 //! | `locking` | transactions on lists: ages, locks, and what they read and append |
@@ -14,6 +15,7 @@
 //! | `slice` | items that many messages and records carry |
 //! | `tables` | how a protocol lists its planted bugs and its milestones |
 
+pub(crate) mod compaction;
 pub(crate) mod coordination;
 pub(crate) mod lease;
 pub(crate) mod locking;

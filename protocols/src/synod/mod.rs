@@ -82,6 +82,7 @@ mod stable;
 mod swarm;
 pub mod types;
 
+use crate::shared::compaction;
 use acceptor::Acceptor;
 pub use catalogue::SYNOD;
 pub use config::Config;
@@ -176,13 +177,17 @@ impl<S: Spec> Node for Synod<S> {
             touched: Touched::All,
             epoch: 0,
         };
+        let count = disk.records.len();
         match stable::recover(disk, config.rules) {
             Err(why) => {
                 node.standing = Standing::Faulty;
                 ctx.note(why);
             }
             Ok(kept) => {
-                if let Some(records) = kept.rewrite {
+                // A checkpoint has up to three records per decree.
+                let superseded = count.saturating_sub(3 * kept.decrees.len()) as u64;
+                let is_due = compaction::is_due(superseded, || kept.decrees.len(), ctx);
+                if let Some(records) = is_due.then(|| stable::checkpoint(&kept.decrees)).or(kept.rewrite) {
                     ctx.compact(records);
                     ctx.after_sync(|_| {});
                 }

@@ -48,6 +48,19 @@ pub(super) fn recover<O: Clone>(disk: Recovered<Record<O>>, rules: &dyn Rules) -
     Ok(Kept { decrees, rewrite: torn.then_some(records) })
 }
 
+/// Returns the shortest journal with the state that was just restored.
+pub(super) fn checkpoint<O: Clone>(decrees: &BTreeMap<Key, Decree<O>>) -> Vec<Record<O>> {
+    let mut records = vec![Record::Formatted];
+    for (&decree, Decree { proposer, acceptor, .. }) in decrees {
+        let voted = acceptor.vote().map(|vote| vote.ballot);
+        let promised = acceptor.promised().filter(|promised| Some(*promised) != voted);
+        records.extend(proposer.seen().map(|ballot| Record::Tried { decree, ballot }));
+        records.extend(acceptor.vote().map(|vote| Record::Accepted { decree, vote: vote.clone() }));
+        records.extend(promised.map(|ballot| Record::Promised { decree, ballot }));
+    }
+    records
+}
+
 /// The records about one decree, combined.
 struct Written<O> {
     tried: Option<Ballot>,

@@ -6,7 +6,7 @@
 
 use shaketable_sim::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property, Selection};
 use shaketable_sim::history::History;
-use shaketable_sim::id::{NodeId, OpId, RequestId};
+use shaketable_sim::id::{ClientId, NodeId, OpId, RequestId};
 use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::any::Any;
@@ -19,6 +19,7 @@ use crate::host::invariants::PROPERTY;
 use crate::raft::invariants::PROPERTIES as RAFT;
 use crate::raft::types::Payload;
 use crate::shared::locking::contested;
+use crate::shared::nested_map::NestedMap;
 use crate::shared::tables::joined;
 
 /// No two groups decide differently. Commit §2
@@ -69,9 +70,9 @@ pub struct Atomicity {
     abandoned: Span,
     groups: Vec<Follower>,
     /// What was decided about each transaction, the group that did so first, and where.
-    decided: Map<RequestId, (bool, Group, NodeEvent)>,
+    decided: NestedMap<ClientId, RequestId, (bool, Group, NodeEvent)>,
     /// The attempt at each operation that has committed.
-    committed: Map<OpId, (RequestId, NodeEvent)>,
+    committed: NestedMap<ClientId, OpId, (RequestId, NodeEvent)>,
     selection: Selection,
 }
 
@@ -85,7 +86,7 @@ struct Follower {
     /// Since when each commit that it has decided waits for another group to carry it out.
     unclosed: Map<OpId, NodeEvent>,
     /// The transactions whose appends are in the lists.
-    applied: Map<RequestId, NodeEvent>,
+    applied: NestedMap<ClientId, RequestId, NodeEvent>,
 }
 
 impl Invariants<Transactions> for Atomicity {
@@ -102,7 +103,7 @@ impl Invariants<Transactions> for Atomicity {
             state: State::default(),
             open: Map::new(),
             unclosed: Map::new(),
-            applied: Map::new(),
+            applied: NestedMap::default(),
         };
         Atomicity { abandoned: config.layer.abandoned, groups: vec![follower; config.groups], ..self }
     }
@@ -126,7 +127,8 @@ impl Invariants<Transactions> for Atomicity {
                     follower.adopt(state.unwrap_or_default(), here);
                     for (op, verdict) in follower.state.verdicts.iter() {
                         if let Some((attempt, _)) = verdict.winner {
-                            self.committed.get_or_insert_with(*op, || (RequestId { op: *op, attempt }, here));
+                            self.committed
+                                .get_or_insert_with((op.client, *op), || (RequestId { op: *op, attempt }, here));
                         }
                     }
                 }
@@ -248,7 +250,7 @@ impl Atomicity {
         if gone.is_empty() {
             return Ok(()); // A copy, or a transaction that has locked nothing here.
         }
-        if commit && let Some(first) = applied.insert(id, now) {
+        if commit && let Some(first) = applied.insert((id.op.client, id), now) {
             let story = format!("group {} applied {id} twice; expected once", group + 1);
             self.selection
                 .report(InvariantViolation::new(ONCE, story).about(id.op).against(first, "applied the transaction"))?;
@@ -263,7 +265,7 @@ impl Atomicity {
         commit: bool,
         now: NodeEvent,
     ) -> Result<(), Box<InvariantViolation>> {
-        let (known, first, by) = *self.decided.get_or_insert_with(id, || (commit, group, now));
+        let (known, first, by) = *self.decided.get_or_insert_with((id.op.client, id), || (commit, group, now));
         if known == commit {
             return Ok(());
         }
@@ -284,17 +286,17 @@ impl Atomicity {
         groups: &[Group],
         now: NodeEvent,
     ) -> Result<(), Box<InvariantViolation>> {
-        let Some((first, by)) = self.committed.insert(id.op, (id, now)) else {
+        let Some((first, by)) = self.committed.insert((id.op.client, id.op), (id, now)) else {
             return self.all_prepared(home, id, groups);
         };
         if first == id {
-            self.committed.insert(id.op, (id, by)); // A copy of the decision.
+            self.committed.insert((id.op.client, id.op), (id, by)); // A copy of the decision.
         } else {
             let story =
                 format!("{id} commits, but {first}, another attempt of the same operation, has already committed");
             self.selection
                 .report(InvariantViolation::new(ONCE, story).about(id.op).against(by, "committed the other attempt"))?;
-            if !self.groups[home as usize].applied.contains_key(&id) {
+            if self.groups[home as usize].applied.get(&(id.op.client, id)).is_none() {
                 return self.all_prepared(home, id, groups);
             }
         }

@@ -7,9 +7,10 @@ use std::mem;
 use shaketable_sim::id::{ClientId, Key, NodeId, OpId, RequestId};
 use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Spec;
-use shaketable_sim::spec::any::{Any, Op, State};
+use shaketable_sim::spec::any::{Any, Op};
 
 use super::config::{Config, Reads};
+use super::content::Content;
 use super::link::{self, Link};
 use super::messages::{Frame, Packet};
 use super::types::{Output, Session, Timer, Zxid};
@@ -30,7 +31,7 @@ pub(super) struct Agent {
     /// The last transaction that the latest answer reflects.
     seen: Zxid,
     /// The entries that it watches, as it has read them.
-    cache: Map<Key, State>,
+    cache: Map<Key, Content>,
     /// The latest unanswered request of each client.
     pending: Map<ClientId, (RequestId, Op)>,
     pub(super) outputs: Vec<Output>,
@@ -69,7 +70,7 @@ impl Agent {
         let replicas = self.config.replicas();
         let in_turn = |step| NodeId::at((self.next + step) % replicas);
         let server = (0..replicas).map(in_turn).find(|server| self.reachable.contains(*server)).unwrap_or(in_turn(0));
-        let watches = self.cache.iter().map(|(key, state)| (*key, *state != State::Fresh)).collect();
+        let watches = self.cache.iter().map(|(key, state)| (*key, state.exists())).collect();
         let first = Packet::Connect { session: self.session, seen: self.seen, watches };
         (self.link, self.connected, self.next) = (Some(Link::open(server, first, ctx)), false, server.index() + 1);
     }
@@ -88,7 +89,7 @@ impl Agent {
         let key = Any::key(&op);
         if let Some(state) = self.cache.get(&key).filter(|_| Any::is_read(&op)) {
             self.outputs.push(Output::Read { id: id.op, key, state: state.clone(), at: self.seen, watch: false });
-            ctx.reply(id, Any::apply(&mut state.clone(), &op));
+            ctx.reply(id, state.clone().apply(&op));
         } else if self.pending.get(&id.op.client).is_none_or(|(latest, _)| latest.op < id.op) {
             link.send(Packet::Ask { id: id.op, op: op.clone() }, ctx);
             self.pending.insert(id.op.client, (id, op));
@@ -132,7 +133,7 @@ impl Agent {
                 self.seen = at;
                 self.outputs.push(Output::Read { id, key, state: state.clone(), at, watch });
                 if let Some((request, op)) = self.take_pending(id) {
-                    ctx.reply(request, Any::apply(&mut state, &op));
+                    ctx.reply(request, state.apply(&op));
                 }
                 if watch {
                     self.cache.insert(key, state);

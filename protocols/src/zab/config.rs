@@ -50,8 +50,18 @@ pub static PARAMS: &[Param] = &[
         100,
         "number of older commits that a leader reads from its log before it sends a snapshot instead",
     ),
-    Param::count("snapshot-every", 1..=1_000_000, 200, "number of commits after which a server starts a snapshot"),
-    Param::count("chunk", 1..=65_535, 4, "number of snapshot entries, results and sessions written per heartbeat"),
+    Param::count(
+        "snapshot-every",
+        1..=1_000_000,
+        200,
+        "number of commits after which a server starts a snapshot; after the first minute of a run, at least an eighth of the size of the tree",
+    ),
+    Param::count(
+        "chunk",
+        1..=65_535,
+        4,
+        "number of snapshot entries, results and sessions written per heartbeat; after the first minute of a run, at least a sixteenth of the tree",
+    ),
     Param::flag(
         "every-event",
         false,

@@ -12,6 +12,10 @@ use super::messages::Packet;
 use super::tree::Tree;
 use super::types::{Epoch, Output, Rank, Txn, Zxid};
 use super::{Ctx, milestones};
+use crate::shared::compaction::{chunk_size, is_long_run};
+
+/// The maximum number of paths that snapshots copy per commit in a long run.
+const PATHS_PER_COMMIT: usize = 8;
 
 #[derive(Clone, Hash, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
@@ -226,10 +230,13 @@ impl History {
     /// Copies the next piece of a snapshot, if one is due. With the last, it shortens the journal.
     pub(super) fn continue_snapshot(&mut self, config: &Config, ctx: &mut Ctx<'_>) {
         let Tree { zxid, count, .. } = self.tree;
-        if self.partial.is_none() && self.place_after(zxid) >= config.snapshot_every {
+        // In a long run, snapshots keep up with a large tree, at a constant cost per commit.
+        let size = if is_long_run(ctx) { self.tree.paths.len() } else { 0 };
+        let (every, chunk) = (config.snapshot_every.max(size / PATHS_PER_COMMIT), chunk_size(config.chunk, size));
+        if self.partial.is_none() && self.place_after(zxid) >= every {
             self.partial = Some(Tree { zxid, count, ..Tree::default() });
         }
-        let Some(mut snapshot) = self.partial.take_if(|partial| partial.copy_more(&self.tree, config.chunk)) else {
+        let Some(mut snapshot) = self.partial.take_if(|partial| partial.copy_more(&self.tree, chunk)) else {
             return;
         };
         if snapshot.zxid != zxid {

@@ -6,8 +6,9 @@ use std::rc::Rc;
 use serde::{Serialize, Serializer};
 use shaketable_sim::id::{Key, NodeId, OpId};
 use shaketable_sim::node::Message;
-use shaketable_sim::spec::any::{Op, Ret, State};
+use shaketable_sim::spec::any::{Op, Ret};
 
+use super::content::Content;
 use super::tree::Tree;
 use super::types::{Epoch, Rank, Session, Txn, Vote, Zxid, as_text};
 
@@ -123,7 +124,7 @@ pub(super) enum Packet {
     Data {
         id: OpId,
         key: Key,
-        state: State,
+        state: Content,
         at: Zxid,
     },
     /// A watched entry has changed. This ends the watch.

@@ -27,6 +27,7 @@ mod agent;
 pub mod bugs;
 pub(crate) mod catalogue;
 mod config;
+mod content;
 mod history;
 mod invariants;
 mod link;

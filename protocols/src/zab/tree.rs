@@ -8,8 +8,9 @@ use serde::{Serialize, Serializer};
 use shaketable_sim::id::{ClientId, Key, NodeId};
 use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Spec;
-use shaketable_sim::spec::any::{Any, Ret, State};
+use shaketable_sim::spec::any::{Any, Ret};
 
+use super::content::Content;
 use super::types::{Change, Session, Txn, Zxid, as_text};
 
 /// A place in the tree.
@@ -40,7 +41,7 @@ impl Tree {
             Change::Close(session) => [Some((Path::Session(*session), false)), None],
             Change::Write { id, op, state, .. } => [
                 Some((Path::Result(id.client), true)),
-                state.as_ref().map(|state| (Path::Entry(Any::key(op)), *state != State::Fresh)),
+                state.as_ref().map(|state| (Path::Entry(Any::key(op)), state.exists())),
             ],
         };
         paths.into_iter().flatten()
@@ -63,7 +64,7 @@ impl Tree {
     }
 
     #[inline(never)]
-    pub(super) fn state(&self, key: Key) -> State {
+    pub(super) fn state(&self, key: Key) -> Content {
         state_after(self.paths.get(&Path::Entry(key)))
     }
 
@@ -97,10 +98,10 @@ impl Tree {
 
 /// Returns the state of an entry from the transaction that has last written it, if it exists.
 #[inline(never)]
-pub(super) fn state_after(txn: Option<&Rc<Txn>>) -> State {
+pub(super) fn state_after(txn: Option<&Rc<Txn>>) -> Content {
     match txn.map(|txn| &txn.change) {
         Some(Change::Write { state: Some(state), .. }) => state.clone(),
-        _ => State::Fresh,
+        _ => Content::FRESH,
     }
 }
 

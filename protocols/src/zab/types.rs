@@ -5,7 +5,9 @@ use std::rc::Rc;
 
 use serde::{Serialize, Serializer};
 use shaketable_sim::id::{Key, NodeId, OpId};
-use shaketable_sim::spec::any::{Op, Ret, State};
+use shaketable_sim::spec::any::{Op, Ret};
+
+use super::content::Content;
 
 /// The number of a leadership.
 pub type Epoch = u32;
@@ -43,7 +45,7 @@ pub(super) enum Change {
     /// This session has expired.
     Close(Session),
     /// An operation, its result, and the new state of its entry, if that has changed.
-    Write { id: OpId, op: Op, ret: Ret, state: Option<State> },
+    Write { id: OpId, op: Op, ret: Ret, state: Option<Content> },
 }
 
 /// How late a server's history is.
@@ -108,7 +110,7 @@ pub(super) enum Output {
     /// An agent has the result of a write, from a server that had delivered up to `at`.
     Written { id: OpId, ret: Ret, at: Zxid },
     /// An agent has read an entry, and perhaps set a watch on it.
-    Read { id: OpId, key: Key, state: State, at: Zxid, watch: bool },
+    Read { id: OpId, key: Key, state: Content, at: Zxid, watch: bool },
     /// An agent's watch has fired, or has ended with its session.
     Notified(Key),
 }

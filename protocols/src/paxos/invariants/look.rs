@@ -91,7 +91,7 @@ impl Safety {
         let dropped = view.ledger.start();
         self.nodes[id.index()].dropped = dropped;
         let changed: Vec<Slot> = if booting {
-            (1..=view.ledger.last().get().max(self.slots.len() as u64)).map(Slot::new).collect()
+            (dropped.get() + 1..=view.ledger.last().get().max(self.slots.len() as u64)).map(Slot::new).collect()
         } else {
             view.ledger.changes()[changes..].iter().filter_map(Change::accepted).collect()
         };

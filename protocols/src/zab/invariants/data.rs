@@ -6,9 +6,10 @@ use shaketable_sim::check::invariant::NodeEvent;
 use shaketable_sim::id::{Key, NodeId, OpId};
 use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Spec;
-use shaketable_sim::spec::any::{Any, Ret, State};
+use shaketable_sim::spec::any::{Any, Ret};
 
 use super::{Checked, violated};
+use crate::zab::content::Content;
 use crate::zab::tree::{Path, Tree, state_after};
 use crate::zab::types::{Change, Txn, Zxid};
 
@@ -22,11 +23,20 @@ const LAST_WRITE: &str = "delivered the last write to the entry";
 #[derive(Clone, Default)]
 pub(super) struct Data(Map<Path, Vec<Version>>);
 
+/// Returns the versions up to a zxid. Those are usually all of them.
+fn up_to(versions: &[Version], at: Zxid) -> &[Version] {
+    let is_included = |(txn, ..): &Version| txn.zxid <= at;
+    if versions.last().is_none_or(is_included) { versions } else { &versions[..versions.partition_point(is_included)] }
+}
+
+fn latest_content(versions: &[Version]) -> Option<&Rc<Txn>> {
+    versions.last().filter(|(_, exists, _)| *exists).map(|(txn, ..)| txn)
+}
+
 impl Data {
     #[inline(never)]
     fn versions(&self, path: Path, at: Zxid) -> &[Version] {
-        let all = self.0.get(&path).map_or(&[][..], Vec::as_slice);
-        &all[..all.partition_point(|(txn, ..)| txn.zxid <= at)]
+        up_to(self.0.get(&path).map_or(&[][..], Vec::as_slice), at)
     }
 
     /// Returns the last change to a path up to a zxid, which may be its deletion.
@@ -42,7 +52,7 @@ impl Data {
 
     /// Returns the content of a path at a zxid, if it existed.
     pub(super) fn content(&self, path: Path, at: Zxid) -> Option<&Rc<Txn>> {
-        self.versions(path, at).last().filter(|(_, exists, _)| *exists).map(|(txn, ..)| txn)
+        latest_content(self.versions(path, at))
     }
 
     /// Checks the next delivered transaction. A write is carried out again, by the specification.
@@ -60,7 +70,7 @@ impl Data {
             }
             let before = state_after(self.content(Path::Entry(Any::key(op)), txn.zxid));
             let (mut after, left) = (before.clone(), state.as_ref().unwrap_or(&before));
-            let due = Any::apply(&mut after, op);
+            let due = after.apply(op);
             if (ret, left) != (&due, &after) {
                 let story = format_args!(
                     "{node} delivers {txn} with resulting state {left:?}; expected result {due} and state {after:?} from the preceding writes"
@@ -83,14 +93,20 @@ impl Data {
 
     /// Returns a path at which a tree is not as it should be at its zxid.
     pub(super) fn difference(&self, tree: &Tree) -> Option<Path> {
-        self.0
-            .keys()
-            .chain(tree.paths.keys())
-            .copied()
-            .find(|path| tree.paths.get(path) != self.content(*path, tree.zxid))
+        let (mut paths, mut unknown) = (tree.paths.iter().peekable(), None);
+        for (path, versions) in self.0.iter() {
+            while let Some((other, _)) = paths.next_if(|(other, _)| *other < path) {
+                unknown.get_or_insert(*other);
+            }
+            let content = paths.next_if(|(other, _)| *other == path).map(|(_, txn)| txn);
+            if content != latest_content(up_to(versions, tree.zxid)) {
+                return Some(*path);
+            }
+        }
+        unknown.or_else(|| paths.next().map(|(path, _)| *path))
     }
 
-    pub(super) fn check_read(&self, id: OpId, key: Key, state: &State, at: Zxid, agent: NodeId) -> Checked {
+    pub(super) fn check_read(&self, id: OpId, key: Key, state: &Content, at: Zxid, agent: NodeId) -> Checked {
         let due = state_after(self.content(Path::Entry(key), at));
         if *state != due {
             return Err(violated(

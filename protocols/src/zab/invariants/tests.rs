@@ -8,6 +8,7 @@ use shaketable_sim::spec::any::{Op, Ret, State};
 use shaketable_sim::spec::kv;
 
 use super::*;
+use crate::zab::content::Content;
 use crate::zab::types::{Change, Txn};
 
 const NODE: NodeId = NodeId::at(0);
@@ -24,8 +25,8 @@ fn id(seq: u32) -> OpId {
 }
 
 /// 0 is an absent entry.
-fn state(value: u64) -> State {
-    if value == 0 { State::Fresh } else { State::Kv(Some(value)) }
+fn state(value: u64) -> Content {
+    Content::Plain(if value == 0 { State::Fresh } else { State::Kv(Some(value)) })
 }
 
 fn write(zxid: u32, seq: u32, value: u64, leaves: u64) -> Rc<Txn> {

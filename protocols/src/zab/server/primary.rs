@@ -7,6 +7,7 @@ use shaketable_sim::id::{NodeId, OpId};
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::any::{Any, Op, Ret};
 
+use crate::shared::compaction::is_long_run;
 use crate::shared::coordination::Expiry;
 use crate::zab::history::History;
 use crate::zab::messages::{Msg, Outcome, Request};
@@ -59,9 +60,12 @@ impl Primary {
         if let Some((last, ret)) = self.future.result(id.client).filter(|(last, _)| *last >= id.seq) {
             return (last == id.seq).then(|| ret.clone());
         }
-        let before = self.future.state(Any::key(&op));
+        let mut before = self.future.state(Any::key(&op));
+        if is_long_run(ctx) {
+            before.share();
+        }
         let mut after = before.clone();
-        let ret = Any::apply(&mut after, &op);
+        let ret = after.apply(&op);
         self.prepare(
             Change::Write { id, op, ret: ret.clone(), state: (after != before).then_some(after) },
             history,
