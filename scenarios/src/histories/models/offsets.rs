@@ -3,10 +3,10 @@
 //! - An answer has the offsets: `[[:send log [offset message]]]` and `[[:poll {log [[offset
 //!   message] …]}]]`.
 //! - All must see one message at an offset, each message at most as often as it was sent, and none
-//!   may be passed over.
+//!   may be passed over, within a poll or between two polls of one consumer.
 
 use shaketable_reports::{Findings, counted};
-use shaketable_sim::check::log::{self, Action, Kind, Violation};
+use shaketable_sim::check::log::{self, Action, Kind, Seek, Violation};
 
 use crate::histories::calls::{Call, Fate, History};
 use crate::histories::check::direct::{self, Blame, Words, answered, select, typed};
@@ -40,7 +40,7 @@ fn parts(value: &Value) -> impl Iterator<Item = (&str, &[Value])> {
 
 fn consistent<'h>(calls: &[&'h Call], words: &Words<'h>) -> Result<Option<Blame<'h>>, Mistake> {
     let mut names = LogNames::default();
-    let mut all: Vec<_> = calls.iter().map(|call| typed(call, names.sends(call))).collect();
+    let mut all: Vec<_> = calls.iter().map(|call| typed(call, names.request(words.history.f(call), call))).collect();
     let mut malformed = None;
     for (call, typed) in calls.iter().zip(&mut all) {
         if let ("send" | "poll" | "txn", Some((answer, _))) = (words.history.f(call), answered(call))
@@ -54,8 +54,11 @@ fn consistent<'h>(calls: &[&'h Call], words: &Words<'h>) -> Result<Option<Blame<
     }
     // Only an impossible record takes precedence over a malformed response after it.
     match (log::check(&all), malformed) {
-        (Ok(()) | Err(Violation { kind: Kind::OutOfOrder(_) | Kind::Skipped(_), .. }), Some(mistake)) => Err(mistake),
-        (result, _) => Ok(result.err().map(|violation| names.blame(calls, violation))),
+        (Err(violation @ Violation { kind: Kind::Conflict(_) | Kind::Unsent(..) | Kind::Duplicate(..), .. }), _) => {
+            Ok(Some(names.blame(calls, violation)))
+        }
+        (_, Some(mistake)) => Err(mistake),
+        (result, None) => Ok(result.err().map(|violation| names.blame(calls, violation))),
     }
 }
 
@@ -69,8 +72,16 @@ struct LogNames {
 }
 
 impl LogNames {
-    fn sends(&mut self, call: &Call) -> Action {
+    fn request(&mut self, f: &str, call: &Call) -> Action {
         let mut action = Action::default();
+        action.client = call.process;
+        action.seek = match f {
+            // An aborted transaction may rewind its consumer, even if it only sends.
+            "poll" | "txn" => Seek::Poll,
+            "send" | "debug-topic-partitions" => Seek::Stay,
+            "assign" => Seek::Assign,
+            _ => Seek::Rejoin,
+        };
         for part in parts(&call.argument) {
             if let ("send", [log, message]) = part {
                 let log = self.logs.number(log);
@@ -93,6 +104,7 @@ impl LogNames {
                 ("poll", [Value::Map(found)]) => {
                     for (log, records) in found {
                         let Value::List(records) = records else { return None };
+                        action.polled.push(action.batches.len());
                         let (_, batch) = action.batches.push_mut((self.polled(log), Vec::new()));
                         for record in records {
                             batch.push(self.record(record)?);
@@ -139,6 +151,17 @@ impl LogNames {
                 Blame::expected(culprit, format!("a next offset greater than {offset}"), Vec::new())
             }
             Kind::Skipped(record) => Blame::missing(culprit, value(record.message), calls[record.observer]),
+            Kind::SkippedSince(record, since) => {
+                let mut blame = Blame::missing(culprit, value(record.message), calls[record.observer]);
+                if since != violation.call && since != record.observer {
+                    blame.story.push(calls[since]);
+                }
+                blame
+            }
+            Kind::Rewound(offset, since) => {
+                let story = if since == violation.call { Vec::new() } else { vec![calls[since]] };
+                Blame::expected(culprit, format!("offsets greater than {offset}, which it has already polled"), story)
+            }
         }
     }
 }

@@ -133,6 +133,21 @@ fn logs_with_offsets() {
         all.sort_unstable();
         all.dedup();
         let sends = |message| ops.iter().filter(move |op| op.first && !op.failed && seen(op)[0].1 == message);
+        let polls = || ops.iter().filter(|op| !op.first);
+        // Without an assignment, a consumer may skip what any poll may have returned.
+        let continues = |op: &Op| {
+            let Some(last) = polls().rfind(|last| last.process == op.process && last.invoked < op.invoked) else {
+                return true;
+            };
+            let is_polled = |offset| {
+                polls().any(|poll| match poll.returned {
+                    Some(_) => seen(poll).iter().any(|record| record.0 == offset),
+                    None => Some(poll.invoked) < op.returned,
+                })
+            };
+            let gap = seen(last)[seen(last).len() - 1].0 + 1..seen(op)[0].0;
+            all.iter().all(|record| !gap.contains(&record.0) || is_polled(record.0))
+        };
         answered().all(|op| {
             let is_right = |&(offset, message): &(i64, i64)| {
                 sends(message).any(|send| Some(send.invoked) < op.returned)
@@ -142,7 +157,7 @@ fn logs_with_offsets() {
             let goes_on = |pair: &[(i64, i64)]| {
                 pair[0].0 < pair[1].0 && !all.iter().any(|other| pair[0].0 < other.0 && other.0 < pair[1].0)
             };
-            seen(op).iter().all(is_right) && seen(op).windows(2).all(goes_on)
+            seen(op).iter().all(is_right) && seen(op).windows(2).all(goes_on) && (op.first || continues(op))
         })
     });
 }

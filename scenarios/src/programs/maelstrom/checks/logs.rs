@@ -82,8 +82,12 @@ fn records(history: &[Entry]) -> Checked {
         }
         Kind::Unsent(message, Unwritten::Later(send)) => (format!("observed {message} before it was sent"), vec![send]),
         Kind::Duplicate(message, observers) => (format!("observed {message} at a further offset"), observers),
-        Kind::OutOfOrder(offset) => (format!("got offsets that do not increase after {offset}"), vec![]),
-        Kind::Skipped(record) => (format!("skipped {}", place(&record)), vec![record.observer]),
+        Kind::OutOfOrder(offset) | Kind::Rewound(offset, _) => {
+            (format!("got offsets that do not increase after {offset}"), vec![])
+        }
+        Kind::Skipped(record) | Kind::SkippedSince(record, _) => {
+            (format!("skipped {}", place(&record)), vec![record.observer])
+        }
     };
     let about: Vec<&Entry> = others.into_iter().chain([found.call]).map(|index| &history[index]).collect();
     violated(LOG_CONSISTENCY, format!("{} {what}", history[found.call].id), &about)
