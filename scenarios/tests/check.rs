@@ -107,15 +107,15 @@ fn a_budget_that_runs_out_is_inconclusive_and_says_which() {
     let states = check(&[&history, "--budget-states", "1"]);
     assert_eq!(states.code, Some(3), "{}", states.stdout);
     assert!(states.stdout.contains("reached its state limit"), "{}", states.stdout);
-    // Concurrent appends, and a read that only a search through all orders can refute.
+    // Concurrent enqueues of repeated values: only a search of all orders refutes the dequeue.
     let mut hard = String::new();
     for kind in ["invoke", "ok"] {
         for process in 0..14 {
-            let letter = char::from(b'a' + process);
-            hard += &format!("{{:process {process}, :type :{kind}, :f :append, :key 1, :value \"{letter}\"}}\n");
+            let value = process / 2;
+            hard += &format!("{{:process {process}, :type :{kind}, :f :enqueue, :key 1, :value {value}}}\n");
         }
     }
-    hard += "{:process 0, :type :invoke, :f :get, :key 1}\n{:process 0, :type :ok, :f :get, :key 1, :value \"z\"}\n";
+    hard += "{:process 0, :type :invoke, :f :dequeue, :key 1}\n{:process 0, :type :ok, :f :dequeue, :key 1}\n";
     let folder = folder("check-hard");
     let hard = file(&folder, "hard.edn", &hard);
     for budget in [["--budget-bytes", "10kB"], ["--budget-states", "1000"]] {
@@ -126,11 +126,11 @@ fn a_budget_that_runs_out_is_inconclusive_and_says_which() {
     let finding = &report["files"][0]["findings"][0];
     assert_eq!((&finding["level"], &finding["verdict"]), (&"linearizable".into(), &"inconclusive".into()));
     assert!(finding["reason"].as_str().expect("a reason").contains("memory"), "{finding}");
-    // All appends can be explained. Only the undecided read is left.
+    // All enqueues can be explained. Only the undecided dequeue is left.
     assert_eq!((&finding["explained"], &finding["open"]), (&14.into(), &1.into()), "{finding:#}");
-    assert_eq!(finding["next"]["operation"], "get", "{finding:#}");
+    assert_eq!(finding["next"]["operation"], "dequeue", "{finding:#}");
     let output = check(&[&hard, "--budget-states", "1000"]);
-    assert!(output.stdout.contains("; the next is get → \"z\" by process 0"), "{}", output.stdout);
+    assert!(output.stdout.contains("; the next is dequeue → nil by process 0"), "{}", output.stdout);
 }
 
 #[test]

@@ -252,3 +252,12 @@ fn names_are_matched_as_their_format_can_write_them() {
         assert_eq!(output.code, Some(0), "{history}: {}{}", output.stdout, output.stderr);
     }
 }
+
+#[test]
+fn many_timeouts_need_no_search_if_pieces_are_unique_or_a_sum_is_out_of_bounds() {
+    for (name, code, said) in [("appends", 0, "text, 400 operations"), ("impossible-sum", 1, "read → 100000")] {
+        let output = check(&[&format!("scenarios/tests/timeouts/{name}.ndjson.gz"), "--budget-states", "1"]);
+        assert_eq!(output.code, Some(code), "{}{}", output.stdout, output.stderr);
+        assert!(output.stdout.contains(said), "{}", output.stdout);
+    }
+}

@@ -112,7 +112,7 @@ fn a_check_takes_what_it_may_and_little_for_each_operation() {
     });
     let needed = [of_values, of_lists, of_strings];
     assert!(
-        needed.iter().all(|count| *count > 0) && needed.iter().sum::<usize>() >= 30,
+        needed.iter().all(|count| *count > 0) && needed.iter().sum::<usize>() >= 10,
         "{needed:?} histories needed all that they might take"
     );
 }

@@ -5,6 +5,7 @@ use std::str::FromStr;
 
 use serde::Serialize;
 
+use super::semantics::Semantics;
 use super::text::{NotAnAnswer, NotAnOperation, words};
 use super::{Footprint, Spec};
 use crate::id::Key;
@@ -68,6 +69,13 @@ impl Spec for Counter {
             Action::Read => state > sum,
             Action::Add(amount) => state.saturating_add(amount) > *sum,
         }
+    }
+
+    fn semantics<'a>(op: &'a Op, ret: Option<&'a Ret>) -> Semantics<'a> {
+        let amount = if let Action::Add(amount) = op.action { amount.into() } else { 0 };
+        // A saturated counter does not reveal the sum.
+        let sum = ret.map(|ret| ret.0).filter(|&sum| sum < u64::MAX);
+        Semantics::Sum { amount, found: sum.map(|sum| i128::from(sum) - amount) }
     }
 }
 

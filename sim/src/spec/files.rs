@@ -6,6 +6,7 @@ use std::str::FromStr;
 
 use serde::Serialize;
 
+use super::semantics::{Access, Semantics};
 use super::text::NotAnOperation;
 use super::{Spec, list};
 use crate::id::Key;
@@ -102,6 +103,53 @@ impl Spec for Files {
 
     fn is_read(op: &Op) -> bool {
         matches!(*op.action, Action::Read(..) | Action::List | Action::Download(_))
+    }
+
+    /// The main table says which files exist. In the table of a file, entry `2n` says whether piece
+    /// `n` exists, and entry `2n + 1` has its content.
+    fn semantics<'a>(op: &'a Op, ret: Option<&'a Ret>) -> Semantics<'a> {
+        let exists = |name, is: bool| Access::Read(None, name, is.then_some(1));
+        let has = |name, piece: u64, is: bool| Access::Read(Some(name), 2 * piece, is.then_some(1));
+        let (create, delete) = (|name| Access::Write(None, name, Some(1)), |name| Access::Write(None, name, None));
+        let pieces = |name, contents: &[u64], access: fn(Option<u64>, u64, Option<u64>) -> Access| {
+            let mut steps = Vec::with_capacity(2 * contents.len());
+            for (piece, &content) in (1..).zip(contents) {
+                steps
+                    .extend([access(Some(name), 2 * piece, Some(1)), access(Some(name), 2 * piece + 1, Some(content))]);
+            }
+            steps
+        };
+        Semantics::Entries(match (&*op.action, ret) {
+            (Action::Read(_, piece) | Action::Update(_, piece, _), _) if *piece > u64::MAX / 2 => {
+                return Semantics::Opaque;
+            }
+            (&Action::Create(name), None | Some(Ret::Done)) => vec![exists(name, false), create(name)],
+            (&Action::Create(name), Some(Ret::Unchanged)) => vec![exists(name, true)],
+            (&Action::Upload(name, ref contents), None | Some(Ret::Done)) => {
+                [vec![create(name), Access::Clear(Some(name))], pieces(name, contents, Access::Write)].concat()
+            }
+            (&Action::Update(name, piece, content), None | Some(Ret::Done)) => {
+                vec![has(name, piece, true), Access::Write(Some(name), 2 * piece + 1, Some(content))]
+            }
+            (&Action::Update(name, piece, _), Some(Ret::Unchanged)) => vec![has(name, piece, false)],
+            (&Action::Delete(name), None) => vec![delete(name), Access::Clear(Some(name))],
+            (&Action::Delete(name), Some(Ret::Done)) => {
+                vec![exists(name, true), delete(name), Access::Clear(Some(name))]
+            }
+            (&Action::Delete(name), Some(Ret::Unchanged)) | (&Action::Download(name), Some(Ret::Contents(None))) => {
+                vec![exists(name, false)]
+            }
+            (&Action::Read(name, piece), Some(&Ret::Piece(content))) => {
+                vec![Access::Read(Some(name), 2 * piece + 1, content)]
+            }
+            (&Action::Download(name), Some(Ret::Contents(Some(contents)))) => {
+                [pieces(name, contents, Access::Read), vec![exists(name, true), Access::ReadRest(Some(name))]].concat()
+            }
+            (Action::List, Some(Ret::Names(names))) if names.is_sorted_by(|one, other| one < other) => {
+                names.iter().map(|&name| exists(name, true)).chain([Access::ReadRest(None)]).collect()
+            }
+            _ => return Semantics::Opaque,
+        })
     }
 }
 

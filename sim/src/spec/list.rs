@@ -7,6 +7,7 @@ use std::str::FromStr;
 use serde::Serialize;
 
 use super::Spec;
+use super::semantics::{Edit, Items, Semantics};
 use super::text::{NotAnAnswer, NotAnOperation, words};
 use crate::id::Key;
 
@@ -72,6 +73,16 @@ impl Spec for List {
         match ret {
             Ret::Items(items) => !items.starts_with(state),
             Ret::Length(length) => state.len() as u64 >= *length,
+        }
+    }
+
+    fn semantics<'a>(op: &'a Op, ret: Option<&'a Ret>) -> Semantics<'a> {
+        match (&op.action, ret) {
+            (Action::Read, Some(Ret::Items(items))) => Semantics::Sequence(Edit::Read, Items::Numbers(items)),
+            (Action::Append(item), None) => {
+                Semantics::Sequence(Edit::Append, Items::Numbers(std::slice::from_ref(item)))
+            }
+            _ => Semantics::Opaque,
         }
     }
 }

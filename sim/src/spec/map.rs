@@ -12,6 +12,7 @@ use std::fmt;
 use serde::Serialize;
 
 use super::Spec;
+use super::semantics::{Access, Semantics};
 use crate::id::Key;
 
 /// A map, empty at first.
@@ -78,6 +79,22 @@ impl Spec for Map {
     fn part(op: &Op) -> Option<u64> {
         let entry = op.steps.first()?.entry();
         op.steps.iter().all(|step| step.entry() == entry).then_some(entry)
+    }
+
+    fn semantics<'a>(op: &'a Op, ret: Option<&'a Ret>) -> Semantics<'a> {
+        let mut found = ret.map(|ret| ret.0.iter());
+        let mut steps = Vec::with_capacity(op.steps.len());
+        for step in &op.steps {
+            match (step, &mut found) {
+                (&Step::Write(entry, value), _) => steps.push(Access::Write(None, entry, Some(value))),
+                (Step::Read(_), None) => {}
+                (&Step::Read(entry), Some(found)) => {
+                    let Some(&value) = found.next() else { return Semantics::Opaque };
+                    steps.push(Access::Read(None, entry, value));
+                }
+            }
+        }
+        if found.is_some_and(|rest| rest.len() > 0) { Semantics::Opaque } else { Semantics::Entries(steps) }
     }
 }
 

@@ -31,6 +31,8 @@ pub mod priority;
 pub mod queue;
 pub mod reentrant;
 pub mod register;
+#[doc(hidden)]
+pub mod semantics;
 pub mod semaphore;
 pub mod set;
 pub mod signed;
@@ -130,6 +132,14 @@ pub trait Spec: Clone + Debug + 'static {
     fn too_late(state: &Self::State, op: &Self::Op, ret: &Self::Ret) -> bool {
         let _ = (state, op, ret);
         false
+    }
+
+    /// Describes an operation in terms of a well-known data structure. `ret` is its result, or
+    /// `None` if that is unknown. This is not part of the stable API.
+    #[doc(hidden)]
+    fn semantics<'a>(op: &'a Self::Op, ret: Option<&'a Self::Ret>) -> semantics::Semantics<'a> {
+        let _ = (op, ret);
+        semantics::Semantics::Opaque
     }
 }
 

@@ -5,7 +5,8 @@ use std::fmt;
 
 use serde::Serialize;
 
-use super::Spec;
+use super::semantics::Semantics;
+use super::{Passage, Spec};
 use crate::id::Key;
 
 /// An unbounded priority queue, empty at first.
@@ -79,6 +80,19 @@ impl Spec for PriorityQueue {
 
     fn is_read(_: &Op) -> bool {
         false
+    }
+
+    fn semantics<'a>(op: &'a Op, ret: Option<&'a Ret>) -> Semantics<'a> {
+        match (&op.action, ret) {
+            (&Action::Insert { priority, value }, None | Some(Ret::Done)) => {
+                Semantics::Ranked(priority, Passage::In(value))
+            }
+            (Action::TakeMin, Some(Ret::Value(value))) => {
+                Semantics::Ranked(0, value.map_or(Passage::Empty, Passage::Out))
+            }
+            (Action::TakeMin, None) => Semantics::Ranked(0, Passage::UnrecordedResults),
+            _ => Semantics::Opaque,
+        }
     }
 }
 

@@ -7,6 +7,7 @@ use std::fmt;
 use serde::Serialize;
 
 use super::Spec;
+use super::semantics::{Access, Semantics};
 use crate::id::Key;
 
 /// A set, empty at first.
@@ -72,6 +73,24 @@ impl Spec for Set {
             Action::Add(element) | Action::Remove(element) | Action::Contains(element) => Some(element),
             Action::Read => None,
         }
+    }
+
+    fn semantics<'a>(op: &'a Op, ret: Option<&'a Ret>) -> Semantics<'a> {
+        let read = |element, present: bool| Access::Read(None, element, present.then_some(1));
+        let write = |element, present: bool| Access::Write(None, element, present.then_some(1));
+        Semantics::Entries(match (&op.action, ret) {
+            (&Action::Add(element), None) => vec![write(element, true)],
+            (&Action::Remove(element), None) => vec![write(element, false)],
+            (&Action::Add(element), Some(&Ret::Bool(added))) => vec![read(element, !added), write(element, true)],
+            (&Action::Remove(element), Some(&Ret::Bool(removed))) => {
+                vec![read(element, removed), write(element, false)]
+            }
+            (&Action::Contains(element), Some(&Ret::Bool(present))) => vec![read(element, present)],
+            (Action::Read, Some(Ret::Elements(elements))) => {
+                elements.iter().map(|&element| read(element, true)).chain([Access::ReadRest(None)]).collect()
+            }
+            _ => return Semantics::Opaque,
+        })
     }
 }
 

@@ -4,6 +4,7 @@ use std::fmt;
 
 use serde::Serialize;
 
+use super::semantics::Semantics;
 use super::{Footprint, Spec};
 use crate::id::Key;
 
@@ -59,6 +60,11 @@ impl Spec for SignedCounter {
             (Action::Add(amount), Some(Ret(sum))) => Footprint::Finds(sum - i64::from(*amount)),
             (_, None) => Footprint::Unclear,
         }
+    }
+
+    fn semantics<'a>(op: &'a Op, ret: Option<&'a Ret>) -> Semantics<'a> {
+        let amount = if let Action::Add(amount) = op.action { amount.into() } else { 0 };
+        Semantics::Sum { amount, found: ret.map(|&Ret(sum)| i128::from(sum) - amount) }
     }
 }
 

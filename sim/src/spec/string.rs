@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
+use super::semantics::{Edit, Items, Semantics};
 use super::{Footprint, Spec};
 use crate::id::Key;
 
@@ -81,6 +82,16 @@ impl Spec for Str {
             (Action::Get, Some(Ret::Text(text))) => Footprint::Finds(text.clone()),
             (Action::Get | Action::Append(_), _) => Footprint::Unclear,
         }
+    }
+
+    fn semantics<'a>(op: &'a Op, ret: Option<&'a Ret>) -> Semantics<'a> {
+        let (edit, text) = match (&op.action, ret) {
+            (Action::Get, Some(Ret::Text(text))) => (Edit::Read, text),
+            (Action::Put(text), None | Some(Ret::Done)) => (Edit::Replace, text),
+            (Action::Append(text), None | Some(Ret::Done)) => (Edit::Append, text),
+            _ => return Semantics::Opaque,
+        };
+        Semantics::Sequence(edit, Items::Bytes(text.0.as_bytes()))
     }
 }
 

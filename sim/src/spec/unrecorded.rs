@@ -9,6 +9,7 @@ use std::marker::PhantomData;
 
 use serde::Serialize;
 
+use super::semantics::Semantics;
 use super::{Footprint, Passage, Spec};
 use crate::id::Key;
 
@@ -78,6 +79,17 @@ impl<S: Spec> Spec for UnrecordedResults<S> {
 
     fn too_late(state: &S::State, op: &Self::Op, ret: &Self::Ret) -> bool {
         op.heard && ret.0.as_ref().is_some_and(|ret| S::too_late(state, &op.op, ret))
+    }
+
+    fn semantics<'a>(op: &'a Self::Op, ret: Option<&'a Self::Ret>) -> Semantics<'a> {
+        match (op.heard, ret) {
+            (_, None) => S::semantics(&op.op, None),
+            (true, Some(Ret(Some(ret)))) => S::semantics(&op.op, Some(ret)),
+            (false, Some(Ret(None))) => {
+                Some(S::semantics(&op.op, None)).filter(Semantics::is_unconditional).unwrap_or(Semantics::Opaque)
+            }
+            _ => Semantics::Opaque,
+        }
     }
 }
 

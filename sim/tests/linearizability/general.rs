@@ -23,7 +23,7 @@ use crate::{is_linearizable, is_proved, verify};
 const BUDGET: Budget = Budget { states: 20_000, bytes: 20_000_000 };
 
 #[allow(clippy::disallowed_methods)] // How many are compared is no matter of any of them.
-fn histories() -> u64 {
+pub(crate) fn histories() -> u64 {
     let told = std::env::var("SHAKETABLE_HISTORIES").ok();
     told.map_or(2_500, |count| count.parse().expect("SHAKETABLE_HISTORIES is a number"))
 }

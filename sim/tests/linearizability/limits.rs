@@ -13,6 +13,7 @@ use shaketable_sim::spec::unrecorded::{self, UnrecordedResults};
 use shaketable_sim::time::Ppm;
 
 use crate::generate::{Shape, history, spoil};
+use crate::structures::Opaque;
 use crate::{AMPLE, assert_holds, moment, operation};
 
 /// The default budget of a run.
@@ -253,7 +254,7 @@ fn the_search_takes_no_more_states_than_it_did() {
 #[test]
 fn states_that_own_memory_are_counted_as_long_as_they_are_kept() {
     let shape = Shape { clients: 10, operations: 120, unknown: Ppm::ZERO };
-    let history = history::<UnrecordedResults<List>>(shape, &mut Seed(8).stream("owned"), |_, rng| {
+    let history = history::<Opaque<UnrecordedResults<List>>>(shape, &mut Seed(8).stream("owned"), |_, rng| {
         let action = if rng.below(8) == 0 { list::Action::Read } else { list::Action::Append(rng.below(1_000)) };
         unrecorded::Op { heard: action == list::Action::Read, op: list::Op { key: Key::at(0), action } }
     });

@@ -15,6 +15,7 @@ mod objects;
 mod online;
 mod shares;
 mod stories;
+mod structures;
 mod values;
 mod verify;
 

@@ -6,6 +6,7 @@ use shaketable_sim::history::{Moment, Operation, Outcome};
 use shaketable_sim::id::{Key, OpId};
 use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::spec::kv::{Action, Kv, Op, Ret};
+use shaketable_sim::spec::semantics::Semantics;
 use shaketable_sim::spec::{Footprint, Passage, Spec};
 use shaketable_sim::time::Ppm;
 
@@ -65,13 +66,18 @@ pub(crate) fn assert_minimal<S: Spec>(history: &[Operation<S>], found: &Countere
     }
 }
 
-/// Returns the value that an operation on a buffer is about.
-fn value<S: Spec>(operation: &Operation<S>) -> Option<u64> {
+/// Returns the effect of an operation on a buffer.
+fn passage<S: Spec>(operation: &Operation<S>) -> Option<Passage> {
     let ret = if let Outcome::Ok { ret, .. } = &operation.outcome { Some(ret) } else { None };
-    match S::footprint(&operation.op, ret) {
-        Footprint::Passes(_, Passage::In(value) | Passage::Out(value)) => Some(value),
+    match (S::footprint(&operation.op, ret), S::semantics(&operation.op, ret)) {
+        (Footprint::Passes(_, passage), _) | (_, Semantics::Ranked(_, passage)) => Some(passage),
         _ => None,
     }
+}
+
+/// Returns the value that an operation on a buffer is about.
+fn value<S: Spec>(operation: &Operation<S>) -> Option<u64> {
+    if let Passage::In(value) | Passage::Out(value) = passage(operation)? { Some(value) } else { None }
 }
 
 /// Asserts that every value of a story is needed, if a search has found it. (A story that was found
@@ -80,12 +86,7 @@ fn assert_few_values<S: Spec>(until: &[Operation<S>], found: &Counterexample<S>)
     if !matches!(decide(until, AMPLE), ProofResult::Violation { conflict, .. } if conflict.is_empty()) {
         return;
     }
-    let ret = |operation: &Operation<S>| {
-        if let Outcome::Ok { ret, .. } = &operation.outcome { Some(ret.clone()) } else { None }
-    };
-    let unheard = |operation: &Operation<S>| {
-        matches!(S::footprint(&operation.op, ret(operation).as_ref()), Footprint::Passes(_, Passage::UnrecordedResults))
-    };
+    let unheard = |operation: &Operation<S>| passage(operation) == Some(Passage::UnrecordedResults);
     let with_unheard = |told: &[&Operation<S>]| -> Vec<Operation<S>> {
         until.iter().filter(|operation| is_told(told, operation) || unheard(operation)).cloned().collect()
     };

@@ -6,6 +6,7 @@ use super::calls::{AssumedOutcome, Call};
 use super::erased::ErasedHistory;
 use super::explain::Trial;
 use super::search::Decision;
+use super::structures;
 use crate::check::intern::Table;
 use crate::sort::CompactSort;
 use crate::spec::{Discipline, Passage};
@@ -14,6 +15,10 @@ use crate::spec::{Discipline, Passage};
 const MAX_ANSWERS: usize = 4;
 /// Number of results to try.
 const MAX_TRIED: u32 = 32;
+/// Numbers of calls, and of calls of unknown outcome, up to which all results are looked for even
+/// though a faster algorithm could find one.
+const MAX_PROBED: usize = 200;
+const MAX_PROBED_UNKNOWN: usize = 12;
 
 /// Results that an operation could have had, by the numbers under which they are noted.
 pub(super) struct Answers {
@@ -27,9 +32,35 @@ pub(super) struct Answers {
 pub(super) fn possible(calls: &[Call], culprit: usize, trial: &mut Trial<'_>) -> Answers {
     if note_candidates(trial.history, calls, culprit) || note_contents(trial.history, calls, culprit) {
         tried(calls, culprit, trial)
+    } else if is_hard(calls) && structures::is_described(trial.history, calls[culprit]) {
+        replayed(calls, culprit, trial)
     } else {
         probed(calls, culprit, trial)
     }
+}
+
+/// Returns whether the general search, which a probe needs, is likely to take long.
+fn is_hard(calls: &[Call]) -> bool {
+    calls.len() > MAX_PROBED || calls.iter().filter(|call| call.returned().is_none()).count() > MAX_PROBED_UNKNOWN
+}
+
+/// Returns the result that the culprit has in one linearization of the other calls.
+fn replayed(calls: &[Call], culprit: usize, trial: &mut Trial<'_>) -> Answers {
+    let order = calls[culprit].returned().expect("the culprit has returned");
+    let probe = Call { assumed: AssumedOutcome::Probe(order), ..calls[culprit] };
+    let mut others = calls.to_vec();
+    others.splice(culprit..=culprit, probe.with_unknown_outcome());
+    trial.history.forget_answers();
+    if let Some(linearization) = trial.linearization(&others) {
+        trial.history.begin();
+        // The culprit returns last, so it can take effect last, unless another call depends on it.
+        let before = linearization.iter().map(|&call| others[call as usize]);
+        for call in before.take_while(|call| call.place != probe.place).chain([probe]) {
+            trial.history.step(call);
+        }
+        trial.history.note_probed();
+    }
+    Answers { possible: (0..trial.history.answers()).collect(), all: false }
 }
 
 /// Tries one noted result after another.

@@ -5,6 +5,7 @@ use super::calls::Call;
 use super::footprints::Footprints;
 use crate::check::intern::Index;
 use crate::id::Key;
+use crate::spec::semantics::Semantics;
 use crate::spec::{Discipline, Passage};
 
 /// A history without the types of its operations and results, and an object on which calls are
@@ -31,6 +32,9 @@ pub(super) trait ErasedHistory {
 
     /// Returns the effects of calls on a buffer, if they are all on one kind of buffer.
     fn passages(&self, calls: &[Call]) -> Option<(Discipline, Vec<Passage>)>;
+
+    /// Returns the semantics of a call with its assumed result.
+    fn semantics(&self, call: Call) -> Semantics<'_>;
 
     /// Returns a digest of a call's operation and result.
     fn call_digest(&self, call: Call) -> u64;

@@ -9,7 +9,7 @@ use super::footprints::ByFootprint;
 use super::online::{Configuration, Online, OnlineVerdict};
 use super::search::Decision;
 use super::typed::Typed;
-use super::{Budget, Memory, Undecided};
+use super::{Budget, Memory, Undecided, monitors, structures};
 use crate::check::intern::Interner;
 use crate::check::packed::PackedSort;
 use crate::id::Key;
@@ -18,9 +18,13 @@ use crate::spec::{Passage, Spec};
 /// Number of states that an explanation may visit in all its searches, in addition to some for each
 /// call and for each state of the verdict.
 const MAX_STATES: u64 = 1_000_000;
+/// Number of states of a verdict from which an explanation avoids repeating its search.
+const LONG_SEARCH: u64 = 5_000;
 /// Number of operations to look at when most are ignored for the first time. Most violations
 /// involve few operations.
 const FIRST_WINDOW: usize = 16;
+/// Number of returns in the largest window that is tried in place of a search from the start.
+const SHORTCUT_WINDOW: usize = 256;
 /// Maximum number of calls to replay through the online check in order to find the survivors. It
 /// takes about a microsecond or more for a call.
 const MAX_REPLAYED: usize = 20_000;
@@ -187,6 +191,12 @@ impl Trial<'_> {
         self.spend(calls, Memory::decide)
     }
 
+    /// Returns a linearization of calls, if one is found. This has a budget of its own.
+    pub(super) fn linearization(&mut self, calls: &[Call]) -> Option<Vec<u32>> {
+        let mut budget = Budget { states: 2 * MAX_STATES + 200 * calls.len() as u64, ..self.left };
+        (self.memory.decide(self.history, calls, &mut budget) == Decision::Linearizable).then(|| self.memory.order())
+    }
+
     #[inline(never)]
     fn spend(
         &mut self,
@@ -198,7 +208,9 @@ impl Trial<'_> {
         let before = budget.states;
         let decision = decide(self.memory, self.history, calls, &mut budget);
         // Even a search that decides at once has looked at each call, if only briefly.
-        self.left.states = self.left.states.saturating_sub(before - budget.states + calls.len() as u64 / 4);
+        let is_analyzed = calls.first().is_some_and(|&call| structures::is_described(self.history, call));
+        let looked_at = if is_analyzed { calls.len() } else { calls.len() / 4 };
+        self.left.states = self.left.states.saturating_sub(before - budget.states + looked_at as u64);
         if matches!(decision, Decision::Inconclusive { .. }) {
             // If one search runs out of budget, the next may well do so too.
             self.left.states /= 2;
@@ -211,6 +223,12 @@ impl Trial<'_> {
     fn last_of_conflict(&self, calls: &[Call], returns: &[u32]) -> Option<usize> {
         let last = self.memory.conflict.iter().filter_map(|&call| calls[call as usize].returned()).max()?;
         returns.binary_search(&last).ok()
+    }
+
+    /// Returns whether the verdict took a long search on a well-known structure. The calls have no
+    /// conflict then, and each further search from the start costs as much again.
+    fn is_costly(&self, calls: &[Call]) -> bool {
+        self.verdict > LONG_SEARCH && calls.first().is_some_and(|&call| structures::is_described(self.history, call))
     }
 
     fn is_violation(&mut self, calls: &[Call]) -> bool {
@@ -236,7 +254,8 @@ fn first_violation(calls: &[Call], returns: &[u32], explained: usize, trial: &mu
     while low < high {
         let middle = guess.take().unwrap_or(low + ((high - low) / 2).min(stride)).clamp(low, high - 1);
         let calls = prefix(calls, returns[middle]);
-        if trial.is_violation(&calls) {
+        let ends_wrong = trial.is_costly(&calls) && latest(&calls, SHORTCUT_WINDOW, trial).is_some();
+        if ends_wrong || trial.is_violation(&calls) {
             high = middle;
             // If a few calls contradict each other, no violation is certain before the last of them
             // returns. If that is at `high`, it is probably the first; so the return before it is
@@ -255,7 +274,7 @@ fn first_violation(calls: &[Call], returns: &[u32], explained: usize, trial: &mu
 /// Removing a value with everything that is known of it never creates a violation. Takes of unknown
 /// outcome may be about any value, and stay.
 fn of_few_values(calls: &[Call], trial: &mut Trial<'_>) -> Option<Vec<Call>> {
-    let (_, passages) = trial.history.passages(calls)?;
+    let passages = monitors::passages(trial.history, calls)?;
     if !trial.is_violation(calls) {
         return None;
     }
@@ -299,7 +318,8 @@ fn of_few_values(calls: &[Call], trial: &mut Trial<'_>) -> Option<Vec<Call>> {
 /// - If that is shorter, the story begins late instead and holds for every state in which the
 ///   earlier calls can have left the object.
 fn minimised(calls: &[Call], trial: &mut Trial<'_>) -> (Vec<Call>, Origin) {
-    let begun = contradictory(calls, trial).or_else(|| latest(calls, trial));
+    let few = if trial.is_costly(calls) { None } else { contradictory(calls, trial) };
+    let begun = few.or_else(|| latest(calls, usize::MAX, trial));
     let (mut calls, origin) = begun.unwrap_or_else(|| (calls.to_vec(), Origin::Start));
     let mut chunk = count_returned(&calls).div_ceil(2);
     while chunk > 0 {
@@ -350,16 +370,16 @@ fn contradictory(calls: &[Call], trial: &mut Trial<'_>) -> Option<(Vec<Call>, Or
 }
 
 /// Returns the latest calls that contradict each other in whichever state they find the object. The
-/// window begins some returns before the end, and grows in large steps.
+/// window begins some returns before the end, and grows in large steps up to `longest` returns.
 ///
 /// - Calls that had returned before the window are over.
 /// - All other calls that were invoked before it get unknown outcomes, because they may have taken
 ///   effect by then.
-fn latest(calls: &[Call], trial: &mut Trial<'_>) -> Option<(Vec<Call>, Origin)> {
+fn latest(calls: &[Call], longest: usize, trial: &mut Trial<'_>) -> Option<(Vec<Call>, Origin)> {
     let mut returns: Vec<u32> = calls.iter().filter_map(Call::returned).collect();
     returns.sort_unstable();
     let mut look = FIRST_WINDOW;
-    while look < returns.len() && trial.left.states > 0 {
+    while look < returns.len() && look <= longest && trial.left.states > 0 {
         let begin = returns[returns.len() - 1 - look];
         let lasting = |call: &Call| match call.returned() {
             Some(order) if order <= begin => None,

@@ -7,7 +7,6 @@
 use super::calls::Call;
 use super::erased::ErasedHistory;
 use super::model::Model;
-use super::timeline::Entry;
 use super::zones::{Judgement, judge};
 use crate::check::intern::Interner;
 
@@ -83,9 +82,12 @@ struct Demand {
 impl ByFootprint {
     /// Creates the model, if each of these calls has a footprint.
     pub(super) fn new(history: &dyn ErasedHistory, calls: &[Call]) -> Option<ByFootprint> {
-        let Footprints { effects, initial, states } = history.footprints(calls)?;
+        history.footprints(calls).map(ByFootprint::of)
+    }
+
+    pub(super) fn of(Footprints { effects, initial, states }: Footprints) -> ByFootprint {
         let demands = vec![Demand::default(); states + 1];
-        Some(ByFootprint { effects, initial: Some(initial), state: ANY, classes: 0, demands })
+        ByFootprint { effects, initial: Some(initial), state: ANY, classes: 0, demands }
     }
 
     /// Judges the calls by their zones. This has to be called before the model is
@@ -231,6 +233,9 @@ impl CallEffect {
 }
 
 impl Model for ByFootprint {
+    /// Footprints leave few such calls, and explanations of registers need all of their budget.
+    const CHARGES_SCANS: bool = false;
+
     fn begin(&mut self) -> bool {
         self.state = self.initial.unwrap_or(ANY);
         self.initial.is_some()
@@ -268,29 +273,13 @@ impl Model for ByFootprint {
         self.state = saved;
     }
 
-    fn drop_saved(&mut self) {}
-
     fn is_as(&self, saved: u32) -> bool {
         self.state == saved
-    }
-
-    fn make_room(&mut self, _: usize) {}
-
-    fn state_size(&self) -> usize {
-        0
-    }
-
-    fn owned_bytes(&self) -> u64 {
-        0
     }
 
     fn digest(&self) -> u64 {
         let is_observed = self.demands[self.state as usize].observers > 0;
         u64::from(if is_observed { self.state } else { ANY })
-    }
-
-    fn is_too_late(&mut self, _: impl Iterator<Item = Entry>) -> bool {
-        false
     }
 
     fn observes(&self, call: u32) -> bool {
@@ -357,7 +346,7 @@ impl ByFootprint {
                     .map(|(call, _)| call)
                     .collect()
             }
-            None => calls,
+            None => super::structures::useful(history, calls),
         }
     }
 

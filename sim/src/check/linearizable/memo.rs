@@ -32,7 +32,7 @@ impl Fingerprint {
 }
 
 /// The finalizer of SplitMix64: every bit of the result depends on every bit of the argument.
-fn mix(mut bits: u64) -> u64 {
+pub(super) fn mix(mut bits: u64) -> u64 {
     bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     bits = (bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
     bits ^ (bits >> 31)
@@ -90,8 +90,9 @@ impl Memo {
         (self.slots.capacity() * size_of::<Slot>() + self.sets.capacity() * size_of::<u32>()) as u64
     }
 
-    /// Returns whether a configuration with these calls used (in order) is known to fail.
-    pub(super) fn fails(&self, fingerprint: Fingerprint, used: &[u32]) -> bool {
+    /// Returns whether a configuration with these calls used (in order) is known to fail. Adds
+    /// the number of calls that it compares to `work`.
+    pub(super) fn fails(&self, fingerprint: Fingerprint, used: &[u32], work: &mut usize) -> bool {
         if self.is_empty() {
             return false;
         }
@@ -102,6 +103,7 @@ impl Memo {
                 Sets::All => return true,
                 Sets::From(place) => {
                     let (next, set) = self.set(place);
+                    *work += set.len();
                     if is_subset(set, used) {
                         return true;
                     }
@@ -203,7 +205,7 @@ mod tests {
                 let expected = list.iter().any(|(other, in_state, fewer)| {
                     (other, *in_state) == (&done, state) && fewer.iter().all(|call| used.contains(call))
                 });
-                assert_eq!(memo.fails(fingerprint(&done, state), &used), expected, "seed {seed}");
+                assert_eq!(memo.fails(fingerprint(&done, state), &used, &mut 0), expected, "seed {seed}");
                 if !expected && rng.below(2) == 0 {
                     memo.insert(fingerprint(&done, state), &used, u64::MAX).expect("there is room");
                     list.push((done, state, used));

@@ -6,11 +6,11 @@ use super::footprints::ByFootprint;
 use super::model::BySpec;
 use super::search::{Decision, search};
 use super::stacks::Stacks;
+use super::stages::search_in_stages;
+use super::strategy::Strategy;
+use super::structures::{self, Outcome};
 use super::zones::Judgement;
 use super::{Budget, monitors, sparse};
-
-/// Number of calls with an unknown outcome from which a greedy search comes first.
-const MANY_UNKNOWN: usize = 8;
 
 /// The memory of searches, reused from one to the next.
 pub(super) struct Memory {
@@ -55,7 +55,15 @@ impl Memory {
         let by_footprint = ByFootprint::new(history, calls);
         let judgement = match &by_footprint {
             Some(model) => model.judge(),
-            None => monitors::judge(history, calls).unwrap_or(Judgement::Unclear),
+            None => match monitors::judge(history, calls)
+                .map_or_else(|| structures::decide(history, calls, &mut self.by_footprint, budget), Outcome::Judged)
+            {
+                Outcome::Judged(judgement) => judgement,
+                Outcome::Searched(decision) => {
+                    self.last = LinearizationSource::ByFootprint;
+                    return decision;
+                }
+            },
         };
         match (judgement, by_footprint) {
             (Judgement::Order(order), _) => {
@@ -69,24 +77,11 @@ impl Memory {
             (Judgement::Unclear, Some(mut model)) => {
                 self.last = LinearizationSource::ByFootprint;
                 model.prepare();
-                search(&mut model, calls, &mut self.by_footprint, budget)
+                search(&mut model, calls, &mut self.by_footprint, budget, Strategy::Exhaustive)
             }
             (Judgement::Unclear, None) => {
                 self.last = LinearizationSource::BySpec;
-                let mut model = BySpec::new(history, calls);
-                if calls.iter().filter(|call| call.returned().is_none()).count() >= MANY_UNKNOWN {
-                    // Their subsets are too many to try. Most correct histories have an order in
-                    // which each takes effect just when another call needs it. Only a success of
-                    // this search proves anything.
-                    let mut share = Budget { states: budget.states / 4, ..*budget };
-                    model.greedy = true;
-                    if search(&mut model, calls, &mut self.by_spec, &mut share) == Decision::Linearizable {
-                        budget.states -= budget.states / 4 - share.states;
-                        return Decision::Linearizable;
-                    }
-                    model.greedy = false;
-                }
-                search(&mut model, calls, &mut self.by_spec, budget)
+                search_in_stages(&mut BySpec::new(history, calls), calls, &mut self.by_spec, budget)
             }
         }
     }
@@ -109,11 +104,13 @@ impl Memory {
         budget: &mut Budget,
     ) -> Decision {
         self.conflict.clear();
-        let Some(model) = ByFootprint::new(history, calls) else { return Decision::Linearizable };
+        let Some(model) = ByFootprint::new(history, calls) else {
+            return structures::decide_from_anywhere(history, calls, &mut self.by_footprint, budget);
+        };
         for origin in model.origins() {
             let mut model = model.clone();
             model.begin_in(origin);
-            let decision = search(&mut model, calls, &mut self.by_footprint, budget);
+            let decision = search(&mut model, calls, &mut self.by_footprint, budget, Strategy::Exhaustive);
             if !matches!(decision, Decision::Violation { .. }) {
                 return decision;
             }

@@ -22,6 +22,8 @@
 //! - `search` is the algorithm, with its `timeline` and `memo`.
 //! - `model` is an object as the search sees it, and `footprints` one of which more is known.
 //! - `zones` and `monitors` decide without a search if values reveal which operation made them.
+//! - `structures` has faster algorithms for counters, sequences and maps.
+//! - `strategy` limits which calls of unknown outcome a search tries; `stages` runs several.
 //! - `sparse` finds the order of calls that seldom overlap.
 //! - `explain` finds the smallest explanation of a violation.
 //! - `typed` is the only one that knows the types of a specification, so that everything else is
@@ -56,6 +58,9 @@ mod search;
 mod shares;
 mod sparse;
 mod stacks;
+mod stages;
+mod strategy;
+mod structures;
 mod timeline;
 mod typed;
 mod zones;
@@ -78,7 +83,8 @@ use typed::Typed;
 /// Limits on the cost of a check.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Budget {
-    /// Number of attempts to linearize an operation, over all keys.
+    /// Number of attempts to linearize an operation, over all keys. Scanning many operations of
+    /// unknown outcome counts as some attempts.
     pub states: u64,
     /// Maximum memory for the stacks and the memo at any time, in bytes. In addition, a check takes
     /// some 100 to 250 bytes for each operation on the key that has most, and as much as their

@@ -3,12 +3,19 @@
 
 use super::calls::Call;
 use super::erased::ErasedHistory;
+use super::strategy::Strategy;
 use super::timeline::Entry;
 use crate::check::packed::PackedSort;
 
 /// An object and the calls on it. A call is named by its index in the list that the model was
 /// created from.
 pub(super) trait Model {
+    /// The strategies to try before the exhaustive one if many outcomes are unknown.
+    const INCOMPLETE: &[Strategy] = &[Strategy::Frugal, Strategy::Greedy];
+
+    /// Whether long scans of the calls that never return count against the budget.
+    const CHARGES_SCANS: bool = true;
+
     /// Resets the object to the state before any call. Returns `false` if it is certain that some
     /// call cannot be explained.
     fn begin(&mut self) -> bool;
@@ -27,19 +34,23 @@ pub(super) trait Model {
     fn restore(&mut self, saved: u32);
 
     /// Drops the state that was saved last.
-    fn drop_saved(&mut self);
+    fn drop_saved(&mut self) {}
 
     /// Returns whether the object is in the state that was saved last, which has this number.
     fn is_as(&self, saved: u32) -> bool;
 
     /// Reserves memory for this many saved states.
-    fn make_room(&mut self, states: usize);
+    fn make_room(&mut self, _states: usize) {}
 
     /// Returns the size of a saved state in bytes, without its number and what it owns.
-    fn state_size(&self) -> usize;
+    fn state_size(&self) -> usize {
+        0
+    }
 
     /// Returns the memory that the object's state owns besides that, in bytes.
-    fn owned_bytes(&self) -> u64;
+    fn owned_bytes(&self) -> u64 {
+        0
+    }
 
     /// Returns a digest of the object's state. It is equal for states that no remaining call can
     /// distinguish.
@@ -48,30 +59,47 @@ pub(super) trait Model {
     /// Returns whether the present state of the object makes some call impossible that is open or
     /// returns soon. `events` are the remaining events. A model whose [`step`](Model::step) detects
     /// this may always return `false`.
-    fn is_too_late(&mut self, events: impl Iterator<Item = Entry>) -> bool;
+    fn is_too_late(&mut self, _events: impl Iterator<Item = Entry>) -> bool {
+        false
+    }
 
     /// Returns whether a call never changes a state in which it is legal. It may be carried out as
     /// soon as it is legal.
     fn observes(&self, call: u32) -> bool;
 
+    /// Returns whether no call could tell if this one took effect now instead of later. It may be
+    /// carried out at once if it is legal. A model that says so keeps its state if a step fails.
+    fn is_harmless(&self, _call: u32) -> bool {
+        false
+    }
+
     /// Returns whether a call is legal in every state and hides the state before, so that others
     /// can be placed right before it.
-    fn overwrites(&self, call: u32) -> bool;
+    fn overwrites(&self, _call: u32) -> bool {
+        false
+    }
 
     /// Returns whether no call can tell that this one took effect, except by what it hides.
-    fn is_spare(&self, call: u32) -> bool;
+    fn is_spare(&self, _call: u32) -> bool {
+        false
+    }
 
     /// Returns whether `call` leaves a state in which `other` is legal, as far as is known.
     fn serves(&self, call: u32, other: u32) -> bool;
 
+    /// Prepares for questions about the moves at the return of `due`. `available` are all calls
+    /// that can be carried out before it.
+    fn focus(&mut self, _due: u32, _available: impl Iterator<Item = u32>) {}
+
     /// Returns whether `call` may be carried out while the return of `due` is next and waits, as
     /// far as the future is known.
-    fn is_timely(&self, call: u32, due: u32) -> bool;
+    fn is_timely(&self, _call: u32, _due: u32) -> bool {
+        true
+    }
 
-    /// Returns whether to try a call that never returns while these calls are pending. A model that
-    /// ever denies this may miss a linearization.
-    fn is_promising(&self, call: u32, pending: &[u32]) -> bool {
-        let _ = (call, pending);
+    /// Returns whether to try a call that never returns while these calls are pending. Only if
+    /// `greedy` is set may the answer exclude all linearizations.
+    fn is_promising(&self, _call: u32, _pending: &[u32], _greedy: bool) -> bool {
         true
     }
 
@@ -94,14 +122,12 @@ pub(super) struct BySpec<'c> {
     kinds: usize,
     /// Calls to be asked about together, because asking about each is slow.
     asked: Vec<u32>,
-    /// Whether a call that never returns is tried only if a pending call needs it at once.
-    pub(super) greedy: bool,
 }
 
 impl<'c> BySpec<'c> {
     pub(super) fn new(object: &'c mut dyn ErasedHistory, calls: &'c [Call]) -> BySpec<'c> {
         let (classes, kinds) = object.classes(calls);
-        BySpec { object, calls, classes, kinds, asked: Vec::with_capacity(16), greedy: false }
+        BySpec { object, calls, classes, kinds, asked: Vec::with_capacity(16) }
     }
 
     fn call(&self, call: u32) -> Call {
@@ -110,6 +136,8 @@ impl<'c> BySpec<'c> {
 }
 
 impl Model for BySpec<'_> {
+    const INCOMPLETE: &'static [Strategy] = &[Strategy::Greedy, Strategy::Frugal];
+
     fn begin(&mut self) -> bool {
         let returning = (0..).zip(self.calls).filter_map(|(at, call)| Some((call.returned()?, at)));
         let mut returns: Vec<(u32, u32)> = returning.collect();
@@ -180,24 +208,12 @@ impl Model for BySpec<'_> {
         self.call(call).reads
     }
 
-    fn overwrites(&self, _: u32) -> bool {
-        false
-    }
-
-    fn is_spare(&self, _: u32) -> bool {
-        false
-    }
-
     fn serves(&self, _: u32, _: u32) -> bool {
         false
     }
 
-    fn is_timely(&self, _: u32, _: u32) -> bool {
-        true
-    }
-
-    fn is_promising(&self, call: u32, pending: &[u32]) -> bool {
-        !self.greedy || pending.iter().any(|&other| self.object.helps(self.call(call), self.call(other)))
+    fn is_promising(&self, call: u32, pending: &[u32], greedy: bool) -> bool {
+        !greedy || pending.iter().any(|&other| self.object.helps(self.call(call), self.call(other)))
     }
 
     fn is_useless(&self, _: u32) -> bool {

@@ -11,12 +11,19 @@
 //!   history that is linearized without backtracking costs no hashing at all.
 
 use super::calls::Call;
-use super::memo::{Fingerprint, OutOfMemory};
+use super::memo::{Fingerprint, OutOfMemory, mix};
 use super::model::Model;
 use super::stacks::{Frame, Move, Queue, Stacks, reserve, reserve_each};
+use super::strategy::{Pace, Strategy};
 use super::timeline::{Entry, Exit};
 use super::{Budget, Reason};
 use crate::check::packed::PackedSort;
+
+/// The name of no call.
+const NO_CALL: u32 = u32::MAX;
+
+/// Number of calls that can be scanned or copied in the time of one step.
+const BULK: usize = 64;
 
 /// The result of a search.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -43,16 +50,27 @@ struct Window {
 
 /// Searches for a linearization of calls, which are in the order of their invocations. Subtracts
 /// the visited states from the budget.
-pub(super) fn search<M: Model>(model: &mut M, calls: &[Call], stacks: &mut Stacks, budget: &mut Budget) -> Decision {
+pub(super) fn search<M: Model>(
+    model: &mut M,
+    calls: &[Call],
+    stacks: &mut Stacks,
+    budget: &mut Budget,
+    strategy: Strategy,
+) -> Decision {
     if !model.begin() {
         return Decision::Violation { explained: 0 };
     }
     stacks.clear();
     stacks.state_size = model.state_size();
     stacks.timeline.fill(calls.iter().map(|call| (call.invoked, call.returned())));
-    let mut search = Search { model, stacks, budget, done: Fingerprint::default(), furthest: 0, lists: 0 };
+    let pace = Pace::new(strategy);
+    let mut search = Search { model, stacks, budget, pace, done: Fingerprint::default(), furthest: 0, lists: 0 };
     search.queue_open_calls();
     let found = search.run();
+    if found != Ok(true) {
+        // The model may be searched again.
+        search.take_back(0);
+    }
     let explained = search.stacks.timeline.returns_before(search.furthest);
     match found {
         Ok(true) => Decision::Linearizable,
@@ -61,10 +79,19 @@ pub(super) fn search<M: Model>(model: &mut M, calls: &[Call], stacks: &mut Stack
     }
 }
 
+/// Counts the scan of this many calls as steps, so that the budget bounds the time.
+fn charge<M: Model>(calls: usize, budget: &mut Budget, pace: &mut Pace) {
+    if M::CHARGES_SCANS {
+        budget.states = budget.states.saturating_sub((calls / BULK) as u64);
+        pace.spend(calls / BULK);
+    }
+}
+
 struct Search<'a, M: Model> {
     model: &'a mut M,
     stacks: &'a mut Stacks,
     budget: &'a mut Budget,
+    pace: Pace,
     /// Fingerprint of the linearized calls that return.
     done: Fingerprint,
     /// Position of the furthest return at which the search got stuck.
@@ -82,7 +109,10 @@ impl<M: Model> Search<'_, M> {
             match went_on {
                 Ok(true) => {}
                 Ok(false) => {
-                    self.furthest = self.furthest.max(place);
+                    if place > self.furthest {
+                        self.furthest = place;
+                        self.pace.advance(self.stacks.used.len(), self.stacks.timeline.spot(window.due).invocation);
+                    }
                     if !self.go_back()? {
                         return Ok(false);
                     }
@@ -113,6 +143,9 @@ impl<M: Model> Search<'_, M> {
                         self.take(Move::Call(call));
                     }
                 }
+                Entry::Invocation(call) if self.model.is_harmless(call) && self.model.step(call) => {
+                    self.take(Move::Call(call));
+                }
                 Entry::Invocation(call) => {
                     rivals += 1;
                     if self.model.is_spare(call) {
@@ -132,11 +165,14 @@ impl<M: Model> Search<'_, M> {
         if window.rivals + usize::from(due_observes) == 1 && !self.has_open_call(window.place) {
             return self.attempt(Move::Call(due));
         }
-        let fingerprint = self.fingerprint();
-        if let Some(fingerprint) = fingerprint
-            && self.stacks.memo.fails(fingerprint, &self.stacks.used)
-        {
-            return Ok(false);
+        if !self.stacks.memo.is_empty() {
+            let (fingerprint, used) = self.configuration();
+            let mut work = 0;
+            let fails = self.stacks.memo.fails(fingerprint, &self.stacks.used[..used], &mut work);
+            charge::<M>(work, self.budget, &mut self.pace);
+            if fails {
+                return Ok(false);
+            }
         }
         // No call sees what an overwrite hides. So a spare call is placed right before the
         // overwrite, and needs no further thought.
@@ -149,6 +185,9 @@ impl<M: Model> Search<'_, M> {
     /// whether there was one.
     fn go_back(&mut self) -> Result<bool, Reason> {
         while let Some(frame) = self.stacks.frames.last() {
+            if self.pace.is_stalled() {
+                return Err(Reason::States);
+            }
             let (trail, saved, listed) = (frame.trail as usize, frame.saved, frame.moves);
             self.model.restore(saved);
             self.take_back(trail);
@@ -166,9 +205,13 @@ impl<M: Model> Search<'_, M> {
                 self.take_back(trail);
                 self.model.restore(saved);
             }
-            let fingerprint = self.done.with(self.model.digest());
+            if self.retry() {
+                continue;
+            }
+            let (fingerprint, used) = self.configuration();
             let room = self.room();
-            self.stacks.memo.insert(fingerprint, &self.stacks.used, room)?;
+            charge::<M>(used, self.budget, &mut self.pace);
+            self.stacks.memo.insert(fingerprint, &self.stacks.used[..used], room)?;
             self.stacks.owned_bytes -= self.model.owned_bytes();
             self.stacks.frames.pop();
             self.model.drop_saved();
@@ -176,9 +219,28 @@ impl<M: Model> Search<'_, M> {
         Ok(false)
     }
 
-    /// Returns the fingerprint of the linearized calls and the state, unless the memo is empty.
-    fn fingerprint(&self) -> Option<Fingerprint> {
-        (!self.stacks.memo.is_empty()).then(|| self.done.with(self.model.digest()))
+    /// Opens the last frame again if the strategy allows more moves now. Returns whether it does.
+    fn retry(&mut self) -> bool {
+        let Stacks { frames, timeline, memo, .. } = &mut *self.stacks;
+        let is_first = frames.len() == 1;
+        let frame = frames.last_mut().expect("there is one");
+        let place = match timeline.spot(frame.due).exit {
+            Exit::Return(place) if !is_first => place,
+            _ => 0,
+        };
+        let retries = self.pace.retries_at(place);
+        if retries {
+            (frame.moves, frame.tried) = (None, NO_CALL);
+            memo.clear();
+        }
+        retries
+    }
+
+    /// Returns the fingerprint of the linearized calls and the state, and how many of the used
+    /// calls the memo keeps with it. For a frugal search, only their number matters.
+    fn configuration(&self) -> (Fingerprint, usize) {
+        let (fingerprint, used) = (self.done.with(self.model.digest()), self.stacks.used.len());
+        if self.pace.is_frugal() { (fingerprint.with(mix(!(used as u64))), 0) } else { (fingerprint, used) }
     }
 
     fn room(&self) -> u64 {
@@ -203,12 +265,13 @@ impl<M: Model> Search<'_, M> {
     /// Makes a move if it is legal. Returns whether it was.
     fn attempt(&mut self, next: Move) -> Result<bool, Reason> {
         self.budget.states = self.budget.states.checked_sub(1).ok_or(Reason::States)?;
+        self.pace.spend(1);
         let call = self.call_of(next);
         let legal = self.model.step(call);
         if legal {
             if self.stacks.trail.len() == self.stacks.trail.capacity() {
                 let room = self.room();
-                reserve(&mut self.stacks.trail, 1, room)?;
+                reserve(&mut self.stacks.trail, 1, room).inspect_err(|_| self.model.undo(call))?;
             }
             self.take(next);
         }
@@ -245,7 +308,8 @@ impl<M: Model> Search<'_, M> {
                 Move::Open(queue) => {
                     self.stacks.queues[queue as usize].used -= 1;
                     let call = self.call_of(made);
-                    self.stacks.used.retain(|&other| other != call);
+                    let at = self.stacks.used.partition_point(|&other| other < call);
+                    self.stacks.used.remove(at);
                     call
                 }
             };
@@ -292,7 +356,10 @@ impl<M: Model> Search<'_, M> {
         self.lists += 1;
         let room = self.room();
         let (due, tried) = self.stacks.frames.last().map(|frame| (frame.due, frame.tried)).expect("there is one");
-        let Stacks { timeline, moves, queues, listed, .. } = &mut *self.stacks;
+        let Stacks { timeline, moves, queues, listed, used, .. } = &mut *self.stacks;
+        let queues = if self.pace.allows_more(used.len()) { &queues[..] } else { &[] };
+        self.pace.spend(queues.len());
+        charge::<M>(queues.len(), self.budget, &mut self.pace);
         if listed.is_empty() {
             reserve(listed, self.model.classes(), room)?;
             listed.resize(self.model.classes(), 0);
@@ -309,6 +376,10 @@ impl<M: Model> Search<'_, M> {
             }
             (place, entry) = timeline.after(place);
         }
+        let invoked =
+            timeline.entries().map_while(|entry| if let Entry::Invocation(call) = entry { Some(call) } else { None });
+        let next = queues.iter().filter_map(|queue| queue.calls.get(queue.used).copied());
+        self.model.focus(due, invoked.chain(next.filter(|&call| timeline.spot(call).invocation < place)));
         // Of each class, only the call that returns first is listed; and those that return come
         // before those that never do.
         calls.sort_unstable_by_key(
@@ -317,10 +388,11 @@ impl<M: Model> Search<'_, M> {
         let mut is_new = |class: u32| std::mem::replace(&mut listed[class as usize], self.lists) != self.lists;
         calls.retain(|&call| is_new(self.model.class(call)) && call != tried);
         let returning = calls.iter().map(|&call| (call, Move::Call(call)));
-        let open = (0..).zip(&*queues).filter_map(|(number, queue)| {
+        let open = (0..).zip(queues).filter_map(|(number, queue)| {
             let call = *queue.calls.get(queue.used)?;
             let ready = timeline.spot(call).invocation < place && is_new(queue.class);
-            (ready && self.model.is_promising(call, &pending)).then_some((call, Move::Open(number)))
+            (ready && self.model.is_promising(call, &pending, self.pace.is_greedy()))
+                .then_some((call, Move::Open(number)))
         });
         let timely = returning.chain(open).filter(|&(call, _)| call == due || self.model.is_timely(call, due));
         let (serving, others): (Vec<_>, Vec<_>) = timely.partition(|&(call, _)| self.model.serves(call, due));

@@ -8,6 +8,7 @@ use crate::check::intern::Interner;
 use crate::digest::digest_of;
 use crate::history::{Operation, Outcome};
 use crate::id::Key;
+use crate::spec::semantics::Semantics;
 use crate::spec::{Discipline, Footprint, Passage, Spec};
 
 /// A history of `S`. Its methods are compiled for each specification, so they use plain loops: each
@@ -157,6 +158,13 @@ impl<S: Spec> ErasedHistory for Typed<'_, S> {
             }
         }
         Some((discipline, passages))
+    }
+
+    fn semantics(&self, call: Call) -> Semantics<'_> {
+        match self.history.get(call.place as usize) {
+            Some(operation) if !call.is_probe() => S::semantics(&operation.op, self.ret(call)),
+            _ => Semantics::Opaque,
+        }
     }
 
     fn call_digest(&self, call: Call) -> u64 {

@@ -1,13 +1,13 @@
-//! Monitors: fast checks of queues and stacks whose values are put in at most once each. They take
-//! near-linear time, whatever the concurrency.
+//! Monitors: fast checks of queues, stacks and priority queues whose values are put in at most once
+//! each. They take near-linear time, whatever the concurrency.
 //!
-//! **Zones.** Both look at four moments of each value: its put is invoked at `a` and returns at
+//! **Zones.** All look at four moments of each value: its put is invoked at `a` and returns at
 //! `b`, its take is invoked at `c` and returns at `d`. If `b` is before `c`, the value is certainly
 //! inside between them; that is its *zone*.
 //! - So a call can have found the buffer empty only at a moment in no zone.
 //! - Placing it at such a moment, if there is one, costs nothing: what has begun by then can be
 //!   over by then, and the rest can come later.
-//! - The remaining rules depend on the discipline: see [`queue`] and [`stack`].
+//! - The remaining rules depend on the discipline: see [`queue`], [`stack`] and [`priority`].
 //!
 //! **What a result means.** Removing a value, with its put and its take, leaves a linearizable
 //! history linearizable. So a contradiction among some values is a contradiction of all. If all
@@ -32,6 +32,7 @@
 mod cover;
 mod empty;
 mod peaks;
+mod priority;
 mod queue;
 mod stack;
 
@@ -40,6 +41,7 @@ use super::erased::ErasedHistory;
 use super::zones::Judgement;
 use crate::check::intern::Interner;
 use crate::check::packed::PackedSort;
+use crate::spec::semantics::Semantics;
 use crate::spec::{Discipline, Passage};
 
 /// A moment. Events are at even ones, so that there is one between any two.
@@ -121,11 +123,29 @@ type Conflict = Vec<u32>;
 
 /// Judges the calls on a buffer. Returns `None` if they are on another kind of object.
 pub(super) fn judge(history: &dyn ErasedHistory, calls: &[Call]) -> Option<Judgement> {
-    let (discipline, passages) = history.passages(calls)?;
-    Some(match Buffer::new(discipline, calls, &passages) {
-        Ok(buffer) => buffer.judge(),
-        Err(conflict) => Judgement::Conflict(sorted(conflict)),
+    let (discipline, passages, priorities) = match history.passages(calls) {
+        Some((discipline, passages)) => (discipline, passages, None),
+        None => ranked(history, calls).map(|(passages, priorities)| (Discipline::Queue, passages, Some(priorities)))?,
+    };
+    Some(match (Buffer::new(discipline, calls, &passages), priorities) {
+        (Ok(buffer), None) => buffer.judge(),
+        (Ok(buffer), Some(priorities)) => buffer.judgement(priority::arrange(&buffer, &priorities)),
+        (Err(conflict), _) => Judgement::Conflict(sorted(conflict)),
     })
+}
+
+/// Returns the effects of calls on a buffer of any kind.
+pub(super) fn passages(history: &dyn ErasedHistory, calls: &[Call]) -> Option<Vec<Passage>> {
+    history.passages(calls).map(|(_, passages)| passages).or_else(|| Some(ranked(history, calls)?.0))
+}
+
+/// Returns the effects and the priorities of calls, if they are on a priority queue.
+fn ranked(history: &dyn ErasedHistory, calls: &[Call]) -> Option<(Vec<Passage>, Vec<u64>)> {
+    let ranked = |&call: &Call| match history.semantics(call) {
+        Semantics::Ranked(priority, passage) => Some((passage, priority)),
+        _ => None,
+    };
+    calls.iter().map(ranked).collect()
 }
 
 /// The calls that are known to have put a value in, and to have taken it out.
@@ -192,7 +212,11 @@ impl Buffer {
                 self.arranged(taken.copied().collect(), &[])
             }
         };
-        match certain.and_then(|_| self.arranged(self.items.clone(), &self.lost)) {
+        self.judgement(certain.and_then(|_| self.arranged(self.items.clone(), &self.lost)))
+    }
+
+    fn judgement(&self, arranged: Result<Vec<u32>, Stuck>) -> Judgement {
+        match arranged {
             Ok(order) if self.complete => Judgement::Order(order),
             Ok(_) | Err(Stuck::Unclear) => Judgement::Unclear,
             Err(Stuck::Contradiction(calls)) => Judgement::Conflict(sorted(calls)),

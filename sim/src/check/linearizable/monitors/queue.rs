@@ -69,7 +69,7 @@ fn lend(items: &mut [Item], moments: &[Moment], lost: &[Lost]) -> Result<(), ()>
 }
 
 /// Returns the calls on two values, the first put in before the second and taken out after it.
-fn out_of_order(items: &[Item]) -> Option<Conflict> {
+pub(super) fn out_of_order(items: &[Item]) -> Option<Conflict> {
     let (mut by_a, mut by_b): (Vec<&Item>, Vec<&Item>) = (items.iter().collect(), items.iter().collect());
     by_a.packed_sort_by_key(|item| item.a);
     by_b.packed_sort_by_key(|item| item.b);
@@ -84,7 +84,7 @@ fn out_of_order(items: &[Item]) -> Option<Conflict> {
 }
 
 /// Returns the items in the order of the queue: always one that no other must precede.
-fn in_queue(items: Vec<Item>) -> Vec<Item> {
+pub(super) fn in_queue(items: Vec<Item>) -> Vec<Item> {
     let sorted_by = |key: fn(&Item) -> Time| {
         let mut places: Vec<usize> = (0..items.len()).collect();
         places.packed_sort_by_key(|&place| key(&items[place]));
