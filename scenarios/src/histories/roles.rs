@@ -70,6 +70,13 @@ pub(super) fn relevant(fields: &mut dyn Iterator<Item = (&str, &Value)>) -> Vec<
     relevant
 }
 
+/// Returns the process of an event that has no field `process`.
+pub(super) fn process<'v>(fields: &mut dyn Iterator<Item = (&'v str, &'v Value)>) -> Option<&'v Value> {
+    const NAMES: [&str; 7] = ["process", "client", "clientid", "client_id", "thread", "session", "worker"];
+    let rank = |name: &str| NAMES.iter().position(|known| known.eq_ignore_ascii_case(name));
+    fields.filter_map(|(name, value)| Some((rank(name)?, value))).min().map(|(_, value)| value)
+}
+
 /// Returns whether Go writes this value for a field that was never set.
 pub(super) fn is_zero(value: &Value) -> bool {
     matches!(value, Value::Nil | Value::Bool(false) | Value::Int(0)) || value.text() == Some("")

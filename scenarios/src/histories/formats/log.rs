@@ -133,5 +133,8 @@ fn event(text: &str, line: u64) -> Result<Event, Mistake> {
     if kind == Kind::Fail && edn.ahead() != Ok(None) {
         value = Value::Nil;
     }
-    Ok(Event { line, process, kind, f, value, ..Event::default() })
+    let rest = if means_something { edn.form().ok().flatten() } else { None };
+    let name = if kind == Kind::Ok { "error" } else { "text after the value" };
+    let others = rest.map(|rest| (name.to_owned(), rest)).into_iter().collect();
+    Ok(Event { line, process, kind, f, value, others, ..Event::default() })
 }

@@ -10,7 +10,7 @@ use shaketable_sim::scan::Syntax;
 use super::edn::Edn;
 use super::fast::FastPath;
 use crate::histories::event::{Event, FIELDS, Item, Items, Kind, Mistake, operation_name};
-use crate::histories::roles::relevant;
+use crate::histories::roles::{self, relevant};
 use crate::histories::time::Time;
 use crate::histories::value::Value;
 
@@ -124,7 +124,8 @@ pub(super) fn event(form: Value, line: u64) -> Result<Event, Mistake> {
     let known = operation_name(kind).and_then(|name| Kind::named(&name));
     let invalid = |f| Mistake::new(line, format!("`:f {f}`"), "`:f` must be a keyword");
     let f = form.field(":f").map(|f| operation_name(f).ok_or_else(|| invalid(f))).transpose()?;
-    let process = form.field(":process").or((known != Some(Kind::Invoke)).then_some(&Value::Nil));
+    let process = form.field(":process").or_else(|| roles::process(&mut form.members()));
+    let process = process.or((known != Some(Kind::Invoke)).then_some(&Value::Nil));
     let process = process.ok_or_else(|| missing(":process"))?.clone();
     let kind = known.ok_or_else(|| Mistake::kind(line, &format!("`{kind}`")))?;
     let is_other = |name: &str| kind.has_value() && !FIELDS.contains(&name.rsplit('/').next().unwrap_or(name));

@@ -24,7 +24,7 @@ use super::source::{Lines, Records};
 use super::words::{Asked, answered, asked, own_asked, own_word};
 use crate::histories::event::{Event, FIELDS, Item, Items, Kind, Mistake, operation_name};
 use crate::histories::memory;
-use crate::histories::roles::{Role, relevant};
+use crate::histories::roles::{self, Role, relevant};
 use crate::histories::time::Time;
 use crate::histories::value::{Value, cut};
 use crate::input::pasted;
@@ -214,7 +214,8 @@ fn event(line: u64, object: &mut Object, text: &str) -> Result<Event, Mistake> {
     let kind = known.ok_or_else(|| unknown(kind));
     let has_value = known.is_some_and(Kind::has_value);
     let others = relevant(&mut members().filter(|(name, _)| has_value && !FIELDS.contains(name)));
-    let process = object.take("process").or((known != Some(Kind::Invoke)).then_some(Value::Nil));
+    let process = object.get("process").or_else(|| roles::process(&mut members())).cloned();
+    let process = process.or((known != Some(Kind::Invoke)).then_some(Value::Nil));
     Ok(Event {
         line,
         process: process.ok_or_else(|| missing("process"))?,

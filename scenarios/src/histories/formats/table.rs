@@ -183,6 +183,8 @@ impl Row<'_> {
     fn event(&self, times: &mut Times) -> Result<Event, Mistake> {
         let kind = self.word(Column::Type).ok_or_else(|| self.without("a type"))?;
         let kind = Kind::named(&kind).ok_or_else(|| Mistake::kind(self.line, &format!("`{}`", cut(&kind, 40))))?;
+        let has_outcome = kind == Kind::Ok && self.cell(Column::Outcome).is_some();
+        let kind = if has_outcome { self.outcome()?.unwrap_or(kind) } else { kind };
         let answer = self.value(Column::Answer).filter(|_| kind != Kind::Invoke);
         Ok(Event {
             line: self.line,
