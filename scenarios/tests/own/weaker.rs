@@ -168,17 +168,30 @@ fn the_crdt_converges_and_its_bugs_are_caught() {
 }
 
 fn violations_are_saved_shrunk_and_replayed() {
-    let cases = [("no-tie-break", "different states", 6), ("own-writes-only", "consistency/causal-convergence", 12)];
-    for (name, story, operations) in cases {
-        let folder = with_scenario(name, &example(name));
-        assert_eq!(says(&folder, &["run", "s.toml", "--seeds", "0..10", "--out", "out"]).0, 1);
+    // Each script has operations that the violation does not need.
+    let tie = "'c1→n1 10ms write k1 1', 'c2→n2 10ms write k1 2', 'c3→n3 50ms write k2 3', 'c3→n3 90ms read k1'";
+    let dependency = "'c1→n1 10ms write k1 1', 'c1→n1 50ms read k3', 'c2→n2 300ms read k1', 'c2→n2 340ms write k2 2', \
+                      'c3→n3 450ms write k3 3', 'c3→n3 500ms read k2', 'c3→n3 540ms read k1'";
+    let cases = [
+        ("no-tie-break", tie, "different states", 2),
+        ("own-writes-only", dependency, "consistency/causal-convergence", 5),
+    ];
+    for (name, script, story, operations) in cases {
+        let text = format!(
+            "protocol = 'crdt/{name}'\nnodes = 3\nduration = '2s'\nheal = {{ at = '700ms', within = '1s' }}\n\
+             fault = [{{ cut = {{ from = 'n1', to = 'n3', at = '0s', for = '700ms' }} }}]\n\
+             [clients]\nuntil = '600ms'\nscript = [{script}]"
+        );
+        let folder = with_scenario(name, &text);
+        assert_eq!(says(&folder, &["run", "s.toml", "--seeds", "0..1", "--out", "out"]).0, 1);
         let mut saved = fs::read_dir(folder.join("out")).expect("saved cases").map(|file| file.expect("a file").path());
         let saved = saved.find(|path| path.extension().is_some_and(|ending| ending == "toml")).expect("a case");
         let (code, text) =
-            says(&folder, &["shrink", saved.to_str().expect("text"), "--to", "small.toml", "--runs", "2000"]);
+            says(&folder, &["shrink", saved.to_str().expect("text"), "--to", "small.toml", "--runs", "1000"]);
         assert!([0, 75].contains(&code), "{text}"); // The budget may end it early.
         let small = fs::read_to_string(folder.join("small.toml")).expect("a shrunk case");
-        assert!(small.lines().filter(|line| line.starts_with("    \"c")).count() <= operations, "{small}");
+        let script = small.lines().skip_while(|line| *line != "script = [").skip(1).take_while(|line| *line != "]");
+        assert_eq!(script.count(), operations, "{small}");
         let (code, text) = says(&folder, &["replay", "small.toml"]);
         assert!(code == 1 && text.contains(story) && text.contains("exactly as recorded"), "{text}");
         assert_eq!(says(&folder, &["trace", "small.toml", "--as", "page", "--out", "page.html"]).0, 0);
