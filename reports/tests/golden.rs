@@ -172,9 +172,9 @@ fn interrupted() -> Summary {
 
 /// Removes the names of what was never exercised, because their number grows.
 fn without_never(text: &str) -> String {
-    let Some((before, rest)) = text.split_once("never") else { return text.to_owned() };
+    let Some((before, rest)) = text.split_once("not hit") else { return text.to_owned() };
     let (_, after) = rest.split_once("\n\n").expect("more follows");
-    format!("{before}never  …\n\n{after}")
+    format!("{before}not hit  …\n\n{after}")
 }
 
 fn plain(summary: &Summary) -> String {
@@ -301,7 +301,7 @@ fn runs_that_agree_when_traced_say_so() {
 fn every_number_is_told_as_met_or_as_never_met() {
     let report = human(&summary(vec![tested("raft/basic", 200)]), Style::Plain);
     let (_, numbers) = report.split_once("coverage").expect("a table, then coverage");
-    let (met, never) = numbers.split_once("never").expect("some were never met");
+    let (met, never) = numbers.split_once("not hit").expect("some were never met");
     let coverage = tested("raft/basic", 200).coverage;
     let in_table = ["completed-ops", "events", "faults", "faults-acted"];
     for (name, number) in coverage.named().into_iter().filter(|(name, _)| !in_table.contains(name)) {

@@ -103,12 +103,12 @@ fn answers(both: [&Recording; 2], id: &str) -> Option<Later> {
         _ => id.to_owned(),
     };
     let sides = operations.map(|operation| match operation {
-        None => "not invoked".to_owned(),
+        None => "is not invoked".to_owned(),
         Some(operation) => {
             let answer = match (&operation.answer, operation.fate) {
-                (Some(answer), _) => format!("→ {answer}"),
-                (None, Fate::Failed) => "failed".to_owned(),
-                (None, _) => "no response".to_owned(),
+                (Some(answer), _) => format!("returns {answer}"),
+                (None, Fate::Failed) => "fails".to_owned(),
+                (None, _) => "gets no response".to_owned(),
             };
             if same { answer } else { format!("{} {answer}", operation.asked) }
         }
@@ -176,7 +176,7 @@ mod tests {
                     "a fault is injected: pause = { node = \"n1\" }, at 3ns"
                 ]),
                 json!(["the elected leaders", "n1 in epoch 7", "n2 in epoch 7"]),
-                json!(["c1#1 read k1", "→ 3", "no response"]),
+                json!(["c1#1 read k1", "returns 3", "gets no response"]),
             ]
         );
         assert_eq!(told(&one, &one, 0), Vec::<Value>::new());
@@ -185,9 +185,9 @@ mod tests {
     #[test]
     fn what_was_before_is_not_told() {
         let (one, other) = (run("n1", "crash", Some("3")), run("n2", "pause", Some("4")));
-        assert_eq!(told(&one, &other, 3), [json!(["c1#1 read k1", "→ 3", "→ 4"])]);
+        assert_eq!(told(&one, &other, 3), [json!(["c1#1 read k1", "returns 3", "returns 4"])]);
         let idle = read(&[json!({ "t": 1, "id": 1, "kind": "boot", "node": "n1" })]);
-        assert_eq!(told(&one, &idle, 3), [json!(["c1#1 read k1", "→ 3", "not invoked"])]);
+        assert_eq!(told(&one, &idle, 3), [json!(["c1#1 read k1", "returns 3", "is not invoked"])]);
         assert_eq!(told(&one, &idle, 1)[1], json!(["the elected leaders", "n1 in epoch 7", "none"]));
     }
 }

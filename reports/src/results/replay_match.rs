@@ -66,8 +66,8 @@ impl Faithful {
     /// Sentence for a report.
     pub(crate) fn sentence(&self) -> String {
         match self {
-            Faithful::Exactly => "exactly: the digest matches the recorded one".to_owned(),
-            Faithful::ByMeaning(matches) => format!("semantically: {} reproduced", matches.shares()),
+            Faithful::Exactly => "exact: the digest matches the recorded one".to_owned(),
+            Faithful::ByMeaning(matches) => format!("semantic: {} reproduced", matches.shares()),
             Faithful::Unknown => "unknown: the case has no recording to compare with".to_owned(),
         }
     }

@@ -2,6 +2,7 @@
 
 use super::blame_plot::plot;
 use super::report_block::Block;
+use crate::cause::faults::without_defaults;
 use crate::results::blame::{Blamed, Onset, Point, Turn};
 use crate::text::{Style, Tint, counted, grouped};
 
@@ -126,7 +127,9 @@ fn turned(block: &mut Block, label: &str, turn: &Turn, blamed: &Blamed) {
     if more > 0 {
         block.line("", &format!("fault: … {} earlier faults omitted", grouped(more as u64)));
     }
-    block.lines_below(&told.faults.iter().skip(more).map(|fault| format!("fault: {fault}")).collect::<Vec<_>>());
+    block.lines_below(
+        &told.faults.iter().skip(more).map(|fault| format!("fault: {}", without_defaults(fault))).collect::<Vec<_>>(),
+    );
 }
 
 #[cfg(test)]

@@ -15,7 +15,12 @@ use crate::text::{Style, Tint, counted, grouped};
 pub(crate) fn blocks(scenario: &Tested, alone: bool, style: Style) -> Vec<Block> {
     let mut blocks = Vec::new();
     if let Some(notice) = &scenario.exceeded {
-        blocks.push(doubt(scenario, "more faults than the protocol tolerates", notice, style));
+        blocks.push(doubt(
+            scenario,
+            "assumption exceeded: a fault is outside the protocol's fault model",
+            notice,
+            style,
+        ));
     }
     if let Some(notice) = &scenario.inconclusive {
         blocks.push(doubt(scenario, "inconclusive", notice, style));

@@ -3,6 +3,7 @@
 use shaketable_sim::run::Verdict;
 
 use super::report_block::Block;
+use crate::cause::faults::without_defaults;
 use crate::results::shrink::{Shrunk, Size};
 use crate::text::{Style, Tint, counted, long_span};
 
@@ -25,7 +26,7 @@ pub fn shrunk_text(shrunk: &Shrunk, style: Style) -> String {
     };
     block.line("before", &world(before));
     block.line("after", &world(after));
-    block.lines("remaining", &shrunk.story);
+    block.lines("remaining", &shrunk.story.iter().map(|line| without_defaults(line)).collect::<Vec<_>>());
     if let Some(verdict) = &shrunk.right {
         block.line("reference", &right(verdict));
     }

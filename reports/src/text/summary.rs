@@ -177,7 +177,7 @@ pub(crate) fn coverage(scenarios: &[Tested], style: Style) -> String {
     let kinds = line("faults  ", kinds.collect());
     let met = met.into_iter().map(|(name, number)| format!("{name} {}", grouped(number))).collect();
     let never = never.into_iter().map(|(name, _)| name.to_owned()).collect();
-    kinds + &line("coverage", met) + &line("never   ", never)
+    kinds + &line("coverage", met) + &line("not hit ", never)
 }
 
 /// The result in one sentence.

@@ -13,11 +13,13 @@ use shaketable_sim::run::{Run, Verdict, Violation};
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::sorted::Map;
 use shaketable_sim::time::Instant;
+use shaketable_sim::trace::json::{self, Object};
 
 use super::threads;
 use crate::cli::{self, Format, Look, Show};
 use crate::guard;
 use crate::output::interrupt;
+use crate::output::progress::PAUSE;
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
 use crate::registry::AnyService;
 use crate::scenario::Scenario;
@@ -96,9 +98,11 @@ fn report(
         stop,
     };
     let failure = Failure { subject, seed: run.seed, signature: &signature, last };
+    let mut reported = WallClock::now();
     let (points, spent) = curve(failure, means, &mut |points| {
-        if !look.quiet && look.progress != Show::None {
-            tell(&format!("{}\n", counted(points as u64, "event")));
+        if !look.quiet && look.progress != Show::None && reported.elapsed() >= PAUSE {
+            reported = WallClock::now();
+            tell(&format!("forked at {} so far\n", counted(points as u64, "event")));
         }
     });
     let (likely, certain, turns) =
@@ -128,31 +132,25 @@ fn report(
 /// Returns the last event until a violation was seen.
 fn last_event(subject: Subject<'_>, run: &Run<AnyService>, seen_at: Instant) -> u64 {
     let mut last = 0;
-    subject.run(
-        run.seed,
-        Some(&mut |line: Value| {
-            let number = |key| line.get(key).and_then(Value::as_u64);
-            if let (Some(id), Some(at)) = (number("id"), number("t"))
-                && at <= seen_at.as_nanos()
-            {
-                last = id;
-            }
-        }),
-    );
+    subject.run_traced(run.seed, &mut |line| {
+        let line = Object::split(line).unwrap_or_default();
+        if let (Some(id), Some(at)) = (line.number("id"), line.number("t"))
+            && at <= seen_at.as_nanos()
+        {
+            last = id;
+        }
+    });
     last.min(run.coverage.events)
 }
 
 /// Describes the later event of each turn.
 fn tell_events(subject: Subject<'_>, run: &Run<AnyService>, turns: &[Turn]) -> Vec<(u64, Told)> {
     let mut lines: Map<u64, Option<Value>> = turns.iter().map(|turn| (turn.after.event, None)).collect();
-    subject.run(
-        run.seed,
-        Some(&mut |line: Value| {
-            if let Some(wanted) = line.get("id").and_then(Value::as_u64).and_then(|id| lines.get_mut(&id)) {
-                *wanted = Some(line);
-            }
-        }),
-    );
+    subject.run_traced(run.seed, &mut |line| {
+        if let Some(wanted) = Object::split(line).and_then(|line| lines.get_mut(&line.number("id")?)) {
+            *wanted = Some(json::parse(line));
+        }
+    });
     let at_turn = |turn: &Turn| {
         let event = turn.after.event;
         let line = lines.get(&event).cloned().flatten();

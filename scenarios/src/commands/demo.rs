@@ -140,7 +140,7 @@ fn next_steps(case: &Path, page: &Path) -> String {
             "compare it with the correct protocol".to_owned(),
             Some(command(&format!("diff {} --reference", quoted(case)))),
         ),
-        ("run all scenarios (five to ten minutes)".to_owned(), Some(command("run"))),
+        ("run all scenarios (about five minutes)".to_owned(), Some(command("run"))),
         ("test your own protocol".to_owned(), Some(command("new mystore"))),
     ];
     let line = |(what, how): &(String, Option<String>)| match how {

@@ -11,7 +11,7 @@ use crate::output::terminal::tell;
 use crate::sweep::Done;
 
 /// Time between two lines of the counter.
-const PAUSE: Duration = Duration::from_secs(10);
+pub(crate) const PAUSE: Duration = Duration::from_secs(10);
 
 /// Shows the progress of a sweep.
 pub(crate) enum Progress {
