@@ -3,6 +3,7 @@
 
 mod common;
 mod outputs;
+mod streaming;
 
 use std::collections::BTreeSet;
 

@@ -1,12 +1,15 @@
 //! The contents of messages, records and log lines, short enough for a row.
 
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 /// Keys that only say that a value is nested. Their values stand without them.
 const WRAPPERS: [&str; 10] = ["op", "step", "payload", "command", "action", "ret", "outcome", "layer", "key", "word"];
 
 /// Keys whose values only pair a response with its request.
 const CORRELATION: [&str; 2] = ["call", "nonce"];
+
+/// The key by which [`number_groups`] marks a message between the replicas of a group.
+pub(super) const REPLICATION: &str = "replication";
 
 /// Pairs that have a usual notation: the two keys, and the character between their values.
 const PAIRS: [(&str, &str, char); 4] =
@@ -30,6 +33,7 @@ pub(super) fn number_groups(value: &mut Value, several: bool) {
     match value {
         Value::Array(items) => items.iter_mut().for_each(|item| number_groups(item, several)),
         Value::Object(fields) => {
+            name_group(fields, several);
             for (key, field) in fields.iter_mut() {
                 match (key.as_str(), field) {
                     ("group" | "home", group @ Value::Number(_)) => next(group),
@@ -49,6 +53,41 @@ pub(super) fn number_groups(value: &mut Value, several: bool) {
             }
         }
         _ => {}
+    }
+}
+
+/// Marks a message between the replicas of a group. If there are `several` groups, adds the group
+/// to the name of each message for one: `Vote/g1`, `Call/g2`.
+fn name_group(message: &mut Map<String, Value>, several: bool) {
+    let (Some(Value::String(name)), Some(body)) = (message.get("msg"), message.get("body")) else { return };
+    let name = name.split('/').next().unwrap_or_default();
+    let (internal, called) = (body["group"][0].as_u64(), body["call"]["group"].as_u64());
+    if let Some(index) = internal.or(called).filter(|_| several) {
+        message["msg"] = format!("{name}/g{}", index.saturating_add(1)).into();
+        if let Some(call) = message["body"].get_mut("call").and_then(Value::as_object_mut) {
+            call.shift_remove("group");
+        }
+    }
+    if internal.is_some() {
+        message.insert(REPLICATION.to_owned(), true.into());
+    }
+}
+
+/// A word or two for the arrow of a message. A call to a group is named by its operation.
+pub(super) fn label(message: &Value) -> String {
+    let name = message["msg"].as_str().unwrap_or_default();
+    let mut operation = &message["body"]["call"]["op"];
+    while let Some(inner) = WRAPPERS.iter().find_map(|wrapper| operation.get(wrapper)) {
+        operation = inner;
+    }
+    let operation = match operation {
+        Value::Object(variant) if variant.len() == 1 => variant.keys().next(),
+        Value::String(variant) => Some(variant),
+        _ => None,
+    };
+    match (operation, name.strip_prefix("Call")) {
+        (Some(operation), Some(group)) => format!("{operation}{group}"),
+        _ => name.to_owned(),
     }
 }
 

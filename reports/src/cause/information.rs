@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::decisive::Chosen;
 use super::{Failure, notes, writes};
-use crate::recording::{Event, Part, Place};
+use crate::recording::{Event, Name, Part, Place};
 
 /// Closeness of a decisive event.
 pub(super) const FULL: u64 = 1_000;
@@ -23,6 +23,9 @@ pub(super) fn begin(failure: &Failure<'_>, chosen: &Chosen) -> Place {
 
 /// Fields of a node's state that change all the time.
 const COUNTERS: [&str; 4] = ["applied", "commit", "last", "tasks"];
+
+/// The beginning of a message of a replication group.
+const GROUP_BODY: &str = "\"body\":{\"group\":[";
 
 /// A milestone is rare if it is reached at most this often.
 const RARE: usize = 2;
@@ -43,6 +46,8 @@ pub(super) struct Information<'a> {
     milestones: BTreeMap<&'a str, usize>,
     /// The rank of each event with log lines.
     logged: BTreeMap<Place, u64>,
+    /// The messages and timers of replication groups.
+    group_labels: BTreeSet<Name>,
 }
 
 /// The words of a text, with the punctuation that identifiers such as `c1#7` and `2@1` contain.
@@ -72,7 +77,14 @@ impl<'a> Information<'a> {
         for name in recording.events[..=failure.shown.0 as usize].iter().flat_map(milestones) {
             *reached.entry(name).or_default() += 1;
         }
-        Information { failure, names, milestones: reached, begin: begin(failure, chosen), logged: logged(failure) }
+        let of_group = |event: &&Event| {
+            let detail = event.detail.strip_prefix('{').unwrap_or_default();
+            failure.hosts_groups && (detail.starts_with(GROUP_BODY) || detail.starts_with("\"timer\":\"Group("))
+        };
+        let mut group_labels = BTreeSet::new();
+        group_labels.extend(recording.events.iter().filter(of_group).filter_map(|event| event.label));
+        let (begin, logged) = (begin(failure, chosen), logged(failure));
+        Information { failure, names, milestones: reached, begin, logged, group_labels }
     }
 
     fn mentions(&self, event: &Event) -> bool {
@@ -137,9 +149,13 @@ impl<'a> Information<'a> {
         if let Some(rank) = self.logged.get(&place) {
             return *rank;
         }
+        if self.failure.lacks_details && event.detail.is_empty() {
+            return 0;
+        }
         let of_program = self.failure.recording.about.protocol == "program";
         let opaque = has("\"packet\":") || of_program && (kind == "timer" || recording.passes(event));
-        let bystander = event.operation.is_some() && (of_program || closeness < FULL / 2) && !self.is_involved(event);
+        let bystander =
+            event.operation.is_some() && (of_program || closeness < FULL / 2) && !self.failure.involves(event);
         if opaque || bystander || kind == "ask" || kind == "boot" && has("\"life\":1,") {
             return 0;
         }
@@ -167,6 +183,7 @@ impl<'a> Information<'a> {
         ];
         let says = base + bonuses.iter().map(|(applies, bonus)| u64::from(*applies) * bonus).sum::<u64>();
         let says = if closeness > 0 && self.is_background(place, closeness) { says / 3 } else { says };
+        let says = if self.only_replicates(place) { says / 2 } else { says };
         let idle = event.routine && !lasts(self.failure, place);
         match (idle, kind) {
             (true, "timer") => 0,
@@ -175,9 +192,16 @@ impl<'a> Information<'a> {
         }
     }
 
-    fn is_involved(&self, event: &Event) -> bool {
-        let id = event.operation.as_deref().and_then(|id| id.split('.').next());
-        self.failure.operations.iter().any(|operation| Some(&*operation.id) == id)
+    /// Whether an event is only a step of the consensus protocol below an application: it neither
+    /// comes from the application nor reaches it.
+    pub(super) fn only_replicates(&self, place: Place) -> bool {
+        let event = self.failure.recording.event(place);
+        let of_group = event.label.is_some_and(|label| self.group_labels.contains(&label))
+            || self.failure.hosts_groups && self.failure.kind(place) == "synced";
+        of_group
+            && event.detail.split("{\"send\":").skip(1).all(|send| send.contains(GROUP_BODY))
+            && !event.detail.contains("\"reply ")
+            && !self.has_rare_milestone(place)
     }
 }
 

@@ -1,6 +1,6 @@
 //! What each node is for, and its state at an event.
 
-use super::Failure;
+use super::{Annotations, Failure};
 use crate::recording::{LaneAt, LaneKind, Place, Recording, Stop};
 
 /// The state of a node, as its lifeline shows it.
@@ -43,9 +43,18 @@ struct Activity<'a> {
     groups: usize,
 }
 
+/// The kind of each lane: the one that the protocol declares, or else the [`inferred`] one.
+pub(crate) fn kinds(recording: &Recording, annotations: &Annotations) -> Vec<String> {
+    let kind = |(lane, inferred): (&crate::recording::Lane, String)| {
+        let declared = annotations.node_kinds.iter().find(|(node, _)| *node == lane.name);
+        declared.map_or(inferred, |(_, kind)| kind.clone())
+    };
+    recording.lanes.iter().zip(inferred(recording)).map(kind).collect()
+}
+
 /// The kind of each lane, by what it does in the run: `server`, `storage`, `front end`, `client`.
 /// Empty if all nodes are alike and have one group.
-pub(crate) fn kinds(recording: &Recording) -> Vec<String> {
+pub(super) fn inferred(recording: &Recording) -> Vec<String> {
     let mut lanes = vec![Activity::default(); recording.lanes.len()];
     for event in &recording.events {
         let (lane, kind) = (&mut lanes[event.lane.0 as usize], recording.kinds.word(event.kind));

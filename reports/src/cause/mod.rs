@@ -25,7 +25,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 use shaketable_sim::time::{Instant, Span};
 
-use crate::recording::{Event, LaneAt, Operation, Origin, Place, Recording, Violation};
+use crate::recording::{Event, LaneAt, Omitted, Operation, Origin, Place, Recording, Violation};
 use decisive::Reason;
 pub(crate) use lanes::Lifeline;
 pub(crate) use summary::Summary;
@@ -42,19 +42,28 @@ pub struct Annotations {
     expected: Vec<String>,
     /// What the node did in each conflicting event, by the event's number.
     conflicts: Vec<(u64, String)>,
+    /// The nodes that have a declared kind, each with that kind.
+    node_kinds: Vec<(String, String)>,
+    /// The events whose details the reader dropped.
+    pub(crate) omitted: Omitted,
 }
 
 impl Annotations {
+    /// Reads the header of a trace. It has no node kinds if the protocol declares none.
+    pub(crate) fn read_header(&mut self, header: &Value) {
+        for (kind, nodes) in header["node-kinds"].as_object().into_iter().flatten() {
+            let nodes = nodes.as_array().into_iter().flatten().filter_map(Value::as_str);
+            self.node_kinds.extend(nodes.map(|node| (node.to_owned(), kind.clone())));
+        }
+    }
+
     /// Reads the footer of a trace. Older traces lack some of its keys.
-    pub(crate) fn of_footer(footer: &Value) -> Annotations {
+    pub(crate) fn read_footer(&mut self, footer: &Value) {
         let list = |path: &str| footer.pointer(path).and_then(Value::as_array).into_iter().flatten();
         let conflict = |earlier: &Value| Some((earlier["event"].as_u64()?, earlier["what"].as_str()?.to_owned()));
-        Annotations {
-            bug: None,
-            events: footer["events"].as_u64(),
-            expected: list("/history/expected").filter_map(Value::as_str).map(str::to_owned).collect(),
-            conflicts: list("/verdict/violation/against").filter_map(conflict).collect(),
-        }
+        self.events = footer["events"].as_u64();
+        self.expected = list("/history/expected").filter_map(Value::as_str).map(str::to_owned).collect();
+        self.conflicts = list("/verdict/violation/against").filter_map(conflict).collect();
     }
 }
 
@@ -111,6 +120,8 @@ struct Failure<'a> {
     operations: Vec<&'a Operation>,
     /// Whether the nodes host replication groups, whose records are in envelopes.
     hosts_groups: bool,
+    /// Whether an event without details may have lost them.
+    lacks_details: bool,
 }
 
 impl<'a> Failure<'a> {
@@ -118,7 +129,15 @@ impl<'a> Failure<'a> {
         let violation = recording.violation()?;
         let (shown, operations) = (violation.event?, decisive::involved(recording));
         let hosts_groups = recording.events.iter().any(|event| event.detail.contains("{\"write\":{\"group\":["));
-        Some(Failure { recording, violation, shown, origins: recording.origins(), operations, hosts_groups })
+        Some(Failure {
+            recording,
+            violation,
+            shown,
+            origins: recording.origins(),
+            operations,
+            hosts_groups,
+            lacks_details: false,
+        })
     }
 
     /// The events of the slice, each decisive one with its reasons.
@@ -137,6 +156,12 @@ impl<'a> Failure<'a> {
             contents::number_groups(&mut line, self.recording.fields.find("leaders").is_some());
         }
         line
+    }
+
+    /// Whether an event is about one of the operations.
+    fn involves(&self, event: &Event) -> bool {
+        let id = event.operation.as_deref().and_then(|id| id.split('.').next());
+        self.operations.iter().any(|operation| Some(&*operation.id) == id)
     }
 
     fn name(&self, lane: LaneAt) -> &'a str {
@@ -173,9 +198,17 @@ pub(crate) fn events(recording: &Recording) -> Vec<Place> {
     Failure::new(recording).map_or(Vec::new(), |failure| failure.slice().into_keys().collect())
 }
 
+/// The events that a slice is built around, in order. Finding them needs few details.
+pub(crate) fn landmarks(recording: &Recording) -> Vec<Place> {
+    let Some(failure) = Failure::new(recording) else { return Vec::new() };
+    let decisive = decisive::find(&failure);
+    let is_landmark = |(place, event): &(Place, &Event)| decisive.contains_key(place) || failure.involves(event);
+    recording.placed().filter(is_landmark).map(|(place, _)| place).collect()
+}
+
 /// Explains the violation of a run, if it has one.
 pub(crate) fn explain(recording: &Recording, annotations: &Annotations) -> Option<Explanation> {
-    let failure = Failure::new(recording)?;
+    let failure = Failure { lacks_details: annotations.omitted.count > 0, ..Failure::new(recording)? };
     let slice = failure.slice();
     let steps = steps::Steps::new(&failure, annotations, &slice);
     let mut rows: Vec<Row> = slice.keys().map(|place| rows::row(&failure, *place)).collect();
@@ -195,6 +228,15 @@ pub(crate) fn explain(recording: &Recording, annotations: &Annotations) -> Optio
 pub(crate) fn rounded(at: Instant) -> String {
     let nanos = at.as_nanos();
     Span::nanos(nanos - nanos % if nanos < 1_000_000 { 1_000 } else { 1_000_000 }).to_string()
+}
+
+/// Lists alternatives: `1`, `1 or 2`, `1, 2 or 3`. Values with commas are separated by semicolons.
+fn alternatives(values: &[String]) -> String {
+    let separator = if values.iter().any(|value| value.contains(',')) { "; " } else { ", " };
+    match values {
+        [others @ .., last] if !others.is_empty() => format!("{} or {last}", others.join(separator)),
+        _ => values.concat(),
+    }
 }
 
 /// Whether an event writes a record: an effect, and not the body of a message, is a `write`.

@@ -27,6 +27,9 @@ const CANDIDATES: usize = 600;
 /// Maximum number of rows that say the same.
 const REPEATS: usize = 3;
 
+/// Maximum number of ranked rows that only show the consensus protocol below an application.
+const REPLICATION_ROWS: usize = 4;
+
 /// Number of the last events of each node that are as close as a liveness violation itself.
 const LAST_EVENTS: usize = 6;
 
@@ -79,6 +82,7 @@ pub(super) fn fill(failure: &Failure<'_>, mut chosen: Chosen) -> Chosen {
     let numbered = chosen.values().filter(|reasons| !reasons.is_empty()).count();
     let mut steps = STEPS.saturating_sub(numbered).clamp(RANKED_STEPS.0, RANKED_STEPS.1);
     let mut spare = true; // One more number, for something that happens only once.
+    let mut replication = 0;
     // Even a slice that is full of decisive events gets its best ranked ones.
     for _ in 0..ROWS.saturating_sub(chosen.len()).max(RANKED_STEPS.0) {
         let Some(best) = (0..candidates.len()).max_by_key(|at| (candidates[*at].rank, candidates[*at].place)) else {
@@ -90,6 +94,10 @@ pub(super) fn fill(failure: &Failure<'_>, mut chosen: Chosen) -> Chosen {
         steps = steps.saturating_sub(decisive.into());
         chosen.insert(best.place, if decisive { vec![Reason::Ranked] } else { Vec::new() });
         discount(&mut candidates, &best);
+        if information.only_replicates(best.place) {
+            replication += 1;
+            candidates.retain(|other| replication < REPLICATION_ROWS || !information.only_replicates(other.place));
+        }
     }
     chosen
 }

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::contents::{body, cut, log_line, record};
+use super::contents::{REPLICATION, body, cut, label, log_line, record};
 use super::{Failure, Mark, Row, effects, faults, notes, rounded};
 use crate::recording::routine::is_log_record;
 use crate::recording::{Change, LaneAt, LaneKind, Operation, Place, Stop};
@@ -77,6 +77,9 @@ fn of_node(failure: &Failure<'_>, line: &Value, row: &mut Row) -> String {
         return format!("{node} logs: {}", cut(&logged[..logged.len().min(EACH)].join(" ⏎ "), 2 * CONTENTS));
     }
     let (message, peer) = (text(line, "msg"), text(line, "peer"));
+    if !message.is_empty() {
+        row.label = label(line);
+    }
     let (label, sentence) = match failure.kind(row.event) {
         "message" => {
             let sent = failure.sender(row.event).filter(|_| event.held).map(|sent| failure.recording.event(sent).at);
@@ -121,8 +124,13 @@ fn of_network(failure: &Failure<'_>, line: &Value, row: &mut Row) -> String {
         return format!("A notification to {to} {fate}");
     }
     // The trace has the contents only where the message was sent.
-    let sent = failure.recording.event(row.event).cause.map(|cause| failure.line(cause)).unwrap_or_default();
-    let send = effects(&sent).iter().find(|effect| effect["send"] == to && effect["msg"] == message);
+    let recording = failure.recording;
+    let lines = |cause: Place| (recording.line(recording.event(cause)), failure.line(cause));
+    let (raw, sent) = recording.event(row.event).cause.map(lines).unwrap_or_default();
+    let index = effects(&raw).iter().position(|effect| effect["send"] == to && effect["msg"] == message);
+    let send = index.and_then(|index| effects(&sent).get(index));
+    let message = send.map_or(message, |send| text(send, "msg"));
+    row.label = send.map_or(message.to_owned(), label);
     with_contents(format!("{from} → {to} {message} {fate}"), &send.map(|send| body(send, CONTENTS)).unwrap_or_default())
 }
 
@@ -274,18 +282,24 @@ pub(super) fn changes(failure: &Failure<'_>, place: Place) -> Vec<String> {
     changes.iter().filter(|change| !implied(change)).map(describe).collect()
 }
 
-/// The messages that an event sends. Equal ones share an entry.
+/// The messages that an event sends. Equal ones share an entry. Those within a replication group
+/// come last, and without their contents if the event writes them as a record.
 pub(super) fn sends(line: &Value) -> Vec<String> {
     let all = effects(line);
     let mut sends: Vec<(&str, String, Vec<String>)> = Vec::new();
-    for (index, send) in all.iter().enumerate().filter(|(_, effect)| effect.get("send").is_some()) {
+    let of_layer = |replication: bool| {
+        let belongs = move |send: &Value| send.get("send").is_some() && send.get(REPLICATION).is_some() == replication;
+        all.iter().enumerate().filter(move |(_, send)| belongs(send))
+    };
+    for (index, send) in of_layer(false).chain(of_layer(true)) {
         if send["body"].get("packet").is_some() {
             continue;
         }
         let lost = all.get(index + 1).is_some_and(|next| next == "…lost");
         let to = if send["send"] == line["node"] { "itself" } else { text(send, "send") };
         let to = format!("{to}{}", if lost { " (LOST)" } else { "" });
-        let (message, contents) = (text(send, "msg"), body(send, EFFECT));
+        let repeats = send.get(REPLICATION).is_some() && all.iter().any(|effect| effect.get("write").is_some());
+        let (message, contents) = (text(send, "msg"), if repeats { String::new() } else { body(send, EFFECT) });
         match sends.iter_mut().find(|(other, same, _)| *other == message && *same == contents) {
             Some((_, _, receivers)) if receivers.contains(&to) => {}
             Some((_, _, receivers)) => receivers.push(to),

@@ -12,13 +12,13 @@ pub(super) struct Steps<'a> {
     failure: &'a Failure<'a>,
     annotations: &'a Annotations,
     slice: &'a Chosen,
-    /// The kind of each lane.
+    /// The kind of each lane, by its behaviour.
     kinds: Vec<String>,
 }
 
 impl<'a> Steps<'a> {
     pub(super) fn new(failure: &'a Failure<'a>, annotations: &'a Annotations, slice: &'a Chosen) -> Steps<'a> {
-        Steps { failure, annotations, slice, kinds: lanes::kinds(failure.recording) }
+        Steps { failure, annotations, slice, kinds: lanes::inferred(failure.recording) }
     }
 
     fn number(&self, place: Place) -> usize {
@@ -84,8 +84,9 @@ impl<'a> Steps<'a> {
     fn action(&self, row: &Row, longest: usize) -> String {
         let (failure, event) = (self.failure, self.failure.recording.event(row.event));
         let node = failure.name(event.lane);
-        let contents = body(&failure.line(row.event), BRIEF / 3);
-        let message = if contents.is_empty() { row.label.clone() } else { format!("{} ({contents})", row.label) };
+        let line = failure.line(row.event);
+        let (name, contents) = (line["msg"].as_str().unwrap_or(&row.label), body(&line, BRIEF / 3));
+        let message = if contents.is_empty() { name.to_owned() } else { format!("{name} ({contents})") };
         let trigger = match (failure.kind(row.event), row.from) {
             ("message", Some(from)) if row.effects.is_empty() && !event.detail.contains("\"packet\":") => {
                 return format!("{node} receives {message} from {}, and sends nothing", failure.name(from));
@@ -127,7 +128,7 @@ impl<'a> Steps<'a> {
         let by = row.from.map(|node| format!(" from {}", self.failure.name(node))).unwrap_or_default();
         let expected = match &self.annotations.expected[..] {
             expected @ [_, ..] if operation.part == Some(Part::Culprit) => {
-                format!("; expected {}", expected.join(" or "))
+                format!("; expected {}", super::alternatives(expected))
             }
             _ => String::new(),
         };
@@ -146,16 +147,16 @@ impl<'a> Steps<'a> {
         let lane = recording.event(place).lane;
         let node = failure.name(lane);
         let how = match (failure.kind(place), recording.event(place).from) {
-            ("request", _) => " at once from its local state, without waiting for another node".to_owned(),
+            ("request", _) => " from its local state, without contacting another node".to_owned(),
             ("message", Some(from)) => {
-                let message = recording.event(place).label.map_or("", |label| recording.labels.word(label));
-                format!(" when it receives {message} from {}", failure.name(from))
+                let line = failure.line(place);
+                format!(" when it receives {} from {}", line["msg"].as_str().unwrap_or_default(), failure.name(from))
             }
             _ => String::new(),
         };
         let milestones: String =
             super::notes(&failure.line(place), "reached ").map(|name| format!(" [{name}]")).collect();
-        format!("{node} answers {}{how}{milestones}{}", operation.id, self.standing(lane, place))
+        format!("{node} responds to {}{how}{milestones}{}", operation.id, self.standing(lane, place))
     }
 
     /// Sentences about the state from which a replica answers, and whether it is a deposed leader.

@@ -50,7 +50,7 @@ pub(super) fn summarize(failure: &Failure<'_>, annotations: &Annotations, rows: 
         shown.map(|band| format!("{} at {}", faults::label(&band.kind, &band.what), rounded(band.from))).collect();
     Summary {
         anomaly: anomaly(failure, culprit, &annotations.expected),
-        expected: (!annotations.expected.is_empty()).then(|| annotations.expected.join(" or ")),
+        expected: (!annotations.expected.is_empty()).then(|| super::alternatives(&annotations.expected)),
         actual: culprit.and_then(|culprit| culprit.answer.clone()),
         operations: failure.operations.iter().map(|operation| (*operation).clone()).collect(),
         other_faults: before().count() - faults.len(),
@@ -141,7 +141,7 @@ fn notation(failure: &Failure<'_>, rows: &[Row]) -> Vec<(&'static str, &'static 
     let used = NOTATION.iter().filter(|(protocols, mark, ..)| protocols.contains(&protocol) && follows_digit(*mark));
     notation.extend(used.map(|(_, _, example, meaning)| (*example, *meaning)));
     if recording.fields.find("leaders").is_some() {
-        notation.push(("Vote/2", "a message of group 2 (the raw trace counts groups from 0)"));
+        notation.push(("Vote/g2", "a message of Raft group 2 (the raw trace counts groups from 0)"));
     }
     if rows.iter().flat_map(|row| &row.effects).any(|effect| effect.starts_with('[')) {
         notation.push(("[name]", "a milestone that the node's code reports"));

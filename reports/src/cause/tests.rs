@@ -1,8 +1,8 @@
 use serde_json::{Value, json};
 
 use super::*;
-use crate::recording::random;
 use crate::recording::tests::read;
+use crate::recording::{Reader, random};
 use crate::{Style, causal_slice};
 
 const MS: u64 = 1_000_000;
@@ -16,6 +16,17 @@ fn crash(id: u64, node: &str, unsynced: Value) -> Value {
 /// A write that is acknowledged before it is synced, lost in a crash, and missed by a read. Between
 /// them, `noise` events of another node change its state.
 fn lost_write(noise: u64) -> (Recording, Annotations) {
+    read_with(Reader::new(), &lost_write_lines(noise))
+}
+
+fn read_with(mut reader: Reader, lines: &[Value]) -> (Recording, Annotations) {
+    reader.line(&json!({ "trace": 1, "scenario": "a.toml", "protocol": "raft", "seed": 7 })).unwrap();
+    lines.iter().for_each(|line| reader.line(line).unwrap());
+    let annotations = reader.annotations();
+    (reader.finish().unwrap(), annotations)
+}
+
+fn lost_write_lines(noise: u64) -> Vec<Value> {
     let record = json!({ "entry": { "key": "k1", "value": 7 } });
     let mut lines = vec![
         json!({ "t": MS, "id": 1, "kind": "ask", "client": "c1", "operation": "c1#1", "op": "put k1 7" }),
@@ -39,9 +50,9 @@ fn lost_write(noise: u64) -> (Recording, Annotations) {
         json!({ "t": served * MS, "id": served, "cause": ask, "kind": "request", "node": "n2", "request": "c1#2", "op": "get k1",
             "effects": ["reply c1#2: none"] }),
         json!({ "t": end * MS, "id": end, "cause": served, "kind": "answer", "request": "c1#2", "ret": "none" }),
-        footer.clone(),
+        footer,
     ]);
-    (read(&lines), Annotations::of_footer(&footer))
+    lines
 }
 
 fn steps(explanation: &Explanation) -> Vec<&str> {
@@ -85,7 +96,8 @@ fn anomalies_are_named_by_the_results() {
         let violation = json!({ "check": "linearizability", "property": "p", "at": 99, "story": [] });
         let history = json!({ "culprit": format!("c1#{}", operations.len()), "expected": [expected] });
         let footer = json!({ "verdict": { "violation": violation }, "history": history });
-        let annotations = Annotations::of_footer(&footer);
+        let mut annotations = Annotations::default();
+        annotations.read_footer(&footer);
         explain(&read(&[lines, vec![footer]].concat()), &annotations).unwrap().summary.anomaly
     };
     assert_eq!(anomaly(&[("put k1 1", "ok"), ("put k1 2", "ok"), ("get k1", "1")], "2"), "Stale read");
@@ -173,7 +185,7 @@ fn contents_lose_their_envelopes_and_groups_count_from_one() {
     let vote = json!({ "msg": "RequestVote/3", "body": { "group": [2, { "request-vote": { "last": { "term": 2, "index": 7 } } }] } });
     assert_eq!(body(vote, true), "last 7@2");
     let call = json!({ "msg": "Call", "body": { "call": { "call": 12345, "group": 0, "op": { "step": { "abort": "c1#1" } } } } });
-    assert_eq!((body(call.clone(), true), body(call, false)), ("group 1, abort c1#1".into(), "abort c1#1".into()));
+    assert_eq!((body(call.clone(), true), body(call, false)), ("abort c1#1".into(), "abort c1#1".into()));
     assert_eq!(body(json!({ "msg": "Ack", "body": "(1.2) #12 of 2316e25f" }), false), "(1.2)");
 }
 
@@ -188,5 +200,58 @@ fn lanes_are_named_by_what_their_nodes_do() {
         event(3, "request", "n3", "peer", json!([{ "send": "n2", "msg": "Write", "body": { "write": 1 } }])),
         grouped,
     ]);
-    assert_eq!(lanes::kinds(&recording), ["server", "storage", "front end", "groups 1–2", ""]);
+    assert_eq!(lanes::kinds(&recording, &Annotations::default()), ["server", "storage", "front end", "groups 1–2", ""]);
+}
+
+#[test]
+fn a_second_pass_recovers_the_details_of_early_decisive_events() {
+    let (lines, limit) = (lost_write_lines(3000), 2000);
+    let (whole, all) = read_with(Reader::new(), &lines);
+    let (first, annotations) = read_with(Reader::with_last_details(limit), &lines);
+    let details = |recording: &Recording| recording.events.iter().filter(|event| !event.detail.is_empty()).count();
+    assert!(details(&first) < 200 && details(&first) + annotations.omitted.count == details(&whole));
+    assert_eq!(first.events[2].detail, "", "the lost write");
+
+    let (second, annotations) = read_with(Reader::for_violation(&first, &annotations, limit).unwrap(), &lines);
+    assert!(details(&second) < 600);
+    assert_eq!(steps(&explain(&second, &annotations).unwrap()), steps(&explain(&whole, &all).unwrap()));
+    assert!(Reader::for_violation(&whole, &all, limit).is_none());
+}
+
+#[test]
+fn messages_name_their_group_only_if_there_are_several() {
+    let label = |mut message: Value, several: bool| {
+        contents::number_groups(&mut message, several);
+        contents::label(&message)
+    };
+    let vote = |name: &str, group: u64| json!({ "msg": name, "body": { "group": [group, { "vote": true }] } });
+    assert_eq!([label(vote("Vote", 0), true), label(vote("Vote/3", 2), true)], ["Vote/g1", "Vote/g3"]);
+    let call = json!({ "msg": "Call", "body": { "call": { "group": 1, "op": { "step": { "abort": "c1#1" } } } } });
+    assert_eq!(
+        [label(call.clone(), true), label(call, false), label(vote("Vote", 0), false)],
+        ["abort/g2", "abort", "Vote"]
+    );
+}
+
+#[test]
+fn replication_does_not_displace_the_messages_of_an_application() {
+    let message = |id: u64| {
+        let (name, body) =
+            if id <= 12 { ("Take", json!({ "layer": id })) } else { ("Append", json!({ "group": [0, id] })) };
+        let (node, from) = if id.is_multiple_of(2) { ("n1", "n2") } else { ("n2", "n1") };
+        let effects = if id <= 12 { json!([]) } else { json!([{ "write": { "group": [0, id] } }]) };
+        json!({ "t": id, "id": id, "cause": id - 1, "kind": "message", "node": node, "from": from, "msg": name, "body": body, "effects": effects })
+    };
+    let violation = json!({ "check": "invariant", "property": "p", "at": 60, "story": ["It is so."] });
+    let lines: Vec<Value> = (1..=60).map(message).chain([json!({ "verdict": { "violation": violation } })]).collect();
+    let rows = explain(&read(&lines), &Annotations::default()).unwrap().rows;
+    let count = |label: &str| rows.iter().filter(|row| row.label == label).count();
+    assert_eq!((count("Take"), count("Append")), (12, 5));
+}
+
+#[test]
+fn alternatives_are_listed_with_one_conjunction() {
+    let list = |values: &[&str]| alternatives(&values.iter().map(|value| (*value).to_owned()).collect::<Vec<_>>());
+    assert_eq!([list(&["1"]), list(&["1", "2"]), list(&["1", "2", "3"])], ["1", "1 or 2", "1, 2 or 3"]);
+    assert_eq!(list(&["[]", "[1, 2]", "[2]"]), "[]; [1, 2] or [2]");
 }

@@ -13,6 +13,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use flate2::Compression;
 use flate2::write::GzEncoder;
+use serde::Serialize;
 use serde_json::{Map, Value, json};
 
 /// Columns, stored one after another.
@@ -23,12 +24,16 @@ pub(super) struct Columns {
 
 impl Columns {
     /// Adds columns. Returns the position of each: offset, length in bytes, and number of values.
-    pub(super) fn add<const N: usize>(&mut self, columns: [(&str, Vec<u64>); N]) -> Value {
+    pub(super) fn add<const N: usize>(&mut self, columns: [(&str, &mut dyn Iterator<Item = u64>); N]) -> Value {
         let mut places = Map::new();
         for (name, numbers) in columns {
             let offset = self.bytes.len();
-            numbers.iter().for_each(|number| self.push(*number));
-            places.insert(name.to_owned(), json!([offset, self.bytes.len() - offset, numbers.len()]));
+            let mut count = 0;
+            for number in numbers {
+                self.push(number);
+                count += 1;
+            }
+            places.insert(name.to_owned(), json!([offset, self.bytes.len() - offset, count]));
         }
         Value::Object(places)
     }
@@ -42,21 +47,20 @@ impl Columns {
     }
 
     /// Header and columns, compressed and encoded as Base64.
-    pub(super) fn packed(&self, header: &Value) -> String {
-        let header = header.to_string();
+    pub(super) fn packed(&self, header: &impl Serialize) -> String {
+        let header = serde_json::to_vec(header).expect("a header is JSON");
         let length = (header.len() as u32).to_le_bytes();
         let mut gzip = GzEncoder::new(Vec::new(), Compression::new(4));
-        let written =
-            [&length[..], header.as_bytes(), &self.bytes].into_iter().try_for_each(|part| gzip.write_all(part));
+        let written = [&length[..], &header, &self.bytes].into_iter().try_for_each(|part| gzip.write_all(part));
         let bytes = written.and_then(|()| gzip.finish()).expect("nothing that is written to memory fails");
         STANDARD.encode(bytes)
     }
 }
 
 /// Differences between consecutive numbers. The first number stays as it is.
-pub(super) fn steps(numbers: impl Iterator<Item = u64>) -> Vec<u64> {
+pub(super) fn steps(numbers: impl Iterator<Item = u64>) -> impl Iterator<Item = u64> {
     let mut last = 0;
-    numbers.map(|number| number - std::mem::replace(&mut last, number)).collect()
+    numbers.map(move |number| number - std::mem::replace(&mut last, number))
 }
 
 #[cfg(test)]
@@ -66,7 +70,7 @@ mod tests {
     #[test]
     fn numbers_are_seven_bits_a_byte_the_least_first() {
         let mut columns = Columns::default();
-        let places = columns.add([("a", vec![0, 127, 128, 300]), ("b", vec![u64::MAX])]);
+        let places = columns.add([("a", &mut [0, 127, 128, 300].into_iter()), ("b", &mut [u64::MAX].into_iter())]);
         assert_eq!(columns.bytes[..6], [0, 0x7f, 0x80, 0x01, 0xac, 0x02]);
         assert_eq!(columns.bytes[6..], [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01]);
         assert_eq!(places, json!({ "a": [0, 6, 4], "b": [6, 10, 1] }));
@@ -74,6 +78,6 @@ mod tests {
 
     #[test]
     fn steps_add_up_to_what_they_were_made_of() {
-        assert_eq!(steps([3, 3, 10].into_iter()), [3, 0, 7]);
+        assert_eq!(steps([3, 3, 10].into_iter()).collect::<Vec<_>>(), [3, 0, 7]);
     }
 }

@@ -11,8 +11,8 @@ mod run;
 #[cfg(test)]
 mod tests;
 
+use serde::Serialize;
 use serde_json::{Value, json};
-use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::Instant;
 
 use crate::cause::Annotations;
@@ -21,15 +21,24 @@ use crate::results::diff::Difference;
 use columns::Columns;
 
 /// Maximum size of a page, in bytes. To reach it, details are left out of events that are far from
-/// the violation.
+/// the violation. A run with very many events exceeds it all the same.
 const MOST_BYTES: usize = 1_000_000;
 
 /// The usual compression ratio of details. Compressing more than can fit would waste time.
 const TYPICAL_RATIO: usize = 10;
 
-/// Maximum number of attempts to make a page smaller. A run with too many events exceeds the size
-/// even without details.
-const ATTEMPTS: usize = 4;
+/// The most details that a page has of a run, in bytes before compression.
+#[doc(hidden)]
+pub const MAX_DETAILS: usize = MOST_BYTES * TYPICAL_RATIO;
+
+/// The details that a page has of a run even if it becomes too large.
+const MIN_DETAILS: usize = 300_000;
+
+/// The usual size of an event without details on a page, in bytes.
+const EVENT_BYTES: usize = 8;
+
+/// Maximum number of attempts to find the amount of details that fits.
+const ATTEMPTS: usize = 3;
 
 /// A run on a page.
 #[derive(Clone, Debug)]
@@ -65,15 +74,27 @@ impl Property {
 
 /// The page of a run, or of two runs to compare.
 pub fn page(one: &Shown<'_>, other: Option<(&Shown<'_>, &Difference)>) -> String {
-    build(one, &Annotations::default(), other)
+    build(one, [&Annotations::default(); 2], other)
 }
 
 /// The page of a run, with the expected results and the other facts of its annotations.
 pub fn annotated_page(run: &Shown<'_>, annotations: &Annotations) -> String {
-    build(run, annotations, None)
+    build(run, [annotations; 2], None)
 }
 
-fn build(one: &Shown<'_>, annotations: &Annotations, other: Option<(&Shown<'_>, &Difference)>) -> String {
+/// The page of two runs to compare, each with its annotations.
+pub fn annotated_comparison(runs: [&Shown<'_>; 2], annotations: [&Annotations; 2], difference: &Difference) -> String {
+    build(runs[0], annotations, Some((runs[1], difference)))
+}
+
+#[derive(Serialize)]
+struct Header<'a> {
+    #[serde(flatten)]
+    fields: Value,
+    runs: Vec<run::RunHeader<'a>>,
+}
+
+fn build(one: &Shown<'_>, annotations: [&Annotations; 2], other: Option<(&Shown<'_>, &Difference)>) -> String {
     let runs: Vec<&Shown<'_>> = [one].into_iter().chain(other.map(|(other, _)| other)).collect();
     let about = &one.recording.about;
     let title = match one.recording.violation() {
@@ -83,52 +104,67 @@ fn build(one: &Shown<'_>, annotations: &Annotations, other: Option<(&Shown<'_>, 
     let diverges = other.and_then(|(_, difference)| {
         Some(json!({ "why": difference.why(), "at": difference.at.as_ref()?.map(|place| place.0) }))
     });
-    let none = Annotations::default();
-    let causes: Vec<_> =
-        runs.iter().zip([annotations, &none]).map(|(run, of)| cause::cause(run.recording, of)).collect();
+    let causes: Vec<_> = runs.iter().zip(annotations).map(|(run, of)| cause::cause(run.recording, of)).collect();
     let packed = |share: usize| {
         let mut columns = Columns::default();
-        let mut header = json!({ "page": 1, "tool": about.tool, "title": title, "runs": [], "diverges": diverges });
-        let all = runs.iter().map(|shown| run::run(shown, &kept(shown.recording, share), &mut columns));
-        header["runs"] = all.collect();
-        for (index, cause) in causes.iter().enumerate() {
-            header["runs"][index]["cause"] = json!(cause);
+        let fields = json!({ "page": 1, "tool": about.tool, "title": title, "diverges": diverges });
+        let mut header = Header { fields, runs: Vec::new() };
+        for ((shown, annotations), cause) in runs.iter().zip(annotations).zip(&causes) {
+            let mut run = run::run(shown, annotations, &kept(shown.recording, cause.as_ref(), share), &mut columns);
+            run.fields["cause"] = json!(cause);
+            run.fields["events"] = json!(annotations.events);
+            run.fields["bugDoc"] = json!(annotations.bug);
+            header.runs.push(run);
         }
-        header["runs"][0]["events"] = json!(annotations.events);
-        header["runs"][0]["bugDoc"] = json!(annotations.bug);
         columns.packed(&header)
     };
     let room = MOST_BYTES.saturating_sub(assets::bytes());
-    let mut share = runs.iter().map(|shown| size(shown.recording)).max().unwrap_or(0).min(room * TYPICAL_RATIO);
+    let events: usize = runs.iter().map(|shown| shown.recording.events.len()).sum();
+    let likely = (room.saturating_sub(events * EVENT_BYTES) * TYPICAL_RATIO).max(MIN_DETAILS);
+    let share = runs.iter().map(|shown| size(shown.recording)).max().unwrap_or(0).min(likely);
+    assets::inlined(&title, &fitted(&packed, share, room))
+}
+
+/// Packs at most `share` bytes of details, and fewer if the result would exceed `room`.
+fn fitted(packed: &dyn Fn(usize) -> String, mut share: usize, room: usize) -> String {
     let mut data = packed(share);
-    for _ in 0..ATTEMPTS {
-        if data.len() <= room || share == 0 {
-            break;
-        }
-        // The compressed size shrinks roughly in proportion.
-        share = (share as u64 * room as u64 / data.len() as u64 * 9 / 10) as usize;
-        data = packed(share);
+    if data.len() <= room || share <= MIN_DETAILS {
+        return data;
     }
-    assets::inlined(&title, &data)
+    let least = packed(MIN_DETAILS);
+    for _ in 0..if least.len() < room { ATTEMPTS } else { 0 } {
+        // The compressed size grows roughly in proportion.
+        let (spare, needed) = ((room - least.len()) as u64, (data.len() - least.len()) as u64);
+        share = MIN_DETAILS + ((share - MIN_DETAILS) as u64 * spare / needed * 19 / 20) as usize;
+        data = packed(share);
+        if data.len() <= room {
+            return data;
+        }
+    }
+    least
 }
 
 fn size(recording: &Recording) -> usize {
     recording.events.iter().map(|event| event.detail.len()).sum()
 }
 
-/// Chooses the events whose details fit into `bytes`: those nearest to the violation first, and
-/// routine events last.
-fn kept(recording: &Recording, bytes: usize) -> Vec<bool> {
-    let end = Place(recording.events.len().saturating_sub(1) as u32);
-    let focus = recording.violation().and_then(|violation| violation.event).unwrap_or(end).0;
-    let mut order: Vec<u32> = (0..recording.events.len() as u32).collect();
-    order.compact_sort_by_key(|&place| (recording.events[place as usize].routine, place.abs_diff(focus), place));
-    let mut kept = vec![false; order.len()];
+/// Chooses the events that keep their details: the rows of the causal slice, and others that fit
+/// into `bytes`. Those nearest to the violation come first, and routine events last.
+fn kept(recording: &Recording, cause: Option<&Value>, bytes: usize) -> Vec<bool> {
+    let events = &recording.events;
+    let shown = recording.violation().and_then(|violation| violation.event);
+    let focus = shown.map_or(events.len().saturating_sub(1), |Place(place)| place as usize);
+    let mut kept = vec![false; events.len()];
+    let rows = cause.and_then(|cause| cause["rows"].as_array()).into_iter().flatten();
+    rows.filter_map(|row| row["event"].as_u64()).for_each(|place| kept[place as usize] = true);
     let mut left = bytes;
-    for place in order {
-        let Some(rest) = left.checked_sub(recording.events[place as usize].detail.len()) else { break };
-        left = rest;
-        kept[place as usize] = true;
+    for routine in [false, true] {
+        let at = |distance: usize| [focus.checked_sub(distance), (distance > 0).then_some(focus + distance)];
+        for place in (0..events.len()).flat_map(at).flatten() {
+            let Some(event) = events.get(place).filter(|event| event.routine == routine) else { continue };
+            let Some(rest) = left.checked_sub(event.detail.len()) else { return kept };
+            (left, kept[place]) = (rest, true);
+        }
     }
     kept
 }

@@ -1,15 +1,31 @@
 //! The data of a run on a page: a header with texts, and columns of numbers.
 
+use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 
 use super::columns::{Columns, steps};
 use super::{Property, Shown};
-use crate::cause::{faults, lanes};
+use crate::cause::{Annotations, faults, lanes};
 use crate::recording::{Change, Event, Fate, Lane, LaneKind, Lost, Part, Place, Recording, Stop};
+
+/// A run in the header of a page.
+#[derive(Serialize)]
+pub(super) struct RunHeader<'a> {
+    #[serde(flatten)]
+    pub(super) fields: Value,
+    /// They are converted one at a time, because a long run has very many.
+    #[serde(serialize_with = "operations")]
+    operations: &'a Recording,
+}
 
 /// Returns the run for the header of a page, and adds its numbers to `columns`. `details` says
 /// which events keep their details.
-pub(super) fn run(shown: &Shown<'_>, details: &[bool], columns: &mut Columns) -> Value {
+pub(super) fn run<'a>(
+    shown: &Shown<'a>,
+    annotations: &Annotations,
+    details: &[bool],
+    columns: &mut Columns,
+) -> RunHeader<'a> {
     let recording = shown.recording;
     let about = &recording.about;
     let (protocol, bug) = match about.protocol.split_once('/') {
@@ -20,7 +36,7 @@ pub(super) fn run(shown: &Shown<'_>, details: &[bool], columns: &mut Columns) ->
     let outcome = recording.outcome.as_ref();
     let (texts, detail) = texts(recording, details);
     let lane = |(lane, job): (&Lane, String)| json!({ "name": lane.name, "kind": kind(lane.kind), "job": job });
-    json!({
+    let fields = json!({
         "name": shown.name,
         "scenario": about.scenario,
         "protocol": protocol,
@@ -31,7 +47,7 @@ pub(super) fn run(shown: &Shown<'_>, details: &[bool], columns: &mut Columns) ->
         "end": outcome.map_or(last, |outcome| outcome.end.as_nanos()),
         "verdict": outcome.map_or("cut short", |outcome| &outcome.verdict),
         "violation": violation(recording),
-        "lanes": recording.lanes.iter().zip(lanes::kinds(recording)).map(lane).collect::<Vec<_>>(),
+        "lanes": recording.lanes.iter().zip(lanes::kinds(recording, annotations)).map(lane).collect::<Vec<_>>(),
         "kinds": recording.kinds.words(),
         "labels": recording.labels.words(),
         "details": texts,
@@ -39,11 +55,11 @@ pub(super) fn run(shown: &Shown<'_>, details: &[bool], columns: &mut Columns) ->
         "values": recording.values.words(),
         "faults": faults(recording),
         "down": down(recording),
-        "operations": operations(recording),
         "properties": shown.properties.iter().map(Property::json).collect::<Vec<_>>(),
-        "truncated": details.iter().zip(&recording.events).filter(|(kept, event)| !**kept && !event.detail.is_empty()).count(),
+        "truncated": annotations.omitted.count + details.iter().zip(&recording.events).filter(|(kept, event)| !**kept && !event.detail.is_empty()).count(),
         "columns": all_columns(recording, detail, columns),
-    })
+    });
+    RunHeader { fields, operations: recording }
 }
 
 fn kind(kind: LaneKind) -> &'static str {
@@ -93,7 +109,7 @@ fn down(recording: &Recording) -> Vec<Value> {
     recording.down.iter().map(down).collect()
 }
 
-fn operations(recording: &Recording) -> Vec<Value> {
+fn operations<S: Serializer>(recording: &Recording, serializer: S) -> Result<S::Ok, S::Error> {
     let operation = |operation: &crate::recording::Operation| {
         json!({
             "id": operation.id,
@@ -114,7 +130,7 @@ fn operations(recording: &Recording) -> Vec<Value> {
             "order": operation.order,
         })
     };
-    recording.operations.iter().map(operation).collect()
+    serializer.collect_seq(recording.operations.iter().map(operation))
 }
 
 /// The details that are kept, without duplicates, and for each event the number of its own, from 1.
@@ -136,20 +152,20 @@ fn all_columns(recording: &Recording, detail: Vec<u64>, columns: &mut Columns) -
     let change = |of: fn(&Change) -> u64| recording.changes.iter().map(of);
     let lost = |of: fn(&Lost) -> u64| recording.lost.iter().map(of);
     columns.add([
-        ("time", steps(events().map(|(_, event)| event.at.as_nanos()))),
-        ("id", steps(events().map(|(_, event)| event.number))),
-        ("kind", events().map(|(_, event)| event.kind.0.into()).collect()),
-        ("lane", events().map(|(_, event)| event.lane.0.into()).collect()),
-        ("label", events().map(|(_, event)| event.label.map_or(0, |label| u64::from(label.0) + 1)).collect()),
-        ("cause", events().map(|(place, event)| back(place, event)).collect()),
-        ("detail", detail),
-        ("flags", events().map(|(_, event)| flags(event)).collect()),
-        ("change_event", steps(change(|change| change.event.0.into()))),
-        ("change_field", change(|change| change.field.0.into()).collect()),
-        ("change_value", change(|change| change.value.0.into()).collect()),
-        ("lost_event", steps(lost(|lost| lost.event.0.into()))),
-        ("lost_to", lost(|lost| lost.to.0.into()).collect()),
-        ("lost_label", lost(|lost| u64::from(lost.label.0) + 1).collect()),
-        ("lost_why", vec![0; recording.lost.len()]),
+        ("time", &mut steps(events().map(|(_, event)| event.at.as_nanos()))),
+        ("id", &mut steps(events().map(|(_, event)| event.number))),
+        ("kind", &mut events().map(|(_, event)| event.kind.0.into())),
+        ("lane", &mut events().map(|(_, event)| event.lane.0.into())),
+        ("label", &mut events().map(|(_, event)| event.label.map_or(0, |label| u64::from(label.0) + 1))),
+        ("cause", &mut events().map(|(place, event)| back(place, event))),
+        ("detail", &mut detail.into_iter()),
+        ("flags", &mut events().map(|(_, event)| flags(event))),
+        ("change_event", &mut steps(change(|change| change.event.0.into()))),
+        ("change_field", &mut change(|change| change.field.0.into())),
+        ("change_value", &mut change(|change| change.value.0.into())),
+        ("lost_event", &mut steps(lost(|lost| lost.event.0.into()))),
+        ("lost_to", &mut lost(|lost| lost.to.0.into())),
+        ("lost_label", &mut lost(|lost| u64::from(lost.label.0) + 1)),
+        ("lost_why", &mut lost(|_| 0)),
     ])
 }

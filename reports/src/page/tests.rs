@@ -116,3 +116,15 @@ fn the_same_runs_give_the_same_page() {
     let recording = run(300, 20);
     assert!(page(&shown(&recording), None) == page(&shown(&run(300, 20)), None));
 }
+
+#[test]
+fn a_run_that_is_too_long_for_the_limit_keeps_some_details() {
+    let packed = |share: usize| "x".repeat(2_000_000 + share / 10);
+    assert_eq!(fitted(&packed, MAX_DETAILS, MOST_BYTES), packed(MIN_DETAILS));
+}
+
+#[test]
+fn details_get_the_room_that_the_events_leave() {
+    let size = fitted(&|share| "x".repeat(900_000 + share / 10), MAX_DETAILS, MOST_BYTES).len();
+    assert!((990_000..=MOST_BYTES).contains(&size), "{size}");
+}

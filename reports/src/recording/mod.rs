@@ -22,9 +22,11 @@ mod select;
 mod select_tests;
 mod slice;
 mod span;
+mod stream;
 #[cfg(test)]
 pub(crate) mod tests;
 mod violation;
+mod window;
 
 pub use names::{Name, Table};
 pub use origin::Origin;
@@ -32,6 +34,9 @@ pub use read::{Reader, Unreadable};
 pub use select::Filter;
 pub use slice::Slice;
 pub use span::{Band, Down, Stop};
+#[doc(hidden)]
+pub use stream::{Stream, Streamed};
+pub(crate) use window::Omitted;
 
 use serde_json::{Map, Value, json};
 use shaketable_sim::time::Instant;

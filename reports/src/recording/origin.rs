@@ -76,6 +76,9 @@ impl InFlight {
         direct: Option<Place>,
         released: bool,
     ) -> Option<Place> {
+        if event.detail.is_empty() {
+            return None;
+        }
         let line = recording.line(event);
         let arrived = arrival_key(&line, &recording.lane(event.lane).name);
         let found = match (arrived, direct) {

@@ -7,10 +7,12 @@ use serde_json::{Map, Value};
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::sorted;
 use shaketable_sim::time::Instant;
+use shaketable_sim::trace::json::{self, Object};
 
 use super::routine::{CauseState, effects, is_routine};
 use super::span::{Band, Spans, Stop};
 use super::violation::{find_event, mark_involved};
+use super::window::Window;
 use super::{
     About, Change, Event, Fate, Lane, LaneAt, LaneKind, Lost, Name, Operation, Outcome, Place, Recording, Violation,
 };
@@ -44,13 +46,19 @@ impl error::Error for Unreadable {}
 /// Reads a trace line by line.
 #[derive(Default)]
 pub struct Reader {
-    recording: Recording,
+    pub(super) recording: Recording,
     begun: bool,
     spans: Spans,
     /// Current state of each node, as pairs of field and value.
-    states: sorted::Map<LaneAt, sorted::Map<Name, Name>>,
-    /// For each event, whether it left the state of its node unchanged.
-    unmoved: Vec<bool>,
+    pub(super) states: sorted::Map<LaneAt, sorted::Map<Name, Name>>,
+    /// The number of each event so far, and the facts that its effects depend on.
+    pub(super) numbers: Vec<u64>,
+    causes: Vec<CauseState>,
+    /// The time of the last event.
+    now: Instant,
+    pub(super) depth: Depth,
+    /// Limits the details that are kept, if they are limited.
+    pub(super) window: Option<Window>,
     /// For each client, the index of the operation that it waits for.
     waits: sorted::Map<LaneAt, usize>,
     /// For a violation of the history, the operations that are involved.
@@ -58,6 +66,17 @@ pub struct Reader {
     annotations: Annotations,
     /// Deliveries by cause, receiver and content, to recognise duplicates.
     delivered: sorted::Set<(Place, LaneAt, u64)>,
+}
+
+/// How much a reader derives from the lines.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
+pub(super) enum Depth {
+    Events,
+    /// Also the changes of states.
+    States,
+    /// Also operations, faults and duplicates.
+    #[default]
+    All,
 }
 
 impl Reader {
@@ -71,23 +90,30 @@ impl Reader {
     /// # Errors
     /// Fails if the line is none of these.
     pub fn line(&mut self, line: &Value) -> Result<(), Unreadable> {
+        self.text(&line.to_string())
+    }
+
+    /// Reads the next line from its text, which is much faster. It must be valid and
+    /// [compact](json::is_compact) JSON.
+    #[doc(hidden)]
+    pub fn text(&mut self, text: &str) -> Result<(), Unreadable> {
         let unreadable =
             |given: &str, allowed: &str| Unreadable { given: given.to_owned(), allowed: allowed.to_owned() };
-        let Value::Object(line) = line else {
+        let Some(line) = Object::split(text) else {
             return Err(unreadable("not a JSON object", "a trace has one JSON object per line"));
         };
         if !self.begun {
-            return self.header(line);
+            return self.header(&json::parse(text));
         }
         if self.recording.outcome.is_some() {
             return Err(unreadable("a line after the footer", "the footer is the last line of a trace"));
         }
-        if line.contains_key("verdict") {
-            self.footer(line);
+        if line.get("verdict").is_some() {
+            self.footer(&json::parse(text));
             return Ok(());
         }
-        match (line.get("t").and_then(Value::as_u64), line.get("id").and_then(Value::as_u64)) {
-            (Some(at), Some(number)) => self.event(line, Instant::nanos(at), number),
+        match (line.number("t"), line.number("id")) {
+            (Some(at), Some(number)) => self.event(&line, Instant::nanos(at), number),
             _ => Err(unreadable(
                 "an event without `t` or `id`",
                 "each event needs a time in nanoseconds and a sequence number",
@@ -95,7 +121,7 @@ impl Reader {
         }
     }
 
-    fn header(&mut self, line: &Map<String, Value>) -> Result<(), Unreadable> {
+    fn header(&mut self, line: &Value) -> Result<(), Unreadable> {
         if line.get("trace").and_then(Value::as_u64) != Some(VERSION) {
             return Err(Unreadable {
                 given: "missing trace header".to_owned(),
@@ -112,68 +138,70 @@ impl Reader {
         let unchecked = unchecked.filter_map(Value::as_str).map(str::to_owned).collect();
         self.recording.about =
             About { tool: text("tool"), scenario: text("scenario"), protocol: text("protocol"), seed, unchecked };
+        self.annotations.read_header(line);
         Ok(())
     }
 
-    fn event(&mut self, line: &Map<String, Value>, at: Instant, number: u64) -> Result<(), Unreadable> {
-        if self.recording.events.last().is_some_and(|last| last.number >= number || last.at > at) {
+    fn event(&mut self, line: &Object<'_>, at: Instant, number: u64) -> Result<(), Unreadable> {
+        if self.numbers.last().is_some_and(|last| *last >= number) || self.now > at {
             let given = format!("event {number} at {at} follows a later event");
             return Err(Unreadable { given, allowed: "events must be in order".to_owned() });
         }
-        let text = |name: &str| line.get(name).and_then(Value::as_str);
+        let text = |name: &str| line.text(name);
         let place = Place(self.recording.events.len() as u32);
         let kind = text("kind").unwrap_or("event");
-        let lane = self.owner(line, kind);
-        let label = label(line, kind).map(|label| self.recording.labels.name(&label));
-        let cause = line.get("cause").and_then(Value::as_u64).and_then(|cause| self.place(cause));
-        let operation = text("operation").or(text("request")).or(text("gave-up")).map(str::to_owned);
+        let operation = text("operation").or(text("request")).or(text("gave-up"));
+        let lane = self.owner(line, kind, operation);
+        let label = label(line, kind).map(|label| self.recording.labels.name(label));
+        let cause = line.number("cause").and_then(|cause| self.place(cause));
+        let caused = cause.map(|cause| self.causes[cause.0 as usize]);
         let effects = effects(line);
-        let quiet = cause.map(|cause| CauseState {
-            routine: self.recording.event(cause).routine,
-            unmoved: self.unmoved[cause.0 as usize],
-        });
         let over_network = matches!(kind, "message" | "request" | "answer");
-        let content = || digest_of(&(line.get("body").map(Value::to_string), text("request")));
-        let again = over_network && cause.is_some_and(|cause| !self.delivered.insert((cause, lane, content())));
+        let content = || digest_of(&(line.get("body"), text("request")));
+        let again = over_network
+            && self.depth == Depth::All
+            && cause.is_some_and(|cause| !self.delivered.insert((cause, lane, content())));
         let from = text("from").map(|name| self.lane(name, kind_of(name)));
-        let held = over_network
-            && cause.is_some_and(|cause| {
-                let cause = self.recording.event(cause);
-                self.recording.lane(cause.lane).kind == LaneKind::World
-            });
-        let detail = detail(line);
-        let routine = is_routine(line, effects, quiet);
-        let kind_name = self.recording.kinds.name(kind);
+        let routine = is_routine(line, effects, caused);
         self.recording.events.push(Event {
             number,
             at,
-            kind: kind_name,
+            kind: self.recording.kinds.name(kind),
             lane,
             label,
             cause,
             from,
-            operation,
-            detail,
+            operation: operation.map(str::to_owned),
+            detail: line.without(&TOLD),
             routine,
             again,
-            held,
+            held: over_network && caused.is_some_and(|cause| cause.of_world),
         });
-        self.unmoved.push(!line.contains_key("now") && !effects.real);
-        self.lost(line, place);
-        self.state(line, lane, place);
+        let of_world = self.recording.lane(lane).kind == LaneKind::World;
+        self.causes.push(CauseState { routine, unmoved: line.get("now").is_none() && !effects.real, of_world });
+        self.numbers.push(number);
+        self.now = at;
+        if effects.lost {
+            self.lost(line, place);
+        }
+        if self.depth >= Depth::States {
+            self.state(line, lane, place);
+        }
         self.lasting(line, kind, lane, at, place);
-        self.clients(line, place);
+        if self.depth == Depth::All && operation.is_some() {
+            self.clients(line, place);
+        }
+        if let Some(window) = &mut self.window {
+            window.advance(&mut self.recording);
+        }
         Ok(())
     }
 
     /// The lane to which a line belongs.
-    fn owner(&mut self, line: &Map<String, Value>, kind: &str) -> LaneAt {
-        let text = |name: &str| line.get(name).and_then(Value::as_str);
-        let asked = text("operation").or(text("request")).or(text("gave-up"));
-        let client = asked.and_then(|operation| operation.split('#').next());
+    fn owner(&mut self, line: &Object<'_>, kind: &str, operation: Option<&str>) -> LaneAt {
         let name = match kind {
-            "dropped" | "held" => text("to"),
-            _ => text("node").or(text("client")).or(client),
+            "dropped" | "held" => line.text("to"),
+            _ => line.text("node").or_else(|| line.text("client")).or_else(|| operation?.split('#').next()),
         };
         match name {
             Some(name) => self.lane(name, kind_of(name)),
@@ -181,7 +209,7 @@ impl Reader {
         }
     }
 
-    fn lane(&mut self, name: &str, kind: LaneKind) -> LaneAt {
+    pub(super) fn lane(&mut self, name: &str, kind: LaneKind) -> LaneAt {
         let lanes = &mut self.recording.lanes;
         let place = lanes.iter().position(|lane| lane.name == name && lane.kind == kind).unwrap_or_else(|| {
             lanes.push(Lane { name: name.to_owned(), kind });
@@ -192,27 +220,23 @@ impl Reader {
 
     /// The index of the event with this number.
     fn place(&self, number: u64) -> Option<Place> {
-        let events = &self.recording.events;
+        let numbers = &self.numbers;
         // Numbers increase, and most causes are recent.
         let first =
-            (events.len().checked_sub(1)? as u64).saturating_sub(events.last()?.number.checked_sub(number)?) as usize;
-        let found = events[first..].binary_search_by_key(&number, |event| event.number);
-        found.ok().map(|place| Place((first + place) as u32))
+            (numbers.len().checked_sub(1)? as u64).saturating_sub(numbers.last()?.checked_sub(number)?) as usize;
+        numbers[first..].binary_search(&number).ok().map(|place| Place((first + place) as u32))
     }
 
     /// Records the messages that the network lost. In the list of effects, a remark follows each of
     /// them.
-    fn lost(&mut self, line: &Map<String, Value>, event: Place) {
-        let effects = line.get("effects").and_then(Value::as_array);
-        for pair in effects.map(Vec::as_slice).unwrap_or_default().windows(2) {
-            if pair[1] != Value::String("…lost".to_owned()) {
-                continue;
-            }
-            let field = |name: &str| pair[0].get(name).and_then(Value::as_str);
-            let (to, label) = match (&pair[0], field("send"), field("request")) {
-                (_, Some(to), _) => (to, field("msg").unwrap_or_default()),
-                (_, _, Some(to)) => (to, field("op").and_then(|op| op.split(' ').next()).unwrap_or_default()),
-                (Value::String(answer), ..) => {
+    fn lost(&mut self, line: &Object<'_>, event: Place) {
+        let effects: Vec<&str> = json::items(line.get("effects").unwrap_or_default()).collect();
+        for pair in effects.windows(2).filter(|pair| pair[1] == "\"…lost\"") {
+            let (sent, answer) = (Object::split(pair[0]).unwrap_or_default(), json::string(pair[0]));
+            let (to, label) = match (&answer, sent.text("send"), sent.text("request")) {
+                (_, Some(to), _) => (to, sent.text("msg").unwrap_or_default()),
+                (_, _, Some(to)) => (to, sent.text("op").and_then(|op| op.split(' ').next()).unwrap_or_default()),
+                (Some(answer), ..) => {
                     let request = answer.split(' ').nth(1).unwrap_or_default();
                     (request.split('#').next().unwrap_or_default(), "answer")
                 }
@@ -224,53 +248,49 @@ impl Reader {
     }
 
     /// Records the changes in the state of the node.
-    fn state(&mut self, line: &Map<String, Value>, lane: LaneAt, event: Place) {
-        let Some(Value::Object(now)) = line.get("now") else { return };
-        let details = line.get("details").and_then(Value::as_object);
-        let mut after = sorted::Map::new();
-        for (field, value) in now.iter().chain(details.into_iter().flatten()) {
-            let shown = match value {
-                Value::String(text) => text.clone(),
-                Value::Null => "none".to_owned(),
-                other => other.to_string(),
-            };
-            after.insert(self.recording.fields.name(field), self.recording.values.name(&shown));
+    fn state(&mut self, line: &Object<'_>, lane: LaneAt, event: Place) {
+        let Some(now) = line.get("now").and_then(Object::split) else { return };
+        let details = line.get("details").and_then(Object::split).unwrap_or_default();
+        let Recording { fields, values, changes, .. } = &mut self.recording;
+        let (before, mut after) = (self.states.get_or_default(lane), sorted::Map::new());
+        for (field, value) in now.members().chain(details.members()) {
+            let field = fields.name(&json::string(field).unwrap_or_default());
+            let text = json::string(value);
+            let shown = text.as_deref().unwrap_or(if value == "null" { "none" } else { value });
+            // Most fields keep their value, and the table of values is large.
+            let same = before.get(&field).copied().filter(|old| values.word(*old) == shown);
+            after.insert(field, same.unwrap_or_else(|| values.name(shown)));
         }
-        let before = self.states.get_or_default(lane);
-        let gone = before.keys().filter(|field| !after.contains_key(field)).copied().collect::<Vec<_>>();
-        let nothing = self.recording.values.name("");
-        let new = after
-            .iter()
-            .filter(|(field, value)| before.get(field) != Some(value))
-            .map(|(field, value)| (*field, *value));
-        let changes = new.chain(gone.into_iter().map(|field| (field, nothing)));
-        self.recording.changes.extend(changes.map(|(field, value)| Change {
-            event,
-            field,
-            value,
-            was: before.get(&field).copied(),
-        }));
+        let nothing = values.name("");
+        let new = after.iter().map(|(field, value)| (*field, *value, before.get(field).copied()));
+        let gone = before.iter().filter(|(field, _)| !after.contains_key(field));
+        let all = new.filter(|(_, value, was)| *was != Some(*value));
+        let all = all.chain(gone.map(|(field, was)| (*field, nothing, Some(*was))));
+        changes.extend(all.map(|(field, value, was)| Change { event, field, value, was }));
         *before = after;
     }
 
-    fn lasting(&mut self, line: &Map<String, Value>, kind: &str, lane: LaneAt, at: Instant, event: Place) {
-        let list = |name: &str| line.get(name).and_then(Value::as_array).cloned().unwrap_or_default();
+    fn lasting(&mut self, line: &Object<'_>, kind: &str, lane: LaneAt, at: Instant, event: Place) {
+        let list = |name: &str| line.get(name).into_iter().flat_map(json::items);
         // A node that acts runs. No line says `resumed` if its pause ended while it was busy.
-        if line.contains_key("node") {
+        if line.get("node").is_some() {
             self.spans.resumed(lane, at);
         }
         if kind == "fault" {
-            let text = |name: &str| line.get(name).and_then(Value::as_str).unwrap_or_default().to_owned();
-            let on = list("on").iter().filter_map(Value::as_str).map(|name| self.lane(name, LaneKind::Node)).collect();
-            let number = line.get("number").and_then(Value::as_u64).unwrap_or(u64::MAX);
+            let text = |name: &str| line.text(name).unwrap_or_default().to_owned();
+            let on = list("on").filter_map(json::string).map(|name| self.lane(&name, LaneKind::Node)).collect();
+            let number = line.number("number").unwrap_or(u64::MAX);
             self.spans.struck(number, Band { kind: text("fault"), what: text("what"), on, event, from: at, to: None });
         }
         // Some faults are over at once.
-        self.spans.ended(&list("ended"), at);
+        if line.get("ended").is_some() {
+            list("ended").filter_map(|number| number.parse().ok()).for_each(|number| self.spans.ended(number, at));
+        }
         // A node may stop again in the event in which it resumes.
         for (name, why) in [("resumed", None), ("down", Some(Stop::Crash)), ("paused", Some(Stop::Pause))] {
-            for node in list(name).iter().filter_map(Value::as_str) {
-                let lane = self.lane(node, LaneKind::Node);
+            let Some(nodes) = line.get(name) else { continue };
+            for node in json::items(nodes).filter_map(json::string) {
+                let lane = self.lane(&node, LaneKind::Node);
                 match why {
                     Some(why) => self.spans.stopped(lane, why, event, at),
                     None => self.spans.resumed(lane, at),
@@ -281,8 +301,8 @@ impl Reader {
 
     /// Records the operations of clients. The answer comes first, because a client may invoke its
     /// next operation in the same line.
-    fn clients(&mut self, line: &Map<String, Value>, event: Place) {
-        let text = |name: &str| line.get(name).and_then(Value::as_str);
+    fn clients(&mut self, line: &Object<'_>, event: Place) {
+        let text = |name: &str| line.text(name);
         if let (Some(request), Some(ret)) = (text("request"), text("ret"))
             && ret != "rejected"
         {
@@ -321,7 +341,7 @@ impl Reader {
         }
     }
 
-    fn footer(&mut self, line: &Map<String, Value>) {
+    fn footer(&mut self, line: &Value) {
         let (verdict, why) = match line.get("verdict") {
             Some(Value::String(word)) => (word.clone(), None),
             Some(Value::Object(of)) => {
@@ -346,7 +366,7 @@ impl Reader {
                 story: story.filter_map(Value::as_str).map(str::to_owned).collect(),
             }
         });
-        self.annotations = Annotations::of_footer(&Value::Object(line.clone()));
+        self.annotations.read_footer(line);
         self.history = line.get("history").and_then(Value::as_object).cloned().unwrap_or_default();
         self.recording.outcome = Some(Outcome {
             violation,
@@ -356,9 +376,11 @@ impl Reader {
         });
     }
 
-    /// Returns what the footer says beyond the recording.
+    /// Returns what the header and the footer say beyond the recording.
     pub fn annotations(&self) -> Annotations {
-        self.annotations.clone()
+        let mut annotations = self.annotations.clone();
+        annotations.omitted = self.window.as_ref().map(Window::omitted).unwrap_or_default();
+        annotations
     }
 
     /// Returns the recording.
@@ -367,7 +389,7 @@ impl Reader {
     /// Fails if there was no header.
     pub fn finish(mut self) -> Result<Recording, Unreadable> {
         if !self.begun {
-            self.header(&Map::new())?;
+            self.header(&Value::Null)?;
         }
         self.lane("world", LaneKind::World);
         let Spans { faults, down, .. } = self.spans;
@@ -379,24 +401,13 @@ impl Reader {
     }
 }
 
-/// Returns the fields that an [`Event`] does not store otherwise, as JSON.
-fn detail(line: &Map<String, Value>) -> String {
-    let (mut json, mut rest) = (Vec::new(), line.iter().filter(|(key, _)| !TOLD.contains(&key.as_str())).peekable());
-    if rest.peek().is_some() {
-        serde::Serializer::collect_map(&mut serde_json::Serializer::new(&mut json), rest).expect("valid JSON");
-    }
-    String::from_utf8(json).expect("JSON is text")
-}
-
 /// The name of what an event is about.
-fn label(line: &Map<String, Value>, kind: &str) -> Option<String> {
-    let text = |name: &str| line.get(name).and_then(Value::as_str);
-    let word = |text: &str| text.split([' ', '(', '{']).next().unwrap_or_default().to_owned();
+fn label<'a>(line: &'a Object<'_>, kind: &str) -> Option<&'a str> {
+    let word = |name: &str| line.text(name)?.split([' ', '(', '{']).next();
     match kind {
-        "timer" => text("timer").map(word),
-        "command" => text("command").map(word),
-        "fault" | "fault ends" => text("fault").map(str::to_owned),
-        _ => text("msg").map(str::to_owned).or(text("op").map(word)),
+        "timer" | "command" => word(kind),
+        "fault" | "fault ends" => line.text("fault"),
+        _ => line.text("msg").or_else(|| word("op")),
     }
 }
 

@@ -1,6 +1,6 @@
 //! Times that faults were active, and that processes were down or paused.
 
-use serde_json::Value;
+use shaketable_sim::sorted::Map;
 use shaketable_sim::time::Instant;
 
 use super::{LaneAt, Place};
@@ -53,6 +53,8 @@ pub(super) struct Spans {
     /// The numbers of these faults in the run.
     numbers: Vec<u64>,
     pub(super) down: Vec<Down>,
+    /// For each node that is stopped, the index of that stop.
+    stopped: Map<LaneAt, usize>,
 }
 
 impl Spans {
@@ -62,12 +64,10 @@ impl Spans {
         self.faults.push(band);
     }
 
-    /// Ends the faults with these numbers.
-    pub(super) fn ended(&mut self, numbers: &[Value], at: Instant) {
-        for number in numbers.iter().filter_map(Value::as_u64) {
-            if let Some(place) = self.numbers.iter().rposition(|other| *other == number) {
-                self.faults[place].to.get_or_insert(at);
-            }
+    /// Ends the fault with this number.
+    pub(super) fn ended(&mut self, number: u64, at: Instant) {
+        if let Some(place) = self.numbers.iter().rposition(|other| *other == number) {
+            self.faults[place].to.get_or_insert(at);
         }
     }
 
@@ -75,16 +75,17 @@ impl Spans {
     pub(super) fn stopped(&mut self, lane: LaneAt, why: Stop, event: Place, at: Instant) {
         if why == Stop::Crash {
             self.resumed(lane, at); // A process that died is no longer paused.
-        } else if self.down.iter().rfind(|down| down.lane == lane).is_some_and(|down| down.to.is_none()) {
+        } else if self.stopped.contains_key(&lane) {
             return; // Pauses that overlap are one: the node resumes once, when the last has ended.
         }
+        self.stopped.insert(lane, self.down.len());
         self.down.push(Down { lane, why, event, from: at, to: None });
     }
 
     /// Ends the latest stop of a node.
     pub(super) fn resumed(&mut self, lane: LaneAt, at: Instant) {
-        if let Some(down) = self.down.iter_mut().rev().find(|down| down.lane == lane) {
-            down.to.get_or_insert(at);
+        if let Some(stop) = self.stopped.remove(&lane) {
+            self.down[stop].to = Some(at);
         }
     }
 }

@@ -61,7 +61,7 @@ pub fn causal_slice(recording: &Recording, annotations: &Annotations, columns: u
         text += &format!("{head}{}\n", lines.join(&format!("\n{}", " ".repeat(width(head)))));
     };
     rows.iter().filter_map(|row| row.step.as_ref()).for_each(|(number, why)| item(&format!("{number:>3}. "), why));
-    let kinds = lanes::kinds(recording);
+    let kinds = lanes::kinds(recording, annotations);
     let kind = |lane: &LaneAt| Some(&kinds[lane.0 as usize]).filter(|kind| !matches!(kind.as_str(), "" | "client"));
     let kinds = lanes.iter().filter_map(|lane| Some(format!("{}: {}", recording.lane(*lane).name, kind(lane)?)));
     let notation = summary.notation.iter().map(|(example, meaning)| format!("{example}: {meaning}"));

@@ -19,7 +19,7 @@ use crate::scenario::tables::Tables;
 use crate::scenario::{Expect, Expected, Scenario, Strategy};
 use crate::sweep::reproduce::{Reproduction, from_seed, quoted};
 use crate::sweep::run_once::Subject;
-use crate::trace::traced_run::record;
+use crate::trace::traced_run::{Keep, record_with};
 
 /// Maximum number of violations of a sweep that get a page.
 pub(crate) const MOST_DRAWN: usize = 20;
@@ -204,7 +204,7 @@ impl Cases {
     pub(crate) fn draw_one(&mut self, path: &Path, strategy: Strategy, kept: &Exhibit<'_>) -> Option<String> {
         let scenario = read(path, &self.tables, false).and_then(|scenario| scenario.by(strategy)).ok()?;
         let seed = Seed(kept.seed);
-        let mut run = record(Subject { scenario: &scenario, side: kept.side }, seed, &self.tables);
+        let mut run = record_with(Subject { scenario: &scenario, side: kept.side }, seed, Keep::ForPage, &self.tables);
         if let Some(reproduce) = kept.reproduce {
             reproduce.clone_into(&mut run.reproduce);
         }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use shaketable_sim::time::Instant as SimulatedTime;
 
-use shaketable_reports::page::page;
+use shaketable_reports::page::annotated_comparison;
 use shaketable_reports::{Exit, Side, Style, command, counted, difference};
 
 use super::blame::failing;
@@ -64,7 +64,11 @@ pub(super) fn diff(args: &cli::Diff, look: &Look, tables: &Tables) -> io::Result
             (_, true) => ["failing", "nearest passing"],
             _ => ["A", "B"],
         };
-        let text = page(&one.shown(names[0]), Some((&other.shown(names[1]), &found)));
+        let text = annotated_comparison(
+            [&one.shown(names[0]), &other.shown(names[1])],
+            [&one.annotations, &other.annotations],
+            &found,
+        );
         if let Err(error) = write_atomic(path, &text) {
             tell(&format!("error: cannot write {}: {error}\n", path.display()));
             return Ok(Exit::Usage);

@@ -26,7 +26,7 @@ use crate::scenario::files::read;
 use crate::scenario::tables::Tables;
 use crate::sweep::run_once::Subject;
 use crate::trace::trace_writer::TraceFile;
-use crate::trace::traced_run::record;
+use crate::trace::traced_run::{Keep, record_with};
 
 /// Replays the run in `args`, and prints the result.
 ///
@@ -72,7 +72,7 @@ pub(super) fn replay(args: &cli::Replay, look: &Look, tables: &Tables) -> io::Re
         }
     }
     let told = matches!(run.verdict, Verdict::Violation(_)) && !to_stdout;
-    let recorded = (args.page.is_some() || told).then(|| record(subject, Seed(seed), tables));
+    let recorded = (args.page.is_some() || told).then(|| record_with(subject, Seed(seed), Keep::ForPage, tables));
     if let (Some(path), Some(recorded)) = (&args.page, &recorded) {
         let text = recorded.page();
         if let Err(error) = write_atomic(path, &text) {

@@ -3,17 +3,20 @@
 use std::io;
 
 use shaketable_reports::export::{self, Limit};
-use shaketable_reports::recording::{Filter, LaneAt, Name, Place, Recording, Slice, Table};
+use shaketable_reports::recording::{Filter, LaneAt, Name, Place, Recording, Slice, Stream, Table};
 use shaketable_reports::{Exit, Length, Side, Style, causal_slice, describe_event, grouped, spacetime, visible};
 use shaketable_sim::id::Key;
 use shaketable_sim::param::nearest;
 use shaketable_sim::time::{Instant, Span};
 
 use crate::cli::{self, Look, Shape};
-use crate::output::atomic_file::write_atomic;
+use crate::output::atomic_file::{AtomicFile, write_atomic};
 use crate::output::terminal::{columns, print, stderr_style, stdout_style, tell};
 use crate::scenario::tables::Tables;
-use crate::trace::traced_run::{TracedRun, recorded};
+use crate::trace::traced_run::{Keep, Source, TracedRun};
+
+/// The amount of streamed text that is written at once, in bytes.
+const CHUNK: usize = 64 << 10;
 
 /// Shows the run in `args`.
 ///
@@ -21,7 +24,20 @@ use crate::trace::traced_run::{TracedRun, recorded};
 /// If it cannot be printed.
 pub(super) fn trace(args: &cli::Trace, look: &Look, tables: &Tables) -> io::Result<Exit> {
     let color = stderr_style(look.color) == Style::Color;
-    let found = recorded(&args.path, args.which, Side::Own, tables, color)
+    let source = Source::open(&args.path, args.which, Side::Own, tables, color);
+    let needs_later_events = args.filter.operation.is_some() || args.filter.cause.is_some();
+    if let (Ok(source), Shape::Text | Shape::Json, false) = (&source, args.format, needs_later_events) {
+        return match stream(source, args) {
+            Ok(()) => Ok(Exit::Pass),
+            Err(wrong) => {
+                tell(&wrong);
+                Ok(Exit::Usage)
+            }
+        };
+    }
+    let keep = if args.format == Shape::Page { Keep::ForPage } else { Keep::All };
+    let found = source
+        .and_then(|source| source.record(keep, tables))
         .and_then(|run| filter(&run.recording, args).map(|filter| (run, filter)));
     let (run, filter) = match found {
         Ok(found) => found,
@@ -53,6 +69,51 @@ pub(super) fn trace(args: &cli::Trace, look: &Look, tables: &Tables) -> io::Resu
     Ok(Exit::Pass)
 }
 
+/// Writes each selected event as soon as it is read, without recording the run.
+///
+/// # Errors
+/// If the trace or a filter is wrong, or the output cannot be written. The message is for people.
+fn stream(source: &Source<'_>, args: &cli::Trace) -> Result<(), String> {
+    let unwritable = |error: io::Error| match &args.out {
+        Some(path) => format!("error: cannot write {}: {error}\n", path.display()),
+        None => format!("error: cannot write: {error}\n"),
+    };
+    ordered(args)?;
+    let mut file = args.out.as_deref().map(AtomicFile::create).transpose().map_err(unwritable)?;
+    let mut write = |text: &str| file.as_mut().map_or_else(|| print(text), |file| file.write(text));
+    let (mut stream, mut text, mut written) = (Stream::new(args.format == Shape::Text), String::new(), Ok(()));
+    let (mut names, mut selection, mut unknown) = (0, Filter::default(), None);
+    source.lines(&mut |json| {
+        let Some(event) = stream.text(json)?.filter(|_| written.is_ok()) else { return Ok(()) };
+        let recording = event.recording;
+        let known = recording.lanes.len() + recording.kinds.words().len() + recording.labels.words().len();
+        if std::mem::replace(&mut names, known) != known {
+            (selection, unknown) = by_name_and_time(recording, args);
+        }
+        match args.format {
+            _ if recording.select(&selection).is_empty() => {}
+            Shape::Json => {
+                event.write_json(&mut text);
+                text.push('\n');
+            }
+            _ => text += &line(recording, event.place, event.cause, length(args)),
+        }
+        // A filter with an unknown name is an error without output, unless the name appears later.
+        if text.len() >= CHUNK && unknown.is_none() {
+            written = write(&text);
+            text.clear();
+        }
+        Ok(())
+    })?;
+    let names = stream.finish().map_err(|error| format!("error: {}: {error}\n", args.path.display()))?;
+    filter(&names, args)?;
+    written.and_then(|()| write(&text)).and_then(|()| file.map_or(Ok(()), AtomicFile::commit)).map_err(unwritable)
+}
+
+fn length(args: &cli::Trace) -> Length {
+    if args.full { Length::FULL } else { Length::BRIEF }
+}
+
 /// Cuts a whole run to what the reader of the format can take. Events that filters have chosen all
 /// stay. Returns a warning in both cases if they are too many.
 fn within_limit(recording: &Recording, places: Vec<Place>, args: &cli::Trace) -> (Vec<Place>, Option<String>) {
@@ -78,7 +139,7 @@ fn within_limit(recording: &Recording, places: Vec<Place>, args: &cli::Trace) ->
 
 fn shown(run: &TracedRun, places: &[Place], args: &cli::Trace, style: Style) -> String {
     let recording = &run.recording;
-    let length = if args.full { Length::FULL } else { Length::BRIEF };
+    let cause = |place: Place| recording.event(place).cause.map(|cause| recording.event(cause).number);
     match args.format {
         Shape::Page => run.page(),
         Shape::Lanes if args.filter.is_everything() && recording.violation().is_some() => {
@@ -91,16 +152,16 @@ fn shown(run: &TracedRun, places: &[Place], args: &cli::Trace, style: Style) -> 
         Shape::Mermaid => export::mermaid(recording, places),
         Shape::Dot => export::dot(recording, places),
         Shape::Csv => export::csv(recording, places),
-        Shape::Text => places.iter().map(|place| line(recording, *place, length)).collect(),
+        Shape::Text => places.iter().map(|place| line(recording, *place, cause(*place), length(args))).collect(),
     }
 }
 
 /// Describes an event: its time and number, what happened, and the effects.
-fn line(recording: &Recording, place: Place, length: Length) -> String {
+fn line(recording: &Recording, place: Place, cause: Option<u64>, length: Length) -> String {
     let event = recording.event(place);
     let mut words = describe_event(&recording.line(event), length).into_iter().map(|word| visible(&word));
     let happened = words.next().unwrap_or_default();
-    let cause = event.cause.map(|cause| format!("  (of #{})", recording.event(cause).number)).unwrap_or_default();
+    let cause = cause.map(|cause| format!("  (caused by #{cause})")).unwrap_or_default();
     let mut text = format!("{:>14}  #{:<7} {happened}{cause}\n", event.at.to_string(), event.number);
     let changes = recording.changes_of(place);
     if !changes.is_empty() {
@@ -116,19 +177,10 @@ fn line(recording: &Recording, place: Place, length: Length) -> String {
 /// # Errors
 /// If the recording does not have something that they name. The message is for people.
 fn filter(recording: &Recording, args: &cli::Trace) -> Result<Filter, String> {
+    ordered(args)?;
     let wanted = &args.filter;
-    if let (Some(from), Some(to)) = (wanted.from, wanted.to)
-        && from > to
-    {
-        return Err(format!(
-            "error: the time range from {from} to {to} is empty\n   = help: `--from` must not be later than `--to`\n"
-        ));
-    }
-    let lanes: Vec<&str> = recording.lanes.iter().map(|lane| lane.name.as_str()).collect();
-    let lane = |name: &String| {
-        let place = lanes.iter().position(|lane| lane == name);
-        place.map(|place| LaneAt(place as u32)).ok_or_else(|| no("node or client", name, &lanes))
-    };
+    let (filter, unknown) = by_name_and_time(recording, args);
+    unknown.map_or(Ok(()), Err)?;
     let operation = wanted.operation.as_ref().map(|id| {
         let known = recording.operations.iter().any(|operation| operation.id == *id);
         let ids = || recording.operations.iter().map(|operation| operation.id.as_str()).collect::<Vec<_>>();
@@ -139,26 +191,54 @@ fn filter(recording: &Recording, args: &cli::Trace) -> Result<Filter, String> {
         let around = Slice::around(of);
         Ok::<_, String>(Slice { hops: wanted.hops.unwrap_or(around.hops), ..around })
     });
-    let key = |word: &String| word.parse::<Key>().ok().filter(|_| recording.labels.find(word).is_none());
-    let keys = wanted.labels.iter().filter_map(key).map(|key| key.to_string()).collect();
-    let labels: Vec<String> = wanted.labels.iter().filter(|word| key(word).is_none()).cloned().collect();
-    let instant = |span: Option<Span>| span.map(|span| Instant::ZERO + span);
-    Ok(Filter {
-        lanes: wanted.lanes.iter().map(lane).collect::<Result<_, _>>()?,
-        kinds: names(&recording.kinds, "event type", &wanted.kinds)?,
-        labels: names(&recording.labels, "name", &labels)?,
-        keys,
-        from: instant(wanted.from),
-        to: instant(wanted.to),
-        operation: operation.transpose()?,
-        slice: slice.transpose()?,
-        routine: wanted.routine,
-    })
+    Ok(Filter { operation: operation.transpose()?, slice: slice.transpose()?, ..filter })
 }
 
-fn names(table: &Table, what: &str, wanted: &[String]) -> Result<Vec<Name>, String> {
-    let words: Vec<&str> = table.words().iter().map(String::as_str).collect();
-    wanted.iter().map(|word| table.find(word).ok_or_else(|| no(what, word, &words))).collect()
+/// Checks that the time range is not empty.
+fn ordered(args: &cli::Trace) -> Result<(), String> {
+    match (args.filter.from, args.filter.to) {
+        (Some(from), Some(to)) if from > to => Err(format!(
+            "error: the time range from {from} to {to} is empty\n   = help: `--from` must not be later than `--to`\n"
+        )),
+        _ => Ok(()),
+    }
+}
+
+/// Converts the filters that look at one event at a time. A name that the recording lacks matches
+/// nothing; the error for the first of them is returned too.
+fn by_name_and_time(recording: &Recording, args: &cli::Trace) -> (Filter, Option<String>) {
+    let (wanted, mut unknown) = (&args.filter, None);
+    let mut find = |what: &str, word: &str, known: &[&str]| {
+        let index = known.iter().position(|other| *other == word);
+        if index.is_none() && unknown.is_none() {
+            unknown = Some(no(what, word, known));
+        }
+        index.map_or(u32::MAX, |index| index as u32)
+    };
+    let lanes: Vec<&str> = recording.lanes.iter().map(|lane| lane.name.as_str()).collect();
+    let (kinds, labels) = (words(&recording.kinds), words(&recording.labels));
+    let key = |word: &String| word.parse::<Key>().ok().filter(|_| recording.labels.find(word).is_none());
+    let instant = |span: Option<Span>| span.map(|span| Instant::ZERO + span);
+    let filter = Filter {
+        lanes: wanted.lanes.iter().map(|name| LaneAt(find("node or client", name, &lanes))).collect(),
+        kinds: wanted.kinds.iter().map(|kind| Name(find("event type", kind, &kinds))).collect(),
+        labels: wanted
+            .labels
+            .iter()
+            .filter(|word| key(word).is_none())
+            .map(|word| Name(find("name", word, &labels)))
+            .collect(),
+        keys: wanted.labels.iter().filter_map(key).map(|key| key.to_string()).collect(),
+        from: instant(wanted.from),
+        to: instant(wanted.to),
+        routine: wanted.routine,
+        ..Filter::default()
+    };
+    (filter, unknown)
+}
+
+fn words(table: &Table) -> Vec<&str> {
+    table.words().iter().map(String::as_str).collect()
 }
 
 /// Returns the event with this number, or the one that shows the violation.

@@ -12,10 +12,35 @@ use std::process;
 /// # Errors
 /// If the file cannot be written. Nothing has changed then.
 pub(crate) fn write_atomic(path: &Path, text: &str) -> io::Result<()> {
-    let temp = TempFile::new(path, text)?;
-    fs::rename(&temp.0, path)?;
-    sync_folder(folder_of(path));
-    Ok(())
+    let mut file = AtomicFile::create(path)?;
+    file.write(text)?;
+    file.commit()
+}
+
+/// A file that is written in parts, and atomically like [`write_atomic`]. Nothing changes unless it
+/// is committed.
+pub(crate) struct AtomicFile {
+    file: File,
+    temp: TempFile,
+    path: PathBuf,
+}
+
+impl AtomicFile {
+    pub(crate) fn create(path: &Path) -> io::Result<AtomicFile> {
+        TempFile::create(path).map(|(temp, file)| AtomicFile { file, temp, path: path.to_owned() })
+    }
+
+    pub(crate) fn write(&mut self, text: &str) -> io::Result<()> {
+        self.file.write_all(text.as_bytes())
+    }
+
+    pub(crate) fn commit(self) -> io::Result<()> {
+        self.file.sync_all()?;
+        drop(self.file);
+        fs::rename(&self.temp.0, &self.path)?;
+        sync_folder(folder_of(&self.path));
+        Ok(())
+    }
 }
 
 /// Writes a new file into a folder, atomically like [`write_atomic`]. Returns its path, and whether
@@ -85,17 +110,22 @@ struct TempFile(PathBuf);
 
 impl TempFile {
     fn new(path: &Path, text: &str) -> io::Result<TempFile> {
+        let (temp, mut file) = TempFile::create(path)?;
+        file.write_all(text.as_bytes())?;
+        file.sync_all()?;
+        Ok(temp)
+    }
+
+    /// Creates an empty one.
+    fn create(path: &Path) -> io::Result<(TempFile, File)> {
         let folder = folder_of(path);
         fs::create_dir_all(folder)?;
         // The name is hidden, and unlikely to be that of another machine or process: a killed
         // process leaves the file behind.
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let path = folder.join(format!(".{name}.{}-{:08x}", process::id(), rand::random::<u32>()));
-        let mut file = OpenOptions::new().write(true).create_new(true).open(&path)?;
-        let temp = TempFile(path);
-        file.write_all(text.as_bytes())?;
-        file.sync_all()?;
-        Ok(temp)
+        let file = OpenOptions::new().write(true).create_new(true).open(&path)?;
+        Ok((TempFile(path), file))
     }
 
     /// Gives the file its final name. Fails with `AlreadyExists` if that name is taken.

@@ -7,6 +7,7 @@
 //! - `text`: the digest of the scenario file
 //! - `unchecked`: the properties that the scenario does not check
 //! - `checks`: all properties, with `name`, `stage`, and in `skipped` why one is not checked
+//! - `node-kinds`, if the protocol declares any: the nodes of each kind
 //!
 //! The footer has:
 //!
@@ -53,6 +54,10 @@ pub(crate) fn trace(subject: Subject<'_>, seed: Seed, line: TextSink<'_>) -> Run
     });
     if scenario.workload.reads_answers() {
         header["model"] = json!(scenario.workload.name); // Shipped operations need none.
+    }
+    let drawn = scenario.drawn(seed);
+    for (kind, nodes) in drawn.protocol.node_kinds(drawn.setting(None, seed).args(), drawn.plan.nodes) {
+        header["node-kinds"][kind] = json!(nodes);
     }
     line(&header.to_string());
     let run = with_logs(|| subject.run_traced(seed, line));

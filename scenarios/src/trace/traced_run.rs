@@ -4,18 +4,21 @@ use std::io::{BufRead, Read};
 use std::path::Path;
 
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use serde_json::Value;
-use shaketable_reports::page::{Property, Shown, annotated_page};
-use shaketable_reports::recording::{Reader, Recording};
+use shaketable_reports::page::{MAX_DETAILS, Property, Shown, annotated_page};
+use shaketable_reports::recording::{Reader, Recording, Unreadable};
 use shaketable_reports::{Annotations, Check, CheckResult, Side, Stage, Verdicts, command};
 use shaketable_sim::plan::guarantee::LEVELS;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::sort::CompactSort;
+use shaketable_sim::trace::json;
 
 use crate::cli::Which;
 use crate::guard::journal;
 use crate::input::{self, Text, UNDECODED, pasted};
 use crate::registry::CHECKS;
+use crate::scenario::Scenario;
 use crate::scenario::files::read;
 use crate::scenario::tables::Tables;
 use crate::sweep::reproduce::{from_seed, quoted};
@@ -54,8 +57,83 @@ impl TracedRun {
     }
 }
 
-/// Reads the trace at `path`, or runs a seed of the scenario or saved case there. `side` chooses
-/// the protocol with its planted bug or the reference.
+/// The details of events that a recording keeps.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Keep {
+    All,
+    /// Those that a page and a causal slice use. They take a bounded amount of memory.
+    ForPage,
+}
+
+/// Receives the lines of a trace as compact JSON.
+pub(crate) type Lines<'a> = &'a mut dyn FnMut(&str) -> Result<(), Unreadable>;
+
+/// Where a trace comes from.
+pub(crate) enum Source<'a> {
+    File(&'a Path),
+    Run(Box<Scenario>, Side, Seed),
+}
+
+impl Source<'_> {
+    /// Opens the trace at `path`, or a seed of the scenario or saved case there. `side` chooses the
+    /// protocol with its planted bug or the reference.
+    ///
+    /// # Errors
+    /// If there is a mistake in the file or in the arguments. The message is for people.
+    pub(crate) fn open<'a>(
+        path: &'a Path,
+        which: Which,
+        side: Side,
+        tables: &Tables,
+        color: bool,
+    ) -> Result<Source<'a>, String> {
+        if is_trace(path) {
+            if let Some(seed) = which.seed {
+                return Err(format!(
+                    "error: {} is a trace of a single seed, so seed {seed} cannot be selected\n",
+                    path.display()
+                ));
+            }
+            return Ok(Source::File(path));
+        }
+        let scenario = read(path, tables, color).and_then(|scenario| scenario.by(which.strategy))?;
+        let recorded_seed = scenario.recorded.as_ref().map(|recorded| recorded.seed);
+        let Some(seed) = which.seed.or(recorded_seed) else {
+            let path = scenario.path.display();
+            return Err(format!("error: {path} is not a saved case: pass `--seed N`\n"));
+        };
+        Ok(Source::Run(Box::new(scenario), side, Seed(seed)))
+    }
+
+    /// Passes on the trace line by line.
+    ///
+    /// # Errors
+    /// If a file cannot be read, or has a mistake.
+    pub(crate) fn lines(&self, lines: Lines<'_>) -> Result<(), String> {
+        match self {
+            Source::File(path) => file_lines(path, lines),
+            Source::Run(scenario, side, seed) => {
+                run_lines(Subject { scenario, side: *side }, *seed, lines);
+                Ok(())
+            }
+        }
+    }
+
+    /// Records the run.
+    ///
+    /// # Errors
+    /// If a file cannot be read, or has a mistake.
+    pub(crate) fn record(&self, keep: Keep, tables: &Tables) -> Result<TracedRun, String> {
+        match self {
+            Source::File(path) => read_trace(path, keep, tables),
+            Source::Run(scenario, side, seed) => {
+                Ok(record_with(Subject { scenario, side: *side }, *seed, keep, tables))
+            }
+        }
+    }
+}
+
+/// Records the run of [`Source::open`] with all details.
 ///
 /// # Errors
 /// If there is a mistake in the file or in the arguments. The message is for people.
@@ -66,35 +144,21 @@ pub(crate) fn recorded(
     tables: &Tables,
     color: bool,
 ) -> Result<TracedRun, String> {
-    if is_trace(path) {
-        if let Some(seed) = which.seed {
-            return Err(format!(
-                "error: {} is a trace of a single seed, so seed {seed} cannot be selected\n",
-                path.display()
-            ));
-        }
-        return read_trace(path, tables);
-    }
-    let scenario = read(path, tables, color).and_then(|scenario| scenario.by(which.strategy))?;
-    let recorded_seed = scenario.recorded.as_ref().map(|recorded| recorded.seed);
-    let Some(seed) = which.seed.or(recorded_seed) else {
-        let path = scenario.path.display();
-        return Err(format!("error: {path} is not a saved case: pass `--seed N`\n"));
-    };
-    Ok(record(Subject { scenario: &scenario, side }, Seed(seed), tables))
+    Source::open(path, which, side, tables, color)?.record(Keep::All, tables)
+}
+
+/// Runs a seed and records it with all details.
+pub(crate) fn record(subject: Subject<'_>, seed: Seed, tables: &Tables) -> TracedRun {
+    record_with(subject, seed, Keep::All, tables)
 }
 
 /// Runs a seed and records it.
-pub(crate) fn record(subject: Subject<'_>, seed: Seed, tables: &Tables) -> TracedRun {
-    let mut reader = Reader::new();
-    let mut lines = Ok(());
-    trace(subject, seed, &mut |line| {
-        if lines.is_ok() {
-            lines = reader.line(&shaketable_sim::trace::json::parse(line));
-        }
-    });
-    let annotations = reader.annotations();
-    let recording = lines.and_then(|()| reader.finish()).expect("what is traced can be read");
+pub(crate) fn record_with(subject: Subject<'_>, seed: Seed, keep: Keep, tables: &Tables) -> TracedRun {
+    let (recording, annotations) = read_lines(Path::new(""), keep, &mut |lines| {
+        run_lines(subject, seed, lines);
+        Ok(())
+    })
+    .expect("a run has a header");
     let properties = properties(&recording, Some(subject.scenario.checks()), tables);
     let Subject { scenario, side } = subject;
     let kept = scenario.recorded.as_ref().is_some_and(|recorded| recorded.seed == seed.0);
@@ -105,18 +169,46 @@ pub(crate) fn record(subject: Subject<'_>, seed: Seed, tables: &Tables) -> Trace
     TracedRun { annotations: with_bug(annotations, &recording, tables), recording, reproduce, properties }
 }
 
+fn run_lines(subject: Subject<'_>, seed: Seed, lines: Lines<'_>) {
+    // A panic within the run would count as one of the protocol.
+    let mut result = Ok(());
+    trace(subject, seed, &mut |line| {
+        if result.is_ok() {
+            result = lines(line);
+        }
+    });
+    result.expect("what is traced can be read");
+}
+
+/// Reads the trace that `source` produces. The violation is known only at its end, so the trace is
+/// produced again if details near the violation were dropped.
+fn read_lines(
+    path: &Path,
+    keep: Keep,
+    source: &mut dyn FnMut(Lines<'_>) -> Result<(), String>,
+) -> Result<(Recording, Annotations), String> {
+    let mut pass = |mut reader: Reader| {
+        source(&mut |line| reader.text(line))?;
+        let annotations = reader.annotations();
+        Ok((reader.finish().map_err(|error| format!("error: {}: {error}\n", path.display()))?, annotations))
+    };
+    let first = pass(if keep == Keep::All { Reader::new() } else { Reader::with_last_details(MAX_DETAILS) })?;
+    let Some(second) = Reader::for_violation(&first.0, &first.1, MAX_DETAILS) else { return Ok(first) };
+    drop(first);
+    pass(second)
+}
+
 /// Returns whether a file is a trace, and not a scenario, by its first character.
 pub(crate) fn is_trace(path: &Path) -> bool {
     input::open(path).and_then(Text::new).is_ok_and(|text| text.head().trim_start().starts_with('{'))
 }
 
-fn read_trace(path: &Path, tables: &Tables) -> Result<TracedRun, String> {
+fn file_lines(path: &Path, lines: Lines<'_>) -> Result<(), String> {
     // Isolating runs would not make a large trace fit into memory.
     journal::forbid_restart();
     let unreadable = |error| format!("error: cannot read {}: {error}\n", path.display());
     let mut input = input::open(path).and_then(Text::new).map_err(unreadable)?;
-    let mut reader = Reader::new();
-    let (mut text, mut checks) = (Vec::new(), None);
+    let mut text = Vec::new();
     for number in 1_u64.. {
         text.clear();
         let read = input.by_ref().take(LONGEST).read_until(b'\n', &mut text).map_err(unreadable)?;
@@ -133,15 +225,27 @@ fn read_trace(path: &Path, tables: &Tables) -> Result<TracedRun, String> {
             continue;
         }
         let text = str::from_utf8(&text).map_err(|_| wrong("invalid UTF-8".to_owned(), UNDECODED))?;
-        let line: Value = pasted::json(text)
-            .map_err(|error| wrong(format!("invalid JSON: {error}"), "a trace has one JSON object per line"))?;
-        reader.line(&line).map_err(|error| wrong(error.given, &error.allowed))?;
-        if checks.is_none() && line.get("trace").is_some() {
-            checks = line.get("checks").and_then(|checks| Vec::<Check>::deserialize(checks).ok());
-        }
+        let read = if json::is_compact(text.trim_ascii()) && serde_json::from_str::<IgnoredAny>(text).is_ok() {
+            lines(text.trim_ascii())
+        } else {
+            let line: Value = pasted::json(text)
+                .map_err(|error| wrong(format!("invalid JSON: {error}"), "a trace has one JSON object per line"))?;
+            lines(&line.to_string())
+        };
+        read.map_err(|error| wrong(error.given, &error.allowed))?;
     }
-    let annotations = reader.annotations();
-    let recording = reader.finish().map_err(|error| format!("error: {}: {error}\n", path.display()))?;
+    Ok(())
+}
+
+fn read_trace(path: &Path, keep: Keep, tables: &Tables) -> Result<TracedRun, String> {
+    let mut header = None;
+    let (recording, annotations) = read_lines(path, keep, &mut |lines| {
+        file_lines(path, &mut |line| {
+            header.get_or_insert_with(|| json::parse(line));
+            lines(line)
+        })
+    })?;
+    let checks = header.and_then(|header| Vec::<Check>::deserialize(header.get("checks")?).ok());
     let properties = properties(&recording, checks, tables);
     // A trace may be an excerpt, or come from another version. Its run may not be reproducible
     // exactly, but the seed is known.
