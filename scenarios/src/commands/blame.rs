@@ -98,10 +98,10 @@ fn report(
         stop,
     };
     let failure = Failure { subject, seed: run.seed, signature: &signature, last };
-    let mut reported = WallClock::now();
+    let mut reported = std::time::Instant::now();
     let (points, spent) = curve(failure, means, &mut |points| {
         if !look.quiet && look.progress != Show::None && reported.elapsed() >= PAUSE {
-            reported = WallClock::now();
+            reported = std::time::Instant::now();
             tell(&format!("forked at {} so far\n", counted(points as u64, "event")));
         }
     });

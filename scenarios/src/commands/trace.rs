@@ -13,6 +13,7 @@ use crate::cli::{self, Look, Shape};
 use crate::output::atomic_file::{AtomicFile, write_atomic};
 use crate::output::terminal::{columns, print, stderr_style, stdout_style, tell};
 use crate::scenario::tables::Tables;
+use crate::sweep::run_once::Subject;
 use crate::trace::traced_run::{Keep, Source, TracedRun};
 
 /// The amount of streamed text that is written at once, in bytes.
@@ -79,6 +80,12 @@ fn stream(source: &Source<'_>, args: &cli::Trace) -> Result<(), String> {
         None => format!("error: cannot write: {error}\n"),
     };
     ordered(args)?;
+    // A runaway run restarts the command. That must happen before anything is printed.
+    if let (Source::Run(scenario, side, seed), None) = (source, &args.out)
+        && !scenario.runs_programs()
+    {
+        Subject { scenario, side: *side }.run(*seed, None);
+    }
     let mut file = args.out.as_deref().map(AtomicFile::create).transpose().map_err(unwritable)?;
     let mut write = |text: &str| file.as_mut().map_or_else(|| print(text), |file| file.write(text));
     let (mut stream, mut text, mut written) = (Stream::new(args.format == Shape::Text), String::new(), Ok(()));
