@@ -51,7 +51,7 @@ impl<S: Spec> Dynamo<S> {
     pub(super) fn agrees(&self, from: NodeId, epoch: Epoch, ctx: &mut Ctx<'_, Self>) -> bool {
         let agrees = epoch == self.preferences.epoch();
         if !agrees {
-            ctx.send(from, Msg::Ring { ring: self.preferences.ring().clone() });
+            self.send_ring(from, ctx);
         }
         agrees
     }
@@ -62,7 +62,18 @@ impl<S: Spec> Dynamo<S> {
         if self.config.rules.supersedes(ring.epoch, self.latest().epoch) {
             self.adopt(ring, ctx);
         } else if ring.epoch < self.preferences.epoch() {
-            ctx.send(from, Msg::Ring { ring: self.preferences.ring().clone() });
+            self.send_ring(from, ctx);
+        }
+    }
+
+    /// Sends the ring that is in force. A ring that this node created and then recovered from its
+    /// journal must be durable first: if it were lost, the node could reuse its epoch.
+    fn send_ring(&self, to: NodeId, ctx: &mut Ctx<'_, Self>) {
+        let ring = self.preferences.ring().clone();
+        if self.recovered_ring == Some(ring.epoch) && ring.epoch.by == ctx.me() {
+            ctx.after_sync(|ctx| ctx.send(to, Msg::Ring { ring }));
+        } else {
+            ctx.send(to, Msg::Ring { ring });
         }
     }
 

@@ -67,6 +67,8 @@ pub struct Contract {
 /// over that were checked, and the position of its probes.
 #[derive(Clone, Copy, Default, Debug)]
 struct Seen {
+    /// The ring that the node booted with.
+    recovered: Option<Epoch>,
     changes: usize,
     named: usize,
     acknowledged: usize,
@@ -130,6 +132,7 @@ impl<S: Spec> Invariants<Dynamo<S>> for Contract {
             self.heard_of(key, dot);
         }
         self.seen[id.index()] = Seen {
+            recovered: self.seen[id.index()].recovered,
             changes: replica.changes().len(),
             named: node.named.len(),
             acknowledged: node.acknowledged.len(),
@@ -202,6 +205,7 @@ impl<S: Spec> Invariants<Dynamo<S>> for Contract {
 impl Contract {
     /// Checks the ring that is in force at a node.
     fn in_force(&mut self, id: NodeId, ring: &Ring) -> Result<(), Box<InvariantViolation>> {
+        let recovered = *self.seen[id.index()].recovered.get_or_insert(ring.epoch);
         if self.latest[id.index()].is_some_and(|(latest, _)| latest == ring.epoch) {
             return Ok(());
         }
@@ -214,6 +218,10 @@ impl Contract {
             return self
                 .selection
                 .report(InvariantViolation::new(RINGS_ADVANCE, story).against(adopted, "adopted the later ring"));
+        }
+        // After a process crash, the journal may end in a ring that is not durable yet.
+        if recovered == ring.epoch && self.latest[id.index()].is_some() {
+            return Ok(());
         }
         let here = NodeEvent::of(id, self.fates.now);
         self.latest[id.index()] = Some((ring.epoch, here));

@@ -104,7 +104,7 @@ use collection::Collection;
 pub use config::Config;
 use coordinator::Task;
 use gossip::{Status, Swim};
-use membership::{Preferences, Ring};
+use membership::{Epoch, Preferences, Ring};
 use repair::Compared;
 use replica::Replica;
 use types::{Call, Msg, Record, Timer};
@@ -116,6 +116,8 @@ pub struct Dynamo<S: Spec> {
     me: NodeId,
     config: Config,
     preferences: Preferences,
+    /// The epoch of the ring in the journal at boot, if there was one.
+    recovered_ring: Option<Epoch>,
     swim: Swim,
     /// `None` if the disk has lost data that others rely on: then the node takes no part.
     replica: Option<Replica<S::State>>,
@@ -188,11 +190,13 @@ impl<S: Spec> Node for Dynamo<S> {
         };
         let durable = replica.as_ref().map_or(0, Replica::counter);
         let kept = replica.as_ref().and_then(|replica| replica.ring().cloned());
+        let recovered_ring = kept.as_ref().map(|ring| ring.epoch);
         let ring = kept.unwrap_or_else(|| Ring::first(ctx.nodes().min(config.members)));
         let mut store = Dynamo {
             me: ctx.me(),
             config: *config,
             preferences: Preferences::new(ring, config),
+            recovered_ring,
             swim: Swim::new(ctx.nodes(), ctx.rng().next() >> 1),
             replica,
             torn,
