@@ -23,4 +23,5 @@ protocol! {
     nodes: Dynamo<Any>,
     config: |args, plan| Config::from_args(args),
     misfits: unservable(args, plan),
+    guarantees: [not_linearizable()],
 }

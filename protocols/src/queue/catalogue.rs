@@ -50,6 +50,7 @@ protocol! {
         kind_by("server", "the replicas of the Raft group", |args| args.count("servers") as usize, Duty::CatchUp),
         kind("agent", "the nodes that publish and consume messages for clients", 1.., Duty::Custom),
     ],
+    guarantees: [not_linearizable()],
 }
 
 fn settings(args: &Args) -> Settings {

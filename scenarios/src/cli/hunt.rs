@@ -26,7 +26,8 @@ pub(crate) struct Hunt {
     #[arg(long, value_parser = number::<u64>, value_name = "N")]
     pub(crate) runs: Option<u64>,
 
-    /// Fault generation strategy [default: mixed, or guided if all scenarios run programs]
+    /// Fault generation strategy [default: auto if a scenario omits `nodes` or `duration`, guided if
+    /// all scenarios run programs, otherwise mixed]
     #[arg(long, value_enum, value_name = "HOW")]
     pub(crate) strategy: Option<Search>,
 
@@ -82,6 +83,7 @@ impl ValueEnum for Search {
             Search::Drawn(Strategy::Aimed),
             Search::Drawn(Strategy::Pct),
             Search::Drawn(Strategy::Mixed),
+            Search::Drawn(Strategy::Auto),
             Search::Guided,
         ]
     }

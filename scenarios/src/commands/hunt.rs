@@ -22,7 +22,7 @@ use crate::output::terminal::{print, stderr_style, stdout_style, tell};
 use crate::scenario::files::read_all;
 use crate::scenario::tables::Tables;
 use crate::scenario::{Scenario, Strategy};
-use crate::search::hunt::{self, Budget, Clock, Earlier, Evidence, Hunt, Identity, State, Store, recall};
+use crate::search::hunt::{self, Budget, Clock, Earlier, Evidence, Hunt, Identity, State, Store, Unreached, recall};
 use crate::sweep::reproduce::{from_seed, quoted};
 use crate::sweep::run_once::Subject;
 
@@ -42,7 +42,13 @@ pub(super) fn hunt(args: &cli::Hunt, look: &Look, tables: Tables) -> io::Result<
         return Ok(Exit::Usage);
     }
     // Programs have few runs to spend, and their logs say which ones were new.
-    let default = if scenarios.iter().all(Scenario::runs_programs) { Search::Guided } else { Search::default() };
+    let default = if scenarios.iter().all(Scenario::runs_programs) {
+        Search::Guided
+    } else if scenarios.iter().any(|scenario| scenario.freedom.is_minimal()) {
+        Search::Drawn(Strategy::Auto)
+    } else {
+        Search::default()
+    };
     let search = args.strategy.unwrap_or(default);
     for scenario in &mut scenarios {
         // Only a swarm draws crash points.
@@ -106,9 +112,23 @@ pub(super) fn hunt(args: &cli::Hunt, look: &Look, tables: Tables) -> io::Result<
         prey: state.finds.iter().zip(pages).map(|(find, page)| prey(find, &folder, search.strategy(), page)).collect(),
     };
     let written = args.report.write(|| done.document());
+    let generated = scenarios.iter().zip(&state.lanes).filter(|(scenario, _)| scenario.strategy == Strategy::Auto);
+    let unreached: Vec<Unreached> = generated.map(|(scenario, lane)| Unreached::new(scenario, lane)).collect();
     print(&match args.format {
-        Format::Human => hunted_text(&done, stdout_style(look.color)),
-        Format::Json => format!("{:#}\n", hunted_json(&done)),
+        Format::Human => {
+            let mut text = hunted_text(&done, stdout_style(look.color));
+            // The last paragraph has the canaries and the result.
+            let last = text.rfind("\n\n").map_or(0, |index| index + 2);
+            text.insert_str(last, &unreached.iter().map(Unreached::text).collect::<String>());
+            text
+        }
+        Format::Json => {
+            let mut json = hunted_json(&done);
+            if !unreached.is_empty() {
+                json["unreached"] = unreached.iter().map(Unreached::json).collect();
+            }
+            format!("{json:#}\n")
+        }
     })?;
     // Print the findings first: they matter more than the state to resume from.
     let kept = kept.map_err(|error| {

@@ -1,5 +1,6 @@
 //! Scenarios: the type, its file format and schema, and what each seed draws.
 
+pub(crate) mod auto;
 pub(crate) mod checks;
 pub(crate) mod describe;
 pub(crate) mod files;
@@ -52,6 +53,8 @@ pub(crate) struct Scenario {
     pub(crate) script: Option<Vec<Line>>,
     /// What each seed draws in addition to the plan.
     pub(crate) swarm: Option<Swarm>,
+    /// What the file leaves to the `auto` strategy.
+    pub(crate) freedom: auto::Freedom,
     /// How each seed draws its faults.
     pub(crate) strategy: Strategy,
     /// The seeds to run, unless the command line names others.
@@ -145,6 +148,9 @@ pub(crate) enum Strategy {
     Pct,
     /// Use `pct` for half of the seeds, and `file` and `swarm` for a quarter each
     Mixed,
+    /// Generate a short run for each seed; if the file omits `nodes` or `duration`, also sample the
+    /// cluster size, parameters, workload and latencies
+    Auto,
 }
 
 impl Strategy {

@@ -56,6 +56,7 @@ impl Scenario {
     pub(crate) fn drawn(&self, seed: Seed) -> Cow<'_, Scenario> {
         let strategy = if self.is_scripted() { Strategy::File } else { self.strategy.for_seed(seed) };
         let swarm = match (strategy, &self.swarm) {
+            (Strategy::Auto, _) => return Cow::Owned(self.generate(seed)),
             (Strategy::File, None) => return Cow::Borrowed(self),
             (Strategy::Swarm, None) => Some(Swarm::ALL),
             (_, swarm) => swarm.clone(),
@@ -104,7 +105,7 @@ impl Scenario {
     /// Extends the bound after the heal if the parameters differ from those of `own`, for which it
     /// was written. A slower cluster may need as long to send a node the entries that it missed as
     /// it took to decide them.
-    fn extend_bound(&mut self, own: &Scenario) {
+    pub(super) fn extend_bound(&mut self, own: &Scenario) {
         let Some(heal) = &mut self.plan.heal else { return };
         if self.config != own.config {
             heal.within = heal.within + heal.at.since(Instant::ZERO);
@@ -130,7 +131,7 @@ impl Scenario {
 
     /// Draws the protocol's parameters. They must be valid together, and still tolerate the faults
     /// in the file.
-    fn draw_config(&self, swarm: &Swarm, plan: &Plan, seed: Seed) -> Args {
+    pub(super) fn draw_config(&self, swarm: &Swarm, plan: &Plan, seed: Seed) -> Args {
         let (protocol, config) = (self.protocol, &self.config);
         let own = protocol.tolerated_faults(config, plan);
         let draw = |draw| swarm.config(config, protocol.params, protocol.dials, seed, draw);

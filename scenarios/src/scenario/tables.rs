@@ -105,7 +105,7 @@ pub(crate) static SECTIONS: &[Section] = &[
         name: "swarm",
         doc: "swarm testing: the faults and parameters that each seed samples, within the protocol's fault model; \
              disabled without this table",
-        params: SWARM,
+        params: &[SWARM[0], SWARM[1], SWARM[2], super::auto::WITHOUT],
     },
     Section { name: "check", doc: "the checks to run", params: CHECK },
     Section {
@@ -140,12 +140,18 @@ pub(crate) static TOP: &[Param] = &[
         default: DefaultValue::Required,
         doc: "the protocol to run, optionally with a planted bug: \"raft/forgets-vote\"",
     },
-    Param { name: "nodes", shape: Shape::Count(1, 100), default: DefaultValue::Required, doc: "the number of nodes" },
+    Param {
+        name: "nodes",
+        shape: Shape::Count(1, 100),
+        default: DefaultValue::Absent,
+        doc: "the number of nodes; by default, the smallest cluster of at least three that the protocol accepts, and `hunt` samples other sizes",
+    },
     Param {
         name: "duration",
         shape: Shape::Span,
-        default: DefaultValue::Required,
-        doc: "the length of a run, in simulated time",
+        default: DefaultValue::Absent,
+        doc: "the length of a run, in simulated time; by default 10s, or until the deadline of `[heal]`, and `hunt` \
+             samples other lengths",
     },
     Param {
         name: "seeds",

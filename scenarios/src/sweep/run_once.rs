@@ -50,6 +50,15 @@ pub(crate) struct Attempt {
     pub(crate) deterministic: bool,
 }
 
+impl Attempt {
+    /// Keeps a run that need not be repeated.
+    pub(crate) fn unrepeated(run: Run<AnyService>) -> Attempt {
+        // Only failures need these, and they would fill the memory.
+        let run = Run { history: Vec::new(), checkpoints: Vec::new(), messages: Vec::new(), ..run };
+        Attempt { run, deterministic: true }
+    }
+}
+
 impl Subject<'_> {
     /// Returns the name of the protocol, as in a scenario file.
     pub(crate) fn protocol(self) -> String {
@@ -138,15 +147,7 @@ impl Subject<'_> {
         let failed = matches!(run.verdict, Verdict::Violation(_));
         // A limit on real time may end such a run, so it need not repeat.
         let aborted = matches!(&run.verdict, Verdict::Inconclusive(why) if why.starts_with(CANNOT_SIMULATE));
-        if failed || (repeat && !aborted) {
-            self.repeat(run)
-        } else {
-            // Only failures need these, and they would fill the memory.
-            Attempt {
-                run: Run { history: Vec::new(), checkpoints: Vec::new(), messages: Vec::new(), ..run },
-                deterministic: true,
-            }
-        }
+        if failed || (repeat && !aborted) { self.repeat(run) } else { Attempt::unrepeated(run) }
     }
 
     /// Runs a seed twice.

@@ -182,6 +182,13 @@ impl<N: Node<Service: Service>> Protocol<N> {
         self.update(|about| about.tunable(params))
     }
 
+    /// Names parameters that a hunt must not sample, because other values waive a guarantee or
+    /// claim one that the protocol does not have. Flags are never sampled.
+    #[must_use]
+    pub fn fixed(self, params: &'static [&'static str]) -> Self {
+        self.update(|about| about.fixed(params))
+    }
+
     /// Describes the notation of traces, in a sentence.
     #[must_use]
     pub fn notation(self, notation: &'static str) -> Self {

@@ -28,6 +28,14 @@ impl<N: Node<Service: Service>> Protocol<N> {
         self
     }
 
+    /// Declares that client histories need not be linearizable, and have no weaker level either. A
+    /// scenario that omits `nodes` or `duration` then checks them only if `[check]` says so.
+    #[must_use]
+    pub fn not_linearizable(mut self) -> Self {
+        self.about.linearizable = false;
+        self
+    }
+
     /// Sets the model of scenarios that select none, such as `register` or `bank`. Histories are
     /// checked against it instead of the service's own specification, and can have its levels.
     #[must_use]

@@ -74,6 +74,10 @@ pub struct ProtocolType {
     #[doc(hidden)]
     pub dials: &'static [TunableParam],
     #[doc(hidden)]
+    pub fixed: &'static [&'static str],
+    #[doc(hidden)]
+    pub linearizable: bool,
+    #[doc(hidden)]
     pub messages: &'static [&'static str],
     /// Whether `messages` is known to be complete.
     #[doc(hidden)]
@@ -124,6 +128,8 @@ impl ProtocolType {
             notation: "messages and records use their default formatting",
             params: &[],
             dials: &[],
+            fixed: &[],
+            linearizable: true,
             messages: &[],
             lists_all_messages: false,
             properties: Vec::new(),
@@ -184,6 +190,14 @@ impl ProtocolType {
     #[must_use]
     pub fn tunable(mut self, dials: &'static [TunableParam]) -> Self {
         self.dials = dials;
+        self
+    }
+
+    /// Names parameters that a hunt must not sample, because other values waive a guarantee or
+    /// claim one that the protocol does not have. Flags are never sampled.
+    #[must_use]
+    pub fn fixed(mut self, params: &'static [&'static str]) -> Self {
+        self.fixed = params;
         self
     }
 

@@ -56,6 +56,12 @@ pub(crate) fn render_drawn(scenario: &Scenario, seed: Seed) -> String {
         );
     }
     keys(&mut text, &Args::new(vec![("duration", Value::Span(drawn.plan.duration))]));
+    if scenario.strategy == Strategy::Auto {
+        keys(&mut text, &Args::new(vec![("nodes", Value::Count(drawn.plan.nodes as u64))]));
+        let sampled = sections(&drawn.plan, drawn.script.is_some());
+        let sampled = sampled.iter().filter(|(name, _)| ["disk", "clients"].contains(name));
+        sampled.for_each(|(name, args)| table(&mut text, name, args));
+    }
     table(&mut text, "network", &network_args(&drawn.plan.network));
     table(&mut text, drawn.protocol.name, &drawn.config);
     drawn.plan.heal.iter().for_each(|heal| table(&mut text, "heal", &heal_args(heal)));

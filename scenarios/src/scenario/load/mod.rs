@@ -9,8 +9,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use shaketable_sim::param::{Args, Param, ParamError, Raw, Value, parse_table_naming};
+use shaketable_sim::swarm::Which;
 use shaketable_sim::time::Span;
 
+use crate::scenario::auto::Freedom;
 use crate::scenario::tables::Tables;
 use crate::scenario::{HostLimits, Scenario, Strategy};
 
@@ -18,6 +20,7 @@ mod diagnostics;
 mod expect;
 mod fault;
 mod level;
+mod minimal;
 mod program;
 mod raw;
 mod sections;
@@ -64,12 +67,13 @@ impl Parser<'_> {
             if self.runs_programs() { self.program(path).map(|protocol| (protocol, None)) } else { self.protocol() };
         let workload = self.workload(what.map(|(protocol, _)| protocol));
         let mut sections = self.sections(what.map(|(protocol, _)| protocol), workload);
+        self.complete(&mut sections);
         self.select_level(&mut sections);
         // A plan needs every value, so it is built only if all of them were read.
         let plan = if self.errors.is_empty() { Some(sections.plan(workload?)) } else { None };
         self.validate(&sections, what.map(|(protocol, _)| protocol), workload);
         let faults = self.faults(&sections);
-        let swarm = self.swarm(what.map(|(protocol, _)| protocol));
+        let (swarm, disabled) = self.swarm(what.map(|(protocol, _)| protocol)).unzip();
         let expected = self.expect(&sections, what.map(|(protocol, _)| protocol));
         let recorded = self.recorded(expected.as_ref().map(|(_, seeds)| seeds));
         let ((protocol, bug), mut plan) = (what?, plan?);
@@ -90,6 +94,7 @@ impl Parser<'_> {
             workload,
             script,
             swarm,
+            freedom: Freedom::new(self.root, disabled.unwrap_or(Which::These(Vec::new()))),
             strategy: Strategy::File,
             seeds,
             twice: sections.top.get("twice") == Some(&Value::Flag(true)),

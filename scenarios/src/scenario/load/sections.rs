@@ -153,7 +153,7 @@ impl Parser<'_> {
         }
         let usual = Args::defaults(CLIENTS);
         let (name, at) = match self.root.get("clients").and_then(|clients| clients.get("workload")) {
-            None => match protocol.map(|protocol| (protocol.name, protocol.default_workload())) {
+            None => match protocol.map(|protocol| (protocol.name, self.default_workload(protocol))) {
                 None => (usual.text("workload"), self.root),
                 Some((_, Some(name))) => (name, self.root),
                 Some((protocol, None)) => {

@@ -1,14 +1,15 @@
 //! Reads `[swarm]`: what each seed draws.
 
-use shaketable_sim::swarm::Swarm;
+use shaketable_sim::swarm::{Swarm, Which};
 
 use crate::registry::ProtocolType;
+use crate::scenario::auto::mechanisms;
 
 use super::Parser;
 
 impl Parser<'_> {
-    /// Reads `[swarm]`, if the file has it.
-    pub(super) fn swarm(&mut self, protocol: Option<&'static ProtocolType>) -> Option<Swarm> {
+    /// Reads `[swarm]`, if the file has it, and the mechanisms that it disables.
+    pub(super) fn swarm(&mut self, protocol: Option<&'static ProtocolType>) -> Option<(Swarm, Which)> {
         let raw = self.root.get("swarm")?.clone();
         let before = self.errors.len();
         let args = self.section("swarm");
@@ -21,6 +22,9 @@ impl Parser<'_> {
             let says = |given: &str| format!("swarm testing of `{}` does not vary `{given}`", protocol.name);
             self.validate_names(names, &known, says);
         }
-        (self.errors.len() == before).then(|| Swarm::from_args(&args))
+        if let Some(names) = raw.get("without") {
+            self.validate_names(names, &mechanisms(), |given| format!("unknown mechanism `{given}`"));
+        }
+        (self.errors.len() == before).then(|| (Swarm::from_args(&args), Which::from_names(args.names("without"))))
     }
 }

@@ -15,6 +15,7 @@
 //! - `canary` plants bugs into some of the runs: a hunt that finds none of them would find nothing
 //!   else either.
 //! - `guide` keeps the runs that reached new states, and `mutate` changes them.
+//! - `unreached` lists what the runs of the `auto` strategy never exercised.
 //! - `state` is the progress of the hunt, and `store` the folder in which it is saved.
 
 mod canary;
@@ -25,6 +26,7 @@ mod mutate;
 mod scheduling;
 mod state;
 mod store;
+mod unreached;
 
 use std::num::NonZeroUsize;
 use std::ops::ControlFlow;
@@ -40,7 +42,7 @@ use crate::cases::case_store::Cases;
 use crate::guard;
 use crate::registry::Bug;
 use crate::registry::CANNOT_SIMULATE;
-use crate::scenario::Scenario;
+use crate::scenario::{Scenario, Strategy};
 use crate::sweep::parallel::run_ordered;
 use crate::sweep::run_once::{Attempt, Subject};
 
@@ -48,6 +50,7 @@ pub(crate) use finds::recall;
 pub(crate) use guide::search;
 pub(crate) use state::{Canary, Doubt, Evidence, Find, First, Lane, Nondeterminism, Split, State, takes_canaries};
 pub(crate) use store::{Earlier, Identity, Store};
+pub(crate) use unreached::Unreached;
 
 use guide::{Corpus, Guided};
 use scheduling::TURN;
@@ -208,12 +211,15 @@ impl<'a> Hunt<'a> {
             budget.threads,
             &halt,
             |item| tries[item.place as usize].attempt(scenarios),
-            |item, (attempt, busy)| {
+            |item, (attempt, pairs, busy)| {
                 taken += 1;
                 let one = &tries[item.place as usize];
                 match one.bug {
                     Some(bug) => self.take_canary(one, bug, &attempt),
-                    None => self.take(one, &attempt, busy),
+                    None => {
+                        self.state.lanes[one.lane].add_pairs(pairs);
+                        self.take(one, &attempt, busy);
+                    }
                 }
                 watch(&self.state);
                 halt.store(budget.is_spent() || self.is_hopeless(), Ordering::Relaxed);
@@ -302,18 +308,25 @@ impl PreparedRun {
         Subject { scenario, side: Side::Own }
     }
 
-    /// Does the run. Returns how long it took.
-    fn attempt(&self, scenarios: &[Scenario]) -> (Attempt, Duration) {
+    /// Does the run. Also returns its milestone-fault pairs, and how long it took.
+    fn attempt(&self, scenarios: &[Scenario]) -> (Attempt, Vec<(String, String)>, Duration) {
         let began = Instant::now();
-        let subject = self.subject(scenarios);
-        let attempt = match self.bug {
-            None => subject.attempt(self.seed, self.repeat || subject.scenario.twice),
-            Some(bug) => {
-                let planted = canary::with_bug(subject.scenario, bug);
-                Subject { scenario: &planted, ..subject }.attempt(self.seed, self.repeat)
-            }
+        let planted = self.bug.map(|bug| canary::with_bug(self.subject(scenarios).scenario, bug));
+        let scenario = planted.as_ref().unwrap_or(self.subject(scenarios).scenario);
+        let subject = |scenario| Subject { scenario, side: Side::Own };
+        let repeat = self.repeat || (scenario.twice && self.bug.is_none());
+        if scenario.strategy != Strategy::Auto {
+            return (subject(scenario).attempt(self.seed, repeat), Vec::new(), began.elapsed());
+        }
+        let generated = scenario.drawn(self.seed);
+        let early = generated.with_early_deadline().filter(|_| !repeat);
+        let passed = early.as_ref().map(|early| subject(early).run(self.seed, None));
+        let attempt = match passed.filter(|run| run.verdict == Verdict::Pass) {
+            Some(run) => Attempt::unrepeated(run),
+            None => subject(&generated).attempt(self.seed, repeat),
         };
-        (attempt, began.elapsed())
+        let pairs = generated.milestone_faults(&attempt.run.coverage);
+        (attempt, pairs, began.elapsed())
     }
 }
 

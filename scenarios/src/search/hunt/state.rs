@@ -63,6 +63,9 @@ pub(crate) struct Lane {
     pub(crate) wavering: Option<Nondeterminism>,
     /// The corpus, if the search is guided.
     pub(crate) trail: SavedCorpus,
+    /// The milestones that triggered a generated fault, each with the fault's type, sorted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) pairs: Vec<(String, String)>,
 }
 
 /// Runs without a conclusive verdict.

@@ -1,0 +1,139 @@
+//! Samples the clients of a generated run, and their workload.
+
+use shaketable_sim::param::{Args, Shape, Value};
+use shaketable_sim::plan::Plan;
+use shaketable_sim::protocol::internal::shipped_workloads;
+use shaketable_sim::rng::{Delay, Stream};
+use shaketable_sim::time::{Instant, Span};
+
+use super::sample::{log_uniform, multiple, percent, weighted};
+use super::setup::value;
+use crate::registry::WorkloadType;
+use crate::scenario::Scenario;
+
+/// Attempts to sample parameters of one workload that the protocol accepts.
+const ATTEMPTS: u32 = 12;
+
+/// An access pattern. Each needs several parameters to agree, which independent samples seldom do.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Pattern {
+    Mixed,
+    /// Many clients poll one key, so a read falls into even a brief window of staleness.
+    HotReads,
+    /// Clients write many keys, so no later write repairs a lost one.
+    ColdWrites,
+}
+
+pub(super) fn sample(run: &mut Scenario, timeout: Span, rng: &mut Stream) {
+    if run.script.is_some() {
+        return;
+    }
+    let pattern = match run.plan.heal {
+        Some(_) => weighted(rng, &[(3, Pattern::Mixed), (2, Pattern::ColdWrites)]),
+        None => weighted(rng, &[(13, Pattern::Mixed), (3, Pattern::HotReads), (4, Pattern::ColdWrites)]),
+    };
+    let before = run.plan.clients.clone();
+    pacing(run, pattern, timeout, rng);
+    if !run.misfits(&run.config, &run.plan).is_empty() {
+        run.plan.clients = before;
+    }
+    workload(run, pattern, rng);
+}
+
+/// Samples the number of clients and their timing.
+fn pacing(run: &mut Scenario, pattern: Pattern, timeout: Span, rng: &mut Stream) {
+    let (freedom, heal, clients) = (&run.freedom, run.plan.heal, &mut run.plan.clients);
+    let is_hot = pattern == Pattern::HotReads;
+    // Faults in the file may name any of the default clients.
+    if freedom.may_sample("clients", "count") && !freedom.states("fault") {
+        clients.count = if is_hot { 8 } else { weighted(rng, &[(1, 1), (3, 2), (3, 3), (3, 4), (2, 6)]) };
+    }
+    if freedom.may_sample("clients", "pause") && !clients.open {
+        let (low, high) = if heal.is_some() {
+            (20, 120)
+        } else if is_hot {
+            (8, 40)
+        } else {
+            (3, 150)
+        };
+        clients.pause = Delay::Uniform(Span::ZERO, multiple(rng, timeout, low, high));
+    }
+    if heal.is_none() && freedom.may_sample("clients", "timeout") && freedom.may_sample("clients", "give-up") {
+        clients.timeout = multiple(rng, timeout, 12, 200);
+        clients.give_up = multiple(rng, clients.timeout, 150, 1_200);
+    }
+    // Without further writes, only the protocol's own repair can bring replicas up to date.
+    if let Some(heal) = heal.filter(|_| freedom.leaves_timing() && percent(rng, 50)) {
+        let faulty = heal.at.since(Instant::ZERO);
+        clients.set_until(Instant::ZERO + multiple(rng, faulty, 50, 100));
+        // Pending operations must end before replicas are compared.
+        run.plan.duration = run.plan.duration + clients.give_up + clients.timeout;
+    }
+}
+
+/// Samples a workload that the protocol serves, and its parameters.
+fn workload(run: &mut Scenario, pattern: Pattern, rng: &mut Stream) {
+    let usual = run.workload;
+    let is_free = |key| run.freedom.may_sample("clients", key);
+    let may_switch = is_free("workload")
+        && usual.params.iter().all(|param| is_free(param.name))
+        && !["check.level", "check.model", "check.isolation"].iter().any(|key| run.freedom.states(key));
+    // Other levels apply only to some workloads, and only to some of their operations.
+    let level = run.plan.level();
+    if run.plan.model().is_some() || level.is_some_and(|level| !["eventual", "ordered-sequential"].contains(&level)) {
+        return;
+    }
+    let is_candidate = |workload: &&'static WorkloadType| {
+        (may_switch || workload.name == usual.name)
+            && (level.is_none() || workload.history_check() == usual.history_check())
+            && run.protocol.serves(workload)
+    };
+    let mut candidates: Vec<_> =
+        run.protocol.workloads.iter().chain(shipped_workloads()).filter(is_candidate).collect();
+    rng.shuffle(&mut candidates);
+    for workload in candidates {
+        for _ in 0..ATTEMPTS {
+            let mut args = workload_args(workload, pattern, rng);
+            for param in usual.params.iter().filter(|param| !is_free(param.name)) {
+                run.plan.clients.mix.get(param.name).into_iter().for_each(|own| args.set(param.name, own.clone()));
+            }
+            let total: u64 = workload.weights().map(|param| args.count(param.name)).sum();
+            let plan = with_workload(run, workload, &args);
+            if total <= 100 && run.protocol.misfits(&run.config, &plan, (workload, None)).is_empty() {
+                (run.plan, run.workload) = (plan, workload);
+                return;
+            }
+        }
+    }
+}
+
+fn workload_args(workload: &WorkloadType, pattern: Pattern, rng: &mut Stream) -> Args {
+    let mut args = Args::defaults(workload.params);
+    for param in workload.params {
+        let is_weight = workload.weights().any(|weight| weight.name == param.name);
+        let count = match (pattern, param.name, param.shape) {
+            (Pattern::HotReads, "keys", Shape::Count(low, _)) => low.max(1),
+            (Pattern::HotReads, "reads", _) if is_weight => rng.between(85, 97),
+            (Pattern::HotReads, ..) if is_weight => 0,
+            (Pattern::ColdWrites, "keys", Shape::Count(low, high)) => log_uniform(rng, 8, 100).clamp(low, high),
+            (Pattern::ColdWrites, "reads", _) if is_weight => rng.between(0, 20),
+            _ if percent(rng, 50) => continue,
+            _ if is_weight => weighted(rng, &[(3, 0), (2, 15), (3, 40), (1, 80), (1, 100)]),
+            _ => {
+                let sampled = value(param, None, &args, Span::secs(1), true, rng);
+                sampled.into_iter().for_each(|sampled| args.set(param.name, sampled));
+                continue;
+            }
+        };
+        args.set(param.name, Value::Count(count));
+    }
+    args
+}
+
+fn with_workload(run: &Scenario, workload: &'static WorkloadType, args: &Args) -> Plan {
+    let mut plan = run.plan.clone();
+    run.workload.params.iter().for_each(|param| plan.clients.mix.remove(param.name));
+    args.iter().for_each(|(name, value)| plan.clients.mix.set(name, value.clone()));
+    plan.clients.workload = workload.name;
+    plan
+}

@@ -1,0 +1,203 @@
+//! The faults that generated runs apply to a node, within the protocol's fault model.
+
+use shaketable_sim::faults::PlannedFault;
+use shaketable_sim::param::Value;
+use shaketable_sim::rng::{Delay, Stream};
+use shaketable_sim::swarm::FaultModel;
+use shaketable_sim::time::Span;
+
+use super::sample::{log_uniform, multiple, percent, scale, weighted};
+
+/// The fault types that triggers apply to the node that reached a milestone.
+pub(crate) const PAIRED_FAULTS: [&str; 4] = ["crash", "isolate", "hold", "pause"];
+
+/// Samples faults without a schedule.
+pub(super) struct Disruptions<'a> {
+    pub(super) model: &'a FaultModel,
+    pub(super) rng: &'a mut Stream,
+    /// The protocol's own targets, such as its node kinds.
+    pub(super) names: Vec<&'a str>,
+    /// The number of clients.
+    pub(super) clients: usize,
+    /// The number of disks that may still be lost.
+    pub(super) disks: usize,
+}
+
+/// Creates a fault from parameters in scenario syntax. A target may be a name that only the
+/// protocol knows.
+pub(super) fn fault(kind: &str, params: &[(&'static str, &str)]) -> PlannedFault {
+    let is_custom = |(name, text): &(&str, &str)| {
+        ["node", "from", "to"].contains(name)
+            && !text.starts_with('[')
+            && text.parse::<shaketable_sim::faults::target::Target>().is_err()
+    };
+    let plain: Vec<(&str, &str)> =
+        params.iter().map(|param| if is_custom(param) { (param.0, "random") } else { *param }).collect();
+    let mut fault = PlannedFault::new(kind, &plain).expect("generated faults are valid");
+    for (name, text) in params.iter().filter(|param| is_custom(param)) {
+        fault.args.set(name, Value::Text((*text).to_owned()));
+    }
+    fault
+}
+
+impl Disruptions<'_> {
+    /// Samples one disruption of the target `node` that lasts at most `longest`. It consists of
+    /// faults that are injected together, and is empty if it would exceed the fault model.
+    pub(super) fn sample(&mut self, node: &str, longest: Span) -> Vec<PlannedFault> {
+        let late = u32::from(self.model.under_way.is_none_or(|limit| longest < limit));
+        let commands = self.model.commands.len() as u32;
+        let kinds: [(u32, fn(&mut Self, &str) -> Vec<PlannedFault>); 11] = [
+            (20, Self::crash),
+            (20, Self::isolate),
+            (6, |_, _| vec![fault("partition", &[])]),
+            (12, |this, node| vec![this.links("cut", node)]),
+            (14 * late, |this, node| vec![this.links("hold", node)]),
+            (4 * late, Self::pause),
+            (8, Self::disk),
+            (3, Self::lossy_links),
+            (4, Self::clock),
+            (7 * commands, Self::command),
+            (if self.disks > 0 { 3 } else { 0 }, Self::lose_disk),
+        ];
+        let mut faults = weighted(self.rng, &kinds)(self, node);
+        for fault in faults.iter_mut().filter(|fault| !fault.kind.instantaneous && fault.lasting.is_none()) {
+            fault.lasting = Some((scale(longest, 40), longest));
+        }
+        faults
+    }
+
+    /// A power failure that ends almost immediately, so that the node's recovery runs while its
+    /// peers still rely on what it has told them.
+    pub(super) fn restart(&mut self, node: &str) -> PlannedFault {
+        let disk = weighted(self.rng, &[(5, "lose-unsynced"), (2, "torn"), (1, "keep-unsynced"), (1, "files")]);
+        let mut crash = fault("crash", &[("node", node), ("disk", disk), ("max-down", "any")]);
+        let mut longest = multiple(self.rng, self.model.patience, 1, 10);
+        if percent(self.rng, 40) {
+            crash.args.set("after-effects", Value::Counts(0, log_uniform(self.rng, 1, 15)));
+            longest = scale(longest, 300);
+        }
+        crash.lasting(scale(longest, 20), longest)
+    }
+
+    fn crash(&mut self, node: &str) -> Vec<PlannedFault> {
+        let others = others(node);
+        let node = weighted(self.rng, &[(12, node), (2, others.as_str()), (1, "all")]);
+        if percent(self.rng, 40) {
+            return vec![self.restart(node)];
+        }
+        vec![fault("crash", &[("node", node), ("max-down", "any")])]
+    }
+
+    fn isolate(&mut self, node: &str) -> Vec<PlannedFault> {
+        let direction = weighted(self.rng, &[(6, "both"), (2, "in"), (2, "out")]);
+        // Cut off from one kind of node only, it still serves the others.
+        if let Some(&kind) = self.rng.pick(&self.names).filter(|_| percent(self.rng, 35)) {
+            let both = if direction == "both" { "true" } else { "false" };
+            let type_name = if self.model.under_way.is_none() && percent(self.rng, 30) { "hold" } else { "cut" };
+            return vec![fault(type_name, &[("from", node), ("to", kind), ("both", both)])];
+        }
+        let mut faults = vec![fault("isolate", &[("node", node), ("direction", direction)])];
+        // Clients on both sides of the partition can observe a disagreement.
+        if percent(self.rng, 40) {
+            let half: Vec<String> = (1..=self.clients.div_ceil(2)).map(|number| format!("\"c{number}\"")).collect();
+            faults.push(fault("cut", &[("from", &format!("[{}]", half.join(", "))), ("to", node)]));
+        }
+        faults
+    }
+
+    /// A fault on some of the node's links, for one message type or for all.
+    pub(super) fn links(&mut self, kind: &str, node: &str) -> PlannedFault {
+        let peers = weighted(self.rng, &[(3, "all"), (3, "random"), (3, "some")]);
+        let (from, to) = if percent(self.rng, 50) { (node, peers) } else { (peers, node) };
+        let mut params = vec![("from", from), ("to", to)];
+        match self.rng.pick(self.model.messages) {
+            Some(message) if percent(self.rng, 45) => params.push(("message", message)),
+            _ if percent(self.rng, 30) => params.push(("both", "true")),
+            _ => {}
+        }
+        fault(kind, &params)
+    }
+
+    fn pause(&mut self, node: &str) -> Vec<PlannedFault> {
+        vec![fault("pause", &[("node", node), ("max-down", "any")])]
+    }
+
+    fn disk(&mut self, node: &str) -> Vec<PlannedFault> {
+        let kind = weighted(self.rng, &[(3, "slow-disk"), (1, "fail-sync"), (1, "full-disk")]);
+        if kind != "slow-disk" {
+            let longest = multiple(self.rng, self.model.patience, 3, 100);
+            return vec![fault(kind, &[("node", node)]).lasting(scale(longest, 20), longest)];
+        }
+        let mut slow = fault(kind, &[("node", node), ("by", "0s")]);
+        let longest = multiple(self.rng, self.model.patience, 10, 200);
+        slow.args.set("by", Value::Delay(Delay::Uniform(scale(longest, 20), longest)));
+        vec![slow]
+    }
+
+    fn lossy_links(&mut self, node: &str) -> Vec<PlannedFault> {
+        let (from, to) = weighted(self.rng, &[(1, ("all", "clients")), (1, (node, "all")), (1, ("all", "all"))]);
+        vec![fault("loss", &[("from", from), ("to", to), ("odds", &format!("{}%", self.rng.between(10, 70)))])]
+    }
+
+    fn clock(&mut self, node: &str) -> Vec<PlannedFault> {
+        if self.model.jumps && percent(self.rng, 50) {
+            let mut jump = fault("clock-jump", &[("node", node), ("by", "0s")]);
+            let most = multiple(self.rng, self.model.patience, 30, 1_000).as_nanos() as i64;
+            jump.args.set("by", Value::Shifts(-most, most));
+            return vec![jump];
+        }
+        self.drift(node).into_iter().collect()
+    }
+
+    /// The largest clock drift that the protocol tolerates.
+    pub(super) fn drift(&mut self, node: &str) -> Option<PlannedFault> {
+        let mut drift = fault("clock-drift", &[("node", node), ("by", "1%")]);
+        drift.args.set("by", Value::Odds(self.model.drift));
+        (self.model.drift.parts() > 0).then_some(drift)
+    }
+
+    fn command(&mut self, node: &str) -> Vec<PlannedFault> {
+        let leader = if self.model.leaders { "leader" } else { "random" };
+        let others = others(node);
+        vec![match self.rng.pick(self.model.commands).copied() {
+            Some("transfer") => fault("transfer", &[("node", leader), ("to", "random")]),
+            Some("reconfigure") => {
+                let members = weighted(self.rng, &[(3, "some"), (4, "majority"), (1, "all")]);
+                fault("reconfigure", &[("node", leader), ("members", members)])
+            }
+            Some("campaign") => {
+                let node = weighted(self.rng, &[(2, node), (2, others.as_str()), (2, "random"), (1, "some")]);
+                fault("campaign", &[("node", node)])
+            }
+            _ => return Vec::new(),
+        }]
+    }
+
+    /// Wipes a disk, or corrupts it and restarts its node. The caller must inject this only once.
+    fn lose_disk(&mut self, node: &str) -> Vec<PlannedFault> {
+        self.disks -= 1;
+        let node = if ["it", "sender"].contains(&node) || node.starts_with('n') && !node.starts_with("not") {
+            node
+        } else {
+            "random"
+        };
+        let longest = multiple(self.rng, self.model.patience, 3, 100);
+        if percent(self.rng, 50) {
+            return vec![fault("wipe", &[("node", node)]).lasting(Span::nanos(1), longest)];
+        }
+        let restart = fault("crash", &[("node", if node == "random" { "all" } else { node }), ("max-down", "any")]);
+        vec![fault("rot", &[("node", node)]), restart.lasting(Span::nanos(1), longest)]
+    }
+}
+
+/// Returns the target for all other nodes, or for random ones if the target cannot be negated.
+fn others(node: &str) -> String {
+    let negated = format!("not({node})");
+    let is_valid = negated.parse::<shaketable_sim::faults::target::Target>().is_ok();
+    if is_valid { negated } else { "some".to_owned() }
+}
+
+/// Returns whether a fault uses up one of the disks that may be lost.
+pub(super) fn loses_disk(fault: &PlannedFault) -> bool {
+    matches!(fault.kind.name, "wipe" | "rot")
+}

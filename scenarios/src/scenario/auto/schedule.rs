@@ -1,0 +1,267 @@
+//! Decides when the faults of a generated run are injected.
+
+use shaketable_sim::faults::trigger::{Occasion, Phase, State, Trigger};
+use shaketable_sim::faults::{PlannedFault, Start};
+use shaketable_sim::node::Role;
+use shaketable_sim::param::Value;
+use shaketable_sim::rng::{Delay, Stream};
+use shaketable_sim::swarm::FaultModel;
+use shaketable_sim::time::{Instant, Span};
+
+use super::Selection;
+use super::disruption::{Disruptions, fault, loses_disk};
+use super::sample::{log_uniform, multiple, percent, scale, weighted};
+use crate::scenario::Scenario;
+
+/// The most repetitions of a burst, which bounds the size of a plan.
+const BURSTS: usize = 32;
+
+/// The faults of one run.
+pub(super) struct Schedule<'a> {
+    run: &'a Scenario,
+    from: Disruptions<'a>,
+    /// One of the protocol's timeouts, which is the unit of all times here.
+    timeout: Span,
+    /// The period in which faults are injected.
+    window: Span,
+    faults: Vec<PlannedFault>,
+}
+
+impl<'a> Schedule<'a> {
+    pub(super) fn new(run: &'a Scenario, model: &'a FaultModel, rng: &'a mut Stream) -> Schedule<'a> {
+        let plan = &run.plan;
+        let disks = if plan.faults.iter().any(loses_disk) { 0 } else { model.disks };
+        let names = run.protocol.target_names().filter(|name| !name.contains('(')).collect();
+        Schedule {
+            run,
+            from: Disruptions { model, rng, names, clients: plan.clients.count, disks },
+            timeout: model.patience,
+            window: plan.heal.map_or(plan.duration, |heal| heal.at.since(Instant::ZERO)),
+            faults: Vec::new(),
+        }
+    }
+
+    pub(super) fn adopt(&mut self, faults: Vec<PlannedFault>) {
+        self.faults.extend(faults);
+    }
+
+    pub(super) fn generate(&mut self, selection: &Selection) {
+        let mechanisms: [(&str, u64, fn(&mut Self)); 6] = [
+            ("periodic", 4, Self::periodic),
+            ("bursts", 1, Self::bursts),
+            ("triggers", 4, Self::triggered),
+            ("restarts", 2, Self::restarts),
+            ("stale-messages", 2, Self::stale_messages),
+            ("liveness", 3, Self::permanent),
+        ];
+        for (_, most, add) in mechanisms.into_iter().filter(|(name, ..)| selection.has(name)) {
+            (0..self.from.rng.between(1, most)).for_each(|_| add(self));
+        }
+    }
+
+    pub(super) fn finish(mut self) -> Vec<PlannedFault> {
+        // Drift matters only if it lasts as long as a lease, so some runs have it throughout.
+        if percent(self.from.rng, if self.from.model.jumps { 5 } else { 40 }) {
+            for node in 1..=self.run.plan.nodes {
+                self.faults.extend(self.from.drift(&format!("n{node}")).map(|drift| drift.at(Span::nanos(1))));
+            }
+        }
+        self.faults
+    }
+
+    /// One disruption, repeated throughout the run.
+    fn periodic(&mut self) {
+        let target = self.target();
+        let period = multiple(self.from.rng, self.timeout, 30, 500);
+        // It is active for part of each period, because a cluster without progress shows no bugs.
+        let lasting = multiple(self.from.rng, period, 20, 200);
+        let faults = self.from.sample(&target, lasting);
+        // The faults of a disruption would drift apart with separate random intervals.
+        let longest = if faults.len() > 1 { period } else { period.times(3) };
+        if faults.iter().any(loses_disk) {
+            let at = self.time();
+            self.faults.extend(faults.into_iter().map(|fault| fault.at(at)));
+        } else {
+            self.faults.extend(faults.into_iter().map(|fault| fault.every(period, longest)));
+        }
+    }
+
+    /// A random sequence of disruptions in quick succession, repeated with new timing.
+    fn bursts(&mut self) {
+        let length = multiple(self.from.rng, self.timeout, 50, 300);
+        let mut steps = Vec::new();
+        for _ in 0..self.from.rng.between(2, 5) {
+            let target =
+                if self.from.model.leaders && percent(self.from.rng, 40) { "leader".to_owned() } else { self.target() };
+            let offset = if percent(self.from.rng, 35) { Span::ZERO } else { self.from.rng.span((Span::ZERO, length)) };
+            let lasting = self.duration();
+            steps.push((offset, self.from.sample(&target, lasting)));
+        }
+        let mut start = Span::ZERO;
+        for pass in 0..BURSTS {
+            start = start + self.from.rng.span((self.timeout, self.timeout.times(3)));
+            for (offset, faults) in steps.iter().filter(|(_, faults)| pass == 0 || !faults.iter().any(loses_disk)) {
+                let at = start + *offset + self.from.rng.span((Span::ZERO, scale(length, 8)));
+                if at < self.window {
+                    self.faults.extend(faults.iter().map(|fault| fault.clone().at(at)));
+                }
+            }
+            start = start + length;
+        }
+    }
+
+    /// One or two disruptions of the node that an event involves. Milestones and message types are
+    /// equally likely whatever their frequency, so rare events get far more faults than their
+    /// share. The faults cause further rare events, which other triggers extend into chains.
+    fn triggered(&mut self) {
+        let (trigger, times) = self.trigger();
+        let from = Instant::ZERO + if percent(self.from.rng, 50) { Span::ZERO } else { scale(self.time(), 50) };
+        for _ in 0..weighted(self.from.rng, &[(3, 1), (1, 2)]) {
+            let node = self.involved(&trigger);
+            let lasting = self.duration();
+            let faults = self.from.sample(node, lasting);
+            let times = if faults.iter().any(loses_disk) { 1 } else { times };
+            let delay =
+                if percent(self.from.rng, 60) { Span::ZERO } else { multiple(self.from.rng, self.timeout, 1, 100) };
+            let start = Start::When(trigger.clone(), (if faults.len() > 1 { delay } else { Span::ZERO }, delay));
+            self.faults.extend(faults.into_iter().map(|fault| PlannedFault {
+                start: start.clone(),
+                from,
+                times,
+                ..fault
+            }));
+        }
+    }
+
+    /// Frequent restarts, which check that a node's durable state suffices at every point.
+    fn restarts(&mut self) {
+        if percent(self.from.rng, 50) {
+            let node = weighted(self.from.rng, &[(4, "random"), (1, "some"), (1, "all")]);
+            let period = multiple(self.from.rng, self.timeout, 15, 300);
+            let restart = self.from.restart(node);
+            self.faults.push(restart.every(period, period.times(2)));
+        } else {
+            let (trigger, times) = self.trigger();
+            let node = self.involved(&trigger);
+            let restart = self.from.restart(node);
+            self.faults.push(PlannedFault { times, ..restart.when(trigger) });
+        }
+    }
+
+    /// Duplicates of messages that arrive several timeouts late, when their receiver may have
+    /// restarted, changed its role or compacted its log.
+    fn stale_messages(&mut self) {
+        let model = self.from.model;
+        if model.under_way.is_some() {
+            return;
+        }
+        let message = self.from.rng.pick(model.messages).filter(|_| percent(self.from.rng, 50));
+        let odds = format!(
+            "{}%",
+            if message.is_some() { log_uniform(self.from.rng, 15, 100) } else { log_uniform(self.from.rng, 2, 40) }
+        );
+        let mut params = vec![("odds", odds.as_str())];
+        match message {
+            Some(message) => params.push(("message", message)),
+            None if percent(self.from.rng, 25) => params.push(("from", "clients")),
+            None => {}
+        }
+        let (kind, key) = weighted(self.from.rng, &[(3, ("duplicate", "later")), (1, ("reorder", "by"))]);
+        let mut stale = fault(kind, &params);
+        let longest = multiple(self.from.rng, self.timeout, 30, 1_000);
+        stale.args.set(key, Value::Delay(Delay::Uniform(scale(longest, 10), longest)));
+        self.faults.push(stale.at(Span::nanos(1)));
+    }
+
+    /// A fault that outlasts the heal. The heal ends only as many of them as a quorum needs, so
+    /// the cluster must recover without the help of the remaining nodes.
+    fn permanent(&mut self) {
+        if self.run.plan.heal.is_none() || !self.from.model.for_ever || percent(self.from.rng, 50) {
+            return;
+        }
+        let node = if self.from.model.leaders && percent(self.from.rng, 50) { "leader" } else { "random" };
+        let permanent = match self.from.rng.weighted(&[4, 2, 1, 1]) {
+            0 => fault("crash", &[("node", node)]),
+            1 => fault("isolate", &[("node", node)]),
+            2 => fault("isolate", &[("node", node), ("direction", weighted(self.from.rng, &[(1, "in"), (1, "out")]))]),
+            _ => fault("cut", &[("from", node), ("to", "random"), ("both", "true")]),
+        };
+        let permanent = if percent(self.from.rng, 50) {
+            permanent.at(self.time())
+        } else {
+            let (trigger, _) = self.trigger();
+            PlannedFault { until: Instant::ZERO + self.window, ..permanent.when(trigger) }
+        };
+        self.faults.push(PlannedFault { permanent: true, ..permanent });
+    }
+
+    /// Samples a trigger, and how often it may fire.
+    fn trigger(&mut self) -> (Trigger, u32) {
+        let (model, rng) = (self.from.model, &mut *self.from.rng);
+        let times = log_uniform(rng, 1, 24) as u32;
+        let milestones = self.run.protocol.milestones;
+        let weight = |is_possible: bool, weight| if is_possible { weight } else { 0 };
+        let weights =
+            [weight(!milestones.is_empty(), 4), weight(!model.messages.is_empty(), 5), weight(model.leaders, 3), 1];
+        let (mut state, mut occasion) = (State::default(), None);
+        match rng.weighted(&weights) {
+            0 => occasion = rng.pick(milestones).map(|milestone| Occasion::Milestone(milestone.name.to_owned())),
+            1 => {
+                let nth = if percent(rng, 50) { 1 } else { log_uniform(rng, 2, 60) };
+                let phase = weighted(rng, &[(1, Phase::Sent), (1, Phase::Delivered)]);
+                let message = |kind: &&str| Occasion::Message {
+                    kind: (*kind).to_owned(),
+                    nth,
+                    epoch: None,
+                    from: None,
+                    to: None,
+                    phase,
+                };
+                occasion = rng.pick(model.messages).map(message);
+            }
+            2 => state.role = Some(weighted(rng, &[(3, Role::Leader), (1, Role::Candidate)])),
+            _ => state.completed = Some(log_uniform(rng, 1, 60)),
+        }
+        (Trigger { state, occasion }, times)
+    }
+
+    /// Samples one of the nodes that a trigger involves.
+    fn involved(&mut self, trigger: &Trigger) -> &'static str {
+        let is_message = matches!(trigger.occasion, Some(Occasion::Message { .. }));
+        weighted(
+            self.from.rng,
+            &[
+                (6, "it"),
+                (if is_message { 6 } else { 0 }, "sender"),
+                (u32::from(self.from.model.leaders), "leader"),
+                (1, "random"),
+            ],
+        )
+    }
+
+    /// Samples a target for a fault without a trigger.
+    fn target(&mut self) -> String {
+        let rng = &mut *self.from.rng;
+        let custom: Vec<&str> = self.run.protocol.target_names().collect();
+        let fixed = format!("n{}", rng.between(1, self.run.plan.nodes as u64));
+        let custom = rng.pick(&custom).copied();
+        let leader = if self.from.model.leaders { 6 } else { 0 };
+        let targets = [
+            (leader, "leader"),
+            (6, "random"),
+            (2, "minority"),
+            (1, "some"),
+            (2, &fixed),
+            (if custom.is_some() { 2 } else { 0 }, custom.unwrap_or_default()),
+        ];
+        weighted(rng, &targets).to_owned()
+    }
+
+    fn duration(&mut self) -> Span {
+        multiple(self.from.rng, self.timeout, 40, 450)
+    }
+
+    fn time(&mut self) -> Span {
+        self.from.rng.span((Span::nanos(1), self.window))
+    }
+}

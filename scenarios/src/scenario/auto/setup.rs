@@ -1,0 +1,187 @@
+//! Samples everything about a generated run except its faults.
+//!
+//! A run without a heal checks only safety, which must hold under any timing, so it samples wide
+//! ranges. A run with a heal also checks liveness, and stays close to the defaults.
+
+use shaketable_sim::param::{Args, DefaultValue, Param, Shape, Value};
+use shaketable_sim::plan::Heal;
+use shaketable_sim::rng::{Delay, Seed, Stream};
+use shaketable_sim::swarm::{Swarm, TunableParam};
+use shaketable_sim::time::{Instant, Ppm, Span};
+
+use super::sample::{log_uniform, multiple, percent, scale, weighted};
+use super::{Selection, clients};
+use crate::scenario::Scenario;
+
+/// Attempts to sample parameters that are valid together.
+const ATTEMPTS: u32 = 16;
+
+/// The time allowed for recovery, in failure detection timeouts, besides the length of the faulty
+/// period: catching up may take as long as falling behind did.
+const RECOVERY: u64 = 25;
+
+/// Returns the smallest cluster size of at least three that `fits`, or else a smaller one.
+pub(crate) fn smallest_cluster(most: usize, fits: impl FnMut(&usize) -> bool) -> Option<usize> {
+    (3..=most).chain([2, 1]).find(fits)
+}
+
+/// Returns the time scale of the run's faults.
+pub(super) fn sample(run: &mut Scenario, selection: &Selection, swarm: &Swarm, seed: Seed) -> Span {
+    let rng = &mut seed.stream("auto setup");
+    if !run.freedom.is_minimal() {
+        if selection.has("parameters") {
+            let own = run.clone();
+            run.config = own.draw_config(swarm, &own.plan, seed);
+            run.extend_bound(&own);
+        }
+        return time_scale(run, rng);
+    }
+    let sets_duration = run.freedom.leaves_timing();
+    let heals = run.plan.heal.is_some() || (sets_duration && selection.has("liveness"));
+    if selection.has("parameters") {
+        parameters(run, swarm, heals, rng);
+    }
+    let timeout = run.fault_model().patience;
+    let unit = time_scale(run, rng);
+    if sets_duration {
+        let faulty = multiple(rng, unit.max(scale(timeout, 60)), 500, if heals { 1_500 } else { 2_500 });
+        let heal = Heal { at: Instant::ZERO + faulty, within: timeout.times(RECOVERY) + faulty };
+        run.plan.heal = heals.then_some(heal);
+        run.plan.duration = if heals { faulty + heal.within } else { faulty };
+    }
+    if selection.has("environment") {
+        clients::sample(run, timeout, rng);
+        let before = run.plan.clone();
+        hardware(run, swarm, timeout, heals, rng);
+        // The protocol may reject latencies that exceed its assumptions.
+        if !run.misfits(&run.config, &run.plan).is_empty() {
+            run.plan = before;
+        }
+    }
+    unit
+}
+
+/// Samples one of the protocol's timeouts. A fault must last about as long as a timeout to
+/// exercise the code behind it.
+fn time_scale(run: &Scenario, rng: &mut Stream) -> Span {
+    let timeout = run.fault_model().patience;
+    let spans = run.config.iter().filter_map(|(_, value)| match value {
+        Value::Span(span) | Value::Spans(_, span) => Some(*span),
+        _ => None,
+    });
+    let spans: Vec<Span> = spans.map(|span| span.clamp(scale(timeout, 25), scale(timeout, 400))).collect();
+    rng.pick(&spans).copied().filter(|_| percent(rng, 50)).unwrap_or(timeout)
+}
+
+/// Samples the protocol's parameters and the cluster size.
+fn parameters(run: &mut Scenario, swarm: &Swarm, heals: bool, rng: &mut Stream) {
+    let (protocol, own) = (run.protocol, run.fault_model());
+    let is_free = |param: &&Param| {
+        run.freedom.may_sample(protocol.name, param.name)
+            && swarm.config.has(param.name)
+            && !protocol.fixed.contains(&param.name)
+    };
+    let free: Vec<&Param> = protocol.params.iter().filter(is_free).collect();
+    // Faults and scripts in the file may name any node of the default size.
+    let named = ["nodes", "fault", "clients.script"].iter().any(|key| run.freedom.states(key));
+    let mut plan = run.plan.clone();
+    let share = weighted(rng, &[(1, 10), (2, 25), (1, 50)]);
+    for _ in 0..ATTEMPTS {
+        let mut config = run.config.clone();
+        for param in &free {
+            let listed = protocol.dials.iter().find(|tunable| tunable.param == param.name);
+            let is_mode = listed.is_some() || matches!(param.shape, Shape::Choice(_));
+            if percent(rng, if is_mode { 60 } else { share })
+                && let Some(value) = value(param, listed, &config, own.patience, heals, rng)
+            {
+                config.set(param.name, value);
+            }
+        }
+        let mut fits = |nodes: &usize| {
+            plan.nodes = *nodes;
+            run.misfits(&config, &plan).is_empty()
+                && protocol.tolerated_faults(&config, &plan).still_tolerates(&plan.faults, &own)
+        };
+        let nodes = if named {
+            Some(run.plan.nodes).filter(&mut fits)
+        } else {
+            let extra = rng.weighted(&[10, 4, 8, 2, 1]);
+            smallest_cluster(run.plan.nodes + 4, &mut fits)
+                .map(|smallest| Some(smallest + extra).filter(&mut fits).unwrap_or(smallest))
+        };
+        if let Some(nodes) = nodes {
+            (run.config, run.plan.nodes) = (config, nodes);
+            return;
+        }
+    }
+}
+
+/// Samples a value near a parameter's default. Flags are never sampled, because they usually
+/// disable a safeguard.
+pub(super) fn value(
+    param: &Param,
+    listed: Option<&TunableParam>,
+    args: &Args,
+    timeout: Span,
+    heals: bool,
+    rng: &mut Stream,
+) -> Option<Value> {
+    if let Some(listed) = listed
+        && (!matches!(param.shape, Shape::Count(..)) || percent(rng, 70))
+    {
+        return DefaultValue::Value(*rng.pick(listed.values)?).value(&param.shape);
+    }
+    let factor = if heals { log_uniform(rng, 70, 200) } else { log_uniform(rng, 10, 400) };
+    Some(match (param.shape, args.get(param.name)) {
+        (Shape::Choice(words), _) => Value::Choice(rng.pick(words)?.0),
+        (Shape::Count(low, high), Some(Value::Count(usual))) => {
+            Value::Count(log_uniform(rng, low, usual.saturating_mul(2).max(4).min(high)))
+        }
+        (Shape::Count(low, high), _) => Value::Count(log_uniform(rng, low, high.min(15))),
+        (Shape::Odds, _) => Value::Odds(Ppm::percent(rng.between(1, 50) as u32)),
+        (Shape::Span, Some(Value::Span(usual))) => Value::Span(scale(*usual, factor)),
+        (Shape::Span, _) => Value::Span(scale(timeout, factor)),
+        (Shape::Spans, Some(Value::Spans(low, high))) => {
+            // A narrow range makes nodes act at the same time.
+            let narrow = !heals && percent(rng, 50);
+            let high = if narrow { *low + scale(*high - *low, 20) } else { *high };
+            Value::Spans(scale(*low, factor), scale(high, factor))
+        }
+        (Shape::ChoiceOrTable(_, params), _) => {
+            let mut table = Args::defaults(params);
+            for inner in params.iter().filter(|inner| matches!(inner.default, DefaultValue::Required)) {
+                table.set(inner.name, value(inner, None, &Args::default(), timeout, heals, rng)?);
+            }
+            Value::Table(table)
+        }
+        _ => return None,
+    })
+}
+
+/// Samples the latencies of the network and the disks, and the network's noise.
+fn hardware(run: &mut Scenario, swarm: &Swarm, timeout: Span, heals: bool, rng: &mut Stream) {
+    let bounded = run.fault_model().under_way.is_some();
+    let (freedom, plan) = (&run.freedom, &mut run.plan);
+    let latency = |rng: &mut Stream, most| {
+        let high = multiple(rng, scale(timeout, 10), 5, most);
+        Delay::Uniform(scale(high, 10), high)
+    };
+    if freedom.may_sample("disk", "sync") && percent(rng, 50) {
+        plan.disk.sync = latency(rng, if heals { 15 } else { 150 });
+    }
+    if !swarm.network {
+        return;
+    }
+    let network = &mut plan.network;
+    if freedom.may_sample("network", "delay") && percent(rng, 50) {
+        network.delay = latency(rng, if heals { 30 } else { 200 });
+    }
+    let most = if heals { 3 } else { 25 };
+    for (key, odds) in
+        [("loss", &mut network.loss), ("duplicate", &mut network.duplicate), ("reorder", &mut network.reorder)]
+    {
+        if freedom.may_sample("network", key) && !(bounded && key == "reorder") && percent(rng, 30) {
+            *odds = Ppm::percent(log_uniform(rng, 1, most) as u32);
+        }
+    }
+}

@@ -1,0 +1,83 @@
+//! Defaults for `nodes` and `duration`, which depend on the rest of the file.
+
+use shaketable_sim::param::{Args, Raw, RawKind, Value, parse_table};
+use shaketable_sim::plan::{CLIENTS, ClientPlan, Plan};
+use shaketable_sim::time::Span;
+
+use super::sections::Sections;
+use super::{Parser, span};
+use crate::registry::{ProtocolType, WorkloadType};
+use crate::scenario::auto::smallest_cluster;
+
+const DURATION: Span = Span::secs(10);
+
+/// The upper bound of `nodes`.
+const MOST_NODES: usize = 100;
+
+impl Parser<'_> {
+    /// Returns the workload of a file that names none. For a minimal file, that is the first one
+    /// that the protocol accepts.
+    pub(super) fn default_workload(&self, protocol: &'static ProtocolType) -> Option<&'static str> {
+        let usual = protocol.default_workload()?;
+        let empty = Raw { at: 0..0, kind: RawKind::Table(Vec::new()) };
+        let (config, errors) = parse_table(&[protocol.params], self.root.get(protocol.name).unwrap_or(&empty));
+        if !errors.is_empty() || ["nodes", "duration"].iter().all(|key| self.root.get(key).is_some()) {
+            return Some(usual);
+        }
+        let is_accepted = |name: &&'static str| {
+            let Some(workload) = self.tables.workload(name, Some(protocol)) else { return false };
+            let mut args = Args::defaults(CLIENTS);
+            Args::defaults(workload.params).iter().for_each(|(name, value)| args.set(name, value.clone()));
+            let clients = ClientPlan::drawing(&args, workload.name, workload.params);
+            let plan = Plan { clients, ..Plan::without_faults(3, DURATION) };
+            default_nodes(protocol, &config, &plan, workload).is_some()
+        };
+        let others = self.tables.workloads.iter().map(|workload| workload.name);
+        Some(std::iter::once(usual).chain(others).find(is_accepted).unwrap_or(usual))
+    }
+
+    /// Fills in `nodes` and `duration` if the file omits them, and then also the check of the history.
+    pub(super) fn complete(&mut self, sections: &mut Sections) {
+        let omits = |key| self.root.get(key).is_none();
+        let (omits_nodes, omits_duration) = (omits("nodes"), omits("duration"));
+        if self.runs_programs() || !omits("recorded") {
+            for (key, example) in [("duration", "\"30s\""), ("nodes", "3")] {
+                if self.root.get(key).is_none() {
+                    let error = self.root.error(format!("missing key `{key}`"));
+                    self.error(error.help(format!("programs and saved cases need it; write `{key} = {example}`")));
+                }
+            }
+            return;
+        }
+        let selects = |key| self.root.get("check").is_some_and(|check| check.get(key).is_some());
+        if (omits_nodes || omits_duration)
+            && sections.protocol.is_some_and(|protocol| !protocol.linearizable)
+            && !["linearizable", "level", "model", "isolation", "at-once"].into_iter().any(selects)
+        {
+            sections.check.set("linearizable", Value::Flag(false));
+        }
+        if omits_duration {
+            let deadline = sections.heal.as_ref().and_then(|heal| Some(span(heal, "at")? + span(heal, "within")?));
+            sections.top.set("duration", Value::Span(deadline.map_or(DURATION, |deadline| deadline.max(DURATION))));
+        }
+        if omits_nodes
+            && self.errors.is_empty()
+            && let (Some(protocol), Some(workload)) = (sections.protocol, sections.workload)
+        {
+            sections.top.set("nodes", Value::Count(3));
+            // If no size fits, the protocol reports why for three nodes.
+            let nodes = default_nodes(protocol, &sections.config, &sections.plan(workload), workload).unwrap_or(3);
+            sections.top.set("nodes", Value::Count(nodes as u64));
+        }
+    }
+}
+
+fn default_nodes(
+    protocol: &ProtocolType,
+    config: &Args,
+    plan: &Plan,
+    workload: &'static WorkloadType,
+) -> Option<usize> {
+    let fits = |&nodes: &usize| protocol.misfits(config, &Plan { nodes, ..plan.clone() }, (workload, None)).is_empty();
+    smallest_cluster(MOST_NODES, fits)
+}
