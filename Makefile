@@ -1,6 +1,6 @@
 # Each target is one or two cargo lines.
 
-.PHONY: check test lint doc api viewer programs demo hunt verdicts build-times shrink-table bench peers instructions fuzz ci scale-test
+.PHONY: check test lint doc api viewer programs demo hunt verdicts build-times shrink-table bench growth peers instructions fuzz ci scale-test
 
 check: lint test doc api ## Everything that a commit must pass.
 
@@ -43,6 +43,10 @@ shrink-table: ## How small the failures of all planted bugs become, and how fast
 bench: ## Every benchmark beside its reference, in one call, and the ratios at its end.
 	cargo bench -p shaketable-sim -p shaketable-protocols
 	cargo run --quiet --release -p shaketable-sim --example ratios
+
+growth: ## CPU time and memory at 1, 10 and 100 times the duration. `make growth ONLY="raft zab/lists"` measures some rows.
+	cargo build --release -p shaketable
+	.ci/growth.py $(ONLY)
 
 peers: ## Shaketable beside published simulators and implementations of consensus, in one run.
 	cd protocols/benches/peers && cargo run --release
