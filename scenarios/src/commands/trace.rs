@@ -25,7 +25,10 @@ const CHUNK: usize = 64 << 10;
 /// If it cannot be printed.
 pub(super) fn trace(args: &cli::Trace, look: &Look, tables: &Tables) -> io::Result<Exit> {
     let color = stderr_style(look.color) == Style::Color;
-    let source = Source::open(&args.path, args.which, Side::Own, tables, color);
+    let mut source = Source::open(&args.path, args.which, Side::Own, tables, color);
+    if let Some(warning) = source.as_mut().ok().and_then(Source::rehearse).filter(|_| !look.quiet) {
+        tell(&warning);
+    }
     let needs_later_events = args.filter.operation.is_some() || args.filter.cause.is_some();
     if let (Ok(source), Shape::Text | Shape::Json, false) = (&source, args.format, needs_later_events) {
         return match stream(source, args) {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use std::{env, fs};
 
 #[cfg(unix)]
-use nix::sys::resource::{Resource, UsageWho, getrlimit, getrusage, setrlimit};
+use nix::sys::resource::{RLIM_INFINITY, Resource, UsageWho, getrlimit, getrusage, rlim_t, setrlimit};
 #[cfg(unix)]
 use nix::sys::signal::{Signal, kill};
 #[cfg(unix)]
@@ -74,6 +74,7 @@ pub(super) fn memory() -> Option<u64> {
 }
 
 #[cfg(unix)]
+#[allow(clippy::useless_conversion)] // `rlim_t` differs between platforms.
 mod platform {
     use super::*;
 
@@ -114,14 +115,20 @@ mod platform {
 
     /// Returns the lower of `ulimit -v` and `ulimit -d`, in bytes.
     pub(crate) fn memory_ulimit() -> Option<u64> {
-        let limits = [Resource::RLIMIT_AS, Resource::RLIMIT_DATA].map(|resource| getrlimit(resource).ok());
-        limits.into_iter().flatten().map(|(soft, _)| soft).min()
+        let resources = [
+            Resource::RLIMIT_DATA,
+            #[cfg(target_os = "linux")]
+            Resource::RLIMIT_AS,
+        ];
+        let limits = resources.into_iter().filter_map(|resource| Some(getrlimit(resource).ok()?.0));
+        limits.filter(|soft| *soft != RLIM_INFINITY).min()?.try_into().ok()
     }
 
     /// Makes allocations fail beyond this many bytes, and disables core dumps. The watchdog
     /// enforces the limit where the kernel does not.
     pub(crate) fn limit_memory(bytes: u64) {
         for (resource, limit) in [(Resource::RLIMIT_DATA, bytes), (Resource::RLIMIT_CORE, 0)] {
+            let limit = rlim_t::try_from(limit).unwrap_or(RLIM_INFINITY);
             let _ = getrlimit(resource).and_then(|(_, hard)| setrlimit(resource, limit.min(hard), hard));
         }
     }

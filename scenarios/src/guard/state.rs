@@ -87,9 +87,9 @@ pub(super) fn command_for(role: &Role) -> Option<Command> {
     let is_first = matches!(role, Role::Worker(Worker { after: None, .. }));
     let mut command = os::this_program(is_first)?;
     // glibc reserves 64 MiB of address space for the heap of each thread, which counts against
-    // `ulimit -v`. With one heap, a worker needs no more than its probe.
-    let tight = if is_first { 2 << 30 } else { 1 << 60 };
-    if os::memory_ulimit().is_some_and(|limit| limit < tight) {
+    // `ulimit -v`. With one heap, a worker needs no more than its probe. The first worker keeps
+    // its speed if there is room.
+    if os::memory_ulimit().is_some_and(|limit| !is_first || limit < 2 << 30) {
         command.env("MALLOC_ARENA_MAX", "1");
     }
     command.env(ROLE, serde_json::to_string(&(process::id(), role)).ok()?);

@@ -1,5 +1,6 @@
 //! Traces of single runs: writes them, reads them back, and names the faults that were active.
 
 pub(crate) mod active_faults;
+mod cut_short;
 pub(crate) mod trace_writer;
 pub(crate) mod traced_run;

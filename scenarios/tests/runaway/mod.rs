@@ -119,8 +119,9 @@ fn a_stack_overflow_works_with_every_command() {
     let violation = &result["scenarios"][0]["violations"][0];
     assert_has(&fs::read_to_string(folder.join("report.md")).expect("a report"), &["runaway/stack-overflow"]);
     let case = arguments(&violation["reproduce"]).strip_prefix("replay ").expect("a case");
-    let trace = stdout(&folder, &format!("trace {case} --as json"), 0);
-    let last: Value = serde_json::from_str(trace.lines().last().expect("events")).expect("JSON");
+    let trace = finish(&mut example(&folder, None, &format!("trace {case} --as json")), 0);
+    assert_has(&trace.stderr, &[text(&violation["story"][0])]);
+    let last: Value = serde_json::from_str(trace.stdout.lines().last().expect("events")).expect("JSON");
     assert_eq!((&last["id"], text(&last["kind"]), text(&last["node"])), (&violation["events"], "request", "n1"));
     let shrunk = json(&folder, &format!("shrink {case} --runs 10"), 75);
     assert_has(&stdout(&folder, arguments(&shrunk["reproduce"]), 1), &["still fails", "runaway/stack-overflow"]);
@@ -180,6 +181,9 @@ fn a_storm_names_its_message() {
             assert_has(&stdout(&folder, arguments(&notice["reproduce"]), 3), &[text(&notice["why"])]);
             let human = stdout(&folder, "run scenarios/bad.toml --seed 1", 3);
             assert!(human.contains(text(&notice["reproduce"])) && !human.contains("milder"), "{human}");
+            common::file(&folder, "wider.toml", &scenario("step", "defect = \"storm\"", "pending = 12_000"));
+            let trace = finish(&mut example(&folder, None, "trace wider.toml --seed 1 --to 1ms"), 0).stderr;
+            assert_has(&trace, &["more than 12000 events", "the trace ends when 10000", "reproduce: "]);
             let hunted = json(&folder, "hunt scenarios/bad.toml --runs 1 --strategy guided", 3);
             let notice = &hunted["scenarios"][0]["inconclusive"];
             assert_has(&stdout(&folder, arguments(&notice["reproduce"]), 3), &[text(&notice["why"])]);

@@ -29,6 +29,11 @@ pub fn exceeds_limits(why: &str) -> bool {
     [OUT_OF_MEMORY, MORE_THAN, REACHED].iter().any(|start| why.starts_with(start))
 }
 
+/// Returns whether this is the reason of a run with too many pending events or bytes.
+pub fn is_storm(why: &str) -> bool {
+    why.starts_with(MORE_THAN)
+}
+
 /// Returns the number of pending events above which the limits are first examined.
 pub(super) fn first_threshold(limits: &Limits) -> u64 {
     limits.pending.min(FIRST_ESTIMATE)

@@ -1,0 +1,34 @@
+//! Traces of runs that run away or exceed a limit.
+
+use shaketable_sim::run::Verdict;
+use shaketable_sim::world::{RUNAWAY, exceeds_limits, is_storm};
+
+use crate::sweep::reproduce::from_seed;
+use crate::sweep::run_once::Subject;
+use crate::trace::traced_run::Source;
+
+/// The trace of a message storm ends when this many events are pending. The rest would take
+/// gigabytes, and shows nothing new.
+const MAX_PENDING: u64 = 10_000;
+
+impl Source<'_> {
+    /// Executes the run without a trace, so that the guard restarts the command before it has
+    /// printed anything. Limits a message storm to its beginning. Returns a warning if the run runs
+    /// away or exceeds a limit.
+    pub(crate) fn rehearse(&mut self) -> Option<String> {
+        let Source::Run(scenario, side, seed) = self else { return None };
+        if scenario.runs_programs() {
+            return None;
+        }
+        let why = match (Subject { scenario, side: *side }).run(*seed, None).verdict {
+            Verdict::Inconclusive(why) if is_storm(&why) && scenario.plan.limits.pending > MAX_PENDING => {
+                scenario.plan.limits.pending = MAX_PENDING;
+                format!("{why}; the trace ends when {MAX_PENDING} events are pending")
+            }
+            Verdict::Inconclusive(why) if exceeds_limits(&why) => why,
+            Verdict::Violation(violation) if violation.check == RUNAWAY => violation.story.into_iter().next()?,
+            _ => return None,
+        };
+        Some(format!("warning: {why}\nreproduce: {}\n", from_seed(&scenario.path, scenario.strategy, *side, seed.0)))
+    }
+}
