@@ -219,7 +219,7 @@ fn an_interrupted_shard_leaves_no_file() {
     let out = folder("interrupted");
     let args = ["run", "scenarios/raft/crashes.toml", "--seeds", "0..1000000", "--shard", "1/2", "--out", text(&out)];
     let child = command(&args).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the program runs");
-    std::thread::sleep(Duration::from_millis(700));
+    std::thread::sleep(Duration::from_millis(1_500));
     assert!(Command::new("kill").args(["-TERM", &child.id().to_string()]).status().expect("kill runs").success());
     let output = child.wait_with_output().expect("it ends");
     assert_eq!((output.status.code(), output.stdout.is_empty()), (Some(130), true));
