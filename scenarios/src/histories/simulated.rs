@@ -16,6 +16,7 @@ use shaketable_sim::spec::Spec;
 use shaketable_sim::time::Instant;
 
 use super::calls::Keyed;
+use super::check::evidence;
 use super::check::judge::LINEARIZABLE;
 use super::check::model::CheckOptions;
 use super::event::Mistake;
@@ -26,6 +27,9 @@ use crate::registry::{AnyService, Op};
 
 /// The check that reports violations of a selected level.
 pub(crate) const CONSISTENCY: &str = "consistency";
+
+/// The start of the reason if the model has no result to check.
+const UNTESTED: &str = "nothing was tested: ";
 
 /// Returns the property that a plan selects: its level, or its model if that is checked for
 /// linearizability.
@@ -127,7 +131,12 @@ fn findings(history: &History<AnyService>, plan: &Plan) -> Result<(Findings, Vec
         assume: Assumptions::default(),
         so_far: &|_| {},
     };
-    Ok((models::judge_level(model, &recorded, &options).map_err(first)?, lines))
+    let mut found = models::judge_level(model, &recorded, &options).map_err(first)?;
+    if let Some(why) = evidence::untested(model, &recorded) {
+        let verdict = Judged::Undecided { key: None, why: format!("{UNTESTED}{why}"), reached: None };
+        found.levels.iter_mut().for_each(|finding| finding.verdict = verdict.clone());
+    }
+    Ok((found, lines))
 }
 
 fn contradiction(found: &Contradiction) -> String {
@@ -144,6 +153,7 @@ fn contradiction(found: &Contradiction) -> String {
 
 fn undecided(property: &str, why: &str, plan: &Plan) -> String {
     let advice = match (why.contains("line"), plan.clients.workload) {
+        _ if why.starts_with(UNTESTED) => "the workload must complete such an operation",
         (true, "kv") => "this level needs `cas = 0` and `delete = 0` in [clients]",
         (true, _) => "the lines are those of `replay --history`",
         (false, _) => "the limits are `states` and `bytes` in [check]",

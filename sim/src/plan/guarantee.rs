@@ -55,6 +55,7 @@ pub static LEVELS: &[(&str, &str)] = &[
     ("solvent", "model `bank`: balanced, and no read shows a negative balance"),
     ("balanced", "model `bank`: every read has the same total"),
     ("consistent", "model `log`: all consumers see the same records, and none is skipped"),
+    ("convergent", "model `broadcast`: final reads have every acknowledged message"),
 ];
 
 /// The values of `isolation` in `[check]`.
