@@ -1,4 +1,5 @@
 //! Guards one run of a worker. After a restart, a probe executes the run first.
+#![allow(clippy::result_large_err)] // One result per run, and a verdict is what callers need.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

@@ -128,8 +128,9 @@ impl Core<'_> {
             Event::Message { from, to, msg, .. } => self.record_message("message", from, to, msg),
             Event::SelfMessage { node, msg, .. } => self.record_message("own", node, node, msg),
             Event::Request { to, id, op } => self.record_request(to, id, op as usize),
-            Event::Timer { node, incarnation, slot, due } if self.machines[node.index()].incarnation == incarnation => {
-                if self.machines[node.index()].timers.pending().contains(&(slot, due)) {
+            Event::Timer { node, incarnation, slot, due } => {
+                let machine = &self.machines[node.index()];
+                if machine.incarnation == incarnation && machine.timers.pending().contains(&(slot, due)) {
                     self.with_nodes(|nodes, core| nodes.record_timer(core, node, slot));
                 }
             }
