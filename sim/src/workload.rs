@@ -138,8 +138,7 @@ pub static WORKLOADS: &[WorkloadType] = &[
             },
         ],
         build: |args| {
-            let late = Keys::RenewedLate { keys: keys(args) };
-            let keys = args.get("renew").map_or(late, |_| renewed(args));
+            let keys = args.get("renew").map_or_else(|| Keys::renewed_late(keys(args), args), |_| renewed(args));
             Box::new(Mix { keys, ..Mix::new(args, Object::List) })
         },
         read: |text| text.parse().map(any::Op::List),
@@ -217,7 +216,7 @@ pub static WORKLOADS: &[WorkloadType] = &[
         ],
         build: |args| {
             Box::new(FileMix {
-                keys: Keys::Rotated { keys: keys(args), renew: args.count("renew") },
+                keys: Keys::rotated(keys(args), args.count("renew"), args),
                 weights: weights(args, &[]),
                 names: args.count("names"),
                 pieces: args.count("pieces"),

@@ -8,7 +8,6 @@ use shaketable_sim::spec::Spec;
 use super::types::{Hint, Msg, Record, Timer};
 use super::versions::{Object, Past};
 use super::{Dynamo, milestones};
-use crate::shared::compaction::is_long_run;
 
 /// The default of `journal-limit` in long runs.
 const LONG_RUN_JOURNAL_LIMIT: usize = 100;
@@ -56,7 +55,7 @@ impl<S: Spec> Dynamo<S> {
         self.counter = self.counter.max(replica.counter());
         let changed = record.key();
         ctx.write(record);
-        let limit = self.config.journal_limit.or_else(|| is_long_run(ctx).then_some(LONG_RUN_JOURNAL_LIMIT));
+        let limit = self.config.journal_limit.or_else(|| ctx.is_long_run().then_some(LONG_RUN_JOURNAL_LIMIT));
         if let Some(records) = limit.and_then(|limit| replica.compacted(limit)) {
             ctx.reached(milestones::COMPACTED);
             ctx.compact(records);

@@ -2,12 +2,9 @@
 //!
 //! A restart reads the whole journal. Without compaction, a run with regular crashes would
 //! therefore take quadratic time. Compaction starts only after a minute, so that short runs test
-//! a protocol without snapshots.
+//! a protocol without snapshots. `long-runs = "unbounded"` in `[limits]` disables it.
 
 use shaketable_sim::node::{Ctx, Node};
-use shaketable_sim::time::{Instant, Span};
-
-const SHORT_RUN: Span = Span::secs(60);
 
 /// The minimum number of entries or records between two automatic compactions.
 const MIN_INTERVAL: u64 = 1_000;
@@ -16,15 +13,10 @@ const MIN_INTERVAL: u64 = 1_000;
 /// longer to copy, and be outdated on arrival.
 const MAX_CHUNKS: usize = 16;
 
-/// Returns whether the run is long enough for automatic compaction.
-pub(crate) fn is_long_run<N: Node>(ctx: &Ctx<'_, N>) -> bool {
-    ctx.true_time() > Instant::ZERO + SHORT_RUN
-}
-
 /// Returns whether a log of `new` entries should be merged into a state of `size` parts. The
 /// interval grows with the state, so the cost per entry is constant (Ongaro's thesis §5.1.2).
 pub(crate) fn is_due<N: Node>(new: u64, size: impl FnOnce() -> usize, ctx: &Ctx<'_, N>) -> bool {
-    new >= MIN_INTERVAL && is_long_run(ctx) && new >= size() as u64
+    new >= MIN_INTERVAL && ctx.is_long_run() && new >= size() as u64
 }
 
 /// Returns the chunk size for an automatic snapshot of `size` parts.

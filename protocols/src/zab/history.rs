@@ -12,7 +12,7 @@ use super::messages::Packet;
 use super::tree::Tree;
 use super::types::{Epoch, Output, Rank, Txn, Zxid};
 use super::{Ctx, milestones};
-use crate::shared::compaction::{chunk_size, is_long_run};
+use crate::shared::compaction::chunk_size;
 
 /// The maximum number of paths that snapshots copy per commit in a long run.
 const PATHS_PER_COMMIT: usize = 8;
@@ -231,7 +231,7 @@ impl History {
     pub(super) fn continue_snapshot(&mut self, config: &Config, ctx: &mut Ctx<'_>) {
         let Tree { zxid, count, .. } = self.tree;
         // In a long run, snapshots keep up with a large tree, at a constant cost per commit.
-        let size = if is_long_run(ctx) { self.tree.paths.len() } else { 0 };
+        let size = if ctx.is_long_run() { self.tree.paths.len() } else { 0 };
         let (every, chunk) = (config.snapshot_every.max(size / PATHS_PER_COMMIT), chunk_size(config.chunk, size));
         if self.partial.is_none() && self.place_after(zxid) >= every {
             self.partial = Some(Tree { zxid, count, ..Tree::default() });

@@ -15,6 +15,8 @@ use crate::workload::WorkloadType;
 
 #[doc(hidden)]
 pub mod guarantee;
+#[doc(hidden)]
+pub mod long_runs;
 mod params;
 
 pub use params::{CHECK, CLIENTS, CLOCK, DISK, HEAL, LIMITS, NETWORK};

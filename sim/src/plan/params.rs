@@ -1,6 +1,7 @@
 //! The keys of each section of a scenario file.
 
 use super::guarantee::{ISOLATION_LEVELS, LEVELS};
+use super::long_runs;
 use crate::param::{DefaultValue, Literal, Param, Shape};
 
 /// `[network]`.
@@ -248,4 +249,18 @@ pub static LIMITS: &[Param] = &[
     },
     Param::span("compute", "5s", "the maximum real CPU time of one event; exceeding it is a runaway violation"),
     Param::count("memory-mib", 16..=1 << 30, 4_096, "the maximum memory of a run; beyond it the run is inconclusive"),
+    Param {
+        name: long_runs::KEY,
+        shape: Shape::Choice(&[
+            (
+                long_runs::BOUNDED,
+                "built-in protocols compact their storage after 60 s, and the `list` and `files` workloads change \
+                 keys after 2000 operations of a client",
+            ),
+            (long_runs::UNBOUNDED, "journals and objects keep growing, so a long run may take quadratic time"),
+        ]),
+        default: DefaultValue::Absent,
+        doc: "whether a long run bounds its journals and objects; defaults to `bounded`, and to `unbounded` in a \
+             saved case",
+    },
 ];

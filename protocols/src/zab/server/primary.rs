@@ -7,7 +7,6 @@ use shaketable_sim::id::{NodeId, OpId};
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::any::{Any, Op, Ret};
 
-use crate::shared::compaction::is_long_run;
 use crate::shared::coordination::Expiry;
 use crate::zab::history::History;
 use crate::zab::messages::{Msg, Outcome, Request};
@@ -61,7 +60,7 @@ impl Primary {
             return (last == id.seq).then(|| ret.clone());
         }
         let mut before = self.future.state(Any::key(&op));
-        if is_long_run(ctx) {
+        if ctx.is_long_run() {
             before.share();
         }
         let mut after = before.clone();

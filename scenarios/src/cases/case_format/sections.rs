@@ -2,6 +2,7 @@
 
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::guarantee::{CHECK_KEYS, EVENTUAL, UNTIL};
+use shaketable_sim::plan::long_runs::{self, BOUNDED, LONG_RUNS, UNBOUNDED};
 use shaketable_sim::plan::{CheckPlan, ClientPlan, ClockPlan, DiskPlan, Heal, LIMITS, Limits, NetworkPlan, Plan};
 use shaketable_sim::time::{Instant, Span};
 
@@ -46,7 +47,13 @@ pub(super) fn sections(plan: &Plan, scripted: bool) -> Vec<(&'static str, Args)>
     for (key, name) in CHECK_KEYS.into_iter().filter(|(key, _)| has_level || *key == "isolation") {
         clients.mix.get(name).into_iter().for_each(|value| check.set(key, value.clone()));
     }
-    sections.extend([("check", check), ("limits", limit_args(limits))]);
+    let mut limits = limit_args(limits);
+    if !long_runs::is_bounded(&clients.mix) {
+        limits.set(long_runs::KEY, Value::Choice(UNBOUNDED));
+    } else if plan.may_reach_bounds(scripted) {
+        limits.set(long_runs::KEY, Value::Choice(BOUNDED));
+    }
+    sections.extend([("check", check), ("limits", limits)]);
     sections
 }
 
@@ -83,7 +90,8 @@ fn client_args(plan: &ClientPlan, scripted: bool) -> Args {
         ("give-up", Value::Span(*give_up)),
         ("workload", Value::Text((*workload).to_owned())),
     ]);
-    for (name, value) in mix.iter().filter(|(name, _)| CHECK_KEYS.iter().all(|(_, stored)| stored != name)) {
+    let of_clients = |name: &str| name != LONG_RUNS && CHECK_KEYS.iter().all(|(_, stored)| *stored != name);
+    for (name, value) in mix.iter().filter(|(name, _)| of_clients(name)) {
         args.set(if name == UNTIL { "until" } else { name }, value.clone());
     }
     if scripted {

@@ -3,6 +3,7 @@
 use shaketable_sim::faults::SCHEDULE;
 use shaketable_sim::param::{Args, Entry, Param, ParamError, Raw, RawKind, Value, suggest};
 use shaketable_sim::plan::guarantee::{CHECK_KEYS, client_keys};
+use shaketable_sim::plan::long_runs::{self, UNBOUNDED};
 use shaketable_sim::plan::{CLIENTS, CheckPlan, ClientPlan, ClockPlan, DiskPlan, Heal, Limits, NetworkPlan, Plan};
 
 use super::Parser;
@@ -23,6 +24,7 @@ pub(super) struct Sections {
     pub(super) heal: Option<Args>,
     pub(super) check: Args,
     pub(super) limits: Args,
+    pub(super) is_saved_case: bool,
 }
 
 /// The key of the list of faults.
@@ -41,7 +43,7 @@ impl Sections {
         if let Some(command) = self.clients.get(CLIENT_COMMAND) {
             clients.mix.set(CLIENT_COMMAND, command.clone());
         }
-        Plan {
+        let mut plan = Plan {
             nodes: self.top.count("nodes") as usize,
             duration: self.top.span("duration"),
             network: NetworkPlan::from_args(&self.network),
@@ -54,7 +56,16 @@ impl Sections {
             limits: Limits::from_args(&self.limits),
             states: false,
             fork: None,
+        };
+        let is_unbounded = match self.limits.get(long_runs::KEY) {
+            Some(value) => *value == Value::Choice(UNBOUNDED),
+            // A case has the key wherever it matters, unless it was saved before the bounds existed.
+            None => self.is_saved_case && plan.may_reach_bounds(self.clients.get("script").is_some()),
+        };
+        if is_unbounded {
+            plan.set_unbounded();
         }
+        plan
     }
 
     /// Returns the script, if there is one. Invalid lines are left out; [`Parser::validate`]
@@ -104,6 +115,7 @@ impl Parser<'_> {
             heal: self.root.get("heal").is_some().then(|| self.section("heal")).or(default_heal),
             check: self.section("check"),
             limits: self.section("limits"),
+            is_saved_case: self.root.get("recorded").is_some(),
         }
     }
 

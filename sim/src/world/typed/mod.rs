@@ -138,7 +138,9 @@ impl<'a, N: Node> Typed<'a, N> {
 fn context<'c, N: Node>(core: &'c mut Core<'_>, node: NodeId, effects: &'c mut Vec<EffectOf<N>>) -> Ctx<'c, N> {
     let nodes = core.machines.len();
     let machine = &mut core.machines[node.index()];
-    Ctx::new(node, nodes, core.now, &mut machine.rng, effects).with_clock(&machine.clock)
+    Ctx::new(node, nodes, core.now, &mut machine.rng, effects)
+        .with_clock(&machine.clock)
+        .with_long_run(core.now > core.compaction_start)
 }
 
 /// Returns the state of each node, or `None` for those that are down or not included.
