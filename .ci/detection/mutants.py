@@ -27,7 +27,8 @@ PROTOCOLS = {
     "commitment/": "two-phase",
     "quorum_store/": "ring",
     "host/": "transactions",
-    **{f"{name}/": name for name in "raft paxos synod dynamo transactions files registry queue zab".split()},
+    **{f"{name}/": name for name in ("raft", "paxos", "synod", "dynamo", "transactions", "files", "registry")},
+    **{f"{name}/": name for name in ("queue", "zab")},
 }
 
 # Checks, planted bugs, configuration and presentation are not part of the system under test.
@@ -75,9 +76,10 @@ def sample(count: int) -> list[Mutant]:
         path = str(Path(listed["file"]).relative_to(SOURCES))
         protocol = next((name for prefix, name in PROTOCOLS.items() if path.startswith(prefix)), None)
         function = listed["function"] and listed["function"]["function_name"]
-        if protocol and function and not OTHER_FILES.search(path) and not OTHER_FUNCTIONS.search(function):
-            if listed["genre"] != "StructField":
-                candidates.append((f"{protocol}/{Path(path).stem}: {listed['name'].split(': ', 1)[1]}", protocol, listed))
+        is_other = not function or OTHER_FILES.search(path) or OTHER_FUNCTIONS.search(function)
+        if protocol and not is_other and listed["genre"] != "StructField":
+            change = listed["name"].split(": ", 1)[1]
+            candidates.append((f"{protocol}/{Path(path).stem}: {change}", protocol, listed))
     chosen: dict[str, Mutant] = {}
     for name, protocol, listed in sorted(candidates, key=lambda candidate: digest(candidate[0])):
         if len(chosen) < count:
