@@ -1,6 +1,6 @@
 # Each target is one or two cargo lines.
 
-.PHONY: check test lint doc api viewer programs demo hunt verdicts build-times shrink-table bench growth peers instructions fuzz ci scale-test
+.PHONY: check test lint doc api viewer programs demo hunt verdicts build-times shrink-table bench growth detection peers instructions fuzz ci scale-test
 
 check: lint test doc api ## Everything that a commit must pass.
 
@@ -47,6 +47,10 @@ bench: ## Every benchmark beside its reference, in one call, and the ratios at i
 growth: ## CPU time and memory at 1, 10 and 100 times the duration. `make growth ONLY="raft zab/lists"` measures some rows.
 	cargo build --release -p shaketable
 	.ci/growth.py $(ONLY)
+
+detection: ## CPU time that a hunt needs for each planted bug, from a minimal scenario. `make detection ONLY=^zab` selects bugs.
+	cargo build --release -p shaketable
+	.ci/detection/benchmark.py --only '$(ONLY)'
 
 peers: ## Shaketable beside published simulators and implementations of consensus, in one run.
 	cd protocols/benches/peers && cargo run --release

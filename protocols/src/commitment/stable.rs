@@ -3,6 +3,9 @@
 //! A damaged record or a wiped disk may have held votes and decisions that others rely on. Then the
 //! node no longer takes part. Only a torn last record is cut off.
 //!
+//! A node syncs its journal before it boots, because it acts at once on the votes and decisions
+//! that it recovers.
+//!
 //! In a long run, a node that boots replaces its journal by a checkpoint of the restored state.
 
 use std::collections::BTreeMap;

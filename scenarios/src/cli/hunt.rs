@@ -26,8 +26,8 @@ pub(crate) struct Hunt {
     #[arg(long, value_parser = number::<u64>, value_name = "N")]
     pub(crate) runs: Option<u64>,
 
-    /// Fault generation strategy [default: auto if a scenario omits `nodes` or `duration`, guided if
-    /// all scenarios run programs, otherwise mixed]
+    /// Fault generation strategy [default: auto if a scenario omits `nodes` or `duration`, guided
+    /// if all scenarios run programs, otherwise mixed]
     #[arg(long, value_enum, value_name = "HOW")]
     pub(crate) strategy: Option<Search>,
 

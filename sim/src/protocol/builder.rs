@@ -182,6 +182,14 @@ impl<N: Node<Service: Service>> Protocol<N> {
         self.update(|about| about.tunable(params))
     }
 
+    /// Declares that a process syncs its journal before it reads it, like a blocking `fsync` at
+    /// startup. Otherwise, records that survived a process crash may not be durable yet.
+    #[must_use]
+    pub fn syncs_at_boot(mut self) -> Self {
+        self.recipe.hooks.syncs_at_boot = true;
+        self
+    }
+
     /// Names parameters that a hunt must not sample, because other values waive a guarantee or
     /// claim one that the protocol does not have. Flags are never sampled.
     #[must_use]

@@ -29,6 +29,7 @@ pub(crate) struct Hooks {
     pub(super) cluster_invariants: Vec<(Property, Box<ClusterInvariant>)>,
     /// Describes how the states of replicas differ, if they do.
     pub(super) divergence: Option<Box<Divergence>>,
+    pub(crate) syncs_at_boot: bool,
     pub(super) targets: Vec<(&'static str, Box<TargetFilter>)>,
     pub(super) upgrades: Vec<Box<EditConfig>>,
     pub(crate) tolerates: fn(Excess) -> bool,
@@ -43,6 +44,7 @@ impl Hooks {
             node_invariants: Vec::new(),
             cluster_invariants: Vec::new(),
             divergence: None,
+            syncs_at_boot: false,
             targets: Vec::new(),
             upgrades: Vec::new(),
             tolerates: |_| false,

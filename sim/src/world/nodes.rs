@@ -52,6 +52,7 @@ pub(super) struct Traits {
     pub(super) connected: bool,
     pub(super) copyable: bool,
     pub(super) converges: bool,
+    pub(super) syncs_at_boot: bool,
     pub(super) milestones: &'static [Milestone],
     pub(super) clock_bound: Option<Ppm>,
     pub(super) lease_reads: Option<LeaseReads>,

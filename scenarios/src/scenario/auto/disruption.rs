@@ -11,6 +11,9 @@ use super::sample::{log_uniform, multiple, percent, scale, weighted};
 /// The fault types that triggers apply to the node that reached a milestone.
 pub(crate) const PAIRED_FAULTS: [&str; 4] = ["crash", "isolate", "hold", "pause"];
 
+/// Samples one type of disruption for a target.
+type Sampler<T> = fn(&mut T, &str) -> Vec<PlannedFault>;
+
 /// Samples faults without a schedule.
 pub(super) struct Disruptions<'a> {
     pub(super) model: &'a FaultModel,
@@ -46,7 +49,7 @@ impl Disruptions<'_> {
     pub(super) fn sample(&mut self, node: &str, longest: Span) -> Vec<PlannedFault> {
         let late = u32::from(self.model.under_way.is_none_or(|limit| longest < limit));
         let commands = self.model.commands.len() as u32;
-        let kinds: [(u32, fn(&mut Self, &str) -> Vec<PlannedFault>); 11] = [
+        let kinds: [(u32, Sampler<Self>); 11] = [
             (20, Self::crash),
             (20, Self::isolate),
             (6, |_, _| vec![fault("partition", &[])]),

@@ -16,6 +16,9 @@ use crate::scenario::Scenario;
 /// The most repetitions of a burst, which bounds the size of a plan.
 const BURSTS: usize = 32;
 
+/// A mechanism's name, how often a run may use it, and the function that adds its faults.
+type Mechanism<T> = (&'static str, u64, fn(&mut T));
+
 /// The faults of one run.
 pub(super) struct Schedule<'a> {
     run: &'a Scenario,
@@ -46,7 +49,7 @@ impl<'a> Schedule<'a> {
     }
 
     pub(super) fn generate(&mut self, selection: &Selection) {
-        let mechanisms: [(&str, u64, fn(&mut Self)); 6] = [
+        let mechanisms: [Mechanism<Self>; 6] = [
             ("periodic", 4, Self::periodic),
             ("bursts", 1, Self::bursts),
             ("triggers", 4, Self::triggered),

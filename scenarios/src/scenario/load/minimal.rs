@@ -36,7 +36,7 @@ impl Parser<'_> {
         Some(std::iter::once(usual).chain(others).find(is_accepted).unwrap_or(usual))
     }
 
-    /// Fills in `nodes` and `duration` if the file omits them, and then also the check of the history.
+    /// Fills in `nodes` and `duration` if the file omits them, and then also the history check.
     pub(super) fn complete(&mut self, sections: &mut Sections) {
         let omits = |key| self.root.get(key).is_none();
         let (omits_nodes, omits_duration) = (omits("nodes"), omits("duration"));
