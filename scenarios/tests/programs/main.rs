@@ -178,7 +178,7 @@ fn results_do_not_depend_on_jobs_shards_or_the_directory() {
     assert_eq!(json(&copy, &["--jobs=3", "--digests=digests"]), alone);
     let [ours, theirs] = [&project, &copy].map(|one| fs::read_to_string(one.0.join("digests")).expect("digests"));
     assert!(ours == theirs && ours.lines().count() == 3 && ours.starts_with("s.toml 0 "), "{ours}{theirs}");
-    assert!(project.expect(&["run", "s.toml", "--digests=./s.toml"], 2).contains("one of the input scenarios"));
+    assert!(project.expect(&["run", "s.toml", "--digests=./s.toml"], 2).contains("would overwrite the input file"));
     for shard in ["--shard=1/2", "--shard=2/2"] {
         json(&project, &[shard, "--out=shards"]);
     }

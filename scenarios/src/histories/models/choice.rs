@@ -83,9 +83,18 @@ fn closest(seen: &[&str]) -> String {
     let near = seen.iter().find_map(|f| nearest(f, verbs()));
     let told = |model: &'static Model| format!("{} ({})", model.name, model.named_verbs());
     let closest: Vec<String> = all().filter(|model| most > 0 && has(model) == most).take(3).map(told).collect();
-    if let Some(model) = MODELS.iter().find(|model| has(model) == seen.len()) {
-        let explain = command(&format!("explain {}", model.name));
-        return format!("`{}` has these operations, but with other values: see `{explain}`", model.name);
+    let complete: Vec<&str> = all().filter(|model| has(model) == seen.len()).map(|model| model.name).collect();
+    if let [first, others @ ..] = &complete[..] {
+        let explain = command(&format!("explain {first}"));
+        let help = format!("`{first}` has these operations, but with other values: see `{explain}`");
+        if others.is_empty() {
+            return help;
+        }
+        return format!(
+            "{help}. The same applies to {}; `{}` lists all models",
+            others.join(", "),
+            command("list models")
+        );
     }
     let help = match (closest.is_empty(), near) {
         (false, _) => {
