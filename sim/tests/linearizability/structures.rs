@@ -95,6 +95,7 @@ fn compare<S: Spec>(name: &str, op: fn(OpId, &mut Stream) -> S::Op) {
         let expected = if seed % 2 == 0 {
             brute::is_linearizable(&history)
         } else {
+            #[allow(clippy::map_identity)] // It changes the type parameter.
             let opaque =
                 history.iter().cloned().map(|Operation { id, op, invoked, node, outcome }| Operation::<Opaque<S>> {
                     id,
