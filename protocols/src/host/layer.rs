@@ -130,6 +130,11 @@ impl<'a, L: Layer> LayerCtx<'a, '_, L> {
         self.ctx.now()
     }
 
+    /// Returns whether the bounds of long runs apply.
+    pub(crate) fn is_long_run(&self) -> bool {
+        self.ctx.is_long_run()
+    }
+
     /// Returns the node's [monotonic clock](Ctx::monotonic).
     pub fn monotonic(&self) -> Instant {
         self.ctx.monotonic()

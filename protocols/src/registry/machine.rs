@@ -2,6 +2,7 @@
 //!
 //! Calls are repeated and may arrive late, so a step that comes again does no harm.
 
+use std::borrow::Cow;
 use std::fmt;
 
 use serde::Serialize;
@@ -10,6 +11,7 @@ use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::any::{self, Any};
 
+use super::partial;
 use super::rules::{Rules, Standing};
 use super::types::{Event, Lock, Notice, Results, Revision, SessionId, Token};
 use crate::raft::Raft;
@@ -76,6 +78,8 @@ pub(super) enum Step {
     Acquire(Lock, SessionId, u32),
     /// Withdraws the request with this number.
     Release(Lock, SessionId, u32),
+    /// Like `Apply`, but the event is [partial].
+    ApplyPartial(OpId, any::Op),
 }
 
 /// A result of the state machine.
@@ -107,7 +111,8 @@ impl Spec for Machine {
 
     fn apply(state: &mut State, Op { step, rules: ByRules(rules) }: &Op) -> Ret {
         match *step {
-            Step::Apply(id, ref op) => state.apply(id, op).map_or(Ret::Over, Ret::Result),
+            Step::Apply(id, ref op) => state.apply(id, op, false).map_or(Ret::Over, Ret::Result),
+            Step::ApplyPartial(id, ref op) => state.apply(id, op, true).map_or(Ret::Over, Ret::Result),
             Step::Revision => Ret::At(state.revision),
             Step::Compact(revision) => {
                 state.compacted = state.compacted.max(revision);
@@ -119,7 +124,7 @@ impl Spec for Machine {
                 Ret::Done
             }
             Step::Open { nonce, server } => Ret::At(state.open(nonce, server)),
-            Step::Check(session) => state.sessions.get(&session).map_or(Ret::Over, |_| Ret::KeptIn(state.keeper)),
+            Step::Check(session) => state.check(session),
             Step::Expire(session, term) => {
                 if !rules.takes_expiry(term, state.keeper) || state.sessions.remove(&session).is_none() {
                     return Ret::Done;
@@ -138,9 +143,18 @@ impl Spec for Machine {
         }
     }
 
+    fn apply_read(state: &State, op: &Op) -> Ret {
+        match &op.step {
+            Step::Apply(_, op) | Step::ApplyPartial(_, op) => Ret::Result(Any::apply_read(state.value(op), op)),
+            Step::Revision => Ret::At(state.revision),
+            Step::Check(session) => state.check(*session),
+            _ => Self::apply(&mut state.clone(), op),
+        }
+    }
+
     fn is_read(op: &Op) -> bool {
         match &op.step {
-            Step::Apply(_, op) => Any::is_read(op),
+            Step::Apply(_, op) | Step::ApplyPartial(_, op) => Any::is_read(op),
             step => matches!(step, Step::Revision | Step::Check(_)),
         }
     }
@@ -156,13 +170,23 @@ impl State {
         replica.service().objects().next().map(|(_, state)| state)
     }
 
-    fn apply(&mut self, id: OpId, op: &any::Op) -> Option<any::Ret> {
+    /// Returns the value of the entry that an operation uses.
+    fn value(&self, op: &any::Op) -> &any::State {
+        self.entries.get(&Any::key(op)).map_or(&any::State::Fresh, |event| &event.value)
+    }
+
+    fn check(&self, session: SessionId) -> Ret {
+        self.sessions.get(&session).map_or(Ret::Over, |_| Ret::KeptIn(self.keeper))
+    }
+
+    fn apply(&mut self, id: OpId, op: &any::Op, is_partial: bool) -> Option<any::Ret> {
         let key = Any::key(op);
         let old = self.entries.get(&key).map_or(&any::State::Fresh, |event| &event.value);
-        let mut value = old.clone();
         if Any::is_read(op) {
-            return Some(Any::apply(&mut value, op));
+            return Some(Any::apply_read(old, op));
         }
+        let old = if is_partial { partial::used_by(op, old) } else { Cow::Borrowed(old) };
+        let mut value = (*old).clone();
         let ret = self.results.apply(id, op, &mut value);
         if value != *old {
             self.revision += 1;
@@ -170,6 +194,9 @@ impl State {
             let event = Event { revision: self.revision, key, value };
             if event.is_deletion() {
                 self.entries.remove(&key);
+            } else if is_partial && let Some(entry) = self.entries.get_mut(&key) {
+                entry.revision = event.revision;
+                partial::merge(&mut entry.value, &event.value);
             } else {
                 self.entries.insert(key, event.clone());
             }
@@ -254,7 +281,7 @@ impl fmt::Display for State {
 impl fmt::Display for Op {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.step {
-            Step::Apply(id, op) => write!(f, "{op} for {id}"),
+            Step::Apply(id, op) | Step::ApplyPartial(id, op) => write!(f, "{op} for {id}"),
             Step::Revision => f.write_str("revision"),
             Step::Compact(revision) => write!(f, "compact at r{revision}"),
             Step::Keep(term) => write!(f, "keep leases in term {term}"),

@@ -25,6 +25,7 @@ pub mod invariants;
 #[doc(hidden)]
 pub mod machine;
 mod milestones;
+mod partial;
 pub mod rules;
 mod server;
 mod store;

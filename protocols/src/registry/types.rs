@@ -45,7 +45,8 @@ pub struct Event {
     pub revision: Revision,
     /// The entry.
     pub key: Key,
-    /// Its new value; the initial state if it was deleted.
+    /// Its new value; the initial state if it was deleted. In a long run, the event of a
+    /// transaction has only the lists that it used.
     pub value: any::State,
 }
 

@@ -6,7 +6,7 @@ use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::any::{self, Any};
 
 use crate::registry::types::{Msg, Notice, Revision};
-use crate::registry::{Ctx, Settings, milestones};
+use crate::registry::{Ctx, Settings, milestones, partial};
 
 /// After so many ticks without news a watch moves to the next server: its own may be cut off.
 const PATIENCE: u32 = 3;
@@ -35,8 +35,8 @@ impl Cache {
     }
 
     pub(super) fn answer(&self, id: RequestId, read: &any::Op, ctx: &mut Ctx<'_, '_>) {
-        let mut value = self.entries.get(&Any::key(read)).cloned().unwrap_or_default();
-        ctx.reply(id, Any::apply(&mut value, read));
+        let value = self.entries.get(&Any::key(read)).unwrap_or(&any::State::Fresh);
+        ctx.reply(id, Any::apply_read(value, read));
         ctx.reached(milestones::CACHED_READ);
     }
 
@@ -53,7 +53,11 @@ impl Cache {
             self.entries.clear();
             ctx.reached(milestones::RELOADED);
         }
-        self.entries.extend(notice.events.iter().map(|event| (event.key, event.value.clone())));
+        if ctx.is_long_run() {
+            notice.events.iter().for_each(|event| partial::merge(self.entries.get_or_default(event.key), &event.value));
+        } else {
+            self.entries.extend(notice.events.iter().map(|event| (event.key, event.value.clone())));
+        }
         ctx.send(self.server, Msg::Watch(notice.upto));
         (self.last, self.silent) = (Some((from, notice)), 0);
         true

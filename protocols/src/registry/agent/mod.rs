@@ -57,6 +57,7 @@ impl Agent {
             (Recipe::Lock { .. }, _) => return self.locks.on_request(id, op, &self.session, ctx),
             (Recipe::Cache { fresh: false }, Some(cache)) => return cache.answer(id, &op, ctx),
             (_, Some(_)) => Step::Revision,
+            (_, None) if ctx.is_long_run() && matches!(op, any::Op::Lists(_)) => Step::ApplyPartial(id.op, op.clone()),
             (_, None) => Step::Apply(id.op, op.clone()),
         };
         let request = Request { id, op, call: self.config.call(step, ctx), needs: None };

@@ -6,20 +6,26 @@ use shaketable_sim::sorted::Map;
 use shaketable_sim::time::Instant;
 
 use super::{Checked, WATCH_COMPLETE, WATCH_ORDERED};
+use crate::registry::partial;
 use crate::registry::types::{Event, Notice, Revision};
 
 /// All events in order, each with where it was applied first.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Events(Vec<(Event, NodeEvent)>);
+pub(super) struct Events {
+    all: Vec<(Event, NodeEvent)>,
+    /// The entries after the first `merged` events, so that a reload is checked incrementally.
+    entries: Map<Key, (Event, NodeEvent)>,
+    merged: usize,
+}
 
 impl Events {
     pub(super) fn note(&mut self, events: &[Event], seen: NodeEvent) {
-        self.0.extend(events.iter().map(|event| (event.clone(), seen)));
+        self.all.extend(events.iter().map(|event| (event.clone(), seen)));
     }
 
     fn between(&self, after: Revision, upto: Revision) -> impl Iterator<Item = &(Event, NodeEvent)> {
-        let first = self.0.partition_point(|(event, _)| event.revision <= after);
-        self.0[first..].iter().take_while(move |(event, _)| event.revision <= upto)
+        let first = self.all.partition_point(|(event, _)| event.revision <= after);
+        self.all[first..].iter().take_while(move |(event, _)| event.revision <= upto)
     }
 
     /// Returns where the change with this revision was applied first.
@@ -27,8 +33,22 @@ impl Events {
         self.between(revision.saturating_sub(1), revision).next().map(|(_, seen)| *seen)
     }
 
+    /// Sets `entries` to those of this revision.
+    fn merge_upto(&mut self, upto: Revision) {
+        let end = self.all.partition_point(|(event, _)| event.revision <= upto);
+        if end < self.merged {
+            (self.entries, self.merged) = (Map::new(), 0);
+        }
+        for (event, seen) in &self.all[self.merged..end] {
+            let entry = self.entries.get_or_insert_with(event.key, || (event.clone(), *seen));
+            (entry.0.revision, entry.1) = (event.revision, *seen);
+            partial::merge(&mut entry.0.value, &event.value);
+        }
+        self.merged = end;
+    }
+
     /// Checks a notice that an agent has taken.
-    pub(super) fn check(&self, notice: &Notice, server: NodeId, agent: NodeId, selection: &Selection) -> Checked {
+    pub(super) fn check(&mut self, notice: &Notice, server: NodeId, agent: NodeId, selection: &Selection) -> Checked {
         let Notice { after, upto, ref events, whole } = *notice;
         let mut known = after;
         for revision in events.iter().map(|event| event.revision).filter(|_| !whole).chain(whole.then_some(upto)) {
@@ -41,8 +61,8 @@ impl Events {
             known = revision;
         }
         let due: Vec<_> = if whole {
-            let last: Map<Key, _> = self.between(0, upto).map(|noted| (noted.0.key, noted)).collect();
-            last.into_values().filter(|(event, _)| !event.is_deletion()).collect()
+            self.merge_upto(upto);
+            self.entries.values().filter(|(event, _)| !event.is_deletion()).collect()
         } else {
             self.between(after, upto).collect()
         };
@@ -85,7 +105,7 @@ mod tests {
         let all = [event(1, 0, State::Counter(1)), event(2, 1, State::Counter(2)), event(4, 0, State::Fresh)];
         let mut events = Events::default();
         events.note(&all, NodeEvent::of(node, Now::default()));
-        let reload = |upto, told: &[Event]| {
+        let mut reload = |upto, told: &[Event]| {
             events.check(
                 &Notice { after: 0, upto, events: told.to_vec(), whole: true },
                 node,
