@@ -17,12 +17,14 @@ use super::recovery::journal_of;
 use super::replica::Replica;
 use super::types::{Msg, Part, PieceOf, Received, Slot, Snapshot};
 use super::{Paxos, Role, milestones};
+use crate::shared::compaction::SnapshotSize;
 
 /// The snapshots of a node: its own, and those in transfer.
 #[derive(Clone, Debug)]
 pub(super) struct Snapshots<P> {
     /// Its own: durable, or becoming so together with everything that follows it.
     pub(super) own: Option<Snapshot<P>>,
+    size: SnapshotSize,
     /// By sender, a snapshot of which only some pieces have arrived. Volatile: a node that crashes
     /// is sent all of it again.
     incoming: Map<NodeId, Incoming<P>>,
@@ -41,7 +43,7 @@ struct Incoming<P> {
 impl<P: Clone> Snapshots<P> {
     /// Returns the snapshots of a node that boots.
     pub(super) fn new(own: Option<Snapshot<P>>) -> Self {
-        Snapshots { own, incoming: Map::new(), outgoing: Map::new() }
+        Snapshots { own, size: SnapshotSize::default(), incoming: Map::new(), outgoing: Map::new() }
     }
 
     /// Returns how much has arrived of an incomplete snapshot from a node, if it is newer than the
@@ -94,7 +96,8 @@ impl<S: Spec> Paxos<S> {
     /// it replaces.
     pub(super) fn compact_if_due(&mut self, ctx: &mut Ctx<'_, Self>) {
         let last = self.replica.applied();
-        let size = || self.snapshots.own.as_ref().map_or(0, |snapshot| snapshot.pieces.len());
+        let Snapshots { own, size, .. } = &mut self.snapshots;
+        let size = || own.as_ref().map_or(0, |own| size.of(own.last.get(), &own.pieces));
         if self.config.snapshot_every.is_due(last.distance(self.ledger.start()), size, ctx) {
             self.keep(Snapshot { last, pieces: self.replica.pieces(self.config.rules) }, ctx);
             ctx.reached(milestones::SNAPSHOT_TAKEN);

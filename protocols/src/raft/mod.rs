@@ -114,6 +114,8 @@ use members::{Configuration, Standing};
 use membership::Membership;
 use recovery::Persistent;
 use snapshot::Incoming;
+
+use crate::shared::compaction::SnapshotSize;
 use types::{DiskLossId, LogIndex, Msg, MsgOf, PieceOf, RecordOf, Snapshot, Term, Timer};
 
 /// A server.
@@ -142,6 +144,7 @@ pub struct Raft<S: Spec> {
     /// The snapshot that replaces the entries before the log. Invariant: as for `log`; there is one
     /// exactly if the log does not begin at 1.
     snapshot: Option<Snapshot<PieceOf<S>>>,
+    snapshot_size: SnapshotSize,
     incoming: Option<Incoming<PieceOf<S>>>,
     /// The entry from which on the server takes part: 0 if its disk was never lost. Invariant: as
     /// for `term`.
@@ -196,6 +199,7 @@ impl<S: Spec> Node for Raft<S> {
             role: Role::Follower(Following::default()),
             timeout: Span::ZERO,
             snapshot: None,
+            snapshot_size: SnapshotSize::default(),
             incoming: None,
             rejoined: LogIndex::ZERO,
         };

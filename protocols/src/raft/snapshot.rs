@@ -63,7 +63,7 @@ impl<S: Spec> Raft<S> {
     /// that it replaces.
     pub(super) fn compact_if_due(&mut self, ctx: &mut Ctx<'_, Self>) {
         let index = self.machine.applied();
-        let size = || self.snapshot.as_ref().map_or(0, |snapshot| snapshot.pieces.len());
+        let size = || self.snapshot.as_ref().map_or(0, |own| self.snapshot_size.of(own.last.index.get(), &own.pieces));
         if self.config.snapshot_every.is_due(index.distance(self.log.start().index) as u64, size, ctx) {
             self.compact_to(index, ctx);
         }

@@ -16,6 +16,7 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Verdict;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::any::Any;
+use shaketable_sim::time::{Instant, Span};
 use shaketable_sim::workload::WORKLOADS;
 
 fn protocol(name: &str) -> &'static Protocol {
@@ -75,6 +76,45 @@ fn journals_are_compacted() {
 #[test]
 fn zab_shares_lists_between_transactions() {
     assert_linear("zab", 5, "lists");
+}
+
+#[test]
+fn the_registry_reads_without_copying_its_entries() {
+    assert_linear_in("registry", [10, 50].map(|seconds| plan(5, seconds, "files")));
+}
+
+/// Agents that restart reload the lists, and then merge partial events into them.
+#[test]
+fn the_registry_sends_only_the_lists_that_were_used() {
+    let registry = protocol("registry");
+    let args = args(registry, &[("recipe", Value::Choice("cache"))]);
+    let [minute, longer] = [60, 120].map(|seconds| {
+        let mut plan = with_crashes(5, seconds, "lists");
+        // Few operations fall into the first minute, which is quadratic.
+        plan.clients.start = Instant::ZERO + Span::secs(50);
+        plan.heal = None;
+        let mut operations = 0;
+        let allocated = allocation_counter::measure(|| {
+            let run = run(registry, &plan, &args, None, 1);
+            assert_eq!(run.verdict, Verdict::Pass);
+            operations = run.history.len() as u64;
+        });
+        allocated.bytes_total / operations
+    });
+    assert!(longer < minute, "{minute} bytes per operation grow to {longer}");
+}
+
+#[test]
+fn a_large_object_makes_snapshots_rarer() {
+    let raft = protocol("raft");
+    let snapshots = |workload| {
+        let run = run(raft, &plan(1, 600, workload), &args(raft, &[]), None, 1);
+        assert_eq!(run.verdict, Verdict::Pass);
+        (run.coverage.milestones["snapshots-taken"], run.coverage.commits)
+    };
+    let ((taken, commits), (small_taken, small_commits)) = (snapshots("lists"), snapshots("kv"));
+    assert!(small_commits / small_taken < 1_200, "{small_taken} snapshots of {small_commits} entries");
+    assert!(commits / taken > 1_500, "{taken} snapshots of {commits} entries");
 }
 
 #[test]
