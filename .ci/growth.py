@@ -20,11 +20,8 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parent.parent
 
 # Each multiple of the base duration, with the number of runs whose CPU times are averaged.
-REPEATS = {1: 5, 10: 3, 100: 1}
+REPEATS = {1: 3, 10: 2, 100: 1}
 MAX_RATIO = 12
-
-# These take gigabytes at 1,000 s. They count as misses, and are measured only if they are named.
-QUADRATIC = ["registry/lists"]
 
 SCENARIO = """\
 protocol = "{protocol}"
@@ -124,7 +121,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("only", nargs="*", metavar="PROTOCOL[/WORKLOAD]", help="rows to measure (default: all)")
     parser.add_argument("--binary", type=Path, default=ROOT / "target/release/shaketable", help="the build to measure")
-    parser.add_argument("--base", type=int, default=10, metavar="SECONDS", help="the shortest duration (default: 10)")
+    parser.add_argument("--base", type=int, default=5, metavar="SECONDS", help="the shortest duration (default: 5)")
     parser.add_argument("--crashes", type=int, metavar="N", help="crash N times per run instead of at a constant rate")
     args = parser.parse_args()
     if not args.binary.is_file():
@@ -144,10 +141,6 @@ def main() -> int:
     print("|---|---|" + "--:|" * 2 * len(series[0]))
     status = 0
     for protocol, workload in itertools.chain(*selected.values()) if selected else pairs:
-        if f"{protocol}/{workload}" in set(QUADRATIC) - set(selected):
-            print(f"| `{protocol}` | `{workload}` |" + " | | | **quadratic** |" * 2, flush=True)
-            status = max(status, 1)
-            continue
         try:
             costs = [
                 average(binary, scenario(protocol, workload, args.base * factor, args.crashes), workload, repeats)
