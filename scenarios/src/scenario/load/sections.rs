@@ -59,7 +59,7 @@ impl Sections {
         };
         let is_unbounded = match self.limits.get(long_runs::KEY) {
             Some(value) => *value == Value::Choice(UNBOUNDED),
-            // A case has the key wherever it matters, unless it was saved before the bounds existed.
+            // A case has the key where it matters, unless it is older than the bounds.
             None => self.is_saved_case && plan.may_reach_bounds(self.clients.get("script").is_some()),
         };
         if is_unbounded {
