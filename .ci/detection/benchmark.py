@@ -9,6 +9,7 @@ import argparse
 import json
 import os
 import re
+import signal
 import statistics
 import subprocess
 import sys
@@ -66,8 +67,17 @@ def scenario(defect: Defect, args: argparse.Namespace) -> str:
 
 
 def cpu_seconds(pid: int) -> float:
-    """Reads the CPU clock of a child process, which has a finer resolution than /proc."""
-    return time.clock_gettime((~pid << 3) | 2)
+    """Returns the CPU time of a process and its descendants: the program supervises a worker."""
+    try:
+        fields = Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
+        ended = (int(fields[13]) + int(fields[14])) / os.sysconf("SC_CLK_TCK")
+        children = [
+            child for path in Path(f"/proc/{pid}/task").glob("*/children") for child in path.read_text().split()
+        ]
+        # The CPU clock of a process has a finer resolution than /proc.
+        return time.clock_gettime((~pid << 3) | 2) + ended + sum(cpu_seconds(int(child)) for child in children)
+    except OSError:  # It has just ended, and counts towards its parent.
+        return 0
 
 
 def fails_without_defect(binary: str, case: str, folder: Path) -> bool:
@@ -86,7 +96,10 @@ def hunt(defect: Defect, args: argparse.Namespace) -> Result:
         command += ["--from", str(args.first_seed), *(["--strategy", args.strategy] if args.strategy else [])]
         environment = {**os.environ, "SHAKETABLE_MUTANT": defect.mutant}
         seen: set[Path] = set()
-        with subprocess.Popen(command, cwd=folder, env=environment, stdout=subprocess.DEVNULL) as process:
+        seconds = 0.0
+        with subprocess.Popen(
+            command, cwd=folder, env=environment, stdout=subprocess.DEVNULL, process_group=0
+        ) as process:
             try:
                 while process.poll() is None and (seconds := cpu_seconds(process.pid)) < args.budget:
                     for path in sorted(set(folder.glob("found/*.toml")) - seen):
@@ -100,10 +113,13 @@ def hunt(defect: Defect, args: argparse.Namespace) -> Result:
                             return Result(defect.name, seconds, signature, false_alarms)
                         false_alarms.append(signature)
                     time.sleep(min(0.1, 0.004 + seconds / 20))
+                if process.returncode == VIOLATION:  # Runaway code ends a hunt.
+                    return Result(defect.name, seconds, "runaway", false_alarms)
                 if process.returncode is not None:
-                    sys.exit(f"error: the hunt for {defect.name} ended with exit code {process.returncode}")
+                    return Result(defect.name, None, f"ended with exit code {process.returncode}", false_alarms)
             finally:
-                process.kill()
+                if process.poll() is None:
+                    os.killpg(process.pid, signal.SIGKILL)
     return Result(defect.name, None, "", false_alarms)
 
 
