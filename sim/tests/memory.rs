@@ -83,13 +83,10 @@ fn no_budget_is_exceeded<S: Spec>(name: &str, op: impl Fn(OpId, &mut Stream) -> 
         let copy = history.clone();
         let size = MEMORY.current_usage() - before;
         drop(copy);
-        for bytes in [50_000, 1_000_000, 8_000_000] {
+        for bytes in [25_000, 50_000, 100_000, 200_000, 1_000_000, 8_000_000] {
             let (found, peak) = measured(&history, Budget { states: 1_000_000, bytes });
             out_of_memory += usize::from(matches!(found, Linearizability::Inconclusive { reason: Reason::Bytes, .. }));
             let most = bytes as usize * 11 / 10 + EACH * history.len() + size;
-            if false {
-                assert!(peak <= most);
-            }
             assert!(peak <= most, "{name}, seed {seed}: {peak} bytes, where {bytes} were allowed");
         }
     }
@@ -112,7 +109,7 @@ fn a_check_takes_what_it_may_and_little_for_each_operation() {
     });
     let needed = [of_values, of_lists, of_strings];
     assert!(
-        needed.iter().all(|count| *count > 0) && needed.iter().sum::<usize>() >= 10,
+        needed.iter().all(|count| *count > 0) && needed.iter().sum::<usize>() >= 30,
         "{needed:?} histories needed all that they might take"
     );
 }
