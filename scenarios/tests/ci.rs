@@ -158,13 +158,13 @@ fn an_interrupt_keeps_what_is_known() {
 }
 
 #[test]
-#[cfg(target_os = "linux")] // It needs `/dev/full`.
+#[cfg(unix)]
 fn what_came_of_it_is_in_the_files_even_if_it_cannot_be_printed() {
     let (folder, dir) = project("full");
     let junit = folder.join("junit.xml");
     let mut command = command(&["ci", &dir, "--junit", junit.to_str().expect("text")]);
-    let full = std::fs::File::options().write(true).open("/dev/full").expect("a device that is full");
-    let output = command.stdout(full).stderr(Stdio::piped()).output().expect("the program runs");
+    let read_only = std::fs::File::open(file(&folder, "stdout", "")).expect("a file");
+    let output = command.stdout(read_only).stderr(Stdio::piped()).output().expect("the program runs");
     assert_eq!(output.status.code(), Some(2), "{}", String::from_utf8_lossy(&output.stderr));
     assert!(text(&junit).contains("failures=\"0\""), "{}", text(&junit));
 }

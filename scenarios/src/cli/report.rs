@@ -4,6 +4,8 @@ use std::path::PathBuf;
 
 use clap::Args;
 
+use crate::output::destination::is_stream;
+
 /// The option `--report`: a report for people, in addition to what is printed.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Report {
@@ -34,6 +36,7 @@ fn parse(text: &str) -> Result<ReportFile, String> {
     let shape = match ending.as_deref() {
         Some("html" | "htm") => Written::Page,
         Some("md" | "markdown") => Written::Markdown,
+        _ if is_stream(&path) => Written::Markdown,
         _ => return Err("the file name must end in `.html` (HTML) or `.md` (Markdown)".to_owned()),
     };
     Ok(ReportFile { path, shape })

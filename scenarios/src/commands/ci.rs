@@ -1,7 +1,6 @@
 //! `shaketable ci`: runs the CI checks, and reports in the format of the CI engine.
 
 use std::env;
-use std::fs::OpenOptions;
 use std::io::{self, Write};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -15,10 +14,10 @@ use crate::ci::{FreshSeeds, Options, ci as examine};
 use crate::cli::{self, CiFormat, Look};
 use crate::guard;
 use crate::output::atomic_file::{can_write, write_atomic};
-use crate::output::interrupt;
 use crate::output::progress::Progress;
 use crate::output::report_file::can_save_into;
-use crate::output::terminal::{print, stderr_style, stdout_style, tell};
+use crate::output::terminal::{print, stderr_style, stdout_style, tell, unless_closed};
+use crate::output::{destination, interrupt};
 use crate::scenario::checks::checklist;
 use crate::scenario::files::read_all;
 use crate::scenario::tables::Tables;
@@ -86,13 +85,12 @@ struct OutputFile {
 impl OutputFile {
     /// Checks that the file can be written, before there is anything to write.
     fn check(&self) -> io::Result<()> {
-        if self.shared { self.write("") } else { can_write(&self.path) }
+        can_write(&self.path)
     }
 
     fn write(&self, text: &str) -> io::Result<()> {
         if self.shared {
-            let mut file = OpenOptions::new().append(true).create(true).open(&self.path)?;
-            file.write_all(text.as_bytes())
+            unless_closed(destination::append(&self.path)?.write_all(text.as_bytes()))
         } else {
             write_atomic(&self.path, text)
         }

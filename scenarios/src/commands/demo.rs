@@ -16,6 +16,7 @@ use crate::cases::case_format;
 use crate::cases::case_store::Cases;
 use crate::cli::{self, Demo, Look, Show};
 use crate::output::atomic_file::write_atomic;
+use crate::output::destination::require_regular;
 use crate::output::interrupt;
 use crate::output::report_file::can_save_into;
 use crate::output::terminal::{print, tell};
@@ -102,6 +103,7 @@ fn survives(path: &Path, seeds: u64, out: &Path, stop: &AtomicBool, tables: &Tab
 /// Finds a run that shows the planted bug, and shrinks it. Returns the path of the smallest case.
 fn catch(out: &Path, look: &Look, stop: &AtomicBool, tables: &Tables) -> Result<std::path::PathBuf, String> {
     let path = out.join("stale-reads.toml");
+    require_regular(&path)?;
     write_atomic(&path, STALE).map_err(|error| format!("error: cannot write {}: {error}\n", path.display()))?;
     let scenario = read(&path, tables, false)?;
     let subject = Subject { scenario: &scenario, side: Side::Own };
@@ -123,6 +125,7 @@ fn catch(out: &Path, look: &Look, stop: &AtomicBool, tables: &Tables) -> Result<
     let quiet = Look { quiet: true, progress: Show::None, ..*look };
     let smaller = shrink::shrink_one(read(&kept, tables, false)?, wanted, &quiet, tables)?;
     tell_unless_quiet(look, &format!("  shrunk: {}\n\n", headline(&smaller.before, &smaller.after)));
+    require_regular(Path::new(&smaller.to))?;
     Ok(smaller.to.into())
 }
 

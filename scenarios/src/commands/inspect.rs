@@ -15,7 +15,7 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::time::Span;
 
 use crate::cli::{Inspect, Look};
-use crate::output::streams;
+use crate::output::destination;
 use crate::output::terminal::{stderr_style, tell, unless_closed};
 use crate::programs::observer::{Event, observe};
 use crate::programs::{UNIX_EPOCH_AT_START, printable};
@@ -106,7 +106,7 @@ struct Inspector<'a> {
 fn create(path: Option<&Path>) -> Result<Box<dyn Write>, String> {
     Ok(match path {
         None => Box::new(io::sink()),
-        Some(path) => Box::new(BufWriter::new(streams::create(path).map_err(|error| cannot_write(path, &error))?)),
+        Some(path) => Box::new(BufWriter::new(destination::create(path).map_err(|error| cannot_write(path, &error))?)),
     })
 }
 
@@ -152,7 +152,7 @@ impl Inspector<'_> {
             tell(&format!("stopped after event {id}, at {time}\n"));
         }
         if let Some(to) = &self.args.export {
-            fs::create_dir_all(to).map_err(|error| cannot_write(to, &error))?;
+            destination::create_folder(to).map_err(|error| cannot_write(to, &error))?;
             for (name, log) in &self.logs {
                 fs::write(to.join(format!("{name}.log")), log).map_err(|error| cannot_write(to, &error))?;
             }

@@ -13,6 +13,7 @@ use crate::cli::{self, Exposition, Look, System};
 use crate::input;
 use crate::input::alert_rules::alert_names;
 use crate::output::atomic_file::{can_write, write_atomic};
+use crate::output::destination::is_stream;
 use crate::output::terminal::{print, stderr_style, tell};
 use crate::scenario::tables::Tables;
 use crate::trace::traced_run::recorded;
@@ -68,10 +69,11 @@ fn prepare(args: &cli::Metrics, out: Option<&Path>, look: &Look) -> Result<(Name
     args.alias.iter().try_for_each(|(name, of)| names.alias(name, of))?;
     args.label.iter().try_for_each(|(name, value)| names.label(name, value))?;
     check_alerts(args, look)?;
-    let Some(out) = out else { return Ok((names, args.rules.iter().map(|path| path.display().to_string()).collect())) };
-    let is_out = |input: &PathBuf| out.exists() && input.canonicalize().ok() == out.canonicalize().ok();
-    if args.rules.iter().chain([&args.path]).any(is_out) {
-        return Err(format!("{} is an input of this command: write to another file", out.display()));
+    let as_given = || args.rules.iter().map(|path| path.display().to_string()).collect();
+    let Some(out) = out else { return Ok((names, as_given())) };
+    if is_stream(out) {
+        can_write(out).map_err(|error| unwritable(out, &error))?;
+        return Ok((names, as_given()));
     }
     let rules = can_write(out).and_then(|()| args.rules.iter().map(|path| seen_from(out, path)).collect());
     Ok((names, rules.map_err(|error| unwritable(out, &error))?))

@@ -18,8 +18,8 @@ use crate::debug::breakpoint::break_at;
 use crate::histories::drawn::contradiction;
 use crate::histories::export::export;
 use crate::output::atomic_file::write_atomic;
-use crate::output::streams;
 use crate::output::terminal::{columns, print, stderr_style, stdout_style, tell, unless_closed};
+use crate::output::{destination, streams};
 use crate::registry::AnyService;
 use crate::scenario::Scenario;
 use crate::scenario::files::read;
@@ -59,7 +59,8 @@ pub(super) fn replay(args: &cli::Replay, look: &Look, tables: &Tables) -> io::Re
     let (subject, seed) = (Subject { scenario: found.as_ref().unwrap_or(&scenario), ..subject }, run.seed.0);
     let check = &scenario.plan.check;
     result.operations = contradiction(&run, Budget { states: check.states, bytes: check.bytes });
-    let to_stdout = [&args.trace, &args.history].iter().any(|path| path.as_deref() == Some(Path::new("-")));
+    let to_stdout =
+        [&args.trace, &args.history, &args.page].into_iter().flatten().any(|path| destination::is_stdout(path));
     if let Some(path) = &args.history
         && let Err(error) = write_history(path, subject, &run)
     {
@@ -138,7 +139,7 @@ fn write_history(path: &Path, subject: Subject<'_>, run: &Run<AnyService>) -> io
         "seed": run.seed,
     });
     let about = about.as_object().cloned().unwrap_or_default();
-    let mut out = BufWriter::new(streams::create(path)?);
+    let mut out = BufWriter::new(destination::create(path)?);
     unless_closed(export(&run.history, &subject.scenario.plan, about, &mut out).and_then(|_| out.flush()))
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Instant;
 
 use shaketable_reports::{Exit, FEW, Pace, Style, command, counted};
@@ -17,7 +17,6 @@ use crate::output::interrupt;
 use crate::output::progress::Progress;
 use crate::output::report_file::can_save_into;
 use crate::output::terminal::{print, stderr_style, tell};
-use crate::scenario::Scenario;
 use crate::scenario::checks::checklist;
 use crate::scenario::files::{LoadError, read_all};
 use crate::scenario::tables::Tables;
@@ -61,7 +60,7 @@ pub(super) fn run(args: &cli::Run, look: &Look, tables: Tables) -> io::Result<Ex
     if !args.report.can_be_written() {
         return Ok(Exit::Usage);
     }
-    if let Some((file, Err(error))) = args.digests.as_ref().map(|file| (file, can_hold_digests(file, &scenarios))) {
+    if let Some((file, Err(error))) = args.digests.as_ref().map(|file| (file, can_write(file))) {
         return Ok(refuse(&LoadError::Wrong(format!("error: cannot write {}: {error}\n", file.display()))));
     }
     let began = Instant::now();
@@ -76,20 +75,12 @@ pub(super) fn run(args: &cli::Run, look: &Look, tables: Tables) -> io::Result<Ex
     if let (Some(file), Some(digests)) = (&args.digests, &cases.digests) {
         let line =
             |((path, seed), digest): (&(PathBuf, u64), &u64)| format!("{} {seed} {digest:016x}\n", path.display());
-        write_atomic(file, &digests.iter().map(line).collect::<String>())?;
+        if let Err(error) = write_atomic(file, &digests.iter().map(line).collect::<String>()) {
+            return Ok(refuse(&LoadError::Wrong(format!("error: cannot write {}: {error}\n", file.display()))));
+        }
     }
     let pace = Pace { elapsed: elapsed(began), threads: threads(args.jobs).get() as u64 };
     report((&summary, &checklist(&scenarios)), Some(pace), &args.report, (args.format, &args.details), look)
-}
-
-fn can_hold_digests(file: &Path, scenarios: &[Scenario]) -> io::Result<()> {
-    let is_input =
-        |path: PathBuf| scenarios.iter().any(|scenario| scenario.path.canonicalize().is_ok_and(|own| own == path));
-    if file.canonicalize().is_ok_and(is_input) {
-        Err(io::Error::other("it is one of the input scenarios"))
-    } else {
-        can_write(file)
-    }
 }
 
 /// Announces a sweep of many scenarios. Empty for a few.

@@ -15,7 +15,8 @@ use crate::cases::case_format::{Larger, render_smaller};
 use crate::cli::{self, Format, Look, Show};
 use crate::guard;
 use crate::input;
-use crate::output::atomic_file::write_atomic;
+use crate::output::atomic_file::{can_write, write_atomic};
+use crate::output::destination::{is_stdout, is_stream};
 use crate::output::interrupt;
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
 use crate::registry::AnyService;
@@ -57,10 +58,15 @@ pub(super) fn shrink(args: &cli::Shrink, look: &Look, tables: &Tables) -> io::Re
             return Ok(Exit::Usage);
         }
     };
-    print(&match args.format {
-        Format::Human => shrunk_text(&report, stdout_style(look.color)),
+    let text = |style| match args.format {
+        Format::Human => shrunk_text(&report, style),
         Format::Json => format!("{:#}\n", shrunk_json(&report)),
-    })?;
+    };
+    if args.to.as_deref().is_some_and(is_stdout) {
+        tell(&text(stderr_style(look.color)));
+    } else {
+        print(&text(stdout_style(look.color)))?;
+    }
     Ok(report.exit())
 }
 
@@ -99,12 +105,20 @@ pub(super) fn shrink_one(
     let mut work = Work::begin(scenario, wanted, tables)?;
     let before = work.original.size();
     let start = work.start();
-    // Save the case first, to fail before any work is done.
-    work.keep(&start)?;
+    // A stream cannot be rewritten, so it receives only the final case.
+    let streams = is_stream(&work.to);
+    // Fail before any work is done.
+    if streams {
+        can_write(&work.to).map_err(|error| work.unwritable(&error))?;
+    } else {
+        work.keep(&start)?;
+    }
     let (mut told, mut wrong) = (Instant::now(), Ok(()));
     let longest = work.original.scenario.plan.duration;
     let (smallest, runs, spent) = make_smaller(start, longest, budget, &mut |smaller, runs| {
-        wrong = work.keep(smaller);
+        if !streams {
+            wrong = work.keep(smaller);
+        }
         if !look.quiet && look.progress != Show::None && told.elapsed() >= PAUSE {
             told = Instant::now();
             let size = smaller.size();
@@ -113,6 +127,9 @@ pub(super) fn shrink_one(
         }
     });
     wrong?;
+    if streams {
+        work.keep(&smallest)?;
+    }
     Ok(Shrunk {
         case: work.path.display().to_string(),
         to: work.to.display().to_string(),
@@ -128,7 +145,7 @@ pub(super) fn shrink_one(
             let right = Subject { scenario: &smallest.scenario, side: Side::Reference };
             right.run(smallest.run.seed, None).verdict
         }),
-        reproduce: command(&format!("replay {}", quoted(&work.to))),
+        reproduce: command(&format!("replay {}", quoted(if streams { Path::new("-") } else { &work.to }))),
     })
 }
 
@@ -183,7 +200,11 @@ impl Work<'_> {
         if again.digest != smaller.run.digest {
             return Err("error: the shrunk case behaves differently after it is saved and reloaded\n".to_owned());
         }
-        write_atomic(&self.to, &text).map_err(|error| format!("error: cannot write {}: {error}\n", self.to.display()))
+        write_atomic(&self.to, &text).map_err(|error| self.unwritable(&error))
+    }
+
+    fn unwritable(&self, error: &io::Error) -> String {
+        format!("error: cannot write {}: {error}\n", self.to.display())
     }
 }
 
@@ -196,7 +217,7 @@ fn with_injected_faults(scenario: Scenario, run: Run<AnyService>) -> Failing {
 
 /// Returns what an earlier attempt at the same case has left, if there was one.
 fn resumed(to: &Path, signature: &str, digest: u64, tables: &Tables) -> Result<Option<Failing>, String> {
-    if !to.exists() {
+    if !to.exists() || is_stream(to) {
         return Ok(None);
     }
     let scenario = read(to, tables, false)?;

@@ -15,6 +15,7 @@ use shaketable_sim::time::Span;
 use super::shrink::{Wanted, budget, shrink_one};
 use super::{refuse, threads};
 use crate::cli::{self, Format, Look, Show};
+use crate::output::destination::require_regular;
 use crate::output::interrupt;
 use crate::output::terminal::{print, stderr_style, tell};
 use crate::scenario::files::{read, read_all};
@@ -116,6 +117,7 @@ fn row(
 ) -> Result<ShrinkRow, String> {
     let protocol = Subject { scenario: &scenario, side: Side::Own }.protocol();
     let to = folder.join(scenario.path.file_name().unwrap_or_default());
+    require_regular(&to)?;
     let began = Instant::now();
     let wanted = Wanted { seed: Some(seed), to: Some(to.clone()), budget: budget(args, stop) };
     let look = Look { quiet: true, ..*look };

@@ -11,6 +11,7 @@ use shaketable_sim::time::{Instant, Span};
 
 use crate::cli::{self, Look, Shape};
 use crate::output::atomic_file::{AtomicFile, write_atomic};
+use crate::output::destination::is_stream;
 use crate::output::terminal::{columns, print, stderr_style, stdout_style, tell};
 use crate::scenario::tables::Tables;
 use crate::sweep::run_once::Subject;
@@ -84,7 +85,8 @@ fn stream(source: &Source<'_>, args: &cli::Trace) -> Result<(), String> {
     };
     ordered(args)?;
     // A runaway run restarts the command. That must happen before anything is printed.
-    if let (Source::Run(scenario, side, seed), None) = (source, &args.out)
+    if let Source::Run(scenario, side, seed) = source
+        && args.out.as_deref().is_none_or(is_stream)
         && !scenario.runs_programs()
     {
         Subject { scenario, side: *side }.run(*seed, None);

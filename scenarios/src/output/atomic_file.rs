@@ -1,46 +1,128 @@
-//! Atomic writes: a file has all of its text or does not exist, whenever the program is stopped.
+//! Atomic writes: a regular file has its old or its new contents, whenever the program is stopped.
 
-use std::fs::{self, File, OpenOptions};
-use std::io::{self, ErrorKind, Write};
+use std::fs::{self, File};
+use std::io::{self, ErrorKind, Seek, Write};
 use std::path::{Path, PathBuf};
-use std::process;
+use std::{env, process};
+
+use crate::output::destination::{Destination, create_folder, folder_of};
+use crate::output::permissions;
+use crate::output::terminal::unless_closed;
 
 /// Writes a file atomically: a reader finds the old contents or all of `text`, even if this process
 /// is killed or the machine loses power. Creates the folder if necessary. If two processes write
 /// the same file at once, one of them wins.
 ///
+/// - Symbolic links are followed, and an existing file keeps its owner and permissions.
+/// - A device, a FIFO or a file descriptor is written directly. A closed pipe is not an error.
+/// - A writable file that cannot be replaced is overwritten in place, which is not atomic: it has
+///   other hard links or another owner, it is a mount point, or its directory is not writable.
+///
 /// # Errors
-/// If the file cannot be written. Nothing has changed then.
+/// If the file cannot be written, or is read-only.
 pub(crate) fn write_atomic(path: &Path, text: &str) -> io::Result<()> {
     let mut file = AtomicFile::create(path)?;
     file.write(text)?;
     file.commit()
 }
 
-/// A file that is written in parts, and atomically like [`write_atomic`]. Nothing changes unless it
-/// is committed.
-pub(crate) struct AtomicFile {
-    file: File,
-    temp: TempFile,
-    path: PathBuf,
+/// A file that is written in parts, and atomically like [`write_atomic`]. A regular file does not
+/// change unless it is committed.
+pub(crate) struct AtomicFile(Target);
+
+enum Target {
+    File(Replacement),
+    Stream(Box<dyn Write>),
 }
 
 impl AtomicFile {
     pub(crate) fn create(path: &Path) -> io::Result<AtomicFile> {
-        TempFile::create(path).map(|(temp, file)| AtomicFile { file, temp, path: path.to_owned() })
+        Ok(AtomicFile(match Destination::prepare(path)? {
+            Destination::File(path) => Target::File(Replacement::create(path)?),
+            Destination::Stream(stream) => Target::Stream(stream.open()?),
+        }))
     }
 
     pub(crate) fn write(&mut self, text: &str) -> io::Result<()> {
-        self.file.write_all(text.as_bytes())
+        match &mut self.0 {
+            Target::File(replacement) => replacement.file.write_all(text.as_bytes()),
+            Target::Stream(stream) => unless_closed(stream.write_all(text.as_bytes())),
+        }
     }
 
     pub(crate) fn commit(self) -> io::Result<()> {
+        match self.0 {
+            Target::File(replacement) => replacement.commit(),
+            Target::Stream(mut stream) => unless_closed(stream.flush()),
+        }
+    }
+}
+
+/// The new contents of a regular file.
+struct Replacement {
+    file: File,
+    temp: TempFile,
+    path: PathBuf,
+    /// The existing file, open for writing.
+    old: Option<File>,
+    /// Whether a rename would differ from overwriting the existing file, or is impossible.
+    in_place: bool,
+}
+
+impl Replacement {
+    fn create(path: PathBuf) -> io::Result<Replacement> {
+        // A rename would replace even a read-only file, so opening it checks the permission.
+        let old = match File::options().write(true).open(&path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => {
+                let (temp, file) = TempFile::create(&path, Access::Default)?;
+                return Ok(Replacement { file, temp, path, old: None, in_place: false });
+            }
+            old => old?,
+        };
+        let ((temp, file), in_place) = match TempFile::create(&path, Access::Private) {
+            Ok(beside) => (beside, has_other_names(&old)?),
+            Err(error) if matches!(error.kind(), ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem) => {
+                (TempFile::create(&env::temp_dir().join("shaketable"), Access::Private)?, true)
+            }
+            Err(error) => return Err(error),
+        };
+        Ok(Replacement { file, temp, path, old: Some(old), in_place })
+    }
+
+    fn commit(mut self) -> io::Result<()> {
+        let Some(mut old) = self.old.take() else { return self.rename() };
+        if !self.in_place && permissions::copy(&old, &self.file).is_ok() {
+            match self.rename() {
+                // The file is a mount point, or its directory is sticky or append-only.
+                Err(error) if matches!(error.kind(), ErrorKind::ResourceBusy | ErrorKind::PermissionDenied) => {}
+                renamed => return renamed,
+            }
+        }
+        self.file.rewind()?;
+        old.set_len(0)?;
+        io::copy(&mut self.file, &mut old)?;
+        old.sync_all()
+    }
+
+    fn rename(&self) -> io::Result<()> {
         self.file.sync_all()?;
-        drop(self.file);
+        if fs::symlink_metadata(&self.path).is_ok_and(|found| !found.is_file()) {
+            return Err(io::Error::other("it is no longer a regular file"));
+        }
         fs::rename(&self.temp.0, &self.path)?;
         sync_folder(folder_of(&self.path));
         Ok(())
     }
+}
+
+#[cfg(unix)]
+fn has_other_names(file: &File) -> io::Result<bool> {
+    Ok(std::os::unix::fs::MetadataExt::nlink(&file.metadata()?) > 1)
+}
+
+#[cfg(not(unix))]
+fn has_other_names(_: &File) -> io::Result<bool> {
+    Ok(false)
 }
 
 /// Writes a new file into a folder, atomically like [`write_atomic`]. Returns its path, and whether
@@ -66,6 +148,7 @@ fn write_anew_by(folder: &Path, stem: &str, text: &str, link: Link<'_>) -> io::R
         1 => folder.join(format!("{stem}.toml")),
         _ => folder.join(format!("{stem}-{number}.toml")),
     };
+    create_folder(folder)?;
     let temp = TempFile::new(&named(1), text)?;
     let mut number = 1;
     loop {
@@ -76,7 +159,10 @@ fn write_anew_by(folder: &Path, stem: &str, text: &str, link: Link<'_>) -> io::R
                 return Ok((path, true));
             }
             Err(error) if error.kind() != ErrorKind::AlreadyExists => return Err(error),
-            Err(_) if fs::read_to_string(&path).is_ok_and(|there| there == text) => return Ok((path, false)),
+            // Reading a FIFO would block.
+            Err(_) if path.is_file() && fs::read_to_string(&path).is_ok_and(|there| there == text) => {
+                return Ok((path, false));
+            }
             Err(_) => number += 1,
         }
     }
@@ -88,10 +174,10 @@ fn write_anew_by(folder: &Path, stem: &str, text: &str, link: Link<'_>) -> io::R
 /// # Errors
 /// If it cannot.
 pub(crate) fn can_write(path: &Path) -> io::Result<()> {
-    if path.is_dir() {
-        return Err(ErrorKind::IsADirectory.into());
+    match Destination::prepare(path)? {
+        Destination::File(path) => Replacement::create(path).map(drop),
+        Destination::Stream(stream) => stream.check(),
     }
-    TempFile::new(path, "").map(drop)
 }
 
 /// Checks whether files can be written into this folder, as far as that is known before there are
@@ -108,23 +194,36 @@ pub(crate) fn can_write_into(folder: &Path) -> io::Result<()> {
 /// when this value is dropped, unless it has been renamed.
 struct TempFile(PathBuf);
 
+/// The initial permissions of a temporary file.
+#[derive(PartialEq)]
+enum Access {
+    /// As for any new file.
+    Default,
+    /// For its owner only, because the file that it replaces may be private.
+    Private,
+}
+
 impl TempFile {
     fn new(path: &Path, text: &str) -> io::Result<TempFile> {
-        let (temp, mut file) = TempFile::create(path)?;
+        let (temp, mut file) = TempFile::create(path, Access::Default)?;
         file.write_all(text.as_bytes())?;
         file.sync_all()?;
         Ok(temp)
     }
 
     /// Creates an empty one.
-    fn create(path: &Path) -> io::Result<(TempFile, File)> {
-        let folder = folder_of(path);
-        fs::create_dir_all(folder)?;
+    #[cfg_attr(not(unix), allow(unused_variables))]
+    fn create(path: &Path, access: Access) -> io::Result<(TempFile, File)> {
         // The name is hidden, and unlikely to be that of another machine or process: a killed
-        // process leaves the file behind.
-        let name = path.file_name().unwrap_or_default().to_string_lossy();
-        let path = folder.join(format!(".{name}.{}-{:08x}", process::id(), rand::random::<u32>()));
-        let file = OpenOptions::new().write(true).create_new(true).open(&path)?;
+        // process leaves the file behind. It must fit even if the final name has the maximum length.
+        let name: String = path.file_name().unwrap_or_default().to_string_lossy().chars().take(48).collect();
+        let path = folder_of(path).join(format!(".{name}.{}-{:08x}", process::id(), rand::random::<u32>()));
+        let mut options = File::options();
+        #[cfg(unix)]
+        if access == Access::Private {
+            std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+        }
+        let file = options.read(true).write(true).create_new(true).open(&path)?;
         Ok((TempFile(path), file))
     }
 
@@ -147,10 +246,6 @@ impl Drop for TempFile {
         // It may have been renamed by now.
         let _ = fs::remove_file(&self.0);
     }
-}
-
-fn folder_of(path: &Path) -> &Path {
-    path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
 /// Makes a new name in a folder durable. Not every file system can sync a folder, so errors are
@@ -183,6 +278,18 @@ mod tests {
         assert!(write_atomic(path, "y").is_err(), "a folder was replaced by a file");
         assert_eq!(folder.files(), ["folder"]);
         assert_eq!(fs::read_to_string(&occupied).unwrap(), "x");
+    }
+
+    #[cfg(unix)]
+    #[test]
+    fn a_fifo_is_neither_replaced_nor_read() {
+        let folder = Folder::new("atomic-fifo");
+        let path = folder.0.join("case.toml");
+        let file = AtomicFile::create(&path).unwrap();
+        nix::unistd::mkfifo(&path, nix::sys::stat::Mode::S_IRWXU).unwrap();
+        assert!(file.commit().is_err(), "the FIFO appeared while the file was written");
+        assert_eq!(write_anew(&folder.0, "case", "one").unwrap(), (folder.0.join("case-2.toml"), true));
+        assert!(std::os::unix::fs::FileTypeExt::is_fifo(&fs::metadata(path).unwrap().file_type()));
     }
 
     /// Fails as Linux does on exFAT.

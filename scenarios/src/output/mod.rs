@@ -3,8 +3,10 @@
 //! The text itself is written in `reports/src/text`.
 
 pub(crate) mod atomic_file;
+pub(crate) mod destination;
 pub(crate) mod interrupt;
 pub(crate) mod overwrite;
+mod permissions;
 pub(crate) mod progress;
 pub(crate) mod report_file;
 pub(crate) mod streams;

@@ -5,7 +5,6 @@
 
 use std::fs::File;
 use std::io::{self, IsTerminal, Write};
-use std::path::Path;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -38,15 +37,6 @@ pub(crate) fn stdout_columns() -> Option<u16> {
     let size =
         ORIGINAL.get().map_or_else(|| terminal_size_of(io::stdout()), |original| terminal_size_of(&original.stdout));
     size.map(|(Width(columns), _)| columns)
-}
-
-/// Creates a file, or returns the stream for results if the path is `-` or a name of stdout.
-///
-/// # Errors
-/// If the file cannot be created.
-pub(crate) fn create(path: &Path) -> io::Result<Box<dyn Write>> {
-    let is_stdout = ["-", "/dev/stdout", "/dev/fd/1", "/proc/self/fd/1"].iter().any(|name| path == Path::new(name));
-    Ok(if is_stdout { stdout() } else { Box::new(File::create(path)?) })
 }
 
 /// Sends the output of `println!` to stderr until it is dropped.

@@ -32,7 +32,7 @@ use shaketable_sim::trace::TextSink;
 
 use crate::debug::logs::with_logs;
 use crate::histories::drawn::involved;
-use crate::output::streams;
+use crate::output::destination;
 use crate::output::terminal::unless_closed;
 use crate::registry::AnyService;
 use crate::sweep::run_once::Subject;
@@ -83,7 +83,7 @@ impl TraceFile {
     /// # Errors
     /// If the file cannot be created.
     pub(crate) fn create(path: &Path) -> io::Result<TraceFile> {
-        streams::create(path).map(TraceFile::new)
+        destination::create(path).map(TraceFile::new)
     }
 
     fn new(out: Box<dyn Write>) -> TraceFile {

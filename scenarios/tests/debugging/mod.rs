@@ -200,9 +200,10 @@ fn printing_leaves_results_intact() {
     let project = Project::new("prints", "sync/prints", "");
     let output = project.run("run scenarios/it.toml --format json");
     assert!(output.stdout.parse::<Value>().is_ok() && output.stderr.contains("printed"), "{output:?}");
+    std::os::unix::fs::symlink("/dev/fd/1", project.folder.join("stdout")).expect("a link");
     for line in [
         "replay scenarios/it.toml --seed 0 --trace -",
-        "replay scenarios/it.toml --seed 0 --history /dev/stdout",
+        "replay scenarios/it.toml --seed 0 --history stdout",
         "-Zunstable-options --format json",
     ] {
         let output = project.run(line);

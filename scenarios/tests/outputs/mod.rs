@@ -1,5 +1,8 @@
 //! Tests that output files spare the inputs, and keep the commands in them intact.
 
+#[cfg(target_os = "linux")]
+mod special;
+
 use std::fs;
 
 use crate::common::{ROOT, command, file, folder, shaketable};

@@ -77,6 +77,16 @@ fn inspect_exports_files_logs_calls_and_packets_without_changing_the_run() {
     // The first packet is the SYN of c1 to port 7000 of n1.
     let packet = &read("packets")[24 + 16..];
     assert_eq!((&packet[12..20], &packet[22..24], packet[33]), (&[10, 0, 1, 1, 10, 0, 0, 1][..], &[0x1b, 0x58][..], 2));
+    // The same output goes through a FIFO, a link to stdout, and a dangling link to a directory.
+    let fifo = project.0.join("fifo");
+    nix::unistd::mkfifo(&fifo, nix::sys::stat::Mode::S_IRWXU).expect("a FIFO");
+    let reader = std::thread::spawn(move || fs::read(fifo).expect("the packets"));
+    for (link, target) in [("stdout", "/proc/self/fd/1"), ("link", "missing/end")] {
+        std::os::unix::fs::symlink(target, project.0.join(link)).expect("a link");
+    }
+    let output = project.command(&["inspect", CASE, "--export=link", "--syscalls=stdout", "--pcap=fifo"]);
+    assert!(output.stdout.as_bytes() == read("calls"), "{}", output.stderr);
+    assert!(reader.join().expect("the reader") == read("packets") && read("missing/end/n1.log") == read("end/n1.log"));
     file(&project.0, "raft.toml", "protocol = \"raft\"\nnodes = 3\nduration = \"1s\"\n");
     for (args, message) in [
         (&[CASE, "--export=end"][..], "end exists, and is not an empty directory"),

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use shaketable_reports::{Exit, command};
 
 use crate::cli::New;
+use crate::output::destination::create_folder;
 use crate::output::terminal::{print, tell};
 
 mod source;
@@ -85,7 +86,7 @@ pub(super) fn new(args: &New) -> io::Result<Exit> {
 }
 
 fn write(path: &PathBuf, text: &str) -> io::Result<()> {
-    fs::create_dir_all(path.parent().unwrap_or(Path::new("")))?;
+    create_folder(path.parent().unwrap_or(Path::new("")))?;
     fs::write(path, text)
 }
 

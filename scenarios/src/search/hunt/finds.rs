@@ -71,7 +71,7 @@ pub(crate) fn recall(state: &mut State, scenarios: &[Scenario], store: &Store, t
     let Ok(entries) = fs::read_dir(&store.folder) else { return Vec::new() };
     let mut paths: Vec<PathBuf> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
     paths.compact_sort();
-    paths.retain(|path| path.extension().is_some_and(|extension| extension == "toml"));
+    paths.retain(|path| path.extension().is_some_and(|extension| extension == "toml") && path.is_file());
     let (mut troubles, mut valid) = (Vec::new(), Set::new());
     for path in paths {
         let Ok(case) = read(&path, tables, false) else { continue };
@@ -147,8 +147,11 @@ fn insert(state: &mut State, find: Find) {
 /// Removes the case of a run that was replaced by one with fewer events.
 fn remove_case(folder: &Path, old: &Kept, new: &Kept) {
     if let (Evidence::Case(old), true) = (&old.evidence, old.evidence != new.evidence) {
-        // The file may already be gone.
-        let _ = fs::remove_file(folder.join(old));
+        // The file may already be gone. A link or a special file is the user's.
+        let path = folder.join(old);
+        if fs::symlink_metadata(&path).is_ok_and(|found| found.is_file()) {
+            let _ = fs::remove_file(path);
+        }
     }
 }
 

@@ -14,6 +14,7 @@ use shaketable_sim::digest::digest_of;
 use super::state::State;
 use crate::input;
 use crate::output::atomic_file::write_atomic;
+use crate::output::destination::{create_folder, require_regular};
 use crate::scenario::Scenario;
 use crate::sweep::shards::{Probe, probes};
 
@@ -124,8 +125,10 @@ impl Store {
         fresh: impl FnOnce() -> u64,
     ) -> Result<(Store, Earlier), String> {
         let cannot = |error: io::Error| format!("error: cannot use {}: {error}\n", folder.display());
-        fs::create_dir_all(folder).map_err(cannot)?;
-        let lock = File::create(folder.join("hunt.lock")).map_err(cannot)?;
+        create_folder(folder).map_err(cannot)?;
+        let (lock, path) = (folder.join("hunt.lock"), folder.join(FILE));
+        require_regular(&lock).and(require_regular(&path))?;
+        let lock = File::create(lock).map_err(cannot)?;
         match lock.try_lock() {
             Ok(()) => {}
             Err(TryLockError::WouldBlock) => {
@@ -133,7 +136,6 @@ impl Store {
             }
             Err(TryLockError::Error(error)) => return Err(cannot(error)),
         }
-        let path = folder.join(FILE);
         let record = match fs::read(&path).and_then(|bytes| input::decode(&bytes)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
             Err(error) => return Err(cannot(error)),
