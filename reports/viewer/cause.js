@@ -40,7 +40,7 @@ function drawSequence(app, run) {
     type: "button", class: `event${of.step === null ? "" : " decisive"}${of.event === header.violation?.event ? " violating" : ""}`,
     "data-event": of.event, "data-mark": of.mark, title: [of.text, ...of.effects].join("\n"), onclick: () => app.select([run, of.event]),
   }, h("span", { class: "slot" }, of.step === null ? null : h("span", { class: "badge" }, String(of.step))), h("span", { class: "when" }, of.time), drawActors(of, lanes), drawWords(of)));
-  return [h("div", { class: "sequence", style: `--lane:${width}px;--lanes:${lanes.length};--rows:${rows.length}` },
+  return [h("div", { class: "sequence", style: `--min-lane:${LANE_WIDTHS[0]}px;--max-lane:${width}px;--lanes:${lanes.length};--rows:${rows.length}` },
     h("div", { class: "actors" }, h("span"), h("span"), h("span", { class: "names-row" }, ...lanes.map(head)),
       h("span", { class: "key" }, "Time runs down. Numbered events are decisive; ⇒ lists the effects on the receiver. Lifeline: thick = leader, dotted = paused, gap = crashed. Point at a row to read all of it.")),
     h("ol", { "aria-label": "Events that led to the violation" }, ...rows.map(row)))];

@@ -118,5 +118,5 @@ function jsonTree(value, name = "") {
   const text = JSON.stringify(value);
   if (value === null || typeof value !== "object" || text.length < 48) return h("div", { class: "json-leaf" }, key, h("span", { class: `json-${typeof value}` }, text));
   const entries = Object.entries(value);
-  return h("details", { open: text.length < 1500 }, h("summary", {}, key, `${entries.length} ${Array.isArray(value) ? "items" : "fields"}`), ...entries.map(([k, v]) => jsonTree(v, k)));
+  return h("details", { open: text.length < 1500 }, h("summary", {}, key, `${entries.length} ${Array.isArray(value) ? "item" : "field"}${entries.length === 1 ? "" : "s"}`), ...entries.map(([k, v]) => jsonTree(v, k)));
 }

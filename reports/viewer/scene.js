@@ -159,28 +159,34 @@ function drawMarkers(pen, { frame, view, panels, ink, diverges }) {
 
 /** How many faults may be in force at once on the world's lane and still have lines of their own. */
 const FAULT_LINES = 5;
+/** The maximum height of a fault's bar, and the font size of its label, in pixels. */
+const FAULT_HEIGHT = 16;
+const FAULT_FONT = 10;
 
 /** @type {Paint} */
 const drawFaults = (pen, { frame, palette, ink }, { trace, rows, span }) => {
   /** Where each line of bars on the world's lane is free again. */
   const free = Array.from({ length: FAULT_LINES }, () => -Infinity);
   const world = rows[trace.run.lanes.findIndex((lane) => lane.kind === "world")];
-  for (const fault of trace.run.faults) {
+  const bars = trace.run.faults.flatMap((fault) => {
     const place = span(fault.from, fault.to);
-    if (!place) continue;
+    if (!place) return [];
     const [x, width] = [place[0], Math.max(2, place[1] - place[0])];
-    const fill = palette.fault(fault.kind);
-    pen.rects(fault.lanes.flatMap((lane) => (rows[lane] ? [x, rows[lane].y + 1, width, rows[lane].height - 1] : [])), { fill, alpha: 0.13 });
-    if (!world) continue;
     const own = free.findIndex((until) => until <= x);
     // One that finds no line is drawn over the first, without words.
     const line = Math.max(0, own);
     free[line] = Math.max(free[line], x + width);
-    const height = Math.floor((world.height - 4) / FAULT_LINES);
+    return [{ fault, x, width, line, words: own < 0 ? "" : fault.what }];
+  });
+  const height = Math.min(FAULT_HEIGHT, Math.floor(((world?.height ?? 0) - 4) / free.filter(Number.isFinite).length));
+  for (const { fault, x, width, line, words } of bars) {
+    const fill = palette.fault(fault.kind);
+    pen.rects(fault.lanes.flatMap((lane) => (rows[lane] ? [x, rows[lane].y + 1, width, rows[lane].height - 1] : [])), { fill, alpha: 0.13 });
+    if (!world) continue;
     const y = world.y + 2 + line * height;
     pen.rects([x, y, width, height - 1], { fill, alpha: 0.4 });
-    const words = fault.what;
-    if (own >= 0 && width > pen.measure(words, 10) + 8) pen.text(Math.max(x, frame.left) + 4, y + height / 2, words, { fill: ink.text, size: 10 });
+    const fits = height >= FAULT_FONT && width > pen.measure(words, FAULT_FONT) + 8;
+    if (words && fits) pen.text(Math.max(x, frame.left) + 4, y + height / 2, words, { fill: ink.text, size: FAULT_FONT });
   }
 };
 

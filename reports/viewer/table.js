@@ -3,6 +3,9 @@
 
 const ROW_HEIGHT = 26;
 const COLUMNS = ["time", "id", "lane", "type", "label", "cause", "details"];
+/** The padding of a cell and the maximum width of a column, in pixels. */
+const CELL_PADDING = 16;
+const MAX_COLUMN_WIDTH = 320;
 
 class EventTable extends Pane {
   /** The place of the focused row among the shown events. */
@@ -12,14 +15,32 @@ class EventTable extends Pane {
 
   start() {
     const { grid, body } = this;
-    one(".heads").append(h("div", { role: "row", class: "tr head", "aria-rowindex": "1" }, ...COLUMNS.map((name) => h("div", { role: "columnheader", class: `td ${name}` }, name))));
+    one(".heads").append(h("div", { role: "row", class: "tr head", "aria-rowindex": "1" }, ...COLUMNS.map((name) => h("div", { role: "columnheader", class: "td", "data-column": name }, name))));
     grid.onscroll = () => this.fill();
     grid.onkeydown = (key) => this.key(key);
     body.onclick = (click) => {
       const row = around(click, "data-at");
       if (row) this.choose(Number(row.dataset.at));
     };
+    this.sizeColumns();
     new ResizeObserver(() => this.go(this.at)).observe(grid);
+  }
+
+  /** Makes each column except the last as wide as its longest text. Rows are laid out separately, so CSS cannot. */
+  sizeColumns() {
+    const context = document.createElement("canvas").getContext("2d");
+    if (!context) return;
+    context.font = `600 13px ${FONT}`;
+    const texts = this.app.traces.map(({ run, id }) => {
+      const [lanes, last] = [run.lanes.map((lane) => lane.name), String(id.at(-1) ?? 0)];
+      return [[exactly(run.end)], [last], lanes, run.kinds, run.labels, lanes.map((lane) => `${lane} #${last}`)];
+    });
+    const widths = COLUMNS.slice(0, -1).map((name, column) => {
+      const widest = texts.flatMap((columns) => columns[column]).reduce((most, text) => Math.max(most, context.measureText(text).width), context.measureText(name).width);
+      return Math.min(MAX_COLUMN_WIDTH, Math.ceil(widest) + CELL_PADDING);
+    });
+    this.grid.style.setProperty("--columns", widths.map((width) => `${width}px`).join(" "));
+    this.grid.style.setProperty("--columns-width", `${widths.reduce((sum, width) => sum + width)}px`);
   }
 
   get events() {
@@ -73,7 +94,7 @@ class EventTable extends Pane {
     return h("div", {
       role: "row", id: `row-${at}`, "data-at": at, "aria-rowindex": at + 2, "aria-selected": String(near && selected[1] === event),
       class: `tr${at === this.at ? " here" : ""}${near ? " near" : ""}`, style: `top:${at * ROW_HEIGHT}px`,
-    }, ...cells.map((words, i) => h("div", { role: "gridcell", class: `td ${COLUMNS[i]}` }, words)));
+    }, ...cells.map((words, i) => h("div", { role: "gridcell", class: "td", "data-column": COLUMNS[i] }, words)));
   }
 
   /** @param {number} at */

@@ -2,36 +2,16 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { Browser, address, barriers, settle } from "./browser.mjs";
-import { encode, oneRun, pack } from "./synthetic.mjs";
+import { ROWS, failure, oneRun } from "./synthetic.mjs";
 
 const { cluster, base64: withoutCause } = oneRun();
-const ROWS = 28;
-
-/** A run with a full slice, in which every fourth row is decisive. `text` wraps each of its texts. */
-function failure(text = (words) => words) {
-  const encoded = encode(cluster);
-  const { run } = encoded;
-  const row = (_, i) => ({
-    event: run.violation.event - (ROWS - 1 - i), time: `${i}ms`, mark: i === 3 ? "crash" : "event", from: i === 3 ? null : i % 3, on: [(i + 1) % 3],
-    label: text(`Append${i}`), text: text(`message ${i}: term 2`), effects: [text("commit 1 → 2")],
-    step: i % 4 === 3 ? (i + 1) / 4 : null, why: i % 4 === 3 ? text(`Reason ${i}.`) : null, lifelines: ["leader", i < 3 ? "up" : "down", "paused"],
-  });
-  run.lanes = run.lanes.map((lane, i) => ({ ...lane, job: i === 1 ? text("storage") : "" }));
-  Object.assign(run, { events: cluster.events.length + 50, bugDoc: text("Reads skip the quorum.") });
-  run.cause = {
-    anomaly: text("Stale read"), expected: text("2"), actual: text("1"), faults: [text("crash n2 (keep=50%) at 3ms")], otherFaults: 2,
-    operations: [{ id: "c1#1", asked: text("get k1"), result: text("1"), start: "1ms", end: "27ms", culprit: true }],
-    notation: [["c1#2", "operation 2 of client c1"]], lanes: [0, 1, 2], rows: Array.from({ length: ROWS }, row),
-  };
-  return pack([encoded]);
-}
 
 /** @type {Browser} */
 let browser;
 let url = "";
 before(async () => {
   browser = await Browser.launch();
-  url = browser.file("cause", failure()).url;
+  url = browser.file("cause", failure(cluster)).url;
 });
 after(() => browser.close());
 
@@ -90,7 +70,7 @@ test("the timeline is one click or key away, and a row selects its event", async
 });
 
 test("text that is cut off is shown in full under the pointer and with the focus", async () => {
-  const page = await browser.open(browser.file("long", failure((words) => `${words} `.repeat(words.startsWith("message") ? 30 : 8))).url);
+  const page = await browser.open(browser.file("long", failure(cluster, (words) => `${words} `.repeat(words.startsWith("message") ? 30 : 8))).url);
   const row = page.locator("#cause .event").first();
   const cut = () => row.locator(".words, .tag").evaluateAll((all) => all.map((part) => part.scrollHeight > part.clientHeight + 2 || part.scrollWidth > part.clientWidth + 2));
   const before = await boxes(page, "#cause .event");
@@ -104,7 +84,7 @@ test("text that is cut off is shown in full under the pointer and with the focus
 
 test("users' text stays text", async () => {
   const markup = (words) => `<img src=x onerror="document.title='run'"><i>${words}</i>&amp;`;
-  const page = await browser.open(browser.file("markup", failure(markup)).url);
+  const page = await browser.open(browser.file("markup", failure(cluster, markup)).url);
   assert.equal(await page.locator("#page img, #page i").count(), 0);
   const shown = await page.locator("#page").textContent();
   const texts = ["Append0", "message 0: term 2", "commit 1 → 2", "Reason 3.", "storage", "Stale read", "2", "1", "get k1", "crash n2 (keep=50%) at 3ms", "Reads skip the quorum."];

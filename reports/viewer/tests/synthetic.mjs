@@ -121,3 +121,24 @@ export function twoRuns(options = {}) {
   const encoded = [encode(first), encode(second, { name: "repaired", bug: null })];
   return { clusters: [first, second], diverges, base64: pack(encoded, { title: "With the bug and without", diverges }) };
 }
+
+export const ROWS = 28;
+
+/** A run with a full slice, in which every fourth row is decisive. `text` wraps each of its texts. */
+export function failure(cluster, text = (words) => words) {
+  const encoded = encode(cluster);
+  const { run } = encoded;
+  const row = (_, i) => ({
+    event: run.violation.event - (ROWS - 1 - i), time: `${i}ms`, mark: i === 3 ? "crash" : i === 5 || i === 6 ? "dropped" : "event", from: i === 3 ? null : i % 3, on: [(i + 1) % 3],
+    label: text(`Append${i}`), text: text(`message ${i}: term 2`), effects: [text("commit 1 → 2")],
+    step: i % 4 === 3 ? (i + 1) / 4 : null, why: i % 4 === 3 ? text(`Reason ${i}.`) : null, lifelines: ["leader", i < 3 ? "up" : "down", "paused"],
+  });
+  run.lanes = run.lanes.map((lane, i) => ({ ...lane, job: i === 1 ? text("storage") : "" }));
+  Object.assign(run, { events: cluster.events.length + 50, bugDoc: text("Reads skip the quorum.") });
+  run.cause = {
+    anomaly: text("Stale read"), expected: text("2"), actual: text("1"), faults: [text("crash n2 (keep=50%) at 3ms")], otherFaults: 2,
+    operations: [{ id: "c1#1", asked: text("get k1"), result: text("1"), start: "1ms", end: "27ms", culprit: true }],
+    notation: [["c1#2", "operation 2 of client c1"]], lanes: [0, 1, 2], rows: Array.from({ length: ROWS }, row),
+  };
+  return pack([encoded]);
+}
