@@ -20,7 +20,7 @@ mod tampers;
 use members::{
     AlphaWindowIgnored, ConfigurationAtOnce, ConfigurationsNotInSnapshot, JoinerPromiseNotAwaited, OldQuorumForNewSlot,
 };
-use tampers::{AcceptorAmnesia, ForgetsPromise};
+use tampers::{AcceptorAmnesia, ForgetsPromise, HeartbeatForgetsResponses};
 
 bugs! {
     Paxos<Any>;
@@ -133,6 +133,10 @@ bugs! {
         doc: "a retried client operation is applied once for every slot in which it was decided",
         source: "Ongaro's thesis §6.3",
         caught_by: "linearizability";
+    "heartbeat-forgets-responses": Planted::Effects(&HeartbeatForgetsResponses),
+        doc: "a leader forgets with each heartbeat which nodes have responded, so it resigns whenever its quorum check precedes their next responses",
+        source: "check-quorum, as in Ongaro's thesis §6.2",
+        caught_by: "liveness/leader-stability";
 }
 
 #[derive(Debug)]

@@ -49,6 +49,7 @@ fn checks(scenario: &Scenario) -> Vec<Property> {
         let keys: &[&str] = match (check.name.as_str(), check.stage) {
             ("liveness", _) => &["[heal]"],
             ("lease", _) => &["leases"],
+            ("liveness/leader-stability", _) => &["leader-changes"],
             ("panic", _) => &[],
             (_, Stage::History) => &["level", "linearizable", "[check]"],
             _ => &["invariants", "[check]"],

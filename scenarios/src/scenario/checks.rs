@@ -1,7 +1,7 @@
 //! The properties that apply to a scenario, and which of them it does not check.
 
 use shaketable_reports::{Check, Checklist, Stage};
-use shaketable_sim::plan::guarantee::{CONVERGENCE, EVENTUAL};
+use shaketable_sim::plan::guarantee::{CONVERGENCE, EVENTUAL, LEADER_STABILITY};
 
 use crate::histories::final_reads;
 use crate::histories::simulated::{self, CONSISTENCY};
@@ -9,6 +9,7 @@ use crate::scenario::{Scenario, program};
 
 const NO_HEAL: &str = "the scenario has no [heal]";
 const NO_LEASES: &str = "the protocol serves no reads under a lease, or has several Raft groups";
+const NO_LEADERS: &str = "the protocol's fault model declares no elections";
 
 impl Scenario {
     /// Returns whether the nodes are unmodified programs. A custom protocol may have the same name.
@@ -61,6 +62,11 @@ impl Scenario {
             checks.push(Check { name: "lease".to_owned(), stage: Stage::Event, skipped });
         }
         checks.push(check("liveness".to_owned(), Stage::Heal, false));
+        if plan.leader_change_limit().is_some() {
+            let mut check = check(format!("liveness/{LEADER_STABILITY}"), Stage::Heal, false);
+            check.skipped = check.skipped.or_else(|| (!self.fault_model().leaders).then(|| NO_LEADERS.to_owned()));
+            checks.push(check);
+        }
         checks.push(check("panic".to_owned(), Stage::Event, false));
         checks
     }

@@ -18,6 +18,8 @@ pub const UNTIL: &str = "until in [clients]";
 
 /// `leases` in `[check]`.
 pub const LEASES: &str = "leases in [check]";
+/// `leader-changes` in `[check]`.
+pub const LEADER_CHANGES: &str = "leader-changes in [check]";
 /// `on-rejection` in `[clients]`.
 pub const ON_REJECTION: &str = "on-rejection in [clients]";
 
@@ -25,14 +27,23 @@ pub const ON_REJECTION: &str = "on-rejection in [clients]";
 pub const CLIENT_KEYS: [(&str, &str); 2] = [("on-rejection", ON_REJECTION), ("until", UNTIL)];
 
 /// The keys of `[check]` that are stored in [`ClientPlan::mix`], each with its name there.
-pub const CHECK_KEYS: [(&str, &str); 5] =
-    [("isolation", ISOLATION), ("level", LEVEL), ("model", MODEL), ("sessions", SESSIONS), ("leases", LEASES)];
+pub const CHECK_KEYS: [(&str, &str); 6] = [
+    ("isolation", ISOLATION),
+    ("level", LEVEL),
+    ("model", MODEL),
+    ("sessions", SESSIONS),
+    ("leases", LEASES),
+    ("leader-changes", LEADER_CHANGES),
+];
 
 /// The level that requires only convergence.
 pub const EVENTUAL: &str = "eventual";
 
 /// The name of the invariant that replicas agree at rest.
 pub const CONVERGENCE: &str = "convergence";
+
+/// The name of the liveness property that `leader-changes` enables.
+pub const LEADER_STABILITY: &str = "leader-stability";
 
 /// The values of `level` in `[check]`.
 pub static LEVELS: &[(&str, &str)] = &[
@@ -134,6 +145,13 @@ impl Plan {
     #[doc(hidden)]
     pub fn checks_leases(&self) -> bool {
         self.clients.mix.get(LEASES) == Some(&Value::Flag(true))
+    }
+
+    /// Returns the number of leader changes that a recovered cluster may have, if it is limited.
+    #[doc(hidden)]
+    pub fn leader_change_limit(&self) -> Option<u64> {
+        let Value::Count(limit) = self.clients.mix.get(LEADER_CHANGES)? else { return None };
+        Some(*limit)
     }
 
     /// Returns whether a client has a separate session at each node.

@@ -230,6 +230,13 @@ pub static CHECK: &[Param] = &[
              by default",
     },
     Param {
+        name: "leader-changes",
+        shape: Shape::Count(0, 1_000_000),
+        default: DefaultValue::Absent,
+        doc: "the maximum number of leader changes once half of `within` has passed after the heal; unlimited by \
+              default",
+    },
+    Param {
         name: "states",
         shape: Shape::Count(1, u64::MAX),
         default: DefaultValue::Value(Literal::Count(2_000_000)),

@@ -44,7 +44,8 @@ pub(super) fn sections(plan: &Plan, scripted: bool) -> Vec<(&'static str, Args)>
     if has_level {
         check.remove("linearizable");
     }
-    for (key, name) in CHECK_KEYS.into_iter().filter(|(key, _)| has_level || ["isolation", "leases"].contains(key)) {
+    let of_level = ["level", "model", "sessions"];
+    for (key, name) in CHECK_KEYS.into_iter().filter(|(key, _)| has_level || !of_level.contains(key)) {
         clients.mix.get(name).into_iter().for_each(|value| check.set(key, value.clone()));
     }
     let mut limits = limit_args(limits);

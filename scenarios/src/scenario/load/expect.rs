@@ -4,6 +4,7 @@
 use std::ops::Range;
 
 use shaketable_sim::param::{Args, Param, Raw, RawKind, Value, suggest};
+use shaketable_sim::plan::guarantee::LEADER_STABILITY;
 
 use super::sections::Sections;
 use super::{Parser, parse_seeds};
@@ -198,6 +199,7 @@ impl Parser<'_> {
                 let checked = |property: &str| names.iter().any(|name| name == "all" || name == property);
                 property.map_or_else(|| properties().any(checked), checked)
             }
+            ("liveness", _) if property == Some(LEADER_STABILITY) => sections.check.get("leader-changes").is_some(),
             ("lease", _) => sections.check.get("leases") == Some(&Value::Flag(true)),
             _ => true,
         };

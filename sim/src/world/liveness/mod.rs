@@ -3,6 +3,7 @@
 //! - `progress` requires a connected quorum to serve while faults are active.
 //! - `healing` ends the faults and requires the cluster to recover.
 //! - `service` requires it to serve every client from then on.
+//! - `stability` requires it to keep its leader.
 //! - `convergence` compares the replicas at the end of the run.
 //! - `deadlock` detects a cluster that has stopped, in runs without a heal.
 //! - `health` grades nodes and links, and `reachability` exempts the nodes and clients that are cut
@@ -17,6 +18,7 @@ mod progress;
 mod reachability;
 mod release;
 mod service;
+mod stability;
 
 pub(super) use deadlock::Silence;
 pub(super) use healing::Healed;
