@@ -60,6 +60,7 @@ pub mod bugs;
 pub mod config;
 #[doc(hidden)]
 pub mod coordinator;
+mod hunt;
 pub mod invariants;
 mod milestones;
 #[doc(hidden)]

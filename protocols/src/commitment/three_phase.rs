@@ -1,8 +1,11 @@
 //! Three-phase commit's entry in the catalogue of protocols.
 
+use shaketable_sim::protocol::Guarantee;
+
 use super::AtomicCommit;
 use super::bugs::three_phase::{BUGS, planted};
 use super::config::{Config, THREE_PHASE as PARAMS, unservable, untimely};
+use super::hunt;
 use super::invariants::PROPERTIES;
 use super::milestones;
 use super::swarm::three_phase as swarm;
@@ -18,5 +21,9 @@ protocol! {
     nodes: AtomicCommit,
     config: |args, plan| Config::from_args(args),
     misfits: unservable(args, plan).into_iter().chain(untimely(args, plan)),
-    guarantees: [fixed(&["survivors"]), syncs_at_boot(), connected_clients()],
+    guarantees: [
+        fixed(&["survivors"]), syncs_at_boot(), connected_clients(),
+        guarantee_if(Guarantee::Recovery, hunt::LOST_COORDINATOR, hunt::lost_coordinator),
+        modes(hunt::THREE_PHASE),
+    ],
 }

@@ -3,6 +3,7 @@
 use super::AtomicCommit;
 use super::bugs::two_phase::{BUGS, planted};
 use super::config::{Config, TWO_PHASE as PARAMS, unservable};
+use super::hunt;
 use super::invariants::PROPERTIES;
 use super::milestones;
 use super::swarm::two_phase as swarm;
@@ -18,5 +19,8 @@ protocol! {
     nodes: AtomicCommit,
     config: |args, plan| Config::from_args(args),
     misfits: unservable(args, plan),
-    guarantees: [fixed(&["survivors"]), syncs_at_boot(), connected_clients()],
+    guarantees: [
+        fixed(&["survivors"]), syncs_at_boot(), connected_clients(),
+        modes(hunt::TWO_PHASE),
+    ],
 }

@@ -1,10 +1,12 @@
 //! The store's entry in the catalogue of protocols.
 
+use shaketable_sim::protocol::{ExtraFault, Guarantee};
 use shaketable_sim::spec::any::Any;
 
 use super::Dynamo;
 use super::bugs::{BUGS, planted};
 use super::config::{Config, PARAMS, unservable};
+use super::hunt;
 use super::invariants::PROPERTIES;
 use super::{milestones, swarm};
 use crate::shared::tables::protocol;
@@ -23,5 +25,10 @@ protocol! {
     nodes: Dynamo<Any>,
     config: |args, plan| Config::from_args(args),
     misfits: unservable(args, plan),
-    guarantees: [not_linearizable()],
+    guarantees: [
+        not_linearizable(),
+        guarantee_if(Guarantee::Linearizability, hunt::STRICT_QUORUMS, hunt::strict_quorums),
+        extra_faults(&[ExtraFault::LostDisks]),
+        modes(hunt::MODES),
+    ],
 }

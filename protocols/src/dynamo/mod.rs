@@ -82,6 +82,7 @@ mod coordinator;
 #[doc(hidden)]
 pub mod gossip;
 mod handoff;
+mod hunt;
 pub mod invariants;
 #[doc(hidden)]
 pub mod membership;

@@ -3,11 +3,12 @@
 use shaketable_sim::node::Milestone;
 use shaketable_sim::param::{Args, Param, ParamError};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::Duty;
+use shaketable_sim::protocol::{Duty, ExtraFault, Guarantee};
 use shaketable_sim::swarm::{FaultModel, TunableParam};
 use shaketable_sim::time::Span;
 
 use super::bugs::{BUGS, planted};
+use super::hunt;
 use super::invariants::PROPERTIES;
 use super::rules::{Paper, Rules};
 use super::{Config, FileSystem, Settings, milestones};
@@ -49,6 +50,11 @@ protocol! {
     kinds: [
         kind_by("metadata-server", "the replicas of the namespace", |args| args.count("names") as usize, Duty::CatchUp),
         kind("chunk-server", "the nodes that store file contents", 1.., Duty::Custom),
+    ],
+    guarantees: [
+        guarantee_if(Guarantee::StableLeader, raft::hunt::STABLE_LEADER, raft::hunt::stable_leader),
+        extra_faults(&[ExtraFault::LostDisks]),
+        modes(hunt::MODES),
     ],
 }
 

@@ -24,6 +24,7 @@ use shaketable_sim::time::Span;
 pub mod bugs;
 pub(crate) mod catalogue;
 mod front;
+mod hunt;
 pub mod invariants;
 mod milestones;
 #[doc(hidden)]

@@ -81,6 +81,7 @@ pub(crate) mod catalogue;
 pub mod config;
 #[doc(hidden)]
 pub mod configuration;
+mod hunt;
 pub mod invariants;
 mod leader;
 mod learner;

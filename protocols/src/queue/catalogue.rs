@@ -2,11 +2,12 @@
 
 use shaketable_sim::param::{Args, Literal, Param, ParamError};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::Duty;
+use shaketable_sim::protocol::{Duty, ExtraFault, Guarantee};
 use shaketable_sim::swarm::{FaultModel, TunableParam};
 use shaketable_sim::time::Span;
 
 use super::bugs::{BUGS, planted};
+use super::hunt;
 use super::invariants::PROPERTIES;
 use super::rules::{Paper, Rules};
 use super::{Broker, Config, Settings, milestones};
@@ -50,7 +51,13 @@ protocol! {
         kind_by("server", "the replicas of the Raft group", |args| args.count("servers") as usize, Duty::CatchUp),
         kind("agent", "the nodes that publish and consume messages for clients", 1.., Duty::Custom),
     ],
-    guarantees: [not_linearizable()],
+    guarantees: [
+        not_linearizable(),
+        guarantee_if(Guarantee::Linearizability, hunt::NO_REQUEUE, hunt::no_requeue),
+        guarantee_if(Guarantee::StableLeader, raft::hunt::STABLE_LEADER, raft::hunt::stable_leader),
+        extra_faults(&[ExtraFault::LostDisks]),
+        modes(hunt::MODES),
+    ],
 }
 
 fn settings(args: &Args) -> Settings {

@@ -1,10 +1,12 @@
 //! Raft's entry in the catalogue of protocols.
 
+use shaketable_sim::protocol::{ExtraFault, Guarantee};
 use shaketable_sim::spec::any::Any;
 
 use super::Raft;
 use super::bugs::{BUGS, planted};
 use super::config::{Config, PARAMS};
+use super::hunt;
 use super::invariants::PROPERTIES;
 use super::{milestones, swarm};
 use crate::shared::tables::protocol;
@@ -21,4 +23,9 @@ protocol! {
     nodes: Raft<Any>,
     config: |args, plan| Config::from_args(args),
     misfits: Vec::new(),
+    guarantees: [
+        guarantee_if(Guarantee::StableLeader, hunt::STABLE_LEADER, hunt::stable_leader),
+        extra_faults(&[ExtraFault::LostDisks, ExtraFault::IgnoredSyncs]),
+        modes(hunt::MODES),
+    ],
 }

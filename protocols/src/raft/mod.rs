@@ -82,6 +82,7 @@ pub mod config;
 #[doc(hidden)]
 pub mod configuration;
 mod election;
+pub(crate) mod hunt;
 pub mod invariants;
 mod leader;
 #[doc(hidden)]

@@ -2,11 +2,12 @@
 
 use shaketable_sim::param::{Args, Literal, Param, ParamError};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::Duty;
+use shaketable_sim::protocol::{Duty, ExtraFault, Guarantee};
 use shaketable_sim::swarm::{FaultModel, TunableParam};
 use shaketable_sim::time::Span;
 
 use super::bugs::{BUGS, planted};
+use super::hunt;
 use super::invariants::PROPERTIES;
 use super::rules::{Paper, Rules};
 use super::{Config, Recipe, Registry, Settings, milestones};
@@ -60,6 +61,11 @@ protocol! {
         kind_by("store", "the storage node that the lock protects; only with `recipe = \"lock\"`",
             |args| usize::from(args.choice("recipe") == "lock"), Duty::Custom),
         kind("agent", "the application nodes, which run the client library", 1.., Duty::Custom),
+    ],
+    guarantees: [
+        guarantee_if(Guarantee::StableLeader, raft::hunt::STABLE_LEADER, raft::hunt::stable_leader),
+        extra_faults(&[ExtraFault::LostDisks]),
+        modes(hunt::MODES),
     ],
 }
 

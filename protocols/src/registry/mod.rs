@@ -21,6 +21,7 @@ use shaketable_sim::time::{Ppm, Span};
 mod agent;
 pub mod bugs;
 pub(crate) mod catalogue;
+mod hunt;
 pub mod invariants;
 #[doc(hidden)]
 pub mod machine;

@@ -2,6 +2,7 @@
 
 use shaketable_sim::param::{Args, Param, ParamError};
 use shaketable_sim::plan::Plan;
+use shaketable_sim::protocol::{ExtraFault, Guarantee};
 use shaketable_sim::swarm::{FaultModel, TunableParam};
 
 use super::bugs::{BUGS, planted};
@@ -36,6 +37,10 @@ protocol! {
     nodes: Shards,
     config: |args, plan| config(args),
     misfits: Vec::new(),
+    guarantees: [
+        guarantee_if(Guarantee::StableLeader, raft::hunt::STABLE_LEADER, raft::hunt::stable_leader),
+        extra_faults(&[ExtraFault::LostDisks]),
+    ],
 }
 
 /// Returns the parameters of a group whose members never change.

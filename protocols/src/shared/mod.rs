@@ -13,6 +13,7 @@
 //! | `reads` | reads that wait until a quorum has confirmed the leader |
 //! | `replicated` | the rules that an operation of a replicated state machine brings |
 //! | `slice` | items that many messages and records carry |
+//! | `stability` | the conditions under which heartbeats keep a leader in place |
 //! | `tables` | how a protocol lists its planted bugs and its milestones |
 
 pub(crate) mod compaction;
@@ -27,4 +28,5 @@ pub(crate) mod quorum;
 pub(crate) mod reads;
 pub(crate) mod replicated;
 pub(crate) mod slice;
+pub(crate) mod stability;
 pub(crate) mod tables;

@@ -79,7 +79,7 @@ macro_rules! protocol {
      doc: $doc:literal, tolerates: $tolerates:literal, notation: $notation:literal, milestones: $milestones:expr,
      nodes: $node:ty, config: |$args:ident, $plan:ident| $config:expr, misfits: $misfits:expr
      $(, kinds: [$($kind:ident($($argument:expr),*)),* $(,)?])?
-     $(, guarantees: [$($guarantee:ident($($value:expr),*)),*])? $(,)?) => {
+     $(, guarantees: [$($guarantee:ident($($value:expr),*)),* $(,)?])? $(,)?) => {
         $(#[$meta])*
         pub const $protocol: $crate::Protocol = $crate::Protocol {
             name: $name,

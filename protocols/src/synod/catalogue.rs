@@ -1,5 +1,6 @@
 //! The Synod's entry in the catalogue of protocols.
 
+use shaketable_sim::protocol::ExtraFault;
 use shaketable_sim::spec::any::Any;
 
 use super::Synod;
@@ -21,4 +22,7 @@ protocol! {
     nodes: Synod<Any>,
     config: |args, plan| Config::from_args(args),
     misfits: unservable(plan),
+    guarantees: [
+        extra_faults(&[ExtraFault::LostDisks]),
+    ],
 }

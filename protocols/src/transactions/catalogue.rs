@@ -3,12 +3,15 @@
 use shaketable_sim::node::Milestone;
 use shaketable_sim::param::{Args, Param, ParamError};
 use shaketable_sim::plan::Plan;
+use shaketable_sim::protocol::{ExtraFault, Guarantee};
 use shaketable_sim::swarm::{FaultModel, TunableParam};
 
 use super::bugs::{BUGS, planted};
+use super::hunt;
 use super::invariants::PROPERTIES;
 use super::rules::{Paper, Rules};
 use super::{Config, Transactions, agent, milestones};
+use crate::raft;
 use crate::shards;
 use crate::shared::params::error;
 use crate::shared::tables::{joined, protocol};
@@ -42,7 +45,12 @@ protocol! {
     config: |args, plan| config(args),
     misfits: unservable(args, plan),
     // There is no admission control, so a group with tiny batches may never recover from overload.
-    guarantees: [fixed(&["batch"])],
+    guarantees: [
+        fixed(&["batch"]),
+        guarantee_if(Guarantee::StableLeader, raft::hunt::STABLE_LEADER, raft::hunt::stable_leader),
+        extra_faults(&[ExtraFault::LostDisks]),
+        modes(hunt::MODES),
+    ],
 }
 
 /// Returns the configuration of a node.

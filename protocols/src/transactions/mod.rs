@@ -36,6 +36,7 @@ use shaketable_sim::time::Instant;
 pub mod agent;
 pub mod bugs;
 pub(crate) mod catalogue;
+mod hunt;
 pub mod invariants;
 mod milestones;
 pub mod rules;

@@ -2,10 +2,11 @@
 
 use shaketable_sim::param::Args;
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::Duty;
+use shaketable_sim::protocol::{Duty, Guarantee};
 
 use super::bugs::{BUGS, planted};
 use super::config::{Config, PARAMS};
+use super::hunt;
 use super::invariants::PROPERTIES;
 use super::{Zab, milestones};
 use crate::shared::coordination::Agents;
@@ -29,7 +30,12 @@ protocol! {
         kind("agent", "the application nodes, which hold the sessions", 1.., Duty::Custom),
     ],
     // A session belongs to an agent, so a client that moves to another agent starts a new one.
-    guarantees: [level("ordered-sequential"), node_sessions()],
+    guarantees: [
+        level("ordered-sequential"), node_sessions(),
+        guarantee_if(Guarantee::Linearizability, hunt::SYNCED_READS, hunt::synced_reads),
+        guarantee_if(Guarantee::StableLeader, hunt::STABLE_LEADER, hunt::stable_leader),
+        modes(hunt::MODES),
+    ],
 }
 
 fn agents(args: &Args, plan: &Plan) -> Agents {

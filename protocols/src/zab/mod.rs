@@ -29,6 +29,7 @@ pub(crate) mod catalogue;
 mod config;
 mod content;
 mod history;
+mod hunt;
 mod invariants;
 mod link;
 mod messages;

@@ -95,6 +95,7 @@ pub(super) fn hunt(args: &cli::Hunt, look: &Look, tables: Tables) -> io::Result<
     for trouble in &hunt.troubles {
         tell(&format!("warning: {trouble}\n"));
     }
+    let yields = hunt.yields.json();
     let (state, clocks) = hunt.done();
     let pages = write_pages(&mut cases, &state, search.strategy());
     for trouble in &cases.troubles {
@@ -126,6 +127,7 @@ pub(super) fn hunt(args: &cli::Hunt, look: &Look, tables: Tables) -> io::Result<
             let mut json = hunted_json(&done);
             if !unreached.is_empty() {
                 json["unreached"] = unreached.iter().map(Unreached::json).collect();
+                json["speed"]["mechanisms"] = yields;
             }
             format!("{json:#}\n")
         }

@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::trigger::Trigger;
 use super::{FAULTS, FaultType, InjectedFault, PlannedFault, Start};
-use crate::param::{Args, Entry, ParamError, Raw, RawKind};
+use crate::param::{Args, Entry, Param, ParamError, Raw, RawKind};
 use crate::time::{Instant, Span};
 
 impl PlannedFault {
@@ -45,14 +45,7 @@ impl PlannedFault {
         for (name, text) in params {
             let param = kind.params.iter().find(|param| param.name == *name);
             let param = param.ok_or_else(|| wrong(format!("{} has no parameter `{name}`", kind.name)))?;
-            let plain = Raw { at: 0..0, kind: RawKind::Text((*text).to_owned()) };
-            let json = || serde_json::from_str(text).ok().map(|json| raw(&json));
-            // A text that does not fit the shape may still be another value, written in JSON.
-            let value = param.shape.parse(&plain).or_else(|wrong| match json() {
-                Some(other) => param.shape.parse(&other),
-                None => Err(wrong),
-            });
-            args.set(param.name, value?);
+            args.set(param.name, parse_text(param, text)?);
         }
         let missing = kind.params.iter().find(|param| {
             matches!(param.default, crate::param::DefaultValue::Required) && args.get(param.name).is_none()
@@ -95,6 +88,16 @@ impl PlannedFault {
     pub fn lasting(self, low: Span, high: Span) -> PlannedFault {
         PlannedFault { lasting: Some((low, high)), ..self }
     }
+}
+
+/// Parses a value that is written without the quotes of a scenario file.
+pub(crate) fn parse_text(param: &Param, text: &str) -> Result<crate::param::Value, Vec<ParamError>> {
+    let plain = Raw { at: 0..0, kind: RawKind::Text(text.to_owned()) };
+    // A text that does not fit the shape may still be another value, written in JSON.
+    param.shape.parse(&plain).or_else(|wrong| match serde_json::from_str(text) {
+        Ok(json) => param.shape.parse(&raw(&json)),
+        Err(_) => Err(wrong),
+    })
 }
 
 /// Converts a JSON value to what a scenario file would hold.

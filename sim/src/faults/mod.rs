@@ -19,7 +19,7 @@ use crate::param::{Args, DefaultValue, Param, Shape};
 use crate::rng::{Delay, Stream};
 use crate::time::{Instant, Ppm, Span};
 
-mod build;
+pub(crate) mod build;
 mod kinds;
 mod settle;
 mod show;

@@ -63,7 +63,7 @@ pub struct Protocol<N: Node> {
 
 impl<N: Node<Service: Service>> From<Protocol<N>> for ProtocolType {
     fn from(protocol: Protocol<N>) -> ProtocolType {
-        protocol.recipe.install(protocol.about)
+        protocol.recipe.install(protocol.about).with_valid_modes()
     }
 }
 
@@ -242,6 +242,7 @@ impl<N: Node<Service: Service>> Protocol<N> {
     #[must_use]
     pub fn upgrade(mut self, change: impl Fn(&mut N::Config) + Send + Sync + 'static) -> Self {
         self.recipe.hooks.upgrades.push(erase_edit(change));
+        self.about.hunt.upgrades = true;
         self
     }
 

@@ -6,6 +6,7 @@ use crate::plan::Plan;
 use crate::run::Verdict;
 use crate::script::Scripted;
 
+pub use super::conditions::{Conditional, Restricted};
 pub use super::hosting::{CANNOT_SIMULATE, Hosting, Requirement, UNLESS_MISCONFIGURED, final_reads_start};
 pub use super::recipe::{Inputs, Recipe};
 pub use super::service::{AnyService, Op, Ret};
@@ -19,6 +20,19 @@ pub type Line = Scripted<Op>;
 /// Checks a history for the level and the model of a plan. The program provides it, because it has
 /// the models.
 pub type HistoryCheck = fn(&History<AnyService>, &Plan) -> Verdict;
+
+/// The declarations that only generated runs use.
+#[derive(Clone, Debug, Default)]
+pub struct HuntProfile {
+    /// The guarantees that have conditions.
+    pub guarantees: Vec<Conditional>,
+    /// The features whose settings are sampled together.
+    pub modes: Vec<super::Mode>,
+    /// The faults to inject besides those of the fault model.
+    pub extra_faults: &'static [super::ExtraFault],
+    /// Whether nodes have a next version.
+    pub upgrades: bool,
+}
 
 /// A planted bug.
 #[derive(Clone, Copy, Debug)]

@@ -22,6 +22,8 @@ use crate::workload::Workload;
 use crate::world::{Continuation, Watch};
 
 mod builder;
+#[allow(missing_docs)] // The undocumented items are exported only through `internal`.
+mod conditions;
 mod divergence;
 mod guarantees;
 pub(crate) mod hooks;
@@ -30,6 +32,7 @@ pub(crate) mod hosting;
 #[doc(hidden)]
 pub mod internal;
 pub(crate) mod kinds;
+mod modes;
 #[allow(missing_docs)] // Exported only through `internal`.
 mod recipe;
 mod runner;
@@ -42,8 +45,10 @@ mod tests;
 mod workload;
 
 pub use builder::Protocol;
+pub use conditions::{ExtraFault, Guarantee};
 use internal::{AnyService, Bug, CHECKS, Line, Op, WorkloadType, refuse_common, shipped_workloads};
 pub use kinds::Duty;
+pub use modes::Mode;
 use runner::AnyRunner;
 pub use runner::{Runner, Setting};
 pub use service::Service;
@@ -101,6 +106,8 @@ pub struct ProtocolType {
     pub targets: Vec<(&'static str, &'static str)>,
     #[doc(hidden)]
     pub workloads: Vec<WorkloadType>,
+    #[doc(hidden)]
+    pub hunt: internal::HuntProfile,
     /// The targets that select among a node kind, such as `random(agent)`.
     selectors: Vec<String>,
     kinds: Vec<kinds::Kind>,
@@ -139,6 +146,7 @@ impl ProtocolType {
             milestones: &[],
             bugs: Vec::new(),
             targets: Vec::new(),
+            hunt: internal::HuntProfile::default(),
             selectors: Vec::new(),
             kinds: Vec::new(),
             workloads: Vec::new(),

@@ -3,12 +3,13 @@
 use shaketable_sim::param::{Args, Shape, Value};
 use shaketable_sim::plan::Plan;
 use shaketable_sim::plan::guarantee::ON_REJECTION;
+use shaketable_sim::protocol::Mode;
 use shaketable_sim::protocol::internal::shipped_workloads;
 use shaketable_sim::rng::{Delay, Stream};
 use shaketable_sim::time::{Instant, Span};
 
 use super::sample::{log_uniform, multiple, percent, weighted};
-use super::setup::value;
+use super::setup::{choose, value};
 use crate::registry::WorkloadType;
 use crate::scenario::Scenario;
 
@@ -29,7 +30,7 @@ enum Pattern {
     ReadOnly,
 }
 
-pub(super) fn sample(run: &mut Scenario, timeout: Span, rng: &mut Stream) {
+pub(super) fn sample(run: &mut Scenario, mode: Option<Mode>, timeout: Span, rng: &mut Stream) {
     if run.script.is_some() {
         return;
     }
@@ -45,7 +46,7 @@ pub(super) fn sample(run: &mut Scenario, timeout: Span, rng: &mut Stream) {
     if !run.misfits(&run.config, &run.plan).is_empty() {
         run.plan.clients = before;
     }
-    workload(run, pattern, rng);
+    workload(run, pattern, mode, rng);
 }
 
 /// Samples the number of clients and their timing.
@@ -88,7 +89,7 @@ fn pacing(run: &mut Scenario, pattern: Pattern, timeout: Span, rng: &mut Stream)
 }
 
 /// Samples a workload that the protocol serves, and its parameters.
-fn workload(run: &mut Scenario, pattern: Pattern, rng: &mut Stream) {
+fn workload(run: &mut Scenario, pattern: Pattern, mode: Option<Mode>, rng: &mut Stream) {
     let usual = run.workload;
     let is_free = |key| run.freedom.may_sample("clients", key);
     let may_switch = is_free("workload")
@@ -107,9 +108,14 @@ fn workload(run: &mut Scenario, pattern: Pattern, rng: &mut Stream) {
     let mut candidates: Vec<_> =
         run.protocol.workloads.iter().chain(shipped_workloads()).filter(is_candidate).collect();
     rng.shuffle(&mut candidates);
-    for workload in candidates {
+    let of_mode = |workload: &WorkloadType| mode.and_then(|mode| mode.workload_values(workload.params));
+    // The mode's workloads come first. The file may exclude them all.
+    let (suited, others): (Vec<_>, Vec<_>) = candidates.into_iter().partition(|workload| of_mode(workload).is_some());
+    for workload in suited.into_iter().chain(others) {
+        let of_mode = of_mode(workload).unwrap_or_default();
         for _ in 0..ATTEMPTS {
             let mut args = workload_args(workload, pattern, run.plan.heal.is_some(), rng);
+            choose(&mut args, &of_mode, rng);
             for param in usual.params.iter().filter(|param| !is_free(param.name)) {
                 run.plan.clients.mix.get(param.name).into_iter().for_each(|own| args.set(param.name, own.clone()));
             }

@@ -11,6 +11,9 @@ use super::sample::{log_uniform, multiple, percent, scale, weighted};
 /// The fault types that triggers apply to the node that reached a milestone.
 pub(crate) const PAIRED_FAULTS: [&str; 4] = ["crash", "isolate", "hold", "pause"];
 
+/// The weight of a fault type that a mode prefers. The others add up to about 100.
+const PREFERRED: u32 = 50;
+
 /// Samples one type of disruption for a target.
 type Sampler<T> = fn(&mut T, &str) -> Vec<PlannedFault>;
 
@@ -24,6 +27,12 @@ pub(super) struct Disruptions<'a> {
     pub(super) clients: usize,
     /// The number of disks that may still be lost.
     pub(super) disks: usize,
+    /// The target for a lost disk, if only some nodes may lose one.
+    pub(super) disk_owners: Option<String>,
+    /// The fault types that the run's mode prefers.
+    pub(super) preferred: &'static [&'static str],
+    /// Whether nodes have a next version.
+    pub(super) upgrades: bool,
 }
 
 /// Creates a fault from parameters in scenario syntax. A target may be a name that only the
@@ -48,19 +57,29 @@ impl Disruptions<'_> {
     /// faults that are injected together, and is empty if it would exceed the fault model.
     pub(super) fn sample(&mut self, node: &str, longest: Span) -> Vec<PlannedFault> {
         let commands = self.model.commands.len() as u32;
-        let kinds: [(u32, Sampler<Self>); 11] = [
-            (20, Self::crash),
-            (20, Self::isolate),
-            (6, |_, _| vec![fault("partition", &[])]),
-            (12, |this, node| vec![this.links("cut", node)]),
-            (14, |this, node| vec![this.links("hold", node)]),
-            (4, Self::pause),
-            (8, Self::disk),
-            (3, Self::lossy_links),
-            (4, Self::clock),
-            (7 * commands, Self::command),
-            (if self.disks > 0 { 3 } else { 0 }, Self::lose_disk),
+        // Limited capacity can delay a message by any amount.
+        let may_delay = u32::from(self.model.under_way.is_none());
+        let kinds: [(u32, &[&str], Sampler<Self>); 15] = [
+            (20, &["crash"], Self::crash),
+            (20, &["isolate"], Self::isolate),
+            (6, &["partition"], |_, _| vec![fault("partition", &[])]),
+            (12, &["cut"], |this, node| vec![this.links("cut", node)]),
+            (14, &["hold"], |this, node| vec![this.links("hold", node)]),
+            (4, &["pause"], Self::pause),
+            (8, &["slow-disk", "fail-sync", "full-disk"], Self::disk),
+            (3, &["loss"], Self::lossy_links),
+            (2, &["slow-link"], Self::slow_links),
+            (may_delay, &["narrow-link"], Self::narrow_links),
+            (may_delay, &["slow-processor"], Self::slow_processor),
+            (4, &["clock-jump", "clock-drift"], Self::clock),
+            (7 * commands, self.model.commands, Self::command),
+            (if self.upgrades { 7 } else { 0 }, &["upgrade"], |_, node| vec![fault("upgrade", &[("node", node)])]),
+            (if self.disks > 0 { 3 } else { 0 }, &["wipe", "rot"], Self::lose_disk),
         ];
+        let is_preferred = |names: &[&str]| names.iter().any(|name| self.preferred.contains(name));
+        let kinds = kinds.map(|(weight, names, sampler)| {
+            (if weight > 0 && is_preferred(names) { PREFERRED } else { weight }, sampler)
+        });
         let mut faults = weighted(self.rng, &kinds)(self, node);
         for fault in faults.iter_mut().filter(|fault| !fault.kind.instantaneous && fault.lasting.is_none()) {
             let longest = if ["hold", "pause"].contains(&fault.kind.name) { self.delay(longest) } else { longest };
@@ -127,7 +146,11 @@ impl Disruptions<'_> {
     }
 
     fn pause(&mut self, node: &str) -> Vec<PlannedFault> {
-        vec![fault("pause", &[("node", node), ("max-down", "any")])]
+        let mut pause = fault("pause", &[("node", node), ("max-down", "any")]);
+        if percent(self.rng, 40) {
+            pause.args.set("after-effects", Value::Counts(0, log_uniform(self.rng, 1, 7)));
+        }
+        vec![pause]
     }
 
     fn disk(&mut self, node: &str) -> Vec<PlannedFault> {
@@ -145,6 +168,27 @@ impl Disruptions<'_> {
     fn lossy_links(&mut self, node: &str) -> Vec<PlannedFault> {
         let (from, to) = weighted(self.rng, &[(1, ("all", "clients")), (1, (node, "all")), (1, ("all", "all"))]);
         vec![fault("loss", &[("from", from), ("to", to), ("odds", &format!("{}%", self.rng.between(10, 70)))])]
+    }
+
+    fn slow_links(&mut self, node: &str) -> Vec<PlannedFault> {
+        let (from, to) = weighted(self.rng, &[(1, (node, "all")), (1, ("all", node))]);
+        let mut slow = fault("slow-link", &[("from", from), ("to", to), ("by", "0s")]);
+        let longest = multiple(self.rng, self.model.patience, 10, 200);
+        slow.args.set("by", Value::Delay(Delay::Fixed(self.delay(longest))));
+        vec![slow]
+    }
+
+    /// Links that carry a few to a few hundred small messages per timeout.
+    fn narrow_links(&mut self, node: &str) -> Vec<PlannedFault> {
+        let bytes = log_uniform(self.rng, 500, 20_000);
+        let rate = (bytes * 1_000_000_000 / self.model.patience.as_nanos()).max(1);
+        vec![fault("narrow-link", &[("from", node), ("to", "all"), ("rate", &rate.to_string())])]
+    }
+
+    fn slow_processor(&mut self, node: &str) -> Vec<PlannedFault> {
+        let mut slow = fault("slow-processor", &[("node", node)]);
+        slow.args.set("event", Value::Span(multiple(self.rng, self.model.patience, 1, 10)));
+        vec![slow]
     }
 
     fn clock(&mut self, node: &str) -> Vec<PlannedFault> {
@@ -167,7 +211,11 @@ impl Disruptions<'_> {
     pub(super) fn command(&mut self, node: &str) -> Vec<PlannedFault> {
         let leader = if self.model.leaders { "leader" } else { "random" };
         let others = others(node);
-        vec![match self.rng.pick(self.model.commands).copied() {
+        let mut commands = self.model.commands.to_vec();
+        if commands.iter().any(|command| self.preferred.contains(command)) {
+            commands.retain(|command| self.preferred.contains(command));
+        }
+        vec![match self.rng.pick(&commands).copied() {
             Some("transfer") => fault("transfer", &[("node", leader), ("to", "random")]),
             Some("reconfigure") => {
                 let members = weighted(self.rng, &[(3, "some"), (4, "majority"), (1, "all")]);
@@ -184,7 +232,11 @@ impl Disruptions<'_> {
     /// Wipes a disk, or corrupts it and restarts its node. The caller must inject this only once.
     pub(super) fn lose_disk(&mut self, node: &str) -> Vec<PlannedFault> {
         self.disks -= 1;
-        let node = if ["it", "sender"].contains(&node) || node.starts_with('n') && !node.starts_with("not") {
+        let owners = self.disk_owners.clone();
+        let is_random = owners.is_some();
+        let node = if let Some(owners) = &owners {
+            owners
+        } else if ["it", "sender"].contains(&node) || node.starts_with('n') && !node.starts_with("not") {
             node
         } else {
             "random"
@@ -193,7 +245,8 @@ impl Disruptions<'_> {
         if percent(self.rng, 50) {
             return vec![fault("wipe", &[("node", node)]).lasting(Span::nanos(1), longest)];
         }
-        let restart = fault("crash", &[("node", if node == "random" { "all" } else { node }), ("max-down", "any")]);
+        let restart =
+            fault("crash", &[("node", if is_random || node == "random" { "all" } else { node }), ("max-down", "any")]);
         vec![fault("rot", &[("node", node)]), restart.lasting(Span::nanos(1), longest)]
     }
 }

@@ -7,6 +7,7 @@ use shaketable_sim::faults::trigger::{State, Trigger};
 use shaketable_sim::faults::{PlannedFault, Start};
 use shaketable_sim::node::Role;
 use shaketable_sim::param::Value;
+use shaketable_sim::protocol::ExtraFault;
 use shaketable_sim::rng::Delay;
 use shaketable_sim::time::Span;
 
@@ -88,7 +89,13 @@ impl Schedule<'_> {
 
     /// Loses one disk, if the protocol tolerates that.
     pub(super) fn disk_loss(&mut self) {
-        if self.from.disks > 0 {
+        if self.run.takes(ExtraFault::IgnoredSyncs) && self.run.plan.heal.is_none() && percent(self.from.rng, 20) {
+            return self.ignore_syncs();
+        }
+        if self.from.disks > 0 && self.from.model.commands.contains(&"reconfigure") && percent(self.from.rng, 60) {
+            self.from.disks -= 1;
+            self.replace_member();
+        } else if self.from.disks > 0 {
             let at = self.time();
             let loss = self.from.lose_disk("random");
             self.faults.extend(loss.into_iter().map(|fault| fault.at(at)));

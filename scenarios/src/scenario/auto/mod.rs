@@ -3,7 +3,9 @@
 //! - `setup` and `clients` sample what the file omits: cluster size, parameters, latencies,
 //!   duration and workload.
 //! - `schedule` decides when faults are injected, and `disruption` which ones. `focused` adds the
-//!   faults that most failures need, and that `disruption` samples too rarely.
+//!   faults that most failures need, and that `disruption` samples too rarely. `sequences` adds
+//!   those that must come in order.
+//! - `guarantees` enables the checks that apply only under conditions.
 //!
 //! The result is an ordinary scenario that depends only on the file and the seed, so a failure
 //! replays and shrinks like any other.
@@ -11,14 +13,18 @@
 mod clients;
 mod disruption;
 mod focused;
+mod guarantees;
 mod sample;
 mod schedule;
+mod sequences;
 mod setup;
 
 use shaketable_sim::faults::trigger::{Occasion, Trigger};
 use shaketable_sim::faults::{PlannedFault, Start};
 use shaketable_sim::param::{DefaultValue, Literal, Param, Raw, Shape, Value};
+use shaketable_sim::plan::guarantee::LEADER_CHANGES;
 use shaketable_sim::plan::{Heal, Plan};
+use shaketable_sim::protocol::{ExtraFault, Mode};
 use shaketable_sim::rng::{Delay, Seed, Stream};
 use shaketable_sim::run::Coverage;
 use shaketable_sim::swarm::{FaultModel, Swarm, Which, aimed, priorities};
@@ -31,8 +37,16 @@ pub(crate) use disruption::PAIRED_FAULTS;
 pub(crate) use setup::smallest_cluster;
 
 /// The mechanisms that shape a run, each with the percentage of seeds that use it.
-const SETUP: &[(&str, u64)] =
-    &[("parameters", 100), ("boundaries", 25), ("environment", 100), ("leases", 100), ("liveness", 25), ("aimed", 20)];
+const SETUP: &[(&str, u64)] = &[
+    ("parameters", 100),
+    ("boundaries", 25),
+    ("environment", 100),
+    ("modes", 40),
+    ("leases", 100),
+    ("guarantees", 100),
+    ("liveness", 25),
+    ("aimed", 20),
+];
 
 /// The mechanisms that add faults. A sparse run halves their percentages.
 const FAULTS: &[(&str, u64)] = &[
@@ -41,6 +55,7 @@ const FAULTS: &[(&str, u64)] = &[
     ("triggers", 45),
     ("restarts", 20),
     ("failovers", 35),
+    ("reelections", 15),
     ("blackouts", 20),
     ("commands", 35),
     ("disk-loss", 15),
@@ -58,8 +73,9 @@ pub(crate) const WITHOUT: Param = Param {
     shape: Shape::Names,
     default: DefaultValue::Value(Literal::Text("none")),
     doc: "the mechanisms that the `auto` strategy must not use: \"parameters\", \"boundaries\", \"environment\", \
-          \"leases\", \"liveness\", \"aimed\", \"periodic\", \"bursts\", \"triggers\", \"restarts\", \"failovers\", \
-          \"blackouts\", \"commands\", \"disk-loss\", \"stale-messages\", \"late-messages\" or \"priorities\"",
+          \"modes\", \"leases\", \"guarantees\", \"liveness\", \"aimed\", \"periodic\", \"bursts\", \"triggers\", \
+          \"restarts\", \"failovers\", \"reelections\", \"blackouts\", \"commands\", \"disk-loss\", \
+          \"stale-messages\", \"late-messages\" or \"priorities\"",
 };
 
 /// Returns the names of the mechanisms.
@@ -139,24 +155,54 @@ impl Selection {
 }
 
 impl Scenario {
-    /// Returns the scenario that the `auto` strategy generates for a seed.
-    pub(super) fn generate(&self, seed: Seed) -> Scenario {
-        let rng = &mut seed.stream("auto");
+    /// Returns the mechanisms that the `auto` strategy selects for a seed.
+    pub(crate) fn selected_mechanisms(&self, seed: Seed) -> Vec<&'static str> {
+        self.select(&mut seed.stream("auto")).0
+    }
+
+    fn select(&self, rng: &mut Stream) -> Selection {
         let mut selection = Selection::sample(&self.freedom.disabled, rng);
         // Some properties are checked only after a heal, so their protocols get more such runs.
         let checks_after_heal = self.protocol.converges || !self.protocol.after_heal.is_empty();
         if checks_after_heal && !self.freedom.disabled.has("liveness") && sample::percent(rng, 25) {
             selection.0.push("liveness");
         }
+        selection
+    }
+
+    /// Samples one of the modes whose parameters the file leaves free, or sets as the mode does.
+    fn sample_mode(&self, swarm: &Swarm, rng: &mut Stream) -> Option<Mode> {
+        let protocol = self.protocol;
+        let is_possible = |mode: &&Mode| {
+            mode.param_values(protocol.params).iter().all(|(name, values)| {
+                (self.freedom.may_sample(protocol.name, name) && swarm.config.has(name))
+                    || self.config.get(name).is_some_and(|own| values.contains(own))
+            })
+        };
+        let mut modes: Vec<&Mode> = protocol.hunt.modes.iter().collect();
+        rng.shuffle(&mut modes);
+        modes.into_iter().find(is_possible).copied()
+    }
+
+    /// Returns the scenario that the `auto` strategy generates for a seed.
+    pub(super) fn generate(&self, seed: Seed) -> Scenario {
+        let rng = &mut seed.stream("auto");
+        let mut selection = self.select(rng);
         let swarm = self.swarm.clone().unwrap_or(Swarm::ALL);
+        let has_mode = selection.has("modes") && selection.has("parameters") && self.freedom.is_minimal();
+        let mode = has_mode.then(|| self.sample_mode(&swarm, rng)).flatten();
+        let checks_guarantees = selection.has("guarantees") && self.freedom.is_minimal();
         let mut run = Scenario { strategy: Strategy::File, swarm: None, ..self.clone() };
         run.plan.faults.retain(|_| sample::percent(rng, 50));
-        let time_scale = setup::sample(&mut run, &selection, &swarm, seed);
+        let time_scale = setup::sample(&mut run, &selection, mode, &swarm, seed);
 
         let model = run.fault_model();
         let under_way = model.under_way.or_else(|| run.rejects_delays(model.patience).then_some(Span::ZERO));
-        let scaled = FaultModel { patience: time_scale, under_way, ..model.clone() };
-        let mut schedule = Schedule::new(&run, &scaled, rng);
+        // Faults that interfere with a mode from outside need the other events, too.
+        let focus = mode.filter(|_| sample::percent(rng, 80));
+        let messages = focus.map(|mode| mode.messages).filter(|kinds| !kinds.is_empty()).unwrap_or(model.messages);
+        let scaled = FaultModel { patience: time_scale, under_way, messages, ..model.clone() };
+        let mut schedule = Schedule::new(&run, &scaled, focus, rng);
         if selection.has("aimed") && run.plan.faults.is_empty() {
             schedule.adopt(aimed(&run.plan, &model, seed, 0));
             // Other faults would undo what the sequence has set up.
@@ -169,6 +215,9 @@ impl Scenario {
         let mut faults = schedule.finish();
         faults.retain(|fault| swarm.faults.has(fault.kind.name));
         run.add_tolerated(faults);
+        if checks_guarantees {
+            run.require_guarantees(rng);
+        }
         run
     }
 
@@ -183,6 +232,10 @@ impl Scenario {
             let mut early = self.clone();
             early.plan.heal = Some(Heal { within, ..heal });
             early.plan.duration = heal.at.since(Instant::ZERO) + within + Span::millis(1);
+            // In this short time, even an unstable cluster has few elections.
+            if self.plan.leader_change_limit().is_some() {
+                early.plan.clients.mix.set(LEADER_CHANGES, Value::Count(0));
+            }
             // With less time than the protocol requires, checks after the heal may not apply yet.
             early.misfits(&early.config, &early.plan).iter().all(|(key, _)| *key != "heal").then_some(early)
         };
@@ -222,12 +275,17 @@ impl Scenario {
         !self.misfits(&self.config, &plan).is_empty()
     }
 
+    /// Returns whether generated runs of the protocol get this fault.
+    fn takes(&self, extra: ExtraFault) -> bool {
+        self.protocol.hunt.extra_faults.contains(&extra)
+    }
+
     /// Adds the faults that the protocol accepts and tolerates, together with those before them.
     fn add_tolerated(&mut self, faults: Vec<PlannedFault>) {
         let all = Plan { faults: [&self.plan.faults[..], &faults].concat(), ..self.plan.clone() };
-        let had_permanent = self.plan.faults.iter().any(|fault| fault.permanent);
         let fits = |run: &Scenario, plan: &Plan| {
-            let permanent = had_permanent || plan.faults.iter().any(|fault| fault.permanent);
+            let is_extra = |fault: &PlannedFault| fault.kind.name == "crash" && run.takes(ExtraFault::PermanentCrashes);
+            let permanent = plan.faults.iter().any(|fault| fault.permanent && !is_extra(fault));
             run.misfits(&run.config, plan).is_empty()
                 && (!permanent || run.protocol.tolerated_faults(&run.config, plan).for_ever)
         };

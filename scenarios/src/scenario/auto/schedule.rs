@@ -2,7 +2,9 @@
 
 use shaketable_sim::faults::trigger::{Occasion, Phase, State, Trigger};
 use shaketable_sim::faults::{PlannedFault, Start};
+use shaketable_sim::id::NodeId;
 use shaketable_sim::node::Role;
+use shaketable_sim::protocol::{ExtraFault, Mode};
 use shaketable_sim::rng::Stream;
 use shaketable_sim::swarm::FaultModel;
 use shaketable_sim::time::{Instant, Span};
@@ -21,26 +23,57 @@ type Mechanism<T> = (&'static str, u64, fn(&mut T));
 
 /// The faults of one run.
 pub(super) struct Schedule<'a> {
-    run: &'a Scenario,
+    pub(super) run: &'a Scenario,
     pub(super) from: Disruptions<'a>,
     /// The node kind that elects the leader, if the protocol has several kinds.
     pub(super) electorate: Option<&'static str>,
+    /// The nodes that can be elected.
+    pub(super) voters: Vec<NodeId>,
+    /// Whether the faults focus on a mode.
+    has_focus: bool,
+    /// The milestones that may trigger faults.
+    milestones: Vec<&'static str>,
     /// One of the protocol's timeouts, which is the unit of all times here.
     pub(super) timeout: Span,
     /// The period in which faults are injected.
-    window: Span,
+    pub(super) window: Span,
     pub(super) faults: Vec<PlannedFault>,
 }
 
 impl<'a> Schedule<'a> {
-    pub(super) fn new(run: &'a Scenario, model: &'a FaultModel, rng: &'a mut Stream) -> Schedule<'a> {
-        let plan = &run.plan;
-        let disks = if plan.faults.iter().any(loses_disk) { 0 } else { model.disks };
-        let names = run.protocol.target_names().filter(|name| !name.contains('(')).collect();
+    /// Faults prefer the events and the fault types of `focus`.
+    pub(super) fn new(
+        run: &'a Scenario,
+        model: &'a FaultModel,
+        focus: Option<Mode>,
+        rng: &'a mut Stream,
+    ) -> Schedule<'a> {
+        let (wanted, preferred) = focus.map(|mode| (mode.milestones, mode.faults)).unwrap_or_default();
+        let (plan, protocol) = (&run.plan, run.protocol);
+        let (electorate, voters) = protocol.node_kinds(&run.config, plan.nodes).into_iter().next().unzip();
+        // Without a heal, the cluster need not keep its quorum.
+        let extra = match run.takes(ExtraFault::LostDisks) {
+            true => usize::from(model.disks == 0 || (plan.heal.is_none() && percent(rng, 25))),
+            false => 0,
+        };
+        let disks = if plan.faults.iter().any(loses_disk) { 0 } else { model.disks + extra };
+        let in_focus = |name: &&str| wanted.is_empty() || wanted.contains(name);
         Schedule {
             run,
-            from: Disruptions { model, rng, names, clients: plan.clients.count, disks },
-            electorate: run.protocol.node_kinds(&run.config, plan.nodes).first().map(|(name, _)| *name),
+            from: Disruptions {
+                model,
+                rng,
+                names: protocol.target_names().filter(|name| !name.contains('(')).collect(),
+                clients: plan.clients.count,
+                disks,
+                disk_owners: electorate.filter(|_| extra > 0).map(|kind| format!("random({kind})")),
+                preferred,
+                upgrades: protocol.hunt.upgrades,
+            },
+            electorate,
+            has_focus: focus.is_some(),
+            voters: voters.unwrap_or_else(|| NodeId::all(plan.nodes).collect()),
+            milestones: protocol.milestones.iter().map(|milestone| milestone.name).filter(in_focus).collect(),
             timeout: model.patience,
             window: plan.heal.map_or(plan.duration, |heal| heal.at.since(Instant::ZERO)),
             faults: Vec::new(),
@@ -63,9 +96,11 @@ impl<'a> Schedule<'a> {
     }
 
     pub(super) fn generate(&mut self, selection: &Selection) {
-        let mechanisms: [Mechanism<Self>; 11] = [
+        let mechanisms: [Mechanism<Self>; 13] = [
+            ("modes", 1, Self::mode),
             ("disk-loss", 1, Self::disk_loss),
             ("failovers", 2, Self::failovers),
+            ("reelections", 1, Self::reelections),
             ("blackouts", 1, Self::blackouts),
             ("commands", 2, Self::commands),
             ("late-messages", 1, Self::late_messages),
@@ -87,6 +122,22 @@ impl<'a> Schedule<'a> {
             self.drifting_clocks(self.run.plan.nodes);
         }
         self.faults
+    }
+
+    /// The faults of the run's mode: those at its events, and the commands and the disk loss that
+    /// it prefers.
+    fn mode(&mut self) {
+        if !self.has_focus {
+            return;
+        }
+        let preferred = self.from.preferred;
+        if preferred.contains(&"wipe") && percent(self.from.rng, 60) {
+            self.disk_loss();
+        }
+        if self.from.model.commands.iter().any(|command| preferred.contains(command)) && percent(self.from.rng, 70) {
+            self.commands();
+        }
+        (0..self.from.rng.between(1, 2)).for_each(|_| self.triggered());
     }
 
     /// One disruption, repeated throughout the run.
@@ -171,11 +222,13 @@ impl<'a> Schedule<'a> {
     /// A fault that outlasts the heal. The heal ends only as many of them as a quorum needs, so
     /// the cluster must recover without the help of the remaining nodes.
     fn permanent(&mut self) {
-        if self.run.plan.heal.is_none() || !self.from.model.for_ever || percent(self.from.rng, 50) {
+        let any_type = self.from.model.for_ever;
+        let is_tolerated = any_type || self.run.takes(ExtraFault::PermanentCrashes);
+        if self.run.plan.heal.is_none() || !is_tolerated || percent(self.from.rng, 50) {
             return;
         }
         let node = if self.from.model.leaders && percent(self.from.rng, 50) { "leader" } else { "random" };
-        let permanent = match self.from.rng.weighted(&[4, 2, 1, 1]) {
+        let permanent = match self.from.rng.weighted(if any_type { &[4, 2, 1, 1] } else { &[1] }) {
             0 => fault("crash", &[("node", node)]),
             1 => fault("isolate", &[("node", node)]),
             2 => fault("isolate", &[("node", node), ("direction", weighted(self.from.rng, &[(1, "in"), (1, "out")]))]),
@@ -194,13 +247,13 @@ impl<'a> Schedule<'a> {
     pub(super) fn trigger(&mut self) -> (Trigger, u32) {
         let (model, rng) = (self.from.model, &mut *self.from.rng);
         let times = log_uniform(rng, 1, 24) as u32;
-        let milestones = self.run.protocol.milestones;
+        let milestones = &self.milestones;
         let weight = |is_possible: bool, weight| if is_possible { weight } else { 0 };
         let weights =
             [weight(!milestones.is_empty(), 4), weight(!model.messages.is_empty(), 5), weight(model.leaders, 3), 1];
         let (mut state, mut occasion) = (State::default(), None);
         match rng.weighted(&weights) {
-            0 => occasion = rng.pick(milestones).map(|milestone| Occasion::Milestone(milestone.name.to_owned())),
+            0 => occasion = rng.pick(milestones).map(|name| Occasion::Milestone((*name).to_owned())),
             1 => {
                 let nth = if percent(rng, 50) { 1 } else { log_uniform(rng, 2, 60) };
                 let phase = weighted(rng, &[(1, Phase::Sent), (1, Phase::Delivered)]);

@@ -6,6 +6,7 @@
 use shaketable_sim::param::{Args, DefaultValue, Param, Shape, Value};
 use shaketable_sim::plan::Heal;
 use shaketable_sim::plan::guarantee::LEASES;
+use shaketable_sim::protocol::Mode;
 use shaketable_sim::rng::{Delay, Seed, Stream};
 use shaketable_sim::swarm::{Swarm, TunableParam};
 use shaketable_sim::time::{Instant, Ppm, Span};
@@ -34,7 +35,7 @@ pub(crate) fn smallest_cluster(most: usize, fits: impl FnMut(&usize) -> bool) ->
 }
 
 /// Returns the time scale of the run's faults.
-pub(super) fn sample(run: &mut Scenario, selection: &Selection, swarm: &Swarm, seed: Seed) -> Span {
+pub(super) fn sample(run: &mut Scenario, selection: &Selection, mode: Option<Mode>, swarm: &Swarm, seed: Seed) -> Span {
     let rng = &mut seed.stream("auto setup");
     if !run.freedom.is_minimal() {
         if selection.has("parameters") {
@@ -47,7 +48,7 @@ pub(super) fn sample(run: &mut Scenario, selection: &Selection, swarm: &Swarm, s
     let sets_duration = run.freedom.leaves_timing();
     let heals = run.plan.heal.is_some() || (sets_duration && selection.has("liveness"));
     if selection.has("parameters") {
-        parameters(run, swarm, heals, selection.has("boundaries"), rng);
+        parameters(run, mode, swarm, heals, selection.has("boundaries"), rng);
     }
     if run.freedom.may_sample("limits", "pending") && run.plan.nodes <= 20 {
         run.plan.limits.pending = PENDING;
@@ -66,7 +67,7 @@ pub(super) fn sample(run: &mut Scenario, selection: &Selection, swarm: &Swarm, s
         run.plan.duration = if heals { faulty + heal.within } else { faulty };
     }
     if selection.has("environment") {
-        clients::sample(run, timeout, rng);
+        clients::sample(run, mode, timeout, rng);
         let before = run.plan.clone();
         hardware(run, swarm, timeout, heals, rng);
         // The protocol may reject latencies that exceed its assumptions.
@@ -90,7 +91,14 @@ pub(super) fn time_scale(run: &Scenario, rng: &mut Stream) -> Span {
 }
 
 /// Samples the protocol's parameters and the cluster size.
-fn parameters(run: &mut Scenario, swarm: &Swarm, heals: bool, at_boundaries: bool, rng: &mut Stream) {
+fn parameters(
+    run: &mut Scenario,
+    mode: Option<Mode>,
+    swarm: &Swarm,
+    heals: bool,
+    at_boundaries: bool,
+    rng: &mut Stream,
+) {
     let (protocol, own) = (run.protocol, run.fault_model());
     let is_free = |param: &&Param| {
         run.freedom.may_sample(protocol.name, param.name)
@@ -98,6 +106,8 @@ fn parameters(run: &mut Scenario, swarm: &Swarm, heals: bool, at_boundaries: boo
             && !protocol.fixed.contains(&param.name)
     };
     let free: Vec<&Param> = protocol.params.iter().filter(is_free).collect();
+    let mut of_mode = mode.map(|mode| mode.param_values(protocol.params)).unwrap_or_default();
+    of_mode.retain(|(name, _)| free.iter().any(|param| param.name == *name));
     // Faults and scripts in the file may name any node of the default size.
     let named = ["nodes", "fault", "clients.script"].iter().any(|key| run.freedom.states(key));
     let mut plan = run.plan.clone();
@@ -118,6 +128,7 @@ fn parameters(run: &mut Scenario, swarm: &Swarm, heals: bool, at_boundaries: boo
                 config.set(param.name, value);
             }
         }
+        choose(&mut config, &of_mode, rng);
         let mut fits = |nodes: &usize| {
             plan.nodes = *nodes;
             run.misfits(&config, &plan).is_empty()
@@ -126,7 +137,7 @@ fn parameters(run: &mut Scenario, swarm: &Swarm, heals: bool, at_boundaries: boo
         let nodes = if named {
             Some(run.plan.nodes).filter(&mut fits)
         } else {
-            let extra = rng.weighted(&[10, 4, 8, 2, 1]);
+            let extra = rng.weighted(&[10, 4, 8, 2, 1]).max(mode.map_or(0, |mode| mode.spare_nodes));
             smallest_cluster(run.plan.nodes + 4, &mut fits)
                 .map(|smallest| Some(smallest + extra).filter(&mut fits).unwrap_or(smallest))
         };
@@ -134,6 +145,13 @@ fn parameters(run: &mut Scenario, swarm: &Swarm, heals: bool, at_boundaries: boo
             (run.config, run.plan.nodes) = (config, nodes);
             return;
         }
+    }
+}
+
+/// Sets each key to one of its values.
+pub(super) fn choose(args: &mut Args, choices: &[(&'static str, Vec<Value>)], rng: &mut Stream) {
+    for (name, values) in choices {
+        rng.pick(values).into_iter().for_each(|value| args.set(name, value.clone()));
     }
 }
 

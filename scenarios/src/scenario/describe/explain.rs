@@ -155,7 +155,14 @@ fn add_keys(tables: &Tables, all: &mut Vec<Meaning>) {
 fn write_protocol(page: &mut Page, protocol: &ProtocolType) {
     page.paragraph(2, protocol.doc);
     page.paragraph(2, &format!("Tolerates: {}", protocol.tolerates));
+    for conditional in &protocol.hunt.guarantees {
+        page.paragraph(2, &format!("Guarantees {} if {}", conditional.guarantee.name(), conditional.doc));
+    }
     page.paragraph(2, &format!("Notation: {}", protocol.notation));
+    let modes: Vec<&str> = protocol.hunt.modes.iter().map(|mode| mode.name).collect();
+    if !modes.is_empty() {
+        page.paragraph(2, &format!("Modes that hunts sample: {}", modes.join(", ")));
+    }
     let defaults: Vec<String> = protocol.check_defaults.iter().map(|(key, value)| format!("{key} = {value}")).collect();
     if !defaults.is_empty() {
         page.paragraph(2, &format!("Defaults of `[check]`: {}", defaults.join(", ")));

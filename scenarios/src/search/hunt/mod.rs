@@ -15,7 +15,8 @@
 //! - `canary` plants bugs into some of the runs: a hunt that finds none of them would find nothing
 //!   else either.
 //! - `guide` keeps the runs that reached new states, and `mutate` changes them.
-//! - `unreached` lists what the runs of the `auto` strategy never exercised.
+//! - `unreached` lists what the runs of the `auto` strategy never exercised, and `yields` counts
+//!   what each of its mechanisms found.
 //! - `state` is the progress of the hunt, and `store` the folder in which it is saved.
 
 mod canary;
@@ -27,6 +28,7 @@ mod scheduling;
 mod state;
 mod store;
 mod unreached;
+mod yields;
 
 use std::num::NonZeroUsize;
 use std::ops::ControlFlow;
@@ -56,6 +58,7 @@ pub(crate) use unreached::Unreached;
 use guide::{Corpus, Guided};
 use scheduling::TURN;
 use state::DueRun;
+use yields::Yields;
 
 /// One run out of this many is repeated even if it passes, to find nondeterminism.
 const REPEATED: u64 = 64;
@@ -88,6 +91,7 @@ pub(crate) struct Hunt<'a> {
     clocks: Vec<Clock>,
     /// Set when a run has run away unexpectedly.
     ran_away: bool,
+    pub(crate) yields: Yields,
     /// Messages about what could not be saved.
     pub(crate) troubles: Vec<String>,
 }
@@ -139,6 +143,7 @@ impl<'a> Hunt<'a> {
             corpora: Vec::new(),
             clocks,
             ran_away: false,
+            yields: Yields::new(),
             troubles: Vec::new(),
         }
     }
@@ -263,6 +268,11 @@ impl<'a> Hunt<'a> {
         let Attempt { run, deterministic } = attempt;
         let clock = &mut self.clocks[one.lane];
         (clock.runs, clock.busy) = (clock.runs + 1, clock.busy + busy);
+        let scenario = &self.scenarios[one.lane];
+        if scenario.strategy == Strategy::Auto {
+            let failed = matches!(run.verdict, Verdict::Violation(_));
+            self.yields.add(&scenario.selected_mechanisms(one.seed), failed, busy);
+        }
         let lane = &mut self.state.lanes[one.lane];
         lane.runs += 1;
         lane.simulated = lane.simulated.saturating_add(run.end.as_nanos());

@@ -17,6 +17,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant as WallClock;
 
 use shaketable_reports::{Side, Size};
+use shaketable_sim::protocol::internal::Conditional;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::time::{Instant, Span};
@@ -150,6 +151,15 @@ fn reproduces(scenario: &Scenario, run: &Run<AnyService>, signature: &str, right
     }
 }
 
+/// Returns the conditional guarantees that a failure violates. Outside their conditions, a correct
+/// protocol fails in the same way.
+fn conditions_of(scenario: &Scenario, signature: &str) -> Vec<Conditional> {
+    let is_violated = |conditional: &&Conditional| {
+        conditional.guarantee.is_violated_by(signature) && conditional.is_met(&scenario.config, &scenario.plan)
+    };
+    scenario.protocol.hunt.guarantees.iter().filter(is_violated).copied().collect()
+}
+
 struct Shrinker<'a> {
     signature: String,
     right: ReferenceVerdict,
@@ -218,13 +228,15 @@ impl Shrinker<'_> {
         };
         let (over, budget, runs) = (AtomicBool::new(self.is_over()), self.budget, &mut self.runs);
         let (signature, right, mut found) = (&self.signature, self.right, None);
+        let conditions = conditions_of(&smallest.scenario, signature);
         run_ordered(
             seeds,
             budget.threads,
             &over,
             |item| {
                 let scenario = changed(item.lane, item.place);
-                let possible = scenario.misfits(&scenario.config, &scenario.plan).is_empty();
+                let possible = scenario.misfits(&scenario.config, &scenario.plan).is_empty()
+                    && conditions.iter().all(|conditional| conditional.is_met(&scenario.config, &scenario.plan));
                 let seed = Seed(smallest.run.seed.0.wrapping_add(item.place) % u64::MAX);
                 possible.then(|| {
                     let run = Subject { scenario: &scenario, side: Side::Own }.run(seed, None);

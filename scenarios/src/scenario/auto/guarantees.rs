@@ -1,0 +1,42 @@
+//! Checks a protocol's conditional guarantees in the generated runs that meet their conditions.
+
+use shaketable_sim::protocol::Guarantee;
+use shaketable_sim::protocol::internal::{Conditional, Restricted};
+use shaketable_sim::rng::Stream;
+
+use super::sample::percent;
+use crate::scenario::Scenario;
+
+/// The percentage of runs that are changed to meet the conditions of a guarantee.
+const RESTRICTED: u64 = 20;
+
+impl Scenario {
+    /// May restrict the run to the conditions of one guarantee. Then enables the check of each
+    /// guarantee whose conditions it meets. Keys in the file stay as they are.
+    pub(super) fn require_guarantees(&mut self, rng: &mut Stream) {
+        let is_open = |conditional: &&Conditional| {
+            let guarantee = conditional.guarantee;
+            (guarantee == Guarantee::Linearizability || self.plan.heal.is_some())
+                && guarantee.keys().iter().all(|key| self.freedom.may_sample("check", key))
+        };
+        let open: Vec<Conditional> = self.protocol.hunt.guarantees.iter().filter(is_open).copied().collect();
+        // A run with a heal is long and has few operations, so it suits only the other guarantees.
+        let suits = |one: &&Conditional| (one.guarantee == Guarantee::Linearizability) == self.plan.heal.is_none();
+        let suited: Vec<&Conditional> = open.iter().filter(suits).collect();
+        if let Some(chosen) = rng.pick(&suited).filter(|_| percent(rng, RESTRICTED))
+            && let Some(restricted) = chosen.restrict(&self.config, &self.plan)
+            && self.may_become(&restricted)
+        {
+            (self.config, self.plan) = (restricted.args, restricted.plan);
+        }
+        let met: Vec<&Conditional> = open.iter().filter(|one| one.is_met(&self.config, &self.plan)).collect();
+        met.into_iter().for_each(|conditional| conditional.guarantee.require(&mut self.plan));
+    }
+
+    /// Each seed drops some of the file's faults anyway, so a restriction may drop more.
+    fn may_become(&self, restricted: &Restricted) -> bool {
+        restricted.params.iter().all(|param| self.freedom.may_sample(self.protocol.name, param))
+            && restricted.tables.iter().all(|table| *table == "fault" || !self.freedom.states(table))
+            && self.misfits(&restricted.args, &restricted.plan).is_empty()
+    }
+}
