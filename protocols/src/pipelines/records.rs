@@ -38,6 +38,12 @@ pub(super) enum Ret {
     Sent(Vec<(Key, Offset, u64)>),
     Assigned,
     Polled(Key, Batch),
+    /// The record was sent without waiting for an acknowledgement, so its offset is unknown. The
+    /// consumer group's committed offset tells the client where recent records are.
+    Dispatched {
+        partition: Key,
+        group_offset: Offset,
+    },
 }
 
 /// The response to a poll.
@@ -121,6 +127,7 @@ impl Serialize for Ret {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match self {
             Ret::Assigned => serializer.serialize_unit(),
+            Ret::Dispatched { .. } => serializer.collect_seq(std::iter::empty::<()>()),
             Ret::Polled(partition, batch) => {
                 [("poll", BTreeMap::from([(partition, &batch.records)]))].serialize(serializer)
             }
@@ -148,6 +155,7 @@ impl fmt::Display for Ret {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Ret::Assigned => f.write_str("ok"),
+            Ret::Dispatched { partition, group_offset } => write!(f, "dispatched {partition} group {group_offset}"),
             Ret::Sent(records) => {
                 f.write_str("sent")?;
                 records.iter().try_for_each(|(partition, offset, value)| write!(f, " {partition} {offset}:{value}"))
@@ -181,6 +189,9 @@ fn parse_ret(text: &str) -> Option<Ret> {
         |word: &str| word.split_once(':').and_then(|(offset, value)| offset.parse().ok().zip(value.parse().ok()));
     match text.split_whitespace().collect::<Vec<_>>().as_slice() {
         ["ok"] => Some(Ret::Assigned),
+        ["dispatched", partition, "group", offset] => {
+            Some(Ret::Dispatched { partition: partition.parse().ok()?, group_offset: offset.parse().ok()? })
+        }
         ["sent", rest @ ..] => {
             let sent = |pair: &[&str]| {
                 pair[0].parse().ok().zip(record(pair.get(1)?)).map(|(key, (at, value))| (key, at, value))
@@ -212,7 +223,7 @@ impl FromStr for Ret {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Ret, Self::Err> {
-        parse_ret(text).ok_or("expected `ok`, `sent k1 0:7` or `polled k1 0:7 next 1`")
+        parse_ret(text).ok_or("expected `ok`, `sent k1 0:7`, `dispatched k1 group 0` or `polled k1 0:7 next 1`")
     }
 }
 

@@ -12,19 +12,20 @@ use shaketable_sim::rng::Stream;
 use shaketable_sim::run::Verdict;
 use shaketable_sim::workload::Workload;
 
-use super::records::{Batch, MAX_POLL_RECORDS, Op, Ret, Topic};
-use crate::shared::params::error;
+use super::records::{Batch, MAX_POLL_RECORDS, Offset, Op, Ret, Topic};
+use crate::shared::params::{error, optional_count, written_count};
 
-/// A parameter of each protocol. Its minimum is the default of `partitions`, which a scenario with
-/// a script cannot change.
-pub(super) const NUM_PARTITIONS: Param = Param::count("num-partitions", 2..=8, 2, "number of partitions of the topic");
+/// A parameter of each protocol.
+pub(super) const NUM_PARTITIONS: Param = Param::count("num-partitions", 1..=8, 2, "number of partitions of the topic");
+
+/// The number of partitions that clients use by default, if the topic has that many.
+const USED_PARTITIONS: u64 = 2;
 
 static PARAMS: &[Param] = &[
-    Param::count(
+    optional_count(
         "partitions",
-        1..=8,
-        2,
-        "the number of partitions that clients use, from k1; at most `num-partitions`",
+        8,
+        "the number of partitions that clients use, from k1; at most `num-partitions` (if unset, 2, or 1 if the topic has only one)",
     ),
     Param::odds("transactions", "30%", "the share of writes that are transactions on several partitions"),
     Param::odds("polls", "30%", "the probability that a client polls a partition after it has written to it"),
@@ -32,9 +33,11 @@ static PARAMS: &[Param] = &[
 
 /// Adds the workload to a protocol.
 pub(super) fn with_workload<N: Node<Service = Topic>>(protocol: Protocol<N>) -> Protocol<N> {
-    protocol.workload_by("topic", "send, txn, assign and poll on the partitions of a topic", PARAMS, |args| {
-        Clients(args.clone())
-    })
+    protocol
+        .workload_by("topic", "send, txn, assign and poll on the partitions of a topic", PARAMS, |args| {
+            Clients(args.clone())
+        })
+        .workload_default("partitions", |args| Value::Count(args.count(NUM_PARTITIONS.name).min(USED_PARTITIONS)))
 }
 
 /// Returns an error if the workload uses more partitions than the topic has.
@@ -56,13 +59,18 @@ fn next(args: &Args, id: OpId, last: Option<&(Op, Ret)>, rng: &mut Stream) -> Op
         }
         Some((_, Ret::Sent(records))) if rng.chance(args.odds("polls")) => {
             if let Some(&(partition, offset, _)) = rng.pick(records) {
-                return Op::Assign(partition, offset.saturating_sub(rng.below(2 * MAX_POLL_RECORDS as u64)));
+                return seek_before(partition, offset, rng);
             }
+        }
+        Some(&(_, Ret::Dispatched { partition, group_offset })) if rng.chance(args.odds("polls")) => {
+            return seek_before(partition, group_offset, rng);
         }
         _ => {}
     }
-    let (partitions, value) =
-        (args.count("partitions"), (id.client.index() as u64 + 1) * 1_000_000 + u64::from(id.seq));
+    let (partitions, value) = (
+        written_count(args, "partitions").unwrap_or(USED_PARTITIONS),
+        (id.client.index() as u64 + 1) * 1_000_000 + u64::from(id.seq),
+    );
     let first = rng.below(partitions);
     let partition = |step: u64| Key::at(((first + step) % partitions) as usize);
     if rng.chance(args.odds("transactions")) {
@@ -70,6 +78,10 @@ fn next(args: &Args, id: OpId, last: Option<&(Op, Ret)>, rng: &mut Stream) -> Op
     } else {
         Op::Send(partition(0), value)
     }
+}
+
+fn seek_before(partition: Key, offset: Offset, rng: &mut Stream) -> Op {
+    Op::Assign(partition, offset.saturating_sub(rng.below(2 * MAX_POLL_RECORDS as u64)))
 }
 
 struct Clients(Args);
@@ -82,8 +94,30 @@ impl Workload<Topic> for Clients {
     /// Runs the checker of the `log` model directly. Any other result than a pass is left to the
     /// general path, which exports the history as text and explains the violation.
     fn check_level(&self, history: &History<Topic>, plan: &Plan) -> Option<Verdict> {
-        (plan.model() == Some("log") && is_consistent(history)).then_some(Verdict::Pass)
+        if plan.model() != Some("log") {
+            return None;
+        }
+        if has_only_unobserved_sends(history) {
+            let why = "nothing was tested: with `acks = 0`, only polls and transactions observe records, and none did";
+            return Some(Verdict::Inconclusive(why.to_owned()));
+        }
+        is_consistent(history).then_some(Verdict::Pass)
     }
+}
+
+/// Returns whether sends have completed without an acknowledgement, and no result has a record.
+/// Such a history would satisfy the model even if no broker worked.
+fn has_only_unobserved_sends(history: &History<Topic>) -> bool {
+    let mut results = history.iter().filter_map(|operation| match &operation.outcome {
+        Outcome::Ok { ret, .. } => Some(ret),
+        Outcome::Failed | Outcome::Unknown => None,
+    });
+    let has_record = |ret: &Ret| match ret {
+        Ret::Sent(_) => true,
+        Ret::Polled(_, batch) => !batch.records.is_empty(),
+        Ret::Assigned | Ret::Dispatched { .. } => false,
+    };
+    !results.clone().any(has_record) && results.any(|ret| matches!(ret, Ret::Dispatched { .. }))
 }
 
 /// Returns whether a history has observed some record, and satisfies the `log` model.
@@ -146,5 +180,13 @@ mod tests {
         assert!(!then(&["poll k1 0 → polled k1 0:7 2:9 next 3"]));
         assert!(!then(&["poll k1 0 → polled k1 0:7 next 2", "poll k1 2 → polled k1 2:9 next 3"]));
         assert!(!passes(&["poll k1 0 → polled k1 next 0"]));
+    }
+
+    #[test]
+    fn an_unacknowledged_send_may_be_lost_but_not_duplicated() {
+        let sends = ["send k1 7 → dispatched k1 group 0", "send k1 8 → dispatched k1 group 0"];
+        let then = |poll: &str| passes(&[&sends[..], &[poll]].concat());
+        assert!(then("poll k1 0 → polled k1 0:7 1:8 next 2") && then("poll k1 0 → polled k1 0:8 next 1"));
+        assert!(!then("poll k1 0 → polled k1 0:8 1:8 next 2") && !then("poll k1 0 → polled k1 0:9 next 1"));
     }
 }

@@ -1,12 +1,14 @@
 //! The [`Runner`] of a protocol that was described with the builder.
 
 use std::any::Any;
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use super::hooks::{EditConfig, Hooks};
 use super::kinds::{self, Kind};
-use super::{ProtocolType, Runner, Service, Setting, Tolerates};
-use crate::param::Args;
+use super::{Protocol, ProtocolType, Runner, Service, Setting, Tolerates};
+use crate::node::Node;
+use crate::param::{Args, Value};
 use crate::plan::Plan;
 use crate::rng::Seed;
 use crate::run::{Checkpoint, Run};
@@ -17,6 +19,7 @@ use crate::world::{Blueprint, Continuation, NodeType, Watch};
 
 pub(super) type Configure = dyn Fn(&Args, &Plan) -> Box<dyn Any> + Send + Sync;
 pub(super) type WrapWorkload<S> = dyn Fn(Box<dyn Workload<S>>, &Setting<'_>) -> Box<dyn Workload<S>> + Send + Sync;
+type WorkloadDefault = (&'static str, fn(&Args) -> Value);
 
 /// Builds the clusters of a protocol whose nodes serve `S`.
 pub struct Recipe<S: Spec> {
@@ -28,6 +31,7 @@ pub struct Recipe<S: Spec> {
     /// `None` unless the protocol declares a fault model.
     pub(super) fault_model: Option<Arc<Tolerates>>,
     pub(super) wrap_workload: Option<Box<WrapWorkload<S>>>,
+    workload_defaults: Vec<WorkloadDefault>,
 }
 
 /// A [`Setting`] with its workload instantiated.
@@ -46,6 +50,17 @@ impl<'a, S: Service> From<&Setting<'a>> for Inputs<'a, S> {
     }
 }
 
+impl<N: Node<Service: Service>> Protocol<N> {
+    /// Derives the default of a workload's parameter from the protocol's parameters. The parameter
+    /// must have no default in its declaration.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn workload_default(mut self, name: &'static str, default: fn(&Args) -> Value) -> Self {
+        self.recipe.workload_defaults.push((name, default));
+        self
+    }
+}
+
 impl<S: Service> Recipe<S> {
     pub(super) fn new(nodes: NodeType, configure: Box<Configure>) -> Self {
         Recipe {
@@ -56,6 +71,7 @@ impl<S: Service> Recipe<S> {
             hooks: Hooks::new(),
             fault_model: None,
             wrap_workload: None,
+            workload_defaults: Vec::new(),
         }
     }
 
@@ -88,7 +104,10 @@ impl<S: Service> Recipe<S> {
     }
 
     fn inputs<'a>(&self, setting: &Setting<'a>) -> Inputs<'a, S> {
-        let inputs = Inputs::from(setting);
+        let &Setting { plan, args, seed, .. } = setting;
+        let completed = with_defaults(plan, args, &self.workload_defaults);
+        let workload = Setting { plan: &completed, ..*setting }.workload();
+        let inputs = Inputs { plan, args, bug: setting.bug(), seed, workload };
         match &self.wrap_workload {
             Some(wrap) => Inputs { workload: wrap(inputs.workload, setting), ..inputs },
             None => inputs,
@@ -115,6 +134,14 @@ impl<S: Service> Recipe<S> {
             watch: None,
         })
     }
+}
+
+fn with_defaults<'a>(plan: &'a Plan, args: &Args, defaults: &[WorkloadDefault]) -> Cow<'a, Plan> {
+    let mut completed = Cow::Borrowed(plan);
+    for (name, default) in defaults.iter().filter(|(name, _)| plan.clients.mix.get(name).is_none()) {
+        completed.to_mut().clients.mix.set(name, default(args));
+    }
+    completed
 }
 
 impl<S: Service> Runner for Recipe<S> {

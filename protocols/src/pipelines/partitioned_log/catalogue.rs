@@ -6,7 +6,7 @@ use shaketable_sim::protocol::{Duty, Protocol, ProtocolType};
 use shaketable_sim::swarm::{FaultModel, TunableParam};
 
 use super::metadata::TopicConfig;
-use super::{Config, Part, Server, Settings, bugs, messages, milestones, rules};
+use super::{Acks, Config, Part, Server, Settings, bugs, messages, milestones, rules};
 use crate::host::journal;
 use crate::pipelines::{Errors, register, timing_errors, workload};
 use crate::raft::config::of_group;
@@ -19,12 +19,19 @@ const OWN: [Param; 15] = [
     Param::count("brokers", 1..=16, 3, "number of brokers, after the controllers; the other nodes are agents"),
     workload::NUM_PARTITIONS,
     Param::count("replication-factor", 1..=9, 3, "number of replicas of each partition"),
-    Param::count("min-insync-replicas", 1..=9, 2, "minimum size of the ISR for a record to commit"),
+    Param::count(
+        "min-insync-replicas",
+        1..=9,
+        2,
+        "minimum size of the ISR for a record to commit; a smaller `replication-factor` bounds it",
+    ),
     Param::choice(
         "acks",
         &[
             ("all", "when all members of the ISR have the record"),
             ("1", "when the leader has it; this can lose records"),
+            ("0", "never: a send completes when the agent has sent it once, without an offset"),
+            ("-1", "the same as `all`"),
         ],
         "all",
         "when a send is acknowledged",
@@ -36,8 +43,8 @@ const OWN: [Param; 15] = [
     ),
     optional_count(
         "flush-messages",
-        1,
-        "1 syncs each record before it counts towards a commit (if unset, only `flush-interval` syncs)",
+        i64::MAX as u64,
+        "number of unsynced records at which a replica syncs before they count towards a commit (if unset, only `flush-interval` syncs)",
     ),
     Param::span("flush-interval", "1s", "interval between background syncs of a broker"),
     optional_count(
@@ -72,8 +79,7 @@ const TUNABLE: &[TunableParam] =
 pub(crate) fn descriptor() -> ProtocolType {
     let doc =
         "a partitioned log with ISR replication, idempotent producers, consumer groups and transactions (Apache Kafka)";
-    let tolerates =
-        "any crashes, partitions and clock faults; fewer brokers that lose unsynced records than `min-insync-replicas`";
+    let tolerates = "any crashes, partitions and clock faults; fewer brokers that lose unsynced records than `min-insync-replicas` and `replication-factor`";
     let protocol = Protocol::<Server>::new("partitioned-log", doc, |args| {
         config(args).expect("the loader has checked the parameters")
     })
@@ -105,14 +111,19 @@ fn config(args: &Args) -> Result<Config, Errors> {
         brokers: count("brokers"),
         partitions: count("num-partitions"),
         replication_factor: count("replication-factor"),
-        min_isr: count("min-insync-replicas"),
+        min_isr: count("min-insync-replicas").min(count("replication-factor")),
         unclean_election: args.flag("unclean-leader-election-enable"),
     };
     let layer = Settings {
         controllers: count("controllers"),
         topic,
-        acks_all: args.choice("acks") == "all",
-        flushes_each_message: args.get("flush-messages").is_some(),
+        configured_min_isr: count("min-insync-replicas"),
+        acks: match args.choice("acks") {
+            "0" => Acks::None,
+            "1" => Acks::Leader,
+            _ => Acks::All,
+        },
+        flush_messages: written_count(args, "flush-messages"),
         flush_interval: args.span("flush-interval"),
         retention: written_count(args, "retention-records"),
         replica_lag: args.span("replica-lag-time-max"),
@@ -133,11 +144,10 @@ fn errors(args: &Args, plan: &Plan) -> Errors {
     };
     let mut errors = timing_errors(&OWN, args, plan, settings.recovery());
     errors.extend(workload::partition_error(args, plan));
-    for (name, limit) in [("replication-factor", "brokers"), ("min-insync-replicas", "replication-factor")] {
-        if args.count(name) > args.count(limit) {
-            let message = format!("`{name} = {}` exceeds `{limit} = {}`", args.count(name), args.count(limit));
-            errors.push((name, error(message, format!("lower `{name}`, or raise `{limit}`"))));
-        }
+    let TopicConfig { replication_factor, brokers, .. } = settings.topic;
+    if replication_factor > brokers {
+        let message = format!("`replication-factor = {replication_factor}` exceeds `brokers = {brokers}`");
+        errors.push(("replication-factor", error(message, "lower `replication-factor`, or raise `brokers`")));
     }
     errors
 }

@@ -10,7 +10,7 @@ use super::log::{Body, Entry, Epoch, Log, LogEnd, Record};
 use super::machine::Step;
 use super::messages::{Fetch, Fetched, JournalRecord, Msg};
 use super::metadata::Partition;
-use super::{Ctx, Env, milestones};
+use super::{Acks, Ctx, Env, milestones};
 use crate::pipelines::records::{MAX_POLL_RECORDS, Offset};
 use crate::shared::slice::Shared;
 
@@ -24,6 +24,10 @@ pub(super) struct Leadership {
     epoch_start: Offset,
     /// The offset up to which the leader counts its own log.
     own_offset: Offset,
+    /// The log end offsets at the last sync that `flush-messages` started, and at the last one that
+    /// completed.
+    sync_started: Option<Offset>,
+    synced: Offset,
     followers: Map<NodeId, Follower>,
     /// The ISR that was proposed in this partition epoch. It is pending until the epoch changes.
     proposal: Option<(Epoch, Vec<NodeId>)>,
@@ -47,7 +51,15 @@ impl Leadership {
     pub(super) fn new(assigned: &Partition, me: NodeId, epoch_start: Offset) -> Leadership {
         let follower = Follower { target: epoch_start, ..Follower::default() };
         let followers = assigned.replicas.iter().filter(|id| **id != me).map(|id| (*id, follower.clone())).collect();
-        Leadership { epoch_start, own_offset: 0, followers, proposal: None, delayed: Vec::new() }
+        Leadership {
+            epoch_start,
+            own_offset: 0,
+            sync_started: None,
+            synced: 0,
+            followers,
+            proposal: None,
+            delayed: Vec::new(),
+        }
     }
 }
 
@@ -75,7 +87,8 @@ impl Leader<'_> {
                 }
             }
             Msg::Flushed(Some((_, epoch, offset))) if epoch == self.assigned.leader_epoch => {
-                self.state.own_offset = self.state.own_offset.max(offset);
+                self.state.synced = self.state.synced.max(offset);
+                self.state.own_offset = self.countable_end();
                 self.advance_high_watermark(ctx);
             }
             _ => {}
@@ -84,7 +97,7 @@ impl Leader<'_> {
 
     fn on_produce(&mut self, from: NodeId, record: Record, ctx: &mut Ctx<'_, '_>) {
         let (settings, known) = (self.env.settings, self.log.producer(record.producer));
-        let waits = settings.acks_all || record.transaction > 0;
+        let waits = settings.acks == Acks::All || record.transaction > 0;
         if waits && self.assigned.isr.len() < settings.topic.min_isr {
             return;
         }
@@ -108,6 +121,9 @@ impl Leader<'_> {
                 offset
             }
         };
+        if !waits && settings.acks == Acks::None {
+            return;
+        }
         if !waits || offset < *self.high_watermark {
             ctx.send(from, Msg::Produced { partition: self.partition, record, offset });
         } else if !self.state.delayed.contains(&(from, record, offset)) {
@@ -123,12 +139,21 @@ impl Leader<'_> {
                 self.send_records(id, fetch, ctx);
             }
         }
-        if self.env.settings.flushes_each_message {
+        let limit = self.env.settings.flush_messages;
+        if limit.is_some_and(|limit| self.state.sync_started.is_none_or(|started| end - started >= limit)) {
+            self.state.sync_started = Some(end);
             ctx.send_after_sync(ctx.me(), Msg::Flushed(Some((self.partition, self.assigned.leader_epoch, end))));
         } else {
-            self.state.own_offset = end;
+            self.state.own_offset = self.countable_end();
             self.advance_high_watermark(ctx);
         }
+    }
+
+    /// Returns the end of the longest prefix of the log with fewer than `flush-messages` unsynced
+    /// records.
+    fn countable_end(&self) -> Offset {
+        let end = self.log.end().offset;
+        self.env.settings.flush_messages.map_or(end, |limit| end.min(self.state.synced.saturating_add(limit - 1)))
     }
 
     fn send_records(&self, to: NodeId, fetch: Fetch, ctx: &mut Ctx<'_, '_>) {

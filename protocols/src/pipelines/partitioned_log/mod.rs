@@ -73,10 +73,12 @@ struct Agent {
 struct Settings {
     controllers: usize,
     topic: TopicConfig,
-    /// Whether a plain send is acknowledged only once it is committed.
-    acks_all: bool,
-    /// Whether a replica syncs each record before it counts towards the high watermark.
-    flushes_each_message: bool,
+    /// `min-insync-replicas` as configured. `topic` has it bounded by the replication factor.
+    configured_min_isr: usize,
+    acks: Acks,
+    /// The number of unsynced records at which a replica syncs, before they count towards the high
+    /// watermark.
+    flush_messages: Option<u64>,
     flush_interval: Span,
     retention: Option<u64>,
     replica_lag: Span,
@@ -85,6 +87,17 @@ struct Settings {
     transaction_timeout: Span,
     imbalance_check: Span,
     rules: &'static dyn Rules,
+}
+
+/// When a send outside a transaction completes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Acks {
+    /// When the agent has sent it. The leader does not respond.
+    None,
+    /// When the leader has appended it.
+    Leader,
+    /// When it is committed.
+    All,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

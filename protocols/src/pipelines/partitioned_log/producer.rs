@@ -11,7 +11,7 @@ use super::log::{Body, Epoch, Record};
 use super::machine::{Outcome, Step};
 use super::messages::Msg;
 use super::metadata::Metadata;
-use super::{Ctx, Settings};
+use super::{Acks, Ctx, Settings};
 use crate::host::layer::Call;
 use crate::pipelines::records::{Batch, Offset, Op, Ret};
 
@@ -46,6 +46,9 @@ enum Stage {
         offsets: Vec<Option<Offset>>,
     },
     Polling(Key, Offset),
+    /// With `acks = 0`, a record waits only until its partition has a known leader.
+    Dispatching(Key, u64),
+    Done,
 }
 
 impl Job {
@@ -53,7 +56,18 @@ impl Job {
     fn send(&mut self, settings: &Settings, metadata: &Metadata, ctx: &mut Ctx<'_, '_>) {
         let op = self.id.op;
         match self.stage {
-            Stage::Calling(_) => {}
+            Stage::Calling(_) | Stage::Done => {}
+            Stage::Dispatching(partition, value) => {
+                if let Some(leader) = metadata.leader(partition) {
+                    let body = Body::Data { sequence: op.seq, value };
+                    ctx.send(
+                        leader,
+                        Msg::Produce { partition, record: Record { producer: op.client, transaction: 0, body } },
+                    );
+                    ctx.reply(self.id, Ret::Dispatched { partition, group_offset: metadata.group.offset(partition) });
+                    self.stage = Stage::Done;
+                }
+            }
             Stage::Begin => {
                 let partitions = self.op.records().into_iter().map(|(partition, _)| partition).collect();
                 self.stage = Stage::Calling(settings.call(Step::Begin { op, partitions }, ctx));
@@ -102,12 +116,17 @@ impl Producer {
             _ if !op.fits(self.settings.topic.partitions) => return ctx.reject(id, None),
             Op::Assign(..) => return ctx.reply(id, Ret::Assigned),
             Op::Poll(partition, offset) => Stage::Polling(partition, offset),
+            Op::Send(partition, value) if self.settings.acks == Acks::None => Stage::Dispatching(partition, value),
             Op::Send(..) => Stage::Writing { transaction: 0, offsets: vec![None] },
             Op::Txn(_) => Stage::Begin,
         };
         let mut job = Job { id, op, stage, age: 0 };
         job.send(&self.settings, metadata, ctx);
-        self.jobs.insert(id.op.client, job).inspect(|previous| previous.abandon(ctx));
+        let previous = match job.stage {
+            Stage::Done => self.jobs.remove(&id.op.client),
+            _ => self.jobs.insert(id.op.client, job),
+        };
+        previous.inspect(|previous| previous.abandon(ctx));
     }
 
     pub(super) fn tick(&mut self, metadata: &Metadata, ctx: &mut Ctx<'_, '_>) {
@@ -119,7 +138,7 @@ impl Producer {
                 1 if !matches!(job.stage, Stage::Begin) => {}
                 _ => job.send(&self.settings, metadata, ctx),
             }
-            job.age <= limit
+            job.age <= limit && !matches!(job.stage, Stage::Done)
         });
     }
 

@@ -18,6 +18,8 @@ pub(super) struct Replica {
     role: Role,
     /// Whether the log was truncated and may not be synced. A crash would restore the old tail.
     truncated: bool,
+    /// An upper bound on the number of a follower's unsynced records.
+    unsynced: u64,
 }
 
 #[derive(Clone, Debug)]
@@ -41,6 +43,7 @@ impl Replica {
             leader_epoch: 0,
             role: Role::Idle,
             truncated: false,
+            unsynced: 0,
         }
     }
 
@@ -67,6 +70,8 @@ impl Replica {
             }
             Some(leader) if is_new_epoch => {
                 self.role = Role::Follower { leader, fetched: false };
+                // Records that it appended as the leader were not counted.
+                self.unsynced = u64::MAX;
                 self.truncate(
                     env.settings.rules.truncation_for_new_leader(self.log.end().offset, self.high_watermark),
                     ctx,
@@ -85,13 +90,19 @@ impl Replica {
         }
     }
 
+    /// Returns whether the follower's next fetch has to wait for a sync.
+    fn must_sync(&self, env: &Env<'_>) -> bool {
+        self.truncated || env.settings.flush_messages.is_some_and(|limit| self.unsynced >= limit)
+    }
+
     /// Asks for more records. This also acknowledges the records that the log has.
     fn fetch(&mut self, env: &Env<'_>, ctx: &mut Ctx<'_, '_>) {
+        let must_sync = self.must_sync(env);
         let Role::Follower { leader, fetched } = &mut self.role else { return };
         *fetched = true;
         let (partition, leader_epoch, end) = (self.partition, self.leader_epoch, self.log.end());
         let fetch = Msg::Fetch(Fetch { partition, leader_epoch, broker_epoch: env.broker_epoch, end });
-        if self.truncated || env.settings.flushes_each_message {
+        if must_sync {
             ctx.send_after_sync(*leader, fetch);
         } else {
             ctx.send(*leader, fetch);
@@ -105,6 +116,9 @@ impl Replica {
         }
         match fetched {
             Fetched::Records { entries, high_watermark } => {
+                // A response shows that the sync before its fetch has completed.
+                let earlier = if self.must_sync(env) { 0 } else { self.unsynced };
+                self.unsynced = earlier.saturating_add(entries.len() as u64);
                 self.log.append(&entries);
                 ctx.write(JournalRecord::Append(self.partition, fetch.end.offset, entries));
                 self.high_watermark = self.high_watermark.max(high_watermark.min(self.log.end().offset));

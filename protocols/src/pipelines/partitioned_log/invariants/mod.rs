@@ -59,6 +59,8 @@ const OWN: [Property; 10] = [
 pub(super) struct Monitor {
     now: Now,
     selection: Selection,
+    /// The minimum ISR as configured, and as bounded by the replication factor.
+    configured_min_isr: usize,
     min_isr: usize,
     recovery: Span,
     /// The state of the most advanced controller, and its number of applied entries.
@@ -106,7 +108,13 @@ impl Invariants<Server> for Monitor {
     fn configured(self, config: &Config) -> Self {
         let partition = Observed { degraded: Some(Instant::ZERO), ..Observed::default() };
         let (topic, recovery) = (config.layer.topic, config.layer.recovery());
-        Monitor { min_isr: topic.min_isr, recovery, partitions: vec![partition; topic.partitions], ..self }
+        Monitor {
+            configured_min_isr: config.layer.configured_min_isr,
+            min_isr: topic.min_isr,
+            recovery,
+            partitions: vec![partition; topic.partitions],
+            ..self
+        }
     }
 
     fn select(&mut self, selection: &Selection) {
@@ -156,17 +164,19 @@ impl Invariants<Server> for Monitor {
         Ok(())
     }
 
-    /// A minimum ISR of 1 tolerates no loss at all. Choosing it waives the guarantee, so its losses
-    /// are shown as violations.
+    /// A minimum ISR of 1 tolerates no loss at all. Configuring it waives the guarantee, so its
+    /// losses are shown as violations.
     fn excuse(&self, violation: &InvariantViolation) -> Option<String> {
         let (partition, offset) =
             self.missing.filter(|_| [COMMITTED_KEPT, STRONG_ISR].contains(&violation.property))?;
         let losses = self.partitions[partition.index()].losses.iter().filter(|(_, lost)| lost.contains(&offset));
         let brokers: Set<NodeId> = losses.map(|(broker, _)| *broker).collect();
-        (brokers.len() >= self.min_isr.max(2)).then(|| {
+        let fatal_losses = if self.configured_min_isr == 1 { 2 } else { self.min_isr };
+        let setting = if self.min_isr < self.configured_min_isr { "replication-factor" } else { "min-insync-replicas" };
+        (brokers.len() >= fatal_losses).then(|| {
             let names: Vec<String> = brokers.iter().map(NodeId::to_string).collect();
             format!(
-                "{} lost the unsynced record at offset {offset} of {partition}, and `min-insync-replicas = {}` tolerates that on at most {} of them",
+                "{} lost the unsynced record at offset {offset} of {partition}, and `{setting} = {}` tolerates that on at most {} of them",
                 names.join(", "),
                 self.min_isr,
                 self.min_isr - 1
