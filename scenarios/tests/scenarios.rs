@@ -7,12 +7,16 @@
 #![allow(clippy::disallowed_methods)] // It reads the scenarios.
 
 mod common;
+#[path = "scenarios/kafka_settings.rs"]
+mod kafka_settings;
 #[path = "scenarios/long_runs.rs"]
 mod long_runs;
 #[path = "scenarios/opt_in.rs"]
 mod opt_in;
 #[path = "scenarios/saved_long_runs.rs"]
 mod saved_long_runs;
+#[path = "scenarios/smallest.rs"]
+mod smallest;
 
 use common::{ROOT, command, folder, shaketable};
 use shaketable_protocols::all;

@@ -36,7 +36,14 @@ impl Parser<'_> {
         Some(std::iter::once(usual).chain(others).find(is_accepted).unwrap_or(usual))
     }
 
-    /// Fills in `nodes` and `duration` if the file omits them, and then also the history check.
+    fn expects_violation_of_history(&self) -> bool {
+        let expected = self.root.get("expect").and_then(|expect| expect.get("verdict")?.get("violation"));
+        let Some(RawKind::Text(signature)) = expected.map(|raw| &raw.kind) else { return false };
+        matches!(signature.split('/').next(), Some("linearizability" | "isolation"))
+    }
+
+    /// Fills in `nodes` and `duration` if the file omits them. Disables the check of linearizability
+    /// if neither the protocol nor the file claims it.
     pub(super) fn complete(&mut self, sections: &mut Sections) {
         let omits = |key| self.root.get(key).is_none();
         let (omits_nodes, omits_duration) = (omits("nodes"), omits("duration"));
@@ -50,9 +57,9 @@ impl Parser<'_> {
             return;
         }
         let selects = |key| self.root.get("check").is_some_and(|check| check.get(key).is_some());
-        if (omits_nodes || omits_duration)
-            && sections.protocol.is_some_and(|protocol| !protocol.linearizable)
+        if sections.protocol.is_some_and(|protocol| !protocol.linearizable)
             && !["linearizable", "level", "model", "isolation", "at-once"].into_iter().any(selects)
+            && !self.expects_violation_of_history()
         {
             sections.check.set("linearizable", Value::Flag(false));
         }
