@@ -1,6 +1,6 @@
 # Each target is one or two cargo lines.
 
-.PHONY: check test lint doc api viewer programs demo hunt verdicts build-times shrink-table bench growth detection clean-hunts peers instructions fuzz ci scale-test
+.PHONY: check test lint doc api viewer programs demo hunt verdicts build-times shrink-table bench growth detection mechanisms clean-hunts peers instructions fuzz ci scale-test
 
 check: lint test doc api ## Everything that a commit must pass.
 
@@ -51,6 +51,10 @@ growth: ## CPU time and memory at 1, 10 and 100 times the duration. `make growth
 detection: ## CPU time that a hunt needs for each planted bug, from a minimal scenario. `make detection ONLY=^zab` selects bugs.
 	cargo build --release -p shaketable
 	.ci/detection/benchmark.py --only '$(ONLY)'
+
+mechanisms: ## What the hunt would find without each mechanism of its generator.
+	cargo build --release -p shaketable
+	.ci/detection/mechanisms.py --only '$(ONLY)'
 
 clean-hunts: ## Ten CPU minutes of the default hunt for each correct protocol. `make clean-hunts ONLY="raft zab"` selects protocols.
 	cargo build --release -p shaketable

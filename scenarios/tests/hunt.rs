@@ -2,6 +2,8 @@
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program and reads its files.
 
 mod common;
+#[path = "hunt/coverage.rs"]
+mod coverage;
 #[path = "hunt/minimal.rs"]
 mod minimal;
 

@@ -1,4 +1,4 @@
-//! Tests `[check] leases` and `[clients] on-rejection`.
+//! Tests `[check] leases`, `[check] leader-changes` and `[clients] on-rejection`.
 
 use crate::common::{Output, file, folder, shaketable};
 
@@ -81,4 +81,25 @@ fn a_client_that_gives_up_on_rejection_does_not_retry() {
     };
     assert_eq!(counts("give-up"), [0, 1]);
     assert!(matches!(counts("retry"), [(1..), 0]));
+}
+
+fn stable_raft(rest: &str) -> String {
+    format!(
+        "protocol = \"raft\"\nnodes = 3\nduration = \"8s\"\nseeds = \"0..2\"\n\
+         [clients]\npause = \"100ms\"\n[check]\nleader-changes = 0\n{rest}"
+    )
+}
+
+#[test]
+fn only_elections_in_a_recovered_cluster_count_as_leader_changes() {
+    let heal = "[[fault]]\ncrash = { node = \"leader\", every = \"500ms\", for = \"400ms\" }\n[heal]\nat = \"4s\"\n";
+    let result = |rest: &str| {
+        let output = run("leader-changes", &stable_raft(rest), &["--format", "json"]);
+        let report: serde_json::Value = serde_json::from_str(&output.stdout).expect("JSON");
+        let checks = report["scenarios"][0]["checks"].as_array().expect("a list").clone();
+        let check = checks.iter().find(|check| check["name"] == "liveness/leader-stability").expect("the check");
+        (output.code, check["result"].as_str().expect("a result").to_owned())
+    };
+    assert_eq!(result(&format!("{heal}within = \"4s\"\n")), (Some(0), "held".to_owned()));
+    assert_eq!(result(""), (Some(0), "not-checked".to_owned()));
 }

@@ -188,8 +188,8 @@ fn changed_tables(old: &Plan, new: &Plan) -> Vec<&'static str> {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum ExtraFault {
-    /// More lost disks than the fault model allows, among the nodes of the first kind. The protocol
-    /// stays safe, but may lose its quorum.
+    /// More lost disks than the fault model allows. The protocol stays safe, but may lose its
+    /// quorum.
     LostDisks,
     /// A follower's disk that ignores syncs until a power failure. The protocol detects the loss
     /// if it has the time.

@@ -18,7 +18,7 @@ use crate::world::Continuation;
 use serde::{Deserialize, Serialize};
 
 use super::service::{AnyService, Op, untyped_history};
-use super::{ProtocolType, Runner, Service, Setting, shipped_workloads};
+use super::{Mode, ProtocolType, Runner, Service, Setting, shipped_workloads};
 
 /// An account that never holds less than nothing.
 #[derive(Clone, Debug)]
@@ -219,5 +219,24 @@ fn names_that_mean_something_else_are_refused() {
     ] {
         let Err(panic) = catch_unwind(|| accounts(workload, params)) else { panic!("{workload} was taken") };
         assert_eq!(panic.downcast_ref::<String>().map(String::as_str), Some(why));
+    }
+}
+
+#[test]
+fn a_mode_may_name_only_what_its_protocol_has() {
+    const BATCH: &[Param] = &[Param::count("batch", 1..=9, 1, "the batch size")];
+    let protocol = accounts("looks", &[]).params(BATCH).messages(&["Ping"]);
+    let valid = Mode::new("small").params(&[("batch", &["1", "2"])]).messages(&["Ping"]).faults(&["crash"]);
+    assert_eq!(valid.validate(&protocol), Ok(()));
+    for (mode, error) in [
+        (valid.params(&[("bach", &["1"])]), "did you mean `batch`?"),
+        (valid.params(&[("batch", &["10"])]), "`10` is not a valid value of `batch`"),
+        (valid.params(&[("batch", &[])]), "`batch` has no values"),
+        (valid.clients(&[("reads", &["1"])]), "no workload accepts"),
+        (valid.messages(&["Pong"]), "unknown message type `Pong`"),
+        (valid.milestones(&["paid"]), "unknown milestone `paid`"),
+        (valid.faults(&["crush"]), "unknown fault type `crush`"),
+    ] {
+        assert!(mode.validate(&protocol).is_err_and(|why| why.contains(error)), "{error}");
     }
 }

@@ -2,13 +2,14 @@
 
 use shaketable_sim::param::{Args, Param};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::{Duty, Protocol, ProtocolType};
+use shaketable_sim::protocol::{Duty, ExtraFault, Guarantee, Protocol, ProtocolType};
 use shaketable_sim::swarm::FaultModel;
 use shaketable_sim::time::Span;
 
 use super::{Config, MapReduce, Settings, bugs, jobs, messages, milestones, rules};
 use crate::files::{self, FILES};
 use crate::pipelines::{Errors, register, timing_errors};
+use crate::raft;
 use crate::shared::tables::joined;
 
 const OWN: [Param; 4] = [
@@ -42,6 +43,10 @@ pub(crate) fn descriptor() -> ProtocolType {
         .check(errors)
         .messages(MESSAGES)
         .fault_model_by(tolerates, fault_model)
+        .guarantee_if(Guarantee::StableLeader, raft::hunt::STABLE_LEADER, |args, plan| {
+            raft::hunt::stable_leader(&mut of_files(args), plan)
+        })
+        .extra_faults(&[ExtraFault::LostDisks, ExtraFault::PermanentCrashes])
         .notation("`k1 j2` is job 2 in directory k1; attempt 2000007 is the seventh of the scheduler in term 2")
         .kind_by(
             "metadata-server",

@@ -2,12 +2,13 @@
 
 use shaketable_sim::param::{Args, Param};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::{Duty, Protocol, ProtocolType};
+use shaketable_sim::protocol::{Duty, ExtraFault, Guarantee, Protocol, ProtocolType};
 use shaketable_sim::swarm::FaultModel;
-use shaketable_sim::time::Ppm;
+use shaketable_sim::time::{Ppm, Span};
 
 use super::{Config, Part, bugs, messages, milestones, rules};
 use crate::pipelines::{Errors, register, timing_errors, workload};
+use crate::shared::stability::make_heartbeats_timely;
 
 static PARAMS: &[Param] = &[
     workload::NUM_PARTITIONS,
@@ -34,6 +35,8 @@ pub(crate) fn descriptor() -> ProtocolType {
         .check(errors)
         .messages(messages::KINDS)
         .fault_model_by(tolerates, fault_model)
+        .guarantee_if(Guarantee::StableLeader, STABLE_LEADER, stable_leader)
+        .extra_faults(&[ExtraFault::PermanentCrashes])
         .notation("`k1` is a partition of the input and of the output; `3:7` is the record 7 at offset 3")
         .kind("log-server", "the node with the input, the output and the checkpoints", 1..=1, Duty::Custom)
         .kind_by(
@@ -68,4 +71,12 @@ fn errors(args: &Args, plan: &Plan) -> Errors {
 fn fault_model(args: &Args, _: &Plan) -> FaultModel {
     let model = FaultModel { messages: messages::KINDS, milestones: milestones::ALL, ..FaultModel::default() };
     model.clock_drift(Ppm::percent(20)).clock_jumps().elections(args.span("heartbeat-timeout"))
+}
+
+const STABLE_LEADER: &str =
+    "no message is lost or reordered, and a lease renewal and two round trips take less than `heartbeat-timeout`";
+
+fn stable_leader(args: &mut Args, plan: &mut Plan) -> bool {
+    let timeout = args.span("heartbeat-timeout");
+    make_heartbeats_timely(plan, Span::nanos(timeout.as_nanos() / 5), timeout)
 }

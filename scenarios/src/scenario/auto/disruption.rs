@@ -27,8 +27,6 @@ pub(super) struct Disruptions<'a> {
     pub(super) clients: usize,
     /// The number of disks that may still be lost.
     pub(super) disks: usize,
-    /// The target for a lost disk, if only some nodes may lose one.
-    pub(super) disk_owners: Option<String>,
     /// The fault types that the run's mode prefers.
     pub(super) preferred: &'static [&'static str],
     /// Whether nodes have a next version.
@@ -232,11 +230,7 @@ impl Disruptions<'_> {
     /// Wipes a disk, or corrupts it and restarts its node. The caller must inject this only once.
     pub(super) fn lose_disk(&mut self, node: &str) -> Vec<PlannedFault> {
         self.disks -= 1;
-        let owners = self.disk_owners.clone();
-        let is_random = owners.is_some();
-        let node = if let Some(owners) = &owners {
-            owners
-        } else if ["it", "sender"].contains(&node) || node.starts_with('n') && !node.starts_with("not") {
+        let node = if ["it", "sender"].contains(&node) || node.starts_with('n') && !node.starts_with("not") {
             node
         } else {
             "random"
@@ -245,8 +239,7 @@ impl Disruptions<'_> {
         if percent(self.rng, 50) {
             return vec![fault("wipe", &[("node", node)]).lasting(Span::nanos(1), longest)];
         }
-        let restart =
-            fault("crash", &[("node", if is_random || node == "random" { "all" } else { node }), ("max-down", "any")]);
+        let restart = fault("crash", &[("node", if node == "random" { "all" } else { node }), ("max-down", "any")]);
         vec![fault("rot", &[("node", node)]), restart.lasting(Span::nanos(1), longest)]
     }
 }

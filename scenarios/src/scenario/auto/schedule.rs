@@ -51,11 +51,13 @@ impl<'a> Schedule<'a> {
         let (wanted, preferred) = focus.map(|mode| (mode.milestones, mode.faults)).unwrap_or_default();
         let (plan, protocol) = (&run.plan, run.protocol);
         let (electorate, voters) = protocol.node_kinds(&run.config, plan.nodes).into_iter().next().unzip();
-        // Without a heal, the cluster need not keep its quorum.
-        let extra = match run.takes(ExtraFault::LostDisks) {
-            true => usize::from(model.disks == 0 || (plan.heal.is_none() && percent(rng, 25))),
-            false => 0,
+        let voters = voters.unwrap_or_else(|| NodeId::all(plan.nodes).collect());
+        // A run with a heal has no verdict unless a quorum remains.
+        let has_room = match plan.heal {
+            Some(_) => model.disks == 0 && voters.len() >= 3,
+            None => model.disks == 0 || percent(rng, 25),
         };
+        let extra = usize::from(has_room && run.takes(ExtraFault::LostDisks));
         let disks = if plan.faults.iter().any(loses_disk) { 0 } else { model.disks + extra };
         let in_focus = |name: &&str| wanted.is_empty() || wanted.contains(name);
         Schedule {
@@ -66,13 +68,12 @@ impl<'a> Schedule<'a> {
                 names: protocol.target_names().filter(|name| !name.contains('(')).collect(),
                 clients: plan.clients.count,
                 disks,
-                disk_owners: electorate.filter(|_| extra > 0).map(|kind| format!("random({kind})")),
                 preferred,
                 upgrades: protocol.hunt.upgrades,
             },
             electorate,
             has_focus: focus.is_some(),
-            voters: voters.unwrap_or_else(|| NodeId::all(plan.nodes).collect()),
+            voters,
             milestones: protocol.milestones.iter().map(|milestone| milestone.name).filter(in_focus).collect(),
             timeout: model.patience,
             window: plan.heal.map_or(plan.duration, |heal| heal.at.since(Instant::ZERO)),

@@ -1,8 +1,13 @@
 //! Tests that each mechanism takes effect, and that generated runs are valid scenarios.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
+use shaketable_sim::faults::PlannedFault;
+use shaketable_sim::param::Value;
+use shaketable_sim::protocol::{ExtraFault, Guarantee};
 use shaketable_sim::rng::Seed;
+use shaketable_sim::time::Ppm;
 
 use super::{FAULTS, SETUP, WITHOUT, mechanisms};
 use crate::cases::case_format::render_planned;
@@ -29,6 +34,7 @@ fn each_mechanism_adds_its_faults() {
         ("triggers", "node = \"it\""),
         ("restarts", "crash = "),
         ("failovers", "from = \"leader\""),
+        ("reelections", "odds = \"100%\""),
         ("blackouts", "leader-changes = 2"),
         ("commands", "transfer = "),
         ("disk-loss", "wipe = "),
@@ -107,4 +113,120 @@ fn generated_runs_keep_to_the_assumptions_of_their_protocol() {
     }
     assert!(!occurs("registry", &["reconfigure = ", "elections = \"plain\"", "[heal]"]));
     assert!(occurs("registry", &["reconfigure = ", "[heal]"]));
+}
+
+fn generated(scenario: &Scenario, seeds: u64) -> impl Iterator<Item = Scenario> {
+    (0..seeds).map(|seed| scenario.generate(Seed(seed)))
+}
+
+fn has_fault(run: &Scenario, kinds: &[&str]) -> bool {
+    run.plan.faults.iter().any(|fault| kinds.contains(&fault.kind.name))
+}
+
+/// Returns the fault types that a protocol tolerates with the parameters of this run.
+fn tolerated_types(run: &Scenario) -> Vec<&'static str> {
+    let model = run.fault_model();
+    let is_tolerated = |name: &&str| match *name {
+        "campaign" | "transfer" | "reconfigure" => model.commands.contains(name),
+        "wipe" | "rot" => model.disks > 0 || run.takes(ExtraFault::LostDisks),
+        "ignore-sync" => run.takes(ExtraFault::IgnoredSyncs),
+        "misdirected-write" => false,
+        "upgrade" => run.protocol.hunt.upgrades,
+        "clock-jump" => model.jumps,
+        "clock-drift" => model.drift.parts() > 0,
+        "crash" | "fail-sync" | "full-disk" => true,
+        _ => !run.rejects_delays(model.patience),
+    };
+    shaketable_sim::faults::FAULTS.iter().map(|kind| kind.name).filter(is_tolerated).collect()
+}
+
+#[test]
+fn every_pair_of_tolerated_fault_types_occurs_together() {
+    let tables = Tables::shipped();
+    let pairs = |kinds: Vec<&'static str>| {
+        let with_later = |(index, first): (usize, &&'static str)| {
+            kinds[index..].iter().map(|second| (*first, *second)).collect::<Vec<_>>()
+        };
+        kinds.iter().enumerate().flat_map(with_later).collect::<Vec<_>>()
+    };
+    for protocol in tables.protocols.iter().filter(|protocol| !protocol.bugs.is_empty()) {
+        let scenario = minimal(protocol.name, &[], &tables);
+        let mut missing: BTreeSet<_> = generated(&scenario, 50).flat_map(|run| pairs(tolerated_types(&run))).collect();
+        // A run may lose only one disk.
+        missing.remove(&("rot", "wipe"));
+        for run in generated(&scenario, 20_000) {
+            missing.retain(|(first, second)| !(has_fault(&run, &[first]) && has_fault(&run, &[second])));
+            if missing.is_empty() {
+                break;
+            }
+        }
+        assert!(missing.is_empty(), "{}: {missing:?}", protocol.name);
+    }
+}
+
+#[test]
+fn disks_are_lost_while_members_change_and_pipelines_lose_nodes_permanently() {
+    let tables = Tables::shipped();
+    for protocol in ["raft", "paxos", "registry", "dynamo"] {
+        let has_both = |run: Scenario| has_fault(&run, &["wipe", "rot"]) && has_fault(&run, &["reconfigure"]);
+        assert!(generated(&minimal(protocol, &[], &tables), 300).any(has_both), "{protocol}");
+    }
+    for protocol in ["three-phase", "partitioned-log", "stream-checkpoints", "mapreduce"] {
+        let scenario = minimal(protocol, &[], &tables);
+        let faults = generated(&scenario, 100).flat_map(|run| run.plan.faults);
+        let permanent: BTreeSet<&str> = faults.filter(|fault| fault.permanent).map(|fault| fault.kind.name).collect();
+        assert_eq!(permanent, BTreeSet::from(["crash"]), "{protocol}");
+    }
+}
+
+#[test]
+fn every_conditional_guarantee_is_checked_and_only_under_its_conditions() {
+    let tables = Tables::shipped();
+    for protocol in tables.protocols {
+        for conditional in &protocol.hunt.guarantees {
+            let mut checked = 0;
+            for run in generated(&minimal(protocol.name, &[], &tables), 150) {
+                let is_met = conditional.is_met(&run.config, &run.plan);
+                let is_checked = match conditional.guarantee {
+                    Guarantee::Linearizability => run.plan.check.linearizable && run.plan.level().is_none(),
+                    Guarantee::StableLeader => run.plan.leader_change_limit().is_some(),
+                    _ => run.config.get("survivors").is_some(),
+                };
+                assert!(is_met || !is_checked, "{}: {}", protocol.name, conditional.doc);
+                checked += u32::from(is_checked);
+            }
+            assert!(checked >= 3, "{}: {checked} runs check {}", protocol.name, conditional.guarantee.name());
+        }
+    }
+}
+
+#[test]
+fn neither_a_guarantee_nor_a_mode_changes_a_stated_key() {
+    let tables = Tables::shipped();
+    let read = |text: &str| load(Path::new("stated.toml"), text, &tables).unwrap_or_else(|error| panic!("{error}"));
+    for run in generated(&read("protocol = \"queue\"\n[queue]\nrejects = \"10%\"\n"), 100) {
+        assert!(run.config.odds("rejects") == Ppm::percent(10) && !run.plan.check.linearizable);
+    }
+    let unchecked = read("protocol = \"queue\"\n[check]\nlinearizable = false\n");
+    assert!(generated(&unchecked, 100).all(|run| !run.plan.check.linearizable));
+    for run in generated(&read("protocol = \"raft\"\n[network]\nloss = \"2%\"\n[clients]\nreads = 1\n"), 100) {
+        assert_eq!((run.plan.network.loss, run.plan.leader_change_limit()), (Ppm::percent(2), None));
+        assert_eq!(run.plan.clients.mix.count("reads"), 1);
+    }
+}
+
+#[test]
+fn a_mode_brings_its_parameters_operations_and_faults_together() {
+    let tables = Tables::shipped();
+    let exercises_cache = |run: &Scenario| {
+        let is_at_watch =
+            |fault: &PlannedFault| ["Watch", "Changes"].iter().any(|kind| fault.written().to_string().contains(kind));
+        run.config.choice("recipe") == "cache"
+            && run.config.count("history") <= 4
+            && matches!(run.plan.clients.mix.get("reads"), Some(Value::Count(30..=80)))
+            && run.plan.faults.iter().any(is_at_watch)
+    };
+    let count = |without| generated(&minimal("registry", without, &tables), 400).filter(exercises_cache).count();
+    let (with, without) = (count(&[]), count(&["modes"]));
+    assert!(with > 2 * without && with >= 20, "{with} against {without}");
 }
