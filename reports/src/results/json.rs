@@ -22,7 +22,7 @@
 //! - `unmet`: coverage goals that were missed, with `name`, `wanted` and `got`
 //! - `violations`: see below
 //! - `inconclusive` and `assumption-exceeded`: `seeds`, `first`, `why`
-//! - `nondeterministic`: `seeds`, `first`, `event`, `lines`, `reproduce`
+//! - `nondeterministic`: `seeds`, `first`, `event`, `lines`, `reproduce`, and for programs `causes`
 //! - `never-struck`: planned faults that no run has injected, with `number`, `kind` and `reason`
 //! - `checks`: each property, with `name`, `result` (`held`, `violated` or `not-checked`) and `why`
 //!
@@ -125,15 +125,20 @@ fn violation(found: &Found) -> Value {
 }
 
 fn wavering(wavering: &Nondeterminism) -> Value {
-    let (event, lines) = match &wavering.split {
+    let (split, causes) = wavering.split.without_causes();
+    let (event, lines) = match &split {
         Split::Event { event, first, second } => (Some(*event), vec![first.as_deref(), second.as_deref()]),
         Split::Hidden { .. } => (None, Vec::new()),
     };
-    value!({
+    let mut json = value!({
         "seeds": wavering.seeds,
         "first": wavering.first,
         "event": event,
         "lines": lines,
         "reproduce": wavering.reproduce,
-    })
+    });
+    if !causes.is_empty() {
+        json["causes"] = causes.into();
+    }
+    json
 }

@@ -3,7 +3,6 @@
 use crate::cause::faults::without_defaults;
 use crate::documents::format::Details;
 use crate::program::line_width;
-use crate::results::nondeterminism::CAUSES;
 use crate::results::summary::Split;
 use crate::text::{Style, Tint, counted, grouped, width, wrapped};
 
@@ -93,9 +92,10 @@ impl Block {
     }
 }
 
-/// Adds the event at which two runs with the same seed diverge, and the usual causes.
+/// Adds the event at which two runs with the same seed diverge, and the likely causes.
 pub(crate) fn add_divergence(block: &mut Block, split: &Split) {
-    match split {
+    let (split, label, causes) = split.explained();
+    match &split {
         Split::Event { event, first, second } => {
             let over = || "(the run has ended)".to_owned();
             block.line("event", &grouped(*event));
@@ -107,5 +107,5 @@ pub(crate) fn add_divergence(block: &mut Block, split: &Split) {
             block.line("event", &format!("further runs with tracing were identical for {}", counted(*lines, "line")))
         }
     }
-    block.lines("check for", &CAUSES.lines().map(str::to_owned).collect::<Vec<_>>());
+    block.lines(label, &causes);
 }

@@ -1,5 +1,8 @@
 //! Finds the first event at which two runs with the same seed differ.
 
+#[cfg(all(feature = "programs", unix))]
+pub(super) mod host_causes;
+
 use serde_json::Value;
 use shaketable_reports::Split;
 use shaketable_sim::digest::digest_of;

@@ -105,6 +105,10 @@ impl Subject<'_> {
         if let Err(verdict) = guard.prepare() {
             return bare_run(seed, verdict);
         }
+        #[cfg(all(feature = "programs", unix))]
+        if drawn.runs_programs() {
+            super::divergence::host_causes::note_start();
+        }
         let _muted = Muted::if_repeated();
         let run = panics::catch(|| match trace {
             #[cfg(feature = "programs")]
@@ -207,7 +211,12 @@ impl Subject<'_> {
     /// Traces a seed until two runs differ. Returns where they first do.
     pub(crate) fn split(self, seed: Seed) -> Split {
         let repetitions = if self.scenario.runs_programs() { 3 } else { 200 };
-        first_difference(repetitions, &|sink| drop(self.run_traced(seed, sink)))
+        let split = first_difference(repetitions, &|sink| drop(self.run_traced(seed, sink)));
+        #[cfg(all(feature = "programs", unix))]
+        if self.scenario.runs_programs() {
+            return split.with_causes(&super::divergence::host_causes::find(self, seed));
+        }
+        split
     }
 }
 

@@ -2,6 +2,7 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #![allow(clippy::disallowed_methods)] // It compiles and starts programs.
 
+mod changed_files;
 #[path = "../common/mod.rs"]
 mod common;
 mod durability;

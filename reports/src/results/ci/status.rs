@@ -4,7 +4,6 @@ use shaketable_sim::time::Instant;
 
 use super::{About, Examined, Property};
 use crate::results::checks::{CheckResult, Checklist};
-use crate::results::nondeterminism::CAUSES;
 use crate::results::summary::{Found, Outcome, Side, Sought, Split, Tested};
 use crate::text::{counted, grouped};
 
@@ -171,7 +170,8 @@ fn decided(tested: &Tested) -> Option<Status> {
 fn deterministic(tested: &Tested) -> Option<Status> {
     let wavering = tested.wavering.as_ref()?;
     let message = format!("seed {} gave two different runs", wavering.first);
-    let mut story = match &wavering.split {
+    let (split, label, causes) = wavering.split.explained();
+    let mut story = match &split {
         Split::Event { event, first, second } => {
             let line = |line: &Option<String>| line.clone().unwrap_or_else(|| "(end of run)".to_owned());
             vec![
@@ -182,7 +182,7 @@ fn deterministic(tested: &Tested) -> Option<Status> {
         }
         Split::Hidden { lines } => vec![format!("further traced runs were identical for all {lines} lines")],
     };
-    story.extend(wavering.split.field().map(|field| format!("difference: {field}")));
-    story.extend(CAUSES.lines().map(|cause| format!("check for {cause}")));
+    story.extend(split.field().map(|field| format!("difference: {field}")));
+    story.extend(causes.iter().map(|cause| format!("{label} {cause}")));
     Some(Status::Unsteady(Failure { message, story, reproduce: Some(wavering.reproduce.clone()), page: None }))
 }

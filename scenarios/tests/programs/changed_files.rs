@@ -1,0 +1,40 @@
+//! Tests the report of nondeterminism that the host causes.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+use std::{fs, thread};
+
+use crate::STORE;
+use crate::common::file;
+use crate::project::Project;
+
+#[test]
+fn a_file_that_changes_between_two_runs_is_named() {
+    let project = Project::new("store", "changed-file");
+    let command = "\"sh -c 'cat version.txt; exec ./store serve {name} {data}'\"";
+    let scenario = STORE.replace("\"./store serve {name} {data}\"", command).replace("0..3", "0..1");
+    let scenario = file(&project.0, "s.toml", &scenario);
+    let write = |version: u64| {
+        let new = file(&project.0, "version.new", &format!("{version}\n"));
+        fs::rename(new, project.0.join("version.txt")).expect("a file");
+    };
+    write(0);
+    let is_done = AtomicBool::new(false);
+    let [text, json] = thread::scope(|scope| {
+        scope.spawn(|| {
+            for version in (1..).take_while(|_| !is_done.load(Ordering::Relaxed)) {
+                write(version);
+                thread::sleep(Duration::from_millis(2));
+            }
+        });
+        let outputs =
+            ["--format=human", "--format=json"].map(|format| project.command(&["run", &scenario, "--twice", format]));
+        is_done.store(true, Ordering::Relaxed);
+        outputs
+    });
+    for output in [text, json] {
+        assert_eq!(output.code, Some(5), "{}{}", output.stdout, output.stderr);
+        assert!(output.stdout.contains("/scenario/version.txt changed"), "{}", output.stdout);
+        assert!(!output.stdout.contains("BTreeMap") && !output.stdout.contains("store changed"), "{}", output.stdout);
+    }
+}
