@@ -113,6 +113,13 @@ impl Layer for Part {
         vec![VoterSet { members: NodeId::all(nodes).skip(names).collect(), quorum }]
     }
 
+    /// The leader restores the replicas that a chunk server has lost.
+    fn replaceable_disks(config: &Config, nodes: usize) -> Option<VoterSet> {
+        let Settings { names, copies, .. } = config.layer;
+        let quorum = (nodes - names + 1).saturating_sub(copies);
+        Some(VoterSet { members: NodeId::all(nodes).skip(names).collect(), quorum })
+    }
+
     fn boot(config: &Settings, records: Option<Vec<Record>>, ctx: &mut LayerCtx<'_, '_, Self>) -> Self {
         if ctx.groups().is_empty() {
             Part::Server(Box::new(Server::boot(*config, records, ctx)))

@@ -47,6 +47,12 @@ pub trait Layer: Clone + Debug + 'static {
         Vec::new()
     }
 
+    /// See [`Node::replaceable_disks`](shaketable_sim::node::Node::replaceable_disks).
+    fn replaceable_disks(config: &Config<Self::Config>, nodes: usize) -> Option<VoterSet> {
+        let _ = (config, nodes);
+        None
+    }
+
     /// Returns how long the layer may keep all clients waiting while its groups serve.
     fn blocks_for(config: &Self::Config) -> Span {
         let _ = config;

@@ -218,6 +218,14 @@ pub trait Node: Sized + Clone + 'static {
         Vec::new()
     }
 
+    /// Returns the nodes that recover from a lost disk by themselves, such as storage servers whose
+    /// data is copied again. They must work after a heal like any other node. The quorum is the
+    /// number of them that must keep their disks, so that no data is lost. There are none by default.
+    fn replaceable_disks(config: &Self::Config, nodes: usize) -> Option<VoterSet> {
+        let _ = (config, nodes);
+        None
+    }
+
     /// Returns the nodes that a name of the protocol, such as `backup`, means now, as the target of
     /// a fault. `nodes` holds `None` for those that are down. By default there are no such names.
     /// The liveness checks ask for `leader`, to learn of leaders that [`Node::observe`] omits.

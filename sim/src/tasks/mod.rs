@@ -153,6 +153,13 @@ pub trait AsyncNode: Sized + 'static {
         Vec::new()
     }
 
+    /// Returns the nodes that recover from a lost disk by themselves. See
+    /// [`Node::replaceable_disks`].
+    fn replaceable_disks(config: &Self::Config, nodes: usize) -> Option<VoterSet> {
+        let _ = (config, nodes);
+        None
+    }
+
     /// Returns the nodes that a name means as the target of a fault. `states` holds `None` for
     /// those that are down. See [`Node::named`].
     fn named(config: &Self::Config, name: &str, states: &[Option<&Self::State>]) -> Vec<NodeId> {
@@ -307,6 +314,10 @@ impl<A: AsyncNode> Node for Tasks<A> {
 
     fn other_quorums(config: &A::Config, nodes: usize) -> Vec<VoterSet> {
         A::other_quorums(config, nodes)
+    }
+
+    fn replaceable_disks(config: &A::Config, nodes: usize) -> Option<VoterSet> {
+        A::replaceable_disks(config, nodes)
     }
 
     fn named(config: &A::Config, name: &str, nodes: &[Option<&Self>]) -> Vec<NodeId> {

@@ -124,6 +124,7 @@ pub(super) trait Nodes {
     fn voter_sets(&self, node: NodeId, cluster: Cluster) -> Option<Vec<VoterSet>>;
     fn replicas(&self) -> BTreeSet<NodeId>;
     fn other_quorums(&self) -> Vec<VoterSet>;
+    fn replaceable_disks(&self) -> Option<VoterSet>;
     fn named(&self, core: &Core<'_>, name: &str) -> Vec<NodeId>;
     fn serves_within(&self, round_trip: Span) -> Option<Span>;
     /// Returns whether a copy of a node serves this operation of the history under its lease.

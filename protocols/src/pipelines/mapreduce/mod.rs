@@ -190,6 +190,10 @@ impl Node for MapReduce {
         FileSystem::other_quorums(&config.files, nodes)
     }
 
+    fn replaceable_disks(config: &Config, nodes: usize) -> Option<VoterSet> {
+        FileSystem::replaceable_disks(&config.files, nodes)
+    }
+
     fn clock_bound(config: &Config) -> Option<Ppm> {
         FileSystem::clock_bound(&config.files)
     }

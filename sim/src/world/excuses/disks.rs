@@ -73,15 +73,20 @@ impl Core<'_> {
             let why = format!("{}; a node cannot detect such a loss from its journal", first.describe());
             return Excuse::removing(why, silent.map(|loss| loss.fault));
         }
-        let allowed = self.model?.disks;
+        let (of_model, replaceable) = (self.model?.disks, self.nodes().replaceable_disks());
+        let allowed = |node: NodeId| {
+            let set = replaceable.as_ref().filter(|set| set.members.contains(&node));
+            set.map_or(0, |set| set.members.len().saturating_sub(set.quorum)).max(of_model)
+        };
         let (mut within, mut beyond) = (Vec::new(), Vec::new());
         for loss in losses().filter(|loss| !loss.is_silent() && loss.cause != LossCause::Wiped(0)) {
             if within.contains(&loss.node) || self.is_tolerated(Excess::LostDisk(loss.node), violation) {
                 continue;
             }
-            if within.len() < allowed { within.push(loss.node) } else { beyond.push(loss) }
+            if within.len() < allowed(loss.node) { within.push(loss.node) } else { beyond.push(loss) }
         }
-        let why = format!("{}; the fault model's limit on lost disks is {allowed}", beyond.first()?.describe());
+        let first = beyond.first()?;
+        let why = format!("{}; the fault model's limit on lost disks is {}", first.describe(), allowed(first.node));
         Excuse::removing(why, beyond.iter().map(|loss| loss.fault))
     }
 }

@@ -85,7 +85,7 @@ impl Core<'_> {
             at: self.now,
             served: self.now,
             members: nodes().filter(|&node| views.all_include(node)).collect(),
-            damaged: nodes().filter(|&node| self.has_lost_data(node)).collect(),
+            damaged: nodes().filter(|&node| self.is_lost(node)).collect(),
             applied: self.machines.iter().map(|machine| machine.observation.applied).collect(),
             commit: commit.unwrap_or(0),
             changing: false,

@@ -257,9 +257,14 @@ impl Core<'_> {
         }
     }
 
+    /// Returns whether a node has lost data, and is not expected to recover it by itself.
+    pub(super) fn is_lost(&self, node: NodeId) -> bool {
+        self.has_lost_data(node) && self.nodes().replaceable_disks().is_none_or(|set| !set.members.contains(&node))
+    }
+
     /// Returns the healthy nodes whose data can be trusted.
     pub(super) fn fit(&self, health: &Health) -> BTreeSet<NodeId> {
-        let fit = |node: &NodeId| health.node(*node) == Grade::Healthy && !self.has_lost_data(*node);
+        let fit = |node: &NodeId| health.node(*node) == Grade::Healthy && !self.is_lost(*node);
         NodeId::all(self.plan.nodes).filter(fit).collect()
     }
 

@@ -43,9 +43,7 @@ impl Core<'_> {
         };
         for leader in NodeId::all(self.plan.nodes).filter(runs).filter(leads).map(Endpoint::Node) {
             let follows = |node: &&NodeId| {
-                runs(node)
-                    && !self.has_lost_data(**node)
-                    && health.link(leader, Endpoint::Node(**node)) != Grade::Failed
+                runs(node) && !self.is_lost(**node) && health.link(leader, Endpoint::Node(**node)) != Grade::Failed
             };
             let reaches = |set: &VoterSet| set.members.iter().filter(follows).count() >= set.quorum;
             let sets = || views.voter_sets.iter().flatten();

@@ -313,6 +313,10 @@ impl<N: Node> Nodes for Typed<'_, N> {
         N::other_quorums(self.config, self.processes.len())
     }
 
+    fn replaceable_disks(&self) -> Option<VoterSet> {
+        N::replaceable_disks(self.config, self.processes.len())
+    }
+
     fn named(&self, core: &Core<'_>, name: &str) -> Vec<NodeId> {
         let states = states(core, &self.processes, &|_| true);
         let custom = self.hooks.named(name, states.len(), &|node| Some(states[node.index()]?));
