@@ -79,7 +79,7 @@ const TUNABLE: &[TunableParam] =
 pub(crate) fn descriptor() -> ProtocolType {
     let doc =
         "a partitioned log with ISR replication, idempotent producers, consumer groups and transactions (Apache Kafka)";
-    let tolerates = "any crashes, partitions and clock faults; fewer brokers that lose unsynced records than `min-insync-replicas` and `replication-factor`";
+    let tolerates = "any crashes, partitions and clock faults; fewer brokers that lose their disks or unsynced records than `min-insync-replicas` and `replication-factor`";
     let protocol = Protocol::<Server>::new("partitioned-log", doc, |args| {
         config(args).expect("the loader has checked the parameters")
     })
@@ -162,5 +162,47 @@ fn fault_model(args: &Args, plan: &Plan) -> FaultModel {
         milestones: milestones::ALL,
         commands: &["campaign", "transfer"],
         ..raft
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use shaketable_sim::faults::PlannedFault;
+    use shaketable_sim::id::{Key, OpId};
+    use shaketable_sim::plan::Heal;
+    use shaketable_sim::rng::{Seed, Stream};
+    use shaketable_sim::time::{Instant, Span};
+    use shaketable_sim::world::run;
+
+    use super::*;
+    use crate::pipelines::records::{Offset, Op, Ret};
+
+    #[derive(Debug)]
+    struct NeverRejoins;
+
+    impl rules::Rules for NeverRejoins {
+        fn may_join_isr(&self, _: Offset, _: Offset, _: Offset) -> bool {
+            false
+        }
+    }
+
+    #[test]
+    fn a_wiped_broker_must_rejoin_the_isr() {
+        let verdict = |rules: &'static dyn rules::Rules, wipes: bool| {
+            let mut config = config(&Args::defaults(PARAMS)).unwrap();
+            config.layer.rules = rules;
+            let mut plan = Plan::without_faults(8, Span::secs(9));
+            plan.heal = Some(Heal { at: Instant::ZERO + Span::secs(3), within: Span::secs(6) });
+            plan.check.linearizable = false;
+            let wipe = PlannedFault::new("wipe", &[("node", "n4")]).unwrap().at(Span::secs(1));
+            plan.faults.extend(wipes.then(|| wipe.lasting(Span::millis(500), Span::millis(500))));
+            let send = |id: OpId, _: Option<&(Op, Ret)>, _: &mut Stream| {
+                Op::Send(Key::at(0), u64::from(id.seq) * 10 + id.client.index() as u64)
+            };
+            run::<Server>(&plan, &config, &send, Seed(0), None).verdict.to_string()
+        };
+        assert_eq!(verdict(&rules::Correct, true), "pass");
+        assert_eq!(verdict(&NeverRejoins, false), "pass");
+        assert_eq!(verdict(&NeverRejoins, true), "violation of invariant/isr-recovers");
     }
 }

@@ -190,6 +190,13 @@ impl Layer for Part {
         vec![all_of(config.layer.topic.all_brokers()), config.layer.agents(nodes).voter_set()]
     }
 
+    /// A broker with an empty disk fetches its partitions again (KIP-903). Each committed record is
+    /// on at least the minimum number of in-sync replicas.
+    fn replaceable_disks(config: &Config, _: usize) -> Option<VoterSet> {
+        let topic = config.layer.topic;
+        Some(VoterSet { members: topic.all_brokers().collect(), quorum: topic.brokers + 1 - topic.min_isr })
+    }
+
     fn blocks_for(settings: &Settings) -> Span {
         settings.recovery()
     }

@@ -176,7 +176,7 @@ impl Invariants<Server> for Monitor {
         (brokers.len() >= fatal_losses).then(|| {
             let names: Vec<String> = brokers.iter().map(NodeId::to_string).collect();
             format!(
-                "{} lost the unsynced record at offset {offset} of {partition}, and `{setting} = {}` tolerates that on at most {} of them",
+                "{} lost the record at offset {offset} of {partition}, and `{setting} = {}` tolerates that on at most {} of them",
                 names.join(", "),
                 self.min_isr,
                 self.min_isr - 1
