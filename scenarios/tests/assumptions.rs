@@ -131,3 +131,26 @@ fn each_verdict_is_the_one_that_its_scenario_explains() {
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));
 }
+
+#[test]
+fn an_open_loop_uses_every_client_and_node_and_its_earlier_cases_replay() {
+    let scenario = "protocol = \"ring\"\nnodes = 3\nduration = \"2s\"\n\
+                    [clients]\nworkload = \"register\"\ncount = 6\nloop = \"open\"\npause = \"100ms\"\n";
+    let used = |extra: &str, key: &str| {
+        let path = file(&folder("open-loop"), "open.toml", &format!("{scenario}{extra}"));
+        let trace = shaketable(&["replay", &path, "--seed=0", "--trace=-"]).stdout;
+        let lines: Vec<Json> = trace.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
+        let kind = if key == "client" { "ask" } else { "request" };
+        let names = lines.iter().filter(|line| line["kind"] == kind).map(|line| line[key].to_string());
+        names.collect::<std::collections::BTreeSet<_>>().len()
+    };
+    assert_eq!((used("", "client"), used("", "node")), (6, 3));
+    let random = "node-assignment = \"random\"\n";
+    assert_eq!((used(random, "client"), used(random, "node")), (1, 1));
+    let unused =
+        &result("open-loop-random", &format!("seeds = \"0..1\"\n{scenario}{random}"))["nodes-without-requests"];
+    assert_eq!(unused.as_array().map(Vec::len), Some(2), "{unused}");
+
+    let earlier = shaketable(&["regress", "run", "scenarios/tests/stored/open-loop.case"]);
+    assert!(earlier.stdout.contains("still fails") && earlier.stdout.contains(" exactly"), "{}", earlier.stdout);
+}

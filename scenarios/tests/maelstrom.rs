@@ -2,6 +2,8 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 mod common;
+#[path = "maelstrom/verdicts.rs"]
+mod verdicts;
 
 use common::{Output, file, folder, shaketable};
 

@@ -6,7 +6,13 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::id::NodeId;
 use crate::node::Milestone;
+use crate::sort::CompactSort;
+
+/// [`Coverage`] cannot get new fields, so its milestones also count the runs in which a node
+/// received no request: under this prefix and the name of the node.
+const NO_REQUESTS: &str = "no requests at ";
 
 /// Counts of the injected faults of one kind.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -74,6 +80,25 @@ impl Coverage {
         }
     }
 
+    pub(crate) fn note_no_requests(&mut self, node: NodeId) {
+        self.milestones.insert(format!("{NO_REQUESTS}{node}").into(), 1);
+    }
+
+    /// Returns the nodes that received no request in some passing runs, with the number of runs.
+    #[doc(hidden)]
+    pub fn nodes_without_requests(&self) -> Vec<(NodeId, u64)> {
+        let entry = |(name, runs): (&Cow<'_, str>, &u64)| Some((name.strip_prefix(NO_REQUESTS)?.parse().ok()?, *runs));
+        let mut nodes: Vec<(NodeId, u64)> = self.milestones.iter().filter_map(entry).collect();
+        nodes.compact_sort();
+        nodes
+    }
+
+    /// Returns the milestones, without the counts of [`Coverage::nodes_without_requests`].
+    #[doc(hidden)]
+    pub fn protocol_milestones(&self) -> impl Iterator<Item = (&Cow<'static, str>, &u64)> {
+        self.milestones.iter().filter(|(name, _)| !name.starts_with(NO_REQUESTS))
+    }
+
     /// Returns the coverage of a run before its first event, for a protocol with these milestones.
     pub(crate) fn before(milestones: &[Milestone]) -> Coverage {
         let mut coverage = Coverage::default();
@@ -106,7 +131,7 @@ macro_rules! coverage {
 
             /// Returns every number with its name: those of every protocol, then the milestones.
             pub fn named(&self) -> Vec<(&str, u64)> {
-                let milestones = self.milestones.iter().map(|(name, &number)| (name.as_ref(), number));
+                let milestones = self.protocol_milestones().map(|(name, &number)| (name.as_ref(), number));
                 [$(($name, self.$field),)*].into_iter().chain(milestones).collect()
             }
 

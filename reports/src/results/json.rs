@@ -24,6 +24,8 @@
 //! - `inconclusive` and `assumption-exceeded`: `seeds`, `first`, `why`
 //! - `nondeterministic`: `seeds`, `first`, `event`, `lines`, `reproduce`, and for programs `causes`
 //! - `never-struck`: planned faults that no run has injected, with `number`, `kind` and `reason`
+//! - `nodes-without-requests`, if there are any: each `node`, with the number of passing `seeds` in
+//!   which it received no request
 //! - `checks`: each property, with `name`, `result` (`held`, `violated` or `not-checked`) and `why`
 //!
 //! A violation has these fields, in this order.
@@ -83,6 +85,11 @@ pub(crate) fn scenario(tested: &Tested, checklist: &Checklist) -> Value {
         "nondeterministic": tested.wavering.as_ref().map(wavering),
         "never-struck": tested.coverage.never_struck,
     });
+    let unused = tested.coverage.nodes_without_requests();
+    if !unused.is_empty() {
+        let node = |(node, seeds)| value!({ "node": node, "seeds": seeds });
+        json["nodes-without-requests"] = unused.into_iter().map(node).collect();
+    }
     if !checklist.of(tested).is_empty() {
         json["checks"] = checklist.results_json(tested);
     }

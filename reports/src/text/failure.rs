@@ -26,6 +26,7 @@ pub(crate) fn blocks(scenario: &Tested, alone: bool, style: Style) -> Vec<Block>
         blocks.push(doubt(scenario, "inconclusive", notice, style));
     }
     blocks.extend(never_struck(scenario, style));
+    blocks.extend(without_requests(scenario, style));
     if scenario.is_told(alone) {
         let mut violations: Vec<_> =
             scenario.violations.iter().map(|found| (Meaning::of(scenario, found), found)).collect();
@@ -151,6 +152,28 @@ fn never_struck(scenario: &Tested, style: Style) -> Option<Block> {
     for fault in faults {
         block.line(&format!("fault {}", fault.number), &format!("{}: {}", fault.kind, fault.reason));
     }
+    Some(block)
+}
+
+/// The block for nodes that a passing scenario did not test through their clients.
+fn without_requests(scenario: &Tested, style: Style) -> Option<Block> {
+    let nodes = scenario.coverage.nodes_without_requests();
+    if nodes.is_empty() || !matches!(scenario.outcome, Outcome::Passed | Outcome::GotAway) {
+        return None;
+    }
+    let mut block = Block::new(style);
+    let title = format!("{} received no request, apart from final reads", counted(nodes.len() as u64, "node"));
+    block.title(Tint::Doubtful, "not exercised", &title);
+    block.line("scenario", &scenario.name);
+    for same in nodes.chunk_by(|one, other| one.1 == other.1) {
+        let names: Vec<String> = same.iter().map(|(node, _)| node.to_string()).collect();
+        let seeds = format!("{} of {}", grouped(same[0].1), counted(scenario.seeds.ran, "seed"));
+        block.line("nodes", &format!("{} in {seeds}", names.join(", ")));
+    }
+    block.line(
+        "remedy",
+        "use at least one client per node with `node-assignment = \"round-robin\"`, or more operations",
+    );
     Some(block)
 }
 

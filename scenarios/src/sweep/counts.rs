@@ -11,7 +11,7 @@ use shaketable_reports::{Check, Example, Found, Nondeterminism, Notice, Outcome,
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::run::Coverage;
 use shaketable_sim::time::{Instant, Span};
-use shaketable_sim::world::{OUT_OF_MEMORY, RUNAWAY};
+use shaketable_sim::world::{MESSAGE_STORM, OUT_OF_MEMORY, RUNAWAY};
 
 use crate::cases::case_store::Cases;
 use crate::registry::CANNOT_SIMULATE;
@@ -200,16 +200,15 @@ impl Counts {
         counted.into_iter().all(|count| count < MOST)
     }
 
-    /// Returns whether a program could not be simulated, or a run has run away. No seed runs after
-    /// that: it would waste as much time.
+    /// Returns whether a program could not be simulated or caused a message storm, or a run has run
+    /// away. No seed runs after that: it would waste as much time.
     pub(crate) fn is_aborted(&self) -> bool {
         let ran_away = |met: &ViolationGroup| met.signature.split('/').next() == Some(RUNAWAY);
         self.has_final_notice() || (self.caught.is_none() && self.violations.iter().any(ran_away))
     }
 
     fn has_final_notice(&self) -> bool {
-        let is_final = |notice: &Notice| [CANNOT_SIMULATE, OUT_OF_MEMORY].iter().any(|why| notice.why.starts_with(why));
-        self.inconclusive.as_ref().is_some_and(is_final)
+        self.inconclusive.as_ref().is_some_and(|notice| is_final(&notice.why))
     }
 
     /// Adds the counts of the seeds that follow these.
@@ -244,6 +243,11 @@ impl Counts {
     pub(crate) fn violation_group(&mut self, side: Side, signature: &str) -> Option<&mut ViolationGroup> {
         self.violations.iter_mut().find(|met| met.side == side && met.signature == signature)
     }
+}
+
+/// Returns whether no seed runs after an inconclusive run with this reason.
+pub(crate) fn is_final(why: &str) -> bool {
+    [CANNOT_SIMULATE, OUT_OF_MEMORY, MESSAGE_STORM].iter().any(|start| why.starts_with(start))
 }
 
 /// Keeps the earlier value and adds the later one to it.

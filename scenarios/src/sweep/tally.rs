@@ -5,13 +5,13 @@ use std::ops::{ControlFlow, Range};
 use shaketable_reports::{Nondeterminism, Notice, Side};
 use shaketable_sim::run::{Run, Verdict, Violation};
 use shaketable_sim::time::Span;
-use shaketable_sim::world::{OUT_OF_MEMORY, exceeds_limits};
+use shaketable_sim::world::exceeds_limits;
 
 use crate::cases::case_store::Cases;
 use crate::guard::journal;
 use crate::registry::{AnyService, CANNOT_SIMULATE};
 use crate::scenario::{Scenario, Strategy};
-use crate::sweep::counts::{Counts, Part, Terms, ViolatingRun, ViolationGroup};
+use crate::sweep::counts::{Counts, Part, Terms, ViolatingRun, ViolationGroup, is_final};
 use crate::sweep::reproduce::Reproduction;
 use crate::sweep::reproduce::from_seed;
 use crate::sweep::run_once::{Attempt, Subject};
@@ -99,8 +99,8 @@ impl<'a> Tally<'a> {
                 self.counts.inconclusive = Some(Notice { seeds: 1, first: seed, why: why.clone() });
             }
             Verdict::Inconclusive(why) if exceeds_limits(why) => {
-                // Only the first seed is shown, and exhausted memory is why the scenario ends.
-                let is_final = why.starts_with(OUT_OF_MEMORY);
+                // Only the first seed is shown, and a final reason is why the scenario ends.
+                let is_final = is_final(why);
                 let why = if is_final && side == Side::Reference {
                     format!("{why} (reference implementation)")
                 } else {

@@ -7,6 +7,7 @@ mod changed_files;
 mod common;
 mod durability;
 mod project;
+mod storms;
 mod tools;
 
 use std::path::{Path, PathBuf};

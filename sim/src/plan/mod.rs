@@ -18,6 +18,8 @@ pub mod guarantee;
 #[doc(hidden)]
 pub mod long_runs;
 mod params;
+#[doc(hidden)]
+pub mod safeguards;
 
 pub use params::{CHECK, CLIENTS, CLOCK, DISK, HEAL, LIMITS, NETWORK};
 

@@ -2,6 +2,7 @@
 
 use super::guarantee::{ISOLATION_LEVELS, LEVELS};
 use super::long_runs;
+use super::safeguards::{ASSIGNMENT, EXTEND_TO, RANDOM, ROUND_ROBIN, STORM};
 use crate::param::{DefaultValue, Literal, Param, Shape};
 
 /// `[network]`.
@@ -146,6 +147,15 @@ pub static CLIENTS: &[Param] = &[
         default: DefaultValue::Absent,
         doc: "how a client handles a rejection without a redirect; \"retry\" by default",
     },
+    Param {
+        name: ASSIGNMENT.name,
+        shape: Shape::Choice(&[
+            (ROUND_ROBIN, "clients are assigned to the nodes in turn, and an open loop uses its idle clients in turn"),
+            (RANDOM, "each client starts at a random node, and an open loop uses its first idle client"),
+        ]),
+        default: DefaultValue::Absent,
+        doc: "how requests are distributed; \"round-robin\" for open loops and programs, otherwise \"random\"",
+    },
     // `client_keys` requires this to be the last.
     Param {
         name: "until",
@@ -168,6 +178,13 @@ pub static HEAL: &[Param] = &[
         shape: Shape::Span,
         default: DefaultValue::Required,
         doc: "the time allowed after the heal for the cluster to serve every client and catch up",
+    },
+    Param {
+        name: EXTEND_TO.name,
+        shape: Shape::Span,
+        default: DefaultValue::Absent,
+        doc: "programs only: a run that has not recovered at its end continues until this long after the heal; \
+             defaults to `within`",
     },
 ];
 
@@ -269,6 +286,13 @@ pub static LIMITS: &[Param] = &[
         shape: Shape::Count(1, u64::MAX),
         default: DefaultValue::Value(Literal::Count(100_000)),
         doc: "the maximum number of events at one instant; reaching it is a liveness violation (time stands still)",
+    },
+    Param {
+        name: STORM.name,
+        shape: Shape::Count(1, u64::MAX),
+        default: DefaultValue::Absent,
+        doc: "programs only: the number of repeated messages that is a message storm, which is inconclusive; 5000 by \
+             default",
     },
     Param::span("compute", "5s", "the maximum real CPU time of one event; exceeding it is a runaway violation"),
     Param::count("memory-mib", 16..=1 << 30, 4_096, "the maximum memory of a run; beyond it the run is inconclusive"),

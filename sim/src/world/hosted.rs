@@ -4,7 +4,7 @@ use super::clients::Client;
 use super::{Core, Event};
 use crate::id::{ClientId, Endpoint, NodeId, RequestId};
 use crate::network::Route;
-use crate::protocol::hosting::{CANNOT_SIMULATE, Requirement, UNLESS_MISCONFIGURED, final_reads_start};
+use crate::protocol::hosting::{CANNOT_SIMULATE, Requirement, UNLESS_MISCONFIGURED};
 use crate::run::{Verdict, Violation};
 use crate::slab::Handle;
 use crate::time::{Instant, Span};
@@ -71,7 +71,7 @@ impl Core<'_> {
     /// Returns when clients start to read back all data, if they do.
     #[inline]
     pub(super) fn final_reads_start(&self) -> Option<Instant> {
-        self.traits.hosting.filter(|_| self.operations.has_final_reads()).map(|_| final_reads_start(self.plan))
+        self.traits.hosting.filter(|_| self.operations.has_final_reads()).map(|_| self.recovery.reads_start)
     }
 
     /// Returns whether the final reads have begun, and prepares one for this client.
@@ -114,7 +114,7 @@ impl Core<'_> {
     }
 
     /// A healed cluster whose data was not read back has not passed.
-    fn check_final_reads(&mut self) -> Option<Verdict> {
+    pub(super) fn check_final_reads(&mut self) -> Option<Verdict> {
         let (served, since) = (self.healed.as_ref()?.served, self.final_reads_start()?);
         let missing = self.missing_reads(since, None).filter(|&missing| missing > 0)?;
         let first_request = self.clients.iter().filter_map(|client| client.unserved_since).min().unwrap_or(self.now);
@@ -130,7 +130,7 @@ impl Core<'_> {
     }
 
     /// A cluster that serves only reads has not passed: any history of it is linearizable.
-    fn check_writes(&self) -> Option<Verdict> {
+    pub(super) fn check_writes(&self) -> Option<Verdict> {
         let since = self.healed.as_ref().map_or(Instant::ZERO, |healed| healed.at);
         let history = (0..self.operations.len()).map(|index| self.operations.get(index));
         let writes: Vec<_> = history.filter(|operation| !operation.is_read && operation.invoked >= since).collect();
@@ -144,7 +144,7 @@ impl Core<'_> {
     /// An outage after the heal is a violation if it lasts for half of the time to recover.
     fn outage(&self, lasted: Span, story: String) -> Verdict {
         match self.plan.heal.filter(|_| self.healed.is_some()) {
-            Some(heal) if lasted.times(2) >= heal.within => {
+            Some(heal) if lasted.times(2) >= self.recovery.within => {
                 let story = vec![format!("the faults ended at {}, but {story}", heal.at)];
                 Verdict::Violation(Violation::new("liveness", "service", self.now, story))
             }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
-use super::{Core, Event};
+use super::{Core, Event, MESSAGE_STORM};
 use crate::id::NodeId;
 use crate::plan::Limits;
 use crate::run::Verdict;
@@ -29,7 +29,7 @@ const REACHED: &str = "the run reached the limit of";
 
 /// Returns whether this is the reason of a run that exceeded one of its `[limits]`.
 pub fn exceeds_limits(why: &str) -> bool {
-    [OUT_OF_MEMORY, MORE_THAN, REACHED].iter().any(|start| why.starts_with(start))
+    [OUT_OF_MEMORY, MESSAGE_STORM, MORE_THAN, REACHED].iter().any(|start| why.starts_with(start))
 }
 
 /// Returns whether this is the reason of a run with too many pending events or bytes.

@@ -2,7 +2,9 @@
 //! to an operation by its index in the history, and to a result in flight by a handle.
 
 use std::any::Any;
+use std::borrow::Cow;
 use std::fmt::Display;
+use std::ops::Range;
 
 use super::Core;
 use super::history_check::judge_history;
@@ -62,6 +64,8 @@ pub(super) trait Operations {
         runs: &dyn Fn(NodeId) -> bool,
         client: Option<ClientId>,
     ) -> Option<usize>;
+    /// If final reads compare the nodes, the reads in this period no longer count.
+    fn supersede_reads(&mut self, period: Range<Instant>);
     /// Records that an operation is sent to a node, and returns the operation.
     fn attempt(&mut self, index: usize, to: NodeId) -> &dyn Display;
     /// Records the outcome of an operation. Returns whether the online check finds a violation.
@@ -101,6 +105,7 @@ struct TypedOperations<'a, S: Spec> {
     hosted: Option<&'a dyn HostedWorkload<S>>,
     /// Replaces the next operation.
     final_read: Option<FinalRead<S>>,
+    superseded: Option<Range<Instant>>,
 }
 
 #[inline(never)]
@@ -111,6 +116,7 @@ pub(super) fn new<'a, S: Spec>(plan: &Plan, workload: &'a dyn Workload<S>) -> Bo
         last: vec![None; plan.clients.count],
         hosted: workload.hosted(),
         final_read: None,
+        superseded: None,
         online: (plan.check.linearizable && plan.check.at_once).then(|| Box::new(Online::new(MAX_CONFIGURATIONS))),
     })
 }
@@ -196,12 +202,20 @@ impl<S: Spec> Operations for TypedOperations<'_, S> {
         runs: &dyn Fn(NodeId) -> bool,
         client: Option<ClientId>,
     ) -> Option<usize> {
-        let mut missing = self.hosted?.missing_reads(&self.values.history, since)?;
+        let all = &self.values.history;
+        let late = || all[all.partition_point(|operation| operation.invoked.at < since)..].to_vec();
+        let history = if self.superseded.is_some() { Cow::Owned(late()) } else { Cow::Borrowed(all) };
+        let mut missing = self.hosted?.missing_reads(&history, since)?;
         missing.retain(|(_, node)| node.is_none_or(runs));
         // Clients start at different places, so that they seldom duplicate each other's reads.
         let place = client.map(|client| client.index() * missing.len() / self.last.len());
         self.final_read = place.and_then(|place| missing.get(place)).cloned();
         Some(missing.len())
+    }
+
+    fn supersede_reads(&mut self, period: Range<Instant>) {
+        let reads = self.hosted.and_then(|hosted| hosted.missing_reads(&Vec::new(), Instant::ZERO));
+        self.superseded = reads.iter().flatten().any(|(_, node)| node.is_some()).then_some(period);
     }
 
     fn attempt(&mut self, index: usize, to: NodeId) -> &dyn Display {
@@ -275,6 +289,10 @@ impl<S: Spec> Operations for TypedOperations<'_, S> {
             (Responses::ExceptReadsFrom(start), Outcome::Ok { returned, .. }) => {
                 returned.at >= *start && S::is_read(&operation.op)
             }
+            (Responses::All, _) => {
+                S::is_read(&operation.op)
+                    && self.superseded.as_ref().is_some_and(|at| at.contains(&operation.invoked.at))
+            }
             _ => false,
         };
         let judge_history = |history: &History<S>, plan: &Plan| match plan.level() {
@@ -283,11 +301,12 @@ impl<S: Spec> Operations for TypedOperations<'_, S> {
                 Verdict::Inconclusive(format!("the level `{level}` needs the workload of `Setting::workload`"))
             }),
         };
-        if let Responses::All = responses {
-            return self.hosted.and_then(|hosted| hosted.judge(all)).unwrap_or_else(|| judge_history(all, plan));
+        let is_all = matches!(responses, Responses::All);
+        let mut history = Cow::Borrowed(all);
+        if !is_all || self.superseded.is_some() {
+            history.to_mut().iter_mut().filter(is_ignored).for_each(|operation| operation.outcome = Outcome::Unknown);
         }
-        let mut history = all.clone();
-        history.iter_mut().filter(is_ignored).for_each(|operation| operation.outcome = Outcome::Unknown);
-        judge_history(&history, plan)
+        let hosted = self.hosted.filter(|_| is_all);
+        hosted.and_then(|hosted| hosted.judge(&history)).unwrap_or_else(|| judge_history(&history, plan))
     }
 }

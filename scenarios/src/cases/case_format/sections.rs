@@ -3,6 +3,7 @@
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::guarantee::{CHECK_KEYS, CLIENT_KEYS, EVENTUAL};
 use shaketable_sim::plan::long_runs::{self, BOUNDED, LONG_RUNS, UNBOUNDED};
+use shaketable_sim::plan::safeguards::{self, ASSIGNMENT, ROUND_ROBIN};
 use shaketable_sim::plan::{CheckPlan, ClientPlan, ClockPlan, DiskPlan, Heal, LIMITS, Limits, NetworkPlan, Plan};
 use shaketable_sim::time::{Instant, Span};
 
@@ -55,6 +56,11 @@ pub(super) fn sections(plan: &Plan, scripted: bool) -> Vec<(&'static str, Args)>
         limits.set(long_runs::KEY, Value::Choice(BOUNDED));
     }
     sections.extend([("check", check), ("limits", limits)]);
+    for (section, args) in &mut sections {
+        for key in safeguards::KEYS.iter().filter(|key| key.section == *section) {
+            clients.mix.get(key.stored).into_iter().for_each(|value| args.set(key.name, value.clone()));
+        }
+    }
     sections
 }
 
@@ -92,9 +98,13 @@ fn client_args(plan: &ClientPlan, scripted: bool) -> Args {
         ("workload", Value::Text((*workload).to_owned())),
     ]);
     let of_clients = |name: &str| name != LONG_RUNS && CHECK_KEYS.iter().all(|(_, stored)| *stored != name);
-    for (name, value) in mix.iter().filter(|(name, _)| of_clients(name)) {
+    for (name, value) in mix.iter().filter(|(name, _)| of_clients(name) && !safeguards::is_stored(name)) {
         let common = CLIENT_KEYS.iter().find(|(_, stored)| *stored == name);
         args.set(common.map_or(name, |(key, _)| key), value.clone());
+    }
+    if *open {
+        // A saved case has another default.
+        args.set(ASSIGNMENT.name, Value::Choice(ROUND_ROBIN));
     }
     if scripted {
         // The script replaces the parameters for drawing operations.

@@ -23,6 +23,7 @@ mod level;
 mod minimal;
 mod program;
 mod raw;
+mod safeguards;
 mod sections;
 mod seeds;
 mod swarm;
@@ -68,6 +69,7 @@ impl Parser<'_> {
         let workload = self.workload(what.map(|(protocol, _)| protocol));
         let mut sections = self.sections(what.map(|(protocol, _)| protocol), workload);
         self.complete(&mut sections);
+        self.complete_safeguards(&mut sections);
         self.select_level(&mut sections);
         // A plan needs every value, so it is built only if all of them were read.
         let plan = if self.errors.is_empty() { Some(sections.plan(workload?)) } else { None };

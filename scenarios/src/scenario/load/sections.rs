@@ -4,6 +4,7 @@ use shaketable_sim::faults::SCHEDULE;
 use shaketable_sim::param::{Args, Entry, Param, ParamError, Raw, RawKind, Value, suggest};
 use shaketable_sim::plan::guarantee::{CHECK_KEYS, client_keys};
 use shaketable_sim::plan::long_runs::{self, UNBOUNDED};
+use shaketable_sim::plan::safeguards::{ASSIGNMENT, EXTEND_TO, STORM};
 use shaketable_sim::plan::{CLIENTS, CheckPlan, ClientPlan, ClockPlan, DiskPlan, Heal, Limits, NetworkPlan, Plan};
 
 use super::Parser;
@@ -39,6 +40,12 @@ impl Sections {
         let mut clients = ClientPlan::drawing(&self.clients, workload.name, workload.params);
         for (key, name) in CHECK_KEYS {
             self.check.get(key).into_iter().for_each(|value| clients.mix.set(name, value.clone()));
+        }
+        for (key, section) in
+            [(ASSIGNMENT, Some(&self.clients)), (EXTEND_TO, self.heal.as_ref()), (STORM, Some(&self.limits))]
+        {
+            let value = section.and_then(|section| section.get(key.name));
+            value.into_iter().for_each(|value| clients.mix.set(key.stored, value.clone()));
         }
         if let Some(command) = self.clients.get(CLIENT_COMMAND) {
             clients.mix.set(CLIENT_COMMAND, command.clone());

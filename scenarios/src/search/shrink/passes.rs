@@ -4,12 +4,13 @@ use shaketable_sim::id::{NodeId, OpId};
 use shaketable_sim::param::{Args, Param, Shape, Value};
 use shaketable_sim::plan::guarantee::{CHECK_KEYS, CLIENT_KEYS, UNTIL};
 use shaketable_sim::plan::long_runs::LONG_RUNS;
-use shaketable_sim::plan::{CLIENTS, ClockPlan, DiskPlan, Heal, NetworkPlan};
+use shaketable_sim::plan::safeguards::{self, EXTEND_TO};
+use shaketable_sim::plan::{CLIENTS, ClockPlan, DiskPlan, Heal, NetworkPlan, Plan};
 use shaketable_sim::rng::Delay;
 use shaketable_sim::script;
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::sorted::Map;
-use shaketable_sim::time::{Ppm, Span};
+use shaketable_sim::time::{Instant, Ppm, Span};
 
 use super::edit::{
     Names, changed, rounded, shorter_transactions, times, with_small_names, with_times, without_idle_clients,
@@ -113,11 +114,13 @@ fn write_script(shrinker: &mut Shrinker<'_>) {
             clients.pause = Args::defaults(CLIENTS).delay("pause");
             let old = std::mem::replace(&mut clients.mix, Args::defaults(scenario.workload.params));
             let is_common = |name: &str| CHECK_KEYS.iter().chain(&CLIENT_KEYS).any(|(_, stored)| *stored == name);
-            let kept = old.iter().filter(|(name, _)| is_common(name) || [LONG_RUNS, CLIENT_COMMAND].contains(name));
+            let is_other = |name: &str| [LONG_RUNS, CLIENT_COMMAND].contains(&name) || safeguards::is_stored(name);
+            let kept = old.iter().filter(|(name, _)| is_common(name) || is_other(name));
             kept.for_each(|(name, value)| clients.mix.set(name, value.clone()));
             if scenario.runs_programs() {
                 // The script contains the final reads, which come after `until`.
                 scenario.plan.clients.mix.remove(UNTIL);
+                fix_extension(&mut scenario.plan, run.end);
             }
             scenario.script = Some(script);
         });
@@ -125,6 +128,16 @@ fn write_script(shrinker: &mut Shrinker<'_>) {
     } else {
         shrinker.try_one(scenario.clone(), ONCE);
     }
+}
+
+/// States the time that a run was extended to as its duration, because a script cannot continue.
+fn fix_extension(plan: &mut Plan, end: Instant) {
+    let length = end.since(Instant::ZERO);
+    if length > plan.duration {
+        plan.duration = length;
+        plan.heal.iter_mut().for_each(|heal| heal.within = end.since(heal.at));
+    }
+    plan.clients.mix.remove(EXTEND_TO.stored);
 }
 
 /// Writes the node of every operation into the script: the last one it was sent to, so that the

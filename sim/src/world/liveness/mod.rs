@@ -4,6 +4,7 @@
 //! - `healing` ends the faults and requires the cluster to recover.
 //! - `service` requires it to serve every client from then on.
 //! - `stability` requires it to keep its leader.
+//! - `extension` gives programs more time to recover.
 //! - `convergence` compares the replicas at the end of the run.
 //! - `deadlock` detects a cluster that has stopped, in runs without a heal.
 //! - `health` grades nodes and links, and `reachability` exempts the nodes and clients that are cut
@@ -12,6 +13,7 @@
 
 mod convergence;
 mod deadlock;
+mod extension;
 mod healing;
 mod health;
 mod progress;
@@ -21,5 +23,6 @@ mod service;
 mod stability;
 
 pub(super) use deadlock::Silence;
+pub(super) use extension::Recovery;
 pub(super) use healing::Healed;
 pub(super) use progress::Progress;

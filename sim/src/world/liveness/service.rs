@@ -38,7 +38,7 @@ impl Core<'_> {
     /// clients invoked once the cluster had had half of its time to recover: a leader that resigns
     /// again and again serves every client now and then.
     fn mostly_in_vain(&self, healed: &Healed, cut_off: &CutOff) -> Option<String> {
-        let from = healed.at + Span::nanos(self.plan.heal?.within.as_nanos() / 2);
+        let from = healed.at + Span::nanos(self.recovery.within.as_nanos() / 2);
         let pending: Set<usize> = self.clients.iter().filter_map(Client::waits_for).collect();
         let history = (0..self.operations.len()).map(|index| (index, self.operations.get(index)));
         // Final reads stop at their first success, so their share of failures means nothing.
@@ -60,7 +60,7 @@ impl Core<'_> {
     /// A client that was served since the heal may have to wait twice as long while others are
     /// served, since a cluster can be overloaded, and must have had time for ten attempts.
     pub(super) fn unserved(&self, healed: &Healed, core: &BTreeSet<NodeId>, cut_off: &CutOff) -> Vec<ClientId> {
-        let within = self.plan.heal.map_or(Span::ZERO, |heal| heal.within);
+        let within = self.recovery.within;
         let half = Span::nanos(within.as_nanos() / 2);
         let again = if self.now.since(healed.served) >= half { half } else { within };
         let again = again.max(self.plan.clients.timeout.times(10));

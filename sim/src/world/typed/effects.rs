@@ -109,11 +109,16 @@ fn mismatch<E>(effect: E) -> ! {
 
 #[inline(never)]
 fn send<M: Message>(core: &mut Core<'_>, messages: &mut Slab<M>, from: NodeId, to: NodeId, msg: Handle, name: &Name) {
+    if core.storm.is_some() {
+        core.note_send((from, to), msg, name.kind, messages.get(msg).is_routine());
+    }
     match core.send(from, to, msg, *name, messages.get(msg)) {
         Fate::Queued => {}
         Fate::Lost => messages.discard(msg),
         Fate::Duplicated(first, second) => {
-            core.queue_copies(from, to, [(second, messages.duplicate(msg)), (first, msg)])
+            let copy = messages.duplicate(msg);
+            core.storm.iter_mut().for_each(|storm| storm.queued(copy));
+            core.queue_copies(from, to, [(second, copy), (first, msg)])
         }
     }
 }

@@ -1,0 +1,63 @@
+//! The defaults of [`shaketable_sim::plan::safeguards`], which depend on the kind of scenario.
+
+use shaketable_sim::param::{Args, Raw, Value};
+use shaketable_sim::plan::safeguards::{ASSIGNMENT, EXTEND_TO, Key, RANDOM, ROUND_ROBIN, STORM};
+use shaketable_sim::time::Span;
+
+use super::sections::Sections;
+use super::{Parser, span};
+
+/// The least time that the default heal allows for recovery. Maelstrom allows 10 s.
+const RECOVERY: Span = Span::secs(60);
+
+/// Programs handle some thousands of events per CPU second, so their limits are low.
+const STORM_MESSAGES: u64 = 5_000;
+const PENDING_EVENTS: u64 = 50_000;
+
+fn set_default(args: &mut Args, key: Key, value: Value) {
+    if args.get(key.name).is_none() {
+        args.set(key.name, value);
+    }
+}
+
+impl<'a> Parser<'a> {
+    pub(super) fn complete_safeguards(&mut self, sections: &mut Sections) {
+        self.validate_safeguards(sections);
+        if sections.is_saved_case {
+            // An open loop without the key is older than round-robin assignment.
+            if sections.clients.get("loop") == Some(&Value::Choice("open")) {
+                set_default(&mut sections.clients, ASSIGNMENT, Value::Choice(RANDOM));
+            }
+        } else if self.runs_programs() {
+            set_default(&mut sections.clients, ASSIGNMENT, Value::Choice(ROUND_ROBIN));
+            set_default(&mut sections.limits, STORM, Value::Count(STORM_MESSAGES));
+            if self.key_in("limits", "pending").is_none() {
+                sections.limits.set("pending", Value::Count(PENDING_EVENTS));
+            }
+            if let Some(heal) = &mut sections.heal
+                && let (Some(within), Some(duration)) = (span(heal, "within"), span(&sections.top, "duration"))
+            {
+                let limit = if self.root.get("heal").is_some() { within } else { RECOVERY.max(duration) };
+                set_default(heal, EXTEND_TO, Value::Span(limit));
+            }
+        }
+    }
+
+    fn validate_safeguards(&mut self, sections: &Sections) {
+        for Key { section, name, .. } in [EXTEND_TO, STORM] {
+            if let Some(raw) = self.key_in(section, name).filter(|_| !self.runs_programs()) {
+                self.error(raw.error(format!("`{name}` applies only to programs")).help(format!("remove `{name}`")));
+            }
+        }
+        if let (Some(heal), Some(raw)) = (&sections.heal, self.key_in(EXTEND_TO.section, EXTEND_TO.name))
+            && let (Some(within), Some(limit)) = (span(heal, "within"), span(heal, EXTEND_TO.name))
+            && limit < within
+        {
+            self.error(raw.error(format!("`extend-to` is shorter than `within`, which is {within}")));
+        }
+    }
+
+    fn key_in(&self, section: &str, key: &str) -> Option<&'a Raw> {
+        self.root.get(section)?.get(key)
+    }
+}
