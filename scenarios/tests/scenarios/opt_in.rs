@@ -103,3 +103,13 @@ fn only_elections_in_a_recovered_cluster_count_as_leader_changes() {
     assert_eq!(result(&format!("{heal}within = \"4s\"\n")), (Some(0), "held".to_owned()));
     assert_eq!(result(""), (Some(0), "not-checked".to_owned()));
 }
+
+/// One node wins phase 1 alone, but phase 2 needs the node whose disk is lost.
+#[test]
+fn a_cluster_without_a_quorum_need_not_keep_its_leader() {
+    let scenario = "protocol = \"paxos\"\nnodes = 3\nduration = \"10s\"\nseeds = \"0..1\"\n[paxos]\nphase1-quorum = 1\n\
+                    [[fault]]\nwipe = { node = \"n1\", at = \"1s\", for = \"1ms\" }\n\
+                    [heal]\nat = \"2s\"\nwithin = \"8s\"\n[check]\nleader-changes = 0\n";
+    let output = run("leader-without-quorum", scenario, &[]);
+    assert!(output.code == Some(4) && !output.stdout.contains("leader-stability)"), "{}", output.stdout);
+}

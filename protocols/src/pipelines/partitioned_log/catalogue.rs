@@ -2,7 +2,7 @@
 
 use shaketable_sim::param::{Args, Literal, Param};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::{Duty, Protocol, ProtocolType};
+use shaketable_sim::protocol::{Duty, ExtraFault, Guarantee, Mode, Protocol, ProtocolType};
 use shaketable_sim::swarm::{FaultModel, TunableParam};
 
 use super::metadata::TopicConfig;
@@ -76,6 +76,20 @@ const MESSAGES: &[&str] = joined!(&str: messages::KINDS, RAFT.messages);
 const TUNABLE: &[TunableParam] =
     &[TunableParam { param: "retention-records", values: &[Literal::Count(1), Literal::Count(8)] }];
 
+const MODES: &[Mode] = &[
+    Mode::new("replication")
+        .params(&[("flush-messages", &["1"])])
+        .messages(&["Fetch", "Fetched", "Produce", "Metadata"])
+        .milestones(&["partition-leaders-elected", "isr-shrinks", "isr-expansions", "logs-truncated"])
+        .faults(&["crash", "isolate", "hold", "wipe"]),
+    Mode::new("transactions")
+        .params(&[("flush-messages", &["1"])])
+        .spare_nodes(1)
+        .clients(&[("transactions", &["70%", "100%"]), ("polls", &["50%", "90%"])])
+        .messages(&["Produce", "WriteTxnMarker", "Poll", "Polled"])
+        .milestones(&["transactions-committed", "transactions-aborted", "group-rebalances"]),
+];
+
 pub(crate) fn descriptor() -> ProtocolType {
     let doc =
         "a partitioned log with ISR replication, idempotent producers, consumer groups and transactions (Apache Kafka)";
@@ -89,6 +103,11 @@ pub(crate) fn descriptor() -> ProtocolType {
     .fixed(&["acks", "min-insync-replicas"])
     .messages(MESSAGES)
     .fault_model_by(tolerates, fault_model)
+    .guarantee_if(Guarantee::StableLeader, raft::hunt::STABLE_LEADER, |args, plan| {
+        raft::hunt::stable_leader(&mut of_group(args, args.count("controllers")), plan)
+    })
+    .extra_faults(&[ExtraFault::LostDisks, ExtraFault::PermanentCrashes])
+    .modes(MODES)
     .notation("`k1` is a partition; `3:7` is the record 7 at offset 3")
     .kind_by("controller", "the replicas of the metadata", |args| args.count("controllers") as usize, Duty::CatchUp)
     .kind_by("broker", "the nodes that store partitions", |args| args.count("brokers") as usize, Duty::Custom)

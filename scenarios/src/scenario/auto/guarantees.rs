@@ -1,4 +1,4 @@
-//! Checks a protocol's conditional guarantees in the generated runs that meet their conditions.
+//! Checks a protocol's conditional guarantees in the runs that meet their conditions.
 
 use shaketable_sim::protocol::Guarantee;
 use shaketable_sim::protocol::internal::{Conditional, Restricted};
@@ -11,6 +11,22 @@ use crate::scenario::Scenario;
 const RESTRICTED: u64 = 20;
 
 impl Scenario {
+    /// Enables the history check of a complete scenario that selects none, if its protocol is
+    /// linearizable only under conditions and the scenario meets them.
+    pub(in crate::scenario) fn with_claimed_linearizability(mut self) -> Scenario {
+        let claimed = Guarantee::Linearizability;
+        let is_stated = |key: &&str| self.freedom.states(&format!("check.{key}"));
+        let is_claimed = |one: &Conditional| one.guarantee == claimed && one.is_met(&self.config, &self.plan);
+        if !self.plan.check.linearizable
+            && !self.freedom.is_minimal()
+            && !claimed.keys().iter().any(is_stated)
+            && self.protocol.hunt.guarantees.iter().any(is_claimed)
+        {
+            claimed.require(&mut self.plan);
+        }
+        self
+    }
+
     /// May restrict the run to the conditions of one guarantee. Then enables the check of each
     /// guarantee whose conditions it meets. Keys in the file stay as they are.
     pub(super) fn require_guarantees(&mut self, rng: &mut Stream) {

@@ -230,3 +230,16 @@ fn a_mode_brings_its_parameters_operations_and_faults_together() {
     let (with, without) = (count(&[]), count(&["modes"]));
     assert!(with > 2 * without && with >= 20, "{with} against {without}");
 }
+
+#[test]
+fn a_complete_scenario_is_checked_for_linearizability_if_it_meets_the_conditions() {
+    let tables = Tables::shipped();
+    let is_checked = |rest: &str| {
+        let text =
+            format!("protocol = \"queue\"\nnodes = 4\nduration = \"5s\"\n[clients]\nworkload = \"queue\"\n{rest}");
+        load(Path::new("queue.toml"), &text, &tables).unwrap_or_else(|error| panic!("{error}")).plan.check.linearizable
+    };
+    let patient = "[queue]\nsuspect-after = \"10s\"\n";
+    assert!(is_checked(patient) && !is_checked(""));
+    assert!(!is_checked(&format!("{patient}[check]\nlinearizable = false\n")));
+}

@@ -84,7 +84,7 @@ impl Parser<'_> {
         let script = sections.script(workload);
         self.validate_with_protocol(protocol, &sections.config, &plan, (workload, script.as_deref()));
         let (expect, seeds) = expected?;
-        Some(Scenario {
+        let scenario = Scenario {
             path: path.to_owned(),
             text: text.to_owned(),
             doc: opening_comment(text),
@@ -102,7 +102,8 @@ impl Parser<'_> {
             twice: sections.top.get("twice") == Some(&Value::Flag(true)),
             expect,
             recorded,
-        })
+        };
+        Some(scenario.with_claimed_linearizability())
     }
 
     fn error(&mut self, error: ParamError) {

@@ -17,7 +17,10 @@ impl Core<'_> {
     pub(in crate::world) fn check_leader_stability(&mut self, leader: NodeId) {
         let (Some(limit), Some(heal)) = (self.plan.leader_change_limit(), self.plan.heal) else { return };
         let from = heal.at + Span::nanos(heal.within.as_nanos() / 2);
-        if self.now < from {
+        let Some(healed) = self.healed.as_ref().filter(|_| self.now >= from) else { return };
+        // With flexible quorums, nodes can win elections although too few remain to decide anything.
+        let core = self.core_since(healed, &self.observed_health());
+        if self.membership_views().without_quorum(&core).is_some() {
             return;
         }
         self.late_elections.push((self.now, leader));
