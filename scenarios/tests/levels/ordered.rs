@@ -96,3 +96,28 @@ fn an_exhausted_budget_decides_nothing() {
     assert_eq!(check(&history, Budget { states: 50, ..BUDGET }), Verdict::Undecided(Limit::States));
     assert_eq!(check(&history, Budget { bytes: 1_000, ..BUDGET }), Verdict::Undecided(Limit::Bytes));
 }
+
+#[test]
+fn comparing_subsets_of_unknown_updates_counts_against_the_budget() {
+    let call = |invoked: u32, action, returned| Call::<counter::Counter> {
+        process: invoked,
+        object: 0,
+        op: counter::Op { key: Key::at(0), action },
+        invoked,
+        returned,
+    };
+    // Thousands of the 2^18 subsets have the same sum, and none has an odd one.
+    let adds = (0..18).map(|index| call(index, counter::Action::Add(2_000 + 2 * u64::from(index)), None));
+    let history: Vec<_> = adds.chain([call(18, counter::Action::Read, Some((19, counter::Ret(99_999))))]).collect();
+    // The search has 18 × 2^17 states.
+    let budget = Budget { states: 2_500_000, bytes: u64::MAX };
+    assert_eq!(check(&history, budget), Verdict::Undecided(Limit::States));
+}
+
+/// The history is from a run of `zab`, in which 199 of 235 operations timed out.
+#[test]
+fn a_linearizable_history_with_many_timeouts_needs_no_long_search() {
+    let path = "scenarios/tests/timeouts/files.ndjson.gz";
+    let output = crate::check(&[path, "--level", "ordered-sequential", "--budget-states", &u64::MAX.to_string()]);
+    assert_eq!(output.code, Some(0), "{}{}", output.stdout, output.stderr);
+}

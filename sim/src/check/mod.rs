@@ -72,6 +72,7 @@ pub mod linearizable;
 pub mod ordered;
 mod packed;
 pub mod transactions;
+mod work;
 
 // Checkers that need no search. They are not part of the stable API.
 #[doc(hidden)]

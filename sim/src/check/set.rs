@@ -81,10 +81,11 @@ pub fn grows_linearizably(calls: &[Call<Action>]) -> bool {
 /// # Errors
 /// Returns the first read, in response order, that lacks one.
 pub fn check_durable(calls: &[Call<Action>]) -> Result<(), Lost> {
-    let mut removed: Table<u64, bool> = Table::default();
+    // The elements that are removed, or already listed in `added`.
+    let mut skipped: Table<u64, bool> = Table::default();
     for call in calls {
         if let Action::Remove(element) = call.action {
-            *removed.at(element) = true;
+            *skipped.at(element) = true;
         }
     }
     let mut returned: Vec<usize> = (0..calls.len()).filter(|&index| calls[index].has_returned()).collect();
@@ -92,7 +93,7 @@ pub fn check_durable(calls: &[Call<Action>]) -> Result<(), Lost> {
     let mut added: Vec<(usize, u64)> = Vec::new();
     for index in returned {
         match &calls[index].action {
-            &Action::Add(element) if !*removed.at(element) => added.push((index, element)),
+            &Action::Add(element) if !std::mem::replace(skipped.at(element), true) => added.push((index, element)),
             Action::Read(elements) => {
                 let elements = distinct(elements);
                 let mut before = added.iter().take_while(|&&(add, _)| calls[add].end() < calls[index].invoked);

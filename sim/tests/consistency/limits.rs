@@ -142,3 +142,22 @@ fn searches_take_no_more_than_they_did() {
     ];
     assert_eq!(found, known);
 }
+
+#[test]
+fn scanning_many_processes_counts_against_the_budget() {
+    // The values repeat, so the search alone decides. It visits one state for each write.
+    let history: Vec<Call> = (0..2_000).flat_map(|process| [write(process, 0, 1), read(process, 0, 1)]).collect();
+    let sequential = |states| check(&history, Budget { states, ..AMPLE }).verdict(Level::Sequential).clone();
+    assert_eq!(sequential(10_000), Verdict::Undecided(Doubt::States));
+    assert_eq!(sequential(AMPLE.states), Verdict::Holds);
+}
+
+#[test]
+fn minimization_ends_with_the_budget() {
+    // Every operation of this cycle is needed, so each attempt to remove one fails.
+    let length = 20_000;
+    let link = |key: u64| [read(key % 2, key, 1), write(key % 2, (key + 1) % length, 1)];
+    let history: Vec<Call> = (0..length).flat_map(link).collect();
+    let report = check(&history, Budget { states: 150_000, ..AMPLE });
+    assert!(matches!(report.verdict(Level::Causal), Verdict::Violated(_)), "{:?}", report.verdict(Level::Causal));
+}

@@ -18,6 +18,7 @@ mod stories;
 mod structures;
 mod values;
 mod verify;
+mod work;
 
 use shaketable_sim::check::linearizable::{Budget, Counterexample, Linearizability, ProofResult, check, decide};
 use shaketable_sim::history::{Moment, Operation, Outcome};

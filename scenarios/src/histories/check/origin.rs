@@ -5,10 +5,11 @@
 use std::slice;
 
 use shaketable_reports::Origin;
+use shaketable_sim::check::intern::Table;
 
 use super::model::Model;
 use crate::histories::calls::{Call, Fate, History};
-use crate::histories::value::{Value, cut};
+use crate::histories::value::{Names, Value, cut};
 
 /// Finds the origin of the first unexpected value in a result: one that no operation could have
 /// written before the result was returned. `None` if there is no such value.
@@ -24,11 +25,24 @@ pub(crate) fn origin(model: &Model, history: &History, answered: &Call) -> Optio
         Value::List(items) | Value::Set(items) => items,
         one => slice::from_ref(one),
     };
-    let told = told.iter().filter(|value| matches!(value, Value::Int(_) | Value::Number(_) | Value::Text(_)));
-    told.filter_map(|value| {
-        let same_key = history.calls.iter().filter(|call| call.key == answered.key);
-        let brings = |call: &&Call| model.argument(history, call).is_some_and(|argument| puts(argument, value));
-        let asking: Vec<&Call> = same_key.filter(brings).collect();
+    let mut told = told.iter().filter(|value| matches!(value, Value::Int(_) | Value::Number(_) | Value::Text(_)));
+    // The calls that may write each value: their argument, or the new value of a compare-and-set.
+    let (mut names, mut writers) = (Names::default(), Table::<u32, Vec<&Call>>::default());
+    for call in history.calls.iter().filter(|call| call.key == answered.key) {
+        let written = match model.argument(history, call) {
+            Some(Value::List(items)) => items.last(),
+            argument => argument,
+        };
+        written.inspect(|value| writers.at(names.number(value)).push(call));
+    }
+    let mut examined: Table<u32, bool> = Table::default();
+    told.find_map(|value| {
+        // A result may repeat a value, which is examined once.
+        let number = names.number(value);
+        if std::mem::replace(examined.at(number), true) {
+            return None;
+        }
+        let asking = writers.at(number);
         let may_have_put = |call: &&Call| call.asked.order < to.order && !matches!(call.fate, Fate::Failed);
         if asking.iter().any(may_have_put) {
             return None;
@@ -44,11 +58,4 @@ pub(crate) fn origin(model: &Model, history: &History, answered: &Call) -> Optio
             (None, None) => Origin::Nobody { value },
         })
     })
-    .next()
-}
-
-/// Returns whether an operation with this argument may write the value: the argument is the value,
-/// or a compare-and-set with it as the new one.
-fn puts(argument: &Value, value: &Value) -> bool {
-    argument == value || matches!(argument, Value::List(items) if items.last() == Some(value))
 }

@@ -1,6 +1,8 @@
 //! Eventually consistent broadcast, as in Maelstrom's workload: reads may be stale, but final reads
 //! contain every acknowledged message.
 
+use std::collections::BTreeMap;
+
 use shaketable_reports::{Findings, Judged};
 use shaketable_sim::check::call::Unwritten;
 use shaketable_sim::check::set::{Action, check_durable};
@@ -105,9 +107,9 @@ fn doubt(calls: &[&Call], history: &History) -> Option<String> {
         let why = "no final read completed after the last broadcast";
         return (!calls.iter().any(|call| call.is_final && is_late(call))).then(|| why.to_owned());
     }
-    let mut last = vec![0; history.processes.len()];
-    calls.iter().for_each(|call| last[call.process as usize] = call.asked.order);
-    let is_last = |call: &Call| is_late(call) && last[call.process as usize] == call.asked.order;
+    let mut last = BTreeMap::new();
+    last.extend(calls.iter().map(|call| (call.process, call.asked.order)));
+    let is_last = |call: &Call| is_late(call) && last[&call.process] == call.asked.order;
     if !calls.iter().any(|call| is_last(call)) {
         return Some("no read completed after the last broadcast".to_owned());
     }

@@ -1,6 +1,7 @@
 //! Ordered sequential consistency, for any model with a sequential specification.
 
 use shaketable_reports::{Act, Exclusion, Finding, Findings, Judged, Violation};
+use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::check::ordered::{self, Limit, Verdict};
 use shaketable_sim::spec::Spec;
 
@@ -15,6 +16,9 @@ pub(crate) const ORDERED: &str = "ordered-sequential";
 
 /// The levels of a model that has no others.
 pub(super) const LEVELS: &[&str] = &[LINEARIZABLE, ORDERED];
+
+/// Budget of the first search, in states: per operation, and in addition.
+const FIRST_STATES: (u64, u64) = (32, 10_000);
 
 const GIST: &str = "no order with linearizable updates and each process's own order explains this response";
 
@@ -49,7 +53,18 @@ pub(super) fn judge<T: Translate>(
     let stronger = || linearizable::<T>(model, history, &CheckOptions { so_far: &|_| {}, ..*options });
     // Without reads the two levels are the same, and linearizability has faster checkers.
     let verdict = match calls.iter().any(|call| call.returned.is_some() && T::Spec::is_read(&call.op)) {
-        true => judged(ordered::check(&calls, options.budget), &act, &stronger)?,
+        true => {
+            let first = options.budget.states.min(FIRST_STATES.0 * calls.len() as u64 + FIRST_STATES.1);
+            let search = |states| ordered::check(&calls, Budget { states, ..options.budget });
+            match search(first) {
+                Verdict::Holds => Judged::Holds { states: None },
+                // The checkers of linearizability cope much better with many unknown outcomes.
+                Verdict::Undecided(_) if matches!(stronger()?.decisive(), Judged::Holds { .. }) => {
+                    Judged::Holds { states: None }
+                }
+                _ => judged(search(options.budget.states), &act),
+            }
+        }
         false => stronger()?.decisive().clone(),
     };
     Ok(only(history, ORDERED, verdict))
@@ -66,13 +81,8 @@ pub(super) fn only(history: &History, level: &'static str, verdict: Judged) -> F
     }
 }
 
-/// Converts a verdict. `stronger` checks linearizability, which may decide what the search cannot.
-fn judged(
-    verdict: Verdict,
-    act: &dyn Fn(u32) -> Act,
-    stronger: &dyn Fn() -> Result<Findings, Vec<Mistake>>,
-) -> Result<Judged, Vec<Mistake>> {
-    Ok(match verdict {
+fn judged(verdict: Verdict, act: &dyn Fn(u32) -> Act) -> Judged {
+    match verdict {
         Verdict::Violated { culprit, story } => Judged::Violated(Violation::Exclusion(Box::new(Exclusion {
             pattern: None,
             gist: GIST,
@@ -80,12 +90,12 @@ fn judged(
             story: story.into_iter().map(act).collect(),
             clashes: Vec::new(),
         }))),
-        Verdict::Undecided(limit) if !matches!(stronger()?.decisive(), Judged::Holds { .. }) => {
+        Verdict::Undecided(limit) => {
             let limit = if limit == Limit::States { "state" } else { "memory" };
             Judged::Undecided { key: None, why: format!("the check reached its {limit} limit"), reached: None }
         }
-        Verdict::Holds | Verdict::Undecided(_) => Judged::Holds { states: None },
-    })
+        Verdict::Holds => Judged::Holds { states: None },
+    }
 }
 
 /// Describes an operation with its key, because all objects are checked together.

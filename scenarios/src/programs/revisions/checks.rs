@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use shaketable_sim::check::invariant::Property;
 use shaketable_sim::history::{Operation, Outcome};
+use shaketable_sim::id::Key;
 
 use super::{Change, Op, Ret, Store};
 use crate::programs::checking::{Checked, Rules, may_precede, require, result, violated};
@@ -41,7 +42,10 @@ pub(super) fn check(history: &[Entry], rules: &Rules) -> Checked {
     let known: Known<'_> = seen.chain(written).map(|(change, operation)| (change.0, (change, operation))).collect();
     rules.check(REVISION_ORDER, || revision_order(history))?;
     rules.check(WATCH_ORDER, || watches.iter().try_for_each(watch_order))?;
-    rules.check(WATCH_INTEGRITY, || watches.iter().try_for_each(|watch| integrity(watch, &known, history)))?;
+    rules.check(WATCH_INTEGRITY, || {
+        let writes = writes(history, &known);
+        watches.iter().try_for_each(|watch| integrity(watch, &known, &writes))
+    })?;
     rules.check(WATCH_COMPLETENESS, || watches.iter().try_for_each(|watch| completeness(watch, &known)))?;
     require(!known.is_empty(), "no write has succeeded")?;
     let watched = history.iter().filter(|operation| matches!(operation.op, Op::Watch(_))).count();
@@ -106,35 +110,66 @@ fn watch_order(&(watch, from, events): &Watch<'_>) -> Checked {
     })
 }
 
-fn integrity(&(watch, _, events): &Watch<'_>, known: &Known<'_>, history: &[Entry]) -> Checked {
+/// What is known about the writes of one value to one key, or about the deletions of the key.
+#[derive(Default)]
+struct Writes<'a> {
+    /// Number of revisions that have this change.
+    revisions: usize,
+    /// Number of requests that may have made it.
+    requests: usize,
+    /// The first request of unknown outcome.
+    unknown: Option<&'a Entry>,
+    /// The first acknowledged request of each revision.
+    acknowledged: BTreeMap<u64, &'a Entry>,
+}
+
+type WritesByChange<'a> = BTreeMap<(Key, Option<u64>), Writes<'a>>;
+
+fn writes<'a>(history: &'a [Entry], known: &Known<'_>) -> WritesByChange<'a> {
+    let mut writes = WritesByChange::new();
+    for ((_, key, value), _) in known.values() {
+        writes.entry((*key, *value)).or_default().revisions += 1;
+    }
+    for operation in history {
+        let same = match operation.op {
+            Op::Put(key, value) => writes.entry((key, Some(value))).or_default(),
+            Op::Delete(key) => writes.entry((key, None)).or_default(),
+            Op::Revision | Op::Compact(_) | Op::Watch(_) => continue,
+        };
+        match (revision(operation), &operation.outcome) {
+            (Some(revision), _) => _ = same.acknowledged.entry(revision).or_insert(operation),
+            (None, Outcome::Unknown) => _ = same.unknown.get_or_insert(operation),
+            (None, _) => continue,
+        }
+        same.requests += 1;
+    }
+    writes
+}
+
+fn integrity(&(watch, _, events): &Watch<'_>, known: &Known<'_>, writes: &WritesByChange<'_>) -> Checked {
     events.iter().try_for_each(|&(revision, key, value)| {
         let op = value.map_or(Op::Delete(key), |value| Op::Put(key, value));
-        let may_be = |write: &Entry| {
-            let has_revision = result(write).is_none_or(|ret| *ret == Ret::Revision(Some(revision)));
-            write.op == op && has_revision && may_precede(write, watch)
-        };
-        let what = format!("a watch delivered `{op}` at revision {revision}");
-        let may_apply =
-            |write: &&Entry| write.op == op && (change(write).is_some() || write.outcome == Outcome::Unknown);
-        let revisions = known.values().filter(|(change, _)| (change.1, change.2) == (key, value)).count();
-        match known[&revision] {
-            (change, other) if change != (revision, key, value) => {
-                violated(WATCH_INTEGRITY, format!("{what}, which is that of another write"), &[other, watch])
-            }
-            (_, other) if !may_be(other) && !history.iter().any(may_be) => {
-                violated(WATCH_INTEGRITY, format!("{what}, but no such write can have it"), &[watch])
-            }
-            _ if revisions > history.iter().filter(may_apply).count() => {
-                violated(WATCH_INTEGRITY, format!("{what}, which has more revisions than requests"), &[watch])
-            }
-            _ => Ok(()),
+        let what = |why: &str| format!("a watch delivered `{op}` at revision {revision}, {why}");
+        let (change, other) = known[&revision];
+        if change != (revision, key, value) {
+            return violated(WATCH_INTEGRITY, what("which is that of another write"), &[other, watch]);
         }
+        let same = &writes[&(key, value)];
+        if !same.acknowledged.get(&revision).into_iter().chain(&same.unknown).any(|write| may_precede(write, watch)) {
+            return violated(WATCH_INTEGRITY, what("but no such write can have it"), &[watch]);
+        }
+        if same.revisions > same.requests {
+            return violated(WATCH_INTEGRITY, what("which has more revisions than requests"), &[watch]);
+        }
+        Ok(())
     })
 }
 
 fn completeness(&(watch, from, events): &Watch<'_>, known: &Known<'_>) -> Checked {
-    let last = events.iter().map(|event| event.0).max().unwrap_or(0).max(from);
-    let skipped = known.range(from..last).find(|(revision, _)| events.iter().all(|event| event.0 != **revision));
+    let mut delivered: Vec<u64> = events.iter().map(|event| event.0).collect();
+    delivered.sort_unstable();
+    let last = delivered.last().map_or(from, |&last| last.max(from));
+    let skipped = known.range(from..last).find(|(revision, _)| delivered.binary_search(revision).is_err());
     skipped.map_or(Ok(()), |(revision, (_, other))| {
         violated(
             WATCH_COMPLETENESS,

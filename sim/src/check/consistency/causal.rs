@@ -8,8 +8,12 @@
 //! - Causal memory (CM, Ahamad et al. 1995) and causal convergence (CCv, Burckhardt 2014) forbid
 //!   more.
 
-use super::order::{Clocks, Events, Source, Stop, Work, node};
+use super::order::{Clocks, Events, Source, Stop, node};
 use super::report::Pattern;
+use crate::check::work::Work;
+
+/// Number of steps to derive an order between two events.
+const STEPS_PER_PAIR: u64 = 8;
 
 /// A bad pattern, and the event with the wrong read, if it is one event.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -121,16 +125,22 @@ pub(super) fn saturate(events: &Events, rules: Rules, work: &mut Work) -> Result
     let mut graph = events.causes.clone();
     let readers = if rules.overwritten { last_readers(events) } else { Vec::new() };
     if rules.overwritten {
+        // There may be a pair for each event and each chain.
+        events.fit(work)?;
         initial_first(events).for_each(|(reader, write)| _ = graph.add_edge(node(reader), node(write), ()));
     }
     loop {
         let clocks = events.clocks(&graph, work)?;
-        let mut new: Vec<(u32, u32)> = older(events, &clocks, rules.of).collect();
+        let is_new = |&(one, other): &(u32, u32)| !clocks.is_before(events, one, other);
+        let mut new: Vec<(u32, u32)> = older(events, &clocks, rules.of).filter(is_new).collect();
         for (write, _) in (0..).zip(&events.all).filter(|(_, event)| rules.overwritten && event.writes) {
-            let gone = events.before(&clocks, write).flat_map(|before| &readers[before as usize]);
-            new.extend(gone.filter(|&&reader| reader != write).map(|&reader| (reader, write)));
+            for gone in events.before(&clocks, write).map(|before| &readers[before as usize]) {
+                work.scan(STEPS_PER_PAIR * gone.len() as u64)?;
+                new.extend(
+                    gone.iter().filter(|&&reader| reader != write).map(|&reader| (reader, write)).filter(is_new),
+                );
+            }
         }
-        new.retain(|&(one, other)| !clocks.is_before(events, one, other));
         if new.is_empty() {
             return Ok(clocks);
         }

@@ -2,6 +2,10 @@
 
 use super::history::Call;
 use super::prepare::Prepared;
+use crate::check::work::Work;
+
+/// Number of steps for each operation to prepare an attempt.
+const STEPS_PER_CALL: u64 = 256;
 
 /// Removes operations from a history, or treats them as if they had not returned, as long as it
 /// stays broken: from halves to single operations. Returns what is left, with the indices.
@@ -10,7 +14,12 @@ use super::prepare::Prepared;
 ///   broken because of what was removed.
 /// - A write that is still read stays, and then may just as well have returned: that may make
 ///   another operation unnecessary.
-pub(super) fn minimal(history: &[Call], mut is_broken: impl FnMut(&[Call]) -> bool) -> (Vec<u32>, Vec<Call>) {
+/// - If the budget runs out, the result is still broken, but may not be minimal.
+pub(super) fn minimal(
+    history: &[Call],
+    work: &mut Work,
+    is_broken: impl Fn(&[Call], &mut Work) -> bool,
+) -> (Vec<u32>, Vec<Call>) {
     let mut left = Left { places: (0..history.len() as u32).collect(), calls: history.to_vec() };
     left.tidy();
     let mut size = left.answered().len().div_ceil(2).max(1);
@@ -18,14 +27,17 @@ pub(super) fn minimal(history: &[Call], mut is_broken: impl FnMut(&[Call]) -> bo
         let mut changed = false;
         let mut end = left.answered().len();
         while end > 0 {
+            if work.scan(STEPS_PER_CALL * left.calls.len() as u64).is_err() {
+                return (left.places, left.calls);
+            }
             let answered = left.answered();
             // Fewer operations may be left than before the last step.
             end = end.min(answered.len());
             let begin = end.saturating_sub(size);
             let tried = left.without(&answered[begin..end]);
-            if tried.calls.len() < left.calls.len() && is_broken(&tried.calls) {
+            if tried.calls.len() < left.calls.len() && is_broken(&tried.calls, work) {
                 let whole = tried.as_it_was(history);
-                left = if is_broken(&whole.calls) { whole } else { tried };
+                left = if is_broken(&whole.calls, work) { whole } else { tried };
                 changed = true;
             }
             end = begin;

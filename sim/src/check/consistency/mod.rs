@@ -64,8 +64,9 @@ pub use super::linearizable::Budget;
 pub use history::{Action, Call, Content, Key, Process};
 pub use report::{Doubt, Evidence, Guarantee, Guarantees, Level, Pattern, Report, Verdict};
 
+use super::work::Work;
 use causal::{Bad, Rules};
-use order::{Events, Stop, Swaps, Work};
+use order::{Events, Stop, Swaps};
 use prepare::{Found, Op, Prepared};
 use sequential::Derived;
 
@@ -149,7 +150,7 @@ fn clashes(history: &[Call], prepared: &Prepared, budget: Budget, report: &mut R
 
 /// Decides a promise, and finds the few operations that break it.
 fn judged(history: &[Call], prepared: &Prepared, promise: Promise, budget: Budget) -> Verdict {
-    let mut work = Work { states: budget.states, bytes: budget.bytes };
+    let mut work = Work::new(budget);
     match broken(prepared, promise, &mut work) {
         Ok(None) => Verdict::Holds,
         Err(doubt) => Verdict::Undecided(doubt),
@@ -158,11 +159,10 @@ fn judged(history: &[Call], prepared: &Prepared, promise: Promise, budget: Budge
             Verdict::Violated(Evidence { pattern, culprit, story: culprit.into_iter().collect() })
         }
         Ok(Some(_)) => {
-            let mut is_broken =
-                |calls: &[Call]| matches!(broken(&Prepared::new(calls), promise, &mut work), Ok(Some(_)));
-            let (places, calls) = minimal::minimal(history, &mut is_broken);
-            let mut again = Work { states: budget.states, bytes: budget.bytes };
-            let broken = broken(&Prepared::new(&calls), promise, &mut again);
+            let is_broken =
+                |calls: &[Call], work: &mut Work| matches!(broken(&Prepared::new(calls), promise, work), Ok(Some(_)));
+            let (places, calls) = minimal::minimal(history, &mut work, is_broken);
+            let broken = broken(&Prepared::new(&calls), promise, &mut Work::new(budget));
             let (pattern, culprit) = broken.ok().flatten().expect("what is left is broken, and takes no more");
             Verdict::Violated(Evidence { pattern, culprit: culprit.map(|at| places[at as usize]), story: places })
         }

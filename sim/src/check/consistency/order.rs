@@ -8,6 +8,8 @@ use petgraph::algo::toposort;
 use petgraph::graph::{DiGraph, NodeIndex};
 
 use super::prepare::{Found, Prepared};
+use crate::check::linearizable::Reason;
+use crate::check::work::Work;
 
 /// The version that a read found.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -111,9 +113,10 @@ impl Events {
     fn link(&mut self, prepared: &Prepared) {
         for (chain, of) in (0..).zip(&prepared.chains) {
             let Some((before, count)) = of.after else { continue };
-            let earlier = self.chains[before as usize].iter().rev();
-            let mut earlier = earlier.filter(|&&event| prepared.ops[self.all[event as usize].op as usize].at < count);
-            self.forks[chain] = earlier.next().copied();
+            let events = &self.chains[before as usize];
+            let earlier =
+                events.partition_point(|&event| prepared.ops[self.all[event as usize].op as usize].at < count);
+            self.forks[chain] = events[..earlier].last().copied();
         }
         self.causes = DiGraph::with_capacity(self.all.len(), 2 * self.all.len());
         self.all.iter().for_each(|_| _ = self.causes.add_node(()));
@@ -160,6 +163,12 @@ impl Events {
         })
     }
 
+    /// Checks that the clocks of all events fit into the memory of a budget.
+    pub(super) fn fit(&self, work: &Work) -> Result<(), Stop> {
+        let bytes = (self.all.len() as u64).saturating_mul((self.chains.len() * size_of::<u32>()) as u64);
+        if bytes > work.bytes { Err(Stop::Bytes) } else { Ok(()) }
+    }
+
     /// Returns the order of the events that the edges of a graph define.
     ///
     /// # Errors
@@ -167,9 +176,9 @@ impl Events {
     pub(super) fn clocks(&self, graph: &DiGraph<(), ()>, work: &mut Work) -> Result<Clocks, Stop> {
         work.spend((graph.node_count() + graph.edge_count()) as u64)?;
         let chains = self.chains.len();
-        if (self.all.len() as u64).saturating_mul(chains as u64 * size_of::<u32>() as u64) > work.bytes {
-            return Err(Stop::Bytes);
-        }
+        self.fit(work)?;
+        // Each edge merges two clocks, and callers compare each event with each chain.
+        work.scan(((graph.node_count() + graph.edge_count() / 4) as u64).saturating_mul(chains as u64))?;
         let sorted = toposort(graph, None).map_err(|_| Stop::Cycle)?;
         let mut clocks = Clocks { chains, counts: vec![0; self.all.len() * chains] };
         let mut row = vec![0; chains];
@@ -212,28 +221,11 @@ impl Clocks {
     }
 }
 
-/// The rest of a check's budget.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Work {
-    pub(super) states: u64,
-    pub(super) bytes: u64,
-}
-
-impl Work {
-    /// Counts some states.
-    ///
-    /// # Errors
-    /// If not so many are left.
-    pub(super) fn spend(&mut self, states: u64) -> Result<(), Stop> {
-        match self.states.checked_sub(states) {
-            Some(left) => {
-                self.states = left;
-                Ok(())
-            }
-            None => {
-                self.states = 0;
-                Err(Stop::States)
-            }
+impl From<Reason> for Stop {
+    fn from(reason: Reason) -> Stop {
+        match reason {
+            Reason::States => Stop::States,
+            Reason::Bytes => Stop::Bytes,
         }
     }
 }

@@ -9,10 +9,12 @@
 //!   progress of each process and the content of each object; it remembers those that it has
 //!   visited.
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 
-use super::order::{Clocks, Events, Stop, Work};
+use super::order::{Clocks, Events, Stop};
 use super::prepare::{Found, Op, Prepared};
+use crate::check::work::Work;
 
 /// The derived order as the search needs it: for each operation, how far each chain must have come.
 pub(super) struct Derived {
@@ -51,7 +53,7 @@ pub(super) fn search(
     let mut seen: BTreeSet<u128> = BTreeSet::new();
     let mut frames: Vec<Frame> = Vec::new();
     loop {
-        state.take_reads();
+        state.take_reads(work)?;
         if state.left == 0 {
             return Ok(Some(state.trail.iter().map(|step| step.op).collect()));
         }
@@ -80,6 +82,9 @@ pub(super) fn search(
 /// Approximate memory for a member of a set of fingerprints, and for a level of the search.
 const BYTES_A_STATE: usize = 32;
 const BYTES_A_FRAME: usize = 96;
+
+/// Number of steps to examine the next operation of a chain.
+const STEPS_PER_CHAIN: u64 = 2;
 
 /// A state to backtrack to.
 struct Frame {
@@ -112,6 +117,8 @@ struct State<'p> {
     /// Stands for `done` and `holds`: two states among a hundred million collide with odds of 1 to
     /// 10^22.
     fingerprint: u128,
+    /// The steps that have not been charged yet.
+    steps: Cell<u64>,
 }
 
 impl<'p> State<'p> {
@@ -127,11 +134,13 @@ impl<'p> State<'p> {
             left: prepared.ops.iter().filter(|op| op.answered).count(),
             trail: Vec::new(),
             fingerprint: 0,
+            steps: Cell::new(0),
         }
     }
 
     /// Returns the next operation of a chain, if it can happen now.
     fn next(&self, chain: usize) -> Option<(u32, &'p Op)> {
+        self.count_steps(STEPS_PER_CHAIN);
         let of = &self.prepared.chains[chain];
         let number = *of.ops.get(self.done[chain] as usize)?;
         let op = &self.prepared.ops[number as usize];
@@ -155,12 +164,18 @@ impl<'p> State<'p> {
     fn is_due(&self, op: u32) -> bool {
         let Some(derived) = self.derived else { return true };
         let Some(event) = derived.event[op as usize] else { return true };
-        let mut chains = derived.clocks.row(event).iter().zip(&derived.ops).zip(&self.done);
-        chains.all(|((&count, ops), &done)| ops[count as usize] <= done)
+        let chains = derived.clocks.row(event).iter().zip(&derived.ops).zip(&self.done);
+        let ready = chains.take_while(|&((&count, ops), &done)| ops[count as usize] <= done).count();
+        self.count_steps(ready as u64);
+        ready == self.done.len()
+    }
+
+    fn count_steps(&self, steps: u64) {
+        self.steps.set(self.steps.get() + steps);
     }
 
     /// Lets all operations happen that change nothing: waiting cannot help them.
-    fn take_reads(&mut self) {
+    fn take_reads(&mut self, work: &mut Work) -> Result<(), Stop> {
         loop {
             let before = self.trail.len();
             for chain in 0..self.done.len() {
@@ -168,8 +183,9 @@ impl<'p> State<'p> {
                     self.take(op);
                 }
             }
+            work.scan(self.steps.take())?;
             if self.trail.len() == before {
-                return;
+                return Ok(());
             }
         }
     }

@@ -30,8 +30,9 @@ use petgraph::graph::{DiGraph, NodeIndex};
 use petgraph::visit::EdgeFiltered;
 
 use super::causal::Bad;
-use super::order::{Events, Source, Stop, Work, node};
+use super::order::{Events, Source, Stop, node};
 use super::report::{Guarantee, Guarantees, Pattern};
+use crate::check::work::Work;
 
 /// The meaning of an edge.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

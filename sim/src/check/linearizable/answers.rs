@@ -14,7 +14,7 @@ use crate::spec::{Discipline, Passage};
 /// Number of possible results to look for.
 const MAX_ANSWERS: usize = 4;
 /// Number of results to try.
-const MAX_TRIED: u32 = 32;
+pub(super) const MAX_TRIED: u32 = 32;
 /// Numbers of calls, and of calls of unknown outcome, up to which all results are looked for even
 /// though a faster algorithm could find one.
 const MAX_PROBED: usize = 200;

@@ -307,7 +307,8 @@ fn of_few_values(calls: &[Call], trial: &mut Trial<'_>) -> Option<Vec<Call>> {
         }
         chunk /= 2;
     }
-    let few = calls.iter().zip(&about).filter(|(_, value)| value.is_some_and(|value| kept.contains(&value)));
+    let few =
+        calls.iter().zip(&about).filter(|(_, value)| value.is_some_and(|value| kept.binary_search(&value).is_ok()));
     Some(few.map(|(&call, _)| call).collect())
 }
 

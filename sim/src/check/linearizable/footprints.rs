@@ -9,6 +9,7 @@ use super::erased::ErasedHistory;
 use super::model::Model;
 use super::zones::{Judgement, judge};
 use crate::check::intern::Interner;
+use crate::check::packed::PackedSort;
 
 /// The number of a state.
 pub(super) type Number = u32;
@@ -132,25 +133,29 @@ impl ByFootprint {
     /// Ignores calls that may change a state if that cannot matter: a change between two states
     /// that no call can distinguish is no change.
     fn count_changes(&mut self) {
-        let mut ignored: Vec<usize> =
-            (0..self.effects.len()).filter(|&at| self.effects[at].kind == CallKind::Changes).collect();
-        loop {
-            let before = ignored.len();
-            // Each call may make those relevant that lead to its state. They probably come before
-            // it, so this goes backwards.
-            for place in (0..before).rev() {
-                let effect = self.effects[ignored[place]];
-                if [effect.found, effect.left].iter().any(|&state| self.demands[state as usize].observers > 0) {
-                    self.demands[effect.found as usize].observers += 1;
-                    ignored.swap_remove(place);
-                }
+        let changes = (0..).zip(&self.effects).filter(|(_, effect)| effect.kind == CallKind::Changes);
+        let mut by_state: Vec<(Number, u32)> =
+            changes.flat_map(|(call, effect)| [(effect.found, call), (effect.left, call)]).collect();
+        if by_state.is_empty() {
+            return;
+        }
+        by_state.packed_sort_by_key(|&(state, _)| state);
+        let observed = by_state.iter().filter(|(state, _)| self.demands[*state as usize].observers > 0);
+        let mut pending: Vec<u32> = observed.map(|&(_, call)| call).collect();
+        let mut matters = vec![false; self.effects.len()];
+        while let Some(call) = pending.pop() {
+            if std::mem::replace(&mut matters[call as usize], true) {
+                continue;
             }
-            if ignored.len() == before {
-                break;
+            let found = self.effects[call as usize].found;
+            self.demands[found as usize].observers += 1;
+            if self.demands[found as usize].observers == 1 {
+                let from = &by_state[by_state.partition_point(|&(state, _)| state < found)..];
+                pending.extend(from.iter().take_while(|(state, _)| *state == found).map(|&(_, call)| call));
             }
         }
-        for at in ignored {
-            self.effects[at].kind = CallKind::Impossible;
+        for (_, call) in by_state.into_iter().filter(|&(_, call)| !matters[call as usize]) {
+            self.effects[call as usize].kind = CallKind::Impossible;
         }
     }
 

@@ -10,7 +10,7 @@ use super::stages::search_in_stages;
 use super::strategy::Strategy;
 use super::structures::{self, Outcome};
 use super::zones::Judgement;
-use super::{Budget, monitors, sparse};
+use super::{Budget, Reason, monitors, sparse};
 
 /// The memory of searches, reused from one to the next.
 pub(super) struct Memory {
@@ -108,6 +108,11 @@ impl Memory {
             return structures::decide_from_anywhere(history, calls, &mut self.by_footprint, budget);
         };
         for origin in model.origins() {
+            // Even a search that fails at once has looked at each call.
+            let Some(left) = budget.states.checked_sub(calls.len() as u64 / 16) else {
+                return Decision::Inconclusive { reason: Reason::States, explained: 0 };
+            };
+            budget.states = left;
             let mut model = model.clone();
             model.begin_in(origin);
             let decision = search(&mut model, calls, &mut self.by_footprint, budget, Strategy::Exhaustive);

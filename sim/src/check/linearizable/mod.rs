@@ -19,7 +19,7 @@
 //!
 //! Each key is checked separately. The modules, in reading order:
 //! - `calls` splits the history by key.
-//! - `search` is the algorithm, with its `timeline` and `memo`.
+//! - `search` is the algorithm, with its `timeline`, `memo` and `meter`.
 //! - `model` is an object as the search sees it, and `footprints` one of which more is known.
 //! - `zones` and `monitors` decide without a search if values reveal which operation made them.
 //! - `structures` has faster algorithms for counters, sequences and maps.
@@ -50,6 +50,7 @@ mod explain;
 mod footprints;
 mod memo;
 mod memory;
+mod meter;
 mod model;
 mod monitors;
 mod online;
@@ -83,8 +84,8 @@ use typed::Typed;
 /// Limits on the cost of a check.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Budget {
-    /// Number of attempts to linearize an operation, over all keys. Scanning many operations of
-    /// unknown outcome counts as some attempts.
+    /// Number of attempts to linearize an operation, over all keys. Scanning many operations and
+    /// copying large states count as attempts too, so this also bounds the time.
     pub states: u64,
     /// Maximum memory for the stacks and the memo at any time, in bytes. In addition, a check takes
     /// some 100 to 250 bytes for each operation on the key that has most, and as much as their

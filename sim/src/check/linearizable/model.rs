@@ -13,7 +13,7 @@ pub(super) trait Model {
     /// The strategies to try before the exhaustive one if many outcomes are unknown.
     const INCOMPLETE: &[Strategy] = &[Strategy::Frugal, Strategy::Greedy];
 
-    /// Whether long scans of the calls that never return count against the budget.
+    /// Whether long scans of the calls that never return count as states, besides their steps.
     const CHARGES_SCANS: bool = true;
 
     /// Resets the object to the state before any call. Returns `false` if it is certain that some
@@ -49,6 +49,12 @@ pub(super) trait Model {
 
     /// Returns the memory that the object's state owns besides that, in bytes.
     fn owned_bytes(&self) -> u64 {
+        0
+    }
+
+    /// Returns the number of [steps](crate::check::work) that the model has taken since it was last
+    /// asked, if its methods take more than constant time.
+    fn take_steps(&mut self) -> u64 {
         0
     }
 
@@ -113,6 +119,9 @@ pub(super) trait Model {
     fn classes(&self) -> usize;
 }
 
+/// Maximum number of returns that are passed in search of a result that has become impossible.
+const LOOKAHEAD: usize = 128;
+
 /// The model for any specification: states are the object's own, and a call is legal if it gives
 /// the recorded result.
 pub(super) struct BySpec<'c> {
@@ -122,12 +131,13 @@ pub(super) struct BySpec<'c> {
     kinds: usize,
     /// Calls to be asked about together, because asking about each is slow.
     asked: Vec<u32>,
+    steps: u64,
 }
 
 impl<'c> BySpec<'c> {
     pub(super) fn new(object: &'c mut dyn ErasedHistory, calls: &'c [Call]) -> BySpec<'c> {
         let (classes, kinds) = object.classes(calls);
-        BySpec { object, calls, classes, kinds, asked: Vec::with_capacity(16) }
+        BySpec { object, calls, classes, kinds, asked: Vec::with_capacity(16), steps: 0 }
     }
 
     fn call(&self, call: u32) -> Call {
@@ -186,21 +196,27 @@ impl Model for BySpec<'_> {
         self.object.owned_bytes()
     }
 
+    fn take_steps(&mut self) -> u64 {
+        std::mem::take(&mut self.steps)
+    }
+
     fn digest(&self) -> u64 {
         self.object.digest()
     }
 
     fn is_too_late(&mut self, events: impl Iterator<Item = Entry>) -> bool {
         self.asked.clear();
+        let mut returns = 0;
         for event in events {
             match event {
                 Entry::Invocation(call) => self.asked.push(call),
                 // The first observer to return says most about the required state, so this looks no
                 // further.
-                Entry::Return(call) if self.observes(call) => break,
-                Entry::Return(_) | Entry::Head => {}
+                Entry::Return(call) if self.observes(call) || returns == LOOKAHEAD => break,
+                Entry::Return(_) | Entry::Head => returns += 1,
             }
         }
+        self.steps += self.asked.len() as u64;
         self.object.is_too_late(self.calls, &self.asked)
     }
 

@@ -24,6 +24,10 @@ use crate::spec::Spec;
 /// Number of configurations that may be visited in one step, for each that may be kept.
 const TRIED: usize = 16;
 
+/// Number of comparisons of calls that an object may take for each configuration that may be kept:
+/// at first, and for each return.
+const COMPARISONS: (u64, u64) = (50_000, 100);
+
 /// Checks a history while it grows. Operations are named by their indices in the history, or by any
 /// other distinct numbers.
 ///
@@ -87,6 +91,9 @@ struct Object<S: Spec> {
     open: Vec<Open<S>>,
     /// `None` if there were too many: the object is no longer checked.
     configurations: Option<Vec<Configuration<S>>>,
+    /// Number of returns so far, and of the comparisons of calls that they took.
+    returns: u64,
+    comparisons: u64,
 }
 
 /// An open operation that can change a state.
@@ -100,7 +107,7 @@ struct Open<S: Spec> {
 
 impl<S: Spec> Online<S> {
     /// Creates a check for an empty history. It gives up an object that has more than `most`
-    /// possible configurations.
+    /// possible configurations, or whose returns take too much work to follow them.
     pub fn new(most: usize) -> Online<S> {
         Online::within(most, u64::MAX)
     }
@@ -158,10 +165,13 @@ impl<S: Spec> Online<S> {
 impl<S: Spec> Object<S> {
     fn new() -> Object<S> {
         let start = Configuration { state: S::State::default(), done: Vec::new(), seen: Vec::new() };
-        Object { open: Vec::new(), configurations: Some(vec![start]) }
+        Object { open: Vec::new(), configurations: Some(vec![start]), returns: 0, comparisons: 0 }
     }
 
     fn invoked(&mut self, place: u32, op: &S::Op) {
+        if self.configurations.is_none() {
+            return;
+        }
         self.open.push(Open { place, op: op.clone(), lost: false });
         if S::is_read(op) {
             for configuration in self.configurations.iter_mut().flatten() {
@@ -177,16 +187,27 @@ impl<S: Spec> Object<S> {
         let mut paths = before.clone();
         let mut waiting: u64 = paths.iter().map(Configuration::bytes).sum();
         let mut visited = Known::new();
+        self.returns += 1;
+        let allowed = (limit.most as u64).saturating_mul(COMPARISONS.0 + COMPARISONS.1 * self.returns);
         while let Some(mut path) = paths.pop() {
             waiting -= path.bytes();
-            if !visited.add(&path) {
+            let is_new = visited.add(&path);
+            self.comparisons += std::mem::take(&mut visited.comparisons);
+            if self.comparisons > allowed {
+                return OnlineVerdict::Explained; // The object is given up.
+            } else if !is_new {
                 continue;
             }
             match path.answer(place, ret) {
                 Some(true) => after.push(path),
                 Some(false) => {}
                 None => {
-                    for next in (0..self.open.len()).filter(|&at| self.is_next(at, &path)) {
+                    self.comparisons += (self.open.len() * (1 + path.done.len())) as u64;
+                    for next in 0..self.open.len() {
+                        if !self.is_next(next, &path) {
+                            continue;
+                        }
+                        self.comparisons += (self.open.len() * (1 + path.seen.len())) as u64;
                         paths.push(path.with(&self.open[next], &self.open));
                         waiting += paths.last().map_or(0, Configuration::bytes);
                     }
@@ -260,17 +281,20 @@ struct Known<S: Spec> {
     by_state: BTreeMap<u64, Vec<usize>>,
     /// The memory that they take.
     bytes: u64,
+    /// An upper bound on the comparisons of calls so far.
+    comparisons: u64,
 }
 
 impl<S: Spec> Known<S> {
     fn new() -> Known<S> {
-        Known { all: Vec::new(), by_state: BTreeMap::new(), bytes: 0 }
+        Known { all: Vec::new(), by_state: BTreeMap::new(), bytes: 0, comparisons: 0 }
     }
 
     /// Adds a configuration, unless a known one can do everything that it can. Returns whether it
     /// was added.
     fn add(&mut self, configuration: &Configuration<S>) -> bool {
         let alike = self.by_state.entry(digest_of(&configuration.state)).or_default();
+        self.comparisons += (alike.len() * (1 + configuration.done.len() + configuration.seen.len())) as u64;
         let is_new = !alike.iter().any(|&better| self.all[better].can_do_all_of(configuration));
         if is_new {
             alike.push(self.all.len());

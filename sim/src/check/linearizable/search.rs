@@ -12,17 +12,19 @@
 
 use super::calls::Call;
 use super::memo::{Fingerprint, OutOfMemory, mix};
+use super::meter::Meter;
 use super::model::Model;
 use super::stacks::{Frame, Move, Queue, Stacks, reserve, reserve_each};
 use super::strategy::{Pace, Strategy};
 use super::timeline::{Entry, Exit};
 use super::{Budget, Reason};
 use crate::check::packed::PackedSort;
+use crate::check::work::BYTES_PER_STEP;
 
 /// The name of no call.
 const NO_CALL: u32 = u32::MAX;
 
-/// Number of calls that can be scanned or copied in the time of one step.
+/// Number of calls that can be scanned or copied in the time of one state.
 const BULK: usize = 64;
 
 /// The result of a search.
@@ -63,10 +65,11 @@ pub(super) fn search<M: Model>(
     stacks.clear();
     stacks.state_size = model.state_size();
     stacks.timeline.fill(calls.iter().map(|call| (call.invoked, call.returned())));
-    let pace = Pace::new(strategy);
-    let mut search = Search { model, stacks, budget, pace, done: Fingerprint::default(), furthest: 0, lists: 0 };
+    let (pace, meter, done) = (Pace::new(strategy), Meter::new(budget, calls.len()), Fingerprint::default());
+    let mut search = Search { model, stacks, budget, pace, meter, copy: 0, done, furthest: 0, lists: 0 };
     search.queue_open_calls();
     let found = search.run();
+    search.meter.charge(search.budget);
     if found != Ok(true) {
         // The model may be searched again.
         search.take_back(0);
@@ -79,7 +82,7 @@ pub(super) fn search<M: Model>(
     }
 }
 
-/// Counts the scan of this many calls as steps, so that the budget bounds the time.
+/// Counts the scan of this many calls that never return as states.
 fn charge<M: Model>(calls: usize, budget: &mut Budget, pace: &mut Pace) {
     if M::CHARGES_SCANS {
         budget.states = budget.states.saturating_sub((calls / BULK) as u64);
@@ -92,6 +95,9 @@ struct Search<'a, M: Model> {
     stacks: &'a mut Stacks,
     budget: &'a mut Budget,
     pace: Pace,
+    meter: Meter,
+    /// Number of steps to copy the state that was saved last.
+    copy: u64,
     /// Fingerprint of the linearized calls that return.
     done: Fingerprint,
     /// Position of the furthest return at which the search got stuck.
@@ -105,7 +111,12 @@ impl<M: Model> Search<'_, M> {
         while let Some(window) = self.settle() {
             let place = window.place;
             let too_late = self.model.is_too_late(self.stacks.timeline.entries());
-            let went_on = if too_late { Ok(false) } else { self.go_on(&window) };
+            self.meter.add(self.model.take_steps());
+            let went_on = match self.meter.check() {
+                Ok(()) if too_late => Ok(false),
+                Ok(()) => self.go_on(&window),
+                Err(reason) => Err(reason),
+            };
             match went_on {
                 Ok(true) => {}
                 Ok(false) => {
@@ -133,6 +144,8 @@ impl<M: Model> Search<'_, M> {
         let mut spare: Option<(Exit, u32)> = None;
         let (mut place, mut entry) = self.stacks.timeline.first();
         loop {
+            // A read of a large state may copy it, but does not hash it.
+            self.meter.add(2 + self.copy / 8);
             match entry {
                 Entry::Head => return None,
                 Entry::Return(due) => {
@@ -170,6 +183,7 @@ impl<M: Model> Search<'_, M> {
             let mut work = 0;
             let fails = self.stacks.memo.fails(fingerprint, &self.stacks.used[..used], &mut work);
             charge::<M>(work, self.budget, &mut self.pace);
+            self.meter.add(work as u64);
             if fails {
                 return Ok(false);
             }
@@ -188,6 +202,7 @@ impl<M: Model> Search<'_, M> {
             if self.pace.is_stalled() {
                 return Err(Reason::States);
             }
+            self.meter.check()?;
             let (trail, saved, listed) = (frame.trail as usize, frame.saved, frame.moves);
             self.model.restore(saved);
             self.take_back(trail);
@@ -212,7 +227,9 @@ impl<M: Model> Search<'_, M> {
             let room = self.room();
             charge::<M>(used, self.budget, &mut self.pace);
             self.stacks.memo.insert(fingerprint, &self.stacks.used[..used], room)?;
-            self.stacks.owned_bytes -= self.model.owned_bytes();
+            let owned = self.model.owned_bytes();
+            self.stacks.owned_bytes -= owned;
+            self.meter.add(used as u64 + owned / BYTES_PER_STEP);
             self.stacks.frames.pop();
             self.model.drop_saved();
         }
@@ -249,6 +266,7 @@ impl<M: Model> Search<'_, M> {
 
     fn push_frame(&mut self, due: u32, tried: u32) -> Result<(), Reason> {
         let owned = self.model.owned_bytes();
+        self.copy = owned / BYTES_PER_STEP;
         if self.stacks.frames.len() == self.stacks.frames.capacity() || owned > 0 {
             let room = self.room().checked_sub(owned).ok_or(OutOfMemory)?;
             let size = self.stacks.frame_size();
@@ -266,6 +284,8 @@ impl<M: Model> Search<'_, M> {
     fn attempt(&mut self, next: Move) -> Result<bool, Reason> {
         self.budget.states = self.budget.states.checked_sub(1).ok_or(Reason::States)?;
         self.pace.spend(1);
+        self.meter.add(self.copy + (self.stacks.used.len() / BULK) as u64 + self.model.take_steps());
+        self.meter.check()?;
         let call = self.call_of(next);
         let legal = self.model.step(call);
         if legal {
@@ -342,8 +362,10 @@ impl<M: Model> Search<'_, M> {
     }
 
     /// Returns whether some queue has a call that was invoked before this position.
-    fn has_open_call(&self, place: u32) -> bool {
-        (0..).zip(&self.stacks.queues).any(|(_, queue)| self.is_ready(queue, place))
+    fn has_open_call(&mut self, place: u32) -> bool {
+        let waiting = self.stacks.queues.iter().take_while(|queue| !self.is_ready(queue, place)).count();
+        self.meter.add(waiting as u64);
+        waiting < self.stacks.queues.len()
     }
 
     fn is_ready(&self, queue: &Queue, place: u32) -> bool {
@@ -376,6 +398,10 @@ impl<M: Model> Search<'_, M> {
             }
             (place, entry) = timeline.after(place);
         }
+        // A greedy search asks whether each call that never returns helps each pending one.
+        let pairs = if self.pace.is_greedy() { queues.len() * pending.len() } else { 0 };
+        self.meter.add((2 * queues.len() + 8 * calls.len()) as u64 + pairs as u64 * (1 + self.copy));
+        self.meter.check()?;
         let invoked =
             timeline.entries().map_while(|entry| if let Entry::Invocation(call) = entry { Some(call) } else { None });
         let next = queues.iter().filter_map(|queue| queue.calls.get(queue.used).copied());

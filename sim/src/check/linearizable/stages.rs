@@ -24,19 +24,23 @@ pub(super) fn search_in_stages<M: Model>(
     let stages = if unknown.count() >= MANY_UNKNOWN { M::INCOMPLETE } else { &[] };
     let mut furthest = 0;
     let given = budget.states / 4;
+    // Failed stages are charged last, so that the exhaustive search has the whole budget.
+    let mut wasted = 0;
     for &strategy in stages.iter().take(if given < MIN_SHARE { 1 } else { stages.len() }) {
         let mut share = Budget { states: given, ..*budget };
         match search(model, calls, stacks, &mut share, strategy) {
             Decision::Linearizable => {
-                budget.states -= given - share.states;
+                budget.states -= wasted + given - share.states;
                 return Decision::Linearizable;
             }
             Decision::Violation { explained } | Decision::Inconclusive { explained, .. } => {
                 furthest = furthest.max(explained);
+                wasted += given - share.states;
             }
         }
     }
     let mut decision = search(model, calls, stacks, budget, Strategy::Exhaustive);
+    budget.states = budget.states.saturating_sub(wasted);
     if let Decision::Violation { explained } | Decision::Inconclusive { explained, .. } = &mut decision {
         *explained = furthest.max(*explained);
     }

@@ -1,5 +1,6 @@
 //! Implements [`ErasedHistory`] for a specification. Only this module knows its types.
 
+use super::answers::MAX_TRIED;
 use super::calls::{AssumedOutcome, Call};
 use super::erased::ErasedHistory;
 use super::footprints::{ANY, CallEffect, CallKind, Footprints};
@@ -98,6 +99,10 @@ impl<'h, S: Spec> Typed<'h, S> {
 
     #[inline(never)]
     fn note(&mut self, call: Call, mut state: S::State) {
+        // One more than are tried shows that there are others.
+        if self.answers.len() > MAX_TRIED as usize {
+            return;
+        }
         let answer = S::apply(&mut state, &self.operation(call).op);
         if self.ret(call) != Some(&answer) && !self.answers.contains(&answer) {
             self.answers.push(answer);

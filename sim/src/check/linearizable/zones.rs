@@ -108,7 +108,12 @@ pub(super) fn judge(effects: &[CallEffect], values: usize, initial: Number) -> J
     });
     match blocks {
         Err(mut calls) => {
-            let proofs: Vec<u32> = calls.iter().flat_map(|&call| zones.proof(call)).collect();
+            // Proofs share their ends, and each call is followed once.
+            let (mut proofs, mut is_listed) = (Vec::new(), vec![false; effects.len()]);
+            for &call in &calls {
+                let is_new = |&finder: &u32| !std::mem::replace(&mut is_listed[finder as usize], true);
+                proofs.extend(zones.proof(call).take_while(is_new));
+            }
             calls.extend(proofs);
             calls.sort_unstable();
             calls.dedup();

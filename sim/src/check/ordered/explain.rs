@@ -2,17 +2,19 @@
 
 use super::search::{Found, search};
 use super::{Budget, Machine, Op, Verdict};
+use crate::check::intern::Table;
+use crate::check::work::Work;
 use crate::sort::CompactSort;
 
 pub(super) fn decide(mut ops: Vec<Op>, machine: &mut dyn Machine, budget: Budget) -> Verdict {
     ops.retain(|op| op.returned.is_some() || !op.is_read);
-    let stuck = match search(&ops, machine, &mut { budget }) {
+    let stuck = match search(&ops, machine, &mut Work::new(budget)) {
         Ok(Found::Order(_)) => return Verdict::Holds,
         Ok(Found::Stuck(position)) => position,
         Err(limit) => return Verdict::Undecided(limit),
     };
     // The explanation has a budget of its own. If that runs out, it is only less concise.
-    let mut explainer = Explainer { machine, budget };
+    let mut explainer = Explainer { machine, work: Work::new(budget) };
     let (culprit, mut ops) = explainer.first_violation(&ops, stuck);
     explainer.reduce(&mut ops, &culprit);
     Verdict::Violated { culprit: culprit.index, story: explainer.story(&ops, &culprit) }
@@ -31,12 +33,12 @@ fn prefix(ops: &[Op], end: u32) -> Vec<Op> {
 
 struct Explainer<'a> {
     machine: &'a mut dyn Machine,
-    budget: Budget,
+    work: Work,
 }
 
 impl Explainer<'_> {
     fn is_violated(&mut self, ops: &[Op]) -> bool {
-        matches!(search(ops, self.machine, &mut self.budget), Ok(Found::Stuck(_)))
+        matches!(search(ops, self.machine, &mut self.work), Ok(Found::Stuck(_)))
     }
 
     /// Returns the first response from `stuck` on that cannot be explained, and the history up to
@@ -73,8 +75,7 @@ impl Explainer<'_> {
     /// Removes the operations whose `key` is in the sorted `keys`, or else tries each half.
     fn remove(&mut self, ops: &mut Vec<Op>, keys: &[u32], key: fn(&Op) -> u32) {
         // Building a search takes linear time, even if it visits no state.
-        self.budget.states = self.budget.states.saturating_sub(ops.len() as u64);
-        if keys.is_empty() || self.budget.states == 0 {
+        if self.work.spend(ops.len() as u64).is_err() || keys.is_empty() {
             return;
         }
         let rest: Vec<Op> = ops.iter().filter(|op| keys.binary_search(&key(op)).is_err()).copied().collect();
@@ -92,20 +93,26 @@ impl Explainer<'_> {
     /// the updates that began and ended the last state that explains the culprit.
     fn story(&mut self, ops: &[Op], culprit: &Op) -> Vec<u32> {
         let before = prefix(ops, culprit.returned.unwrap_or(0).saturating_sub(1));
-        let mut order = match search(&before, self.machine, &mut self.budget) {
+        let mut order = match search(&before, self.machine, &mut self.work) {
             Ok(Found::Order(order)) => order,
             _ => return Vec::new(),
         };
         order.retain(|op| op.index != culprit.index);
         let mut story = Vec::new();
-        for (place, read) in order.iter().enumerate().filter(|(_, op)| op.is_read) {
-            let source = order[..place].iter().rfind(|op| !op.is_read && op.object == read.object);
-            let own = |op: &&Op| op.process == read.process && op.returned.is_some();
-            let previous = order[..place].iter().rfind(own).filter(|op| op.object != read.object);
-            story.extend(source.into_iter().chain(previous).chain([read]).map(|op| op.index));
+        // The last update of each object, and the last completed operation of each process.
+        let (mut updated, mut completed) = <(Table<u32, Option<Op>>, Table<u32, Option<Op>>)>::default();
+        for &op in &order {
+            if op.is_read {
+                let previous = completed.at(op.process).filter(|previous| previous.object != op.object);
+                story.extend(updated.at(op.object).iter().chain(&previous).chain([&op]).map(|op| op.index));
+            } else {
+                *updated.at(op.object) = Some(op);
+            }
+            if op.returned.is_some() {
+                *completed.at(op.process) = Some(op);
+            }
         }
-        let own = order.iter().rfind(|op| op.process == culprit.process && op.returned.is_some());
-        story.extend(own.filter(|_| culprit.is_read).map(|op| op.index));
+        story.extend(completed.at(culprit.process).filter(|_| culprit.is_read).map(|op| op.index));
         let updates: Vec<&Op> = order.iter().filter(|op| !op.is_read && op.object == culprit.object).collect();
         // The number of updates after which the culprit's result was last right.
         let (mut state, mut right) = (0, None);

@@ -16,8 +16,12 @@ mod search;
 use std::hash::{Hash, Hasher};
 
 use super::intern::Interner;
-use super::linearizable::Budget;
+use super::linearizable::{Budget, Reason};
+use super::work::BYTES_PER_STEP;
 use crate::spec::{Footprint, Spec};
+
+/// Number of steps that an operation takes in a small state.
+const STEPS_PER_CALL: u64 = 32;
 
 /// An operation that may have taken effect. A history lists them in the order of invocation.
 pub struct Call<S: Spec> {
@@ -58,6 +62,15 @@ pub enum Limit {
     Bytes,
 }
 
+impl From<Reason> for Limit {
+    fn from(reason: Reason) -> Limit {
+        match reason {
+            Reason::States => Limit::States,
+            Reason::Bytes => Limit::Bytes,
+        }
+    }
+}
+
 /// Checks a history.
 pub fn check<S: Spec>(history: &[Call<S>], budget: Budget) -> Verdict {
     let (mut objects, mut classes) = (Interner::new(0), Interner::new(0));
@@ -71,9 +84,9 @@ pub fn check<S: Spec>(history: &[Call<S>], budget: Budget) -> Verdict {
         returned: call.returned.as_ref().map(|(position, _)| *position),
     });
     let ops = ops.collect();
-    let mut states = Interner::new(0);
-    states.number(S::State::default());
-    explain::decide(ops, &mut Typed { history, states, bytes: ByteCount(0) }, budget)
+    let mut machine = Typed { history, states: Interner::new(0), sizes: Vec::new(), bytes: 0 };
+    machine.number(S::State::default());
+    explain::decide(ops, &mut machine, budget)
 }
 
 /// An operation without its type.
@@ -112,12 +125,16 @@ trait Machine {
     fn too_late(&self, state: u32, op: &Op) -> bool;
     /// Returns the approximate size of all states.
     fn bytes(&self) -> u64;
+    /// Returns the approximate number of steps that an operation takes in a state.
+    fn cost(&self, state: u32) -> u64;
 }
 
 struct Typed<'h, S: Spec> {
     history: &'h [Call<S>],
     states: Interner<S::State>,
-    bytes: ByteCount,
+    /// The approximate size of each state, and of all of them.
+    sizes: Vec<u64>,
+    bytes: u64,
 }
 
 impl<S: Spec> Typed<'_, S> {
@@ -125,8 +142,10 @@ impl<S: Spec> Typed<'_, S> {
         let known = self.states.values().len();
         let number = self.states.number(state);
         if let Some(new) = self.states.values().get(known) {
-            self.bytes.0 += size_of::<S::State>() as u64;
-            new.hash(&mut self.bytes);
+            let mut size = ByteCount(size_of::<S::State>() as u64);
+            new.hash(&mut size);
+            self.sizes.push(size.0);
+            self.bytes += size.0;
         }
         number
     }
@@ -166,7 +185,11 @@ impl<S: Spec> Machine for Typed<'_, S> {
     }
 
     fn bytes(&self) -> u64 {
-        self.bytes.0
+        self.bytes
+    }
+
+    fn cost(&self, state: u32) -> u64 {
+        STEPS_PER_CALL + self.sizes[state as usize] / BYTES_PER_STEP
     }
 }
 

@@ -10,12 +10,16 @@
 use std::collections::BTreeMap;
 
 use super::demand::Demand;
-use super::{Budget, Limit, Machine, Op};
+use super::{Limit, Machine, Op};
 use crate::check::consistency::sequential::mark;
+use crate::check::work::Work;
 use crate::sort::CompactSort;
 
 /// Approximate memory of a visited state.
 const BYTES_PER_STATE: u64 = 128;
+
+/// Number of steps to fetch a subset of updates.
+const STEPS_PER_SUBSET: u64 = 4;
 
 /// How many operations ahead the search looks for a result that has become impossible.
 const LOOKAHEAD: usize = 256;
@@ -29,8 +33,8 @@ pub(super) enum Found {
 }
 
 /// Searches for an order of `ops`, which has no reads without a result. Deducts the visited states
-/// from the budget.
-pub(super) fn search(ops: &[Op], machine: &mut dyn Machine, budget: &mut Budget) -> Result<Found, Limit> {
+/// and the steps from `work`.
+pub(super) fn search(ops: &[Op], machine: &mut dyn Machine, work: &mut Work) -> Result<Found, Limit> {
     let mut search = Search::new(ops, machine);
     (0..search.chains.len()).for_each(|process| search.place_reads(process));
     let (mut frames, mut furthest) = (Vec::new(), 0);
@@ -40,17 +44,21 @@ pub(super) fn search(ops: &[Op], machine: &mut dyn Machine, budget: &mut Budget)
         let depth = search.trail.len();
         // All successors are recorded before the first is expanded, so that short sequences of
         // unknown updates subsume long ones.
-        let mut choices = search.enabled(deadline, focus);
-        budget.states = budget.states.checked_sub(choices.len() as u64).ok_or(Limit::States)?;
-        choices.retain(|&choice| {
-            let is_new = search.choose(choice).is_some_and(|next| search.visit(next.focus));
+        let choices = search.enabled(deadline, focus);
+        work.spend(choices.len() as u64)?;
+        work.scan((search.chains.len() + search.unknown.len()) as u64)?;
+        let first = frames.len();
+        for choice in choices {
+            if search.choose(choice).is_some_and(|next| search.visit(next.focus)) {
+                frames.push((depth, choice));
+            }
             search.back_to(depth);
-            is_new
-        });
-        if search.bytes + search.machine.bytes() > budget.bytes {
-            return Err(Limit::Bytes);
+            work.scan(std::mem::take(&mut search.steps))?;
+            if search.bytes + search.machine.bytes() > work.bytes {
+                return Err(Limit::Bytes);
+            }
         }
-        frames.extend(choices.into_iter().rev().map(|choice| (depth, choice)));
+        frames[first..].reverse();
         let Some((depth, choice)) = frames.pop() else { return Ok(Found::Stuck(furthest)) };
         search.back_to(depth);
         focus = search.choose(choice).and_then(|next| next.focus);
@@ -93,6 +101,8 @@ struct Search<'a> {
     /// For each fingerprint, the values of `placed_unknown` with which it was reached.
     visited: BTreeMap<u128, Vec<Vec<usize>>>,
     bytes: u64,
+    /// The steps that have not been charged yet.
+    steps: u64,
 }
 
 impl<'a> Search<'a> {
@@ -128,6 +138,7 @@ impl<'a> Search<'a> {
             fingerprint: 0,
             visited: BTreeMap::new(),
             bytes: 0,
+            steps: 0,
         }
     }
 
@@ -161,6 +172,7 @@ impl<'a> Search<'a> {
     fn choose(&mut self, update: usize) -> Option<Next> {
         let op = &self.ops[update];
         let before = self.states[op.object as usize];
+        self.steps += self.machine.cost(before);
         let after = self.machine.step(before, op)?;
         if op.returned.is_none() && (after == before || self.is_too_late(op.object, after)) {
             return None;
@@ -170,6 +182,7 @@ impl<'a> Search<'a> {
             return None;
         }
         let depth = self.trail.len();
+        self.steps += self.chains.len() as u64;
         for process in 0..self.chains.len() {
             let is_affected = |head: usize| process == op.process as usize || self.ops[head].object == op.object;
             if self.head(process).is_some_and(is_affected) {
@@ -180,16 +193,18 @@ impl<'a> Search<'a> {
     }
 
     /// Returns whether one of the next operations on an object can no longer return its result.
-    fn is_too_late(&self, object: u32, state: u32) -> bool {
+    fn is_too_late(&mut self, object: u32, state: u32) -> bool {
         let ahead = self.by_response[self.frontier..].iter().take(LOOKAHEAD);
+        self.steps += ahead.len() as u64;
         let mut next = ahead.filter(|&&index| !self.placed[index] && self.ops[index].object == object);
         next.any(|&index| self.machine.too_late(state, &self.ops[index]))
     }
 
     fn place_reads(&mut self, process: usize) {
-        while let Some(read) = self.head(process).filter(|&head| self.ops[head].is_read)
-            && let Some(state) = self.machine.step(self.states[self.ops[read].object as usize], &self.ops[read])
-        {
+        while let Some(read) = self.head(process).filter(|&head| self.ops[head].is_read) {
+            let found = self.states[self.ops[read].object as usize];
+            self.steps += self.machine.cost(found);
+            let Some(state) = self.machine.step(found, &self.ops[read]) else { return };
             self.place(read, state);
         }
     }
@@ -198,8 +213,12 @@ impl<'a> Search<'a> {
     fn visit(&mut self, focus: Option<u32>) -> bool {
         let key = self.fingerprint ^ focus.map_or(0, |object| mark(1, object, u32::MAX));
         let known = self.visited.entry(key).or_default();
-        if known.iter().any(|unknown| unknown.iter().all(|&index| self.placed[index])) {
-            return false;
+        for unknown in known.iter() {
+            let common = unknown.iter().take_while(|&&index| self.placed[index]).count();
+            self.steps += STEPS_PER_SUBSET + common as u64;
+            if common == unknown.len() {
+                return false;
+            }
         }
         self.bytes += BYTES_PER_STATE + size_of_val(self.placed_unknown.as_slice()) as u64;
         known.reserve_exact(1);
@@ -212,6 +231,7 @@ impl<'a> Search<'a> {
         self.trail.push(Step { op: index, state, frontier: self.frontier });
         while self.by_response.get(self.frontier).is_some_and(|&index| self.placed[index]) {
             self.frontier += 1;
+            self.steps += 1;
         }
     }
 

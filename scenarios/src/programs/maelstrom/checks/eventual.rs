@@ -1,6 +1,6 @@
 //! The checks of eventually consistent sets and counters.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use shaketable_sim::check::call::Call;
 use shaketable_sim::check::invariant::Property;
@@ -71,11 +71,14 @@ fn no_phantoms(history: &[Entry]) -> Checked {
     for (add, element) in history.iter().filter_map(|add| Some((add, added(add)?))) {
         adds.entry(element).or_default().push(add);
     }
+    // If any addition of an element precedes a read, then so does the first that did not fail.
+    let first = |adds: &[&Entry]| adds.iter().position(|add| add.outcome != Outcome::Failed);
+    let adds: BTreeMap<i64, _> = adds.into_iter().map(|(element, adds)| (element, (first(&adds), adds))).collect();
     for read in history {
         let Some(Ret::Elements(elements)) = result(read) else { continue };
         for element in elements {
-            let adds = adds.get(element).map_or(&[][..], Vec::as_slice);
-            if !adds.iter().any(|add| may_precede(add, read)) {
+            let (first, adds) = adds.get(element).map_or((None, &[][..]), |(first, adds)| (*first, adds));
+            if !first.is_some_and(|first| may_precede(adds[first], read)) {
                 let what = format!("{} returned {element}, which no client had added", read.node);
                 return violated(NO_PHANTOMS, what, &[adds, &[read]].concat());
             }
@@ -104,6 +107,28 @@ pub(in crate::programs::maelstrom) fn counter(history: &[Entry], rules: &Rules) 
     convergence(history, rules, final_counts)
 }
 
+/// Returns the sums of `base` and each subset of `deltas`, in order, unless there are too many.
+fn subset_sums(base: i128, deltas: &[i128]) -> Option<Vec<i128>> {
+    let mut counts: BTreeMap<i128, i128> = BTreeMap::new();
+    deltas.iter().for_each(|&delta| *counts.entry(delta).or_default() += 1);
+    let mut sums = vec![base];
+    for (delta, mut count) in counts {
+        // Bundles of 1, 2, 4, … equal deltas have the same sums as the single ones.
+        let mut bundle = 1;
+        while count > 0 {
+            if sums.len() > MAX_SUMS {
+                return None;
+            }
+            sums.extend(sums.iter().map(|sum| sum + bundle * delta).collect::<Vec<_>>());
+            sums.sort();
+            sums.dedup();
+            count -= bundle;
+            bundle = count.min(2 * bundle);
+        }
+    }
+    Some(sums)
+}
+
 fn final_counts(history: &[Entry], quiet: Quiet) -> Checked {
     let (mut certain, mut optional) = (0, Vec::new());
     for write in history.iter().filter(|write| write.outcome != Outcome::Failed) {
@@ -114,10 +139,11 @@ fn final_counts(history: &[Entry], quiet: Quiet) -> Checked {
     }
     let least = certain + optional.iter().filter(|&&delta| delta < 0).sum::<i128>();
     let most = certain + optional.iter().filter(|&&delta| delta > 0).sum::<i128>();
-    let sums = optional.iter().try_fold(BTreeSet::from([certain]), |sums, delta| {
-        (sums.len() <= MAX_SUMS).then(|| sums.iter().flat_map(|&sum| [sum, sum + delta]).collect())
-    });
-    let is_possible = |count| sums.as_ref().map_or((least..=most).contains(&count), |sums| sums.contains(&count));
+    let sums = subset_sums(certain, &optional);
+    let is_possible = |count| match &sums {
+        Some(sums) => sums.binary_search(&count).is_ok(),
+        None => (least..=most).contains(&count),
+    };
     for read in history.iter().filter(|read| quiet.is_final_read(read)) {
         if let Some(&Ret::Count(count)) = result(read)
             && !is_possible(count.into())
@@ -165,6 +191,16 @@ mod tests {
         let passes = |count: &i64| after_writes(counter, &[&format!("8000 read → count {count}")]) == "pass";
         assert_eq!((-20..20).filter(passes).collect::<Vec<_>>(), [-7, -5, 1, 3]);
         assert_eq!(after_writes(counter, &["7999 read → count 0", "8000 read → count 2"]), "invariant/convergence [6]");
+    }
+
+    #[test]
+    fn bundles_of_equal_deltas_have_the_sums_of_all_subsets() {
+        let deltas = [3, 3, 3, 3, 3, 3, -7, -7, 0, 40];
+        let sum =
+            |subset: u32| (0..).zip(deltas).filter(|(bit, _)| subset >> bit & 1 == 1).map(|(_, delta)| delta).sum();
+        let expected: std::collections::BTreeSet<i128> = (0..1 << deltas.len()).map(sum).collect();
+        assert_eq!(subset_sums(0, &deltas), Some(expected.into_iter().collect()));
+        assert_eq!(subset_sums(0, &[1; 90_000]), Some((0..=90_000).collect()));
     }
 
     #[test]

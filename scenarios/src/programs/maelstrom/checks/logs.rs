@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use shaketable_sim::check::call::{Call, Unwritten};
 use shaketable_sim::check::invariant::Property;
 use shaketable_sim::check::log::{self, Kind};
+use shaketable_sim::history::Outcome;
 use shaketable_sim::id::Key;
 
 use super::super::operations::{Op, Ret};
@@ -130,14 +131,21 @@ fn send_order(history: &[Entry]) -> Checked {
 }
 
 fn committed_offsets(history: &[Entry], observers: &Observers<'_>) -> Checked {
+    // For each log: its commits in the order of invocation, each with the highest offset so far.
+    let mut commits: BTreeMap<Key, Vec<(&Entry, u64)>> = BTreeMap::new();
+    for commit in history.iter().filter(|commit| commit.outcome != Outcome::Failed) {
+        let Op::Commit(offsets) = &commit.op else { continue };
+        for (&key, &offset) in offsets {
+            let earlier = commits.entry(key).or_default();
+            earlier.push((commit, earlier.last().map_or(offset, |&(_, highest)| highest.max(offset))));
+        }
+    }
     for list in history {
         let Some(Ret::Offsets(listed)) = result(list) else { continue };
         for (&key, &listed) in listed {
-            let committed = |commit: &Entry| match &commit.op {
-                Op::Commit(offsets) if may_precede(commit, list) => offsets.get(&key).copied(),
-                _ => None,
-            };
-            let unprocessed = history.iter().filter_map(committed).max().map_or(0, |highest| highest.saturating_add(1));
+            let commits = commits.get(&key).map_or(&[][..], Vec::as_slice);
+            let in_time = &commits[..commits.partition_point(|(commit, _)| may_precede(commit, list))];
+            let unprocessed = in_time.last().map_or(0, |(_, highest)| highest.saturating_add(1));
             if let Some((offset, observer)) = first_between(observers, key, unprocessed, listed) {
                 let what =
                     format!("{} lists offset {listed} of {key}, but no commit has reached offset {offset}", list.node);

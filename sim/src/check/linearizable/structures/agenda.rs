@@ -11,6 +11,8 @@ pub(super) struct Agenda {
     is_done: Vec<bool>,
     /// For each move of a cursor: the call that caused it, the list, and the position before.
     moves: Vec<(u32, u32, u32)>,
+    /// Number of events that cursors have passed, until the model takes it.
+    pub(super) steps: u64,
 }
 
 impl Agenda {
@@ -23,7 +25,7 @@ impl Agenda {
             cursors[list as usize] = position as u32;
         }
         let events = events.into_iter().map(|(_, moment, call)| (moment, call)).collect();
-        Agenda { events, cursors, is_done: vec![false; calls + 1], moves: Vec::new() }
+        Agenda { events, cursors, is_done: vec![false; calls + 1], moves: Vec::new(), steps: 0 }
     }
 
     /// Returns the moment and the call of the first remaining event of a list.
@@ -39,6 +41,7 @@ impl Agenda {
             self.moves.push((call, list, *cursor));
             while self.is_done[self.events[*cursor as usize].1 as usize] {
                 *cursor += 1;
+                self.steps += 1;
             }
         }
     }

@@ -34,6 +34,7 @@ pub(super) struct Automaton<'a> {
     /// For each list of writes: the list of the next shorter prefix.
     shorter: Vec<Option<u32>>,
     classes: Vec<u32>,
+    steps: u64,
 }
 
 impl Sequence {
@@ -83,7 +84,7 @@ impl<'a> Automaton<'a> {
         let classes = sequence.steps.iter().map(|&step| distinct.number(step)).collect();
         let agenda = Agenda::new(shorter.len() as u32, calls.len(), events);
         let subtrees = sequence.trie.subtrees();
-        Automaton { sequence, calls, origin: ROOT, state: ROOT, agenda, subtrees, written, shorter, classes }
+        Automaton { sequence, calls, origin: ROOT, state: ROOT, agenda, subtrees, written, shorter, classes, steps: 0 }
     }
 
     fn kind(&self, call: u32) -> Step {
@@ -147,6 +148,10 @@ impl Model for Automaton<'_> {
         self.state == saved
     }
 
+    fn take_steps(&mut self) -> u64 {
+        std::mem::take(&mut self.steps) + std::mem::take(&mut self.agenda.steps)
+    }
+
     fn digest(&self) -> u64 {
         self.state.into()
     }
@@ -156,7 +161,11 @@ impl Model for Automaton<'_> {
         let (returned, read) = self.agenda.first(READS);
         let Some(&Step::Read(node)) = self.sequence.steps.get(read as usize) else { return false };
         let mut writes = std::iter::successors(self.written[node as usize], |&list| self.shorter[list as usize]);
-        !self.is_prefix(self.state, node) && writes.all(|list| self.agenda.first(list).0 > returned)
+        !self.is_prefix(self.state, node)
+            && writes.all(|list| {
+                self.steps += 1;
+                self.agenda.first(list).0 > returned
+            })
     }
 
     fn observes(&self, call: u32) -> bool {

@@ -65,6 +65,8 @@ impl Entries {
         let mut values = Interner::new(calls.len());
         // For each entry: the index of its last touch.
         let mut last: Vec<Option<usize>> = vec![None; entries as usize];
+        // A call may scan a table many times, and touch its entries only once.
+        let mut scanned = 0;
         for ((index, call), steps) in (0..).zip(calls).zip(all) {
             let mut net = Net { begin: object.touches.len(), touches: &mut object.touches, last: &mut last };
             let mut number = |table, name, value: Option<u64>| {
@@ -73,6 +75,12 @@ impl Entries {
             };
             let mut is_possible = true;
             for step in steps {
+                if let Access::ReadRest(table) | Access::Clear(table) = step {
+                    scanned += tables.at(table).len();
+                    if scanned > 4 * limit {
+                        return None;
+                    }
+                }
                 match step {
                     Access::Read(table, name, value) => is_possible &= net.read(number(table, name, value)),
                     Access::Write(table, name, value) => net.write(number(table, name, value)),

@@ -27,6 +27,10 @@ pub(super) const DEAD: u32 = u32::MAX;
 /// on exceed it.
 const EDGES_PER_NODE: usize = 16;
 
+/// Maximum number of comparisons for each item that was read or appended. Only long pieces that
+/// nearly match in many places exceed it.
+const COMPARISONS_PER_ITEM: usize = 256;
+
 /// A call in terms of the trie.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(super) enum Step {
@@ -101,6 +105,7 @@ impl Sequence {
                 Step::Replace(_) | Step::Idle => {}
             }
         }
+        let mut comparisons = 0;
         for to in (0..self.trie.len() as u32).rev() {
             let (mut from, mut piece) = (to, ROOT);
             while wanted[to as usize]
@@ -108,12 +113,15 @@ impl Sequence {
                 && let Some(longer) = pieces.child(piece, item)
             {
                 (from, piece) = (parent, longer);
+                comparisons += 1;
                 if is_piece[piece as usize] {
                     wanted[from as usize] = true;
                     self.edges.push(Edge { from, piece, to });
                 }
             }
-            if self.edges.len() > EDGES_PER_NODE * self.trie.len() {
+            if self.edges.len() > EDGES_PER_NODE * self.trie.len()
+                || comparisons > COMPARISONS_PER_ITEM * (self.trie.len() + pieces.len())
+            {
                 return None;
             }
         }

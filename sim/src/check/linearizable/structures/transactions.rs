@@ -7,6 +7,8 @@
 //! - Calls that share no entry commute. So only those that are connected to the call that returns
 //!   next are tried before it (partial-order reduction).
 
+use std::cell::Cell;
+
 use super::super::Budget;
 use super::super::calls::Call;
 use super::super::memo::mix;
@@ -54,6 +56,8 @@ pub(super) struct Transactions<'a> {
     connected: Vec<u64>,
     /// For each value: the last round in which a pending call waited for it.
     awaited: Vec<u64>,
+    /// Number of touches that were examined since the search last asked.
+    steps: Cell<u64>,
 }
 
 impl Entries {
@@ -112,9 +116,17 @@ impl<'a> Transactions<'a> {
             round: 0,
             connected: vec![0; object.entries as usize],
             awaited: vec![0; object.values as usize],
+            steps: Cell::new(0),
         };
         model.digest = (0..object.entries).fold(0, |digest, entry| digest ^ model.mark(entry));
         model
+    }
+
+    /// Returns the touches of a call, and counts them.
+    fn touches(&self, call: u32) -> &'a [Touch] {
+        let touches = self.object.of(call);
+        self.steps.set(self.steps.get() + touches.len() as u64);
+        touches
     }
 
     fn first(&self, list: List, index: u32) -> u32 {
@@ -153,7 +165,7 @@ impl<'a> Transactions<'a> {
 
     /// Returns the values that a call would write in place of others.
     fn changes(&self, call: u32) -> impl Iterator<Item = u32> {
-        let touches = self.object.of(call).iter();
+        let touches = self.touches(call).iter();
         touches.filter_map(|touch| touch.left.filter(|&value| value != self.state[touch.entry as usize]))
     }
 
@@ -162,7 +174,7 @@ impl<'a> Transactions<'a> {
     }
 
     fn is_connected(&self, call: u32) -> bool {
-        self.object.of(call).iter().any(|touch| self.connected[touch.entry as usize] == self.round)
+        self.touches(call).iter().any(|touch| self.connected[touch.entry as usize] == self.round)
     }
 
     fn connect(&mut self, call: u32) {
@@ -179,7 +191,7 @@ impl Model for Transactions<'_> {
 
     fn step(&mut self, call: u32) -> bool {
         let (object, timed) = (self.object, self.calls[call as usize]);
-        let touches = object.of(call);
+        let touches = self.touches(call);
         if touches.iter().any(|touch| {
             touch.found.is_some_and(|value| ![value, WILDCARD].contains(&self.state[touch.entry as usize]))
         }) {
@@ -228,12 +240,16 @@ impl Model for Transactions<'_> {
         false
     }
 
+    fn take_steps(&mut self) -> u64 {
+        self.steps.take() + std::mem::take(&mut self.agenda.steps)
+    }
+
     fn digest(&self) -> u64 {
         self.digest
     }
 
     fn observes(&self, call: u32) -> bool {
-        self.object.of(call).iter().all(|touch| touch.left.is_none())
+        self.touches(call).iter().all(|touch| touch.left.is_none())
     }
 
     fn is_harmless(&self, call: u32) -> bool {
@@ -243,7 +259,7 @@ impl Model for Transactions<'_> {
     }
 
     fn serves(&self, call: u32, other: u32) -> bool {
-        self.changes(call).any(|value| self.object.of(other).iter().any(|touch| touch.found == Some(value)))
+        self.changes(call).any(|value| self.touches(other).iter().any(|touch| touch.found == Some(value)))
     }
 
     fn focus(&mut self, due: u32, available: impl Iterator<Item = u32>) {
