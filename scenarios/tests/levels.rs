@@ -3,6 +3,8 @@
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program and reads its files.
 
 mod common;
+#[path = "levels/elle.rs"]
+mod elle;
 #[path = "levels/ordered.rs"]
 mod ordered;
 #[path = "levels/scenarios.rs"]

@@ -3,7 +3,7 @@
 //! The tables declare what a scenario file can say in each of its sections; [`Plan`] holds what it
 //! said.
 
-use crate::check::transactions::Level;
+use crate::check::transactions::{Isolation, Level};
 use crate::faults::PlannedFault;
 use crate::param::{Args, Param, Value};
 use crate::rng::{Delay, Seed};
@@ -243,11 +243,10 @@ impl ClockPlan {
 pub const ISOLATION: &str = "isolation in [check]";
 
 impl ClientPlan {
-    /// Returns the isolation level that transactions must have.
+    /// Returns the isolation level that transactions must have. If that is not a [`Level`], returns
+    /// the strongest one that it implies.
     pub fn isolation(&self) -> Level {
-        let Some(Value::Choice(name)) = self.mix.get(ISOLATION) else { return Level::StrictSerializable };
-        let named = |level: &Level| level.name().replace(' ', "-") == *name;
-        Level::ALL.into_iter().find(named).expect("`isolation` is one of the levels")
+        Isolation::of(self).implied()
     }
 
     /// Returns the number of objects that clients may use: those of the keys from 0 on.
@@ -345,7 +344,7 @@ mod tests {
             plan.isolation()
         };
         let strongest_first: Vec<Level> = Level::ALL.into_iter().rev().collect();
-        assert_eq!(names.iter().map(level).collect::<Vec<_>>(), strongest_first);
+        assert_eq!(names.iter().map(level).collect::<Vec<_>>()[..Level::ALL.len()], strongest_first);
     }
 
     #[test]

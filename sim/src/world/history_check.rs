@@ -1,7 +1,7 @@
 //! Runs the checkers on a history, and converts their results to a verdict.
 
 use crate::check::linearizable::{self, Linearizability, describe_operation};
-use crate::check::transactions::{self, Level, ListOp, Transaction, check_lists};
+use crate::check::transactions::{self, Assumptions, Checkable, Decision, Isolation, ListOp, Transaction};
 use crate::history::{History, Operation, Outcome};
 use crate::id::OpId;
 use crate::plan::Plan;
@@ -11,23 +11,29 @@ use crate::spec::Spec;
 /// Judges a history of the clients: by its isolation if operations are transactions, else by
 /// linearizability.
 pub(super) fn judge_history<S: Spec>(history: &History<S>, plan: &Plan) -> Verdict {
-    let check = &plan.check;
+    let budget = linearizable::Budget { states: plan.check.states, bytes: plan.check.bytes };
     if let Some(transactions) = transactions::of_clients(history).filter(|history| !history.is_empty()) {
-        return judge_isolation(&transactions, history, plan.clients.isolation());
+        return judge_isolation(&transactions, history, Isolation::of(&plan.clients), budget);
     }
-    judge(history, linearizable::Budget { states: check.states, bytes: check.bytes })
+    judge(history, budget)
 }
 
 /// Converts the result of the isolation check. `history` has the same transactions as operations.
-fn judge_isolation<S: Spec>(transactions: &[Transaction<ListOp>], history: &History<S>, level: Level) -> Verdict {
-    let report = match check_lists(transactions) {
-        Ok(report) => report,
+fn judge_isolation<S: Spec>(
+    transactions: &[Transaction<ListOp>],
+    history: &History<S>,
+    level: Isolation,
+    budget: linearizable::Budget,
+) -> Verdict {
+    let finding = match ListOp::decide(transactions, Assumptions::default(), level, budget) {
+        Ok(Decision::Violated(finding)) => finding,
+        Ok(Decision::Holds | Decision::NothingFound) => return Verdict::Pass,
+        Ok(Decision::LeftOut(keys)) => return Verdict::Inconclusive(keys[0].tell(&transactions::Numbers)),
+        Ok(Decision::Exhausted(reason)) => {
+            let why = Decision::describe_limit(reason);
+            return Verdict::Inconclusive(format!("{why} (the limits are `states` and `bytes` in [check])"));
+        }
         Err(error) => return Verdict::Inconclusive(error.to_string()),
-    };
-    let finding = match (report.verdict(level), report.left_out()) {
-        (transactions::Verdict::Violated(finding), _) => finding,
-        (_, []) => return Verdict::Pass,
-        (_, [twice, ..]) => return Verdict::Inconclusive(twice.tell(&transactions::Numbers)),
     };
     let involved: Vec<_> = finding.evidence.transactions().iter().map(|id| &history[id.0 as usize]).collect();
     let end = |operation: &&Operation<S>| match &operation.outcome {
@@ -36,7 +42,7 @@ fn judge_isolation<S: Spec>(transactions: &[Transaction<ListOp>], history: &Hist
     };
     let at = involved.iter().map(end).max().unwrap_or_default();
     let operations: Vec<OpId> = history.iter().map(|operation| operation.id).collect();
-    let (property, mut story) = transactions::violation(finding, &operations);
+    let (property, mut story) = transactions::violation(&finding, &operations);
     story.extend(involved.iter().map(|operation| describe_operation(operation)));
     let about = involved.iter().map(|operation| operation.id).collect();
     Verdict::Violation(Violation { about, ..Violation::new("isolation", property, at, story) })

@@ -209,6 +209,35 @@ enum First {
     Written(Value),
 }
 
+/// Asserts that the cycles of some evidence are closed, and that their steps are true. A read of a
+/// list depends on each of its appends here, and a version precedes every later one.
+pub(crate) fn assert_cycles_are_true<O: Fact>(evidence: &Evidence, history: &[Transaction<O>]) {
+    let cycles = match evidence {
+        Evidence::Cycle(steps) => vec![(&[][..], steps)],
+        Evidence::NoOrder(cases) => cases.iter().map(|case| (&case.order[..], &case.cycle)).collect(),
+        _ => return,
+    };
+    for (order, steps) in cycles {
+        let facts = Facts(history, order);
+        for (step, next) in steps.iter().zip(steps.iter().cycle().skip(1)) {
+            let holds = match &step.why {
+                Dependency::Wr { key, value, seen } => {
+                    facts.wrote(step.from, *key, *value)
+                        && facts.saw(step.to, *key, seen)
+                        && values(seen).contains(value)
+                }
+                Dependency::Rw { key, seen: seen @ Seen::List(_), later, .. } => {
+                    facts.saw(step.from, *key, seen)
+                        && facts.wrote(step.to, *key, *later)
+                        && !values(seen).contains(later)
+                }
+                _ => facts.holds(step),
+            };
+            assert!(holds && step.to == next.from, "{step:?} in {evidence:?}\n{history:?}");
+        }
+    }
+}
+
 /// Asserts that the statements of a finding are true in the history, unless it has lists that are
 /// abridged.
 pub(crate) fn assert_true<O: Fact>(finding: &Finding, history: &[Transaction<O>]) {

@@ -1,8 +1,9 @@
 //! Histories that are designed to be hard: a check that compares pairs takes minutes here.
 
+use shaketable_sim::check::linearizable::{Budget, Reason};
 use shaketable_sim::check::transactions::{
-    Assumptions, Evidence, Key, Level, ListOp, Outcome, RegisterOp, Report, Value, Verdict, check_lists,
-    check_registers,
+    Assumptions, Checkable, Decision, Evidence, Isolation, Key, Level, ListOp, Outcome, RegisterOp, Report, Value,
+    Verdict, check_lists, check_registers,
 };
 
 use crate::{Lists, Registers, append, committed, read};
@@ -103,4 +104,22 @@ fn half_of_all_write_registers_at_once_and_then_the_others() {
     }
     let report = check_registers(&history, assume).expect("it may be so");
     assert_eq!(cycle(&report, "G2-item"), Some(2));
+}
+
+#[test]
+fn the_search_for_a_version_order_counts_against_the_budget() {
+    // Snapshot isolation needs a choice for each pair of these appends. The write skew keeps
+    // serializability from proving it.
+    let history = |count: u64| {
+        let mut history: Lists = (0..count).map(|at| committed(at, at, vec![append(0, at)], (at, MANY + at))).collect();
+        let skew = |at: u64| vec![read(1 + at, &[]), append(2 - at, 0)];
+        history.extend([0, 1].map(|at| committed(count + at, count + at, skew(at), (count + at, 2 * MANY + at))));
+        history
+    };
+    let decide = |count, budget| {
+        ListOp::decide(&history(count), Assumptions::default(), Isolation::Level(Level::SnapshotIsolation), budget)
+    };
+    assert_eq!(decide(30, Budget { states: 100_000, bytes: 1_000_000 }), Ok(Decision::Holds));
+    assert_eq!(decide(5_000, Budget { states: 1, bytes: u64::MAX }), Ok(Decision::Exhausted(Reason::States)));
+    assert_eq!(decide(5_000, Budget { states: u64::MAX, bytes: 1 }), Ok(Decision::Exhausted(Reason::Bytes)));
 }

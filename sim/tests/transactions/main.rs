@@ -13,6 +13,7 @@ mod limits;
 mod registers;
 mod singles;
 mod versions;
+mod visibility;
 
 use shaketable_sim::check::transactions::{
     Key, ListOp, Outcome, Process, RegisterOp, Transaction, TransactionId, Value,

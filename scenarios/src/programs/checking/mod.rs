@@ -4,7 +4,8 @@
 pub(super) mod testing;
 
 use shaketable_sim::check::invariant::Property;
-use shaketable_sim::check::transactions::Level;
+use shaketable_sim::check::linearizable::Budget;
+use shaketable_sim::check::transactions::Isolation;
 use shaketable_sim::history::{Operation, Outcome};
 use shaketable_sim::plan::Plan;
 use shaketable_sim::protocol::internal::final_reads_start;
@@ -22,7 +23,8 @@ pub(super) type Checked = Result<(), Box<Verdict>>;
 pub(super) struct Rules {
     /// The enabled invariants; all if `None`.
     pub(super) invariants: Option<Vec<String>>,
-    pub(super) isolation: Level,
+    pub(super) isolation: Isolation,
+    pub(super) budget: Budget,
     /// `None` without a heal.
     pub(super) quiet: Option<Quiet>,
     /// Whether a fault outlasts the heal.
@@ -46,7 +48,8 @@ impl Rules {
         });
         Rules {
             invariants: plan.check.invariants.clone(),
-            isolation: plan.clients.isolation(),
+            isolation: Isolation::of(&plan.clients),
+            budget: Budget { states: plan.check.states, bytes: plan.check.bytes },
             quiet,
             permanent_fault: plan.faults.iter().any(|fault| fault.permanent),
         }

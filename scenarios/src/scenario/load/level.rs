@@ -49,11 +49,12 @@ impl<'a> Parser<'a> {
         };
         let check = &mut sections.check;
         check.set("level", Value::Choice(level));
-        if !model && is_isolation(level) {
+        let is_isolation = has_transactions && level != EVENTUAL;
+        if !model && is_isolation {
             check.set("isolation", Value::Choice(level));
         }
         // Maelstrom's workloads check convergence in their history.
-        let is_builtin = is_isolation(level) || level == LINEARIZABLE || self.checks_itself(workload);
+        let is_builtin = is_isolation || level == LINEARIZABLE || self.checks_itself(workload);
         if is_builtin && !model {
             check.remove("level");
         } else if level == EVENTUAL {
@@ -212,8 +213,9 @@ fn inherit(check: &mut Args, defaults: &Args, has_transactions: bool) {
     }
 }
 
+/// Returns whether a level applies only to transactions. `causal` also applies to single operations.
 fn is_isolation(level: &str) -> bool {
-    ISOLATION_LEVELS.iter().any(|(name, _)| *name == level)
+    level != "causal" && ISOLATION_LEVELS.iter().any(|(name, _)| *name == level)
 }
 
 fn is_transaction(op: &Op) -> bool {

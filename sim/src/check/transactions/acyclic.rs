@@ -14,6 +14,9 @@ use crate::check::packed::PackedSort;
 /// An edge to a node, with the choice that it follows from. `None` for what is known.
 type Edge = (u32, Option<Lit>);
 
+/// Number of steps to follow an edge.
+pub(super) const STEPS_PER_EDGE: u64 = 4;
+
 pub(super) struct Acyclic {
     out: Vec<Vec<Edge>>,
     into: Vec<Vec<Edge>>,
@@ -25,7 +28,7 @@ pub(super) struct Acyclic {
     reached: Vec<(u32, Edge)>,
     search: u32,
     /// Number of edges that were looked at.
-    pub(super) visited: u64,
+    visited: u64,
 }
 
 impl Acyclic {
@@ -67,6 +70,11 @@ impl Acyclic {
         self.place[node as usize]
     }
 
+    /// Returns the steps since the last call.
+    pub(super) fn take_steps(&mut self) -> u64 {
+        STEPS_PER_EDGE * std::mem::take(&mut self.visited)
+    }
+
     /// Returns the number of chosen edges.
     pub(super) fn chosen(&self) -> usize {
         self.chosen.len()
@@ -85,6 +93,7 @@ impl Acyclic {
     /// # Errors
     /// If it closes a cycle: the choices that the cycle follows from. The graph is as before.
     pub(super) fn add(&mut self, from: u32, to: u32, by: Lit) -> Result<(), Vec<Lit>> {
+        self.visited += 1;
         if self.place(from) >= self.place(to) {
             let later = self.reach(to, from, true).ok_or_else(|| self.cycle(from, to, by))?;
             let earlier = self.reach(from, to, false).unwrap_or_default();

@@ -1,7 +1,7 @@
 //! The transactions of a run's clients, and violations told in their terms.
 
+use super::decision::Violation;
 use super::history::{Key, ListOp, Outcome, Process, Transaction, TransactionId, Value};
-use super::report::Finding;
 use super::text::Names;
 use crate::history::{self, Operation};
 use crate::id::{ClientId, OpId};
@@ -64,7 +64,7 @@ impl Names for OperationNames<'_> {
 
 /// Returns the property that an anomaly violates, as signatures have it, and the lines that explain
 /// it. `operations` names the operations of the history.
-pub(crate) fn violation(finding: &Finding, operations: &[OpId]) -> (String, Vec<String>) {
+pub(crate) fn violation(finding: &Violation, operations: &[OpId]) -> (String, Vec<String>) {
     let lines = finding.tell(&OperationNames(operations));
-    (finding.anomaly.name().replace(' ', "-"), lines.into_iter().map(|line| line.trim_start().to_owned()).collect())
+    (finding.name.replace(' ', "-"), lines.into_iter().map(|line| line.trim_start().to_owned()).collect())
 }

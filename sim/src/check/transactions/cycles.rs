@@ -98,6 +98,17 @@ pub(super) fn cycles(graph: &Graph, times: &Times, found: &mut dyn FnMut(Anomaly
     }
 }
 
+/// Returns the smallest cycle that was found of some anomalies.
+pub(super) fn smallest(graph: &Graph, times: &Times, is_wanted: &dyn Fn(Anomaly) -> bool) -> Option<Vec<Link>> {
+    let mut smallest: Option<Vec<Link>> = None;
+    cycles(graph, times, &mut |anomaly, cycle| {
+        if is_wanted(anomaly) && smallest.as_ref().is_none_or(|known| cycle.len() < known.len()) {
+            smallest = Some(cycle);
+        }
+    });
+    smallest
+}
+
 /// The strongly connected components of a graph.
 pub(super) struct Components {
     /// For each node the number of its component, from 1, or 0 if it is in none.

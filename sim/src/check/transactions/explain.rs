@@ -4,7 +4,8 @@ use super::graph::{Edge, Kind, Link};
 use super::history::{Key, ListOp, Op, RegisterOp, TransactionId, Value};
 use super::keys::Ground;
 use super::lists::List;
-use super::prepare::{Prepared, Version};
+use super::observations::Observations;
+use super::prepare::{Prepared, Version, Write};
 use super::registers::Register;
 use super::report::{Basis, Dependency, Seen, Step};
 
@@ -31,6 +32,8 @@ pub(super) trait Facts {
     fn values(&self, key: u32, earlier: u32, later: u32) -> (Key, Value, Value);
     /// Returns a cycle with its evidence.
     fn explain(&self, cycle: &[Link]) -> Vec<Step>;
+    /// Returns the reads and versions. The history must be read committed.
+    fn observations(&self) -> Observations;
 }
 
 impl<O: Op, K: Keys<O>> Facts for (&Prepared<'_, O>, &K) {
@@ -45,6 +48,10 @@ impl<O: Op, K: Keys<O>> Facts for (&Prepared<'_, O>, &K) {
 
     fn explain(&self, cycle: &[Link]) -> Vec<Step> {
         explain(self.0, self.1, cycle)
+    }
+
+    fn observations(&self) -> Observations {
+        Observations::new(self.0)
     }
 }
 
@@ -88,13 +95,15 @@ impl Keys<ListOp> for Vec<List<'_>> {
     }
 
     fn read(&self, prepared: &Prepared<'_, ListOp>, reader: u32, key: u32, write: usize, length: u32) -> Seen {
-        let last = prepared.write_at(write).value;
+        let Write { value, version, .. } = *prepared.write_at(write);
         let mut lists = prepared.history[reader as usize].ops.iter().filter_map(|op| match op {
             ListOp::Read { key: of, list: Some(list) } if prepared.key(*of) == key => Some(list),
             _ => None,
         });
-        let list = lists.find(|list| list.len() == length as usize && list.last() == Some(&last));
-        Seen::end(list.map_or(&[last], |list| list))
+        // The versions of a list without an order have no number, and only its last one counts.
+        let place = if version == 0 { length } else { version } as usize - 1;
+        let list = lists.find(|list| list.len() == length as usize && list.get(place) == Some(&value));
+        list.map_or_else(|| Seen::end(&[value]), |list| Seen::near(list, place))
     }
 
     fn version(&self, key: u32, version: u32) -> Seen {

@@ -48,7 +48,7 @@ impl Edge {
         Edge { kind, key, from, to }
     }
 
-    fn order(kind: Kind) -> Edge {
+    pub(super) fn order(kind: Kind) -> Edge {
         Edge { kind, key: 0, from: 0, to: 0 }
     }
 }

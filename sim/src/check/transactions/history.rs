@@ -90,6 +90,11 @@ pub enum RegisterOp {
 
 /// The common part of both kinds of operations.
 pub(super) trait Op {
+    /// Whether a read returns all earlier writes.
+    const IS_LIST: bool;
+
+    /// Returns the newest value that a read returned, if its result is known.
+    fn newest(&self) -> Option<Option<Value>>;
     /// Returns the object.
     fn key(&self) -> Key;
     /// Returns the value that is appended or written, if this is no read.
@@ -99,6 +104,13 @@ pub(super) trait Op {
 }
 
 impl Op for ListOp {
+    const IS_LIST: bool = true;
+
+    fn newest(&self) -> Option<Option<Value>> {
+        let ListOp::Read { list, .. } = self else { return None };
+        Some(list.as_ref()?.last().copied())
+    }
+
     fn key(&self) -> Key {
         let (ListOp::Append { key, .. } | ListOp::Read { key, .. }) = self;
         *key
@@ -120,6 +132,13 @@ impl Op for ListOp {
 }
 
 impl Op for RegisterOp {
+    const IS_LIST: bool = false;
+
+    fn newest(&self) -> Option<Option<Value>> {
+        let RegisterOp::Read { value, .. } = self else { return None };
+        *value
+    }
+
     fn key(&self) -> Key {
         let (RegisterOp::Write { key, .. } | RegisterOp::Read { key, .. }) = self;
         *key

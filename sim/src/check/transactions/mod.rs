@@ -73,24 +73,30 @@
 //!   fewer edges, the same cycles.
 
 mod acyclic;
+mod analysis;
 mod anomaly;
 mod clients;
 mod cycles;
+mod decision;
 mod error;
 mod explain;
 mod graph;
 mod history;
+mod isolation;
 mod keys;
 mod level;
 mod lists;
 mod lists_alone;
+mod observations;
 mod orders;
 mod prepare;
+mod proof;
 mod registers;
 mod report;
 mod scratch;
 mod search;
 mod text;
+mod visibility;
 
 pub use anomaly::{Anomaly, Scope, Shape};
 pub use clients::of_clients;
@@ -101,13 +107,20 @@ pub use level::Level;
 pub use report::{Ambiguous, Basis, Case, Dependency, Evidence, Excerpt, Fault, Finding, Report, Seen, Step, Verdict};
 pub use text::{Names, Numbers};
 
-use crate::sorted::Map;
+#[doc(hidden)]
+pub use {
+    analysis::Analysis,
+    decision::{Decision, Violation},
+    isolation::Isolation,
+};
 
-use explain::{Facts, Keys};
-use graph::{Graph, Kind, Link};
-use history::Op;
-use prepare::{Fate, Prepared, without_ambiguous_keys};
+use super::linearizable::Budget;
+use graph::Graph;
+use prepare::{Prepared, without_ambiguous_keys};
 use report::Findings;
+
+/// The budget of the functions that take none: some billions of steps.
+const DEFAULT_BUDGET: Budget = Budget { states: 50_000_000, bytes: 1_000_000_000 };
 
 /// Assumptions about single registers, beyond what their values reveal. By default there are none.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
@@ -136,21 +149,7 @@ pub fn check_lists_with_progress(
     history: &[Transaction<ListOp>],
     so_far: &mut dyn FnMut(&Report),
 ) -> Result<Report, Error> {
-    let (history, left_out) = without_ambiguous_keys(history);
-    let mut prepared = Prepared::new(&history)?;
-    let mut graph = Graph::new(history.len());
-    let mut findings = Findings::default();
-    let lists = lists::read(&mut prepared, &mut graph, &mut findings);
-    let mut open = Vec::new();
-    if lists.iter().any(|list| list.broken) {
-        open.push(Level::ReadUncommitted);
-    }
-    // The order of two transactions whose appends were never read matters only to snapshot
-    // isolation: see the documentation of this module.
-    if lists.iter().any(|list| list.unread().len() > 1) {
-        open.extend([Level::SnapshotIsolation, Level::StrongSessionSnapshotIsolation, Level::StrongSnapshotIsolation]);
-    }
-    Ok(report(&prepared, &lists, graph, findings, open, left_out, so_far))
+    ListOp::check(history, Assumptions::default(), DEFAULT_BUDGET, so_far)
 }
 
 /// Checks transactions on registers.
@@ -187,64 +186,95 @@ pub fn check_registers_with_progress(
     assume: Assumptions,
     so_far: &mut dyn FnMut(&Report),
 ) -> Result<Report, Error> {
-    let (history, left_out) = without_ambiguous_keys(history);
-    let mut prepared = Prepared::new(&history)?;
-    let mut graph = Graph::new(history.len());
-    let mut findings = Findings::default();
-    let registers = registers::read(&mut prepared, assume, &mut graph, &mut findings)?;
-    let decided = registers.iter().all(registers::Register::is_ordered);
-    // Read committed forbids only cycles of what is known: an order that agrees with who read from
-    // whom makes no others.
-    let above = |level: &Level| *level > Level::ReadCommitted;
-    let open = if decided { Vec::new() } else { Level::ALL.into_iter().filter(above).collect() };
-    Ok(report(&prepared, &registers, graph, findings, open, left_out, so_far))
+    RegisterOp::check(history, assume, DEFAULT_BUDGET, so_far)
 }
 
-/// Adds the orders of processes and of real time to a graph, and reports its cycles.
-fn report<O: Op>(
-    prepared: &Prepared<'_, O>,
-    keys: &impl Keys<O>,
-    mut graph: Graph,
-    findings: Findings,
-    open: Vec<Level>,
-    left_out: Vec<Ambiguous>,
-    so_far: &mut dyn FnMut(&Report),
-) -> Report {
-    graph.timeline(Kind::RealTime, &prepared.timeline());
-    prepared.sessions(|session| graph.timeline(Kind::Process, session));
-    let times = (0..).zip(prepared.history).map(|(at, transaction)| (transaction.invoked, prepared.completed(at)));
-    let revealed = prepared.history.iter().zip(&prepared.fates).filter(|(_, fate)| **fate == Fate::Revealed);
-    let revealed: Vec<TransactionId> = revealed.map(|(transaction, _)| transaction.id).collect();
-    let known = Report { findings: Vec::new(), open, revealed, left_out };
-    complete(known, &(prepared, keys), &graph, &times.collect(), findings, so_far)
-}
+/// Checks histories within a budget. Not part of the stable API.
+#[doc(hidden)]
+pub trait Checkable: Sized {
+    /// Analyzes a history, and passes the result to `then`. `assume` applies only to registers.
+    ///
+    /// # Errors
+    /// If the history does not meet the preconditions, or contradicts the assumptions.
+    fn analyze(
+        history: &[Transaction<Self>],
+        assume: Assumptions,
+        then: &mut dyn FnMut(&Analysis<'_>),
+    ) -> Result<(), Error>;
 
-/// Completes a report with the cycles of a graph, and decides its open levels.
-fn complete(
-    known: Report,
-    facts: &dyn Facts,
-    graph: &Graph,
-    times: &search::Times,
-    mut findings: Findings,
-    so_far: &mut dyn FnMut(&Report),
-) -> Report {
-    let Report { mut open, revealed, left_out, .. } = known;
-    let mut smallest: Map<Anomaly, Vec<Link>> = Map::new();
-    cycles::cycles(graph, times, &mut |anomaly, cycle| {
-        let best = smallest.get_or_insert_with(anomaly, || cycle.clone());
-        if cycle.len() < best.len() {
-            *best = cycle;
-        }
-    });
-    for (anomaly, cycle) in smallest {
-        findings.add(anomaly, || Evidence::Cycle(facts.explain(&cycle)));
+    /// Checks every [`Level`]. Each may spend the budget.
+    ///
+    /// # Errors
+    /// As for [`analyze`](Self::analyze).
+    fn check(
+        history: &[Transaction<Self>],
+        assume: Assumptions,
+        budget: Budget,
+        so_far: &mut dyn FnMut(&Report),
+    ) -> Result<Report, Error> {
+        let mut report = None;
+        Self::analyze(history, assume, &mut |analysis| report = Some(orders::decide(analysis, None, budget, so_far)))?;
+        Ok(report.expect("the history was analyzed"))
     }
-    let report = |findings: Findings, open: &[Level]| Report {
-        findings: findings.into_vec(),
-        open: if left_out.is_empty() { open } else { &Level::ALL }.to_vec(),
-        revealed: revealed.clone(),
-        left_out: left_out.clone(),
-    };
-    orders::decide(facts, graph, times, &mut findings, &mut open, &mut |found, open| so_far(&report(found, open)));
-    report(findings, &open)
+
+    /// Decides one level.
+    ///
+    /// # Errors
+    /// As for [`analyze`](Self::analyze).
+    fn decide(
+        history: &[Transaction<Self>],
+        assume: Assumptions,
+        isolation: Isolation,
+        budget: Budget,
+    ) -> Result<Decision, Error> {
+        let mut decided = Decision::NothingFound;
+        Self::analyze(history, assume, &mut |analysis| decided = decision::decide(analysis, isolation, budget))?;
+        Ok(decided)
+    }
+}
+
+impl Checkable for ListOp {
+    fn analyze(
+        history: &[Transaction<Self>],
+        _: Assumptions,
+        then: &mut dyn FnMut(&Analysis<'_>),
+    ) -> Result<(), Error> {
+        let (history, left_out) = without_ambiguous_keys(history);
+        let mut prepared = Prepared::new(&history)?;
+        let mut graph = Graph::new(history.len());
+        let mut findings = Findings::default();
+        let lists = lists::read(&mut prepared, &mut graph, &mut findings);
+        let mut open = Vec::new();
+        if lists.iter().any(|list| list.broken) {
+            open.push(Level::ReadUncommitted);
+        }
+        // The order of two transactions whose appends were never read matters only to snapshot
+        // isolation: see the documentation of this module.
+        if lists.iter().any(|list| list.unread().len() > 1) {
+            open.extend(Level::ALL.into_iter().filter(|level| level.has_snapshots()));
+        }
+        then(&Analysis::new(&prepared, &(&prepared, &lists), graph, findings, open, left_out));
+        Ok(())
+    }
+}
+
+impl Checkable for RegisterOp {
+    fn analyze(
+        history: &[Transaction<Self>],
+        assume: Assumptions,
+        then: &mut dyn FnMut(&Analysis<'_>),
+    ) -> Result<(), Error> {
+        let (history, left_out) = without_ambiguous_keys(history);
+        let mut prepared = Prepared::new(&history)?;
+        let mut graph = Graph::new(history.len());
+        let mut findings = Findings::default();
+        let registers = registers::read(&mut prepared, assume, &mut graph, &mut findings)?;
+        let decided = registers.iter().all(registers::Register::is_ordered);
+        // Read committed forbids only cycles of what is known: an order that agrees with who read
+        // from whom makes no others.
+        let above = |level: &Level| *level > Level::ReadCommitted;
+        let open = if decided { Vec::new() } else { Level::ALL.into_iter().filter(above).collect() };
+        then(&Analysis::new(&prepared, &(&prepared, &registers), graph, findings, open, left_out));
+        Ok(())
+    }
 }

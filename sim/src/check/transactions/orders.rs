@@ -20,23 +20,33 @@ use petgraph::visit::EdgeRef;
 
 use super::acyclic::Acyclic;
 use super::anomaly::{Anomaly, Scope};
-use super::cycles::cycles;
 use super::explain::Facts;
-use super::graph::{Edge, Graph, Kind, Link};
+use super::graph::{Edge, Graph, Kind};
 use super::level::Level;
 use super::prepare::Version;
-use super::report::{Case, Evidence, Findings};
+use super::report::{Case, Evidence, Report};
 use super::search::Times;
+use super::{Analysis, cycles, proof};
 use crate::check::intern::Table;
+use crate::check::linearizable::{Budget, Reason};
 use crate::check::packed::PackedSort;
+use crate::check::work::Work;
 use crate::sort::CompactSort;
 
-/// Number of edges that a search may look at.
-const MAX_EDGES: u64 = 3_000_000_000;
+/// Number of steps of the solver for each variable that it assigns, and for each conflict.
+const STEPS_PER_ASSIGNMENT: u64 = 32;
+const STEPS_PER_CONFLICT: u64 = 1_024;
+
+/// Number of steps to sort a version or a choice.
+const STEPS_PER_ITEM: u64 = 32;
+
+/// Approximate memory of a variable, and of a clause without its literals.
+const BYTES_PER_VARIABLE: u64 = 160;
+const BYTES_PER_CLAUSE: u64 = 48;
 
 /// Maximum number of cycles in a proof that there is no order. With more, the last ones are left
 /// out.
-const MAX_CYCLES: usize = 6;
+pub(super) const MAX_CYCLES: usize = 6;
 
 /// One version of a key comes before another.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -56,49 +66,52 @@ pub(super) enum Answer {
     Impossible(Vec<Vec<Choice>>),
     /// The search has ended without a result.
     Unknown,
+    /// The budget has run out.
+    Exhausted(Reason),
 }
 
-/// Decides the levels that are open, the strongest first. Removes each that is proven, and adds the
-/// evidence against each that is violated. Calls `so_far` with both before each search.
+/// Decides the levels that are open, the strongest first, until `wanted` is proven. Each may spend
+/// the budget. Calls `so_far` before each search.
 pub(super) fn decide(
-    known: &dyn Facts,
-    graph: &Graph,
-    times: &Times,
-    findings: &mut Findings,
-    open: &mut Vec<Level>,
-    so_far: &mut dyn FnMut(Findings, &[Level]),
-) {
-    if open.is_empty() || Level::ALL.iter().all(|level| findings.violate(*level)) {
-        return;
-    }
-    let keys = known.open();
+    analysis: &Analysis<'_>,
+    wanted: Option<Level>,
+    budget: Budget,
+    so_far: &mut dyn FnMut(&Report),
+) -> Report {
+    let Analysis { facts, graph, times, findings, .. } = analysis;
+    let (mut open, mut exhausted) = (analysis.open.clone(), None);
     let mut violated: Vec<(Level, Evidence)> = Vec::new();
-    // Repeatable read forbids the same as serializability, and the levels below need no order.
-    for level in Level::ALL.into_iter().rev().filter(|level| *level > Level::RepeatableRead) {
-        let proven = Level::ALL
-            .into_iter()
-            .any(|other| other.implies(level) && !open.contains(&other) && !findings.violate(other));
-        if proven || findings.violate(level) {
-            continue;
-        }
+    let report = |violated: &[(Level, Evidence)], open: &[Level]| {
         let mut found = findings.clone();
         violated.iter().for_each(|(level, evidence)| found.add(Anomaly::NoOrder(*level), || evidence.clone()));
-        so_far(found, open);
-        match search(graph, times, &keys, level) {
+        analysis.report(found, open)
+    };
+    let mut keys = None;
+    // Repeatable read forbids the same as serializability, and the levels below need no order.
+    for level in Level::ALL.into_iter().rev().filter(|level| *level > Level::RepeatableRead) {
+        let is_proven = |level: Level| {
+            let proves = |other: Level| other.implies(level) && !open.contains(&other) && !findings.violate(other);
+            Level::ALL.into_iter().any(proves)
+        };
+        if is_proven(level) || wanted.is_some_and(is_proven) || findings.violate(level) {
+            continue;
+        }
+        so_far(&report(&violated, &open));
+        let keys = keys.get_or_insert_with(|| facts.open());
+        match search(graph, times, keys, level, analysis.work(budget)) {
             Answer::Possible => open.retain(|other| *other != level),
             Answer::Impossible(cycles) => {
-                let case = |cycle: &Vec<Choice>| case(known, graph, times, &keys, cycle, level);
+                let case = |cycle: &Vec<Choice>| case(*facts, graph, times, keys, cycle, level);
                 let cases: Vec<Case> = cycles.iter().filter_map(case).collect();
                 // What violates a weaker level says it all.
                 violated.retain(|(stronger, _)| !stronger.implies(level));
                 violated.push((level, Evidence::NoOrder(cases)));
             }
             Answer::Unknown => {}
+            Answer::Exhausted(reason) => exhausted = Some(reason),
         }
     }
-    for (level, evidence) in violated {
-        findings.add(Anomaly::NoOrder(level), || evidence);
-    }
+    Report { exhausted, ..report(&violated, &open) }
 }
 
 /// Returns what follows from some choices: the smallest cycle that the level forbids.
@@ -120,38 +133,35 @@ fn case(
         earlier.readers.iter().for_each(|reader| graph.link(*reader, later.writer, edge(Kind::Rw)));
         order.push(known.values(*key, earlier.version, later.version));
     }
-    let mut smallest: Option<Vec<Link>> = None;
-    cycles(&graph, times, &mut |anomaly, cycle| {
-        if level.forbids(anomaly) && smallest.as_ref().is_none_or(|known| cycle.len() < known.len()) {
-            smallest = Some(cycle);
-        }
-    });
+    let smallest = cycles::smallest(&graph, times, &|anomaly| level.forbids(anomaly));
     Some(Case { order, cycle: known.explain(&smallest?) })
 }
 
 /// Searches for an order of the versions of some keys that makes no cycle which the level forbids.
 /// What is known must make none.
-pub(super) fn search(graph: &Graph, times: &Times, keys: &[(u32, Vec<Version>)], level: Level) -> Answer {
+fn search(graph: &Graph, times: &Times, keys: &[(u32, Vec<Version>)], level: Level, work: Work) -> Answer {
     let moments = Moments { snapshots: level.has_snapshots() };
     let known = moments.known(graph, level.scope());
     let Some(graph) = Acyclic::new(&moments.ranks(graph, times), &known) else { return Answer::Unknown };
-    let visited = Rc::new(Cell::new(0));
+    let exhausted = Rc::new(Cell::new(None));
     let mut callbacks = BasicCallbacks::new();
-    let seen = Rc::clone(&visited);
-    callbacks.set_stop(move || seen.get() > MAX_EDGES);
+    let seen = Rc::clone(&exhausted);
+    callbacks.set_stop(move || seen.get().is_some());
     // A slow decay halves the time of large histories.
     let options = SolverOpts { var_decay: 0.99, ..SolverOpts::default() };
     let mut solver = Solver::new(options, callbacks);
-    let mut orders =
-        Orders { moments, keys, graph, choices: Vec::new(), done: 0, levels: Vec::new(), cycles: Vec::new(), visited };
+    let (choices, levels, cycles) = Default::default();
+    let mut orders = Orders { moments, keys, graph, choices, done: 0, levels, cycles, work, bytes: 0, exhausted };
     let mut known: Table<[u32; 3], bool> = Table::default();
     loop {
         let answer = solver.solve_limited_th(&mut orders, &[]);
         if answer == lbool::FALSE {
-            return Answer::Impossible(orders.proof());
+            return Answer::Impossible(orders.proof(work));
         }
         let open = orders.against_the_order();
-        if answer != lbool::TRUE || orders.visited.get() > MAX_EDGES {
+        if let Some(reason) = orders.exhausted.get() {
+            return Answer::Exhausted(reason);
+        } else if answer != lbool::TRUE {
             return Answer::Unknown;
         }
         if open.is_empty() {
@@ -165,6 +175,9 @@ pub(super) fn search(graph: &Graph, times: &Times, keys: &[(u32, Vec<Version>)],
                 // The solver tries first that a variable is false: that the order is as it was.
                 orders.choices.push(other);
                 solver.new_var_default();
+                if orders.charge(STEPS_PER_ASSIGNMENT, BYTES_PER_VARIABLE) {
+                    break;
+                }
             }
         }
         if orders.choices.len() == before {
@@ -237,7 +250,11 @@ struct Orders<'a> {
     levels: Vec<(usize, usize)>,
     /// The choices that make a cycle together.
     cycles: Vec<Vec<Lit>>,
-    visited: Rc<Cell<u64>>,
+    work: Work,
+    /// The approximate memory of the solver.
+    bytes: u64,
+    /// Tells the solver to stop.
+    exhausted: Rc<Cell<Option<Reason>>>,
 }
 
 impl Orders<'_> {
@@ -254,6 +271,9 @@ impl Orders<'_> {
         let (earlier, writer) = (&versions[earlier as usize], versions[later as usize].writer);
         self.graph.add(self.moments.commit(earlier.writer), self.moments.snapshot(writer), made)?;
         for &reader in earlier.readers.iter().filter(|reader| **reader != writer) {
+            if self.charge(0, 0) {
+                break;
+            }
             self.graph.add(self.moments.snapshot(reader), self.moments.commit(writer), made)?;
         }
         Ok(())
@@ -261,74 +281,59 @@ impl Orders<'_> {
 
     /// Returns the choices that the order of all transactions makes, and that contradict it: the
     /// later version was written before somebody read the earlier one, or before that was
-    /// committed.
-    fn against_the_order(&self) -> Vec<Choice> {
+    /// committed. Returns none if the budget runs out.
+    fn against_the_order(&mut self) -> Vec<Choice> {
         let mut open = Vec::new();
+        // There may be a choice for each pair of a version and an access.
+        let most = (self.work.steps() / STEPS_PER_ITEM).min(self.work.bytes / size_of::<Choice>() as u64);
+        let mut accesses = 0;
         for (key, (_, versions)) in (0..).zip(self.keys) {
             let commit = |at: u32| self.graph.place(self.moments.commit(versions[at as usize].writer));
             let snapshot = |at: u32| self.graph.place(self.moments.snapshot(versions[at as usize].writer));
             let mut order: Vec<u32> = (0..versions.len() as u32).collect();
             order.packed_sort_by_key(|&at| commit(at));
-            let mut choose = |earlier: u32, later: u32| open.push(Choice { key, earlier, later });
+            let mut choose = |earlier: u32, later: u32| {
+                open.push(Choice { key, earlier, later });
+                open.len() as u64 <= most
+            };
             for (place, &at) in order.iter().enumerate() {
                 let before = order[..place].iter().rev();
-                before.take_while(|&&other| commit(other) > snapshot(at)).for_each(|&other| choose(other, at));
+                _ = before.take_while(|&&other| commit(other) > snapshot(at)).all(|&other| choose(other, at));
                 let Version { readers, .. } = &versions[at as usize];
+                accesses += 1 + readers.len();
                 let read = readers.iter().map(|&reader| (self.graph.place(self.moments.snapshot(reader)), reader));
                 for (read, reader) in read {
                     let after = order[place + 1..].iter().take_while(|&&other| commit(other) < read);
-                    let others = after.filter(|&&other| versions[other as usize].writer != reader);
-                    others.for_each(|&other| choose(at, other));
+                    let mut others = after.filter(|&&other| versions[other as usize].writer != reader);
+                    _ = others.all(|&other| choose(at, other));
                 }
             }
+        }
+        let excess = if open.len() as u64 > most { size_of_val(open.as_slice()) } else { 0 };
+        if self.charge(STEPS_PER_ITEM * (accesses + open.len()) as u64, excess as u64) {
+            return Vec::new();
         }
         open.packed_sort_by_key(|choice| (choice.key, (choice.earlier, choice.later)));
         open.dedup();
         open
     }
 
+    /// Counts some steps and some memory. Returns whether the budget has run out.
+    fn charge(&mut self, steps: u64, bytes: u64) -> bool {
+        self.bytes += bytes;
+        let spent = self.work.scan(steps + self.graph.take_steps());
+        let fits = if self.bytes > self.work.bytes { Err(Reason::Bytes) } else { Ok(()) };
+        self.exhausted.set(self.exhausted.get().or(spent.and(fits).err()));
+        self.exhausted.get().is_some()
+    }
+
     /// Returns few cycles, such that every order has one of them.
-    fn proof(&self) -> Vec<Vec<Choice>> {
-        let mut left: Vec<&Vec<Lit>> = self.cycles.iter().collect();
-        // Those that are left out are not needed. Each round finds fewer, until none can go.
-        let mut at = left.len();
-        while let Some(core) = needed(&left, self.choices.len()) {
-            if core.len() == left.len() {
-                break;
-            }
-            left = core;
-            at = left.len();
-        }
-        while at > 0 && left.len() <= 60 {
-            at -= 1;
-            let mut fewer = left.clone();
-            fewer.remove(at);
-            if needed(&fewer, self.choices.len()).is_some() {
-                left = fewer;
-            }
-        }
+    fn proof(&self, work: Work) -> Vec<Vec<Choice>> {
+        let mut left = proof::minimize(&self.cycles, self.choices.len(), work);
         left.compact_sort_by_key(|cycle| cycle.len());
         let told = left.into_iter().take(MAX_CYCLES);
         told.map(|cycle| cycle.iter().map(|&made| self.choice(made)).collect()).collect()
     }
-}
-
-/// Returns those of the cycles that suffice to exclude every order. `None` if all do not.
-fn needed<'c>(cycles: &[&'c Vec<Lit>], variables: usize) -> Option<Vec<&'c Vec<Lit>>> {
-    let mut solver = Solver::new(SolverOpts::default(), BasicCallbacks::new());
-    solver.var_of_int(variables as u32);
-    let mut counted: Vec<Lit> = Vec::new();
-    for cycle in cycles {
-        let counts = Lit::new(solver.new_var_default(), true);
-        let mut clause: Vec<Lit> = cycle.iter().map(|made| !*made).chain([!counts]).collect();
-        solver.add_clause_reuse(&mut clause);
-        counted.push(counts);
-    }
-    if solver.solve_limited(&counted) != lbool::FALSE {
-        return None;
-    }
-    let core = cycles.iter().zip(&counted).filter(|(_, counts)| solver.unsat_core_contains_var(counts.var()));
-    Some(core.map(|(cycle, _)| *cycle).collect())
 }
 
 impl Theory for Orders<'_> {
@@ -355,15 +360,18 @@ impl Theory for Orders<'_> {
 
     fn partial_check(&mut self, acts: &mut TheoryArg<'_>) {
         while let Some(&made) = acts.model().get(self.done) {
+            if self.charge(STEPS_PER_ASSIGNMENT, 0) {
+                return;
+            }
             if let Err(cycle) = self.add(made) {
                 let excluded: Vec<Lit> = cycle.iter().map(|made| !*made).collect();
+                self.charge(STEPS_PER_CONFLICT, BYTES_PER_CLAUSE + 2 * size_of_val(cycle.as_slice()) as u64);
                 self.cycles.push(cycle);
                 acts.raise_conflict(&excluded, true);
                 return;
             }
             self.done += 1;
         }
-        self.visited.set(self.graph.visited);
     }
 
     fn explain_propagation(&mut self, _: Lit) -> &[Lit] {

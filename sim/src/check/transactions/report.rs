@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::anomaly::Anomaly;
 use super::history::{Key, Process, TransactionId, Value};
 use super::level::Level;
+use crate::check::linearizable::Reason;
 use crate::sort::CompactSort;
 use crate::sorted::Map;
 
@@ -19,6 +20,8 @@ pub struct Report {
     pub(super) open: Vec<Level>,
     pub(super) revealed: Vec<TransactionId>,
     pub(super) left_out: Vec<Ambiguous>,
+    /// The limit that ended a search for an order of versions, if any did.
+    pub(super) exhausted: Option<Reason>,
 }
 
 /// A key that is left out of a check: a value was written to it twice, so it is unknown which write

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use super::decision::Violation;
 use super::history::{Key, Process, TransactionId, Value};
 use super::level::Level;
 use super::report::{
@@ -99,9 +100,16 @@ impl Ambiguous {
 impl Finding {
     /// Returns the anomaly, then its evidence, as lines.
     pub fn tell(&self, names: &dyn Names) -> Vec<String> {
-        let (name, gist) = (self.anomaly.name(), self.anomaly.gist());
+        Violation::from(self).tell(names)
+    }
+}
+
+impl Violation {
+    /// Returns the anomaly, then its evidence, as lines.
+    pub fn tell(&self, names: &dyn Names) -> Vec<String> {
+        let Violation { name, gist, source, .. } = *self;
         let head = if name == gist { name.to_owned() } else { format!("{name}, {gist}") };
-        let mut lines = vec![format!("{head} ({})", self.anomaly.source())];
+        let mut lines = vec![format!("{head} ({source})")];
         lines.extend(evidence(&self.evidence, names).into_iter().map(|line| format!("  {line}")));
         lines
     }

@@ -4,10 +4,7 @@
 
 use shaketable_reports::Judged;
 use shaketable_sim::check::linearizable::Budget;
-use shaketable_sim::check::transactions::{
-    Assumptions, Error, Key, ListOp, RegisterOp, Report, Transaction, Value as Number, check_lists_with_progress,
-    check_registers_with_progress,
-};
+use shaketable_sim::check::transactions::{Checkable, Key, ListOp, RegisterOp, Value as Number};
 
 use crate::histories::calls::History;
 use crate::histories::check::judge::linearizability;
@@ -16,7 +13,7 @@ use crate::histories::models::map;
 use crate::histories::value::{Names, Value};
 
 /// An operation inside a transaction: a read or a change of an object.
-pub(crate) trait Micro: Sized {
+pub(crate) trait Micro: Checkable {
     /// Name of the operation that changes an object.
     const CHANGES: &'static str;
     /// Whether objects can hold something at first.
@@ -30,16 +27,6 @@ pub(crate) trait Micro: Sized {
 
     /// Returns whether a read can have this result.
     fn is_readable(found: &Value) -> bool;
-
-    /// Checks the transactions for anomalies.
-    ///
-    /// # Errors
-    /// If the history lacks something that the check requires.
-    fn check(
-        history: &[Transaction<Self>],
-        assume: Assumptions,
-        so_far: &mut dyn FnMut(&Report),
-    ) -> Result<Report, Error>;
 
     /// Checks strict serializability by a search, if there is one for such objects.
     fn search(model: &'static Model, history: &History, budget: Budget) -> Option<Judged>;
@@ -67,14 +54,6 @@ impl Micro for ListOp {
         matches!(found, Value::Nil | Value::List(_))
     }
 
-    fn check(
-        history: &[Transaction<ListOp>],
-        _: Assumptions,
-        so_far: &mut dyn FnMut(&Report),
-    ) -> Result<Report, Error> {
-        check_lists_with_progress(history, so_far)
-    }
-
     fn search(_: &'static Model, _: &History, _: Budget) -> Option<Judged> {
         None
     }
@@ -95,14 +74,6 @@ impl Micro for RegisterOp {
 
     fn is_readable(found: &Value) -> bool {
         !matches!(found, Value::List(_))
-    }
-
-    fn check(
-        history: &[Transaction<RegisterOp>],
-        assume: Assumptions,
-        so_far: &mut dyn FnMut(&Report),
-    ) -> Result<Report, Error> {
-        check_registers_with_progress(history, assume, so_far)
     }
 
     /// Treats all registers as one map. The transactions are strictly serializable if the map is

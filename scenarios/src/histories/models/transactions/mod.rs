@@ -9,10 +9,12 @@ mod micro;
 use shaketable_reports::{Act, Anomaly, Finding, Findings, Judged, Violation};
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::check::transactions::{
-    Error, Key, Level, Names as Told, Outcome, Process, Report, Transaction, TransactionId, Value as Number, Verdict,
+    Decision, Error, Isolation, Key, Level, Names as Told, Outcome, Process, Report, Transaction, TransactionId,
+    Value as Number, Verdict, Violation as Found,
 };
 
 pub(crate) use self::micro::Micro;
+use super::ordered::only;
 use crate::histories::calls::{Call, Fate, History, MOST_MISTAKES, plain, process_shown};
 use crate::histories::check::judge::INTERRUPTED;
 use crate::histories::check::model::{CheckOptions, Model};
@@ -20,8 +22,9 @@ use crate::histories::event::Mistake;
 use crate::histories::steps::{items, parts};
 use crate::histories::value::{Names, Value, cut};
 
-/// Names of the levels in [`Level`], for `--level`, the strongest first.
-pub(crate) static LEVELS: [&str; 9] = [
+/// Names of the levels for `--level`: those in [`Level`], the strongest first, and then those that
+/// are checked only if selected.
+pub(crate) static LEVELS: [&str; 21] = [
     "strict-serializable",
     "strong-snapshot-isolation",
     "strong-session-serializable",
@@ -31,6 +34,18 @@ pub(crate) static LEVELS: [&str; 9] = [
     "repeatable-read",
     "read-committed",
     "read-uncommitted",
+    "parallel-snapshot-isolation",
+    "consistent-view",
+    "causal",
+    "causal-cerone",
+    "read-atomic",
+    "monotonic-atomic-view",
+    "strong-read-committed",
+    "strong-session-read-committed",
+    "strong-read-uncommitted",
+    "strong-session-read-uncommitted",
+    "strong-serializable",
+    "conflict-serializable",
 ];
 
 /// Budget of a search, in states: per transaction, and in addition.
@@ -77,14 +92,28 @@ pub(crate) fn judge<O: Micro>(
     if !mistakes.is_empty() {
         return Err(mistakes);
     }
-    let level = options.level.unwrap_or(LEVELS[0]);
+    let selected = options.level.unwrap_or(LEVELS[0]);
+    let isolation = Isolation::named(selected).expect("the model has this level");
     let keys = words.keys.len() as u64;
+    let Some((_, level)) = levels().find(|(level, _)| isolation == Isolation::Level(*level)) else {
+        let decision = O::decide(&transactions, options.assume, isolation, options.budget);
+        let mut verdict = decision.as_ref().map_or_else(|error| words.unchecked(error), |known| words.judged(known));
+        if matches!(verdict, Judged::Undecided { .. })
+            && let Some(strict @ Judged::Holds { .. }) = O::search(model, history, search_budget(history, options))
+        {
+            verdict = strict;
+        }
+        let anomalies = if let Ok(Decision::Violated(found)) = &decision { vec![words.anomaly(found)] } else { vec![] };
+        return Ok(Findings { keys, anomalies, ..only(history, selected, verdict) });
+    };
     let findings = |report: &Report| Findings {
         keys,
         asked: level,
-        levels: levels().map(|(level, name)| Finding { level: name, verdict: words.judged(report, level) }).collect(),
+        levels: levels()
+            .map(|(level, name)| Finding { level: name, verdict: words.judged(&report.decision(level)) })
+            .collect(),
         strongest: strongest(report),
-        anomalies: report.findings().iter().map(|finding| words.anomaly(finding)).collect(),
+        anomalies: report.findings().iter().map(|finding| words.anomaly(&finding.into())).collect(),
     };
     let mut so_far = |report: &Report| {
         let mut found = findings(report);
@@ -95,11 +124,10 @@ pub(crate) fn judge<O: Micro>(
         }
         (options.so_far)(found);
     };
-    let mut found = match O::check(&transactions, options.assume, &mut so_far) {
+    let mut found = match O::check(&transactions, options.assume, options.budget, &mut so_far) {
         Ok(report) => findings(&report),
         Err(error) => {
-            let verdict = Judged::Undecided { key: None, why: words.why(&error), reached: None };
-            let levels = vec![Finding { level, verdict }];
+            let levels = vec![Finding { level, verdict: words.unchecked(&error) }];
             Findings { keys, asked: level, levels, strongest: Vec::new(), anomalies: Vec::new() }
         }
     };
@@ -116,11 +144,10 @@ fn search_order<O: Micro>(found: &mut Findings, model: &'static Model, history: 
         return;
     }
     (options.so_far)(found.clone());
-    let states = options.budget.states.min(SEARCH_STATES.0 * history.calls.len() as u64 + SEARCH_STATES.1);
-    match O::search(model, history, Budget { states, ..options.budget }) {
+    match O::search(model, history, search_budget(history, options)) {
         Some(verdict @ Judged::Holds { .. }) => {
             // Strict serializability implies all other levels.
-            found.levels = LEVELS.iter().map(|level| Finding { level, verdict: verdict.clone() }).collect();
+            found.levels = levels().map(|(_, level)| Finding { level, verdict: verdict.clone() }).collect();
             found.strongest = vec![LEVELS[0]];
         }
         Some(verdict @ Judged::Violated(_)) if found.levels[0].level == LEVELS[0] => found.levels[0].verdict = verdict,
@@ -128,7 +155,12 @@ fn search_order<O: Micro>(found: &mut Findings, model: &'static Model, history: 
     }
 }
 
-/// Returns all levels with their names, the strongest first.
+fn search_budget(history: &History, options: &CheckOptions) -> Budget {
+    let states = options.budget.states.min(SEARCH_STATES.0 * history.calls.len() as u64 + SEARCH_STATES.1);
+    Budget { states, ..options.budget }
+}
+
+/// Returns the levels of a report with their names, the strongest first.
 fn levels() -> impl Iterator<Item = (Level, &'static str)> {
     Level::ALL.into_iter().rev().zip(LEVELS)
 }
@@ -161,15 +193,17 @@ impl Told for Words<'_> {
 }
 
 impl Words<'_> {
-    fn judged(&self, report: &Report, level: Level) -> Judged {
+    fn judged(&self, decision: &Decision) -> Judged {
         let undecided = |why: &str| Judged::Undecided { key: None, why: why.to_owned(), reached: None };
-        match (report.verdict(level), report.left_out()) {
-            (Verdict::Holds, _) => Judged::Holds { states: None },
-            (Verdict::Violated(finding), _) => Judged::Violated(Violation::Anomaly(finding.anomaly.name())),
-            (Verdict::NothingFound, []) => undecided(
+        match decision {
+            Decision::Holds => Judged::Holds { states: None },
+            Decision::Violated(found) => Judged::Violated(Violation::Anomaly(found.name)),
+            Decision::Exhausted(reason) => undecided(&Decision::describe_limit(*reason)),
+            Decision::NothingFound => undecided(
                 "no anomaly was found, but this is not a proof: the reads do not determine the complete version order",
             ),
-            (Verdict::NothingFound, [first, others @ ..]) => {
+            Decision::LeftOut(keys) => {
+                let (first, others) = (&keys[0], &keys[1..]);
                 let at = |id: TransactionId| self.call(id).asked.line;
                 let (key, value) = (Told::key(self, first.key), Told::value(self, first.value));
                 let others = match others.len() {
@@ -249,12 +283,12 @@ impl Words<'_> {
     }
 
     /// Describes a finding in the terms of the history.
-    fn anomaly(&self, finding: &shaketable_sim::check::transactions::Finding) -> Anomaly {
+    fn anomaly(&self, finding: &Found) -> Anomaly {
         let lines = finding.tell(self);
         Anomaly {
-            name: finding.anomaly.name(),
-            gist: finding.anomaly.gist(),
-            source: finding.anomaly.source(),
+            name: finding.name,
+            gist: finding.gist,
+            source: finding.source,
             evidence: lines[1..].iter().map(|line| line.trim_start().to_owned()).collect(),
             transactions: finding
                 .evidence
@@ -277,6 +311,10 @@ impl Words<'_> {
             Fate::Unknown => (&call.argument, None, None),
         };
         Act { process: process_shown(self.history, call), asked: shown.to_string(), answer, from: call.asked, to }
+    }
+
+    fn unchecked(&self, error: &Error) -> Judged {
+        Judged::Undecided { key: None, why: self.why(error), reached: None }
     }
 
     /// Explains why a history cannot be checked.

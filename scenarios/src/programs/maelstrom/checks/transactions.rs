@@ -1,7 +1,7 @@
 //! The check of `txn-rw-register`: the isolation of transactions on registers.
 
 use shaketable_sim::check::transactions::{
-    self, Assumptions, Key, Names, Process, RegisterOp, Transaction, TransactionId, Value, check_registers,
+    self, Assumptions, Checkable, Decision, Key, Names, Process, RegisterOp, Transaction, TransactionId, Value,
 };
 use shaketable_sim::history::Outcome;
 use shaketable_sim::id::ClientId;
@@ -49,17 +49,21 @@ fn transaction((index, operation): (u64, &Entry)) -> Transaction<RegisterOp> {
 
 pub(in crate::programs::maelstrom) fn registers(history: &[Entry], rules: &Rules) -> Checked {
     let transactions: Vec<_> = (0..).zip(history).map(transaction).collect();
-    let report =
-        check_registers(&transactions, Assumptions::default()).map_err(|error| inconclusive(error.to_string()))?;
+    let decision = RegisterOp::decide(&transactions, Assumptions::default(), rules.isolation, rules.budget);
     let names = OperationNames(history);
-    if let transactions::Verdict::Violated(finding) = report.verdict(rules.isolation) {
-        let story = finding.tell(&names).iter().map(|line| line.trim_start().to_owned()).collect();
-        let about: Vec<&Entry> = finding.evidence.transactions().iter().map(|id| &history[id.0 as usize]).collect();
-        let anomaly = finding.anomaly.name().replace(' ', "-");
-        return Err(Box::new(Verdict::Violation(violation("isolation", &anomaly, story, &about))));
-    }
-    if let Some(ambiguous) = report.left_out().first() {
-        return Err(inconclusive(ambiguous.tell(&names)));
+    match decision.map_err(|error| inconclusive(error.to_string()))? {
+        Decision::Holds | Decision::NothingFound => {}
+        Decision::Violated(found) => {
+            let story = found.tell(&names).iter().map(|line| line.trim_start().to_owned()).collect();
+            let about: Vec<&Entry> = found.evidence.transactions().iter().map(|id| &history[id.0 as usize]).collect();
+            let anomaly = found.name.replace(' ', "-");
+            return Err(Box::new(Verdict::Violation(violation("isolation", &anomaly, story, &about))));
+        }
+        Decision::LeftOut(keys) => return Err(inconclusive(keys[0].tell(&names))),
+        Decision::Exhausted(reason) => {
+            let why = Decision::describe_limit(reason);
+            return Err(inconclusive(format!("{why} (the limits are `states` and `bytes` in [check])")));
+        }
     }
     let has_read = |operation| matches!(result(operation), Some(Ret::Read(values)) if !values.is_empty());
     require(history.iter().any(has_read), "no transaction with a read succeeded")
@@ -67,7 +71,7 @@ pub(in crate::programs::maelstrom) fn registers(history: &[Entry], rules: &Rules
 
 #[cfg(test)]
 mod tests {
-    use shaketable_sim::check::transactions::Level;
+    use shaketable_sim::check::transactions::Isolation;
 
     use super::super::testing::{history, judge, rules, summary};
     use super::*;
@@ -78,7 +82,13 @@ mod tests {
         let stale = ["1 write k1 1 → read []", "2 read k1 → read [null]"];
         let found = judge(registers, &stale);
         assert!(found.starts_with("isolation/G-single") && found.ends_with("[1, 2]"), "{found}");
-        assert_eq!(summary(registers(&history(&stale), &Rules { isolation: Level::Serializable, ..rules() })), "pass");
+        let at = |level, lines: &[&str]| {
+            summary(registers(&history(lines), &Rules { isolation: Isolation::named(level).unwrap(), ..rules() }))
+        };
+        assert_eq!(at("serializable", &stale), "pass");
+        let fractured = ["1 write k1 1, write k2 1 → read []", "2 read k1, read k2 → read [null,1]"];
+        assert_eq!(at("monotonic-atomic-view", &fractured), "pass");
+        assert_eq!(at("read-atomic", &fractured), "isolation/fractured-read [1, 2]");
     }
 
     #[test]
