@@ -47,6 +47,12 @@ pub(crate) struct Check {
     #[arg(long, value_parser = Rename::parse, value_delimiter = ',', value_name = "OLD=NEW")]
     pub(crate) rename: Vec<Rename>,
 
+    /// In Jepsen logs, treat a `cas` that failed without a reason as having found another value
+    ///
+    /// By default, a failed operation only had no effect.
+    #[arg(long)]
+    pub(crate) strict_cas: bool,
+
     /// Initial value of every register and map entry, such as `0` [default: nil]
     #[arg(long, value_parser = parse_value, allow_hyphen_values = true, value_name = "VALUE")]
     pub(crate) initial: Option<Value>,

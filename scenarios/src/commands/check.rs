@@ -40,6 +40,7 @@ pub(super) fn check(args: &cli::Check, look: &Look) -> io::Result<Exit> {
         model: args.model,
         keyed: args.keyed,
         renames: args.rename.clone(),
+        strict_cas: args.strict_cas,
         initial: args.initial.clone(),
         options: CheckOptions {
             budget: Budget { states: args.budget_states, bytes: args.budget_bytes },

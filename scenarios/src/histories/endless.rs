@@ -44,6 +44,7 @@ fn what_has_no_end_is_not_waited_for() {
             model: None,
             keyed: Keyed::Auto,
             renames: Vec::new(),
+            strict_cas: false,
             initial: None,
             options,
         };

@@ -29,7 +29,7 @@ pub(crate) enum Item {
 pub(crate) struct Event {
     /// Line where it begins in the file, from 1.
     pub(crate) line: u64,
-    /// Process of the client. Nil for a completion that names none.
+    /// Process of the client. Nil if the event names none.
     pub(crate) process: Value,
     /// Kind of event.
     pub(crate) kind: Kind,

@@ -93,6 +93,7 @@ fn settings(byte: u8, format: Option<Format>) -> HistoryOptions {
         model,
         keyed,
         renames: Vec::new(),
+        strict_cas: false,
         initial: None,
         options: CheckOptions { budget, level, assume: Assumptions::default(), so_far: &|_| {} },
     }
@@ -138,7 +139,7 @@ fn lines(bytes: &[u8]) -> u64 {
 
 /// Returns all items of a text, or `None` if it has a mistake.
 fn items(bytes: &[u8], format: Option<Format>) -> Option<Vec<Item>> {
-    read(Box::new(bytes), format, &[], |reader| reader.collect::<Result<_, _>>()).ok()?.1.ok()
+    read(Box::new(bytes), format, &[], false, |reader| reader.collect::<Result<_, _>>()).ok()?.1.ok()
 }
 
 /// Renders the events as EDN maps, one per line.

@@ -75,7 +75,7 @@ mod tests {
     fn pairs_are_keys_and_values_only_if_all_arguments_are_pairs() {
         for (last, keys, first) in [(":read [3 nil]", 2, "2"), (":cas [3 4 5]", 2, "2"), (":read nil", 1, "[1 2]")] {
             let text = format!("0 :invoke :write [1 2]\n0 :ok :write [1 2]\n0 :invoke {last}\n");
-            let loader = Loader { format: None, keyed: Keyed::Auto, renames: &[] };
+            let loader = Loader { format: None, keyed: Keyed::Auto, renames: &[], strict_cas: false };
             let (_, history) = loader.stream(Box::new(text.as_bytes())).unwrap();
             let Call { argument, fate: Fate::Answered(result, _), .. } = &history.calls[0] else { panic!("{last}") };
             assert_eq!((history.keys.len(), argument.to_string().as_str(), result), (keys, first, argument));

@@ -40,6 +40,8 @@ pub(super) struct Pairing<'a> {
     transactions: BTreeSet<String>,
     /// The first event without an invocation. Either all operations have one, or none has.
     uninvoked: Option<Mistake>,
+    /// The line of the first invocation without a process. Either all have one, or none has.
+    anonymous: Option<u64>,
     clock: Clock,
     /// Number of client events so far.
     events: u32,
@@ -148,6 +150,10 @@ impl<'a> Pairing<'a> {
             let f = f.ok_or_else(|| {
                 Mistake::new(line, "operation without `f`", "`f` names the operation, such as `read` or `write`")
             })?;
+            let caller = match event.process == Value::Nil || self.anonymous.is_some() {
+                true => self.anonymous_caller(line, event.process == Value::Nil, process)?,
+                false => process,
+            };
             if let Some(before) = self.open[process as usize] {
                 let (who, f) = (self.named(process), cut(f, 40));
                 let given = format!("process {who} invokes `{f}` while {} is still pending", self.told(before));
@@ -164,7 +170,7 @@ impl<'a> Pairing<'a> {
                     (key.as_ref().map_or(NO_KEY, |key| self.keys.number(key)), take(value))
                 }
             };
-            self.calls.push(Call { process, f, key, is_final, argument, asked: spot, fate: Fate::Unknown });
+            self.calls.push(Call { process: caller, f, key, is_final, argument, asked: spot, fate: Fate::Unknown });
             return Ok(());
         }
         let Some(place) = self.open[process as usize].take() else {
@@ -213,6 +219,28 @@ impl<'a> Pairing<'a> {
             Kind::Info | Kind::Invoke => Fate::Unknown,
         };
         Ok(())
+    }
+
+    /// Returns a new process for an invocation that names none. Until it completes, it is the
+    /// pending operation of `shared`, the process of all such events.
+    #[inline(never)]
+    fn anonymous_caller(&mut self, line: u64, is_anonymous: bool, shared: u32) -> Result<u32, Mistake> {
+        if !is_anonymous || self.anonymous.is_none() && !self.calls.is_empty() {
+            let allowed = "either all invocations have a `process` or none does";
+            return Err(match self.anonymous.filter(|_| !is_anonymous) {
+                Some(first) => Mistake::new(line, format!("line {first} has an invocation without a process"), allowed),
+                None => Mistake::new(line, "invocation without a process", allowed),
+            });
+        }
+        if let Some(before) = self.open[shared as usize] {
+            let given = format!("invocation without a process while {} is still pending", self.told(before));
+            return Err(Mistake::new(line, given, "operations that overlap need a `process`"));
+        }
+        if self.anonymous.is_none() {
+            self.anonymous = Some(line);
+            self.notes.push("no event names a process, so each operation is a process of its own".to_owned());
+        }
+        Ok(self.process(&Value::Text(format!("#{}", self.calls.len() + 1))))
     }
 
     /// Returns the name of an operation. Clients call transactions what they like, or nothing at

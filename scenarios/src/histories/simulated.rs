@@ -119,7 +119,7 @@ fn findings(history: &History<AnyService>, plan: &Plan) -> Result<(Findings, Vec
     };
     let mut text = Vec::new();
     let lines = export(history, plan, Default::default(), &mut text).map_err(|error| error.to_string())?;
-    let loader = Loader { format: Some(Format::Ndjson), keyed: Keyed::Auto, renames: &[] };
+    let loader = Loader { format: Some(Format::Ndjson), keyed: Keyed::Auto, renames: &[], strict_cas: false };
     let (_, recorded) = loader.stream(Box::new(&text[..])).map_err(first)?;
     let model = models::named(recorded.model.as_deref().ok_or("the operations have no common model")?)?;
     if plan.level().is_some_and(|level| !model.levels.contains(&level)) {

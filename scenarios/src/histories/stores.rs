@@ -30,6 +30,7 @@ pub(super) struct Loader<'a> {
     pub(super) format: Option<Format>,
     pub(super) keyed: Keyed,
     pub(super) renames: &'a [Rename],
+    pub(super) strict_cas: bool,
 }
 
 impl Loader<'_> {
@@ -45,7 +46,8 @@ impl Loader<'_> {
         input: Box<dyn Read + '_>,
         process: Option<&Value>,
     ) -> Result<&'static str, Vec<Mistake>> {
-        let read = formats::read(input, self.format, self.renames, |reader| pairing.read(reader, process));
+        let read =
+            formats::read(input, self.format, self.renames, self.strict_cas, |reader| pairing.read(reader, process));
         let (format, paired) = read.map_err(|mistake| vec![mistake])?;
         paired.map(|()| format)
     }

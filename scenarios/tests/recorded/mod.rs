@@ -1,6 +1,7 @@
 //! Tests that `check` reads the histories that other tools record, and passes none that it did not
 //! understand.
 
+mod ambiguities;
 mod etcd;
 mod limits;
 
@@ -217,8 +218,8 @@ fn text_between_the_events_of_a_log_hides_none() {
             (log("in jepsen.util/timeout\n\tat jepsen.util$timeout.invoke(util.clj:1)"), "", 1, "read → 7"),
             (log("{:code 1,\n :type :timeout}"), "", 1, "read → 7"),
             (log("timeout\n3 :invok :read"), "", 2, "unknown type `:invok`"),
-            (keyed(""), "", 1, "on key 5"),
-            (keyed("\t#<Timeout>"), "", 0, "2 operations"),
+            (keyed(""), "--strict-cas", 1, "on key 5"),
+            (keyed("\t#<Timeout>"), "--strict-cas", 0, "2 operations"),
             (prefixed.into(), "--model register", 0, "line 3 resembles an event"),
         ],
     );

@@ -6,6 +6,7 @@ pub(super) mod custom;
 pub(super) mod direct;
 pub(super) mod evidence;
 pub(super) mod judge;
+pub(super) mod lookalikes;
 pub(super) mod model;
 pub(super) mod notes;
 mod operations;

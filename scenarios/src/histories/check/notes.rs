@@ -3,6 +3,7 @@
 use shaketable_reports::{Finding, Findings, Judged, Violation};
 use shaketable_sim::check::intern::Table;
 
+use super::lookalikes;
 use super::model::Model;
 use crate::histories::calls::{Fate, History, key_shown};
 use crate::histories::value::{Value, cut};
@@ -13,14 +14,17 @@ pub(crate) fn hints(model: &Model, history: &History, found: &Findings) -> Vec<S
         Judged::Violated(violation) => is_first(model, history, violation),
         _ => false,
     };
-    let lacks_initial = model.has_initial && history.initial == Value::Nil && found.levels.iter().any(reads_initial);
+    let alike = lookalikes::values(history);
+    let is_explained = alike.is_some() || !lookalikes::names(history).is_empty();
+    let lacks_initial =
+        !is_explained && model.has_initial && history.initial == Value::Nil && found.levels.iter().any(reads_initial);
     let initial =
         lacks_initial.then(|| "if this is the initial value, pass it with `--initial`; the default is nil".to_owned());
     let eventual = (model.name == "set" && history.calls.iter().any(|call| call.is_final)).then(|| {
         "if only the final reads must be complete, as in Maelstrom's `g-set`, pass `--rename add=broadcast`".to_owned()
     });
     // The values of etcd are strings, and its numbers are revisions.
-    mixed(history).filter(|_| model.name != "etcd").into_iter().chain(initial).chain(eventual).collect()
+    mixed(history).filter(|_| model.name != "etcd").into_iter().chain(alike).chain(initial).chain(eventual).collect()
 }
 
 /// Returns whether a value that nobody had written yet was found before any write was over.

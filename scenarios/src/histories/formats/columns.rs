@@ -110,8 +110,7 @@ impl Header {
 
     /// Returns the name of a column that the table needs and does not have.
     pub(super) fn missing(&self) -> Option<&'static str> {
-        let needed: [(&str, &[Column]); 4] = [
-            ("process", &[Column::Process]),
+        let needed: [(&str, &[Column]); 3] = [
             ("f", &[Column::F]),
             ("type` or `start", &[Column::Type, Column::Called]),
             ("end", &[Column::Type, Column::Returned]),
@@ -120,8 +119,11 @@ impl Header {
         let is_unknown = self.others().any(|(_, name)| Role::of(name) == Role::Unknown);
         let has_alias = self.others().any(|(_, name)| Role::of(name) == Role::Value);
         let values = (is_unknown && !has_alias).then_some(("value", &[Column::Value, Column::Answer][..]));
-        needed
+        // An unknown column may also hold the processes, whose order the weaker levels depend on.
+        let process = is_unknown.then_some(("process", &[Column::Process][..]));
+        process
             .into_iter()
+            .chain(needed)
             .chain(values)
             .find(|(_, any)| !any.iter().any(|column| self.has(*column)))
             .map(|(name, _)| name)

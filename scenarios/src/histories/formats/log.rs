@@ -4,9 +4,9 @@
 //! - Lines that other parts of a program have logged are skipped, with all that follows them: maps
 //!   on several lines, stack traces, results.
 //! - The error of an `:info` or a `:fail` may continue on further lines.
-//! - A compare-and-set that failed without a reason found another value. That is a result: it tells
-//!   what the register did not hold.
-//! - One that failed with a reason, such as `:connection-refused`, did not happen.
+//! - With `--strict-cas`, a compare-and-set that failed without a reason found another value. That
+//!   is a result: it tells what the register did not hold. One that failed with a reason, such as
+//!   `:connection-refused`, still did not happen.
 
 use std::io::BufRead;
 
@@ -24,6 +24,11 @@ const LOGGERS: [&str; 2] = ["jepsen.util", "jepsen.print"];
 pub(crate) struct Log<'a, R> {
     lines: Lines<R>,
     renames: &'a [Rename],
+    strict_cas: bool,
+    /// Whether a compare-and-set has failed without a reason.
+    has_failed_cas: bool,
+    /// A note that follows the last event.
+    note: Option<String>,
     /// Whether events name their loggers, once a line has shown it.
     is_prefixed: Option<bool>,
     /// Whether the last message may continue on further lines.
@@ -33,8 +38,17 @@ pub(crate) struct Log<'a, R> {
 }
 
 impl<R: BufRead> Log<'_, R> {
-    pub(crate) fn new(input: R, renames: &[Rename]) -> Log<'_, R> {
-        Log { lines: Lines::lossy(input), renames, is_prefixed: None, may_continue: false, has_skipped_event: false }
+    pub(crate) fn new(input: R, renames: &[Rename], strict_cas: bool) -> Log<'_, R> {
+        Log {
+            lines: Lines::lossy(input),
+            renames,
+            strict_cas,
+            has_failed_cas: false,
+            note: None,
+            is_prefixed: None,
+            may_continue: false,
+            has_skipped_event: false,
+        }
     }
 
     /// Returns the event in a line, or `None` if the line is to be skipped.
@@ -50,7 +64,7 @@ impl<R: BufRead> Log<'_, R> {
         self.is_prefixed.get_or_insert(true);
         self.may_continue = true;
         let message = message?.1.trim_start_matches(|letter: char| letter.is_whitespace() || ":-".contains(letter));
-        message.split_whitespace().nth(1).is_some_and(|kind| kind.starts_with(':')).then_some(message)
+        words(message).nth(1).is_some_and(|kind| kind.starts_with(':')).then_some(message)
     }
 
     fn read(&mut self, text: &str, line: u64) -> Result<Event, Mistake> {
@@ -70,7 +84,14 @@ impl<R: BufRead> Log<'_, R> {
             && event.kind == Kind::Fail
             && matches!(&event.value, Value::List(items) if (2..=3).contains(&items.len()))
         {
-            (event.kind, event.value) = (Kind::Ok, Value::Bool(false));
+            if self.strict_cas {
+                (event.kind, event.value) = (Kind::Ok, Value::Bool(false));
+            } else if !std::mem::replace(&mut self.has_failed_cas, true) {
+                self.note = Some(format!(
+                    "a failed `cas`, as at line {line}, only had no effect; if it found another value, pass \
+                     `--strict-cas`"
+                ));
+            }
         }
         Ok(event)
     }
@@ -82,6 +103,9 @@ impl<R: BufRead> Iterator for Log<'_, R> {
     type Item = Result<Item, Mistake>;
 
     fn next(&mut self) -> Option<Self::Item> {
+        if let Some(note) = self.note.take() {
+            return Some(Ok(Item::Note(note)));
+        }
         loop {
             let (line, text) = match self.lines.next()? {
                 Ok(read) => read,
@@ -98,9 +122,14 @@ impl<R: BufRead> Iterator for Log<'_, R> {
     }
 }
 
+/// Splits a line into words. Commas are whitespace in EDN.
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|letter: char| letter.is_whitespace() || letter == ',').filter(|word| !word.is_empty())
+}
+
 /// Returns whether a line begins with a process and a type, even a misspelled one.
 fn resembles_event(text: &str) -> bool {
-    let mut words = text.split_whitespace();
+    let mut words = words(text);
     let (Some(process), Some(kind)) = (words.next(), words.next()) else { return false };
     let (is_number, is_keyword) = (process.parse::<i64>().is_ok(), kind.starts_with(':'));
     let is_type = Kind::named(kind.trim_start_matches(':')).is_some();

@@ -125,8 +125,7 @@ pub(super) fn event(form: Value, line: u64) -> Result<Event, Mistake> {
     let invalid = |f| Mistake::new(line, format!("`:f {f}`"), "`:f` must be a keyword");
     let f = form.field(":f").map(|f| operation_name(f).ok_or_else(|| invalid(f))).transpose()?;
     let process = form.field(":process").or_else(|| roles::process(&mut form.members()));
-    let process = process.or((known != Some(Kind::Invoke)).then_some(&Value::Nil));
-    let process = process.ok_or_else(|| missing(":process"))?.clone();
+    let process = process.cloned().unwrap_or_default();
     let kind = known.ok_or_else(|| Mistake::kind(line, &format!("`{kind}`")))?;
     let is_other = |name: &str| kind.has_value() && !FIELDS.contains(&name.rsplit('/').next().unwrap_or(name));
     Ok(Event {

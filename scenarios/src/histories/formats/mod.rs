@@ -34,6 +34,7 @@ pub(super) fn read<T>(
     input: Box<dyn Read + '_>,
     format: Option<Format>,
     renames: &[Rename],
+    strict_cas: bool,
     then: impl FnOnce(&mut Reader<'_>) -> T,
 ) -> Result<(&'static str, T), Mistake> {
     let unreadable = |error| source::unreadable(1, &error);
@@ -47,7 +48,7 @@ pub(super) fn read<T>(
     let read = match format {
         Format::Ndjson => then(&mut ndjson::Ndjson::new(&head, text)),
         Format::Edn => then(&mut maps::Maps::new(text)),
-        Format::Log => then(&mut log::Log::new(text, renames)),
+        Format::Log => then(&mut log::Log::new(text, renames, strict_cas)),
         Format::Csv => then(&mut table::Table::new(&head, text.chain(&b"\n"[..]))),
     };
     Ok((format.name(), read))

@@ -215,10 +215,9 @@ fn event(line: u64, object: &mut Object, text: &str) -> Result<Event, Mistake> {
     let has_value = known.is_some_and(Kind::has_value);
     let others = relevant(&mut members().filter(|(name, _)| has_value && !FIELDS.contains(name)));
     let process = object.get("process").or_else(|| roles::process(&mut members())).cloned();
-    let process = process.or((known != Some(Kind::Invoke)).then_some(Value::Nil));
     Ok(Event {
         line,
-        process: process.ok_or_else(|| missing("process"))?,
+        process: process.unwrap_or_default(),
         kind: kind?,
         f,
         key: object.take("key").filter(|key| *key != Value::Nil),

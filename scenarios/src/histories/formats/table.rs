@@ -143,6 +143,12 @@ impl Row<'_> {
         self.cell(column).map(cell_value)
     }
 
+    /// Returns the process, or nil if the table has no such column.
+    fn process(&self) -> Result<Value, Mistake> {
+        let absent = (!self.header.has(Column::Process)).then_some(Value::Nil);
+        self.value(Column::Process).or(absent).ok_or_else(|| self.without("a process"))
+    }
+
     fn others(&self) -> Vec<(String, Value)> {
         let columns = self.header.others().filter(|_| !self.header.is_own);
         let cells = columns.filter_map(|(place, name)| Some((name, text(self.cells.get(place)?))));
@@ -188,7 +194,7 @@ impl Row<'_> {
         let answer = self.value(Column::Answer).filter(|_| kind != Kind::Invoke);
         Ok(Event {
             line: self.line,
-            process: self.value(Column::Process).ok_or_else(|| self.without("a process"))?,
+            process: self.process()?,
             kind,
             f: self.word(Column::F),
             key: self.value(Column::Key),
@@ -201,7 +207,7 @@ impl Row<'_> {
 
     fn operation(&self, times: &mut Times) -> Result<[Event; 2], Mistake> {
         let line = self.line;
-        let process = self.value(Column::Process).ok_or_else(|| self.without("a process"))?;
+        let process = self.process()?;
         let written = self.cell(Column::F).ok_or_else(|| self.without("an operation"))?;
         let called = times.read(self, Column::Called)?.ok_or_else(|| self.without("a call time"))?;
         let returned = times.read(self, Column::Returned)?;

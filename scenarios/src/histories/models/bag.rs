@@ -143,7 +143,7 @@ mod tests {
         let (mut right, mut wrong) = (0, 0);
         for seed in 0..20_000 {
             let text = random(&mut Seed(seed).stream("bag"));
-            let loader = Loader { format: None, keyed: Keyed::Never, renames: &[] };
+            let loader = Loader { format: None, keyed: Keyed::Never, renames: &[], strict_cas: false };
             let (_, history) = loader.stream(Box::new(text.as_bytes())).expect("a history");
             let calls: Vec<&Call> = history.calls.iter().collect();
             // Where values are not unique, it may be refused.

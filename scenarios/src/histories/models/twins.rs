@@ -55,6 +55,7 @@ fn assert_agrees(model: &str, level: &'static str, words: Words, twin: impl Fn(&
         model: super::named(model).ok(),
         keyed: Keyed::Never,
         renames: Vec::new(),
+        strict_cas: false,
         initial: None,
         options,
     };
