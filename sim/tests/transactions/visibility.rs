@@ -239,5 +239,5 @@ fn the_search_for_visible_transactions_counts_against_the_budget() {
     };
     assert_eq!(causal(200, 1), Ok(Decision::Holds));
     assert_eq!(causal(2_000, 1), Ok(Decision::Exhausted(Reason::States)));
-    assert_eq!(causal(2_000, AMPLE.states), Ok(Decision::Holds));
+    assert_eq!(causal(2_000, 10_000_000), Ok(Decision::Holds));
 }

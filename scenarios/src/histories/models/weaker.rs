@@ -88,7 +88,9 @@ pub(crate) fn judge_level(
     history: &History,
     options: &CheckOptions,
 ) -> Result<Findings, Vec<Mistake>> {
-    if let Some(level) = Level::ALL.into_iter().find(|level| Some(level.name()) == options.level) {
+    // Transactions have a level `causal` of their own.
+    let selected = options.level.filter(|_| model.levels.contains(&LINEARIZABLE));
+    if let Some(level) = Level::ALL.into_iter().find(|level| Some(level.name()) == selected) {
         let mut operations = Vec::new();
         let names = each::<Words>(model, history, &mut |place, translated| operations.push((place, translated)))?;
         let calls: Vec<_> = operations.iter().map(|(place, translated)| call(history, *place, translated)).collect();

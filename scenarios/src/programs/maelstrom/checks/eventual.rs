@@ -195,9 +195,8 @@ mod tests {
 
     #[test]
     fn bundles_of_equal_deltas_have_the_sums_of_all_subsets() {
-        let deltas = [3, 3, 3, 3, 3, 3, -7, -7, 0, 40];
-        let sum =
-            |subset: u32| (0..).zip(deltas).filter(|(bit, _)| subset >> bit & 1 == 1).map(|(_, delta)| delta).sum();
+        let deltas: [i128; 10] = [3, 3, 3, 3, 3, 3, -7, -7, 0, 40];
+        let sum = |subset: usize| (0..deltas.len()).map(|bit| deltas[bit] * (subset >> bit & 1) as i128).sum::<i128>();
         let expected: std::collections::BTreeSet<i128> = (0..1 << deltas.len()).map(sum).collect();
         assert_eq!(subset_sums(0, &deltas), Some(expected.into_iter().collect()));
         assert_eq!(subset_sums(0, &[1; 90_000]), Some((0..=90_000).collect()));
