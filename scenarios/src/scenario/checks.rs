@@ -8,6 +8,7 @@ use crate::histories::simulated::{self, CONSISTENCY};
 use crate::scenario::{Scenario, program};
 
 const NO_HEAL: &str = "the scenario has no [heal]";
+const NOT_CLAIMED: &str = "the protocol does not guarantee it in general";
 const NO_LEASES: &str = "the protocol serves no reads under a lease, or has several Raft groups";
 const NO_LEADERS: &str = "the protocol's fault model declares no elections";
 
@@ -55,7 +56,11 @@ impl Scenario {
         } else if checks.iter().all(|check| check.stage != Stage::History) {
             let of_history =
                 self.workload.history_check().unwrap_or(if of_maelstrom { "isolation" } else { "linearizability" });
-            checks.push(check(of_history.to_owned(), Stage::History, !plan.check.linearizable));
+            let mut check = check(of_history.to_owned(), Stage::History, !plan.check.linearizable);
+            if !protocol.linearizable && !self.freedom.states("check.linearizable") {
+                check.skipped = check.skipped.map(|_| NOT_CLAIMED.to_owned());
+            }
+            checks.push(check);
         }
         if plan.checks_leases() {
             let skipped = (!protocol.has_leases(&self.config, plan)).then(|| NO_LEASES.to_owned());

@@ -62,7 +62,9 @@ fn a_protocol_is_checked_for_linearizability_only_if_it_claims_it_or_the_file_re
     let partitions = "[clients]\nworkload = \"register\"\nkeys = 1\n[[fault]]\npartition = { side = \"minority\", every = \"500ms\", for = \"400ms\" }\n";
     for (protocol, rest) in [("stream-acks", ""), ("dynamo", partitions)] {
         let output = run(&folder, protocol, &[5], rest);
-        let is_listed = |line: &str| line.contains("not checked") && line.contains("linearizability");
+        let is_listed = |line: &str| {
+            line.contains("not checked") && line.contains("linearizability: the protocol does not guarantee")
+        };
         assert!(output.code == Some(0) && output.stdout.lines().any(is_listed), "{}{}", output.stdout, output.stderr);
         let output = run(&folder, protocol, &[5], &format!("{rest}[check]\nlinearizable = true\n"));
         assert!(

@@ -29,7 +29,7 @@ impl<N: Node<Service: Service>> Protocol<N> {
     }
 
     /// Declares that client histories need not be linearizable, and have no weaker level either. A
-    /// scenario that omits `nodes` or `duration` then checks them only if `[check]` says so.
+    /// scenario then checks them only if `[check]` says so, or if it expects their violation.
     #[must_use]
     pub fn not_linearizable(mut self) -> Self {
         self.about.linearizable = false;
