@@ -10,6 +10,7 @@ use shaketable_sim::plan::Plan;
 use shaketable_sim::protocol::Protocol;
 use shaketable_sim::rng::Stream;
 use shaketable_sim::run::Verdict;
+use shaketable_sim::time::Ppm;
 use shaketable_sim::workload::Workload;
 
 use super::records::{Batch, MAX_POLL_RECORDS, Offset, Op, Ret, Topic};
@@ -97,8 +98,10 @@ impl Workload<Topic> for Clients {
         if plan.model() != Some("log") {
             return None;
         }
-        if has_only_unobserved_sends(history) {
-            let why = "nothing was tested: with `acks = 0`, only polls and transactions observe records, and none did";
+        // A workload with transactions lacks them only by chance, in a very short run.
+        if self.0.odds("transactions") == Ppm::ZERO && has_only_unobserved_sends(history) {
+            let why =
+                "nothing was tested: with `acks = 0` and no transactions, only polls observe records, and none did";
             return Some(Verdict::Inconclusive(why.to_owned()));
         }
         is_consistent(history).then_some(Verdict::Pass)
@@ -107,17 +110,18 @@ impl Workload<Topic> for Clients {
 
 /// Returns whether sends have completed without an acknowledgement, and no result has a record.
 /// Such a history would satisfy the model even if no broker worked.
+///
+/// An unanswered poll shows an outage. That is for the liveness check to judge, as
+/// with any other `acks`.
 fn has_only_unobserved_sends(history: &History<Topic>) -> bool {
-    let mut results = history.iter().filter_map(|operation| match &operation.outcome {
-        Outcome::Ok { ret, .. } => Some(ret),
-        Outcome::Failed | Outcome::Unknown => None,
-    });
-    let has_record = |ret: &Ret| match ret {
-        Ret::Sent(_) => true,
-        Ret::Polled(_, batch) => !batch.records.is_empty(),
-        Ret::Assigned | Ret::Dispatched { .. } => false,
+    let is_evidence = |operation: &Operation<Topic>| match (&operation.op, &operation.outcome) {
+        (_, Outcome::Ok { ret: Ret::Polled(_, batch), .. }) => !batch.records.is_empty(),
+        (Op::Poll(..), _) => true,
+        _ => false,
     };
-    !results.clone().any(has_record) && results.any(|ret| matches!(ret, Ret::Dispatched { .. }))
+    let is_dispatched =
+        |operation: &Operation<Topic>| matches!(operation.outcome, Outcome::Ok { ret: Ret::Dispatched { .. }, .. });
+    !history.iter().any(is_evidence) && history.iter().any(is_dispatched)
 }
 
 /// Returns whether a history has observed some record, and satisfies the `log` model.
