@@ -127,7 +127,7 @@ pub(crate) fn require_regular(path: &Path) -> Result<(), String> {
 /// # Errors
 /// If it cannot be opened.
 pub(crate) fn create(path: &Path) -> io::Result<Box<dyn Write>> {
-    match Destination::prepare(path)? {
+    match Destination::of(path)? {
         Destination::File(path) => Ok(Box::new(File::create(path)?)),
         Destination::Stream(stream) => stream.open(),
     }

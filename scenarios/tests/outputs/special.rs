@@ -166,21 +166,22 @@ fn every_option_follows_links_and_keeps_the_mode() {
     let project = Project::new("links");
     fs::create_dir(project.0.join("links")).expect("a directory");
     project.link("first.md", "links/second");
-    project.link("links/second", "../missing/target");
+    project.link("links/second", "../real/target");
     for option in OPTIONS {
+        fs::create_dir(project.0.join("real")).expect("a directory");
         project.run(option, "first.md");
-        let expected = outline(&project.read("missing/target"));
+        let expected = outline(&project.read("real/target"));
         // `shrink` resumes from an existing file.
         if !option.starts_with("shrink") {
-            file(&project.0, "missing/target", "old");
+            file(&project.0, "real/target", "old");
         }
-        project.chmod("missing/target", 0o640);
+        project.chmod("real/target", 0o640);
         project.run(option, "first.md");
-        assert_eq!(outline(&project.read("missing/target")), expected, "{option}");
-        assert_eq!(project.metadata("missing/target").mode() & 0o7777, 0o640, "{option}");
+        assert_eq!(outline(&project.read("real/target")), expected, "{option}");
+        assert_eq!(project.metadata("real/target").mode() & 0o7777, 0o640, "{option}");
         assert!(project.metadata("first.md").is_symlink() && project.metadata("links/second").is_symlink(), "{option}");
-        fs::remove_file(project.0.join("missing/target")).expect("a file");
-        fs::remove_dir(project.0.join("missing")).expect("no temporary file is left");
+        fs::remove_file(project.0.join("real/target")).expect("a file");
+        fs::remove_dir(project.0.join("real")).expect("no temporary file is left");
     }
 }
 
