@@ -29,12 +29,16 @@ pub(in crate::sweep) fn note_start() {
 
 /// Repeats a run to find the files that it reads. Returns the likely causes, one per line.
 pub(in crate::sweep) fn find(subject: Subject<'_>, seed: Seed) -> Vec<String> {
-    let mut has_changed = BTreeMap::new();
+    let mut has_changed: BTreeMap<String, bool> = BTreeMap::new();
     let mut watch = |event: Event| {
         for (machine, output) in &event.outputs {
             if let Output::HostFile(path) = output {
+                // Linux adds this suffix to a file that was replaced or removed after it was opened.
+                let name = path.to_string_lossy();
+                let replaced = name.strip_suffix(" (deleted)");
                 let file = || fs::metadata(event.host_path(machine, path).ok()?).ok();
-                has_changed.entry(path.clone()).or_insert_with(|| file().is_some_and(|file| is_recent(&file)));
+                *has_changed.entry(replaced.unwrap_or(&name).to_owned()).or_default() |=
+                    replaced.is_some() || file().is_some_and(|file| is_recent(&file));
             }
         }
     };
@@ -47,7 +51,7 @@ pub(in crate::sweep) fn find(subject: Subject<'_>, seed: Seed) -> Vec<String> {
             format!("they may use `rdrand` or `cpuid` of the processor: {}", shaketable_guest::processor()),
         ];
     }
-    let named = changed.iter().take(SHOWN_FILES).map(|path| printable(&path.to_string_lossy()));
+    let named = changed.iter().take(SHOWN_FILES).map(|path| printable(path));
     let mut lines: Vec<String> = named.map(|path| format!("{path} changed while this command was running")).collect();
     lines.extend((changed.len() > SHOWN_FILES).then(|| format!("and so did {} more", changed.len() - SHOWN_FILES)));
     lines.push("programs read the host's files; run again when those no longer change".to_owned());
