@@ -138,14 +138,15 @@ fn a_cluster_that_serves_only_reads_or_stops_late_does_not_pass() {
     };
     let (ok, fail) = (r#"echo '{"type":"ok","value":null}'"#, r#"echo '{"type":"fail"}'"#);
     let read_only = with_client(&format!("while read op; do case $op in *write*) {fail};; *) {ok};; esac; done"));
-    assert!(project.run(&read_only, 1).contains("writes since 12s has succeeded"));
+    let with_heal = format!("{read_only}[heal]\nat = \"12s\"\nwithin = \"8s\"\n");
+    assert!(project.run(&with_heal, 1).contains("writes since 12s has succeeded"));
     assert!(project.run(&read_only.replace("[program]", "[program]\nheal = false"), 3).contains("has succeeded"));
     let stops_after = |count| {
         with_client(&format!("while read op; do if [ $((n += 1)) -lt {count} ]; then {ok}; else {fail}; fi; done"))
     };
     let only_reads = |scenario: String| scenario.replace("count = 2", "count = 2\nreads = 100");
-    assert!(project.run(&only_reads(stops_after(155)), 1).contains("no operation has succeeded since 15."));
-    assert!(project.run(&only_reads(stops_after(170)), 3).contains("a longer run would show"));
+    let late = only_reads(stops_after(170)) + "[heal]\nat = \"12s\"\nwithin = \"8s\"\n";
+    assert!(project.run(&late, 1).contains("liveness/service"));
 }
 
 #[test]
@@ -197,8 +198,11 @@ fn a_client_may_recover_after_the_others_have_done_the_final_reads() {
 exec ./store client"#;
     file(&project.0, "late.sh", script);
     let until = |second| STORE.replace("5s", "10s").replace("./store client", &format!("sh late.sh {{name}} {second}"));
-    project.run(&until(9), 0);
-    assert!(project.run(&until(11), 1).contains("liveness/service"));
+    let until = |second| until(second).replace("0..3", "0..1");
+    let heal = "[heal]\nat = \"6s\"\nwithin = \"4s\"\n";
+    project.run(&(until(9) + heal), 0);
+    assert!(project.run(&(until(11) + heal), 1).contains("liveness/service"));
+    assert!(project.run(&until(11), 0).contains("recovery-extensions"));
 }
 
 #[test]

@@ -13,6 +13,7 @@ use std::rc::Rc;
 
 use super::Core;
 use crate::id::NodeId;
+use crate::rng::Delay;
 use crate::run::Verdict;
 use crate::slab::Handle;
 use crate::sort::CompactSort;
@@ -28,7 +29,10 @@ const USES: u32 = 10;
 /// The repeated messages that each node may send in addition to the limit. Replication that is
 /// driven by acknowledgments is one endless cascade, whose rate follows the load and the latency.
 const PER_OPERATION: u64 = 4;
-const ONE_EVERY: Span = Span::millis(4);
+const PER_LATENCY: u64 = 2;
+
+/// A lower latency counts as this one, because endless cascades would cost too much.
+const MIN_LATENCY: Span = Span::millis(8);
 
 /// A program's response takes several events, because its machine runs in slices. It ends after
 /// this long without a message, which is more than a slice and less than the default timer slack.
@@ -119,6 +123,13 @@ impl Storm {
     }
 }
 
+fn typical(delay: Delay) -> Span {
+    match delay {
+        Delay::Fixed(span) | Delay::Exponential { mean: span, .. } | Delay::LogNormal { median: span, .. } => span,
+        Delay::Uniform(low, high) => Span::nanos(low.as_nanos().midpoint(high.as_nanos())),
+    }
+}
+
 impl Core<'_> {
     #[inline]
     pub(super) fn note_delivery(&mut self, to: NodeId, msg: Handle) {
@@ -140,7 +151,8 @@ impl Core<'_> {
         }
         storm.total += 1;
         *storm.repeated.get_or_default(kind).get_or_default(from) += 1;
-        let per_node = PER_OPERATION * self.operations.len() as u64 + self.now.as_nanos() / ONE_EVERY.as_nanos();
+        let latencies = self.now.as_nanos() / typical(self.plan.network.delay).max(MIN_LATENCY).as_nanos();
+        let per_node = PER_OPERATION * self.operations.len() as u64 + PER_LATENCY * latencies;
         if storm.total > storm.limit.saturating_add(per_node * self.plan.nodes as u64) && self.verdict.is_none() {
             let why = format!(
                 "{MESSAGE_STORM}: nodes keep responding to each other's messages with further messages\n\

@@ -146,7 +146,9 @@ impl Core<'_> {
         self.healed.iter_mut().for_each(|healed| healed.invariant_failed = false);
         *self.coverage.milestones.entry(EXTENSIONS.into()).or_default() += 1;
         self.clients_until = if at_rest { self.now } else { self.plan.clients.until().unwrap_or(Instant::MAX) };
-        if self.final_reads_start().is_some() {
+        // Clients that wait for a node to become ready have not started yet.
+        let ready = self.traits.hosting.and_then(|hosting| self.coverage.milestones.get(hosting.ready?));
+        if self.final_reads_start().is_some() && ready != Some(&0) {
             self.resume_clients();
         }
     }
