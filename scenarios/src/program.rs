@@ -188,7 +188,7 @@ impl Program {
         let _diverted = Diverted::new();
         // Catches only panics of the program itself: those of runs are caught much earlier. The
         // panic has been printed with its location.
-        let exit = panic::catch_unwind(AssertUnwindSafe(|| commands::dispatch(&cli, tables))).unwrap_or_else(|_| {
+        let exit = panic::catch_unwind(AssertUnwindSafe(|| commands::dispatch(cli, tables))).unwrap_or_else(|_| {
             terminal::tell("error: internal error: this is a bug in shaketable\n");
             Exit::Internal
         });

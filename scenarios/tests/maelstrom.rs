@@ -1,7 +1,11 @@
 //! Maelstrom nodes from end to end, as shell scripts that need no further packages.
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
+#[path = "maelstrom/command_line.rs"]
+mod command_line;
 mod common;
+#[path = "maelstrom/settings.rs"]
+mod settings;
 #[path = "maelstrom/verdicts.rs"]
 mod verdicts;
 

@@ -1,6 +1,6 @@
 //! The parts of a workload that only hosted clients use: see `protocol::hosting`.
 
-use crate::history::History;
+use crate::history::{History, Operation};
 use crate::id::NodeId;
 use crate::run::Verdict;
 use crate::spec::Spec;
@@ -20,4 +20,10 @@ pub trait HostedWorkload<S: Spec> {
 
     /// Checks a history. `None` leaves it to the check of linearizability or isolation.
     fn judge(&self, history: &History<S>) -> Option<Verdict>;
+
+    /// Checks the operations that have ended, unless the run has a violation already. Returns any
+    /// verdict but a pass.
+    fn review(&self, _completed: &[&Operation<S>]) -> Option<Verdict> {
+        None
+    }
 }

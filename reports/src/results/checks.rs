@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use shaketable_sim::sorted::Map;
 
+use super::statistics::Statistics;
 use super::summary::{Notice, Side, Tested};
 
 /// A property that applies to a scenario.
@@ -114,21 +115,36 @@ pub fn not_checked(checks: &[Check], runs: &Verdicts<'_>) -> Vec<String> {
     groups.into_iter().map(|(names, why)| format!("{names}: {why}")).collect()
 }
 
-/// The properties of each scenario, by its name. Its methods write reports that include them.
+/// The properties and statistics of each scenario, by its name. Its methods write reports that
+/// include them.
 #[derive(Clone, Default, Debug)]
-pub struct Checklist(Map<String, Vec<Check>>);
+pub struct Checklist {
+    checks: Map<String, Vec<Check>>,
+    statistics: Map<String, Statistics>,
+}
 
 impl FromIterator<(String, Vec<Check>)> for Checklist {
     fn from_iter<I: IntoIterator<Item = (String, Vec<Check>)>>(scenarios: I) -> Self {
         let mut checklist = Checklist::default();
-        scenarios.into_iter().for_each(|(name, checks)| drop(checklist.0.insert(name, checks)));
+        scenarios.into_iter().for_each(|(name, checks)| drop(checklist.checks.insert(name, checks)));
         checklist
     }
 }
 
 impl Checklist {
+    /// Adds the statistics of scenarios, by their names.
+    #[must_use]
+    pub fn with_statistics(mut self, scenarios: impl IntoIterator<Item = (String, Statistics)>) -> Checklist {
+        scenarios.into_iter().for_each(|(name, statistics)| drop(self.statistics.insert(name, statistics)));
+        self
+    }
+
+    pub(crate) fn statistics(&self, tested: &Tested) -> Option<&Statistics> {
+        self.statistics.get(&tested.name)
+    }
+
     pub(crate) fn of(&self, tested: &Tested) -> &[Check] {
-        self.0.get(&tested.name).map_or(&[], Vec::as_slice)
+        self.checks.get(&tested.name).map_or(&[], Vec::as_slice)
     }
 
     /// Returns the properties that a scenario has left unchecked, unless it has or expects a

@@ -27,6 +27,8 @@
 //! - `nodes-without-requests`, if there are any: each `node`, with the number of passing `seeds` in
 //!   which it received no request
 //! - `checks`: each property, with `name`, `result` (`held`, `violated` or `not-checked`) and `why`
+//! - `statistics`, for Maelstrom nodes: `operations`, `succeeded`, `failed`, `server-messages`,
+//!   `server-messages-per-op`, and `stable-latency` with `min`, `median`, `p95`, `p99` and `max`
 //!
 //! A violation has these fields, in this order.
 //!
@@ -92,6 +94,9 @@ pub(crate) fn scenario(tested: &Tested, checklist: &Checklist) -> Value {
     }
     if !checklist.of(tested).is_empty() {
         json["checks"] = checklist.results_json(tested);
+    }
+    if let Some(statistics) = checklist.statistics(tested) {
+        json["statistics"] = statistics.json();
     }
     json
 }

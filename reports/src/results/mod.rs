@@ -1,7 +1,7 @@
 //! The results of commands: plain values, with their [`exit`] status and their JSON.
 //!
 //! - Several runs: [`summary`] (`run`), [`hunt`], [`ci`], [`regressions`]. [`checks`] adds
-//!   the result of each property.
+//!   the result of each property, and the [`statistics`] of Maelstrom nodes.
 //! - One run: [`replay`], [`blame`], [`shrink`], [`diff`].
 //! - Measurements: [`kill_matrix`] (`bugs`), [`placement`] (`placements`), [`shrink_table`].
 //! - A recorded history: [`check`].
@@ -23,4 +23,5 @@ pub(crate) mod replay;
 pub(crate) mod replay_match;
 pub(crate) mod shrink;
 pub(crate) mod shrink_table;
+pub(crate) mod statistics;
 pub(crate) mod summary;

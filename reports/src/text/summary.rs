@@ -28,7 +28,13 @@ impl Checklist {
     /// [`human()`], with the properties that were not checked.
     pub fn human(&self, summary: &Summary, style: Style) -> String {
         let scenarios = &summary.scenarios;
-        let head = vec![overview(scenarios, style), coverage(scenarios, style), gaps(scenarios, self, style)];
+        let mut head = vec![overview(scenarios, style), coverage(scenarios, style)];
+        head.extend(scenarios.iter().filter_map(|tested| {
+            let name = (scenarios.len() > 1).then(|| ("scenario", tested.name.clone()));
+            let row = |(label, text): (&str, String)| vec![faint(label.to_owned()), plain(text)];
+            Some(table(&name.into_iter().chain(self.statistics(tested)?.lines()).map(row).collect::<Vec<_>>(), style))
+        }));
+        head.push(gaps(scenarios, self, style));
         let (tint, sentence) = sentence(summary);
         assemble(head, format!("{}\n", style.paint(tint, &sentence)), summary, style)
     }

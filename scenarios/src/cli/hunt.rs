@@ -16,6 +16,7 @@ use crate::scenario::Strategy;
 pub(crate) struct Hunt {
     /// Scenario files, or directories that contain them
     #[arg(default_value = "scenarios", value_name = "FILE|DIR")]
+    #[cfg_attr(feature = "programs", arg(default_value_if("bin", clap::builder::ArgPredicate::IsPresent, None)))]
     pub(crate) paths: Vec<PathBuf>,
 
     /// Stop after this time, such as `8h`
@@ -53,6 +54,10 @@ pub(crate) struct Hunt {
 
     #[command(flatten)]
     pub(crate) report: Report,
+
+    #[cfg(feature = "programs")]
+    #[command(flatten)]
+    pub(crate) maelstrom: super::maelstrom::MaelstromTest,
 }
 
 /// Highest first seed. More seeds can follow it than anybody will ever run.

@@ -17,6 +17,8 @@ mod hunt;
 #[cfg(feature = "programs")]
 mod inspect;
 mod keep;
+#[cfg(feature = "programs")]
+pub(crate) mod maelstrom;
 mod measure;
 mod metrics;
 mod number;
@@ -216,6 +218,7 @@ pub(crate) struct New {
 pub(crate) struct Run {
     /// Scenario files, or directories that contain them
     #[arg(default_value = "scenarios", value_name = "FILE|DIR")]
+    #[cfg_attr(feature = "programs", arg(default_value_if("bin", clap::builder::ArgPredicate::IsPresent, None)))]
     pub(crate) paths: Vec<PathBuf>,
 
     /// Override the files' seeds with a range, `0..1000` (end excluded), or with random seeds,
@@ -271,6 +274,10 @@ pub(crate) struct Run {
 
     #[command(flatten)]
     pub(crate) part: Part,
+
+    #[cfg(feature = "programs")]
+    #[command(flatten)]
+    pub(crate) maelstrom: maelstrom::MaelstromTest,
 }
 
 /// Level of detail in text for people.

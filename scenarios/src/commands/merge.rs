@@ -16,7 +16,7 @@ use crate::output::report_file::can_save_into;
 use crate::output::terminal::tell;
 use crate::scenario::tables::Tables;
 use crate::sweep::shards::{self, Flaw, Refusal, Sheet};
-use crate::sweep::summary;
+use crate::sweep::{checklist, summary};
 
 /// Reads the shards in `args`, and prints the results of the whole sweep.
 ///
@@ -35,7 +35,7 @@ pub(super) fn merge(args: &cli::Merge, look: &Look, tables: Tables) -> io::Resul
         }
     };
     let mut cases = Cases::new(&args.out, case_format::render, tables);
-    let checklist = parts.iter().map(|part| (part.terms.name.clone(), part.terms.checks.clone())).collect();
+    let checklist = checklist(&parts);
     let mut summary = summary(parts, &mut cases);
     cases.draw(summary.scenarios.iter_mut());
     warn(&cases);

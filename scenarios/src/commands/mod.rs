@@ -10,6 +10,8 @@ mod diff;
 mod hunt;
 #[cfg(feature = "programs")]
 mod inspect;
+#[cfg(feature = "programs")]
+mod maelstrom;
 mod merge;
 mod metrics;
 mod new;
@@ -43,7 +45,12 @@ use crate::scenario::files::LoadError;
 use crate::scenario::tables::Tables;
 
 /// Runs the command that the arguments name.
-pub(crate) fn dispatch(cli: &Cli, tables: Tables) -> Exit {
+pub(crate) fn dispatch(cli: Cli, tables: Tables) -> Exit {
+    #[cfg(feature = "programs")]
+    let cli = match maelstrom::write_scenarios(cli) {
+        Ok(cli) => cli,
+        Err(exit) => return exit,
+    };
     if let Err(why) = outputs::spare_inputs(&cli.command, &tables) {
         tell(&why);
         return Exit::Usage;

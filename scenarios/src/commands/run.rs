@@ -17,10 +17,9 @@ use crate::output::interrupt;
 use crate::output::progress::Progress;
 use crate::output::report_file::can_save_into;
 use crate::output::terminal::{print, stderr_style, tell};
-use crate::scenario::checks::checklist;
 use crate::scenario::files::{LoadError, read_all};
 use crate::scenario::tables::Tables;
-use crate::sweep::{Choice, Task, sweep};
+use crate::sweep::{Choice, Task, checklist, count};
 
 /// Runs the scenarios in `args`, or one shard of the sweep, and prints the results.
 ///
@@ -68,7 +67,9 @@ pub(super) fn run(args: &cli::Run, look: &Look, tables: Tables) -> io::Result<Ex
     cases.digests = args.digests.as_ref().map(|_| BTreeMap::new());
     let mut progress = Progress::new(look.progress, look.quiet);
     progress.begin(&announced(&tasks));
-    let mut summary = sweep(&tasks, threads(args.jobs), interrupt::handle(), &mut cases, |done| progress.update(done));
+    let swept = count(&tasks, threads(args.jobs), interrupt::handle(), &mut cases, |done| progress.update(done));
+    let checklist = checklist(&swept.parts);
+    let mut summary = swept.judge(&mut cases);
     progress.finish();
     cases.draw(summary.scenarios.iter_mut());
     warn(&cases);
@@ -80,7 +81,7 @@ pub(super) fn run(args: &cli::Run, look: &Look, tables: Tables) -> io::Result<Ex
         }
     }
     let pace = Pace { elapsed: elapsed(began), threads: threads(args.jobs).get() as u64 };
-    report((&summary, &checklist(&scenarios)), Some(pace), &args.report, (args.format, &args.details), look)
+    report((&summary, &checklist), Some(pace), &args.report, (args.format, &args.details), look)
 }
 
 /// Announces a sweep of many scenarios. Empty for a few.

@@ -15,6 +15,7 @@ use shaketable_sim::protocol::Duty;
 use shaketable_sim::rng::Delay;
 use shaketable_sim::time::Span;
 
+use super::maelstrom::Options;
 use super::observer;
 use super::paths::Paths;
 use super::template::expand;
@@ -50,7 +51,8 @@ pub(super) fn intern(text: &str) -> &'static str {
 
 /// The validated content of `[program]`.
 pub(super) struct Program {
-    pub(super) maelstrom: bool,
+    /// `None` if the programs use sockets.
+    pub(super) maelstrom: Option<Options>,
     /// The first group has all nodes that the others leave.
     pub(super) groups: Vec<Group>,
     pub(super) client: Option<Software>,
@@ -121,9 +123,15 @@ impl Program {
         later.unwrap_or(&self.groups[0])
     }
 
+    /// Returns whether the programs call this machine `n0`.
+    pub(super) fn is_n0(&self, machine: usize, nodes: usize) -> bool {
+        machine + 1 == nodes && self.maelstrom.is_some_and(|options| options.has_n0)
+    }
+
     /// Returns the value of a placeholder on a machine. Lists do not nest.
     pub(super) fn placeholder(&self, word: &str, machine: usize, nodes: usize, in_list: bool) -> Option<String> {
         match word {
+            "name" if self.is_n0(machine, nodes) => return Some("n0".to_owned()),
             "name" => return Some(name(machine, nodes)),
             "ip" => return Some(address(machine, nodes).to_string()),
             "index" => return Some((machine.checked_sub(nodes).unwrap_or(machine) + 1).to_string()),
@@ -207,7 +215,7 @@ impl Config {
     pub(super) fn hardware(&self, machine: NodeId) -> shaketable_guest::Config {
         let (program, nodes, me) = (&self.program, self.nodes, machine.index());
         // Clients have no links to each other, and Maelstrom nodes have no network.
-        let reaches = |other: &usize| *other == me || (!program.maelstrom && me.min(*other) < nodes);
+        let reaches = |other: &usize| *other == me || (program.maelstrom.is_none() && me.min(*other) < nodes);
         let hosts = (0..nodes + self.clients).filter(reaches).map(|other| (name(other, nodes), address(other, nodes)));
         shaketable_guest::Config {
             name: name(me, nodes),

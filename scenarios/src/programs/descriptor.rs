@@ -77,15 +77,18 @@ pub(super) fn build<S: Service>(
     for group in program.groups.iter().filter(|group| group.nodes > 0 && program.groups.len() > 1) {
         protocol = protocol.kind(group.name, "a group of nodes", group.nodes..=group.nodes, group.duty);
     }
-    let wrap =
-        move |workload, setting: &Setting<'_>| Box::new(Hosted(workload, hosted(setting))) as Box<dyn Workload<S>>;
+    let maelstrom = program.maelstrom;
+    let wrap = move |workload, setting: &Setting<'_>| {
+        let pinned = maelstrom.filter(|_| setting.script.is_none()).and_then(|options| options.pinned(setting.plan));
+        Box::new(Hosted { workload, hosted: hosted(setting), pinned }) as Box<dyn Workload<S>>
+    };
     complete(protocol.hosted(hosting, Box::new(wrap)), program, properties)
 }
 
 fn complete(mut protocol: ProtocolType, program: &Program, properties: &[Property]) -> ProtocolType {
     let ready = has_pattern(program, READY.name).then_some(READY_AFTER_HEAL);
     protocol.properties = [NO_UNPLANNED_EXIT].into_iter().chain(ready).chain(properties.iter().copied()).collect();
-    protocol.lists_all_messages = !program.maelstrom;
+    protocol.lists_all_messages = program.maelstrom.is_none();
     let (leaders, messages, milestones) = (has_pattern(program, "leader"), protocol.messages, protocol.milestones);
     protocol.fault_model(FAULT_MODEL, move |args, plan| FaultModel {
         leaders,
@@ -128,11 +131,12 @@ fn patterns(program: &Program) -> impl Iterator<Item = (&'static str, &str)> {
 
 fn messages(program: &Program) -> &'static [&'static str] {
     let ports = program.ports.iter().map(|(name, _)| *name).chain([OTHER_PORT]);
-    Vec::leak(ports.filter(|_| !program.maelstrom).collect())
+    Vec::leak(ports.filter(|_| program.maelstrom.is_none()).collect())
 }
 
 fn hosting(program: &Program) -> Hosting {
-    let (mut milestones, mut required) = (vec![if program.maelstrom { READY } else { RESPONSES }], Vec::new());
+    let is_maelstrom = program.maelstrom.is_some();
+    let (mut milestones, mut required) = (vec![if is_maelstrom { READY } else { RESPONSES }], Vec::new());
     for (name, pattern) in patterns(program) {
         if milestones.iter().all(|known| known.name != name) {
             milestones.push(Milestone { name, doc: "a log line has matched the pattern with this name" });
@@ -143,7 +147,7 @@ fn hosting(program: &Program) -> Hosting {
             }
         }
     }
-    if program.maelstrom {
+    if is_maelstrom {
         let otherwise = "no node responded to `init` with `init_ok`; each message must be flushed";
         required.push(Requirement { milestone: READY.name, otherwise, explains_stall: true });
     } else {
@@ -152,33 +156,45 @@ fn hosting(program: &Program) -> Hosting {
         required.push(Requirement { milestone: RESPONSES.name, otherwise, explains_stall: true });
     }
     // Maelstrom nodes respond with messages, which `on-message` can wait for.
-    let is_possible = |point: &Milestone| !program.maelstrom || !point.name.ends_with("response");
+    let is_possible = |point: &Milestone| !is_maelstrom || !point.name.ends_with("response");
     milestones.extend(CrashPoint::MILESTONES.into_iter().filter(is_possible));
     let ready = milestones.iter().any(|known| known.name == READY.name).then_some(READY.name);
-    Hosting { milestones: Vec::leak(milestones), ready, required: Vec::leak(required) }
+    Hosting {
+        milestones: Vec::leak(milestones),
+        ready,
+        required: Vec::leak(required),
+        delays_self_messages: program.maelstrom.is_some_and(|options| !options.is_legacy),
+        checks_liveness: program.maelstrom.is_none_or(|options| options.checks_liveness),
+        pins_clients: program.maelstrom.is_some_and(|options| options.pins_clients),
+    }
 }
 
 /// A scenario's workload or script, with what hosted clients need besides.
-struct Hosted<S: Spec>(Box<dyn Workload<S>>, Box<dyn HostedWorkload<S>>);
+struct Hosted<S: Spec> {
+    workload: Box<dyn Workload<S>>,
+    hosted: Box<dyn HostedWorkload<S>>,
+    /// The node of each client, if clients never switch.
+    pinned: Option<Vec<NodeId>>,
+}
 
 impl<S: Spec> Workload<S> for Hosted<S> {
     fn next(&self, id: OpId, last: Option<&(S::Op, S::Ret)>, rng: &mut Stream) -> S::Op {
-        self.0.next(id, last, rng)
+        self.workload.next(id, last, rng)
     }
 
     fn turn(&self, id: OpId) -> NextRequest {
-        self.0.turn(id)
+        self.workload.turn(id)
     }
 
     fn first(&self, id: OpId) -> Option<NodeId> {
-        self.0.first(id)
+        self.workload.first(id).or_else(|| Some(self.pinned.as_ref()?[id.client.index()]))
     }
 
     fn check_level(&self, history: &History<S>, plan: &Plan) -> Option<Verdict> {
-        self.0.check_level(history, plan)
+        self.workload.check_level(history, plan)
     }
 
     fn hosted(&self) -> Option<&dyn HostedWorkload<S>> {
-        Some(&*self.1)
+        Some(&*self.hosted)
     }
 }

@@ -129,7 +129,7 @@ impl Guest {
     pub(super) fn run(&mut self, io: &mut Io<'_>) -> Vec<String> {
         set_time(&mut **self.host.machine.borrow_mut(), io);
         let outputs = self.host.machine.borrow_mut().run();
-        let speaks = self.config.program.maelstrom || self.config.is_client(self.me);
+        let speaks = self.config.program.maelstrom.is_some() || self.config.is_client(self.me);
         let mut lines = Vec::new();
         let outputs = outputs.inspect_err(|error| self.abort(&error.to_string(), io)).unwrap_or_default();
         observer::note_outputs(|| self.config.name(self.me), &outputs);

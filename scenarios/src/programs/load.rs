@@ -16,9 +16,11 @@ use shaketable_sim::run::Coverage;
 use shaketable_sim::time::Span;
 
 use super::config::{CommandLine, Config, Group, List, OTHER_PORT, PLACEHOLDERS, Program, RESPONSES, Software};
+use super::maelstrom::Options;
 use super::paths::Paths;
 use super::template::{expand, is_name};
 use super::{descriptor, maelstrom, params, revisions};
+use crate::scenario::program::MAELSTROM;
 
 /// The name of the nodes that are in no group.
 const SERVER: &str = "server";
@@ -50,11 +52,16 @@ pub(crate) fn load(root: &Raw, file: &Path) -> Result<Loaded, Vec<ParamError>> {
     let name = root.get("protocol").unwrap_or(root);
     let missing = || vec![name.error("the table `[program]` is missing").help("write `[program]`, and its `command`")];
     let raw = root.get("program").ok_or_else(missing)?;
-    let (args, errors) = parse_table(&[params::declare(raw)], raw);
+    let (mut args, errors) = parse_table(&[params::declare(raw)], raw);
     if !errors.is_empty() {
         return Err(errors);
     }
-    let paths = Paths::new(file, text(root.get("recorded").and_then(|recorded| recorded.get("scenario"))));
+    Options::complete(&mut args, root);
+    let origin = text(root.get("recorded").and_then(|recorded| recorded.get("scenario")));
+    let paths = Paths::new(file, origin, text(raw.get("directory")));
+    if let Some(directory) = raw.get("directory").filter(|_| !paths.base.is_dir()) {
+        return Err(vec![directory.error(format!("{} is not a directory", paths.base.display()))]);
+    }
     let mut reader = Reader { program: settings(&args, paths), errors };
     reader.names(&args, raw);
     reader.groups(&args, raw, root);
@@ -66,9 +73,13 @@ pub(crate) fn load(root: &Raw, file: &Path) -> Result<Loaded, Vec<ParamError>> {
     check_host(&program, &args).map_err(|why| vec![name.error(why)])?;
     let written = root.get("clients").and_then(|clients| clients.get("workload"));
     let workload = text(written).unwrap_or("kv");
-    let workload = if program.maelstrom { maelstrom::canonical_workload(workload) } else { workload };
-    let protocol = if program.maelstrom {
-        maelstrom::protocol(&program, workload)
+    let workload = if program.maelstrom.is_some() { maelstrom::canonical_workload(workload) } else { workload };
+    let unused = raw.get(MAELSTROM).map_or_else(Vec::new, |table| Options::unused(&args, table, workload));
+    if !unused.is_empty() {
+        return Err(unused);
+    }
+    let protocol = if let Some(options) = program.maelstrom {
+        maelstrom::protocol(&program, options, workload)
     } else if workload == revisions::NAME {
         Ok(revisions::protocol(&program))
     } else {
@@ -95,7 +106,7 @@ fn settings(args: &Args, paths: Paths) -> Program {
     let defaults = Args::defaults(params::LIMITS);
     let limits = if args.get("limits").is_some() { args.table("limits") } else { &defaults };
     Program {
-        maelstrom: args.choice("interface") == "maelstrom",
+        maelstrom: Options::of(args).filter(|_| args.choice("interface") == MAELSTROM),
         groups: vec![Group { name: SERVER, nodes: 0, duty: Duty::CatchUp, software: Software::default() }],
         client: None,
         ports: Vec::new(),
@@ -262,7 +273,7 @@ impl Reader {
     }
 
     fn client(&mut self, root: &Raw, program: &Raw) {
-        match (root.get("clients").and_then(|clients| clients.get("command")), self.program.maelstrom) {
+        match (root.get("clients").and_then(|clients| clients.get("command")), self.program.maelstrom.is_some()) {
             (Some(command), false) => {
                 let env = self.program.groups[0].software.env.clone();
                 self.program.client = Some(Software { command: self.command(command), env, ..Software::default() });

@@ -36,4 +36,5 @@ mod template;
 pub(crate) use guest::UNIX_EPOCH_AT_START;
 pub(crate) use load::{Loaded, load};
 pub(crate) use log::printable;
+pub(crate) use maelstrom::{name_n0, statistics, translate};
 pub(crate) use provenance::provenance;

@@ -103,7 +103,9 @@ impl<S: Spec> ProgramNode<S> {
     }
 
     fn abort(&self, why: &str, ctx: &mut Ctx<'_, Self>) {
-        ctx.halt(intern(&format!("{CANNOT_SIMULATE} {}: {why}", self.config.name(ctx.me()))));
+        let is_n0 = self.config.program.is_n0(ctx.me().index(), self.config.nodes);
+        let alias = if is_n0 { " (the programs' n0)" } else { "" };
+        ctx.halt(intern(&format!("{CANNOT_SIMULATE} {}{alias}: {why}", self.config.name(ctx.me()))));
     }
 
     fn respond(&mut self, id: RequestId, response: &Value, ctx: &mut Ctx<'_, Self>) {

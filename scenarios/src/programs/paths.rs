@@ -11,7 +11,7 @@ const MAX_ENTRIES: usize = 500;
 /// The host's directories as guests see them.
 #[derive(Debug)]
 pub(super) struct Paths {
-    /// The scenario's directory on the host.
+    /// The programs' working directory on the host.
     pub(super) base: PathBuf,
     /// All commands, variables and files of the scenario.
     mentioned: String,
@@ -34,15 +34,16 @@ fn is_executable(path: &Path) -> bool {
 
 impl Paths {
     /// `origin` is the scenario that a saved case came from. It is looked for from each ancestor of
-    /// the case, and then from the working directory.
-    pub(super) fn new(file: &Path, origin: Option<&str>) -> Paths {
+    /// the case, and then from the working directory. `directory` is the value of that key.
+    pub(super) fn new(file: &Path, origin: Option<&str>, directory: Option<&str>) -> Paths {
         let own = canonical(file.parent().unwrap_or(Path::new("")));
         let candidates: Vec<PathBuf> = match origin {
             Some(origin) => own.ancestors().chain([Path::new(".")]).map(|root| root.join(origin)).collect(),
             None => Vec::new(),
         };
         let found = candidates.iter().find(|file| file.is_file()).and_then(|file| file.parent());
-        Paths { base: found.map_or(own, canonical), mentioned: String::new(), exposed: Vec::new() }
+        let base = canonical(&found.map_or(own, canonical).join(directory.unwrap_or(".")));
+        Paths { base, mentioned: String::new(), exposed: Vec::new() }
     }
 
     /// Makes the files visible that a text refers to.

@@ -29,6 +29,16 @@ pub(super) fn expand(template: &str, value: &dyn Fn(&str) -> Option<String>) -> 
     Ok(text + rest)
 }
 
+/// Returns the template that expands to this text.
+pub(super) fn escape(text: &str) -> String {
+    let mut parts = text.split('{');
+    let first = parts.next().unwrap_or_default().to_owned();
+    parts.fold(first, |template, part| match word(part) {
+        Some((word, tail)) => format!("{template}{{{{{word}}}}}{tail}"),
+        None => format!("{template}{{{part}"),
+    })
+}
+
 /// Splits `word}tail`.
 fn word(text: &str) -> Option<(&str, &str)> {
     let (word, tail) = text.split_at(text.find(|letter| !is_name_letter(letter))?);
@@ -46,6 +56,13 @@ pub(super) fn is_name(text: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
+    #[test]
+    fn an_escaped_text_expands_to_itself() {
+        for text in ["{ip}", "{{ip}}", "${HOME}", r#"{"a":{b}} {} {"#] {
+            assert_eq!(super::expand(&super::escape(text), &|_| None).as_deref(), Ok(text));
+        }
+    }
+
     #[test]
     fn only_words_in_braces_are_placeholders() {
         let expand = |template| super::expand(template, &|word| (word == "ip").then(|| "{ip}!".to_owned()));

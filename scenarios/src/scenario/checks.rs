@@ -1,6 +1,7 @@
 //! The properties that apply to a scenario, and which of them it does not check.
 
 use shaketable_reports::{Check, Checklist, Stage};
+use shaketable_sim::param::Value;
 use shaketable_sim::plan::guarantee::{CONVERGENCE, EVENTUAL, LEADER_STABILITY};
 
 use crate::histories::final_reads;
@@ -9,6 +10,7 @@ use crate::scenario::{Scenario, program};
 
 const NO_HEAL: &str = "the scenario has no [heal]";
 const NOT_CLAIMED: &str = "the protocol does not guarantee it in general";
+const NO_LIVENESS: &str = "disabled in [program.maelstrom]";
 const NO_LEASES: &str = "the protocol serves no reads under a lease, or has several Raft groups";
 const NO_LEADERS: &str = "the protocol's fault model declares no elections";
 
@@ -28,8 +30,9 @@ impl Scenario {
         let mut checks = Vec::new();
         // Maelstrom's own workloads check their history by properties, or by isolation.
         let of_maelstrom = self.runs_programs() && self.workload.reads_answers();
+        let is_availability = |name: &str| self.runs_programs() && name == program::AVAILABILITY;
         for name in protocol.properties.iter().map(|property| property.name) {
-            let of_history = of_maelstrom && name != program::NO_UNPLANNED_EXIT;
+            let of_history = (of_maelstrom && name != program::NO_UNPLANNED_EXIT) || is_availability(name);
             let at_rest = protocol.converges && name == CONVERGENCE;
             let stage = match at_rest || protocol.after_heal.contains(&name) {
                 true => Stage::Heal,
@@ -53,7 +56,7 @@ impl Scenario {
             }
             // Other protocols check `eventual` with their invariant `convergence`.
             checks.extend((property != EVENTUAL || self.runs_programs()).then_some(check));
-        } else if checks.iter().all(|check| check.stage != Stage::History) {
+        } else if checks.iter().all(|check| check.stage != Stage::History || is_availability(check.short_name())) {
             let of_history =
                 self.workload.history_check().unwrap_or(if of_maelstrom { "isolation" } else { "linearizability" });
             let mut check = check(of_history.to_owned(), Stage::History, !plan.check.linearizable);
@@ -66,7 +69,12 @@ impl Scenario {
             let skipped = (!protocol.has_leases(&self.config, plan)).then(|| NO_LEASES.to_owned());
             checks.push(Check { name: "lease".to_owned(), stage: Stage::Event, skipped });
         }
-        checks.push(check("liveness".to_owned(), Stage::Heal, false));
+        checks.push(match self.config.get(program::MAELSTROM).filter(|_| self.runs_programs()) {
+            Some(Value::Table(options)) if !options.flag("liveness") => {
+                Check { name: "liveness".to_owned(), stage: Stage::Heal, skipped: Some(NO_LIVENESS.to_owned()) }
+            }
+            _ => check("liveness".to_owned(), Stage::Heal, false),
+        });
         if plan.leader_change_limit().is_some() {
             let mut check = check(format!("liveness/{LEADER_STABILITY}"), Stage::Heal, false);
             check.skipped = check.skipped.or_else(|| (!self.fault_model().leaders).then(|| NO_LEADERS.to_owned()));

@@ -15,6 +15,7 @@ use std::path::PathBuf;
 
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
+use shaketable_reports::Statistics;
 use shaketable_sim::faults::{FAULTS, InjectedFault, PlannedFault};
 use shaketable_sim::param::{Args, ParamError};
 use shaketable_sim::plan::Plan;
@@ -120,6 +121,16 @@ impl Scenario {
         #[cfg(feature = "programs")]
         if self.runs_programs() {
             return Some(crate::programs::provenance(self, run));
+        }
+        None
+    }
+
+    /// Returns the statistics of a run of Maelstrom nodes. Returns `None` for other protocols.
+    #[cfg_attr(not(feature = "programs"), allow(unused_variables))]
+    pub(crate) fn statistics(&self, run: &Run<AnyService>) -> Option<Statistics> {
+        #[cfg(feature = "programs")]
+        if self.runs_programs() {
+            return crate::programs::statistics(self, run);
         }
         None
     }

@@ -14,6 +14,12 @@ pub(crate) const FILE_SYSTEM: &str = "file-system";
 /// The invariant that every program has.
 pub(crate) const NO_UNPLANNED_EXIT: &str = "no-unplanned-exit";
 
+/// The value of `interface` for Maelstrom nodes, and the key of `[program]` with their settings.
+pub(crate) const MAELSTROM: &str = "maelstrom";
+
+/// The invariant of Maelstrom nodes that the key of the same name enables.
+pub(crate) const AVAILABILITY: &str = "availability";
+
 pub(crate) const DOC: &str = "unmodified Linux programs as nodes; see docs/guides/programs.md";
 
 pub(crate) const fn optional(name: &'static str, shape: Shape, doc: &'static str) -> Param {
@@ -53,6 +59,8 @@ pub(crate) static PARAMS: &[Param] = &[
         "network",
         "how nodes communicate",
     ),
+    optional(MAELSTROM, Shape::Table(MAELSTROM_KEYS), "the settings of the interface `maelstrom`"),
+    optional("directory", Shape::Text, "the working directory of the programs, relative to the scenario's directory"),
     SETUP,
     UPGRADE,
     optional("ports", OPEN, "port numbers, by name; the name is the message kind of the port's packets"),
@@ -84,6 +92,56 @@ pub(crate) static LIMITS: &[Param] = &[
     Param::count("threads", 1..=10_000, 1000, "threads and processes"),
     Param::count("output-mib", 1..=4096, 64, "stdout and stderr between two crashes, in MiB"),
     Param::span("compute", "3s", "real CPU time of a thread between two system calls"),
+];
+
+pub(crate) const TOPOLOGIES: &[(&str, &str)] = &[
+    ("grid", "a square grid, in which a node has up to four neighbors"),
+    ("line", "each node is connected to the previous and the next one"),
+    ("total", "each node is connected to all others"),
+    ("tree", "the same as `tree2`"),
+    ("tree2", "a tree with two children per node"),
+    ("tree3", "a tree with three children per node"),
+    ("tree4", "a tree with four children per node"),
+];
+
+/// The keys of `[program.maelstrom]`.
+pub(crate) static MAELSTROM_KEYS: &[Param] = &[
+    Param::choice(
+        "first-node",
+        &[
+            ("n1", "programs use the same names as scenarios and reports"),
+            ("n0", "programs count from n0, which is the last node in scenarios and reports; other names are the same"),
+        ],
+        "n1",
+        "the first name in `node_ids`",
+    ),
+    optional("topology", Shape::Choice(TOPOLOGIES), "the neighbors of each node in `broadcast`; a grid by default"),
+    Param::choice(
+        "clients",
+        &[
+            ("failover", "a client switches to another node after an operation fails or times out"),
+            ("pinned", "clients are assigned to the nodes in turn, and never switch"),
+        ],
+        "failover",
+        "how clients choose their node",
+    ),
+    Param::choice(
+        "values",
+        &[
+            ("unique", "large integers that identify the operation"),
+            ("small", "0 to 4 in `lin-kv`; otherwise consecutive integers, for each key"),
+        ],
+        "unique",
+        "the values that clients write",
+    ),
+    optional(
+        "writes-per-key",
+        Shape::Count(1, 1_000_000),
+        "with small values, the number of writes after which a new key replaces a key; 16 by default",
+    ),
+    Param::flag("liveness", true, "check that every client is served after the heal"),
+    optional(AVAILABILITY, Shape::Odds, "the fraction of all operations that must succeed"),
+    Param::count("revision", 1..=2, 2, "the revision of the interface; 1 replays saved cases that lack this table"),
 ];
 
 /// The keys of `[program.groups.NAME]`. They replace those of `[program]`, or add to its tables.

@@ -7,7 +7,9 @@
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
-use shaketable_reports::{Check, Example, Found, Nondeterminism, Notice, Outcome, Seeds, Side, Sought, Tested, Unmet};
+use shaketable_reports::{
+    Check, Example, Found, Nondeterminism, Notice, Outcome, Seeds, Side, Sought, Statistics, Tested, Unmet,
+};
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::run::Coverage;
 use shaketable_sim::time::{Instant, Span};
@@ -89,6 +91,9 @@ pub(crate) struct Counts {
     pub(crate) exceeded: Option<Notice>,
     /// The runs that differed when they were repeated.
     pub(crate) wavering: Option<Nondeterminism>,
+    /// The statistics of Maelstrom nodes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) statistics: Option<Statistics>,
 }
 
 /// All violations with one signature.
@@ -235,6 +240,7 @@ impl Counts {
             }
         }
         add_later(&mut self.inconclusive, later.inconclusive, |known, more| known.seeds += more.seeds);
+        add_later(&mut self.statistics, later.statistics, |known, more| known.add(&more));
         add_later(&mut self.exceeded, later.exceeded, |known, more| known.seeds += more.seeds);
         add_later(&mut self.wavering, later.wavering, |known, more| known.seeds += more.seeds);
     }

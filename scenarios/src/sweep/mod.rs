@@ -16,7 +16,7 @@ use std::ops::{ControlFlow, Range};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Instant;
 
-use shaketable_reports::{Side, Summary};
+use shaketable_reports::{Checklist, Side, Summary};
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::rng::Seed;
 
@@ -129,10 +129,15 @@ impl<'a> Task<'a> {
     /// correct protocol runs too: it must survive the same seeds.
     fn trial(&self, place: u64) -> Trial {
         let (seed, repeat) = (Seed(self.seeds.start + place), self.scenario.twice || place.is_multiple_of(REPEATED));
-        let attempt = |side| Subject { scenario: self.scenario, side }.attempt(seed, repeat);
+        let subject = |side| Subject { scenario: self.scenario, side };
         let compares =
             matches!(self.scenario.expect.verdict, Expected::Violation { .. }) && self.scenario.bug.is_some();
-        Trial { own: attempt(Side::Own), right: compares.then(|| attempt(Side::Reference)) }
+        let run = subject(Side::Own).run(seed, None);
+        Trial {
+            statistics: self.scenario.statistics(&run),
+            own: subject(Side::Own).confirm(run, repeat),
+            right: compares.then(|| subject(Side::Reference).attempt(seed, repeat)),
+        }
     }
 }
 
@@ -153,8 +158,20 @@ pub(crate) fn sweep(
     cases: &mut Cases,
     watch: impl FnMut(Done),
 ) -> Summary {
-    let Swept { parts, done } = count(tasks, threads, stop, cases, watch);
-    Summary { interrupted: done.left > 0, ..summary(parts, cases) }
+    count(tasks, threads, stop, cases, watch).judge(cases)
+}
+
+impl Swept {
+    pub(crate) fn judge(self, cases: &mut Cases) -> Summary {
+        Summary { interrupted: self.done.left > 0, ..summary(self.parts, cases) }
+    }
+}
+
+/// Returns the properties and the statistics of these scenarios.
+pub(crate) fn checklist(parts: &[Part]) -> Checklist {
+    let checklist: Checklist = parts.iter().map(|part| (part.terms.name.clone(), part.terms.checks.clone())).collect();
+    let measured = parts.iter().filter_map(|part| Some((part.terms.name.clone(), part.counts.statistics.clone()?)));
+    checklist.with_statistics(measured)
 }
 
 /// Judges scenarios that are complete.

@@ -120,6 +120,8 @@ impl Subject<'_> {
         let mut run = run.unwrap_or_else(|panic| panicked_run(seed, &panic));
         if drawn.runs_programs() {
             controls::apply(drawn.protocol, setting, &mut run.verdict);
+            #[cfg(feature = "programs")]
+            crate::programs::name_n0(&drawn, &mut run.verdict);
         }
         run
     }
@@ -147,7 +149,11 @@ impl Subject<'_> {
 
     /// Runs a seed. Runs it again if it has a violation or if `repeat` is set.
     pub(crate) fn attempt(self, seed: Seed, repeat: bool) -> Attempt {
-        let run = self.run(seed, None);
+        self.confirm(self.run(seed, None), repeat)
+    }
+
+    /// Repeats a run if it has a violation or if `repeat` is set.
+    pub(crate) fn confirm(self, run: Run<AnyService>, repeat: bool) -> Attempt {
         let failed = matches!(run.verdict, Verdict::Violation(_));
         // A limit on real time may end such a run, so it need not repeat.
         let aborted = matches!(&run.verdict, Verdict::Inconclusive(why) if why.starts_with(CANNOT_SIMULATE));

@@ -2,7 +2,7 @@
 
 use std::ops::{ControlFlow, Range};
 
-use shaketable_reports::{Nondeterminism, Notice, Side};
+use shaketable_reports::{Nondeterminism, Notice, Side, Statistics};
 use shaketable_sim::run::{Run, Verdict, Violation};
 use shaketable_sim::time::Span;
 use shaketable_sim::world::exceeds_limits;
@@ -23,6 +23,8 @@ pub(crate) struct Trial {
     pub(crate) own: Attempt,
     /// The run without the planted bug, if there is one.
     pub(crate) right: Option<Attempt>,
+    /// The statistics of the first run, if its nodes have any.
+    pub(crate) statistics: Option<Statistics>,
 }
 
 /// The counts of a scenario so far.
@@ -47,6 +49,9 @@ impl<'a> Tally<'a> {
             digests.insert((self.scenario.path.clone(), trial.own.run.seed.0), trial.own.run.digest);
         }
         self.counts.coverage.add(&trial.own.run.coverage);
+        if let Some(statistics) = &trial.statistics {
+            self.counts.statistics.get_or_insert_default().add(statistics);
+        }
         // Faults that a seed draws follow those of the file. Other strategies replace some of
         // those.
         let written = if self.scenario.strategy == Strategy::File { self.scenario.plan.faults.len() } else { 0 };

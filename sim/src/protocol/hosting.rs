@@ -26,6 +26,12 @@ pub struct Hosting {
     /// The milestone that some node must reach before clients start.
     pub ready: Option<&'static str>,
     pub required: &'static [Requirement],
+    /// Whether a message from a node to itself takes as long as one between nodes.
+    pub delays_self_messages: bool,
+    /// Whether a cluster that does not serve its clients violates liveness.
+    pub checks_liveness: bool,
+    /// Whether the workload keeps each client at one node, even if its operations fail.
+    pub pins_clients: bool,
 }
 
 /// A milestone that every run must reach. If one does not, the scenario is wrong.

@@ -1,7 +1,7 @@
 //! Runs clients on machines of their own: see [`crate::protocol::internal::Hosting`].
 
 use super::clients::Client;
-use super::{Core, Event};
+use super::{Core, Event, exceeds_limits};
 use crate::id::{ClientId, Endpoint, NodeId, RequestId};
 use crate::network::Route;
 use crate::protocol::hosting::{CANNOT_SIMULATE, Requirement, UNLESS_MISCONFIGURED};
@@ -92,9 +92,27 @@ impl Core<'_> {
         self.operations.missing_reads(since, &runs, client)
     }
 
+    /// Returns whether a cluster that does not serve its clients violates liveness.
+    pub(super) fn checks_liveness(&self) -> bool {
+        self.traits.hosting.is_none_or(|hosting| hosting.checks_liveness)
+    }
+
+    /// Applies the workload's own checks of the operations that have ended.
+    fn review_operations(&self, verdict: Verdict) -> Verdict {
+        let is_open = match &verdict {
+            Verdict::Pass => true,
+            // A run that has hit a limit has no complete history.
+            Verdict::Inconclusive(why) => !exceeds_limits(why) && !why.starts_with(CANNOT_SIMULATE),
+            Verdict::Violation(_) | Verdict::AssumptionExceeded(_) => false,
+        };
+        let pending: Vec<usize> = self.clients.iter().filter_map(Client::waits_for).collect();
+        (is_open && self.plan.check.linearizable).then(|| self.operations.review(&pending)).flatten().unwrap_or(verdict)
+    }
+
     /// Withdraws a verdict if the scenario did not work as it was meant to.
     pub(super) fn review_hosted(&mut self, verdict: Verdict) -> Verdict {
         let Some(hosting) = self.traits.hosting else { return verdict };
+        let verdict = self.review_operations(verdict);
         let stalled = matches!(&verdict, Verdict::Violation(violation) if violation.check == "liveness")
             || self.healed.as_ref().is_some_and(|healed| healed.invariant_failed);
         let applies = |required: &&Requirement| verdict == Verdict::Pass || (stalled && required.explains_stall);
@@ -143,7 +161,7 @@ impl Core<'_> {
 
     /// An outage after the heal is a violation if it lasts for half of the time to recover.
     fn outage(&self, lasted: Span, story: String) -> Verdict {
-        match self.plan.heal.filter(|_| self.healed.is_some()) {
+        match self.plan.heal.filter(|_| self.healed.is_some() && self.checks_liveness()) {
             Some(heal) if lasted.times(2) >= self.recovery.within => {
                 let story = vec![format!("the faults ended at {}, but {story}", heal.at)];
                 Verdict::Violation(Violation::new("liveness", "service", self.now, story))

@@ -80,6 +80,8 @@ pub(super) trait Operations {
     fn get(&self, index: usize) -> OperationRef<'_>;
     fn describe(&self, index: usize) -> String;
     fn judge(&self, plan: &Plan, responses: Responses<'_>) -> Verdict;
+    /// Calls [`HostedWorkload::review`] with all operations but the pending ones.
+    fn review(&self, pending: &[usize]) -> Option<Verdict>;
 }
 
 impl Clone for Box<dyn Operations + '_> {
@@ -280,6 +282,16 @@ impl<S: Spec> Operations for TypedOperations<'_, S> {
 
     fn describe(&self, index: usize) -> String {
         describe_operation(&self.values.history[index])
+    }
+
+    fn review(&self, pending: &[usize]) -> Option<Verdict> {
+        let mut completed = Vec::new();
+        for (index, operation) in self.values.history.iter().enumerate() {
+            if !pending.contains(&index) {
+                completed.push(operation);
+            }
+        }
+        self.hosted?.review(&completed)
     }
 
     fn judge(&self, plan: &Plan, responses: Responses<'_>) -> Verdict {

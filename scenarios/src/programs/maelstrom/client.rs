@@ -5,13 +5,14 @@ use std::collections::BTreeSet;
 use shaketable_sim::id::{ClientId, NodeId, RequestId};
 use shaketable_sim::time::Span;
 
-use super::message::{Message, SERVICES, TIMEOUT, error};
+use super::message::{Cluster, Message, SERVICES, TIMEOUT, error};
 use super::services::Services;
 use crate::programs::agent::{Action, Agent, Io, Request, Wire};
 use crate::programs::guest::Guest;
 
 pub(super) struct Client {
     me: ClientId,
+    cluster: Cluster,
     timeout: Span,
     /// The `msg_id` of the latest request.
     msg_id: u64,
@@ -25,9 +26,9 @@ pub(super) struct Client {
 }
 
 impl Client {
-    pub(super) fn new(index: usize, timeout: Span) -> Client {
+    pub(super) fn new(index: usize, cluster: Cluster, timeout: Span) -> Client {
         let (services, executed) = (Services::default(), BTreeSet::new());
-        Client { me: ClientId::at(index), timeout, msg_id: 0, pending: None, sent: 0, services, executed }
+        Client { me: ClientId::at(index), cluster, timeout, msg_id: 0, pending: None, sent: 0, services, executed }
     }
 
     fn send(&mut self, to: NodeId, message: Message, io: &mut Io<'_>) {
@@ -53,7 +54,7 @@ impl Agent for Client {
         self.msg_id += 1;
         self.pending = Some(id);
         body["msg_id"] = self.msg_id.into();
-        self.send(target, Message { id: None, src: self.me.to_string(), dest: target.to_string(), body }, io);
+        self.send(target, Message { id: None, src: self.me.to_string(), dest: self.cluster.name(target), body }, io);
         io.actions.push(Action::WakeAfter(self.timeout));
     }
 
@@ -91,6 +92,7 @@ mod tests {
     use super::*;
 
     const N1: NodeId = NodeId::at(0);
+    const CLUSTER: Cluster = Cluster { nodes: 1, clients: 1, has_n0: false };
 
     /// Returns the bodies that a handler sends or responds with.
     fn bodies(handler: impl FnOnce(&mut Io<'_>)) -> Vec<Value> {
@@ -111,7 +113,7 @@ mod tests {
 
     #[test]
     fn a_request_ends_once_with_its_own_reply_or_a_timeout() {
-        let mut client = Client::new(0, Span::secs(1));
+        let mut client = Client::new(0, CLUSTER, Span::secs(1));
         let id = |seq| RequestId { op: OpId { client: ClientId::at(0), seq }, attempt: 1 };
         let request = |seq| Request { id: id(seq), target: N1, body: json!({ "type": "read" }) };
         let reply = |msg_id: u64| json!({ "type": "read_ok", "in_reply_to": msg_id });
@@ -126,7 +128,7 @@ mod tests {
 
     #[test]
     fn a_service_executes_a_duplicated_request_once() {
-        let mut client = Client::new(0, Span::secs(1));
+        let mut client = Client::new(0, CLUSTER, Span::secs(1));
         let mut ask = || bodies(|io| client.on_message(N1, wire("lin-tso", json!({ "type": "ts", "msg_id": 4 })), io));
         assert_eq!(ask(), [json!({ "type": "ts_ok", "ts": 0, "in_reply_to": 4 })]);
         assert!(ask().is_empty());

@@ -26,7 +26,10 @@ pub(super) const BROADCAST: Codec<Maelstrom> =
 pub(super) const SET: Codec<Maelstrom> =
     Codec { encode: |op| encode(op, "element"), decode: |op, body| decode(op, body, |body| elements(body, "value")) };
 
-/// Returns the number that stands for a key in `lin-kv` and in transactions: 1 for `k1`.
+/// For `kafka`, whose keys are numbers in strings. [`GENERAL`] names them as operations do.
+pub(super) const LOGS: Codec<Maelstrom> = Codec { encode: encode_logs, decode: decode_logs };
+
+/// Returns the number that stands for a key in messages: 1 for `k1`.
 fn number(key: Key) -> usize {
     key.index() + 1
 }
@@ -143,6 +146,27 @@ fn encode(op: &Op, added: &str) -> Value {
     }
 }
 
+fn encode_logs(op: &Op) -> Value {
+    let (name, mut body) = (|key: &Key| number(*key).to_string(), encode(op, "delta"));
+    match op {
+        Op::Send(key, _) => body["key"] = name(key).into(),
+        Op::Poll(logs) | Op::Commit(logs) => body["offsets"] = logs.iter().map(|(key, &at)| (name(key), at)).collect(),
+        Op::ListCommitted(keys) => body["keys"] = keys.iter().map(name).collect(),
+        _ => {}
+    }
+    body
+}
+
+fn decode_logs(op: &Op, body: &Value) -> Result<Response<Ret>, String> {
+    let mut body = body.clone();
+    for field in ["msgs", "offsets"] {
+        if let Some(Value::Object(logs)) = body.get_mut(field) {
+            *logs = std::mem::take(logs).into_iter().map(|(number, log)| (format!("k{number}"), log)).collect();
+        }
+    }
+    (GENERAL.decode)(op, &body)
+}
+
 /// `read` reads the content of `read_ok`.
 fn decode(op: &Op, body: &Value, read: fn(&Value) -> Result<Ret, String>) -> Result<Response<Ret>, String> {
     let request = encode(op, "delta");
@@ -253,16 +277,16 @@ mod tests {
     #[test]
     fn logs_have_names_and_offsets() {
         assert_eq!(
-            own(&GENERAL, "send k1 7", r#"{"type":"send_ok","offset":3}"#),
-            [r#"{"type":"send","key":"k1","msg":7}"#, "offset 3"]
+            own(&LOGS, "send k1 7", r#"{"type":"send_ok","offset":3}"#),
+            [r#"{"type":"send","key":"1","msg":7}"#, "offset 3"]
         );
         assert_eq!(
-            own(&GENERAL, "poll k1 3 k2 0", r#"{"type":"poll_ok","msgs":{"k1":[[3,7]],"k2":null}}"#),
-            [r#"{"type":"poll","offsets":{"k1":3,"k2":0}}"#, r#"records {"k1":[[3,7]],"k2":[]}"#]
+            own(&LOGS, "poll k1 3 k2 0", r#"{"type":"poll_ok","msgs":{"1":[[3,7]],"2":null}}"#),
+            [r#"{"type":"poll","offsets":{"1":3,"2":0}}"#, r#"records {"k1":[[3,7]],"k2":[]}"#]
         );
         assert_eq!(
-            own(&GENERAL, "list-committed k1 k2", r#"{"type":"list_committed_offsets_ok","offsets":{"k1":3,"k2":-1}}"#),
-            [r#"{"type":"list_committed_offsets","keys":["k1","k2"]}"#, r#"offsets {"k1":3}"#]
+            own(&LOGS, "list-committed k1 k2", r#"{"type":"list_committed_offsets_ok","offsets":{"1":3,"2":-1}}"#),
+            [r#"{"type":"list_committed_offsets","keys":["1","2"]}"#, r#"offsets {"k1":3}"#]
         );
     }
 

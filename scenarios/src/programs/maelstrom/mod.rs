@@ -2,38 +2,55 @@
 //!
 //! - `server` connects a program to the network. `client` and `services` run on the machines of the
 //!   clients. `message` has the format that they share.
-//! - Maelstrom's `lin-kv` and `txn-list-append` are the simulator's `kv` and `lists`. The other
-//!   `workloads` share one type of `operations`, and have `checks` of their own.
+//! - Maelstrom's `lin-kv` and `txn-list-append` are the simulator's `builtin` `kv` and `lists`. The
+//!   other `workloads` share one type of `operations`, and have `checks` of their own.
 //! - `codec` translates operations to requests, and replies to results.
+//! - `options` has the interface's settings, which select a `topology`, `small_values` and the
+//!   check of `availability`. `statistics` measures a run.
+//! - `command_line` translates the arguments of `maelstrom test` into a scenario.
 
+mod availability;
+mod builtin;
 mod checks;
 mod client;
 mod codec;
+mod command_line;
 mod message;
 mod operations;
+mod options;
 mod server;
 mod services;
+mod small_values;
+mod statistics;
+mod topology;
 mod workloads;
 
 use std::sync::Arc;
 
 use shaketable_sim::id::NodeId;
 use shaketable_sim::protocol::ProtocolType;
+use shaketable_sim::run::Verdict;
 
 use super::agent::{Agent, Io};
 use super::config::{Config, Program};
 use super::descriptor;
 use super::guest::Guest;
+use crate::scenario::Scenario;
 use workloads::Kind;
+
+pub(crate) use command_line::translate;
+pub(super) use options::Options;
+pub(crate) use statistics::statistics;
 
 /// Returns the agent of a node, which has a guest, or of a client.
 fn agent(guest: Option<Guest>, me: NodeId, config: &Config, io: &mut Io<'_>) -> Box<dyn Agent> {
-    let cluster = message::Cluster { nodes: config.nodes, clients: config.clients };
+    let options = config.program.maelstrom.expect("only Maelstrom nodes have these agents");
+    let cluster = options.cluster(config.nodes, config.clients);
     match guest {
         Some(guest) => {
-            Box::new(server::Server::boot(guest, me, cluster, config.workload == Kind::Broadcast.name(), io))
+            Box::new(server::Server::boot(guest, me, (cluster, options), config.workload == Kind::Broadcast.name(), io))
         }
-        None => Box::new(client::Client::new(me.index() - config.nodes, config.client_timeout)),
+        None => Box::new(client::Client::new(me.index() - config.nodes, cluster, config.client_timeout)),
     }
 }
 
@@ -46,18 +63,35 @@ pub(super) fn canonical_workload(name: &str) -> &str {
     }
 }
 
+/// Returns whether the operations of a workload, by its canonical name, have keys.
+fn has_keys(workload: &str) -> bool {
+    Kind::named(workload).is_none_or(|kind| kind.params().iter().any(|param| param.name == "keys"))
+}
+
+/// Adds a line to a violation that says which node the programs call `n0`, if any.
+pub(crate) fn name_n0(scenario: &Scenario, verdict: &mut Verdict) {
+    if let (Verdict::Violation(violation), Some(Options { has_n0: true, .. })) =
+        (verdict, Options::of(&scenario.config))
+    {
+        let last = NodeId::at(scenario.plan.nodes - 1);
+        violation.story.push(format!("node names: {last} is the programs' n0; all other names are the same"));
+    }
+}
+
 /// Returns the descriptor of a program that serves this workload.
 ///
 /// # Errors
 /// If there is no such workload. The message lists those that exist.
-pub(super) fn protocol(program: &Arc<Program>, workload: &str) -> Result<ProtocolType, String> {
+pub(super) fn protocol(program: &Arc<Program>, options: Options, workload: &str) -> Result<ProtocolType, String> {
+    let availability = options.availability.map(|_| availability::AVAILABILITY);
     if matches!(workload, "kv" | "lists") {
-        return Ok(descriptor::build(program, agent, codec::SHIPPED, workloads::without_deletes, &[]));
+        return Ok(descriptor::build(program, agent, codec::SHIPPED, builtin::hosted, availability.as_slice()));
     }
     let Some(kind) = Kind::named(workload) else {
         let own: Vec<String> = Kind::ALL.iter().map(|kind| format!("`{}`", kind.name())).collect();
         return Err(format!("Maelstrom nodes can serve {}, `lin-kv` and `txn-list-append`", own.join(", ")));
     };
-    let protocol = descriptor::build(program, agent, kind.codec(), workloads::hosted, kind.properties());
+    let properties = [kind.properties(), availability.as_slice()].concat();
+    let protocol = descriptor::build(program, agent, kind.codec(options), workloads::hosted, &properties);
     Ok(protocol.workload(kind.name(), kind.doc(), kind.params(), move |args| kind.generator(args)))
 }

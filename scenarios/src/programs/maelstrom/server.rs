@@ -6,7 +6,9 @@ use serde_json::{Map, Value, json};
 use shaketable_sim::id::NodeId;
 use shaketable_sim::time::{Instant, Span};
 
-use super::message::{Cluster, Message, SERVICES, SETUP_CLIENT, with_id};
+use super::message::{Cluster, Message, N0, SERVICES, SETUP_CLIENT, renumbered, with_id};
+use super::options::Options;
+use super::topology::Topology;
 use crate::programs::agent::{Action, Agent, Io, Wire};
 use crate::programs::config::READY;
 use crate::programs::guest::Guest;
@@ -21,6 +23,9 @@ pub(super) struct Server {
     guest: Guest,
     me: NodeId,
     cluster: Cluster,
+    options: Options,
+    /// Number of messages that the program has received.
+    received: u64,
     /// `None` once the program has acknowledged every setup request.
     setup: Option<Setup>,
     /// The `id` of the next request to a service. It starts at random, to differ between boots.
@@ -41,21 +46,38 @@ struct Setup {
 }
 
 impl Server {
-    pub(super) fn boot(guest: Guest, me: NodeId, cluster: Cluster, topology: bool, io: &mut Io<'_>) -> Server {
+    pub(super) fn boot(
+        guest: Guest,
+        me: NodeId,
+        (cluster, options): (Cluster, Options),
+        topology: bool,
+        io: &mut Io<'_>,
+    ) -> Server {
         let next_id = io.rng.below(1 << 52);
-        let mut server = Server { guest, me, cluster, setup: None, next_id, delivered: BTreeSet::new() };
+        let delivered = BTreeSet::new();
+        let mut server = Server { guest, me, cluster, options, received: 0, setup: None, next_id, delivered };
         let setup = Setup { kind: "init", msg_id: 1, deadline: io.monotonic + SETUP_TIMEOUT, topology, held: vec![] };
-        let nodes: Vec<NodeId> = NodeId::all(cluster.nodes).collect();
-        server.request(setup, json!({ "type": "init", "node_id": me, "node_ids": nodes }));
+        server.request(setup, json!({ "type": "init", "node_id": cluster.name(me), "node_ids": names(cluster) }));
+        io.actions.extend((cluster.name(me) == N0).then(|| Action::Log(format!("({me} is the programs' n0)"))));
         io.actions.push(Action::WakeAfter(Span::ZERO)); // The disk gets its faults after the boot.
         server
     }
 
     fn request(&mut self, setup: Setup, mut body: Value) {
         body["msg_id"] = setup.msg_id.into();
-        let message = Message { id: None, src: SETUP_CLIENT.to_owned(), dest: self.me.to_string(), body };
-        self.guest.write_line(&message.line());
+        let message = Message { id: None, src: SETUP_CLIENT.to_owned(), dest: self.cluster.name(self.me), body };
+        self.deliver(&message.line());
         self.setup = Some(setup);
+    }
+
+    /// Passes a message to the program, with an `id` that no other node uses.
+    fn deliver(&mut self, line: &str) {
+        if self.options.is_legacy {
+            return self.guest.write_line(line);
+        }
+        let id = self.received * self.cluster.nodes as u64 + self.me.index() as u64;
+        self.received += 1;
+        self.guest.write_line(&renumbered(line, id));
     }
 
     /// Runs the program until it has no more input, and sends its output.
@@ -100,11 +122,7 @@ impl Server {
         if message.dest == SETUP_CLIENT {
             return self.on_setup_reply(&message, io);
         }
-        let Some(machine) = self.cluster.machine(&message.dest) else {
-            let last = NodeId::at(self.cluster.nodes - 1);
-            let known = format!("the nodes are n1 to {last}, the services {}", SERVICES.join(", "));
-            return Err(format!("sent a message to the unknown `dest` \"{}\" ({known})", quoted(&message.dest)));
-        };
+        let machine = self.cluster.machine(&message.dest).ok_or_else(|| unknown_dest(self.cluster, &message.dest))?;
         let line = if SERVICES.contains(&message.dest.as_str()) {
             self.next_id += 1;
             with_id(line, self.next_id)
@@ -128,9 +146,12 @@ impl Server {
         if setup.topology {
             let deadline = io.monotonic + SETUP_TIMEOUT;
             let next = Setup { kind: "topology", msg_id: msg_id + 1, deadline, topology: false, held: setup.held };
-            self.request(next, json!({ "type": "topology", "topology": grid(self.cluster.nodes) }));
+            self.request(
+                next,
+                json!({ "type": "topology", "topology": neighbors(self.cluster, self.options.topology) }),
+            );
         } else {
-            setup.held.iter().for_each(|line| self.guest.write_line(line));
+            setup.held.iter().for_each(|line| self.deliver(line));
             io.actions.push(Action::Reached(READY));
         }
         Ok(())
@@ -155,7 +176,7 @@ impl Agent for Server {
         match &mut self.setup {
             // Replies pass, because a program may wait for one before it acknowledges `init`.
             Some(setup) if message.is_none_or(|message| message.in_reply_to().is_none()) => setup.held.push(line),
-            _ => self.guest.write_line(&line),
+            _ => self.deliver(&line),
         }
         self.run(io);
     }
@@ -176,29 +197,29 @@ fn quoted(line: &str) -> String {
     }
 }
 
-/// Returns the neighbors of each node in the smallest square grid, filled row by row.
-fn grid(nodes: usize) -> Map<String, Value> {
-    let width = (nodes - 1).isqrt() + 1;
-    let adjacent = |a: usize, b: usize| (a / width).abs_diff(b / width) + (a % width).abs_diff(b % width) == 1;
-    let neighbors = |node: NodeId| {
-        let others = NodeId::all(nodes).filter(|other| adjacent(node.index(), other.index()));
-        (node.to_string(), others.map(|other| other.to_string()).collect())
-    };
-    NodeId::all(nodes).map(neighbors).collect()
+/// Returns the neighbors of each node, by name.
+fn neighbors(cluster: Cluster, topology: Topology) -> Map<String, Value> {
+    let names = names(cluster);
+    let of = |node| topology.neighbors(node, names.len()).map(|other| names[other].as_str()).collect();
+    names.iter().enumerate().map(|(node, name)| (name.clone(), of(node))).collect()
+}
+
+fn names(cluster: Cluster) -> Vec<String> {
+    cluster.members().into_iter().map(|node| cluster.name(node)).collect()
+}
+
+/// Returns what is wrong with a message to `dest`, which is no machine.
+fn unknown_dest(cluster: Cluster, dest: &str) -> String {
+    let names = names(cluster);
+    let (first, last, services) = (&names[0], &names[names.len() - 1], SERVICES.join(", "));
+    let help = if dest == N0 { "; to count from n0, write `first-node = \"n0\"` in [program.maelstrom]" } else { "" };
+    let known = format!("the nodes are {first} to {last}, the services {services}{help}");
+    format!("sent a message to the unknown `dest` \"{}\" ({known})", quoted(dest))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn the_topology_is_a_grid() {
-        assert_eq!(Value::from(grid(1)), json!({ "n1": [] }));
-        let five = json!({
-            "n1": ["n2", "n4"], "n2": ["n1", "n3", "n5"], "n3": ["n2"], "n4": ["n1", "n5"], "n5": ["n2", "n4"]
-        });
-        assert_eq!(Value::from(grid(5)), five);
-    }
 
     #[test]
     fn long_lines_are_cut_between_characters() {

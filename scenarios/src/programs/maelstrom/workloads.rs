@@ -10,20 +10,23 @@ use shaketable_sim::protocol::Setting;
 use shaketable_sim::protocol::internal::{FinalRead, HostedWorkload};
 use shaketable_sim::rng::Stream;
 use shaketable_sim::run::Verdict;
-use shaketable_sim::spec::any::{self, Any};
-use shaketable_sim::spec::{kv, register};
+use shaketable_sim::spec::register;
 use shaketable_sim::time::Instant;
 use shaketable_sim::workload::Workload;
 
 use super::checks::{self, Rules, result};
-use super::codec;
 use super::operations::{Maelstrom, Offsets, Op, Ret};
-use crate::programs::descriptor::shipped_workload;
+use super::options::Options;
+use super::small_values::SmallValues;
+use super::{availability, codec};
 use crate::programs::node::Codec;
 
 const READS: Param = Param::count("reads", 0..=100, 40, "how often a read is asked for, out of 100; the rest writes");
 const KEYS: Param = Param::count("keys", 1..=10_000, 3, "how many logs or registers there are");
 const STEPS: Param = Param::count("steps", 1..=20, 4, "how many reads and writes a transaction has, at most");
+
+/// The number of logs in a final poll if keys are replaced, which leaves hundreds of short logs.
+const LOGS_PER_FINAL_POLL: usize = 16;
 
 /// A workload that only Maelstrom has.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -93,16 +96,22 @@ impl Kind {
         }
     }
 
-    pub(super) fn codec(self) -> Codec<Maelstrom> {
+    pub(super) fn codec(self, options: Options) -> Codec<Maelstrom> {
         match self {
             Broadcast => codec::BROADCAST,
             GSet => codec::SET,
+            Kafka if !options.is_legacy => codec::LOGS,
             _ => codec::GENERAL,
         }
     }
 
     fn is_eventual(self) -> bool {
         matches!(self, Broadcast | GSet | GCounter | PnCounter)
+    }
+
+    /// Returns whether the workload has final reads even if liveness is not checked.
+    pub(super) fn needs_final_reads(self) -> bool {
+        self.is_eventual() || self == Kafka
     }
 
     /// Returns whether the operation belongs to this workload. A script can have any.
@@ -168,6 +177,9 @@ pub(super) fn hosted(setting: &Setting<'_>) -> Box<dyn HostedWorkload<Maelstrom>
         nodes: setting.plan.nodes,
         scripted: setting.script.is_some(),
         rules: Rules::of(setting.plan),
+        options: Options::of(setting.args).expect("the loader has completed the table"),
+        // Additions to counters are always small.
+        small: SmallValues::of(setting).filter(|_| !matches!(kind, GCounter | PnCounter)),
     })
 }
 
@@ -176,16 +188,20 @@ struct Hosted {
     nodes: usize,
     scripted: bool,
     rules: Rules,
+    options: Options,
+    small: Option<SmallValues>,
 }
 
 impl HostedWorkload<Maelstrom> for Hosted {
     fn adapt(&self, op: Op, now: Instant, history: &History<Maelstrom>) -> Op {
+        let op = if let Some(small) = self.small { small.rewrite(op, history) } else { op };
+        let of = |log| self.small.map_or(&history[..], |small| small.lifetime(log, history));
         match op {
             _ if self.scripted => op,
             Op::Broadcast(_) | Op::Add(_) if self.rules.quiet.is_some_and(|quiet| now >= quiet.from) => Op::Read,
-            Op::Poll(logs) => Op::Poll(logs.into_keys().map(|key| (key, position(history, key))).collect()),
+            Op::Poll(logs) => Op::Poll(logs.into_keys().map(|key| (key, position(of(key), key))).collect()),
             Op::Commit(logs) => {
-                let polled: Offsets = logs.keys().filter_map(|&key| Some((key, last_polled(history, key)?))).collect();
+                let polled: Offsets = logs.keys().filter_map(|&key| Some((key, last_polled(of(key), key)?))).collect();
                 if polled.is_empty() { Op::Poll(logs) } else { Op::Commit(polled) }
             }
             op => op,
@@ -200,7 +216,12 @@ impl HostedWorkload<Maelstrom> for Hosted {
             Broadcast | GSet | GCounter | PnCounter => {
                 NodeId::all(self.nodes).map(|node| (Op::Read, Some(node))).collect()
             }
-            Kafka => first_unpolled(history).into_iter().map(|log| (Op::Poll([log].into()), None)).collect(),
+            Kafka => {
+                let logs: Vec<_> = first_unpolled(history).into_iter().collect();
+                let polls = logs.chunks(if self.small.is_some() { LOGS_PER_FINAL_POLL } else { 1 });
+                polls.map(|logs| (Op::Poll(logs.iter().copied().collect()), None)).collect()
+            }
+            Registers if !self.options.checks_liveness => return None,
             Registers => {
                 let read = |key| (Op::Transaction(vec![register::Op { key, action: register::Action::Read }]), None);
                 registers(history).into_iter().map(read).collect()
@@ -228,10 +249,14 @@ impl HostedWorkload<Maelstrom> for Hosted {
         };
         Some(check(history, &self.rules).err().map_or(Verdict::Pass, |verdict| *verdict))
     }
+
+    fn review(&self, completed: &[&Operation<Maelstrom>]) -> Option<Verdict> {
+        availability::review(completed, self.options, codec::GENERAL.encode).err().map(|verdict| *verdict)
+    }
 }
 
 /// Returns the offset of the last record that the latest successful poll of a log has returned.
-fn last_polled(history: &History<Maelstrom>, key: Key) -> Option<u64> {
+fn last_polled(history: &[Operation<Maelstrom>], key: Key) -> Option<u64> {
     history.iter().rev().find_map(|operation| match result(operation)? {
         Ret::Records(logs) => logs.get(&key)?.last().map(|&(offset, _)| offset),
         _ => None,
@@ -240,7 +265,7 @@ fn last_polled(history: &History<Maelstrom>, key: Key) -> Option<u64> {
 
 /// Returns where the next poll of a log starts. The clients are one group of consumers, which
 /// continues after its last record, or from the committed offset if it has just asked for that.
-fn position(history: &History<Maelstrom>, key: Key) -> u64 {
+fn position(history: &[Operation<Maelstrom>], key: Key) -> u64 {
     let after = |operation: &Operation<Maelstrom>| match (&operation.op, result(operation)?) {
         (_, Ret::Records(logs)) => logs.get(&key)?.last().map(|&(offset, _)| offset.saturating_add(1)),
         (Op::ListCommitted(keys), Ret::Offsets(offsets)) if keys.contains(&key) => {
@@ -280,41 +305,19 @@ fn registers(history: &History<Maelstrom>) -> BTreeSet<Key> {
     steps.map(|step| step.key).collect()
 }
 
-/// Returns the hosted part of `kv` and `lists`. Maelstrom has no delete, so a read replaces it.
-pub(super) fn without_deletes(setting: &Setting<'_>) -> Box<dyn HostedWorkload<Any>> {
-    let shipped = shipped_workload(setting);
-    if setting.script.is_some() { shipped } else { Box::new(WithoutDeletes(shipped)) }
-}
-
-struct WithoutDeletes(Box<dyn HostedWorkload<Any>>);
-
-impl HostedWorkload<Any> for WithoutDeletes {
-    fn adapt(&self, mut op: any::Op, now: Instant, history: &History<Any>) -> any::Op {
-        if let any::Op::Kv(kv::Op { action: action @ kv::Action::Delete, .. }) = &mut op {
-            *action = kv::Action::Get;
-        }
-        self.0.adapt(op, now, history)
-    }
-
-    fn missing_reads(&self, history: &History<Any>, since: Instant) -> Option<Vec<FinalRead<Any>>> {
-        self.0.missing_reads(history, since)
-    }
-
-    fn judge(&self, history: &History<Any>) -> Option<Verdict> {
-        self.0.judge(history)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use shaketable_sim::id::ClientId;
+    use shaketable_sim::param::Value;
     use shaketable_sim::rng::Seed;
 
     use super::super::checks::testing::{at, history, rules};
     use super::*;
+    use crate::scenario::program::{MAELSTROM, MAELSTROM_KEYS};
 
     fn hosted(kind: Kind, scripted: bool) -> Hosted {
-        Hosted { kind, nodes: 2, scripted, rules: rules() }
+        let program = Args::new(vec![(MAELSTROM, Value::Table(Args::defaults(MAELSTROM_KEYS)))]);
+        Hosted { kind, nodes: 2, scripted, rules: rules(), options: Options::of(&program).unwrap(), small: None }
     }
 
     fn missing(kind: Kind, lines: &[&str]) -> Vec<String> {

@@ -177,6 +177,7 @@ fn write_protocol(page: &mut Page, protocol: &ProtocolType) {
 fn write_program(page: &mut Page) {
     page.paragraph(2, program::DOC);
     write_params(page, "Keys of `[program]`", program::PARAMS);
+    write_params(page, "Keys of `[program.maelstrom]`", program::MAELSTROM_KEYS);
     write_params(page, "Keys of `[program.groups.NAME]`", program::GROUP);
     write_params(page, "Keys of a list, `NAME = { each = … }`", program::LIST);
     write_params(page, "Keys of `[clients]`", program::PROGRAM_CLIENTS);

@@ -41,7 +41,7 @@ impl Core<'_> {
     pub(in crate::world) fn check_deadlock(&mut self) {
         let Silence { since, activity, ignored } = self.silence;
         let silent = ignored >= IGNORED.max(self.clients.len()) && activity == self.activity();
-        if !silent || self.plan.heal.is_some() || self.coverage.completed_ops == 0 {
+        if !silent || !self.checks_liveness() || self.plan.heal.is_some() || self.coverage.completed_ops == 0 {
             return;
         }
         let idle = self.machines.iter().all(|machine| {

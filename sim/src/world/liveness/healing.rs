@@ -112,6 +112,9 @@ impl Core<'_> {
     pub(in crate::world) fn check_recovery(&mut self) {
         self.mark(12, 0, 0);
         let Some(healed) = self.healed.clone() else { return };
+        if !self.checks_liveness() {
+            return self.check_protocol_after_heal(&|_| true);
+        }
         // Asked again, because the voter sets of the heal may have been replaced since.
         let (views, health) = (self.membership_views(), self.observed_health());
         let core = self.core_since(&healed, &health);

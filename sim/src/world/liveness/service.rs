@@ -14,7 +14,9 @@ use crate::world::clients::Client;
 impl Core<'_> {
     /// The run is over: fails it if the cluster has recovered and serves some client no more.
     pub(in crate::world) fn check_service_at_end(&mut self) {
-        let Some(healed) = self.healed.clone().filter(|_| self.verdict.is_none()) else { return };
+        let Some(healed) = self.healed.clone().filter(|_| self.verdict.is_none() && self.checks_liveness()) else {
+            return;
+        };
         if self.plan.heal.is_none_or(|heal| self.now < healed.at + heal.within) {
             return; // It was not checked whether the cluster has recovered.
         }
