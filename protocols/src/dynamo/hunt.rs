@@ -15,10 +15,10 @@ pub(super) const MODES: &[Mode] = &[
     Mode::new("tombstones")
         .params(&[("tombstone-grace", &["200ms", "400ms"])])
         .spare_nodes(1)
-        .clients(&[("cas", &["0"]), ("delete", &["30", "50"]), ("reads", &["0", "20"]), ("keys", &["4", "16", "50"])])
+        .clients(&[("cas", &["0"]), ("delete", &["30", "50"]), ("reads", &["0", "20"]), ("keys", &["8", "20", "50"])])
         .messages(&["Vouch", "Vouched", "Collect", "Handoff", "Put"])
         .milestones(&["tombstones-collected", "hints-kept"])
-        .faults(&["crash", "isolate", "cut"]),
+        .faults(&["crash", "isolate", "hold"]),
     Mode::new("ring-changes")
         .spare_nodes(2)
         .clients(&[("reads", &["0", "20"]), ("keys", &["8", "30"])])

@@ -10,9 +10,15 @@ pub(super) const MODES: &[Mode] = &[
     Mode::new("leases")
         .params(&[("read", &["lease"])])
         .clients(&[("reads", &["60", "90"]), ("keys", &["1", "2"])])
-        .messages(&["Heartbeat", "Alive", "TakeOver", "Prepare"])
-        .milestones(&["reads-by-lease", "transfers-completed"])
-        .faults(&["transfer", "campaign", "isolate", "hold"]),
+        .messages(&["Heartbeat", "Alive", "Prepare"])
+        .milestones(&["reads-by-lease"])
+        .faults(&["campaign", "isolate", "hold", "crash"]),
+    Mode::new("transfers")
+        .params(&[("read", &["lease"])])
+        .clients(&[("reads", &["40", "90"]), ("keys", &["1", "2"])])
+        .messages(&["TakeOver"])
+        .milestones(&["transfers-completed"])
+        .faults(&["transfer", "isolate", "hold"]),
     Mode::new("confirmed-reads")
         .params(&[("read", &["confirm"])])
         .clients(&[("reads", &["60", "90"]), ("keys", &["1", "2"])])

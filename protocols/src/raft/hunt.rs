@@ -12,9 +12,21 @@ pub(super) const MODES: &[Mode] = &[
     Mode::new("leases")
         .params(&[("read", &["lease"])])
         .clients(&[("reads", &["60", "90"]), ("keys", &["1", "2"])])
-        .messages(&["AppendEntries", "Appended", "TimeoutNow", "RequestVote"])
-        .milestones(&["reads-by-lease", "transfers-completed"])
-        .faults(&["transfer", "campaign", "isolate", "hold"]),
+        .messages(&["AppendEntries", "Appended", "RequestVote"])
+        .milestones(&["reads-by-lease"])
+        .faults(&["campaign", "isolate", "hold", "crash"]),
+    Mode::new("transfers")
+        .params(&[("read", &["lease"])])
+        .clients(&[("reads", &["40", "90"]), ("keys", &["1", "2"])])
+        .messages(&["TimeoutNow"])
+        .milestones(&["transfers-completed"])
+        .faults(&["transfer", "isolate", "hold"]),
+    Mode::new("pre-vote")
+        .params(&[("elections", &["pre-vote"])])
+        .clients(&[("reads", &["0", "20"])])
+        .messages(&["RequestPreVote", "PreVote", "RequestVote", "Vote", "TimeoutNow"])
+        .milestones(&["transfers-completed"])
+        .faults(&["transfer", "campaign", "isolate", "cut"]),
     Mode::new("read-index")
         .params(&[("read", &["read-index"])])
         .clients(&[("reads", &["60", "90"]), ("keys", &["1", "2"])])

@@ -29,7 +29,8 @@ impl<N: Node<Service: Service>> Protocol<N> {
     }
 
     /// Declares that client histories need not be linearizable, and have no weaker level either. A
-    /// scenario then checks them only if `[check]` says so, or if it expects their violation.
+    /// scenario then checks them only if `[check]` says so, if it expects their violation, or if it
+    /// meets the conditions of [`guarantee_if`](Protocol::guarantee_if).
     #[must_use]
     pub fn not_linearizable(mut self) -> Self {
         self.about.linearizable = false;

@@ -135,10 +135,10 @@ impl<'a> Schedule<'a> {
         if preferred.contains(&"wipe") && percent(self.from.rng, 60) {
             self.disk_loss();
         }
-        if self.from.model.commands.iter().any(|command| preferred.contains(command)) && percent(self.from.rng, 70) {
+        if self.from.model.commands.iter().any(|command| preferred.contains(command)) && percent(self.from.rng, 85) {
             self.commands();
         }
-        (0..self.from.rng.between(1, 2)).for_each(|_| self.triggered());
+        (0..self.from.rng.between(1, 3)).for_each(|_| self.triggered());
     }
 
     /// One disruption, repeated throughout the run.
