@@ -17,7 +17,8 @@ fn each_level_forbids_its_own_anomaly() {
         ["monotonic-atomic-view", "read-atomic", "causal-cerone", "causal", "consistent-view", "conflict-serializable"];
     let both = (0, "[:append :a 1] [:append :b 1]");
     let cause = [(0, "[:w :a 1]"), (1, "[:r :a 1] [:w :b 1]"), (2, "[:r :b 1] [:r :a nil]")];
-    let cases: [(&[(u32, &str)], [i32; 6], &str); 6] = [
+    type Transactions<'a> = &'a [(u32, &'a str)];
+    let cases: [(Transactions<'_>, [i32; 6], &str); 6] = [
         (&[both, (1, "[:r :a [1]] [:r :b []]")], [1, 1, 1, 1, 1, 1], "OTV"),
         (&[both, (1, "[:r :b []] [:r :a [1]]")], [0, 1, 1, 1, 1, 1], "fractured read"),
         (&cause, [0, 0, 1, 1, 1, 1], "causality violation"),

@@ -9,7 +9,7 @@
 
 use super::Core;
 use super::clients::Client;
-use crate::check::transactions::Level;
+use crate::check::transactions::{Isolation, Level};
 use crate::id::{ClientId, NodeId, OpId};
 use crate::plan::Plan;
 use crate::workload::NextRequest;
@@ -36,8 +36,14 @@ impl Assignment {
 /// hold only for a client that stays at one node.
 pub(super) fn rotates(plan: &Plan) -> bool {
     let has_sessions = || {
-        let by_session = [Level::StrongSessionSerializable, Level::StrongSessionSnapshotIsolation];
-        (plan.level().is_some() && !plan.has_node_sessions()) || by_session.contains(&plan.clients.isolation())
+        let orders_sessions = matches!(
+            Isolation::of(&plan.clients),
+            Isolation::Level(Level::StrongSessionSerializable | Level::StrongSessionSnapshotIsolation)
+                | Isolation::StrongSessionReadCommitted
+                | Isolation::StrongSessionReadUncommitted
+                | Isolation::Causal
+        );
+        (plan.level().is_some() && !plan.has_node_sessions()) || orders_sessions
     };
     plan.clients.count < plan.nodes && plan.clients.is_round_robin() && !has_sessions()
 }
