@@ -22,8 +22,19 @@ pub(super) const MODES: &[Mode] = &[
     Mode::new("synchronization")
         .params(&[("recent", &["0", "3", "500"]), ("log-limit", &["0", "5", "500"])])
         .clients(&[("reads", &["0", "20"])])
-        .messages(&["AckEpoch", "Truncate", "Diff", "Snapshot", "NewLeader", "AckLeader", "UpToDate"])
-        .milestones(&["diffs-taken", "logs-read", "logs-truncated", "snapshots-installed"]),
+        .messages(&["AckEpoch", "Diff", "NewLeader", "AckLeader", "UpToDate"])
+        .milestones(&["diffs-taken", "logs-read", "logs-truncated"])
+        .faults(&["crash", "campaign"]),
+    Mode::new("snapshot-transfers")
+        .params(&[("recent", &["0", "3"]), ("log-limit", &["0"]), ("snapshot-every", &["50", "500"])])
+        .clients(&[("reads", &["0", "20"])])
+        .messages(&["Snapshot", "NewLeader"])
+        .milestones(&["snapshots-installed"])
+        .faults(&["crash"]),
+    Mode::new("elections")
+        .clients(&[("reads", &["80", "100"])])
+        .messages(&["Vote", "LeaderInfo", "AckEpoch", "NewLeader"])
+        .faults(&["crash", "campaign"]),
     Mode::new("fuzzy-snapshots")
         .params(&[("snapshot-every", &["1", "3", "10"]), ("chunk", &["1"])])
         .clients(&[("reads", &["0", "20"]), ("keys", &["2", "8"])])

@@ -92,12 +92,12 @@ fn gets_response_of_its_earlier_term(trace: &str) -> bool {
 
 #[test]
 fn a_former_leader_is_elected_again_and_gets_responses_of_its_earlier_term() {
-    let others = r#""parameters", "environment", "liveness", "aimed", "periodic", "bursts", "triggers", "restarts",
-        "failovers", "blackouts", "commands", "disk-loss", "stale-messages", "late-messages""#;
+    let others = r#""parameters", "environment", "liveness", "aimed", "periodic", "bursts", "triggers",
+        "failovers", "blackouts", "commands", "disk-loss", "late-messages""#;
     let scenario = format!("protocol = \"raft\"\n[swarm]\nwithout = [{others}]\n");
     let path = file(&folder("reelection"), "minimal.toml", &scenario);
     let output =
-        |command, words: &[&str]| shaketable(&[&[command, &path, "--strategy", "auto"], words].concat()).stdout;
+        |command: &str, words: &[&str]| shaketable(&[&[command, &path, "--strategy", "auto"], words].concat()).stdout;
     let seeds = (0..400).map(|seed: u32| seed.to_string());
     let selected = seeds.filter(|seed| output("run", &["--explain-seed", seed]).contains("odds = \"100%\""));
     let is_hit = |seed: &String| gets_response_of_its_earlier_term(&output("trace", &["--seed", seed, "--as", "json"]));
@@ -111,5 +111,5 @@ fn a_hunt_counts_the_runs_and_failures_of_each_mechanism() {
     let count = |name: &str, key: &str| report["speed"]["mechanisms"][name][key].as_u64().expect("a count");
     let failures: u64 = report["found"].as_array().expect("a list").iter().filter_map(|one| one["runs"].as_u64()).sum();
     assert_eq!((count("all", "runs"), count("all", "failures"), count("bursts", "runs")), (64, failures, 0));
-    assert!((1..64).contains(&count("restarts", "runs")) && failures > 0, "{report:#}");
+    assert!((1..64).contains(&count("triggers", "runs")) && failures > 0, "{report:#}");
 }

@@ -55,9 +55,9 @@ impl Disruptions<'_> {
     /// faults that are injected together, and is empty if it would exceed the fault model.
     pub(super) fn sample(&mut self, node: &str, longest: Span) -> Vec<PlannedFault> {
         let commands = self.model.commands.len() as u32;
-        // Limited capacity can delay a message by any amount.
+        // Late duplicates and limited capacity can exceed a bound on message delays.
         let may_delay = u32::from(self.model.under_way.is_none());
-        let kinds: [(u32, &[&str], Sampler<Self>); 15] = [
+        let kinds: [(u32, &[&str], Sampler<Self>); 16] = [
             (20, &["crash"], Self::crash),
             (20, &["isolate"], Self::isolate),
             (6, &["partition"], |_, _| vec![fault("partition", &[])]),
@@ -66,6 +66,7 @@ impl Disruptions<'_> {
             (4, &["pause"], Self::pause),
             (8, &["slow-disk", "fail-sync", "full-disk"], Self::disk),
             (3, &["loss"], Self::lossy_links),
+            (4 * may_delay, &["duplicate"], Self::late_duplicates),
             (2, &["slow-link"], Self::slow_links),
             (may_delay, &["narrow-link"], Self::narrow_links),
             (may_delay, &["slow-processor"], Self::slow_processor),
@@ -93,7 +94,7 @@ impl Disruptions<'_> {
 
     /// A power failure that ends almost immediately, so that the node's recovery runs while its
     /// peers still rely on what it has told them.
-    pub(super) fn restart(&mut self, node: &str) -> PlannedFault {
+    fn restart(&mut self, node: &str) -> PlannedFault {
         let disk = weighted(self.rng, &[(5, "lose-unsynced"), (2, "torn"), (1, "keep-unsynced"), (1, "files")]);
         let mut crash = fault("crash", &[("node", node), ("disk", disk), ("max-down", "any")]);
         let mut longest = multiple(self.rng, self.model.patience, 1, 10);
@@ -166,6 +167,17 @@ impl Disruptions<'_> {
     fn lossy_links(&mut self, node: &str) -> Vec<PlannedFault> {
         let (from, to) = weighted(self.rng, &[(1, ("all", "clients")), (1, (node, "all")), (1, ("all", "all"))]);
         vec![fault("loss", &[("from", from), ("to", to), ("odds", &format!("{}%", self.rng.between(10, 70)))])]
+    }
+
+    /// Duplicates that arrive several timeouts late, when their receiver may have restarted,
+    /// changed its role or compacted its log.
+    fn late_duplicates(&mut self, node: &str) -> Vec<PlannedFault> {
+        let (from, to) = weighted(self.rng, &[(3, (node, "all")), (3, ("all", node)), (1, ("clients", "all"))]);
+        let odds = format!("{}%", log_uniform(self.rng, 10, 100));
+        let mut duplicate = fault("duplicate", &[("from", from), ("to", to), ("odds", &odds)]);
+        let longest = multiple(self.rng, self.model.patience, 30, 1_000);
+        duplicate.args.set("later", Value::Delay(Delay::Uniform(scale(longest, 10), longest)));
+        vec![duplicate]
     }
 
     fn slow_links(&mut self, node: &str) -> Vec<PlannedFault> {

@@ -120,28 +120,6 @@ impl Schedule<'_> {
         }
     }
 
-    /// Duplicates of messages that arrive several timeouts late, when their receiver may have
-    /// restarted, changed its role or compacted its log.
-    pub(super) fn stale_messages(&mut self) {
-        let (model, rng) = (self.from.model, &mut *self.from.rng);
-        if model.under_way.is_some() {
-            return;
-        }
-        let message = rng.pick(model.messages).filter(|_| percent(rng, 50));
-        let odds = format!("{}%", if message.is_some() { log_uniform(rng, 15, 100) } else { log_uniform(rng, 2, 40) });
-        let mut params = vec![("odds", odds.as_str())];
-        match message {
-            Some(message) => params.push(("message", message)),
-            None if percent(rng, 25) => params.push(("from", "clients")),
-            None => {}
-        }
-        let (kind, key) = weighted(rng, &[(3, ("duplicate", "later")), (1, ("reorder", "by"))]);
-        let mut stale = fault(kind, &params);
-        let longest = multiple(rng, self.timeout, 30, 1_000);
-        stale.args.set(key, Value::Delay(Delay::Uniform(scale(longest, 10), longest)));
-        self.faults.push(stale.at(START));
-    }
-
     /// Lets all clocks drift by as much as the protocol tolerates. The worst case is a slow leader
     /// among fast followers. A slow node seldom wins an election, so the rates follow the leader.
     pub(super) fn drifting_clocks(&mut self, nodes: usize) {

@@ -10,6 +10,9 @@ use crate::scenario::Scenario;
 /// The percentage of runs that are changed to meet the conditions of a guarantee.
 const RESTRICTED: u64 = 20;
 
+/// The longest duration of a restricted run without faults, in failure detection timeouts.
+const CALM_TIMEOUTS: u64 = 3;
+
 impl Scenario {
     /// Enables the history check of a complete scenario that selects none, if its protocol is
     /// linearizable only under conditions and the scenario meets them.
@@ -44,6 +47,10 @@ impl Scenario {
             && self.may_become(&restricted)
         {
             (self.config, self.plan) = (restricted.args, restricted.plan);
+            // Without faults, the later part of a run only repeats its beginning.
+            if self.plan.faults.is_empty() && self.plan.heal.is_none() && self.freedom.leaves_timing() {
+                self.plan.duration = self.plan.duration.min(self.fault_model().patience.times(CALM_TIMEOUTS));
+            }
         }
         let met: Vec<&Conditional> = open.iter().filter(|one| one.is_met(&self.config, &self.plan)).collect();
         met.into_iter().for_each(|conditional| conditional.guarantee.require(&mut self.plan));

@@ -27,7 +27,7 @@ use shaketable_sim::plan::{Heal, Plan};
 use shaketable_sim::protocol::{ExtraFault, Mode};
 use shaketable_sim::rng::{Delay, Seed, Stream};
 use shaketable_sim::run::Coverage;
-use shaketable_sim::swarm::{FaultModel, Swarm, Which, aimed, priorities};
+use shaketable_sim::swarm::{FaultModel, Swarm, Which, aimed};
 use shaketable_sim::time::{Instant, Span};
 
 use crate::scenario::{Scenario, Strategy};
@@ -53,16 +53,16 @@ const FAULTS: &[(&str, u64)] = &[
     ("periodic", 55),
     ("bursts", 30),
     ("triggers", 45),
-    ("restarts", 20),
     ("failovers", 35),
     ("reelections", 15),
     ("blackouts", 20),
     ("commands", 35),
     ("disk-loss", 15),
-    ("stale-messages", 20),
     ("late-messages", 30),
-    ("priorities", 15),
 ];
+
+/// Mechanisms that no run uses, because hunts find as much without them. `without` accepts them.
+pub(crate) const UNUSED: [&str; 3] = ["restarts", "stale-messages", "priorities"];
 
 /// The times for recovery in [`Scenario::with_early_deadlines`], in failure detection timeouts.
 const EARLY_DEADLINES: [u64; 3] = [6, 12, 25];
@@ -74,8 +74,8 @@ pub(crate) const WITHOUT: Param = Param {
     default: DefaultValue::Value(Literal::Text("none")),
     doc: "the mechanisms that the `auto` strategy must not use: \"parameters\", \"boundaries\", \"environment\", \
           \"modes\", \"leases\", \"guarantees\", \"liveness\", \"aimed\", \"periodic\", \"bursts\", \"triggers\", \
-          \"restarts\", \"failovers\", \"reelections\", \"blackouts\", \"commands\", \"disk-loss\", \
-          \"stale-messages\", \"late-messages\" or \"priorities\"",
+          \"failovers\", \"reelections\", \"blackouts\", \"commands\", \"disk-loss\" or \"late-messages\"; it never \
+          uses \"restarts\", \"stale-messages\" or \"priorities\"",
 };
 
 /// Returns the names of the mechanisms.
@@ -206,12 +206,9 @@ impl Scenario {
         if selection.has("aimed") && run.plan.faults.is_empty() {
             schedule.adopt(aimed(&run.plan, &model, seed, 0));
             // Other faults would undo what the sequence has set up.
-            selection.0.retain(|name| ["late-messages", "priorities"].contains(name));
+            selection.0.retain(|name| *name == "late-messages");
         }
         schedule.generate(&selection);
-        if selection.has("priorities") {
-            schedule.adopt(priorities(&run.plan, &model, seed, 0));
-        }
         let mut faults = schedule.finish();
         faults.retain(|fault| swarm.faults.has(fault.kind.name));
         run.add_tolerated(faults);

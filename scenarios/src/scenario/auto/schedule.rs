@@ -97,7 +97,7 @@ impl<'a> Schedule<'a> {
     }
 
     pub(super) fn generate(&mut self, selection: &Selection) {
-        let mechanisms: [Mechanism<Self>; 13] = [
+        let mechanisms: [Mechanism<Self>; 11] = [
             ("modes", 1, Self::mode),
             ("disk-loss", 1, Self::disk_loss),
             ("failovers", 2, Self::failovers),
@@ -108,8 +108,6 @@ impl<'a> Schedule<'a> {
             ("periodic", 4, Self::periodic),
             ("bursts", 1, Self::bursts),
             ("triggers", 4, Self::triggered),
-            ("restarts", 2, Self::restarts),
-            ("stale-messages", 2, Self::stale_messages),
             ("liveness", 3, Self::permanent),
         ];
         for (_, most, add) in mechanisms.into_iter().filter(|(name, ..)| selection.has(name)) {
@@ -202,21 +200,6 @@ impl<'a> Schedule<'a> {
                 times,
                 ..fault
             }));
-        }
-    }
-
-    /// Frequent restarts, which check that a node's durable state suffices at every point.
-    fn restarts(&mut self) {
-        if percent(self.from.rng, 50) {
-            let node = weighted(self.from.rng, &[(4, "random"), (1, "some"), (1, "all")]);
-            let period = multiple(self.from.rng, self.timeout, 15, 300);
-            let restart = self.from.restart(node);
-            self.faults.push(restart.every(period, period.times(2)));
-        } else {
-            let (trigger, times) = self.trigger();
-            let node = self.involved(&trigger);
-            let restart = self.from.restart(node);
-            self.faults.push(PlannedFault { times, ..restart.when(trigger) });
         }
     }
 

@@ -9,7 +9,7 @@ use shaketable_sim::protocol::{ExtraFault, Guarantee};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::time::Ppm;
 
-use super::{FAULTS, SETUP, WITHOUT, mechanisms};
+use super::{FAULTS, SETUP, UNUSED, WITHOUT, mechanisms};
 use crate::cases::case_format::render_planned;
 use crate::scenario::Scenario;
 use crate::scenario::load::load;
@@ -32,15 +32,12 @@ fn each_mechanism_adds_its_faults() {
         ("periodic", "every = "),
         ("bursts", "isolate = "),
         ("triggers", "node = \"it\""),
-        ("restarts", "crash = "),
         ("failovers", "from = \"leader\""),
         ("reelections", "odds = \"100%\""),
         ("blackouts", "leader-changes = 2"),
         ("commands", "transfer = "),
         ("disk-loss", "wipe = "),
-        ("stale-messages", "later = "),
         ("late-messages", "message = \"Vote\""),
-        ("priorities", "slow-link = "),
     ];
     assert_eq!(signs.map(|(name, _)| name).to_vec(), FAULTS.iter().map(|(name, _)| *name).collect::<Vec<_>>());
     let shows = |only: &str, sign: &str| {
@@ -64,7 +61,9 @@ fn each_mechanism_of_the_setup_can_be_disabled() {
         let without = minimal("raft", &[name], &tables);
         assert!((0..60).any(|seed| rendered(&all, seed) != rendered(&without, seed)), "{name}");
     }
-    assert!(mechanisms().iter().all(|name| WITHOUT.doc.contains(&format!("\"{name}\""))));
+    let without_unused = minimal("raft", &UNUSED, &tables);
+    assert!((0..20).all(|seed| rendered(&all, seed) == rendered(&without_unused, seed)));
+    assert!(mechanisms().iter().chain(&UNUSED).all(|name| WITHOUT.doc.contains(&format!("\"{name}\""))));
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use shaketable_sim::swarm::{Swarm, Which};
 
 use crate::registry::ProtocolType;
-use crate::scenario::auto::mechanisms;
+use crate::scenario::auto::{UNUSED, mechanisms};
 
 use super::Parser;
 
@@ -23,7 +23,9 @@ impl Parser<'_> {
             self.validate_names(names, &known, says);
         }
         if let Some(names) = raw.get("without") {
-            self.validate_names(names, &mechanisms(), |given| format!("unknown mechanism `{given}`"));
+            self.validate_names(names, &[&mechanisms()[..], &UNUSED].concat(), |given| {
+                format!("unknown mechanism `{given}`")
+            });
         }
         (self.errors.len() == before).then(|| (Swarm::from_args(&args), Which::from_names(args.names("without"))))
     }
