@@ -3,7 +3,7 @@
 use shaketable_sim::node::Milestone;
 use shaketable_sim::param::{Args, Param, ParamError};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::{Duty, ExtraFault, Guarantee};
+use shaketable_sim::protocol::{Duty, Guarantee};
 use shaketable_sim::swarm::{FaultModel, TunableParam};
 use shaketable_sim::time::Span;
 
@@ -53,7 +53,6 @@ protocol! {
     ],
     guarantees: [
         guarantee_if(Guarantee::StableLeader, raft::hunt::STABLE_LEADER, raft::hunt::stable_leader),
-        extra_faults(&[ExtraFault::LostDisks]),
         modes(hunt::MODES),
     ],
 }

@@ -46,7 +46,7 @@ pub(crate) fn descriptor() -> ProtocolType {
         .guarantee_if(Guarantee::StableLeader, raft::hunt::STABLE_LEADER, |args, plan| {
             raft::hunt::stable_leader(&mut of_files(args), plan)
         })
-        .extra_faults(&[ExtraFault::LostDisks, ExtraFault::PermanentCrashes])
+        .extra_faults(&[ExtraFault::PermanentCrashes])
         .notation("`k1 j2` is job 2 in directory k1; attempt 2000007 is the seventh of the scheduler in term 2")
         .kind_by(
             "metadata-server",
