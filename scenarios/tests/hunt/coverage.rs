@@ -52,7 +52,7 @@ fn a_leader_that_keeps_resigning_is_found() {
     let signature = "liveness/leader-stability";
     let report = hunt_until("unstable-leader", scenario, |report| finding(report, signature).is_some());
     let replayed = shaketable(&["replay", &case_of(&report, signature)]);
-    assert!(replayed.stdout.contains("leaders are still being elected: 3 since"), "{}", replayed.stdout);
+    assert!(replayed.stdout.contains("leaders are still being elected"), "{}", replayed.stdout);
 }
 
 /// With its invariants disabled, only the history can show the bug.

@@ -12,29 +12,33 @@ use crate::world::Core;
 const LISTED: usize = 6;
 
 impl Core<'_> {
-    /// A node has become leader. Fails the run if that exceeds `leader-changes` in `[check]`.
+    /// Returns the time from which elections count, if their number is limited.
+    fn stable_from(&self) -> Option<Instant> {
+        let heal = self.plan.heal.filter(|_| self.plan.leader_change_limit().is_some())?;
+        Some(heal.at + Span::nanos(heal.within.as_nanos() / 2))
+    }
+
+    /// A node has become leader.
     #[cold]
-    pub(in crate::world) fn check_leader_stability(&mut self, leader: NodeId) {
-        let (Some(limit), Some(heal)) = (self.plan.leader_change_limit(), self.plan.heal) else { return };
-        let from = heal.at + Span::nanos(heal.within.as_nanos() / 2);
-        let Some(healed) = self.healed.as_ref().filter(|_| self.now >= from) else { return };
-        // With flexible quorums, nodes can win elections although too few remain to decide anything.
-        let core = self.core_since(healed, &self.observed_health());
-        if self.membership_views().without_quorum(&core).is_some() {
-            return;
+    pub(in crate::world) fn note_election(&mut self, leader: NodeId) {
+        if self.stable_from().is_some_and(|from| self.now >= from) {
+            self.late_elections.push((self.now, leader));
         }
-        self.late_elections.push((self.now, leader));
+    }
+
+    /// Fails a finished run that exceeds `leader-changes` in `[check]`. A run that has lost its
+    /// quorum has a verdict already.
+    pub(in crate::world) fn check_leader_stability(&mut self) {
+        let (Some(limit), Some(from)) = (self.plan.leader_change_limit(), self.stable_from()) else { return };
         let count = self.late_elections.len();
-        if count as u64 <= limit {
-            return;
-        }
+        let Some(healed) = self.healed.as_ref().filter(|_| count as u64 > limit) else { return };
         let describe = |(at, node): &(Instant, NodeId)| format!("{node} at {at}");
         let latest: Vec<String> = self.late_elections[count.saturating_sub(LISTED)..].iter().map(describe).collect();
         let story = vec![
             format!(
                 "the faults ended at {}, but leaders are still being elected: {count} since {from}, and \
                  `leader-changes` in [check] allows {limit}",
-                heal.at
+                healed.at
             ),
             format!("latest elections: {}", latest.join(", ")),
         ];
