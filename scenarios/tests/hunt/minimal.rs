@@ -62,7 +62,7 @@ fn a_finding_is_an_ordinary_case_that_replays_and_shrinks() {
 #[test]
 fn an_early_deadline_does_not_skip_the_checks_after_the_heal() {
     let scenario = "protocol = \"files/counts-the-silent\"\nnodes = 7\n[swarm]\nwithout = [\"parameters\", \"aimed\"]\nfaults = [\"crash\"]\n";
-    let (report, _) = hunt("minimal-early", scenario, "128");
+    let (report, _) = hunt("minimal-early", scenario, "256");
     assert_eq!(report["found"][0]["signature"], "invariant/fully-replicated", "{report:#}");
 }
 

@@ -78,7 +78,7 @@ fn the_history_alone_reveals_bugs_of_zab() {
 fn mistakes_are_reported_with_their_position() {
     let cases = [
         ("clients.workload = 'counter'\ncheck.level = 'causal'", "5:15", "the levels linearizable, ordered-sequential"),
-        ("clients.workload = 'lists'\ncheck.level = 'causal'", "5:15", "the levels strict-serializable, "),
+        ("clients.workload = 'lists'\ncheck.level = 'sequential'", "5:15", "the levels strict-serializable, "),
         ("check.level = 'eventual'", "4:15", "requires convergence, which `raft` does not define"),
         ("check.level = 'casual'", "4:15", "`causal`"),
         ("check.model = 'bank'", "4:15", "the model `bank` does not fit the workload `kv`"),

@@ -40,7 +40,7 @@ fn invocations_need_no_process_if_they_do_not_overlap() {
         &[
             (skew.into(), "", 1, "G-single"),
             (stale.clone(), "", 1, "read → nil"),
-            (stale.replacen("ok", "info", 1), "", 0, "2 operations"),
+            (stale.replacen("\"ok\"", "\"info\"", 1), "", 0, "2 operations"),
             (stale, "--level sequential", 0, "each operation is a process of its own"),
             ("type,f,value\ninvoke,write,1\nok,write,1\ninvoke,read,\nok,read,2\n".into(), "", 1, "read → 2"),
             ("f,value,start,end\nwrite,1,1,5\nread,1,2,3\n".into(), "", 0, "2 operations"),
@@ -75,7 +75,7 @@ fn names_and_values_that_look_alike_get_a_note() {
             (table("\u{1b}[31mcaf\u{e9}\u{1b}[0m"), "", 1, r#""\u{1b}[31mcaf\u{e9}\u{1b}[0m" look alike"#),
             (table("tea"), "", 1, "`--initial`"),
             (values("on\u{a0}"), "", 1, r#""on" and "on\u{a0}" look alike, but are treated as different values"#),
-            (transactions.replace(":b", ":a\u{200b}"), "", 1, r":a and :a\u{200b} look alike"),
+            (transactions.replace(":b", ":\u{ff41}"), "", 1, r":a and :\u{ff41} look alike"),
             (keys, "", 0, r#"1 and "1" look alike, but are treated as different keys"#),
             (processes.into(), "--level sequential", 0, "treated as different processes"),
         ],

@@ -191,7 +191,7 @@ fn operations_can_be_renamed_in_every_format() {
             (json(&[("set", "'value':1", "'f':'set'"), ("Fetch", "", "'value':2")]), names, 1, "read → 2"),
             (edn(&[("set", ":value 1", "")]) + "{:process 1 :type :invoke :f 7}", names, 0, "register"),
             ("client,op,value,start,end\na,SET,1,1,2\nb,Fetch,2,3,4".into(), names, 1, "read → 2"),
-            (log.into(), names, 1, "cas [1 2] → differs"),
+            (log.into(), &format!("{names} --strict-cas"), 1, "cas [1 2] → differs"),
             (go(&[("'Op':false,'Value':1", ""), ("'Op':true", "")]), "--rename false=write,true=read", 1, "read → nil"),
             (edn(&[("read", ":value 1", ""), ("write", "", ":value 1")]), "--rename read=write,write=read", 0, ""),
             (json(&[("SET", "'value':1", "")]).replace("invoke", "Invoke"), names, 0, "register"),

@@ -220,7 +220,7 @@ pub trait Node: Sized + Clone + 'static {
 
     /// Returns the nodes that recover from a lost disk by themselves, such as storage servers whose
     /// data is copied again. They must work after a heal like any other node. The quorum is the
-    /// number of them that must keep their disks, so that no data is lost. There are none by default.
+    /// number of them that must keep their disks, so that no data is lost. The default is none.
     fn replaceable_disks(config: &Self::Config, nodes: usize) -> Option<VoterSet> {
         let _ = (config, nodes);
         None

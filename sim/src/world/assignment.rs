@@ -8,7 +8,6 @@
 //! - The arrivals of an open loop go to the idle clients in turn.
 
 use super::Core;
-use super::clients::Client;
 use crate::check::transactions::{Isolation, Level};
 use crate::id::{ClientId, NodeId, OpId};
 use crate::plan::Plan;
@@ -82,7 +81,8 @@ impl Core<'_> {
     pub(super) fn rotate(&mut self, client: ClientId) {
         let (index, count) = (client.index(), self.clients.len());
         if self.turn(index) == NextRequest::Paced {
-            let Client { seq, target, .. } = &mut self.clients[index];
+            let client = &mut self.clients[index];
+            let (seq, target) = (&client.seq, &mut client.target);
             let share = (self.plan.nodes - index).div_ceil(count);
             *target = NodeId::at(index + *seq as usize % share * count);
         }

@@ -144,7 +144,7 @@ type Counts = [[u32; 3]; LEVELS.len()];
 
 fn compare<O: Checkable + Execute + Fact>(history: &[Transaction<O>], counts: &mut Counts) {
     for (level, counts) in LEVELS.into_iter().zip(counts) {
-        // These two levels do not require that a transaction sees its own writes. The reference does.
+        // Unlike the reference, these two levels let a transaction miss its own writes.
         if ["monotonic-atomic-view", "consistent-view"].contains(&level) && history.iter().any(reads_own_key) {
             continue;
         }

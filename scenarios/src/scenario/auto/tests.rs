@@ -152,7 +152,7 @@ fn every_pair_of_tolerated_fault_types_occurs_together() {
         let scenario = minimal(protocol.name, &[], &tables);
         let mut missing: BTreeSet<_> = generated(&scenario, 50).flat_map(|run| pairs(tolerated_types(&run))).collect();
         // A run may lose only one disk.
-        missing.remove(&("rot", "wipe"));
+        missing.retain(|pair| ![("rot", "wipe"), ("wipe", "rot")].contains(pair));
         for run in generated(&scenario, 20_000) {
             missing.retain(|(first, second)| !(has_fault(&run, &[first]) && has_fault(&run, &[second])));
             if missing.is_empty() {

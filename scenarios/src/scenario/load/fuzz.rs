@@ -7,6 +7,7 @@ use std::path::Path;
 use shaketable_reports::Expects;
 use shaketable_sim::param::{Args, Value, parse_table};
 use shaketable_sim::plan::ClientPlan;
+use shaketable_sim::plan::safeguards::{ASSIGNMENT, ROUND_ROBIN};
 use shaketable_sim::rng::Seed;
 
 use super::diagnostics::MOST_SHOWN;
@@ -97,6 +98,10 @@ fn matters(scenario: &Scenario) -> String {
     if script.is_some() {
         let ClientPlan { pause, open, mix, .. } = &mut plan.clients;
         (*pause, *open, *mix) = (plan.network.delay, false, Args::default());
+    }
+    // A saved case states the default of an open loop.
+    if plan.clients.open && plan.clients.mix.get(ASSIGNMENT.stored) == Some(&Value::Choice(ROUND_ROBIN)) {
+        plan.clients.mix.remove(ASSIGNMENT.stored);
     }
     format!("{plan:#?}\n{script:#?}")
 }

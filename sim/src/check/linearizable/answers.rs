@@ -7,14 +7,13 @@ use super::erased::ErasedHistory;
 use super::explain::Trial;
 use super::search::Decision;
 use super::structures;
+use super::typed::MAX_TRIED;
 use crate::check::intern::Table;
 use crate::sort::CompactSort;
 use crate::spec::{Discipline, Passage};
 
 /// Number of possible results to look for.
 const MAX_ANSWERS: usize = 4;
-/// Number of results to try.
-pub(super) const MAX_TRIED: u32 = 32;
 /// Numbers of calls, and of calls of unknown outcome, up to which all results are looked for even
 /// though a faster algorithm could find one.
 const MAX_PROBED: usize = 200;

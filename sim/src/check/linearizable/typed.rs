@@ -1,6 +1,5 @@
 //! Implements [`ErasedHistory`] for a specification. Only this module knows its types.
 
-use super::answers::MAX_TRIED;
 use super::calls::{AssumedOutcome, Call};
 use super::erased::ErasedHistory;
 use super::footprints::{ANY, CallEffect, CallKind, Footprints};
@@ -11,6 +10,9 @@ use crate::history::{Operation, Outcome};
 use crate::id::Key;
 use crate::spec::semantics::Semantics;
 use crate::spec::{Discipline, Footprint, Passage, Spec};
+
+/// The number of results that a counterexample tries in place of the actual one.
+pub(super) const MAX_TRIED: u32 = 32;
 
 /// A history of `S`. Its methods are compiled for each specification, so they use plain loops: each
 /// iterator adapter would be instantiated too.
