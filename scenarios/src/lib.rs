@@ -13,6 +13,8 @@
 mod ci;
 mod cli;
 mod commands;
+mod execution;
+mod runtime;
 
 mod cases;
 mod debug;

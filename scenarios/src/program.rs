@@ -14,17 +14,18 @@ use shaketable_reports::{Exit, Style, call_program, human, limit_width};
 use shaketable_sim::faults::{FAULTS, FaultType, SCHEDULE};
 
 use crate::cases::case_format;
-use crate::cases::case_store::Cases;
-use crate::cli::{Cli, grouped_command};
-use crate::commands;
+use crate::commands::dispatch::{Cli, dispatch, grouped_command, restarts};
 use crate::debug::logs;
-use crate::guard::{self, Restarts};
+use crate::execution::probe::serve_if_probe;
+use crate::guard::{self, Restarts, interrupt};
 use crate::histories::models;
 use crate::output::streams::{Diverted, with_stdout_path};
-use crate::output::{interrupt, terminal};
+use crate::output::terminal;
 use crate::registry::{ProtocolType, refuse_common};
 use crate::scenario::files::{self, LoadError, SCENARIOS};
 use crate::scenario::tables::{Tables, is_a_table};
+use crate::sweep::case_store::Cases;
+use crate::sweep::parallel::threads;
 use crate::sweep::{Choice, Task, sweep};
 
 /// All commands of Shaketable, for the protocols that are registered.
@@ -151,7 +152,7 @@ impl Program {
         };
         call_program(called);
         let tables = self.tables();
-        if let Some(code) = guard::serve_if_probe(tables).or_else(|| guard::supervise(Restarts::Once, false)) {
+        if let Some(code) = serve_if_probe(tables).or_else(|| guard::supervise(Restarts::Once, false)) {
             return code;
         }
         let tests: Vec<Trial> = match files::find(&[SCENARIOS.into()], &tables) {
@@ -181,14 +182,14 @@ impl Program {
         terminal::width().into_iter().for_each(limit_width);
         let matches = without_empty_variables(grouped_command()).name(name).bin_name(name).get_matches_from(words);
         let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
-        let supervised = || guard::supervise(commands::restarts(&cli.command)?, cli.look.quiet);
-        if let Some(code) = guard::serve_if_probe(tables).or_else(supervised) {
+        let supervised = || guard::supervise(restarts(&cli.command)?, cli.look.quiet);
+        if let Some(code) = serve_if_probe(tables).or_else(supervised) {
             return code;
         }
         let _diverted = Diverted::new();
         // Catches only panics of the program itself: those of runs are caught much earlier. The
         // panic has been printed with its location.
-        let exit = panic::catch_unwind(AssertUnwindSafe(|| commands::dispatch(cli, tables))).unwrap_or_else(|_| {
+        let exit = panic::catch_unwind(AssertUnwindSafe(|| dispatch(cli, tables))).unwrap_or_else(|_| {
             terminal::tell("error: internal error: this is a bug in shaketable\n");
             Exit::Internal
         });
@@ -256,8 +257,7 @@ fn check_scenario(file: &Path, tables: Tables) -> Result<(), String> {
     static NEVER: AtomicBool = AtomicBool::new(false);
     let scenario = files::read(file, &tables, false)?;
     let mut cases = Cases::new(Path::new("shaketable-out"), case_format::render, tables);
-    let mut summary =
-        sweep(&[Task::new(&scenario, &Choice::File)], commands::threads(None), &NEVER, &mut cases, |_| {});
+    let mut summary = sweep(&[Task::new(&scenario, &Choice::File)], threads(None), &NEVER, &mut cases, |_| {});
     cases.draw(summary.scenarios.iter_mut());
     if summary.exit() == Exit::Pass { Ok(()) } else { Err(human(&summary, Style::Plain)) }
 }

@@ -40,6 +40,7 @@ mod timers;
 
 mod coverage;
 pub mod digest;
+mod outcome;
 pub mod protocol;
 pub mod run;
 pub mod trace;

@@ -1,6 +1,7 @@
 //! The result of a sweep: scenarios that ran with many seeds each.
 
 use serde::{Deserialize, Serialize};
+use shaketable_sim::protocol::internal::Abort;
 use shaketable_sim::run::Coverage;
 use shaketable_sim::time::{Instant, Span};
 
@@ -167,6 +168,12 @@ impl Notice {
     /// Returns the [`why`](Notice::why) of a run that this command reproduces.
     pub fn with_command(reason: &str, command: &str) -> String {
         format!("{reason}{REPRODUCE}{command}")
+    }
+
+    /// Returns why the first run was aborted, if it was.
+    #[doc(hidden)]
+    pub fn abort(&self) -> Option<Abort> {
+        Abort::from_released(&self.why)
     }
 
     /// Returns the reason, and the command that reproduces the first run, if there is one.

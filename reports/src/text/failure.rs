@@ -1,6 +1,6 @@
 //! Failures of a sweep, as blocks: a title, the details, and last the command that reproduces it.
 
-use shaketable_sim::protocol::internal::CANNOT_SIMULATE;
+use shaketable_sim::protocol::internal::Abort;
 
 use crate::program::command;
 use shaketable_sim::sort::CompactSort;
@@ -186,7 +186,7 @@ fn doubt(scenario: &Tested, title: &str, notice: &Notice, style: Style) -> Block
     block.line("seed", &format!("{}{others}", notice.first));
     let (why, reproduce) = notice.reason_and_command();
     block.lines("reason", &why.lines().map(str::to_owned).collect::<Vec<_>>());
-    if notice.why.starts_with(CANNOT_SIMULATE) {
+    if notice.abort() == Some(Abort::CannotSimulate) {
         let trace = command(&format!("trace FILE --seed {} --full", notice.first));
         block.line("log", &format!("`{trace}` shows the programs' logs"));
     } else if let Some(command) = reproduce {

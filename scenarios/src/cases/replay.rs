@@ -5,12 +5,13 @@ use shaketable_reports::{Expects, Faithful, Left, Past, Replayed};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Checkpoint, Run, Verdict};
 
-use crate::cases::case_record::CaseRecord;
 use crate::cases::matching::faithful;
 use crate::cases::search::search;
-use crate::registry::AnyService;
+use crate::execution::run_once::{Attempt, Subject};
+use crate::registry::{AnyService, CaseMatching};
+use crate::runtime::provenance::Provenance;
+use crate::scenario::case_record::CaseRecord;
 use crate::scenario::{Expected, Scenario};
-use crate::sweep::run_once::{Attempt, Subject};
 use crate::trace::active_faults::faults_of;
 
 /// Runs a seed twice, and compares it with the record of that seed, if there is one. Returns the
@@ -18,12 +19,12 @@ use crate::trace::active_faults::faults_of;
 /// [`search`].
 pub(crate) fn compare(subject: Subject<'_>, seed: Seed) -> (Replayed, Run<AnyService>) {
     let scenario = subject.scenario;
-    let Attempt { mut run, deterministic } = subject.twice(seed);
+    let Attempt { mut run, deterministic, abort } = subject.twice(seed);
     let recorded = scenario.recorded.as_ref().filter(|recorded| Seed(recorded.seed) == seed);
-    let past = recorded.map(|recorded| match &recorded.provenance {
+    let past = recorded.map(|recorded| match search_basis(scenario, recorded) {
         Some(then) if deterministic && recorded.digest != run.digest => {
             let matches;
-            (matches, run) = search(scenario, (recorded, then), run.clone());
+            (matches, run) = search(scenario, (recorded, then), run.clone(), abort);
             past(scenario, recorded, Faithful::ByMeaning(matches), None)
         }
         _ => {
@@ -49,10 +50,15 @@ pub(crate) fn compare(subject: Subject<'_>, seed: Seed) -> (Replayed, Run<AnySer
 
 /// Returns the scenario of a failing run that [`compare`] has found by a search.
 pub(crate) fn found_by_search(case: &Scenario, run: &Run<AnyService>) -> Option<Scenario> {
-    let recorded = case.recorded.as_ref().filter(|recorded| recorded.provenance.is_some())?;
+    let recorded = case.recorded.as_ref().filter(|recorded| search_basis(case, recorded).is_some())?;
     let mut found = case.clone();
     found.plan.faults = case.as_struck(&run.applied);
     (recorded.digest != run.digest && matches!(run.verdict, Verdict::Violation(_))).then_some(found)
+}
+
+/// Returns the recorded provenance, if a case that runs differently is matched by a search.
+fn search_basis<'a>(case: &Scenario, recorded: &'a CaseRecord) -> Option<&'a Provenance> {
+    recorded.provenance.as_ref().filter(|_| case.protocol.policy.matching == CaseMatching::Search)
 }
 
 fn active_faults(scenario: &Scenario, run: &Run<AnyService>) -> Vec<String> {
@@ -114,7 +120,7 @@ mod tests {
     use shaketable_sim::time::Instant;
 
     use super::*;
-    use crate::cases::case_record::{Meaning, traffic};
+    use crate::scenario::case_record::{Meaning, traffic};
     use crate::testing::fakes::scenario;
 
     fn checkpoint(event: u64, digest: u64) -> Checkpoint {

@@ -8,13 +8,12 @@ use shaketable_reports::{Matches, Share, Side, counted};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
 
-use super::case_record::CaseRecord;
-use super::provenance::Provenance;
-use crate::commands::threads;
-use crate::registry::{AnyService, CANNOT_SIMULATE};
+use crate::execution::run_once::{Subject, fails_by, provenance};
+use crate::registry::{Abort, AnyService, Outcome};
+use crate::runtime::provenance::Provenance;
 use crate::scenario::Scenario;
-use crate::sweep::parallel::run_ordered;
-use crate::sweep::run_once::{Subject, fails_by};
+use crate::scenario::case_record::CaseRecord;
+use crate::sweep::parallel::{run_ordered, threads};
 
 /// Returns what the search has covered, and the run that stands for it: one with the recorded
 /// violation, else one with another, else `first`, which is the replay of the recorded seed.
@@ -22,19 +21,18 @@ pub(super) fn search(
     case: &Scenario,
     (recorded, then): (&CaseRecord, &Provenance),
     first: Run<AnyService>,
+    abort: Option<Abort>,
 ) -> (Matches, Run<AnyService>) {
-    let mut notes = case.provenance(&first).map_or_else(Vec::new, |now| then.differences(&now));
+    let mut notes = provenance(case, &first).map_or_else(Vec::new, |now| then.differences(&now));
     let acted = recorded.meaning.iter().flat_map(|meaning| &meaning.acted).filter(|acted| acted.times > 0).count();
     let acted_in = |run: &Run<AnyService>| run.applied.iter().filter(|fault| fault.acted > 0).count().min(acted);
     // A history of one operation shows neither a lost write nor a stale read.
     let needs_history = ["linearizability/", "isolation/"].iter().any(|check| recorded.signature.starts_with(check));
     let needed = if needs_history { case.plan.clients.script.as_ref().map_or(2, Vec::len).min(2) } else { 0 };
     let is_served = |run: &Run<AnyService>| run.coverage.completed_ops >= needed as u64;
-    let is_final = |run: &Run<AnyService>| {
-        fails_by(run, &recorded.signature)
-            || matches!(&run.verdict, Verdict::Inconclusive(why) if why.starts_with(CANNOT_SIMULATE))
-    };
-    let (over, mut tried, mut passed, mut met) = (AtomicBool::new(is_final(&first)), 0, 0, acted_in(&first));
+    let is_final =
+        |run: &Run<AnyService>, abort| fails_by(run, &recorded.signature) || abort == Some(Abort::CannotSimulate);
+    let (over, mut tried, mut passed, mut met) = (AtomicBool::new(is_final(&first, abort)), 0, 0, acted_in(&first));
     let mut result = first;
     run_ordered(
         &[then.search_seeds],
@@ -44,17 +42,17 @@ pub(super) fn search(
             let mut scenario = case.clone();
             then.aim(&mut scenario.plan.faults, &case.plan.faults, item.place);
             let seed = Seed(recorded.seed.wrapping_add(item.place) % u64::MAX);
-            Subject { scenario: &scenario, side: Side::Own }.run(seed, None)
+            Subject { scenario: &scenario, side: Side::Own }.execute(seed)
         },
-        |_, run| {
-            if is_final(&result) {
+        |_, Outcome { run, diagnosis }| {
+            if over.load(Ordering::Relaxed) {
                 return ControlFlow::Break(());
             }
             (tried, met) = (tried + 1, met.max(acted_in(&run)));
             passed += u64::from(run.verdict == Verdict::Pass && acted_in(&run) == acted && is_served(&run));
             let fails = |run: &Run<AnyService>| matches!(run.verdict, Verdict::Violation(_));
-            if is_final(&run) || (fails(&run) && !fails(&result)) {
-                over.store(is_final(&run), Ordering::Relaxed);
+            if is_final(&run, diagnosis.abort) || (fails(&run) && !fails(&result)) {
+                over.store(is_final(&run, diagnosis.abort), Ordering::Relaxed);
                 result = run;
             }
             ControlFlow::Continue(())

@@ -12,17 +12,18 @@ use std::time::Instant;
 
 use shaketable_reports::{Ci, CutShort, Examined, Fresh, Tested};
 use shaketable_sim::digest::digest_of;
-use shaketable_sim::world::{OUT_OF_MEMORY, RUNAWAY};
+use shaketable_sim::world::RUNAWAY;
 
-use crate::cases::case_store::Cases;
 use crate::cases::regress::replay_all;
 use crate::guard;
+use crate::output::progress::Done;
+use crate::registry::Abort;
 use crate::scenario::{Expected, Scenario};
-use crate::sweep::{Choice, Done, Task, sweep};
+use crate::sweep::case_store::Cases;
+use crate::sweep::{Choice, Task, sweep};
+use properties::with_violated;
 
 mod properties;
-
-use properties::with_violated;
 
 /// Fresh seeds of each scenario in one round, if a time limit decides how many rounds there are.
 const ROUND: u64 = 20;
@@ -173,7 +174,7 @@ fn has_run_away(scenario: &Scenario, examined: &[Examined]) -> bool {
     let name = scenario.path.display().to_string();
     examined.iter().map(|examined| &examined.tested).filter(|tested| tested.name == name).any(|tested| {
         tested.violations.iter().any(|found| found.signature.starts_with(RUNAWAY))
-            || tested.inconclusive.as_ref().is_some_and(|notice| notice.why.starts_with(OUT_OF_MEMORY))
+            || tested.inconclusive.as_ref().is_some_and(|notice| notice.abort() == Some(Abort::OutOfMemory))
     })
 }
 

@@ -6,12 +6,12 @@ use std::ops::RangeInclusive;
 use std::str::FromStr;
 
 /// Parses any number of its type.
-pub(super) fn number<T: FromStr<Err = ParseIntError>>(text: &str) -> Result<T, ParseIntError> {
+pub(crate) fn number<T: FromStr<Err = ParseIntError>>(text: &str) -> Result<T, ParseIntError> {
     text.trim().replace('_', "").parse()
 }
 
 /// Returns a parser of the numbers in a range.
-pub(super) fn number_in<T>(range: RangeInclusive<T>) -> impl Fn(&str) -> Result<T, String> + Clone
+pub(crate) fn number_in<T>(range: RangeInclusive<T>) -> impl Fn(&str) -> Result<T, String> + Clone
 where
     T: FromStr<Err = ParseIntError> + PartialOrd + Display + Clone,
 {
@@ -26,7 +26,7 @@ mod tests {
     use clap::{Arg, Command, CommandFactory};
 
     use super::*;
-    use crate::cli::Cli;
+    use crate::commands::dispatch::Cli;
 
     #[test]
     fn every_option_takes_numbers_and_times_in_every_spelling() {

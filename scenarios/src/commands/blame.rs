@@ -1,9 +1,12 @@
 //! `shaketable blame`: finds when a failure became likely and when certain, and what happened then.
 
 use std::io;
+use std::num::NonZeroUsize;
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use clap::Args;
 use serde_json::Value;
 use shaketable_reports::{
     Blamed, Exit, Length, Onset, Side, Style, Told, Turn, blamed_json, blamed_text, counted, describe_event,
@@ -12,14 +15,14 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict, Violation};
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::sorted::Map;
-use shaketable_sim::time::Instant;
+use shaketable_sim::time::{Instant, Span};
 use shaketable_sim::trace::json::{self, Object};
 
-use super::threads;
-use crate::cli::{self, Format, Look, Show};
-use crate::guard;
-use crate::output::interrupt;
-use crate::output::progress::PAUSE;
+use crate::cli::number::{number, number_in};
+use crate::cli::{Format, Look, Which};
+use crate::execution::run_once::{Attempt, Subject};
+use crate::guard::{self, interrupt};
+use crate::output::progress::{PAUSE, Show};
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
 use crate::registry::AnyService;
 use crate::scenario::Scenario;
@@ -27,14 +30,46 @@ use crate::scenario::files::read;
 use crate::scenario::tables::Tables;
 use crate::search::blame::{Failure, Means, change_points, curve};
 use crate::search::nearest::near;
-use crate::sweep::run_once::{Attempt, Subject};
+use crate::sweep::parallel::threads;
 use crate::trace::active_faults::faults_within;
+
+#[derive(Args, Debug)]
+pub(crate) struct Blame {
+    /// Saved case or scenario
+    #[arg(value_name = "FILE")]
+    pub(crate) path: PathBuf,
+
+    #[command(flatten)]
+    pub(crate) which: Which,
+
+    /// Number of continuations to run from each event
+    #[arg(long, default_value_t = 100, value_parser = number_in::<u64>(1..=1_000_000), value_name = "N")]
+    pub(crate) samples: u64,
+
+    /// Maximum number of events at which to fork the run
+    #[arg(long, default_value_t = 64, value_parser = number::<usize>, value_name = "N")]
+    pub(crate) points: usize,
+
+    /// Stop after this time, such as `30s`
+    #[arg(long = "for", default_value = "2min", value_name = "TIME")]
+    pub(crate) lasting: Span,
+
+    /// Number of parallel runs [default: one per core]
+    ///
+    /// Does not affect the result unless the time limit is reached.
+    #[arg(short, long, env = "SHAKETABLE_JOBS", value_parser = number::<NonZeroUsize>, value_name = "N")]
+    pub(crate) jobs: Option<NonZeroUsize>,
+
+    /// Output format
+    #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
+    pub(crate) format: Format,
+}
 
 /// Finds the events that made the failure likely, and prints them.
 ///
 /// # Errors
 /// If the report cannot be printed.
-pub(super) fn blame(args: &cli::Blame, look: &Look, tables: &Tables) -> io::Result<Exit> {
+pub(super) fn blame(args: &Blame, look: &Look, tables: &Tables) -> io::Result<Exit> {
     let color = stderr_style(look.color) == Style::Color;
     let which = args.which;
     let failing =
@@ -68,7 +103,7 @@ pub(super) fn failing(scenario: &Scenario, seed: Option<u64>) -> Result<(Run<Any
     let path = scenario.path.display();
     let seed = seed.or(scenario.recorded.as_ref().map(|recorded| recorded.seed));
     let seed = seed.ok_or_else(|| format!("error: {path} is not a saved case: pass `--seed N`\n"))?;
-    let Attempt { run, deterministic } = Subject { scenario, side: Side::Own }.twice(Seed(seed));
+    let Attempt { run, deterministic, .. } = Subject { scenario, side: Side::Own }.twice(Seed(seed));
     if !deterministic {
         return Err(format!("error: seed {seed} of {path} is nondeterministic, so it cannot be analysed\n"));
     }
@@ -82,7 +117,7 @@ fn report(
     scenario: &Scenario,
     run: &Run<AnyService>,
     violation: &Violation,
-    args: &cli::Blame,
+    args: &Blame,
     look: &Look,
     stop: &AtomicBool,
 ) -> Blamed {

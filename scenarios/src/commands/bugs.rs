@@ -8,22 +8,64 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use clap::Args;
 use shaketable_reports::{Exit, Matrix, Power, Row, Side, Style, markdown, matrix_json};
 use shaketable_sim::plan::CheckPlan;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Verdict;
 use shaketable_sim::sort::CompactSort;
 
-use super::{refuse, threads};
-use crate::cli::{self, Format, Look, Search};
-use crate::output::interrupt;
+use super::refuse;
+use crate::cli::number::{number, number_in};
+use crate::cli::{Format, Look, Search};
+use crate::execution::run_once::Subject;
+use crate::guard::interrupt;
+use crate::output::report_file::Report;
 use crate::output::terminal::{print, stderr_style, tell};
 use crate::scenario::files::{SCENARIOS, read_all};
 use crate::scenario::tables::Tables;
-use crate::scenario::{Expected, Scenario};
+use crate::scenario::{Expected, Scenario, Strategy};
 use crate::search::hunt::search;
-use crate::sweep::parallel::run_ordered;
-use crate::sweep::run_once::Subject;
+use crate::sweep::parallel::{run_ordered, threads};
+
+/// Folder of the scenarios with planted bugs, if they have one of their own.
+pub(crate) const NEGATIVE: &str = "scenarios/negative";
+
+#[derive(Args, Debug)]
+pub(crate) struct Bugs {
+    /// Scenario files that expect a violation, or directories that contain them
+    #[arg(default_value = NEGATIVE, value_name = "FILE|DIR")]
+    pub(crate) paths: Vec<PathBuf>,
+
+    /// Number of independent sweeps; each figure in the table is their median
+    #[arg(long, default_value_t = 20, value_parser = number_in::<u64>(1..=1_000_000), value_name = "N")]
+    pub(crate) sweeps: u64,
+
+    /// Maximum number of seeds per sweep with all checks enabled
+    #[arg(long, default_value_t = 10_000, value_parser = number::<u64>, value_name = "N")]
+    pub(crate) within: u64,
+
+    /// Maximum number of seeds per sweep that checks only invariants or only the history
+    #[arg(long, default_value_t = 500, value_parser = number::<u64>, value_name = "N")]
+    pub(crate) within_alone: u64,
+
+    /// Fault generation strategy
+    #[arg(long, value_enum, default_value_t = Search::Drawn(Strategy::File), value_name = "HOW")]
+    pub(crate) strategy: Search,
+
+    /// Number of seeds to run in parallel [default: one per core]
+    ///
+    /// Does not affect the results.
+    #[arg(short, long, env = "SHAKETABLE_JOBS", value_parser = number::<NonZeroUsize>, value_name = "N")]
+    pub(crate) jobs: Option<NonZeroUsize>,
+
+    /// Output format: a Markdown table, or one JSON object
+    #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
+    pub(crate) format: Format,
+
+    #[command(flatten)]
+    pub(crate) report: Report,
+}
 
 /// Which checks are enabled.
 #[derive(Clone, Copy)]
@@ -39,9 +81,9 @@ const CHECKS: [Checks; 3] = [Checks::All, Checks::Invariants, Checks::History];
 ///
 /// # Errors
 /// If it cannot be printed.
-pub(super) fn bugs(args: &cli::Bugs, look: &Look, tables: &Tables) -> io::Result<Exit> {
+pub(super) fn bugs(args: &Bugs, look: &Look, tables: &Tables) -> io::Result<Exit> {
     // Without a folder for planted bugs, they are among the other scenarios.
-    let usual = Path::new(cli::NEGATIVE);
+    let usual = Path::new(NEGATIVE);
     let paths = if args.paths == [usual] && !usual.exists() && tables.carried.is_empty() {
         vec![PathBuf::from(SCENARIOS)]
     } else {
@@ -102,7 +144,7 @@ pub(super) fn bugs(args: &cli::Bugs, look: &Look, tables: &Tables) -> io::Result
 }
 
 /// Runs independent sweeps of one scenario with some checks, each until its first violation.
-fn measure(scenario: &Scenario, checks: Checks, args: &cli::Bugs, stop: &AtomicBool) -> Power {
+fn measure(scenario: &Scenario, checks: Checks, args: &Bugs, stop: &AtomicBool) -> Power {
     let mut checked = scenario.clone();
     let check = &scenario.plan.check;
     let within = match checks {

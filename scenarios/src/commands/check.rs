@@ -2,20 +2,179 @@
 
 use std::io;
 use std::panic;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::thread;
 
-use shaketable_reports::{Checked, Exit, Wrong, checked, checked_all, checked_json, wrong};
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use clap::{Args, ValueEnum};
+use shaketable_reports::{Checked, Exit, Wrong, checked, checked_all, checked_json, command, wrong};
 use shaketable_sim::check::linearizable::Budget;
+use shaketable_sim::check::transactions::Assumptions;
 
-use crate::cli::{self, Format, Look};
+use crate::cli::number::number_in;
+use crate::cli::{Format, Look};
+use crate::guard::interrupt::{self, POLL_INTERVAL};
 use crate::guard::{self, journal};
-use crate::histories::{CheckOptions, HistoryOptions, check_file};
-use crate::output::interrupt::{self, POLL_INTERVAL};
-use crate::output::terminal::{columns, print, stderr_style, stdout_style, tell};
+use crate::histories::calls::Keyed;
+use crate::histories::models::{Model, all, named};
+use crate::histories::rename::Rename;
+use crate::histories::typed::parse_value;
+use crate::histories::value::Value;
+use crate::histories::{CheckOptions, HistoryOptions, check_file, source};
+use crate::output::report_file::Report;
+use crate::output::terminal::{NARROWEST, WIDEST, columns, print, stderr_style, stdout_style, tell};
 use crate::scenario::files;
+
+#[derive(Args, Debug)]
+#[command(after_long_help = about())]
+pub(crate) struct Check {
+    /// Histories to check: files, directories, or `-` for stdin
+    ///
+    /// Files may be gzip-compressed. Directories are searched recursively for *.ndjson, *.jsonl,
+    /// *.json, *.edn, *.log, *.txt, *.csv, *.tsv and *.jepsen. A test in Jepsen's store, or a
+    /// report of etcd's robustness tests, is one history.
+    #[arg(required = true, value_name = "PATH")]
+    pub(crate) paths: Vec<PathBuf>,
+
+    /// Model of the data type, such as `cas-register`
+    ///
+    /// Defaults to the model named in the history, or else the model that supports all invoked
+    /// operations.
+    #[arg(long, value_parser = model_parser(), value_name = "MODEL")]
+    pub(crate) model: Option<&'static Model>,
+
+    /// Format of the histories [default: detected from the start of each file]
+    #[arg(long, value_enum, value_name = "FORMAT")]
+    pub(crate) input: Option<source::Format>,
+
+    /// Whether to read values as key-value pairs when events have no `key`
+    #[arg(long, value_enum, default_value_t, value_name = "WHEN")]
+    pub(crate) keyed: Keyed,
+
+    /// Rename operations to those of the model, such as `set=write` or `0=get,1=put`
+    #[arg(long, value_parser = Rename::parse, value_delimiter = ',', value_name = "OLD=NEW")]
+    pub(crate) rename: Vec<Rename>,
+
+    /// In Jepsen logs, treat a `cas` that failed without a reason as having found another value
+    ///
+    /// By default, a failed operation only had no effect.
+    #[arg(long)]
+    pub(crate) strict_cas: bool,
+
+    /// Initial value of every register and map entry, such as `0` [default: nil]
+    #[arg(long, value_parser = parse_value, allow_hyphen_values = true, value_name = "VALUE")]
+    pub(crate) initial: Option<Value>,
+
+    /// Consistency level that determines the exit code [default: `linearizable`, or
+    /// `strict-serializable` for transactions]
+    #[arg(long, value_parser = level_parser(), value_name = "LEVEL")]
+    pub(crate) level: Option<&'static str>,
+
+    /// Per-key consistency to assume for `rw-register`, to detect more anomalies
+    ///
+    /// Without an assumption, the version order is inferred from the values alone. If the
+    /// assumption is false, the result is meaningless.
+    #[arg(long, value_enum, value_name = "WHAT")]
+    pub(crate) assume: Vec<Assume>,
+
+    /// Maximum number of states to visit per history
+    ///
+    /// If the limit is exceeded, the result is inconclusive.
+    #[arg(long, default_value_t = 50_000_000, value_parser = number_in::<u64>(1..=u64::MAX), value_name = "N")]
+    pub(crate) budget_states: u64,
+
+    /// Maximum memory to use per history, such as `64MB` or `2GiB`
+    ///
+    /// If the limit is exceeded, the result is inconclusive. The history itself needs additional
+    /// memory.
+    #[arg(long, default_value = "1GB", value_parser = parse_size, value_name = "SIZE")]
+    pub(crate) budget_bytes: u64,
+
+    /// Maximum diagram width, in columns [default: the terminal width, or 80]
+    #[arg(long, value_parser = number_in::<u16>(NARROWEST..=WIDEST), value_name = "N")]
+    pub(crate) width: Option<u16>,
+
+    /// Output format
+    #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
+    pub(crate) format: Format,
+
+    #[command(flatten)]
+    pub(crate) report: Report,
+}
+
+/// Assumptions about the keys of `rw-register`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
+pub(crate) enum Assume {
+    /// Each individual key is linearizable
+    LinearizableKeys,
+    /// Each individual key is sequentially consistent
+    SequentialKeys,
+}
+
+impl Check {
+    /// Returns the assumptions that are made.
+    pub(crate) fn assumptions(&self) -> Assumptions {
+        Assumptions {
+            linearizable_keys: self.assume.contains(&Assume::LinearizableKeys),
+            sequential_keys: self.assume.contains(&Assume::SequentialKeys),
+        }
+    }
+}
+
+const FORMATS: &str = "\
+Formats:
+  ndjson  JSON objects, one per line or in an array, or a trace from `shaketable replay`:
+          {\"type\":\"invoke\",\"process\":0,\"f\":\"write\",\"value\":3}
+  edn     EDN maps, as written by Jepsen and Knossos
+  log     Lines of a Jepsen log
+  csv     Tables with a header row, as written by `shaketable trace --as csv`
+A `test.jepsen` file is recognised regardless of `--input`.
+
+An operation starts with `invoke`. It completes with `ok` if it took effect and returned the given result, or with \
+`fail` if it had no effect. After `info`, or without a completion, its outcome is unknown.";
+
+/// Returns the formats and the models, which follow the options in the long help.
+fn about() -> String {
+    let widest = all().map(|model| model.name.len()).max().unwrap_or(0);
+    let lines: Vec<String> = all().map(|model| format!("  {:widest$}  {}", model.name, model.doc)).collect();
+    format!("{FORMATS}\n\nModels (`{}` lists a model's operations):\n{}", command("explain NAME"), lines.join("\n"))
+}
+
+fn model_parser() -> impl TypedValueParser<Value = &'static Model> {
+    PossibleValuesParser::new(all().map(|model| model.name)).try_map(|name| named(&name))
+}
+
+fn level_parser() -> impl TypedValueParser<Value = &'static str> {
+    let mut levels: Vec<&'static str> = Vec::new();
+    for level in all().flat_map(|model| model.levels) {
+        if !levels.contains(level) {
+            levels.push(level);
+        }
+    }
+    let known = levels.clone();
+    PossibleValuesParser::new(levels).map(move |name| *known.iter().find(|level| **level == name).unwrap_or(&""))
+}
+
+/// Parses a number of bytes, such as `500000` or `64MB`.
+fn parse_size(text: &str) -> Result<u64, String> {
+    const UNITS: [(&str, u64); 7] = [
+        ("kib", 1 << 10),
+        ("mib", 1 << 20),
+        ("gib", 1 << 30),
+        ("kb", 1_000),
+        ("mb", 1_000_000),
+        ("gb", 1_000_000_000),
+        ("b", 1),
+    ];
+    let text = text.trim().to_lowercase();
+    let wrong = || "expected a size such as `500000`, `64MB` or `2GiB`".to_owned();
+    let unit = UNITS.iter().find_map(|(name, bytes)| text.strip_suffix(name).map(|number| (number, *bytes)));
+    let (number, bytes) = unit.unwrap_or((&text, 1));
+    let number: u64 = number.trim_end().replace('_', "").parse().map_err(|_| wrong())?;
+    number.checked_mul(bytes).filter(|&size| size >= 1_000).ok_or_else(wrong)
+}
 
 /// What the thread that checks has found of one history.
 enum Found {
@@ -27,7 +186,7 @@ enum Found {
 ///
 /// # Errors
 /// If the report cannot be printed.
-pub(super) fn check(args: &cli::Check, look: &Look) -> io::Result<Exit> {
+pub(super) fn check(args: &Check, look: &Look) -> io::Result<Exit> {
     if !args.report.can_be_written() {
         return Ok(Exit::Usage);
     }
@@ -144,5 +303,23 @@ mod tests {
         let stop = AtomicBool::new(true);
         assert!(matches!(next(&results, &stop), Some(Found::All(one)) if one.name == "b"));
         assert!(matches!(next(&results, &stop), Some(Found::SoFar(one)) if one.name == "d"));
+    }
+
+    #[test]
+    fn sizes_have_units() {
+        let sizes = [
+            ("1000", 1_000),
+            ("64MB", 64_000_000),
+            ("2GiB", 2 << 30),
+            ("5 kB", 5_000),
+            (" 64KB ", 64_000),
+            ("1_000_000B", 1_000_000),
+        ];
+        for (text, bytes) in sizes {
+            assert_eq!(parse_size(text), Ok(bytes), "{text}");
+        }
+        for text in ["", "GB", "1TB", "-1", "999", "1.5GB", "99999999999999GB"] {
+            assert!(parse_size(text).is_err(), "{text} was read as a size");
+        }
     }
 }

@@ -2,31 +2,105 @@
 
 use std::env;
 use std::io::{self, Write};
+use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
+use clap::{Args, ValueEnum};
 use shaketable_reports::{Checklist, Ci, Exit, Pace, Style};
+use shaketable_sim::time::Span;
 
-use super::{elapsed, refuse, threads};
+use super::{elapsed, refuse};
 use crate::cases::case_format;
-use crate::cases::case_store::Cases;
 use crate::ci::{FreshSeeds, Options, ci as examine};
-use crate::cli::{self, CiFormat, Look};
-use crate::guard;
+use crate::cli::Look;
+use crate::cli::number::{number, number_in};
+use crate::guard::{self, interrupt};
 use crate::output::atomic_file::{can_write, write_atomic};
+use crate::output::destination;
 use crate::output::progress::Progress;
-use crate::output::report_file::can_save_into;
+use crate::output::report_file::{Report, can_save_into};
 use crate::output::terminal::{print, stderr_style, stdout_style, tell, unless_closed};
-use crate::output::{destination, interrupt};
 use crate::scenario::checks::checklist;
 use crate::scenario::files::read_all;
 use crate::scenario::tables::Tables;
+use crate::sweep::case_store::Cases;
+use crate::sweep::parallel::threads;
+
+#[derive(Args, Debug)]
+pub(crate) struct CiArgs {
+    /// Scenario files and regression cases, or directories that contain them
+    #[arg(default_value = "scenarios", value_name = "FILE|DIR")]
+    pub(crate) paths: Vec<PathBuf>,
+
+    /// Stop after this time, such as `10min`
+    ///
+    /// Regression cases run first, then each scenario's configured seeds, then fresh seeds. The
+    /// result is inconclusive if time runs out before all configured seeds have run.
+    #[arg(long = "for", value_name = "TIME")]
+    pub(crate) lasting: Option<Span>,
+
+    /// Also run fresh seeds derived from this string, such as a commit hash
+    ///
+    /// Only scenarios that are expected to pass get fresh seeds.
+    #[arg(long, env = "SHAKETABLE_FRESH_FROM", value_parser = name_of_a_change, value_name = "TEXT")]
+    pub(crate) fresh_from: Option<String>,
+
+    /// Maximum number of fresh seeds per scenario
+    ///
+    /// By default, as many as the time limit allows; without `--for`, as many as the scenario's
+    /// configured seeds.
+    #[arg(long, requires = "fresh_from", value_parser = number_in::<u64>(1..=1_000_000_000), value_name = "N")]
+    pub(crate) fresh: Option<u64>,
+
+    /// Number of seeds to run in parallel [default: one per core]
+    ///
+    /// Does not affect the results.
+    #[arg(short, long, env = "SHAKETABLE_JOBS", value_parser = number::<NonZeroUsize>, value_name = "N")]
+    pub(crate) jobs: Option<NonZeroUsize>,
+
+    /// Output format
+    #[arg(long, value_enum, default_value_t = CiFormat::Human, env = "SHAKETABLE_CI_FORMAT")]
+    pub(crate) format: CiFormat,
+
+    /// Write a JUnit XML report to this file, with a test case for each property of each scenario
+    #[arg(long, value_name = "FILE")]
+    pub(crate) junit: Option<PathBuf>,
+
+    /// Write the results to this file, as one JSON object
+    #[arg(long, value_name = "FILE")]
+    pub(crate) json: Option<PathBuf>,
+
+    /// Write a Markdown summary to this file [default with `--format github`: the job's step
+    /// summary]
+    #[arg(long, value_name = "FILE")]
+    pub(crate) summary: Option<PathBuf>,
+
+    /// Output directory for the saved cases of failing runs
+    #[arg(long, default_value = "shaketable-out", env = "SHAKETABLE_OUT", value_name = "DIR")]
+    pub(crate) out: PathBuf,
+
+    #[command(flatten)]
+    pub(crate) report: Report,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Debug)]
+pub(crate) enum CiFormat {
+    /// Human-readable text
+    Human,
+    /// JUnit XML
+    Junit,
+    /// A single JSON object
+    Json,
+    /// Human-readable text, plus GitHub annotations on the lines of scenario files
+    Github,
+}
 
 /// Runs the CI checks on the files in `args`, and writes the results in all requested formats.
 ///
 /// # Errors
 /// If the results cannot be printed.
-pub(super) fn ci(args: &cli::Ci, look: &Look, tables: Tables) -> io::Result<Exit> {
+pub(super) fn ci(args: &CiArgs, look: &Look, tables: Tables) -> io::Result<Exit> {
     let scenarios = match read_all(&args.paths, &tables, stderr_style(look.color) == Style::Color) {
         Ok(scenarios) => scenarios,
         Err(trouble) => return Ok(refuse(&trouble)),
@@ -98,7 +172,7 @@ impl OutputFile {
 }
 
 /// Returns the requested files.
-fn output_files(args: &cli::Ci) -> Vec<OutputFile> {
+fn output_files(args: &CiArgs) -> Vec<OutputFile> {
     let own = |path: &Option<PathBuf>, text| path.clone().map(|path| OutputFile { path, text, shared: false });
     let summary = |done: &Ci, checklist: &Checklist, pace: Pace| done.document_with(checklist, Some(pace)).markdown();
     let page = step_summary(args.format).filter(|_| args.summary.is_none());
@@ -130,4 +204,14 @@ fn try_each(files: &[OutputFile], with: impl Fn(&OutputFile) -> io::Result<()>) 
 fn step_summary(format: CiFormat) -> Option<PathBuf> {
     let path = env::var_os("GITHUB_STEP_SUMMARY").filter(|path| !path.is_empty())?;
     (format == CiFormat::Github).then(|| path.into())
+}
+
+/// Parses a text that identifies a change. An empty one, from a variable that is not set, would
+/// give all changes the same seeds.
+fn name_of_a_change(text: &str) -> Result<String, String> {
+    match text.trim() {
+        "" => Err("must not be empty: every change would get the same seeds".to_owned()),
+        text if text.chars().any(char::is_control) => Err("must not contain control characters".to_owned()),
+        text => Ok(text.to_owned()),
+    }
 }

@@ -3,30 +3,41 @@
 //! Correct protocols pass; one with a planted bug is caught, shrunk and drawn.
 
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
+use clap::Args;
 use shaketable_reports::{Exit, Side, command, counted, grouped, headline};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Verdict;
 
-use super::{refuse, replay, shrink, threads};
+use super::replay::{self, Replay};
+use super::{refuse, shrink};
 use crate::cases::case_format;
-use crate::cases::case_store::Cases;
-use crate::cli::{self, Demo, Look, Show};
+use crate::cli::{Look, Which};
+use crate::execution::run_once::{Attempt, Subject};
+use crate::guard::interrupt;
 use crate::output::atomic_file::write_atomic;
 use crate::output::destination::require_regular;
-use crate::output::interrupt;
+use crate::output::progress::Show;
 use crate::output::report_file::can_save_into;
+use crate::output::shell::quoted;
 use crate::output::terminal::{print, tell};
 use crate::scenario::Strategy;
 use crate::scenario::files::{LoadError, read};
 use crate::scenario::tables::Tables;
 use crate::search::shrink::Budget;
-use crate::sweep::reproduce::quoted;
-use crate::sweep::run_once::{Attempt, Subject};
+use crate::sweep::case_store::Cases;
+use crate::sweep::parallel::threads;
 use crate::sweep::{Choice, Task, sweep};
+
+#[derive(Args, Debug)]
+pub(crate) struct Demo {
+    /// Output directory for the saved case and its HTML page
+    #[arg(long, default_value = "shaketable-out", env = "SHAKETABLE_OUT", value_name = "DIR")]
+    pub(crate) out: PathBuf,
+}
 
 /// Scenarios that correct protocols survive, with the number of seeds to run of each.
 const SURVIVED: [(&str, u64); 5] = [
@@ -62,16 +73,10 @@ pub(super) fn demo(args: &Demo, look: &Look, tables: &Tables) -> io::Result<Exit
     print("\nRaft with a planted bug: the leader serves reads without confirming its leadership.\n\n")?;
     match catch(&args.out, look, stop, tables) {
         Ok(smallest) => {
-            let which = cli::Which { seed: None, strategy: Strategy::File };
+            let which = Which { seed: None, strategy: Strategy::File };
             let page = args.out.join("demo.html");
-            let args = cli::Replay {
-                path: smallest,
-                which,
-                trace: None,
-                page: Some(page.clone()),
-                history: None,
-                break_at: None,
-            };
+            let args =
+                Replay { path: smallest, which, trace: None, page: Some(page.clone()), history: None, break_at: None };
             replay::replay(&args, look, tables)?;
             print(&next_steps(&args.path, &page))?;
             Ok(Exit::Pass)

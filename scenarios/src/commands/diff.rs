@@ -1,26 +1,66 @@
 //! `shaketable diff`: where two runs diverge, and why.
 
 use std::io;
+use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use shaketable_sim::time::Instant as SimulatedTime;
-
+use clap::Args;
 use shaketable_reports::page::annotated_comparison;
 use shaketable_reports::{Exit, Side, Style, command, counted, difference};
+use shaketable_sim::time::{Instant as SimulatedTime, Span};
 
 use super::blame::failing;
-use crate::cli::{self, Look, Which};
+use crate::cli::number::number;
+use crate::cli::{Look, Which};
+use crate::execution::run_once::Subject;
+use crate::guard::interrupt;
 use crate::output::atomic_file::write_atomic;
-use crate::output::interrupt;
 use crate::output::progress::Progress;
+use crate::output::shell::quoted;
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
 use crate::scenario::files::read;
 use crate::scenario::tables::Tables;
 use crate::search::nearest::nearest;
-use crate::sweep::reproduce::quoted;
-use crate::sweep::run_once::Subject;
 use crate::trace::traced_run::{TracedRun, is_trace, record, recorded};
+
+#[derive(Args, Debug)]
+pub(crate) struct Diff {
+    /// First run: a trace, a saved case or a scenario
+    #[arg(value_name = "A")]
+    pub(crate) one: PathBuf,
+
+    /// Second run [default: the first file again]
+    #[arg(value_name = "B")]
+    pub(crate) other: Option<PathBuf>,
+
+    #[command(flatten)]
+    pub(crate) which: Which,
+
+    /// Seed of the second run, such as `8` [default: the first run's seed]
+    #[arg(long, value_parser = number::<u64>, value_name = "N")]
+    pub(crate) other_seed: Option<u64>,
+
+    /// Compare with the reference implementation: the same protocol without its planted bug
+    #[arg(long, alias = "right")]
+    pub(crate) reference: bool,
+
+    /// Compare a failing run with the nearest passing run
+    ///
+    /// The passing run is identical up to the latest fork point that the search finds, and uses
+    /// different randomness after it. If randomness makes no difference, one fault is removed
+    /// instead.
+    #[arg(long, conflicts_with_all = ["other", "other_seed", "reference"])]
+    pub(crate) nearest: bool,
+
+    /// Time limit of the `--nearest` search, such as `30s`
+    #[arg(long = "for", default_value = "1min", requires = "nearest", value_name = "TIME")]
+    pub(crate) lasting: Span,
+
+    /// Write an HTML page that shows both runs side by side to this file
+    #[arg(long, value_name = "FILE")]
+    pub(crate) page: Option<PathBuf>,
+}
 
 /// The runs that are compared.
 struct Pair {
@@ -48,7 +88,7 @@ impl From<String> for Refusal {
 ///
 /// # Errors
 /// If it cannot be printed.
-pub(super) fn diff(args: &cli::Diff, look: &Look, tables: &Tables) -> io::Result<Exit> {
+pub(super) fn diff(args: &Diff, look: &Look, tables: &Tables) -> io::Result<Exit> {
     let both = if args.nearest { failing_and_passing(args, look, tables) } else { both(args, look, tables) };
     let Pair { one, other, left, notes, exit } = match both {
         Ok(both) => both,
@@ -96,7 +136,7 @@ pub(super) fn diff(args: &cli::Diff, look: &Look, tables: &Tables) -> io::Result
 }
 
 /// Finds a failing run, and the nearest one that passes.
-fn failing_and_passing(args: &cli::Diff, look: &Look, tables: &Tables) -> Result<Pair, Refusal> {
+fn failing_and_passing(args: &Diff, look: &Look, tables: &Tables) -> Result<Pair, Refusal> {
     if is_trace(&args.one) {
         let path = args.one.display();
         return Err(Refusal::from(format!(
@@ -142,14 +182,14 @@ fn failing_and_passing(args: &cli::Diff, look: &Look, tables: &Tables) -> Result
     Ok(Pair { one, other, left: nearest.until, notes, exit })
 }
 
-fn both(args: &cli::Diff, look: &Look, tables: &Tables) -> Result<Pair, Refusal> {
+fn both(args: &Diff, look: &Look, tables: &Tables) -> Result<Pair, Refusal> {
     let color = stderr_style(look.color) == Style::Color;
-    let one = recorded(&args.one, args.which, Side::Own, tables, color)?;
+    let one = recorded(&args.one, args.which.run(), Side::Own, tables, color)?;
     let path = args.other.as_ref().unwrap_or(&args.one);
     let side = if args.reference { Side::Reference } else { Side::Own };
     // If the other file is another case, each run has the seed that it was recorded with.
     let seed = args.other_seed.or(args.which.seed);
-    let mut other = recorded(path, Which { seed, ..args.which }, side, tables, color)?;
+    let mut other = recorded(path, (seed, args.which.strategy), side, tables, color)?;
     if args.reference {
         // No other command runs only the reference.
         let seed = seed.map_or(String::new(), |seed| format!(" --seed {seed}{}", args.which.strategy.option()));

@@ -1,30 +1,88 @@
 //! `shaketable hunt`: searches for failures within a budget, and resumes where it stopped.
 
 use std::io;
+use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use clap::{ArgGroup, Args};
 use shaketable_reports::{
     Canary, Exit, First, HuntFinding, Hunted, HuntedScenario, Nondeterminism, Notice, Side, Split, Style, command,
     counted, grouped, hunted_json, hunted_text,
 };
 use shaketable_sim::time::Span;
 
-use super::{fresh, refuse, threads};
+use super::{fresh, refuse};
 use crate::cases::case_format;
-use crate::cases::case_store::{Cases, Exhibit, MOST_DRAWN};
-use crate::cli::{self, Format, Look, Search};
-use crate::guard;
-use crate::output::interrupt;
+use crate::cli::number::{number, number_in};
+use crate::cli::{Format, Look, Search};
+use crate::execution::reproduce::from_seed;
+use crate::execution::run_once::Subject;
+use crate::guard::{self, interrupt};
 use crate::output::progress::Progress;
+use crate::output::report_file::Report;
+use crate::output::shell::quoted;
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
+use crate::registry::DefaultSearch;
 use crate::scenario::files::read_all;
 use crate::scenario::tables::Tables;
 use crate::scenario::{Scenario, Strategy};
 use crate::search::hunt::{self, Budget, Clock, Earlier, Evidence, Hunt, Identity, State, Store, Unreached, recall};
-use crate::sweep::reproduce::{from_seed, quoted};
-use crate::sweep::run_once::Subject;
+use crate::sweep::case_store::{Cases, Exhibit, MOST_DRAWN};
+use crate::sweep::parallel::threads;
+
+#[derive(Args, Debug)]
+#[command(group = ArgGroup::new("budget").required(true).multiple(true).args(["lasting", "runs"]))]
+pub(crate) struct HuntArgs {
+    /// Scenario files, or directories that contain them
+    #[arg(default_value = "scenarios", value_name = "FILE|DIR")]
+    #[cfg_attr(feature = "programs", arg(default_value_if("bin", clap::builder::ArgPredicate::IsPresent, None)))]
+    pub(crate) paths: Vec<PathBuf>,
+
+    /// Stop after this time, such as `8h`
+    #[arg(long = "for", value_name = "TIME")]
+    pub(crate) lasting: Option<Span>,
+
+    /// Stop after this many runs, including those completed before resuming
+    #[arg(long, value_parser = number::<u64>, value_name = "N")]
+    pub(crate) runs: Option<u64>,
+
+    /// Fault generation strategy [default: auto if a scenario omits `nodes` or `duration`, guided
+    /// if all scenarios run programs, otherwise mixed]
+    #[arg(long, value_enum, value_name = "HOW")]
+    pub(crate) strategy: Option<Search>,
+
+    /// First seed, such as `0` [default: a random one]
+    #[arg(long, value_parser = number_in::<u64>(0..=FROM_MAX), value_name = "SEED")]
+    pub(crate) from: Option<u64>,
+
+    /// Number of parallel runs [default: one per core]
+    ///
+    /// Does not affect what a given number of runs finds.
+    #[arg(short, long, env = "SHAKETABLE_JOBS", value_parser = number::<NonZeroUsize>, value_name = "N")]
+    pub(crate) jobs: Option<NonZeroUsize>,
+
+    /// Output format
+    #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
+    pub(crate) format: Format,
+
+    /// Output directory for the cases found [default: one per hunt in `shaketable-out`]
+    ///
+    /// It also stores the state that is needed to resume the hunt.
+    #[arg(long, value_name = "DIR")]
+    pub(crate) out: Option<PathBuf>,
+
+    #[command(flatten)]
+    pub(crate) report: Report,
+
+    #[cfg(feature = "programs")]
+    #[command(flatten)]
+    pub(crate) maelstrom: crate::cli::maelstrom::MaelstromTest,
+}
+
+/// Highest first seed. More seeds can follow it than anybody will ever run.
+const FROM_MAX: u64 = 1 << 62;
 
 /// Folder for the folders of hunts, unless `--out` names another one.
 const OUT: &str = "shaketable-out";
@@ -33,7 +91,7 @@ const OUT: &str = "shaketable-out";
 ///
 /// # Errors
 /// If the report cannot be printed.
-pub(super) fn hunt(args: &cli::Hunt, look: &Look, tables: Tables) -> io::Result<Exit> {
+pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<Exit> {
     let mut scenarios = match read_all(&args.paths, &tables, stderr_style(look.color) == Style::Color) {
         Ok(scenarios) => scenarios,
         Err(trouble) => return Ok(refuse(&trouble)),
@@ -41,8 +99,8 @@ pub(super) fn hunt(args: &cli::Hunt, look: &Look, tables: Tables) -> io::Result<
     if !args.report.can_be_written() {
         return Ok(Exit::Usage);
     }
-    // Programs have few runs to spend, and their logs say which ones were new.
-    let default = if scenarios.iter().all(Scenario::runs_programs) {
+    let prefers_guided = |scenario: &Scenario| scenario.protocol.policy.search == DefaultSearch::Guided;
+    let default = if scenarios.iter().all(prefers_guided) {
         Search::Guided
     } else if scenarios.iter().any(|scenario| scenario.freedom.is_minimal()) {
         Search::Drawn(Strategy::Auto)
@@ -52,7 +110,7 @@ pub(super) fn hunt(args: &cli::Hunt, look: &Look, tables: Tables) -> io::Result<
     let search = args.strategy.unwrap_or(default);
     for scenario in &mut scenarios {
         // Only a swarm draws crash points.
-        let is_swarm = search == Search::Guided && scenario.runs_programs();
+        let is_swarm = search == Search::Guided && prefers_guided(scenario);
         scenario.strategy = if is_swarm { Strategy::Swarm } else { search.strategy() };
     }
     let identity = Identity::new(&scenarios, &search.name());

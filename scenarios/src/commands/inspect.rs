@@ -4,17 +4,20 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::fs;
 use std::io::{self, BufWriter, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
+use clap::{ArgGroup, Args};
 use shaketable_guest::{Observe, Output, Process};
 use shaketable_reports::{Exit, Side, Style};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::time::Span;
 
-use crate::cli::{Inspect, Look};
+use crate::cli::number::number;
+use crate::cli::{Look, Which};
+use crate::execution::run_once::Subject;
 use crate::output::destination;
 use crate::output::terminal::{stderr_style, tell, unless_closed};
 use crate::programs::observer::{Event, observe};
@@ -22,7 +25,49 @@ use crate::programs::{UNIX_EPOCH_AT_START, printable};
 use crate::scenario::Scenario;
 use crate::scenario::files::read;
 use crate::scenario::tables::Tables;
-use crate::sweep::run_once::Subject;
+
+#[derive(Args, Debug)]
+#[command(group = ArgGroup::new("what").required(true).multiple(true).args(["export", "syscalls", "pcap", "gdb"]))]
+pub(crate) struct Inspect {
+    /// Saved case or scenario
+    #[arg(value_name = "FILE")]
+    pub(crate) path: PathBuf,
+
+    #[command(flatten)]
+    pub(crate) which: Which,
+
+    /// Stop after this event, numbered as in `trace` and the HTML page [default: the last]
+    #[arg(long, value_parser = number::<u64>, value_name = "N")]
+    pub(crate) event: Option<u64>,
+
+    /// Stop after the last event at or before this time, such as `4.2s`
+    #[arg(long, conflicts_with = "event", value_name = "TIME")]
+    pub(crate) at: Option<Span>,
+
+    /// Write each machine's log and each node's data directory into this new directory
+    #[arg(long, value_name = "DIR")]
+    pub(crate) export: Option<PathBuf>,
+
+    /// Write the system calls to this file; `-` is stdout
+    #[arg(long, value_name = "FILE")]
+    pub(crate) syscalls: Option<PathBuf>,
+
+    /// Write the packets to this file, for Wireshark
+    #[arg(long, value_name = "FILE")]
+    pub(crate) pcap: Option<PathBuf>,
+
+    /// Attach gdb to the stopped program of this node or client, such as `n2`
+    #[arg(long, value_name = "NAME")]
+    pub(crate) gdb: Option<String>,
+
+    /// Process for gdb, by its ID inside the simulation [default: the first]
+    #[arg(long, requires = "gdb", value_parser = number::<i32>, value_name = "ID")]
+    pub(crate) pid: Option<i32>,
+
+    /// Additional arguments for gdb
+    #[arg(last = true, requires = "gdb", value_name = "GDB ARGUMENTS")]
+    pub(crate) gdb_args: Vec<String>,
+}
 
 /// The header of a capture file with nanosecond timestamps, whose packets start with an IP header.
 const PCAP_HEADER: [u32; 6] = [0xa1b2_3c4d, 0x0004_0002, 0, 0, 0x1_0000, 101];
@@ -42,7 +87,7 @@ fn replay(args: &Inspect, scenario: &Scenario, look: &Look) -> Result<Exit, Stri
     let seed = args.which.seed.or(recorded.map(|recorded| recorded.seed));
     let seed = Seed(seed.ok_or_else(|| format!("{path} is not a saved case: choose a seed with `--seed N`"))?);
     let names = (1..=plan.nodes).map(|n| format!("n{n}")).chain((1..=plan.clients.count).map(|c| format!("c{c}")));
-    if !scenario.runs_programs() {
+    if !scenario.protocol.hosted {
         return Err(format!("{path} does not run programs; use `trace` to see its events"));
     } else if let Some(name) = args.gdb.as_ref().filter(|name| names.clone().all(|known| known != **name)) {
         return Err(format!("`{name}` is neither a node nor a client of {path}"));

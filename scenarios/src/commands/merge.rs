@@ -4,25 +4,49 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use clap::Args;
 use shaketable_reports::Exit;
 use shaketable_sim::sort::CompactSort;
 
 use super::{report, warn};
 use crate::cases::case_format;
-use crate::cases::case_store::Cases;
-use crate::cli::{self, Look};
+use crate::cli::{Details, Format, Look};
 use crate::input;
-use crate::output::report_file::can_save_into;
+use crate::output::report_file::{Report, can_save_into};
 use crate::output::terminal::tell;
 use crate::scenario::tables::Tables;
+use crate::sweep::case_store::Cases;
 use crate::sweep::shards::{self, Flaw, Refusal, Sheet};
 use crate::sweep::{checklist, summary};
+
+#[derive(Args, Debug)]
+pub(crate) struct Merge {
+    /// Shard files, or directories that contain them. Duplicate shards are allowed
+    #[arg(default_value = "shaketable-out", value_name = "FILE|DIR")]
+    pub(crate) paths: Vec<PathBuf>,
+
+    /// Output format
+    #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
+    pub(crate) format: Format,
+
+    #[command(flatten)]
+    pub(crate) details: Details,
+
+    /// Output directory for the saved cases and HTML pages of failing runs
+    ///
+    /// A page is written for each of the first twenty reported violations.
+    #[arg(long, default_value = "shaketable-out", env = "SHAKETABLE_OUT", value_name = "DIR")]
+    pub(crate) out: PathBuf,
+
+    #[command(flatten)]
+    pub(crate) report: Report,
+}
 
 /// Reads the shards in `args`, and prints the results of the whole sweep.
 ///
 /// # Errors
 /// If they cannot be printed.
-pub(super) fn merge(args: &cli::Merge, look: &Look, tables: Tables) -> io::Result<Exit> {
+pub(super) fn merge(args: &Merge, look: &Look, tables: Tables) -> io::Result<Exit> {
     if !args.report.can_be_written() || !can_save_into(&args.out) {
         return Ok(Exit::Usage);
     }

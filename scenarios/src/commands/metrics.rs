@@ -1,15 +1,19 @@
 //! `shaketable metrics`: writes a run as Prometheus would have seen it, or a test of alerts.
 
+use std::fs;
+use std::io;
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
-use shaketable_reports::export::metrics::{Metrics, Names};
+use chrono::DateTime;
+use clap::{Args, ValueEnum};
+use shaketable_reports::export::metrics::{Expectation, Metrics, Names, parse_duration};
 use shaketable_reports::recording::Recording;
 use shaketable_reports::{Exit, Side, Style, visible};
 use shaketable_sim::param::nearest;
-use shaketable_sim::time::Instant;
+use shaketable_sim::time::{Instant, Span};
 
-use crate::cli::{self, Exposition, Look, System};
+use crate::cli::number::number;
+use crate::cli::{Look, Which};
 use crate::input;
 use crate::input::alert_rules::alert_names;
 use crate::output::atomic_file::{can_write, write_atomic};
@@ -18,6 +22,94 @@ use crate::output::terminal::{print, stderr_style, tell};
 use crate::scenario::tables::Tables;
 use crate::trace::traced_run::recorded;
 
+#[derive(Args, Debug)]
+pub(crate) struct MetricsArgs {
+    /// Trace, saved case or scenario; `-` reads a trace from stdin
+    #[arg(value_name = "FILE")]
+    pub(crate) path: PathBuf,
+
+    #[command(flatten)]
+    pub(crate) which: Which,
+
+    /// Output format
+    #[arg(long = "as", visible_alias = "format", value_enum, default_value_t, value_name = "FORMAT")]
+    pub(crate) format: Exposition,
+
+    /// Write to this file instead of stdout
+    #[arg(short, long, value_name = "FILE")]
+    pub(crate) out: Option<PathBuf>,
+
+    /// Simulated time between scrapes [default: 15s; less for runs under ten minutes]
+    #[arg(long, value_parser = parse_duration, value_name = "TIME")]
+    pub(crate) interval: Option<Span>,
+
+    /// For `openmetrics`, the start time of the run: an RFC 3339 date or Unix seconds [default:
+    /// 2023-11-14T22:13:20Z]
+    #[arg(long, value_parser = parse_date, value_name = "DATE")]
+    pub(crate) begin: Option<u32>,
+
+    /// For `prometheus`, the time of the scrape, such as `12s` [default: the end of the run]
+    #[arg(long, value_parser = parse_duration, value_name = "TIME")]
+    pub(crate) at: Option<Span>,
+
+    /// For `rule-test`, a Prometheus rules file; can be repeated
+    #[arg(long, required_if_eq("format", "rule-test"), value_name = "FILE")]
+    pub(crate) rules: Vec<PathBuf>,
+
+    /// For `rule-test`, the condition that an alert should detect, such as `NoLeader=no-leader/1m`;
+    /// can be repeated
+    ///
+    /// The alert must fire once the condition TRUTH has held for WAIT, and must not fire otherwise.
+    /// WINDOW is the rule's lookback window. The conditions are no-leader, leaderless-node,
+    /// no-quorum, node-down, unserved, slow-sync and never.
+    #[arg(long, required_if_eq("format", "rule-test"), value_name = "ALERT=TRUTH[/WAIT[/WINDOW]]")]
+    pub(crate) expect: Vec<Expectation>,
+
+    /// Also export the metrics under the names that a real system uses
+    #[arg(long, value_enum, value_name = "SYSTEM")]
+    pub(crate) names: Option<System>,
+
+    /// Also export a metric under another name, such as `db_term=shaketable_node_epoch`; can be
+    /// repeated
+    #[arg(long, value_parser = parse_pair, value_name = "NAME=METRIC")]
+    pub(crate) alias: Vec<(String, String)>,
+
+    /// Set a label on all series, such as `job=db`; can be repeated
+    #[arg(long, value_parser = parse_pair, value_name = "NAME=VALUE")]
+    pub(crate) label: Vec<(String, String)>,
+}
+
+/// Output formats of `metrics`.
+#[derive(Clone, Copy, PartialEq, Eq, Default, ValueEnum, Debug)]
+pub(crate) enum Exposition {
+    /// The whole run, for `promtool tsdb create-blocks-from openmetrics`
+    #[default]
+    Openmetrics,
+    /// A single scrape, as served by a `/metrics` endpoint
+    Prometheus,
+    /// A test of your alert rules against this run, for `promtool test rules`
+    RuleTest,
+}
+
+/// Systems whose names of metrics are known.
+#[derive(Clone, Copy, ValueEnum, Debug)]
+pub(crate) enum System {
+    Etcd,
+}
+
+fn parse_pair(text: &str) -> Result<(String, String), &'static str> {
+    let (name, value) = text.split_once('=').ok_or("missing `=`")?;
+    Ok((name.trim().to_owned(), value.trim().to_owned()))
+}
+
+fn parse_date(text: &str) -> Result<u32, &'static str> {
+    let date = || DateTime::parse_from_rfc3339(text.trim()).ok()?.timestamp().try_into().ok();
+    number(text)
+        .ok()
+        .or_else(date)
+        .ok_or("expected a time between 1970 and 2105, as a date such as `2024-05-01T12:00:00Z` or in Unix seconds")
+}
+
 /// When a run begins, in seconds since 1970. It is fixed, so the same run gives the same bytes.
 const BEGIN: u32 = 1_700_000_000;
 
@@ -25,11 +117,11 @@ const BEGIN: u32 = 1_700_000_000;
 ///
 /// # Errors
 /// If they cannot be printed.
-pub(super) fn metrics(args: &cli::Metrics, look: &Look, tables: &Tables) -> io::Result<Exit> {
+pub(super) fn metrics(args: &MetricsArgs, look: &Look, tables: &Tables) -> io::Result<Exit> {
     let error = |why: String| format!("error: {why}\n");
     let out = args.out.as_deref().filter(|out| *out != Path::new("-"));
     let done = prepare(args, out, look).map_err(error).and_then(|(names, rules)| {
-        let run = recorded(&args.path, args.which, Side::Own, tables, stderr_style(look.color) == Style::Color)?;
+        let run = recorded(&args.path, args.which.run(), Side::Own, tables, stderr_style(look.color) == Style::Color)?;
         let text = written(&run.recording, &names, &rules, args, look).map_err(error)?;
         match out {
             Some(out) => write_atomic(out, &text).map(|()| String::new()).map_err(|why| error(unwritable(out, &why))),
@@ -50,7 +142,7 @@ fn unwritable(path: &Path, error: &io::Error) -> String {
 }
 
 /// Checks all that can be checked before the run. Returns the names, and the paths of the rules.
-fn prepare(args: &cli::Metrics, out: Option<&Path>, look: &Look) -> Result<(Names, Vec<String>), String> {
+fn prepare(args: &MetricsArgs, out: Option<&Path>, look: &Look) -> Result<(Names, Vec<String>), String> {
     for (option, given, fits, formats) in [
         ("at", args.at.is_some(), args.format == Exposition::Prometheus, "prometheus"),
         ("begin", args.begin.is_some(), args.format == Exposition::Openmetrics, "openmetrics"),
@@ -83,7 +175,7 @@ fn prepare(args: &cli::Metrics, out: Option<&Path>, look: &Look) -> Result<(Name
 ///
 /// A file with a syntax error may be a template that is expanded later. It gets only a warning, as
 /// long as it mentions the expected alerts that the other files lack.
-fn check_alerts(args: &cli::Metrics, look: &Look) -> Result<(), String> {
+fn check_alerts(args: &MetricsArgs, look: &Look) -> Result<(), String> {
     let (mut alerts, mut invalid) = (Vec::new(), Vec::new());
     for path in &args.rules {
         let text = fs::read(path)
@@ -132,7 +224,7 @@ fn written(
     recording: &Recording,
     names: &Names,
     rules: &[String],
-    args: &cli::Metrics,
+    args: &MetricsArgs,
     look: &Look,
 ) -> Result<String, String> {
     let metrics = Metrics::of(recording, names)?;

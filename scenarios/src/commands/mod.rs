@@ -1,105 +1,45 @@
-//! The commands, one file each, with their dispatcher and what several of them share.
+//! The commands, each in one file with its arguments, and their shared helpers.
 
 mod blame;
 mod bugs;
 mod check;
 mod ci;
+mod completions;
 #[cfg(feature = "protocols")]
 mod demo;
 mod diff;
+pub(crate) mod dispatch;
+mod explain;
 mod hunt;
 #[cfg(feature = "programs")]
 mod inspect;
-#[cfg(feature = "programs")]
-mod maelstrom;
+mod list;
 mod merge;
 mod metrics;
 mod new;
-mod outputs;
 #[cfg(feature = "protocols")]
 mod placements;
 mod regress;
 mod replay;
 mod run;
-mod shard;
-mod show;
+mod schema;
 mod shrink;
-mod shrink_table;
 mod trace;
 
 use std::io;
-use std::num::NonZeroUsize;
 use std::ops::Range;
-use std::thread;
 use std::time::Instant;
 
 use rand::RngExt;
 use shaketable_reports::{Checklist, Exit, Pace, Summary};
 use shaketable_sim::time::Span;
 
-use crate::cases::case_store::Cases;
-use crate::cli::{Cli, Command, Details, Format, Look, Report};
-use crate::guard::{Restarts, journal};
+use crate::cli::{Details, Format, Look};
+use crate::guard::journal;
+use crate::output::report_file::Report;
 use crate::output::terminal::{print, stdout_style, tell};
 use crate::scenario::files::LoadError;
-use crate::scenario::tables::Tables;
-
-/// Runs the command that the arguments name.
-pub(crate) fn dispatch(cli: Cli, tables: Tables) -> Exit {
-    #[cfg(feature = "programs")]
-    let cli = match maelstrom::write_scenarios(cli) {
-        Ok(cli) => cli,
-        Err(exit) => return exit,
-    };
-    if let Err(why) = outputs::spare_inputs(&cli.command, &tables) {
-        tell(&why);
-        return Exit::Usage;
-    }
-    let done = match &cli.command {
-        #[cfg(feature = "protocols")]
-        Command::Demo(args) => demo::demo(args, &cli.look, &tables),
-        Command::New(args) => new::new(args),
-        Command::Run(args) => run::run(args, &cli.look, tables),
-        Command::Ci(args) => ci::ci(args, &cli.look, tables),
-        Command::Regress { what } => regress::regress(what, &cli.look, &tables),
-        Command::Check(args) => check::check(args, &cli.look),
-        Command::Hunt(args) => hunt::hunt(args, &cli.look, tables),
-        Command::Bugs(args) => bugs::bugs(args, &cli.look, &tables),
-        #[cfg(feature = "protocols")]
-        Command::Placements(args) => placements::placements(args),
-        Command::Merge(args) => merge::merge(args, &cli.look, tables),
-        Command::Replay(args) => replay::replay(args, &cli.look, &tables),
-        Command::Trace(args) => trace::trace(args, &cli.look, &tables),
-        #[cfg(feature = "programs")]
-        Command::Inspect(args) => inspect::inspect(args, &cli.look, &tables),
-        Command::Metrics(args) => metrics::metrics(args, &cli.look, &tables),
-        Command::Diff(args) => diff::diff(args, &cli.look, &tables),
-        Command::Shrink(args) if args.table => shrink_table::table(args, &cli.look, &tables),
-        Command::Shrink(args) => shrink::shrink(args, &cli.look, &tables),
-        Command::Blame(args) => blame::blame(args, &cli.look, &tables),
-        Command::List(args) => show::list(args, &cli.look, &tables),
-        Command::Explain { name } => show::explain(name, &tables),
-        Command::Schema { program } => show::schema(&tables, *program),
-        Command::Completions { shell } => show::completions(*shell),
-    };
-    done.unwrap_or_else(|error: io::Error| {
-        tell(&format!("error: cannot write: {error}\n"));
-        Exit::Usage
-    })
-}
-
-/// Returns how the guard treats a command that ends abnormally. `None` if it needs no guard.
-pub(crate) fn restarts(command: &Command) -> Option<Restarts> {
-    match command {
-        Command::New(_) | Command::Explain { .. } | Command::Schema { .. } | Command::Completions { .. } => None,
-        #[cfg(feature = "programs")]
-        Command::Inspect(_) => None,
-        Command::Replay(args) if args.break_at.is_some() => None,
-        Command::List(_) => Some(Restarts::Never),
-        Command::Check(_) => Some(Restarts::PerInput),
-        _ => Some(Restarts::Once),
-    }
-}
+use crate::sweep::case_store::Cases;
 
 /// Prints why there is nothing to do, and returns the exit status.
 fn refuse(trouble: &LoadError) -> Exit {
@@ -145,15 +85,6 @@ fn warn(cases: &Cases) {
     for trouble in &cases.troubles {
         tell(&format!("warning: {trouble}\n"));
     }
-}
-
-/// Returns the number of threads: `--jobs`, or one per core. Results do not depend on it, so there
-/// are never more than any system can start: 256, unless there are more cores.
-pub(crate) fn threads(jobs: Option<NonZeroUsize>) -> NonZeroUsize {
-    const MOST: NonZeroUsize = NonZeroUsize::new(256).expect("it is not 0");
-    // If the number of cores is unknown, use one thread.
-    let cores = thread::available_parallelism().unwrap_or(NonZeroUsize::MIN);
-    jobs.map_or(cores, |jobs| jobs.min(cores.max(MOST)))
 }
 
 /// Returns this many random seeds. They have few digits, because people copy them.

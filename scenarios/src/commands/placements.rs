@@ -3,12 +3,35 @@
 use std::io;
 use std::sync::atomic::Ordering;
 
+use clap::Args;
 use shaketable_protocols::quorum_store::placement::survey::{self, Moved};
 use shaketable_reports::{Balance, Exit, Survey, survey_json, survey_markdown};
 
-use crate::cli::{Format, Placements};
-use crate::output::interrupt;
+use crate::cli::Format;
+use crate::cli::number::number_in;
+use crate::guard::interrupt;
+use crate::output::report_file::Report;
 use crate::output::terminal::{print, tell};
+
+#[derive(Args, Debug)]
+pub(crate) struct Placements {
+    /// Cluster sizes to measure, separated by commas
+    #[arg(long, value_delimiter = ',', default_value = "10,30,100,300,1000", value_parser = number_in::<u16>(1..=10_000), value_name = "N,…")]
+    pub(crate) nodes: Vec<u16>,
+
+    /// Number of keys to place
+    ///
+    /// With few keys, sampling noise dominates the measured balance.
+    #[arg(long, default_value_t = 100_000, value_parser = number_in::<u64>(1..=10_000_000), value_name = "N")]
+    pub(crate) keys: u64,
+
+    /// Output format: a Markdown table, or one JSON object
+    #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
+    pub(crate) format: Format,
+
+    #[command(flatten)]
+    pub(crate) report: Report,
+}
 
 /// Measures every placement for the numbers of nodes in `args`, and prints the table. An interrupt
 /// keeps what is done.

@@ -4,16 +4,88 @@ use std::io;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 
+use clap::{Subcommand, ValueEnum};
 use shaketable_reports::{Exit, Kept, Style, kept_json, kept_text, regressions, regressions_json};
 
-use super::{refuse, threads};
+use super::refuse;
 use crate::cases::regress::{self, Accept, Added, Renewed, read_cases, replay_all};
-use crate::cli::{Accepted, Format, Look, Regress};
-use crate::output::interrupt;
+use crate::cli::number::number;
+use crate::cli::{Format, Look};
+use crate::guard::interrupt;
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
 use crate::scenario::Scenario;
 use crate::scenario::files::read;
 use crate::scenario::tables::Tables;
+use crate::sweep::parallel::threads;
+
+#[derive(Subcommand, Debug)]
+pub(crate) enum Regress {
+    /// Add a saved case to the regression cases, if it still fails as recorded
+    Add {
+        /// Saved case, preferably a shrunk one
+        #[arg(value_name = "CASE")]
+        case: PathBuf,
+
+        /// Name of the new file [default: the protocol and the violation]
+        ///
+        /// Existing files are never overwritten.
+        #[arg(long, value_name = "NAME")]
+        name: Option<String>,
+
+        /// Directory of regression cases
+        #[arg(long, default_value = REGRESSIONS, value_name = "DIR")]
+        dir: PathBuf,
+    },
+    /// List regression cases
+    List {
+        /// Regression cases, or directories that contain them
+        #[arg(default_value = REGRESSIONS, value_name = "FILE|DIR")]
+        paths: Vec<PathBuf>,
+
+        /// Output format
+        #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
+        format: Format,
+    },
+    /// Replay regression cases and check their expected results
+    Run {
+        /// Regression cases, or directories that contain them
+        #[arg(default_value = REGRESSIONS, value_name = "FILE|DIR")]
+        paths: Vec<PathBuf>,
+
+        /// Number of cases to replay in parallel [default: one per core]
+        ///
+        /// Does not affect the results.
+        #[arg(short, long, env = "SHAKETABLE_JOBS", value_parser = number::<NonZeroUsize>, value_name = "N")]
+        jobs: Option<NonZeroUsize>,
+
+        /// Output format
+        #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
+        format: Format,
+    },
+    /// Re-record regression cases after a code change
+    ///
+    /// Only cases that still behave as expected are updated.
+    Refresh {
+        /// Regression cases, or directories that contain them
+        #[arg(default_value = REGRESSIONS, value_name = "FILE|DIR")]
+        paths: Vec<PathBuf>,
+
+        /// Also update cases whose behaviour changed in this way; they then expect a pass
+        #[arg(long, value_enum, value_name = "WHAT")]
+        accept: Option<Accepted>,
+    },
+}
+
+/// Default folder of regression cases.
+const REGRESSIONS: &str = "scenarios/regressions";
+
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Debug)]
+pub(crate) enum Accepted {
+    /// The violation no longer occurs, although the conditions that led to it were reproduced
+    Fixed,
+    /// Like `fixed`, but also accept runs that diverged from the recording; check the cause first
+    Diverged,
+}
 
 /// Runs a subcommand on the regression cases.
 ///

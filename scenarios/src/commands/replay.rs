@@ -1,8 +1,9 @@
 //! `shaketable replay`: replays one seed, and compares a saved case with what was recorded.
 
 use std::io::{self, BufWriter, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use clap::Args;
 use serde_json::json;
 use shaketable_reports::{Exit, Side, Style, Tint, Verdicts, causal_slice, counted, not_checked, replayed, states};
 use shaketable_sim::check::linearizable::Budget;
@@ -11,10 +12,11 @@ use shaketable_sim::run::{Run, Verdict};
 
 use super::shrink::OUT;
 use crate::cases::case_format::render;
-use crate::cases::case_store::Cases;
 use crate::cases::replay::{compare, found_by_search};
-use crate::cli::{self, Look};
+use crate::cli::number::number_in;
+use crate::cli::{Look, Which};
 use crate::debug::breakpoint::break_at;
+use crate::execution::run_once::Subject;
 use crate::histories::drawn::contradiction;
 use crate::histories::export::export;
 use crate::output::atomic_file::write_atomic;
@@ -24,15 +26,47 @@ use crate::registry::AnyService;
 use crate::scenario::Scenario;
 use crate::scenario::files::read;
 use crate::scenario::tables::Tables;
-use crate::sweep::run_once::Subject;
+use crate::sweep::case_store::Cases;
 use crate::trace::trace_writer::TraceFile;
 use crate::trace::traced_run::{Keep, record_with};
+
+#[derive(Args, Debug)]
+pub(crate) struct Replay {
+    /// Saved case or scenario
+    #[arg(value_name = "FILE")]
+    pub(crate) path: PathBuf,
+
+    #[command(flatten)]
+    pub(crate) which: Which,
+
+    /// Write every event to this file, one JSON object per line
+    ///
+    /// Use `-` for stdout; the report is then printed to stderr.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) trace: Option<PathBuf>,
+
+    /// Write a self-contained HTML page of the run to this file
+    #[arg(long, value_name = "FILE")]
+    pub(crate) page: Option<PathBuf>,
+
+    /// Write the client history to this file, for `shaketable check`
+    ///
+    /// Use `-` for stdout; the report is then printed to stderr.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) history: Option<PathBuf>,
+
+    /// Stop in the debugger just before this event, such as `57`
+    ///
+    /// Start the program under gdb or lldb. The seed runs once, and only its verdict is printed.
+    #[arg(long, conflicts_with_all = ["trace", "page", "history"], value_parser = number_in::<u64>(1..=u64::MAX), value_name = "N")]
+    pub(crate) break_at: Option<u64>,
+}
 
 /// Replays the run in `args`, and prints the result.
 ///
 /// # Errors
 /// If the report cannot be printed.
-pub(super) fn replay(args: &cli::Replay, look: &Look, tables: &Tables) -> io::Result<Exit> {
+pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<Exit> {
     let color = stderr_style(look.color) == Style::Color;
     let scenario = match read(&args.path, tables, color).and_then(|scenario| scenario.by(args.which.strategy)) {
         Ok(scenario) => scenario,

@@ -1,7 +1,9 @@
 //! `shaketable trace`: shows a run event by event, completely or in part.
 
 use std::io;
+use std::path::PathBuf;
 
+use clap::{Args, ValueEnum};
 use shaketable_reports::export::{self, Limit};
 use shaketable_reports::recording::{Filter, LaneAt, Name, Place, Recording, Slice, Stream, Table};
 use shaketable_reports::{Exit, Length, Side, Style, causal_slice, describe_event, grouped, spacetime, visible};
@@ -9,13 +11,133 @@ use shaketable_sim::id::Key;
 use shaketable_sim::param::nearest;
 use shaketable_sim::time::{Instant, Span};
 
-use crate::cli::{self, Look, Shape};
+use crate::cli::number::{number, number_in};
+use crate::cli::{Look, Which};
+use crate::execution::run_once::Subject;
 use crate::output::atomic_file::{AtomicFile, write_atomic};
 use crate::output::destination::is_stream;
-use crate::output::terminal::{columns, print, stderr_style, stdout_style, tell};
+use crate::output::terminal::{NARROWEST, WIDEST, columns, print, stderr_style, stdout_style, tell};
 use crate::scenario::tables::Tables;
-use crate::sweep::run_once::Subject;
 use crate::trace::traced_run::{Keep, Source, TracedRun};
+
+#[derive(Args, Debug)]
+pub(crate) struct Trace {
+    /// Trace from `shaketable replay`, saved case or scenario
+    ///
+    /// Use `-` to read a trace from stdin. Traces may be gzip-compressed.
+    #[arg(value_name = "FILE")]
+    pub(crate) path: PathBuf,
+
+    #[command(flatten)]
+    pub(crate) which: Which,
+
+    /// Output format
+    #[arg(long = "as", visible_alias = "format", value_enum, default_value_t, value_name = "FORMAT")]
+    pub(crate) format: Shape,
+
+    /// Write to this file instead of stdout
+    #[arg(short, long, value_name = "FILE")]
+    pub(crate) out: Option<PathBuf>,
+
+    /// Maximum diagram width, in columns [default: the terminal width, or 80]
+    #[arg(long, value_parser = number_in::<u16>(NARROWEST..=WIDEST), value_name = "N")]
+    pub(crate) width: Option<u16>,
+
+    /// Print messages, records and effects in full (text output only)
+    #[arg(long)]
+    pub(crate) full: bool,
+
+    #[command(flatten)]
+    pub(crate) filter: Wanted,
+}
+
+/// Filters: which events to show.
+#[derive(Args, Debug)]
+#[command(next_help_heading = "Filters")]
+pub(crate) struct Wanted {
+    /// Show only events on these nodes and clients, such as `n1,c2`; faults belong to `world`
+    #[arg(long = "node", value_delimiter = ',', value_name = "NAME")]
+    pub(crate) lanes: Vec<String>,
+
+    /// Show only these event types, such as `message,timer`
+    #[arg(long = "kind", value_delimiter = ',', value_name = "KIND")]
+    pub(crate) kinds: Vec<String>,
+
+    /// Show only events about this message, timer, operation, fault or key, such as `Vote` or `k7`
+    #[arg(long = "about", value_delimiter = ',', value_name = "NAME")]
+    pub(crate) labels: Vec<String>,
+
+    /// Show only events at or after this time, such as `1.5s`
+    #[arg(long, value_name = "TIME")]
+    pub(crate) from: Option<Span>,
+
+    /// Show only events at or before this time, such as `2s`
+    #[arg(long, value_name = "TIME")]
+    pub(crate) to: Option<Span>,
+
+    /// Show only events that belong to this operation, such as `c1#7`, from its invocation to its
+    /// return
+    #[arg(long, value_name = "ID")]
+    pub(crate) operation: Option<String>,
+
+    /// Show only the causes and effects of this event, such as `1234`; `violation` selects the
+    /// event at which the violation was detected
+    #[arg(long, value_name = "EVENT")]
+    pub(crate) cause: Option<String>,
+
+    /// With `--cause`, follow this many causal steps in each direction [default: enough for about
+    /// forty events]
+    #[arg(long, value_parser = number::<u32>, value_name = "N", requires = "cause")]
+    pub(crate) hops: Option<u32>,
+
+    /// Include periodic background traffic, such as heartbeats
+    #[arg(long)]
+    pub(crate) routine: bool,
+}
+
+/// Output formats of `trace`.
+#[derive(Clone, Copy, PartialEq, Eq, Default, ValueEnum, Debug)]
+pub(crate) enum Shape {
+    /// One line per event
+    #[default]
+    Text,
+    /// Space-time diagram for the terminal, with one column per node and client
+    Lanes,
+    /// Trace events, one JSON object per line
+    Json,
+    /// Self-contained HTML page of the whole run; ignores filters
+    Page,
+    /// JSON with flows, for ui.perfetto.dev and chrome://tracing
+    Perfetto,
+    /// Log with vector clocks, for ShiViz
+    Shiviz,
+    /// Sequence diagram for Markdown
+    Mermaid,
+    /// Graph for Graphviz
+    Dot,
+    /// Client operations and their results as CSV, one per line
+    Csv,
+}
+
+impl Shape {
+    /// Returns whether this is a diagram, which only few events fit into.
+    pub(crate) fn is_picture(self) -> bool {
+        matches!(self, Shape::Lanes | Shape::Mermaid | Shape::Dot)
+    }
+}
+
+impl Wanted {
+    /// Returns whether no filter is set.
+    pub(crate) fn is_everything(&self) -> bool {
+        let Wanted { lanes, kinds, labels, from, to, operation, cause, hops: _, routine: _ } = self;
+        lanes.is_empty()
+            && kinds.is_empty()
+            && labels.is_empty()
+            && from.or(*to).is_none()
+            && operation.is_none()
+            && cause.is_none()
+    }
+}
 
 /// The amount of streamed text that is written at once, in bytes.
 const CHUNK: usize = 64 << 10;
@@ -24,9 +146,9 @@ const CHUNK: usize = 64 << 10;
 ///
 /// # Errors
 /// If it cannot be printed.
-pub(super) fn trace(args: &cli::Trace, look: &Look, tables: &Tables) -> io::Result<Exit> {
+pub(super) fn trace(args: &Trace, look: &Look, tables: &Tables) -> io::Result<Exit> {
     let color = stderr_style(look.color) == Style::Color;
-    let mut source = Source::open(&args.path, args.which, Side::Own, tables, color);
+    let mut source = Source::open(&args.path, args.which.run(), Side::Own, tables, color);
     if let Some(warning) = source.as_mut().ok().and_then(Source::rehearse).filter(|_| !look.quiet) {
         tell(&warning);
     }
@@ -78,7 +200,7 @@ pub(super) fn trace(args: &cli::Trace, look: &Look, tables: &Tables) -> io::Resu
 ///
 /// # Errors
 /// If the trace or a filter is wrong, or the output cannot be written. The message is for people.
-fn stream(source: &Source<'_>, args: &cli::Trace) -> Result<(), String> {
+fn stream(source: &Source<'_>, args: &Trace) -> Result<(), String> {
     let unwritable = |error: io::Error| match &args.out {
         Some(path) => format!("error: cannot write {}: {error}\n", path.display()),
         None => format!("error: cannot write: {error}\n"),
@@ -87,7 +209,7 @@ fn stream(source: &Source<'_>, args: &cli::Trace) -> Result<(), String> {
     // A runaway run restarts the command. That must happen before anything is printed.
     if let Source::Run(scenario, side, seed) = source
         && args.out.as_deref().is_none_or(is_stream)
-        && !scenario.runs_programs()
+        && scenario.protocol.policy.guarded
     {
         Subject { scenario, side: *side }.run(*seed, None);
     }
@@ -122,13 +244,13 @@ fn stream(source: &Source<'_>, args: &cli::Trace) -> Result<(), String> {
     written.and_then(|()| write(&text)).and_then(|()| file.map_or(Ok(()), AtomicFile::commit)).map_err(unwritable)
 }
 
-fn length(args: &cli::Trace) -> Length {
+fn length(args: &Trace) -> Length {
     if args.full { Length::FULL } else { Length::BRIEF }
 }
 
 /// Cuts a whole run to what the reader of the format can take. Events that filters have chosen all
 /// stay. Returns a warning in both cases if they are too many.
-fn within_limit(recording: &Recording, places: Vec<Place>, args: &cli::Trace) -> (Vec<Place>, Option<String>) {
+fn within_limit(recording: &Recording, places: Vec<Place>, args: &Trace) -> (Vec<Place>, Option<String>) {
     let limit = match args.format {
         Shape::Mermaid => Limit::Mermaid,
         Shape::Shiviz => Limit::Shiviz,
@@ -149,7 +271,7 @@ fn within_limit(recording: &Recording, places: Vec<Place>, args: &cli::Trace) ->
     (places, Some(format!("warning: {reason}: {kept}\n{help}; `--from 0s` writes all events\n")))
 }
 
-fn shown(run: &TracedRun, places: &[Place], args: &cli::Trace, style: Style) -> String {
+fn shown(run: &TracedRun, places: &[Place], args: &Trace, style: Style) -> String {
     let recording = &run.recording;
     let cause = |place: Place| recording.event(place).cause.map(|cause| recording.event(cause).number);
     match args.format {
@@ -188,7 +310,7 @@ fn line(recording: &Recording, place: Place, cause: Option<u64>, length: Length)
 ///
 /// # Errors
 /// If the recording does not have something that they name. The message is for people.
-fn filter(recording: &Recording, args: &cli::Trace) -> Result<Filter, String> {
+fn filter(recording: &Recording, args: &Trace) -> Result<Filter, String> {
     ordered(args)?;
     let wanted = &args.filter;
     let (filter, unknown) = by_name_and_time(recording, args);
@@ -207,7 +329,7 @@ fn filter(recording: &Recording, args: &cli::Trace) -> Result<Filter, String> {
 }
 
 /// Checks that the time range is not empty.
-fn ordered(args: &cli::Trace) -> Result<(), String> {
+fn ordered(args: &Trace) -> Result<(), String> {
     match (args.filter.from, args.filter.to) {
         (Some(from), Some(to)) if from > to => Err(format!(
             "error: the time range from {from} to {to} is empty\n   = help: `--from` must not be later than `--to`\n"
@@ -218,7 +340,7 @@ fn ordered(args: &cli::Trace) -> Result<(), String> {
 
 /// Converts the filters that look at one event at a time. A name that the recording lacks matches
 /// nothing; the error for the first of them is returned too.
-fn by_name_and_time(recording: &Recording, args: &cli::Trace) -> (Filter, Option<String>) {
+fn by_name_and_time(recording: &Recording, args: &Trace) -> (Filter, Option<String>) {
     let (wanted, mut unknown) = (&args.filter, None);
     let mut find = |what: &str, word: &str, known: &[&str]| {
         let index = known.iter().position(|other| *other == word);

@@ -44,7 +44,7 @@ fn trap(announcement: &str) {
     use signal_hook::consts::SIGTRAP;
     use signal_hook::{flag, low_level};
 
-    use crate::sweep::reproduce::quoted;
+    use crate::output::shell::quoted;
 
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
     if !status.contains("\nTracerPid:\t0\n") {

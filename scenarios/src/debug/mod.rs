@@ -4,6 +4,7 @@ pub(crate) mod backtrace;
 pub(crate) mod breakpoint;
 mod filter;
 pub(crate) mod logs;
+pub(crate) mod panics;
 mod records;
 mod subscriber;
 

@@ -7,22 +7,21 @@
 //!    the command with all runs in its own threads.
 //! 2. If the worker aborts, or its `watchdog` sees a run stall or grow too large, the supervisor
 //!    starts another worker. That one takes finished results from the `journal`.
-//! 3. The new worker first sends each run to a `probe` process (`isolation`). If the probe does not
-//!    survive a step, the worker's own run stops before that step, with a verdict.
+//! 3. The new worker first sends each run to a probe process (`execution::isolation`). If the probe
+//!    does not survive a step, the worker's own run stops before that step, with a verdict.
 //!
 //! So a runaway run is an ordinary failing run to every command, and other runs pay only for the
 //! watchdog.
 
-mod isolation;
+pub(crate) mod interrupt;
 pub(crate) mod journal;
-mod os;
-mod probe;
-mod state;
+mod limits;
+pub(crate) mod os;
+pub(crate) mod state;
 mod supervisor;
-mod watchdog;
+pub(crate) mod watchdog;
 
-pub(crate) use isolation::{Guard, is_runaway};
-pub(crate) use probe::serve_if_probe;
-pub(crate) use state::{STACK, deadline, is_past, is_serial, was_interrupted};
+pub(crate) use state::{STACK, deadline, is_past, is_serial};
 pub(crate) use supervisor::{Restarts, cannot_start_thread, supervise};
-pub(crate) use watchdog::runs_in_progress;
+
+pub(crate) use limits::HostLimits;

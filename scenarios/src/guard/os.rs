@@ -15,7 +15,7 @@ use std::os::unix::process::{CommandExt, ExitStatusExt, parent_id};
 
 /// Returns the command that starts this program with the same arguments. Unless it is to start
 /// `at_once`, it avoids the program's path, which a rebuild may have replaced by then.
-pub(super) fn this_program(at_once: bool) -> Option<Command> {
+pub(crate) fn this_program(at_once: bool) -> Option<Command> {
     let by_path = at_once || !cfg!(target_os = "linux");
     let mut command = Command::new(if by_path { env::current_exe().ok()? } else { "/proc/self/exe".into() });
     #[cfg(unix)]
@@ -31,12 +31,12 @@ fn proc_field(file: &str, name: &str) -> Option<u64> {
 }
 
 /// Returns whether a debugger or another tracer is attached.
-pub(super) fn is_traced() -> bool {
+pub(crate) fn is_traced() -> bool {
     proc_field("/proc/self/status", "TracerPid:").is_some_and(|tracer| tracer != 0)
 }
 
 /// Returns the machine's memory in bytes.
-pub(super) fn physical_memory() -> Option<u64> {
+pub(crate) fn physical_memory() -> Option<u64> {
     Some(proc_field("/proc/meminfo", "MemTotal:")? << 10)
 }
 
@@ -61,12 +61,12 @@ fn statm(_: usize) -> Option<u64> {
 }
 
 /// Returns the bytes of this process that are in physical memory.
-pub(super) fn resident_memory() -> Option<u64> {
+pub(crate) fn resident_memory() -> Option<u64> {
     statm(1)
 }
 
 /// Returns the bytes that this process has allocated. On macOS, it is the peak resident size.
-pub(super) fn memory() -> Option<u64> {
+pub(crate) fn memory() -> Option<u64> {
     #[cfg(target_os = "macos")]
     return u64::try_from(getrusage(UsageWho::RUSAGE_SELF).ok()?.max_rss()).ok();
     #[cfg(not(target_os = "macos"))]
@@ -174,10 +174,10 @@ mod platform {
     pub(crate) fn limit_memory(_: u64) {}
 }
 
-pub(super) use platform::*;
+pub(crate) use platform::*;
 
 /// The signal with which the kernel ends a process when the machine is out of memory.
-pub(super) const SIGKILL: i32 = 9;
+pub(crate) const SIGKILL: i32 = 9;
 
 #[cfg(all(test, target_os = "linux"))]
 mod tests {

@@ -22,7 +22,7 @@ const GRACE: Duration = Duration::from_secs(30);
 
 /// Why a worker ended early.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum Cause {
+pub(crate) enum Cause {
     /// A run made no progress.
     Stall,
     /// It exceeded a memory limit, or the system killed it.
@@ -35,18 +35,18 @@ pub(super) enum Cause {
 
 /// The settings of a worker.
 #[derive(Clone, Serialize, Deserialize)]
-pub(super) struct Worker {
+pub(crate) struct Worker {
     /// The directory of the journal. It exists once there is an entry.
-    pub(super) journal: PathBuf,
+    pub(crate) journal: PathBuf,
     /// Why the previous worker ended, if there was one.
-    pub(super) after: Option<Cause>,
+    pub(crate) after: Option<Cause>,
     /// The time that previous workers have used.
-    pub(super) spent: Duration,
-    pub(super) interrupted: bool,
+    pub(crate) spent: Duration,
+    pub(crate) interrupted: bool,
 }
 
 #[derive(Serialize, Deserialize)]
-pub(super) enum Role {
+pub(crate) enum Role {
     Worker(Worker),
     Probe,
 }
@@ -58,19 +58,19 @@ static ASSIGNED: LazyLock<Option<(u32, Role)>> = LazyLock::new(|| {
     (os::parent().is_none_or(|actual| actual == parent) || !os::is_alive(parent)).then_some((parent, role))
 });
 
-pub(super) static STARTED: LazyLock<Instant> = LazyLock::new(Instant::now);
+pub(crate) static STARTED: LazyLock<Instant> = LazyLock::new(Instant::now);
 
 /// Set when a probe has exhausted its memory.
-pub(super) static FOUND_EXHAUSTION: AtomicBool = AtomicBool::new(false);
+pub(crate) static FOUND_EXHAUSTION: AtomicBool = AtomicBool::new(false);
 
 /// Set when a probe has stalled or aborted for another reason.
-pub(super) static FOUND_RUNAWAY: AtomicBool = AtomicBool::new(false);
+pub(crate) static FOUND_RUNAWAY: AtomicBool = AtomicBool::new(false);
 
-pub(super) fn role() -> Option<&'static Role> {
+pub(crate) fn role() -> Option<&'static Role> {
     ASSIGNED.as_ref().map(|(_, role)| role)
 }
 
-pub(super) fn worker() -> Option<&'static Worker> {
+pub(crate) fn worker() -> Option<&'static Worker> {
     match role()? {
         Role::Worker(worker) => Some(worker),
         Role::Probe => None,
@@ -78,12 +78,12 @@ pub(super) fn worker() -> Option<&'static Worker> {
 }
 
 /// Returns whether the process that started this one has ended.
-pub(super) fn is_orphan() -> bool {
+pub(crate) fn is_orphan() -> bool {
     ASSIGNED.as_ref().zip(os::parent()).is_some_and(|((parent, _), actual)| *parent != actual)
 }
 
 /// Returns the command that starts this program again in a role. `None` if there is none.
-pub(super) fn command_for(role: &Role) -> Option<Command> {
+pub(crate) fn command_for(role: &Role) -> Option<Command> {
     let is_first = matches!(role, Role::Worker(Worker { after: None, .. }));
     let mut command = os::this_program(is_first)?;
     // glibc reserves 64 MiB of address space for the heap of each thread, which counts against
@@ -97,7 +97,7 @@ pub(super) fn command_for(role: &Role) -> Option<Command> {
 }
 
 /// Returns whether each run must pass a probe first.
-pub(super) fn is_isolating() -> bool {
+pub(crate) fn is_isolating() -> bool {
     worker().is_some_and(|worker| worker.after.is_some())
 }
 

@@ -1,15 +1,17 @@
 //! The runs in progress, and the thread that notices when one stalls or takes too much memory.
 
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::path::Path;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, LazyLock, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::thread;
 use std::time::Duration;
 
 use signal_hook::low_level::exit;
 
+use super::limits::HostLimits;
 use super::os;
 use super::state::{self, Cause};
-use crate::scenario::{HostLimits, Scenario};
 
 /// The interval between two samples.
 const TICK: Duration = Duration::from_millis(20);
@@ -46,14 +48,14 @@ struct Pulse {
 }
 
 /// The registration of a run in progress.
-pub(super) struct Activity(Arc<Pulse>);
+pub(crate) struct Activity(Arc<Pulse>);
 
 impl Activity {
-    pub(super) fn begin(scenario: &Scenario, seed: u64, traced: bool) -> Activity {
+    pub(crate) fn begin(scenario: &Path, seed: u64, limits: Option<HostLimits>, traced: bool) -> Activity {
         let pulse = Arc::new(Pulse::default());
         let entry = Entry {
-            name: format!("{} seed {seed}", scenario.path.display()),
-            limits: (!scenario.runs_programs()).then_some(scenario.host_limits),
+            name: format!("{} seed {seed}", scenario.display()),
+            limits,
             traced,
             pulse: Arc::clone(&pulse),
             beats: 0,
@@ -65,13 +67,13 @@ impl Activity {
     }
 
     /// Reports progress. The time until the next report is limited.
-    pub(super) fn beat(&self) {
+    pub(crate) fn beat(&self) {
         self.0.beats.store(self.0.beats.load(Relaxed) + 1, Relaxed);
         self.0.timed.store(true, Relaxed);
     }
 
     /// Lifts the time limit until the next beat.
-    pub(super) fn pause(&self) {
+    pub(crate) fn pause(&self) {
         self.0.timed.store(false, Relaxed);
     }
 }
@@ -89,11 +91,11 @@ pub(crate) fn runs_in_progress() -> Vec<String> {
 
 /// What a watchdog enforces.
 #[derive(Clone, Copy)]
-pub(super) struct Policy {
+pub(crate) struct Policy {
     /// The CPU time that a run may use without progress, in percent of its limit.
-    pub(super) percent: u32,
+    pub(crate) percent: u32,
     /// Whether the memory limits of runs apply to this process.
-    pub(super) limits_memory: bool,
+    pub(crate) limits_memory: bool,
 }
 
 /// Ends the process.
@@ -102,14 +104,14 @@ type Alarm = fn(Cause) -> !;
 static WATCHDOG: OnceLock<(Policy, Alarm)> = OnceLock::new();
 
 /// Raises the alarm if the process has too much memory, and has a watchdog.
-pub(super) fn check_memory() {
+pub(crate) fn check_memory() {
     if let Some(&(_, alarm)) = WATCHDOG.get().filter(|(policy, _)| lacks_memory(*policy)) {
         alarm(Cause::Memory);
     }
 }
 
 /// Starts the watchdog.
-pub(super) fn start(policy: Policy, alarm: Alarm) {
+pub(crate) fn start(policy: Policy, alarm: Alarm) {
     WATCHDOG.get_or_init(|| (policy, alarm));
     let watch = move || {
         let mut cpu = os::cpu_time();

@@ -4,10 +4,9 @@
 
 pub(crate) mod atomic_file;
 pub(crate) mod destination;
-pub(crate) mod interrupt;
-pub(crate) mod overwrite;
 mod permissions;
 pub(crate) mod progress;
 pub(crate) mod report_file;
+pub(crate) mod shell;
 pub(crate) mod streams;
 pub(crate) mod terminal;

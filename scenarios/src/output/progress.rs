@@ -3,12 +3,34 @@
 use std::io::{self, IsTerminal};
 use std::time::{Duration, Instant};
 
+use clap::ValueEnum;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use shaketable_reports::{counted, grouped};
 
-use crate::cli::Show;
 use crate::output::terminal::tell;
-use crate::sweep::Done;
+
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Debug)]
+pub(crate) enum Show {
+    /// A bar on a terminal, otherwise lines
+    Auto,
+    Bar,
+    /// A line every ten seconds
+    Counter,
+    None,
+}
+
+/// The progress of a sweep.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Done {
+    /// Number of seeds counted so far.
+    pub(crate) seeds: u64,
+    /// Maximum number of seeds still to count.
+    pub(crate) left: u64,
+    /// Number of scenarios with unexpected violations.
+    pub(crate) failing: usize,
+    /// Work done and work left, in milliseconds of simulated time, because seeds differ in length.
+    pub(crate) work: (u64, u64),
+}
 
 /// Time between two lines of the counter.
 pub(crate) const PAUSE: Duration = Duration::from_secs(10);

@@ -2,11 +2,48 @@
 
 use std::path::{Component, Path, PathBuf, absolute};
 
+use clap::Args;
 use shaketable_reports::Document;
 
-use crate::cli::{Report, ReportFile, Written};
 use crate::output::atomic_file::{can_write, can_write_into, write_atomic};
+use crate::output::destination::is_stream;
 use crate::output::terminal::tell;
+
+/// The option `--report`: a report for people, in addition to what is printed.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct Report {
+    /// Write a full report to this file: `report.html` for HTML, `report.md` for Markdown
+    #[arg(long, value_parser = parse, value_name = "FILE")]
+    pub(crate) report: Option<ReportFile>,
+}
+
+/// File for a report.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct ReportFile {
+    pub(crate) path: PathBuf,
+    pub(crate) shape: Written,
+}
+
+/// Format of a report, by the ending of its name.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Written {
+    /// One HTML page.
+    Page,
+    /// Markdown.
+    Markdown,
+}
+
+fn parse(text: &str) -> Result<ReportFile, String> {
+    let path = PathBuf::from(text);
+    let ending = path.extension().map(|extension| extension.to_string_lossy().to_lowercase());
+    let shape = match ending.as_deref() {
+        Some("html" | "htm") => Written::Page,
+        Some("md" | "markdown") => Written::Markdown,
+        _ if is_stream(&path) => Written::Markdown,
+        _ => return Err("the file name must end in `.html` (HTML) or `.md` (Markdown)".to_owned()),
+    };
+    Ok(ReportFile { path, shape })
+}
 
 impl Report {
     /// Returns whether the report can be written. Check this before hours of work, not after them.
@@ -95,5 +132,15 @@ mod tests {
         assert_eq!(address("./out/a.html", "reports/today"), some("../../out/a.html"));
         assert_eq!(address("/x/out/a b?.html", "/x/y"), some("../out/a%20b%3F.html"));
         assert_eq!(address("out/a.html", "../elsewhere"), None);
+    }
+
+    #[test]
+    fn a_name_says_what_is_written() {
+        let shape = |text: &str| parse(text).map(|file| file.shape);
+        assert_eq!((shape("a.html"), shape("x/y.md")), (Ok(Written::Page), Ok(Written::Markdown)));
+        assert_eq!(shape("R.HTML"), Ok(Written::Page));
+        for wrong in ["report", "a.pdf", ".html", ""] {
+            assert!(shape(wrong).is_err(), "{wrong}");
+        }
     }
 }

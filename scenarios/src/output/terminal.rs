@@ -3,10 +3,18 @@
 use std::env;
 use std::io::{self, ErrorKind, IsTerminal, Write};
 
+use clap::ValueEnum;
 use shaketable_reports::Style;
 
-use crate::cli::When;
 use crate::output::streams;
+
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Debug)]
+pub(crate) enum When {
+    /// On a terminal, unless NO_COLOR is set
+    Auto,
+    Always,
+    Never,
+}
 
 /// Minimum and maximum width of a diagram, in columns.
 pub(crate) const NARROWEST: u16 = 20;

@@ -19,7 +19,7 @@ use super::maelstrom::Options;
 use super::observer;
 use super::paths::Paths;
 use super::template::expand;
-use crate::scenario::program::FILE_SYSTEM;
+use crate::runtime::program::FILE_SYSTEM;
 
 pub(super) const READY: Milestone = Milestone { name: "ready", doc: "a node is ready to serve" };
 pub(super) const RESPONSES: Milestone = Milestone { name: "client-responses", doc: "a client program has responded" };
@@ -31,7 +31,7 @@ pub(super) const OTHER_PORT: &str = "other";
 pub(super) const PLACEHOLDERS: [&str; 4] = ["name", "ip", "index", "data"];
 
 /// Clients have the addresses 10.0.1.1 and up.
-pub(super) const MAX_CLIENTS: usize = 250;
+pub(crate) const MAX_CLIENTS: usize = 250;
 
 const DEFAULT_ENV: [(&str, &str); 4] = [
     ("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"),

@@ -10,7 +10,9 @@ use shaketable_sim::node::Milestone;
 use shaketable_sim::param::{Args, ParamError};
 use shaketable_sim::plan::Plan;
 use shaketable_sim::plan::guarantee::EVENTUAL;
-use shaketable_sim::protocol::internal::{CrashPoint, HostedWorkload, Hosting, Requirement};
+use shaketable_sim::protocol::internal::{
+    CaseMatching, CrashPoint, DefaultSearch, HostedWorkload, Hosting, Policy, Requirement, RunCost, ShrinkOrder,
+};
 use shaketable_sim::protocol::{Protocol, ProtocolType, Service, Setting};
 use shaketable_sim::rng::Stream;
 use shaketable_sim::run::Verdict;
@@ -24,6 +26,18 @@ use super::config::{Config, MAX_CLIENTS, OTHER_PORT, Program, READY, RESPONSES, 
 use super::node::{Codec, NO_UNPLANNED_EXIT, NewAgent, NodeConfig, ProgramNode, READY_AFTER_HEAL};
 use super::operations::{self, ReadEveryKey};
 use super::{network, params};
+
+const POLICY: Policy = Policy {
+    cost: RunCost::Seconds,
+    // Programs have few runs to spend, and their logs show which ones were new.
+    search: DefaultSearch::Guided,
+    // A mutation shifts the timing of programs, so that crashes miss their points.
+    fresh_run_interval: 2,
+    shrinking: ShrinkOrder::Coarse,
+    matching: CaseMatching::Search,
+    // The supervisor enforces `[program.limits]`.
+    guarded: false,
+};
 
 const FAULT_MODEL: &str = "fewer than half of the nodes down, paused or cut off for a while, with their synced files intact; \
                            power loss of any nodes; slow, full and failing disks; \
@@ -88,6 +102,7 @@ pub(super) fn build<S: Service>(
 fn complete(mut protocol: ProtocolType, program: &Program, properties: &[Property]) -> ProtocolType {
     let ready = has_pattern(program, READY.name).then_some(READY_AFTER_HEAL);
     protocol.properties = [NO_UNPLANNED_EXIT].into_iter().chain(ready).chain(properties.iter().copied()).collect();
+    protocol.policy = POLICY;
     protocol.lists_all_messages = program.maelstrom.is_none();
     let (leaders, messages, milestones) = (has_pattern(program, "leader"), protocol.messages, protocol.milestones);
     protocol.fault_model(FAULT_MODEL, move |args, plan| FaultModel {

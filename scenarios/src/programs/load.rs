@@ -16,11 +16,11 @@ use shaketable_sim::run::Coverage;
 use shaketable_sim::time::Span;
 
 use super::config::{CommandLine, Config, Group, List, OTHER_PORT, PLACEHOLDERS, Program, RESPONSES, Software};
-use super::maelstrom::Options;
+use super::maelstrom::{self, Options};
 use super::paths::Paths;
 use super::template::{expand, is_name};
-use super::{descriptor, maelstrom, params, revisions};
-use crate::scenario::program::MAELSTROM;
+use super::{descriptor, params, revisions};
+use crate::runtime::program::MAELSTROM;
 
 /// The name of the nodes that are in no group.
 const SERVER: &str = "server";

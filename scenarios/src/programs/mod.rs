@@ -11,18 +11,22 @@
 //!   watch.
 //! - `operations` holds the JSON form of the workloads, and their final reads. `revisions` is a
 //!   workload of its own; `checking` has what such workloads share.
-//! - `provenance` finds what saved cases record of the host.
+//! - `runtime` is the interface to sweeps and searches. It uses `controls` to confirm violations,
+//!   `provenance` for saved cases, and `host_causes` to explain nondeterminism.
 
 mod agent;
 mod checking;
 mod config;
+mod controls;
 mod descriptor;
 mod guest;
 mod host;
+#[cfg(unix)]
+mod host_causes;
 mod io;
 mod load;
 mod log;
-mod maelstrom;
+pub(crate) mod maelstrom;
 mod network;
 mod node;
 pub(crate) mod observer;
@@ -31,10 +35,12 @@ mod params;
 mod paths;
 mod provenance;
 mod revisions;
+mod runtime;
 mod template;
 
+pub(crate) use config::MAX_CLIENTS;
 pub(crate) use guest::UNIX_EPOCH_AT_START;
 pub(crate) use load::{Loaded, load};
 pub(crate) use log::printable;
-pub(crate) use maelstrom::{name_n0, statistics, translate};
-pub(crate) use provenance::provenance;
+pub(crate) use runtime::Supervised;
+pub(crate) use template::escape;

@@ -8,7 +8,7 @@ use shaketable_sim::check::invariant::{InvariantViolation, Invariants, Property}
 use shaketable_sim::history::History;
 use shaketable_sim::id::{NodeId, RequestId};
 use shaketable_sim::node::{Ctx, Node, Observation, Recovered};
-use shaketable_sim::protocol::internal::{CANNOT_SIMULATE, Storage};
+use shaketable_sim::protocol::internal::{Abort, Storage};
 use shaketable_sim::spec::Spec;
 
 use super::agent::{Action, Agent, Io, Request, Wire};
@@ -17,7 +17,7 @@ use super::guest::{Cluster, Guest};
 use super::log::printable;
 
 pub(super) const NO_UNPLANNED_EXIT: Property =
-    Property { name: crate::scenario::program::NO_UNPLANNED_EXIT, doc: "a program runs until a fault kills it" };
+    Property { name: crate::runtime::program::NO_UNPLANNED_EXIT, doc: "a program runs until a fault kills it" };
 pub(super) const READY_AFTER_HEAL: Property = Property {
     name: "ready-after-heal",
     doc: "after the heal, each node has logged that it is ready since it last started",
@@ -69,6 +69,7 @@ pub(super) struct ProgramNode<S: Spec> {
     pending: Option<(RequestId, S::Op)>,
     /// How the program has exited.
     exit: Option<String>,
+    aborted: bool,
 }
 
 impl<S: Spec> Clone for ProgramNode<S> {
@@ -102,10 +103,11 @@ impl<S: Spec> ProgramNode<S> {
         }
     }
 
-    fn abort(&self, why: &str, ctx: &mut Ctx<'_, Self>) {
+    fn abort(&mut self, why: &str, ctx: &mut Ctx<'_, Self>) {
         let is_n0 = self.config.program.is_n0(ctx.me().index(), self.config.nodes);
         let alias = if is_n0 { " (the programs' n0)" } else { "" };
-        ctx.halt(intern(&format!("{CANNOT_SIMULATE} {}{alias}: {why}", self.config.name(ctx.me()))));
+        self.aborted = true;
+        ctx.halt(intern(&format!("{} {}{alias}: {why}", Abort::CannotSimulate, self.config.name(ctx.me()))));
     }
 
     fn respond(&mut self, id: RequestId, response: &Value, ctx: &mut Ctx<'_, Self>) {
@@ -145,8 +147,9 @@ impl<S: Spec> Node for ProgramNode<S> {
             ctx.write("data directory");
             ctx.write("its newest sector");
         }
-        let (agent, pending, exit) = Default::default();
-        let mut node = ProgramNode { agent, config: config.clone(), codec: codec.clone(), target: me, pending, exit };
+        let (agent, pending, exit, aborted) = Default::default();
+        let mut node =
+            ProgramNode { agent, config: config.clone(), codec: codec.clone(), target: me, pending, exit, aborted };
         node.handle(ctx, &mut |agent, io| {
             let runs_program = !config.is_client(me) || config.program.client.is_some();
             match runs_program.then(|| Guest::boot(config, cluster, me, disk.first_boot, io)).transpose() {
@@ -186,6 +189,10 @@ impl<S: Spec> Node for ProgramNode<S> {
 
     fn storage(&self) -> Option<&dyn Storage> {
         Some(&*self.guest()?.host)
+    }
+
+    fn is_aborted(&self) -> bool {
+        self.aborted
     }
 
     fn upgraded(setting: &NodeConfig<S>) -> NodeConfig<S> {

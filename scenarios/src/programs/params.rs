@@ -3,8 +3,9 @@
 use shaketable_sim::param::{Entry, Param, Raw, Shape};
 
 use super::config::intern;
-pub(super) use crate::scenario::program::{DOC, LIMITS, PARAMS};
-use crate::scenario::program::{GROUP, LIST, is_open_table, optional};
+use crate::runtime::program::{GROUP, LIST, is_open_table, optional};
+
+pub(super) use crate::runtime::program::{DOC, LIMITS, PARAMS};
 
 /// Returns the declaration of this `[program]` table, with the keys that the scenario has chosen.
 pub(super) fn declare(raw: &Raw) -> &'static [Param] {

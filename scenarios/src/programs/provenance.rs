@@ -8,15 +8,11 @@ use std::path::{Path, PathBuf};
 
 use sha2::{Digest, Sha256};
 use shaketable_guest::{Observe, Output, SCENARIO};
-use shaketable_reports::Side;
-use shaketable_sim::run::Run;
 
 use super::log::printable;
 use super::observer::{Event, observe};
-use crate::cases::provenance::{Aim, FileHash, Provenance, SEARCH_SEEDS};
-use crate::registry::AnyService;
-use crate::scenario::Scenario;
-use crate::sweep::run_once::Subject;
+use crate::runtime::Rerun;
+use crate::runtime::provenance::{Aim, FileHash, Provenance, SEARCH_SEEDS};
 
 /// The name of the one hash for the files that are not listed, such as an interpreter's modules.
 const OTHERS: &str = "(other files of the host)";
@@ -40,9 +36,9 @@ fn hash_file(path: &Path) -> io::Result<(String, bool)> {
     Ok((hex(hash), is_code == Some(true)))
 }
 
-/// Returns the provenance of a run of a scenario.
-pub(crate) fn provenance(scenario: &Scenario, run: &Run<AnyService>) -> Provenance {
-    if let Some((_, known)) = LAST.with_borrow(Clone::clone).filter(|(digest, _)| *digest == run.digest) {
+/// Returns the provenance of the run with this digest.
+pub(super) fn provenance(digest: u64, rerun: Rerun<'_>) -> Provenance {
+    if let Some((_, known)) = LAST.with_borrow(Clone::clone).filter(|(last, _)| *last == digest) {
         return known;
     }
     let mut files: BTreeMap<PathBuf, Option<(String, bool)>> = BTreeMap::new();
@@ -66,10 +62,7 @@ pub(crate) fn provenance(scenario: &Scenario, run: &Run<AnyService>) -> Provenan
             aims.push(Aim { fault: number as usize, milestone, machine });
         }
     };
-    let mut scenario = scenario.drawn(run.seed).into_owned();
-    scenario.plan.faults = scenario.as_struck(&run.applied);
-    let subject = Subject { scenario: &scenario, side: Side::Own };
-    observe(Observe { files: true, calls: false }, &mut watch, |sink| subject.run(run.seed, Some(sink)));
+    observe(Observe { files: true, calls: false }, &mut watch, rerun);
 
     let (mut listed, mut others) = (Vec::new(), Sha256::new());
     for (path, (sha256, is_code)) in files.into_iter().filter_map(|(path, hash)| Some((path, hash?))) {
@@ -79,6 +72,6 @@ pub(crate) fn provenance(scenario: &Scenario, run: &Run<AnyService>) -> Provenan
     }
     listed.push(FileHash { sha256: hex(others), path: OTHERS.to_owned() });
     let found = Provenance { cpu: shaketable_guest::processor(), files: listed, aims, search_seeds: SEARCH_SEEDS };
-    LAST.set(Some((run.digest, found.clone())));
+    LAST.set(Some((digest, found.clone())));
     found
 }

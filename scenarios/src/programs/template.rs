@@ -30,7 +30,7 @@ pub(super) fn expand(template: &str, value: &dyn Fn(&str) -> Option<String>) -> 
 }
 
 /// Returns the template that expands to this text.
-pub(super) fn escape(text: &str) -> String {
+pub(crate) fn escape(text: &str) -> String {
     let mut parts = text.split('{');
     let first = parts.next().unwrap_or_default().to_owned();
     parts.fold(first, |template, part| match word(part) {

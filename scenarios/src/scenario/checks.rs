@@ -6,7 +6,8 @@ use shaketable_sim::plan::guarantee::{CONVERGENCE, EVENTUAL, LEADER_STABILITY};
 
 use crate::histories::final_reads;
 use crate::histories::simulated::{self, CONSISTENCY};
-use crate::scenario::{Scenario, program};
+use crate::runtime::program;
+use crate::scenario::Scenario;
 
 const NO_HEAL: &str = "the scenario has no [heal]";
 const NOT_CLAIMED: &str = "the protocol does not guarantee it in general";
@@ -15,11 +16,6 @@ const NO_LEASES: &str = "the protocol serves no reads under a lease, or has seve
 const NO_LEADERS: &str = "the protocol's fault model declares no elections";
 
 impl Scenario {
-    /// Returns whether the nodes are unmodified programs. A custom protocol may have the same name.
-    pub(crate) fn runs_programs(&self) -> bool {
-        self.protocol.doc == program::DOC
-    }
-
     /// Returns the properties, in the order of reports.
     pub(crate) fn checks(&self) -> Vec<Check> {
         let (plan, protocol) = (&self.plan, self.protocol);
@@ -29,8 +25,8 @@ impl Scenario {
         };
         let mut checks = Vec::new();
         // Maelstrom's own workloads check their history by properties, or by isolation.
-        let of_maelstrom = self.runs_programs() && self.workload.reads_answers();
-        let is_availability = |name: &str| self.runs_programs() && name == program::AVAILABILITY;
+        let of_maelstrom = protocol.hosted && self.workload.reads_answers();
+        let is_availability = |name: &str| protocol.hosted && name == program::AVAILABILITY;
         for name in protocol.properties.iter().map(|property| property.name) {
             let of_history = (of_maelstrom && name != program::NO_UNPLANNED_EXIT) || is_availability(name);
             let at_rest = protocol.converges && name == CONVERGENCE;
@@ -55,7 +51,7 @@ impl Scenario {
                 check.skipped = check.skipped.or_else(|| final_reads::obstacle(plan, self.script.is_some()));
             }
             // Other protocols check `eventual` with their invariant `convergence`.
-            checks.extend((property != EVENTUAL || self.runs_programs()).then_some(check));
+            checks.extend((property != EVENTUAL || protocol.hosted).then_some(check));
         } else if checks.iter().all(|check| check.stage != Stage::History || is_availability(check.short_name())) {
             let of_history =
                 self.workload.history_check().unwrap_or(if of_maelstrom { "isolation" } else { "linearizability" });
@@ -69,7 +65,7 @@ impl Scenario {
             let skipped = (!protocol.has_leases(&self.config, plan)).then(|| NO_LEASES.to_owned());
             checks.push(Check { name: "lease".to_owned(), stage: Stage::Event, skipped });
         }
-        checks.push(match self.config.get(program::MAELSTROM).filter(|_| self.runs_programs()) {
+        checks.push(match self.config.get(program::MAELSTROM).filter(|_| protocol.hosted) {
             Some(Value::Table(options)) if !options.flag("liveness") => {
                 Check { name: "liveness".to_owned(), stage: Stage::Heal, skipped: Some(NO_LIVENESS.to_owned()) }
             }

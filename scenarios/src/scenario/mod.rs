@@ -1,11 +1,12 @@
 //! Scenarios: the type, its file format and schema, and what each seed draws.
 
 pub(crate) mod auto;
+pub(crate) mod case_record;
 pub(crate) mod checks;
 pub(crate) mod describe;
 pub(crate) mod files;
 pub(crate) mod load;
-pub(crate) mod program;
+pub(crate) mod render;
 pub(crate) mod schema;
 mod strategy;
 pub(crate) mod tables;
@@ -22,12 +23,12 @@ use shaketable_sim::plan::Plan;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Run;
 use shaketable_sim::swarm::{FaultModel, Swarm};
-use shaketable_sim::time::Span;
 
-use crate::cases::case_record::CaseRecord;
-use crate::cases::provenance::Provenance;
+use crate::guard::HostLimits;
 use crate::histories::simulated::check_level;
 use crate::registry::{AnyService, Bug, Line, ProtocolType, Setting, WorkloadType};
+use crate::runtime::Runtime;
+use crate::scenario::case_record::CaseRecord;
 
 /// A valid scenario, as read from its file.
 #[derive(Clone)]
@@ -40,6 +41,8 @@ pub(crate) struct Scenario {
     pub(crate) doc: String,
     /// The protocol that runs.
     pub(crate) protocol: &'static ProtocolType,
+    /// Executes the protocol's nodes.
+    pub(crate) runtime: &'static dyn Runtime,
     /// The planted bug, if any.
     pub(crate) bug: Option<&'static Bug>,
     /// The protocol's own parameters.
@@ -68,27 +71,6 @@ pub(crate) struct Scenario {
     pub(crate) recorded: Option<CaseRecord>,
 }
 
-/// The keys of `[limits]` that are measured on the host, and not counted by the simulator.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct HostLimits {
-    /// The CPU time of one event.
-    pub(crate) compute: Span,
-    /// The memory of one run, in MiB.
-    pub(crate) memory_mib: u64,
-}
-
-impl HostLimits {
-    /// Reads the values of `[limits]`.
-    pub(crate) fn from_args(limits: &Args) -> HostLimits {
-        HostLimits { compute: limits.span("compute"), memory_mib: limits.count("memory-mib") }
-    }
-
-    /// Returns the memory of one run, in bytes.
-    pub(crate) fn memory(self) -> u64 {
-        self.memory_mib << 20
-    }
-}
-
 impl Scenario {
     /// Returns the complete input of a run with this seed. Nothing is drawn before it: call
     /// [`drawn`](Scenario::drawn) first.
@@ -115,24 +97,14 @@ impl Scenario {
         applied.iter().map(again).collect()
     }
 
-    /// Repeats a run of programs to find what it depends on. Returns `None` for other protocols.
-    #[cfg_attr(not(feature = "programs"), allow(unused_variables))]
-    pub(crate) fn provenance(&self, run: &Run<AnyService>) -> Option<Provenance> {
-        #[cfg(feature = "programs")]
-        if self.runs_programs() {
-            return Some(crate::programs::provenance(self, run));
-        }
-        None
+    /// Returns the limits of a run, if the guard enforces them.
+    pub(crate) fn guard_limits(&self) -> Option<HostLimits> {
+        self.protocol.policy.guarded.then_some(self.host_limits)
     }
 
-    /// Returns the statistics of a run of Maelstrom nodes. Returns `None` for other protocols.
-    #[cfg_attr(not(feature = "programs"), allow(unused_variables))]
+    /// Returns the statistics of a run, if the runtime has any.
     pub(crate) fn statistics(&self, run: &Run<AnyService>) -> Option<Statistics> {
-        #[cfg(feature = "programs")]
-        if self.runs_programs() {
-            return crate::programs::statistics(self, run);
-        }
-        None
+        self.runtime.statistics(&self.setting(self.bug, run.seed), run)
     }
 
     /// Returns the scenario file from which runs of this scenario originate: its own file, or for a

@@ -11,7 +11,7 @@ use shaketable_sim::param::{DefaultValue, Param, Shape};
 use shaketable_sim::plan::CLIENTS;
 
 use crate::registry::ProtocolType;
-use crate::scenario::program::{self, PROGRAM, PROGRAM_CLIENTS, is_open_table};
+use crate::runtime::program::{self, PROGRAM, PROGRAM_CLIENTS, is_open_table};
 use crate::scenario::tables::{EXPECT, SECTIONS, TOP, Tables, milestones};
 
 /// Returns the schema of scenario files that use the names in `tables`.

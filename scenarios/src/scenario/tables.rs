@@ -11,8 +11,8 @@ use shaketable_sim::plan::{CHECK, CLIENTS, CLOCK, DISK, HEAL, LIMITS, NETWORK};
 use shaketable_sim::run::Coverage;
 use shaketable_sim::swarm::SWARM;
 
-use super::program::optional;
 use crate::registry::{ProtocolType, WorkloadType, shipped_workloads};
+use crate::runtime::program::optional;
 
 /// Everything that a scenario can name.
 #[derive(Clone, Copy)]

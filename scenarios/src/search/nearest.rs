@@ -13,9 +13,9 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Checkpoint, Run, Verdict, Violation};
 use shaketable_sim::time::{Instant, Span};
 
+use crate::execution::run_once::Subject;
 use crate::registry::AnyService;
 use crate::scenario::Scenario;
-use crate::sweep::run_once::Subject;
 use crate::trace::active_faults::told;
 
 /// Number of continuations to try from an event before concluding that none passes.

@@ -13,14 +13,14 @@ use shaketable_reports::{
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::run::Coverage;
 use shaketable_sim::time::{Instant, Span};
-use shaketable_sim::world::{MESSAGE_STORM, OUT_OF_MEMORY, RUNAWAY};
+use shaketable_sim::world::RUNAWAY;
 
-use crate::cases::case_store::Cases;
-use crate::registry::CANNOT_SIMULATE;
+use crate::execution::reproduce::Reproduction;
+use crate::execution::run_once::Subject;
+use crate::registry::Abort;
 use crate::scenario::{Expected, Scenario, Strategy};
+use crate::sweep::case_store::Cases;
 use crate::sweep::hex;
-use crate::sweep::reproduce::Reproduction;
-use crate::sweep::run_once::Subject;
 
 /// A scenario's seeds, and the terms by which its runs are judged.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -86,7 +86,7 @@ pub(crate) struct Counts {
     /// The violations, in the order in which they first occurred.
     pub(crate) violations: Vec<ViolationGroup>,
     /// The runs that exhausted a budget.
-    pub(crate) inconclusive: Option<Notice>,
+    pub(crate) inconclusive: Option<Inconclusive>,
     /// The runs with more faults than the protocol tolerates.
     pub(crate) exceeded: Option<Notice>,
     /// The runs that differed when they were repeated.
@@ -94,6 +94,27 @@ pub(crate) struct Counts {
     /// The statistics of Maelstrom nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) statistics: Option<Statistics>,
+}
+
+/// The runs without a verdict. Shards store only the notice.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(from = "Notice", into = "Notice")]
+pub(crate) struct Inconclusive {
+    notice: Notice,
+    /// Whether the reason ends the sweep of the scenario.
+    is_final: bool,
+}
+
+impl From<Notice> for Inconclusive {
+    fn from(notice: Notice) -> Inconclusive {
+        Inconclusive { is_final: notice.abort().is_some_and(Abort::is_final), notice }
+    }
+}
+
+impl From<Inconclusive> for Notice {
+    fn from(runs: Inconclusive) -> Notice {
+        runs.notice
+    }
 }
 
 /// All violations with one signature.
@@ -196,7 +217,8 @@ impl Counts {
     /// Returns whether all counts are plausible, so that the sum of tens of thousands of shards
     /// cannot overflow.
     pub(crate) fn are_plausible(&self) -> bool {
-        let notices = [&self.inconclusive, &self.exceeded].into_iter().flatten().map(|notice| notice.seeds);
+        let notices =
+            self.inconclusive.iter().map(|runs| &runs.notice).chain(&self.exceeded).map(|notice| notice.seeds);
         let seeds = self.violations.iter().map(|met| met.seeds).chain(notices);
         let wavering = self.wavering.iter().map(|wavering| wavering.seeds);
         let covered = self.coverage.named().into_iter().map(|(_, number)| number);
@@ -213,7 +235,15 @@ impl Counts {
     }
 
     fn has_final_notice(&self) -> bool {
-        self.inconclusive.as_ref().is_some_and(|notice| is_final(&notice.why))
+        self.inconclusive.as_ref().is_some_and(|runs| runs.is_final)
+    }
+
+    /// Counts a run without a verdict. A final reason replaces the earlier ones.
+    pub(crate) fn note_inconclusive(&mut self, seed: u64, why: &str, abort: Option<Abort>) {
+        let is_final = abort.is_some_and(Abort::is_final);
+        self.inconclusive.take_if(|_| is_final);
+        let first = || Inconclusive { notice: Notice { seeds: 0, first: seed, why: why.to_owned() }, is_final };
+        self.inconclusive.get_or_insert_with(first).notice.seeds += 1;
     }
 
     /// Adds the counts of the seeds that follow these.
@@ -239,7 +269,7 @@ impl Counts {
                 }
             }
         }
-        add_later(&mut self.inconclusive, later.inconclusive, |known, more| known.seeds += more.seeds);
+        add_later(&mut self.inconclusive, later.inconclusive, |known, more| known.notice.seeds += more.notice.seeds);
         add_later(&mut self.statistics, later.statistics, |known, more| known.add(&more));
         add_later(&mut self.exceeded, later.exceeded, |known, more| known.seeds += more.seeds);
         add_later(&mut self.wavering, later.wavering, |known, more| known.seeds += more.seeds);
@@ -249,11 +279,6 @@ impl Counts {
     pub(crate) fn violation_group(&mut self, side: Side, signature: &str) -> Option<&mut ViolationGroup> {
         self.violations.iter_mut().find(|met| met.side == side && met.signature == signature)
     }
-}
-
-/// Returns whether no seed runs after an inconclusive run with this reason.
-pub(crate) fn is_final(why: &str) -> bool {
-    [CANNOT_SIMULATE, OUT_OF_MEMORY, MESSAGE_STORM].iter().any(|start| why.starts_with(start))
 }
 
 /// Keeps the earlier value and adds the later one to it.
@@ -279,7 +304,7 @@ impl Part {
             simulated: counts.simulated,
             coverage: counts.coverage,
             violations: counts.violations.into_iter().map(|met| found(met, &terms, cases)).collect(),
-            inconclusive: counts.inconclusive,
+            inconclusive: counts.inconclusive.map(Notice::from),
             exceeded: counts.exceeded,
             wavering: counts.wavering,
             name: terms.name,

@@ -1,13 +1,9 @@
 //! Sweeps: run many seeds of many scenarios on all cores. Their number does not change the results.
 
-mod controls;
+pub(crate) mod case_store;
 pub(crate) mod counts;
-mod divergence;
 mod hex;
-pub(crate) mod panics;
 pub(crate) mod parallel;
-pub(crate) mod reproduce;
-pub(crate) mod run_once;
 pub(crate) mod shards;
 mod tally;
 
@@ -20,12 +16,13 @@ use shaketable_reports::{Checklist, Side, Summary};
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::rng::Seed;
 
-use crate::cases::case_store::Cases;
-use crate::guard::{self, journal};
+use crate::execution::run_once::Subject;
+use crate::guard::journal;
+use crate::output::progress::Done;
 use crate::scenario::{Expected, Scenario};
+use crate::sweep::case_store::Cases;
 use crate::sweep::counts::Part;
 use crate::sweep::parallel::{WorkItem, run_ordered};
-use crate::sweep::run_once::Subject;
 use crate::sweep::shards::Shard;
 use crate::sweep::tally::{Tally, Trial};
 
@@ -43,19 +40,6 @@ pub(crate) struct Task<'a> {
     pub(crate) seeds: Range<u64>,
     /// The range of indexes into `seeds` that run here.
     share: Range<u64>,
-}
-
-/// The progress of a sweep.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Done {
-    /// Number of seeds counted so far.
-    pub(crate) seeds: u64,
-    /// Maximum number of seeds still to count.
-    pub(crate) left: u64,
-    /// Number of scenarios with unexpected violations.
-    pub(crate) failing: usize,
-    /// Work done and work left, in milliseconds of simulated time, because seeds differ in length.
-    pub(crate) work: (u64, u64),
 }
 
 /// Estimate for a scenario that expects a violation: one of this many seeds runs before it is
@@ -132,10 +116,10 @@ impl<'a> Task<'a> {
         let subject = |side| Subject { scenario: self.scenario, side };
         let compares =
             matches!(self.scenario.expect.verdict, Expected::Violation { .. }) && self.scenario.bug.is_some();
-        let run = subject(Side::Own).run(seed, None);
+        let outcome = subject(Side::Own).execute(seed);
         Trial {
-            statistics: self.scenario.statistics(&run),
-            own: subject(Side::Own).confirm(run, repeat),
+            statistics: self.scenario.statistics(&outcome.run),
+            own: subject(Side::Own).confirm(outcome, repeat),
             right: compares.then(|| subject(Side::Reference).attempt(seed, repeat)),
         }
     }
@@ -208,7 +192,7 @@ pub(crate) fn count(
     let work = |WorkItem { lane, place }| {
         let is_wanted = place < ran_away[lane].load(Ordering::Relaxed);
         let trial = is_wanted.then(|| tasks[lane].trial(tasks[lane].share.start + recalled[lane] + place))?;
-        if trial.own.deterministic && guard::is_runaway(&trial.own.run.verdict) {
+        if trial.own.deterministic && trial.own.is_runaway() {
             ran_away[lane].fetch_min(place, Ordering::Relaxed);
         }
         Some(trial)

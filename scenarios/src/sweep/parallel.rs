@@ -191,6 +191,15 @@ impl Queue {
     }
 }
 
+/// Returns the number of threads: `--jobs`, or one per core. Results do not depend on it, so there
+/// are never more than any system can start: 256, unless there are more cores.
+pub(crate) fn threads(jobs: Option<NonZeroUsize>) -> NonZeroUsize {
+    const MOST: NonZeroUsize = NonZeroUsize::new(256).expect("it is not 0");
+    // If the number of cores is unknown, use one thread.
+    let cores = thread::available_parallelism().unwrap_or(NonZeroUsize::MIN);
+    jobs.map_or(cores, |jobs| jobs.min(cores.max(MOST)))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -283,7 +292,7 @@ mod tests {
                 },
             )
         };
-        assert_eq!(crate::sweep::panics::catch(taking).unwrap_err().message, "take");
+        assert_eq!(crate::debug::panics::catch(taking).unwrap_err().message, "take");
         let payload = panic::catch_unwind(working).unwrap_err();
         assert_eq!(payload.downcast_ref::<&str>(), Some(&"work"));
     }

@@ -5,16 +5,14 @@ use std::ops::{ControlFlow, Range};
 use shaketable_reports::{Nondeterminism, Notice, Side, Statistics};
 use shaketable_sim::run::{Run, Verdict, Violation};
 use shaketable_sim::time::Span;
-use shaketable_sim::world::exceeds_limits;
 
-use crate::cases::case_store::Cases;
+use crate::execution::reproduce::{Reproduction, from_seed};
+use crate::execution::run_once::{Attempt, Subject};
 use crate::guard::journal;
-use crate::registry::{AnyService, CANNOT_SIMULATE};
+use crate::registry::{Abort, AnyService};
 use crate::scenario::{Scenario, Strategy};
-use crate::sweep::counts::{Counts, Part, Terms, ViolatingRun, ViolationGroup, is_final};
-use crate::sweep::reproduce::Reproduction;
-use crate::sweep::reproduce::from_seed;
-use crate::sweep::run_once::{Attempt, Subject};
+use crate::sweep::case_store::Cases;
+use crate::sweep::counts::{Counts, Part, Terms, ViolatingRun, ViolationGroup};
 use crate::trace::active_faults::faults_of;
 
 /// The runs of one seed.
@@ -83,7 +81,7 @@ impl<'a> Tally<'a> {
     /// Counts the run of one side. `counts` says whether its operations are the evidence that
     /// something was tested.
     fn attempt(&mut self, side: Side, attempt: &Attempt, counts: bool, cases: &mut Cases) {
-        let Attempt { run, deterministic } = attempt;
+        let Attempt { run, deterministic, abort } = attempt;
         let (seed, subject) = (run.seed.0, Subject { scenario: self.scenario, side });
         if !deterministic {
             match &mut self.counts.wavering {
@@ -100,24 +98,23 @@ impl<'a> Tally<'a> {
             Verdict::Pass if counts => self.counts.counted_ops += run.coverage.completed_ops,
             Verdict::Pass => {}
             Verdict::Violation(violation) => self.violation(subject, run, violation, cases),
-            Verdict::Inconclusive(why) if why.starts_with(CANNOT_SIMULATE) => {
-                self.counts.inconclusive = Some(Notice { seeds: 1, first: seed, why: why.clone() });
+            Verdict::Inconclusive(why) if *abort == Some(Abort::CannotSimulate) => {
+                self.counts.note_inconclusive(seed, why, *abort);
             }
-            Verdict::Inconclusive(why) if exceeds_limits(why) => {
+            Verdict::Inconclusive(why) if abort.is_some() => {
                 // Only the first seed is shown, and a final reason is why the scenario ends.
-                let is_final = is_final(why);
+                let is_final = abort.is_some_and(Abort::is_final);
                 let why = if is_final && side == Side::Reference {
                     format!("{why} (reference implementation)")
                 } else {
                     with_side(side, why)
                 };
                 let command = from_seed(&self.scenario.path, self.scenario.strategy, side, seed);
-                self.counts.inconclusive.take_if(|_| is_final);
-                count_notice(&mut self.counts.inconclusive, seed, &Notice::with_command(&why, &command));
+                self.counts.note_inconclusive(seed, &Notice::with_command(&why, &command), *abort);
             }
             // An undecided run of the protocol with the bug does not matter if another seed catches
             // the bug.
-            Verdict::Inconclusive(why) => count_notice(&mut self.counts.inconclusive, seed, &with_side(side, why)),
+            Verdict::Inconclusive(why) => self.counts.note_inconclusive(seed, &with_side(side, why), None),
             Verdict::AssumptionExceeded(why) => count_notice(&mut self.counts.exceeded, seed, &with_side(side, why)),
         }
     }

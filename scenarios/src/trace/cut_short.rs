@@ -1,10 +1,11 @@
 //! Traces of runs that run away or exceed a limit.
 
 use shaketable_sim::run::Verdict;
-use shaketable_sim::world::{RUNAWAY, exceeds_limits, is_storm};
+use shaketable_sim::world::RUNAWAY;
 
-use crate::sweep::reproduce::from_seed;
-use crate::sweep::run_once::Subject;
+use crate::execution::reproduce::from_seed;
+use crate::execution::run_once::Subject;
+use crate::registry::Abort;
 use crate::trace::traced_run::Source;
 
 /// The trace of a message storm ends when this many events are pending. The rest would take
@@ -17,15 +18,19 @@ impl Source<'_> {
     /// away or exceeds a limit.
     pub(crate) fn rehearse(&mut self) -> Option<String> {
         let Source::Run(scenario, side, seed) = self else { return None };
-        if scenario.runs_programs() {
+        if !scenario.protocol.policy.guarded {
             return None;
         }
-        let why = match (Subject { scenario, side: *side }).run(*seed, None).verdict {
-            Verdict::Inconclusive(why) if is_storm(&why) && scenario.plan.limits.pending > MAX_PENDING => {
+        let outcome = Subject { scenario, side: *side }.execute(*seed);
+        let abort = outcome.diagnosis.abort;
+        let why = match outcome.run.verdict {
+            Verdict::Inconclusive(why)
+                if abort == Some(Abort::PendingLimit) && scenario.plan.limits.pending > MAX_PENDING =>
+            {
                 scenario.plan.limits.pending = MAX_PENDING;
                 format!("{why}; the trace ends when {MAX_PENDING} events are pending")
             }
-            Verdict::Inconclusive(why) if exceeds_limits(&why) => why,
+            Verdict::Inconclusive(why) if abort.is_some_and(Abort::exceeds_limits) => why,
             Verdict::Violation(violation) if violation.check == RUNAWAY => violation.story.into_iter().next()?,
             _ => return None,
         };

@@ -31,11 +31,11 @@ use shaketable_sim::run::Run;
 use shaketable_sim::trace::TextSink;
 
 use crate::debug::logs::with_logs;
+use crate::execution::run_once::Subject;
 use crate::histories::drawn::involved;
 use crate::output::destination;
 use crate::output::terminal::unless_closed;
 use crate::registry::AnyService;
-use crate::sweep::run_once::Subject;
 
 /// Runs a seed, and passes on its trace line by line.
 pub(crate) fn trace(subject: Subject<'_>, seed: Seed, line: TextSink<'_>) -> Run<AnyService> {

@@ -14,15 +14,15 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::trace::json;
 
-use crate::cli::Which;
+use crate::execution::reproduce::from_seed;
+use crate::execution::run_once::Subject;
 use crate::guard::journal;
 use crate::input::{self, Text, UNDECODED, pasted};
+use crate::output::shell::quoted;
 use crate::registry::CHECKS;
-use crate::scenario::Scenario;
 use crate::scenario::files::read;
 use crate::scenario::tables::Tables;
-use crate::sweep::reproduce::{from_seed, quoted};
-use crate::sweep::run_once::Subject;
+use crate::scenario::{Scenario, Strategy};
 use crate::trace::trace_writer::trace;
 
 /// Maximum length of a line in a trace, in bytes.
@@ -82,13 +82,13 @@ impl Source<'_> {
     /// If there is a mistake in the file or in the arguments. The message is for people.
     pub(crate) fn open<'a>(
         path: &'a Path,
-        which: Which,
+        (seed, strategy): (Option<u64>, Strategy),
         side: Side,
         tables: &Tables,
         color: bool,
     ) -> Result<Source<'a>, String> {
         if is_trace(path) {
-            if let Some(seed) = which.seed {
+            if let Some(seed) = seed {
                 return Err(format!(
                     "error: {} is a trace of a single seed, so seed {seed} cannot be selected\n",
                     path.display()
@@ -96,9 +96,9 @@ impl Source<'_> {
             }
             return Ok(Source::File(path));
         }
-        let scenario = read(path, tables, color).and_then(|scenario| scenario.by(which.strategy))?;
+        let scenario = read(path, tables, color).and_then(|scenario| scenario.by(strategy))?;
         let recorded_seed = scenario.recorded.as_ref().map(|recorded| recorded.seed);
-        let Some(seed) = which.seed.or(recorded_seed) else {
+        let Some(seed) = seed.or(recorded_seed) else {
             let path = scenario.path.display();
             return Err(format!("error: {path} is not a saved case: pass `--seed N`\n"));
         };
@@ -139,12 +139,12 @@ impl Source<'_> {
 /// If there is a mistake in the file or in the arguments. The message is for people.
 pub(crate) fn recorded(
     path: &Path,
-    which: Which,
+    (seed, strategy): (Option<u64>, Strategy),
     side: Side,
     tables: &Tables,
     color: bool,
 ) -> Result<TracedRun, String> {
-    Source::open(path, which, side, tables, color)?.record(Keep::All, tables)
+    Source::open(path, (seed, strategy), side, tables, color)?.record(Keep::All, tables)
 }
 
 /// Runs a seed and records it with all details.

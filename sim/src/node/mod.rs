@@ -144,6 +144,12 @@ pub trait Node: Sized + Clone + 'static {
     #[doc(hidden)]
     fn on_request_target(&mut self, _: NodeId) {}
 
+    /// Returns whether a hosted node has halted because it cannot be simulated, which ends the run.
+    #[doc(hidden)]
+    fn is_aborted(&self) -> bool {
+        false
+    }
+
     /// Returns the disk of a hosted node.
     #[doc(hidden)]
     fn storage(&self) -> Option<&dyn crate::protocol::internal::Storage> {

@@ -111,7 +111,7 @@ impl<N: Node<Service: Service>> Protocol<N> {
     #[doc(hidden)]
     pub fn hosted(mut self, hosting: Hosting, wrap: Box<WrapWorkload<N::Service>>) -> ProtocolType {
         (self.recipe.hooks.hosting, self.recipe.wrap_workload) = (Some(hosting), Some(wrap));
-        self.about.milestones = hosting.milestones;
+        (self.about.milestones, self.about.hosted) = (hosting.milestones, true);
         self.into()
     }
 

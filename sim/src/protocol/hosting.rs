@@ -11,13 +11,6 @@ use crate::node::Milestone;
 use crate::plan::Plan;
 use crate::time::{Instant, Span};
 
-/// A node that halts for a reason with this prefix ends the run as inconclusive.
-pub const CANNOT_SIMULATE: &str = "cannot simulate";
-
-/// How a line of a violation's story begins if a wrong scenario would explain it, too: a required
-/// milestone was never reached. The caller must repeat the run without faults to tell.
-pub const UNLESS_MISCONFIGURED: &str = "a run without faults reaches a milestone that this one never did:";
-
 /// The settings of a protocol with hosted clients.
 #[derive(Clone, Copy)]
 pub struct Hosting {

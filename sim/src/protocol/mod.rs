@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use crate::check::invariant::Property;
 use crate::node::Milestone;
+use crate::outcome::Outcome;
 use crate::param::{Args, Param, ParamError, Value};
 use crate::plan::guarantee::client_keys;
 use crate::plan::{CLIENTS, Plan};
@@ -20,6 +21,8 @@ use crate::swarm::{FaultModel, TunableParam};
 use crate::trace::{Sink, TextSink};
 use crate::workload::Workload;
 use crate::world::{Continuation, Watch};
+use internal::{AnyService, Bug, CHECKS, Line, Op, WorkloadType, refuse_common, shipped_workloads};
+use runner::AnyRunner;
 
 mod builder;
 #[allow(missing_docs)] // The undocumented items are exported only through `internal`.
@@ -33,6 +36,7 @@ pub(crate) mod hosting;
 pub mod internal;
 pub(crate) mod kinds;
 mod modes;
+mod policy;
 #[allow(missing_docs)] // Exported only through `internal`.
 mod recipe;
 mod runner;
@@ -46,10 +50,8 @@ mod workload;
 
 pub use builder::Protocol;
 pub use conditions::{ExtraFault, Guarantee};
-use internal::{AnyService, Bug, CHECKS, Line, Op, WorkloadType, refuse_common, shipped_workloads};
 pub use kinds::Duty;
 pub use modes::Mode;
-use runner::AnyRunner;
 pub use runner::{Runner, Setting};
 pub use service::Service;
 
@@ -108,6 +110,11 @@ pub struct ProtocolType {
     pub workloads: Vec<WorkloadType>,
     #[doc(hidden)]
     pub hunt: internal::HuntProfile,
+    #[doc(hidden)]
+    pub policy: internal::Policy,
+    /// Whether clients run on machines of their own.
+    #[doc(hidden)]
+    pub hosted: bool,
     /// The targets that select among a node kind, such as `random(agent)`.
     selectors: Vec<String>,
     kinds: Vec<kinds::Kind>,
@@ -147,6 +154,8 @@ impl ProtocolType {
             bugs: Vec::new(),
             targets: Vec::new(),
             hunt: internal::HuntProfile::default(),
+            policy: internal::Policy::default(),
+            hosted: false,
             selectors: Vec::new(),
             kinds: Vec::new(),
             workloads: Vec::new(),
@@ -349,22 +358,16 @@ impl ProtocolType {
         self.runner().run(&Setting { plan: &with_script(setting.plan, setting.script), ..*setting }, trace)
     }
 
-    /// Runs the protocol, and passes on the lines of its trace as text.
-    #[doc(hidden)]
-    pub fn run_traced(&self, setting: &Setting<'_>, trace: TextSink<'_>) -> Run<AnyService> {
-        self.run_watched(setting, None, Some(trace))
-    }
-
     /// Runs the protocol, and reports its progress.
     #[doc(hidden)]
-    pub fn run_watched(
+    pub fn execute(
         &self,
         setting: &Setting<'_>,
         watch: Option<&dyn Watch>,
         trace: Option<TextSink<'_>>,
-    ) -> Run<AnyService> {
+    ) -> Outcome<AnyService> {
         let plan = &with_script(setting.plan, setting.script);
-        self.runner().run_watched(&Setting { plan, ..*setting }, watch, trace)
+        self.runner().execute(&Setting { plan, ..*setting }, watch, trace)
     }
 
     /// Runs the protocol until this many events have happened, and passes on a function that

@@ -8,6 +8,7 @@ use super::hooks::{EditConfig, Hooks};
 use super::kinds::{self, Kind};
 use super::{Protocol, ProtocolType, Runner, Service, Setting, Tolerates};
 use crate::node::Node;
+use crate::outcome::Outcome;
 use crate::param::{Args, Value};
 use crate::plan::Plan;
 use crate::rng::Seed;
@@ -152,14 +153,14 @@ impl<S: Service> Runner for Recipe<S> {
     }
 
     fn run_traced(&self, setting: &Setting<'_>, trace: TextSink<'_>) -> Run<S> {
-        self.run_watched(setting, None, Some(trace))
+        self.execute(setting, None, Some(trace)).run
     }
 
     fn fork(&self, setting: &Setting<'_>, events: u64, then: &mut dyn FnMut(Checkpoint, Continuation<'_, S>)) {
         self.fork_with(&self.inputs(setting), events, then);
     }
 
-    fn run_watched(&self, setting: &Setting<'_>, watch: Option<&dyn Watch>, trace: Option<TextSink<'_>>) -> Run<S> {
+    fn execute(&self, setting: &Setting<'_>, watch: Option<&dyn Watch>, trace: Option<TextSink<'_>>) -> Outcome<S> {
         self.with_blueprint(&self.inputs(setting), |blueprint| blueprint.watched(watch).run_with_text(trace))
     }
 

@@ -4,6 +4,7 @@ use super::internal::{AnyService, Bug, HistoryCheck, Line, WorkloadType};
 use super::service::{self, Service};
 use crate::history::History;
 use crate::id::{NodeId, OpId};
+use crate::outcome::Outcome;
 use crate::param::Args;
 use crate::plan::Plan;
 use crate::rng::{Seed, Stream};
@@ -38,15 +39,15 @@ pub trait Runner: Send + Sync + 'static {
 
     /// Like `run` or `run_traced`, and reports its progress if it can.
     #[doc(hidden)]
-    fn run_watched(
+    fn execute(
         &self,
         setting: &Setting<'_>,
         _: Option<&dyn Watch>,
         trace: Option<TextSink<'_>>,
-    ) -> Run<Self::Service> {
+    ) -> Outcome<Self::Service> {
         match trace {
-            Some(trace) => self.run_traced(setting, trace),
-            None => self.run(setting, None),
+            Some(trace) => self.run_traced(setting, trace).into(),
+            None => self.run(setting, None).into(),
         }
     }
 
@@ -149,12 +150,12 @@ impl<'a> Setting<'a> {
 /// A [`Runner`] for any service.
 pub(super) trait AnyRunner: Send + Sync {
     fn run(&self, setting: &Setting<'_>, trace: Option<Sink<'_>>) -> Run<AnyService>;
-    fn run_watched(
+    fn execute(
         &self,
         setting: &Setting<'_>,
         watch: Option<&dyn Watch>,
         trace: Option<TextSink<'_>>,
-    ) -> Run<AnyService>;
+    ) -> Outcome<AnyService>;
     fn fork(
         &self,
         setting: &Setting<'_>,
@@ -171,13 +172,14 @@ impl<R: Runner> AnyRunner for R {
         service::untyped(Runner::run(self, setting, trace))
     }
 
-    fn run_watched(
+    fn execute(
         &self,
         setting: &Setting<'_>,
         watch: Option<&dyn Watch>,
         trace: Option<TextSink<'_>>,
-    ) -> Run<AnyService> {
-        service::untyped(Runner::run_watched(self, setting, watch, trace))
+    ) -> Outcome<AnyService> {
+        let Outcome { run, diagnosis } = Runner::execute(self, setting, watch, trace);
+        Outcome { run: service::untyped(run), diagnosis }
     }
 
     fn fork(

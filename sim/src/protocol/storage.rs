@@ -80,6 +80,3 @@ impl CrashPoint {
         CrashPoint::MILESTONES[self as usize]
     }
 }
-
-/// How the line of a violation's story begins that introduces lost file operations.
-pub const POWER_LOSS: &str = "a power loss of";

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
-use super::{Core, Event, MESSAGE_STORM};
+use super::{Core, Event};
 use crate::id::NodeId;
+use crate::outcome::Abort;
 use crate::plan::Limits;
-use crate::run::Verdict;
 use crate::size::json_size;
 use crate::slab::Handle;
 
@@ -20,22 +20,6 @@ const MIN_PENDING_BYTES: u64 = 500_000_000;
 
 /// The approximate size of the sample that confirms an estimate of the pending bytes.
 const SAMPLE_BYTES: u64 = 8_000_000;
-
-/// The reason of an inconclusive verdict begins with this if the run exhausted its memory.
-pub const OUT_OF_MEMORY: &str = "out of memory";
-
-const MORE_THAN: &str = "more than";
-const REACHED: &str = "the run reached the limit of";
-
-/// Returns whether this is the reason of a run that exceeded one of its `[limits]`.
-pub fn exceeds_limits(why: &str) -> bool {
-    [OUT_OF_MEMORY, MESSAGE_STORM, MORE_THAN, REACHED].iter().any(|start| why.starts_with(start))
-}
-
-/// Returns whether this is the reason of a run with too many pending events or bytes.
-pub fn is_storm(why: &str) -> bool {
-    why.starts_with(MORE_THAN)
-}
 
 /// Returns the number of pending events above which the limits are first examined.
 pub(super) fn first_threshold(limits: &Limits) -> u64 {
@@ -68,7 +52,7 @@ impl Core<'_> {
             self.fail("liveness", "time-stands-still".to_owned(), story);
         } else if self.coverage.events >= limits.events {
             let sent = self.network.sent().into_iter().map(|sent| (sent.kind, sent.from, sent.count));
-            self.exceed(format!("{REACHED} {} events", limits.events), most_frequent("message", sent));
+            self.exceed(Abort::EventLimit, format!("{} events", limits.events), most_frequent("message", sent));
         } else if pending > limits.pending {
             self.stop_storm(&format!("{} events", limits.pending));
         } else if self.has_pending_bytes(bytes) {
@@ -79,12 +63,12 @@ impl Core<'_> {
     }
 
     fn stop_storm(&mut self, limit: &str) {
-        let why = format!("{MORE_THAN} {limit} were pending after event {} at {}", self.coverage.events, self.now);
-        self.exceed(why, self.most_pending());
+        let why = format!("{limit} were pending after event {} at {}", self.coverage.events, self.now);
+        self.exceed(Abort::PendingLimit, why, self.most_pending());
     }
 
-    fn exceed(&mut self, why: String, culprit: Option<String>) {
-        self.stop(Verdict::Inconclusive(culprit.map_or(why.clone(), |culprit| format!("{why}; {culprit}"))));
+    fn exceed(&mut self, abort: Abort, why: String, culprit: Option<String>) {
+        self.abort(abort, culprit.map_or(format!("{abort} {why}"), |culprit| format!("{abort} {why}; {culprit}")));
     }
 
     /// Returns the pending messages with their senders.

@@ -120,6 +120,7 @@ pub(super) trait Nodes {
 
     // The queries of `Node`.
     fn storage(&self, node: NodeId) -> Option<&dyn Storage>;
+    fn is_aborted(&self, node: NodeId) -> bool;
     fn is_restored(&self, node: NodeId) -> bool;
     fn voter_sets(&self, node: NodeId, cluster: Cluster) -> Option<Vec<VoterSet>>;
     fn replicas(&self) -> BTreeSet<NodeId>;

@@ -13,15 +13,12 @@ use std::rc::Rc;
 
 use super::Core;
 use crate::id::NodeId;
+use crate::outcome::Abort;
 use crate::rng::Delay;
-use crate::run::Verdict;
 use crate::slab::Handle;
 use crate::sort::CompactSort;
 use crate::sorted::{Map, Set};
 use crate::time::{Instant, Span};
-
-/// The reason of an inconclusive verdict begins with this if programs caused a message storm.
-pub const MESSAGE_STORM: &str = "message storm";
 
 /// A message is *repeated* if its cascade has already used its link this many times.
 const USES: u32 = 10;
@@ -155,15 +152,16 @@ impl Core<'_> {
         let per_node = PER_OPERATION * self.operations.len() as u64 + PER_LATENCY * latencies;
         if storm.total > storm.limit.saturating_add(per_node * self.plan.nodes as u64) && self.verdict.is_none() {
             let why = format!(
-                "{MESSAGE_STORM}: nodes keep responding to each other's messages with further messages\n\
+                "{}: nodes keep responding to each other's messages with further messages\n\
                  by {}, {} such messages had been repeated on the same links; {}\n\
                  if this traffic is intended, raise `storm` in [limits] from {}",
+                Abort::MessageStorm,
                 self.now,
                 storm.total,
                 storm.culprits().unwrap_or_default(),
                 storm.limit
             );
-            self.stop(Verdict::Inconclusive(why));
+            self.abort(Abort::MessageStorm, why);
         }
     }
 }

@@ -4,6 +4,7 @@ use std::fmt;
 
 use super::{Core, Event};
 use crate::id::NodeId;
+use crate::outcome::Abort;
 use crate::queue::Due;
 use crate::run::Verdict;
 use crate::time::Instant;
@@ -23,7 +24,7 @@ pub trait Watch {
     fn wants_steps(&self) -> bool;
 
     /// Called before each step. A verdict ends the run with this event, without calling its
-    /// handler.
+    /// handler. An inconclusive verdict means that the run would exhaust its memory.
     fn before(&self, step: &Step) -> Option<Verdict>;
 }
 
@@ -95,6 +96,7 @@ impl Core<'_> {
         self.record_unhandled(event);
         match verdict {
             Verdict::Violation(violation) => self.fail(violation.check, violation.property, violation.story),
+            Verdict::Inconclusive(why) => self.abort(Abort::OutOfMemory, why),
             other => self.stop(other),
         }
     }

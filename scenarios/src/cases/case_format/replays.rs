@@ -12,13 +12,13 @@ use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::script;
 
-use super::{render, render_drawn, render_planned};
+use super::render;
+use crate::execution::run_once::Subject;
 use crate::registry::AnyService;
-use crate::scenario::files;
 use crate::scenario::load::{load, load_unchecked};
+use crate::scenario::render::{render_drawn, render_planned};
 use crate::scenario::tables::Tables;
-use crate::scenario::{Scenario, Strategy};
-use crate::sweep::run_once::Subject;
+use crate::scenario::{Scenario, Strategy, files};
 
 /// Number of plans to draw.
 const PLANS: u64 = 250;

@@ -25,8 +25,8 @@ use shaketable_sim::sort::CompactSort;
 use shaketable_sim::sorted::{Map, Set};
 use shaketable_sim::time::Instant;
 
-use crate::cases::case_record::{CaseRecord, Meaning, Traffic, traffic};
 use crate::registry::{AnyService, Line};
+use crate::scenario::case_record::{CaseRecord, Meaning, Traffic, traffic};
 use crate::scenario::{Expected, Scenario};
 
 /// Maximum number of missing messages to list.

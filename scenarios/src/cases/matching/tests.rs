@@ -5,7 +5,7 @@ use shaketable_sim::run::{Coverage, Violation};
 use shaketable_sim::time::Span;
 
 use super::*;
-use crate::cases::case_record::Acted;
+use crate::scenario::case_record::Acted;
 use crate::testing::stand_ins;
 
 const CASE: &str = r#"

@@ -9,16 +9,16 @@ use shaketable_sim::time::{Instant, Span};
 
 use super::{Case, quoted, recorded};
 use crate::cases::case_format::render_kept;
-use crate::cases::case_record::CaseRecord;
-use crate::cases::case_store::slug;
 use crate::cases::replay::compare;
+use crate::execution::run_once::{Attempt, Subject, provenance};
 use crate::output::atomic_file::write_anew;
 use crate::registry::AnyService;
+use crate::scenario::case_record::CaseRecord;
 use crate::scenario::files::{LoadError, read_all};
 use crate::scenario::load::load;
 use crate::scenario::tables::Tables;
 use crate::scenario::{Expected, Scenario};
-use crate::sweep::run_once::{Attempt, Subject};
+use crate::sweep::case_store::slug;
 
 /// Minimum time that a regression case runs on after its violation.
 const EXTRA_TIME: Span = Span::millis(500);
@@ -62,7 +62,7 @@ pub(crate) fn add(case: &Scenario, folder: &Path, name: Option<&str>, tables: &T
     let new = CaseRecord {
         scenario: old.scenario.clone(),
         shrunk_from: old.shrunk_from,
-        provenance: kept.provenance(&run),
+        provenance: provenance(&kept, &run),
         ..CaseRecord::of(&run, old.signature.clone(), &run.applied)
     };
     if let Some(known) = find_same_run(&kept, &new, folder, tables)? {
@@ -106,7 +106,7 @@ fn reduce(case: &Scenario, old: &CaseRecord) -> Option<(Scenario, Run<AnyService
 
 /// Runs a case twice. Returns the run if both fail with the recorded violation.
 fn reproduce_failure(case: &Scenario, old: &CaseRecord) -> Option<Run<AnyService>> {
-    let Attempt { run, deterministic } = subject(case).twice(Seed(old.seed));
+    let Attempt { run, deterministic, .. } = subject(case).twice(Seed(old.seed));
     let fails = matches!(&run.verdict, Verdict::Violation(violation) if violation.signature() == old.signature);
     (deterministic && fails).then_some(run)
 }

@@ -17,14 +17,14 @@ use std::sync::atomic::AtomicBool;
 use shaketable_reports::{Case, Expects, Kept, Regressions, Side};
 use shaketable_sim::rng::Seed;
 
-use crate::cases::case_record::CaseRecord;
 use crate::cases::replay::compare;
+use crate::execution::run_once::Subject;
+use crate::output::shell::quoted;
+use crate::scenario::case_record::CaseRecord;
 use crate::scenario::files::{LoadError, read_all};
 use crate::scenario::tables::Tables;
 use crate::scenario::{Expected, Scenario};
 use crate::sweep::parallel::run_ordered;
-use crate::sweep::reproduce::quoted;
-use crate::sweep::run_once::Subject;
 
 mod add;
 mod refresh;

@@ -34,9 +34,9 @@ use shaketable_sim::world;
 
 use super::{read_cases, recorded};
 use crate::cases::replay::compare;
+use crate::execution::run_once::Subject;
 use crate::scenario::Scenario;
 use crate::scenario::tables::Tables;
-use crate::sweep::run_once::Subject;
 
 /// The period of the extra timer.
 const OFTEN: Span = Span::millis(7);

@@ -8,16 +8,16 @@ use shaketable_sim::time::Instant;
 
 use super::{quoted, recorded};
 use crate::cases::case_format::{expect_and_recorded, render_kept};
-use crate::cases::case_record::CaseRecord;
 use crate::cases::matching::struck;
-use crate::cases::provenance::Provenance;
 use crate::cases::replay::{compare, found_by_search};
+use crate::execution::run_once::{Subject, provenance};
 use crate::output::atomic_file::write_atomic;
 use crate::registry::AnyService;
+use crate::runtime::provenance::Provenance;
 use crate::scenario::Scenario;
+use crate::scenario::case_record::CaseRecord;
 use crate::scenario::load::load;
 use crate::scenario::tables::Tables;
-use crate::sweep::run_once::Subject;
 
 /// The outcomes to accept even though the case expects another.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -56,7 +56,7 @@ pub(crate) fn refresh(case: &Scenario, accept: Accept, tables: &Tables) -> Resul
     let was = judged.replayed.recorded.as_ref().map(|past| past.expects);
     let found = found_by_search(case, &run);
     let faults = if found.is_some() { run.applied.clone() } else { as_planned(&case.plan.faults, &run) };
-    let provenance = found.as_ref().unwrap_or(case).provenance(&run).map(|new| match &old.provenance {
+    let provenance = provenance(found.as_ref().unwrap_or(case), &run).map(|new| match &old.provenance {
         // The faults of a run that passes have missed their milestones.
         Some(old) if found.is_none() => Provenance { aims: old.aims.clone(), search_seeds: old.search_seeds, ..new },
         _ => new,

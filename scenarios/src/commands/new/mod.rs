@@ -4,11 +4,27 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use clap::Args;
 use shaketable_reports::{Exit, command};
 
-use crate::cli::New;
 use crate::output::destination::create_folder;
 use crate::output::terminal::{print, tell};
+
+#[derive(Args, Debug)]
+pub(crate) struct New {
+    /// Directory to create, such as `mystore`. Its last component names the crate and the protocol
+    #[arg(value_name = "NAME")]
+    pub(crate) path: PathBuf,
+
+    /// Directory or git URL of the Shaketable dependency [default: the source this program was
+    /// built from]
+    #[arg(long, value_name = "DIR|URL")]
+    pub(crate) source: Option<String>,
+
+    /// Generate scenarios and a client for an unmodified program instead of a crate
+    #[arg(long, conflicts_with = "source")]
+    pub(crate) program: bool,
+}
 
 mod source;
 
@@ -55,7 +71,7 @@ pub(super) fn new(args: &New) -> io::Result<Exit> {
                 return wrong(format!("cannot write {}: {error}", args.path.join(file).display()));
             }
         }
-        let run = |file| command(&format!("run {}", crate::sweep::reproduce::quoted(&args.path.join(file))));
+        let run = |file| command(&format!("run {}", crate::output::shell::quoted(&args.path.join(file))));
         print(&format!(
             "Created {name} with a small server, its client and two scenarios. The first passes, and the second \
              finds a stale read:\n\n  {}\n  {}\n",
@@ -80,7 +96,7 @@ pub(super) fn new(args: &New) -> io::Result<Exit> {
         "Created {}. Its server is in src/lib.rs and has a planted bug. To see the bug lose a write:\n\n  cd {}\n  \
          cargo run -- replay scenarios/hasty.toml --seed 0\n",
         name,
-        crate::sweep::reproduce::quoted(&args.path)
+        crate::output::shell::quoted(&args.path)
     ))?;
     Ok(Exit::Pass)
 }

@@ -13,7 +13,7 @@ use super::options::Options;
 use crate::programs::checking::{Checked, require, result, violated};
 
 pub(super) const AVAILABILITY: Property = Property {
-    name: crate::scenario::program::AVAILABILITY,
+    name: crate::runtime::program::AVAILABILITY,
     doc: "the required fraction of the operations succeeds, even during faults",
 };
 

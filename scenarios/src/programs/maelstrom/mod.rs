@@ -7,14 +7,12 @@
 //! - `codec` translates operations to requests, and replies to results.
 //! - `options` has the interface's settings, which select a `topology`, `small_values` and the
 //!   check of `availability`. `statistics` measures a run.
-//! - `command_line` translates the arguments of `maelstrom test` into a scenario.
 
 mod availability;
 mod builtin;
 mod checks;
 mod client;
 mod codec;
-mod command_line;
 mod message;
 mod operations;
 mod options;
@@ -28,17 +26,15 @@ mod workloads;
 use std::sync::Arc;
 
 use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::ProtocolType;
+use shaketable_sim::protocol::{ProtocolType, Setting};
 use shaketable_sim::run::Verdict;
 
 use super::agent::{Agent, Io};
 use super::config::{Config, Program};
 use super::descriptor;
 use super::guest::Guest;
-use crate::scenario::Scenario;
 use workloads::Kind;
 
-pub(crate) use command_line::translate;
 pub(super) use options::Options;
 pub(crate) use statistics::statistics;
 
@@ -55,7 +51,7 @@ fn agent(guest: Option<Guest>, me: NodeId, config: &Config, io: &mut Io<'_>) -> 
 }
 
 /// Returns the simulator's name for a workload that Maelstrom calls differently.
-pub(super) fn canonical_workload(name: &str) -> &str {
+pub(crate) fn canonical_workload(name: &str) -> &str {
     match name {
         "lin-kv" => "kv",
         "txn-list-append" => "lists",
@@ -64,16 +60,19 @@ pub(super) fn canonical_workload(name: &str) -> &str {
 }
 
 /// Returns whether the operations of a workload, by its canonical name, have keys.
-fn has_keys(workload: &str) -> bool {
+pub(crate) fn has_keys(workload: &str) -> bool {
     Kind::named(workload).is_none_or(|kind| kind.params().iter().any(|param| param.name == "keys"))
 }
 
+/// Returns whether a workload is checked by reads after the recovery time.
+pub(crate) fn needs_final_reads(workload: &str) -> bool {
+    Kind::named(workload).is_some_and(Kind::needs_final_reads)
+}
+
 /// Adds a line to a violation that says which node the programs call `n0`, if any.
-pub(crate) fn name_n0(scenario: &Scenario, verdict: &mut Verdict) {
-    if let (Verdict::Violation(violation), Some(Options { has_n0: true, .. })) =
-        (verdict, Options::of(&scenario.config))
-    {
-        let last = NodeId::at(scenario.plan.nodes - 1);
+pub(super) fn name_n0(setting: &Setting<'_>, verdict: &mut Verdict) {
+    if let (Verdict::Violation(violation), Some(Options { has_n0: true, .. })) = (verdict, Options::of(setting.args)) {
+        let last = NodeId::at(setting.plan.nodes - 1);
         violation.story.push(format!("node names: {last} is the programs' n0; all other names are the same"));
     }
 }

@@ -7,7 +7,7 @@ use shaketable_sim::time::Ppm;
 
 use super::message::Cluster;
 use super::topology::Topology;
-use crate::scenario::program::{MAELSTROM, MAELSTROM_KEYS};
+use crate::runtime::program::{MAELSTROM, MAELSTROM_KEYS};
 
 /// The revision of saved cases that state none.
 const FIRST_REVISION: u64 = 1;

@@ -5,17 +5,17 @@ use std::collections::BTreeMap;
 use shaketable_reports::Statistics;
 use shaketable_sim::history::{Operation, Outcome};
 use shaketable_sim::id::Endpoint;
+use shaketable_sim::protocol::Setting;
 use shaketable_sim::run::Run;
 use shaketable_sim::time::Instant;
 
 use super::operations::{Maelstrom, Op, Ret};
 use super::options::Options;
 use crate::registry::AnyService;
-use crate::scenario::Scenario;
 
 /// Returns the statistics of a run, if its nodes use the Maelstrom interface.
-pub(crate) fn statistics(scenario: &Scenario, run: &Run<AnyService>) -> Option<Statistics> {
-    Options::of(&scenario.config)?;
+pub(crate) fn statistics(setting: &Setting<'_>, run: &Run<AnyService>) -> Option<Statistics> {
+    Options::of(setting.args)?;
     let (mut between_nodes, mut from_clients) = (0, 0);
     for sent in &run.messages {
         match (sent.from, sent.to) {
@@ -44,8 +44,7 @@ pub(crate) fn statistics(scenario: &Scenario, run: &Run<AnyService>) -> Option<S
         Outcome::Failed => true,
         // A client's last operation may be pending.
         Outcome::Unknown => {
-            last[&operation.id.client] != operation.id
-                || operation.invoked.at + scenario.plan.clients.timeout <= run.end
+            last[&operation.id.client] != operation.id || operation.invoked.at + setting.plan.clients.timeout <= run.end
         }
     };
     Some(Statistics {

@@ -38,7 +38,7 @@ impl Topology {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenario::program::TOPOLOGIES;
+    use crate::runtime::program::TOPOLOGIES;
 
     fn links(name: &str, nodes: usize) -> String {
         let of = |node| Topology::named(name).neighbors(node, nodes).map(|other| other.to_string()).collect();

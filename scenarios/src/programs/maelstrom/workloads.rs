@@ -313,7 +313,7 @@ mod tests {
 
     use super::super::checks::testing::{at, history, rules};
     use super::*;
-    use crate::scenario::program::{MAELSTROM, MAELSTROM_KEYS};
+    use crate::runtime::program::{MAELSTROM, MAELSTROM_KEYS};
 
     fn hosted(kind: Kind, scripted: bool) -> Hosted {
         let program = Args::new(vec![(MAELSTROM, Value::Table(Args::defaults(MAELSTROM_KEYS)))]);

@@ -10,9 +10,9 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::time::Ppm;
 
 use super::{FAULTS, SETUP, UNUSED, WITHOUT, mechanisms};
-use crate::cases::case_format::render_planned;
 use crate::scenario::Scenario;
 use crate::scenario::load::load;
+use crate::scenario::render::render_planned;
 use crate::scenario::tables::Tables;
 
 fn minimal(protocol: &str, without: &[&str], tables: &Tables) -> Scenario {

@@ -11,7 +11,7 @@ use shaketable_sim::run::Coverage;
 use super::layout::{Page, column, unbroken};
 use crate::histories::models::{self, Model};
 use crate::registry::{Bug, CHECKS, ProtocolType, WorkloadType};
-use crate::scenario::program::{self, PROGRAM};
+use crate::runtime::program::{self, PROGRAM};
 use crate::scenario::tables::{SECTIONS, TOP, Tables};
 
 /// Returns what a name means in a scenario file: a protocol, a planted bug, a kind of fault, a

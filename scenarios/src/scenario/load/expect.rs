@@ -8,9 +8,9 @@ use shaketable_sim::plan::guarantee::LEADER_STABILITY;
 
 use super::sections::Sections;
 use super::{Parser, parse_seeds};
-use crate::cases::case_record::{Acted, CaseRecord, Meaning, Traffic, read_checkpoint, read_digest};
-use crate::cases::provenance::{Aim, FileHash, Provenance, SEARCH_SEEDS};
 use crate::registry::{CHECKS, ProtocolType, WorkloadType};
+use crate::runtime::provenance::{Aim, FileHash, Provenance, SEARCH_SEEDS};
+use crate::scenario::case_record::{Acted, CaseRecord, Meaning, Traffic, read_checkpoint, read_digest};
 use crate::scenario::tables::{EXPECT, REACH, milestones};
 use crate::scenario::{Expect, Expected};
 

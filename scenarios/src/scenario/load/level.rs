@@ -8,10 +8,10 @@ use shaketable_sim::spec::Spec;
 
 use super::Parser;
 use super::sections::Sections;
+use crate::debug::panics;
 use crate::histories::export::model_of;
 use crate::histories::{final_reads, models, simulated};
 use crate::registry::{AnyService, Op, ProtocolType, WorkloadType};
-use crate::sweep::panics;
 
 const LINEARIZABLE: &str = "linearizable";
 

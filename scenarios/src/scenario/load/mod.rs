@@ -12,9 +12,10 @@ use shaketable_sim::param::{Args, Param, ParamError, Raw, Value, parse_table_nam
 use shaketable_sim::swarm::Which;
 use shaketable_sim::time::Span;
 
+use crate::guard::HostLimits;
 use crate::scenario::auto::Freedom;
 use crate::scenario::tables::Tables;
-use crate::scenario::{HostLimits, Scenario, Strategy};
+use crate::scenario::{Scenario, Strategy};
 
 mod diagnostics;
 mod expect;
@@ -89,6 +90,7 @@ impl Parser<'_> {
             text: text.to_owned(),
             doc: opening_comment(text),
             protocol,
+            runtime: self.runtime(),
             bug,
             config: sections.config,
             plan,

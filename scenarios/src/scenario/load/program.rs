@@ -7,7 +7,8 @@ use shaketable_sim::time::Span;
 
 use super::{Parser, span};
 use crate::registry::ProtocolType;
-use crate::scenario::program::{PROGRAM, PROGRAM_CLIENTS};
+use crate::runtime::program::{PROGRAM, PROGRAM_CLIENTS};
+use crate::runtime::{InProcess, Runtime};
 
 impl Parser<'_> {
     /// Returns whether the scenario runs programs. A custom protocol may have the same name.
@@ -29,6 +30,14 @@ impl Parser<'_> {
         let error = self.root.get("protocol")?.error("this build cannot run programs");
         self.error(error.help("enable the feature `programs` of the crate `shaketable`"));
         None
+    }
+
+    pub(super) fn runtime(&self) -> &'static dyn Runtime {
+        #[cfg(feature = "programs")]
+        if self.program.is_some() {
+            return &crate::programs::Supervised;
+        }
+        &InProcess
     }
 
     /// Returns the further keys of `[clients]`.

@@ -9,7 +9,7 @@ use shaketable_sim::plan::{CLIENTS, CheckPlan, ClientPlan, ClockPlan, DiskPlan, 
 
 use super::Parser;
 use crate::registry::{Bug, Line, ProtocolType, WorkloadType};
-use crate::scenario::program::{CLIENT_COMMAND, PROGRAM};
+use crate::runtime::program::{CLIENT_COMMAND, PROGRAM};
 use crate::scenario::tables::{SECTIONS, TOP, milestones, section};
 
 /// The values of all tables. Values that could not be read are missing.

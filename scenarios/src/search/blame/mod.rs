@@ -18,8 +18,8 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Verdict;
 use shaketable_sim::sorted::Map;
 
+use crate::execution::run_once::{Subject, fails_by};
 use crate::sweep::parallel::run_ordered;
-use crate::sweep::run_once::{Subject, fails_by};
 
 pub(crate) mod change_points;
 

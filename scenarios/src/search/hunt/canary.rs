@@ -14,9 +14,9 @@ use shaketable_sim::run::Verdict;
 
 use super::state::{Canary, DueRun, takes_canaries};
 use super::{Budget, Hunt, PreparedRun, State};
+use crate::execution::run_once::Attempt;
 use crate::registry::Bug;
 use crate::scenario::Scenario;
-use crate::sweep::run_once::Attempt;
 
 /// Maximum number of canary runs of a protocol in a round.
 const CANARY_RUNS: usize = 4;

@@ -13,12 +13,12 @@ use shaketable_sim::sorted::Set;
 use super::state::{Evidence, Find, First, Kept, State};
 use super::store::Store;
 use super::{Hunt, PreparedRun};
-use crate::cases::case_record::CaseRecord;
+use crate::execution::run_once::{Subject, fails_by};
 use crate::registry::AnyService;
+use crate::scenario::case_record::CaseRecord;
 use crate::scenario::files::read;
 use crate::scenario::tables::Tables;
 use crate::scenario::{Expected, Scenario};
-use crate::sweep::run_once::{Subject, fails_by};
 
 impl Hunt<'_> {
     /// Counts a violation. Returns how many runs had caused it before.

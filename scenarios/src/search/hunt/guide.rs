@@ -19,12 +19,9 @@ use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::run::{Run, Verdict};
 
 use super::mutate::{Parent, mutated};
+use crate::execution::run_once::Subject;
 use crate::registry::AnyService;
 use crate::scenario::Scenario;
-use crate::sweep::run_once::Subject;
-
-/// One run out of this many is drawn anew.
-const ANEW: u64 = 4;
 
 /// The saved form of a scenario's corpus.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
@@ -94,8 +91,7 @@ impl Corpus {
         let mut rng = Seed(self.base).stream(format_args!("guided {place} parents"));
         match self.runs.len() {
             0 => RunOrigin::Anew,
-            // A mutation shifts the timing of programs, so that crashes miss their points.
-            _ if rng.below(if self.scenario.runs_programs() { 2 } else { ANEW }) == 0 => RunOrigin::Anew,
+            _ if rng.below(self.scenario.protocol.policy.fresh_run_interval) == 0 => RunOrigin::Anew,
             _ => RunOrigin::From(trail.pick(&mut rng), trail.pick(&mut rng)),
         }
     }

@@ -2,27 +2,29 @@
 
 use shaketable_reports::{Notice, Side, command};
 use shaketable_sim::run::Verdict;
-use shaketable_sim::world::{OUT_OF_MEMORY, exceeds_limits};
 
 use super::{Doubt, Hunt, PreparedRun};
-use crate::cases::case_format::render_planned;
+use crate::execution::reproduce::from_seed;
+use crate::execution::run_once::Attempt;
+use crate::input;
 use crate::output::atomic_file::write_anew;
+use crate::output::shell::quoted;
+use crate::registry::Abort;
 use crate::scenario::Expected;
-use crate::sweep::reproduce::{from_seed, quoted};
-use crate::{guard, input};
+use crate::scenario::render::render_planned;
 
 impl Hunt<'_> {
     /// Ends the hunt after an unexpected runaway run, because each takes seconds. Adds a replay
     /// command to the report of a run that exceeded a limit. The run must be counted already.
-    pub(super) fn note_limits(&mut self, one: &PreparedRun, verdict: &Verdict) {
+    pub(super) fn note_limits(&mut self, one: &PreparedRun, attempt: &Attempt) {
         let is_expected = matches!(self.scenarios[one.lane].expect.verdict, Expected::Violation { .. });
-        if guard::is_runaway(verdict) && !is_expected && !self.ran_away {
+        if attempt.is_runaway() && !is_expected && !self.ran_away {
             self.ran_away = true;
             self.troubles.push(format!("the hunt stopped early, after seed {} ran away", one.seed));
         }
-        let Verdict::Inconclusive(why) = verdict else { return };
+        let (Verdict::Inconclusive(why), Some(abort)) = (&attempt.run.verdict, attempt.abort) else { return };
         let Some(Doubt { runs, .. }) = self.state.lanes[one.lane].inconclusive else { return };
-        if exceeds_limits(why) && (runs == 1 || why.starts_with(OUT_OF_MEMORY)) {
+        if abort.exceeds_limits() && (runs == 1 || abort == Abort::OutOfMemory) {
             let why = self.replay_command(one).map_or(why.clone(), |command| Notice::with_command(why, &command));
             self.state.lanes[one.lane].inconclusive = Some(Doubt { runs, first: one.seed.0, why });
         }

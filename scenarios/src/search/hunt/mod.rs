@@ -39,26 +39,23 @@ use std::time::{Duration, Instant};
 use shaketable_reports::Side;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Verdict;
-use shaketable_sim::world::exceeds_limits;
 
-use crate::cases::case_store::Cases;
+use crate::execution::run_once::{Attempt, Subject};
 use crate::guard;
-use crate::registry::Bug;
-use crate::registry::CANNOT_SIMULATE;
+use crate::registry::{Abort, Bug};
 use crate::scenario::{Scenario, Strategy};
+use crate::sweep::case_store::Cases;
 use crate::sweep::parallel::run_ordered;
-use crate::sweep::run_once::{Attempt, Subject};
+use guide::{Corpus, Guided};
+use scheduling::TURN;
+use state::DueRun;
+use yields::Yields;
 
 pub(crate) use finds::recall;
 pub(crate) use guide::search;
 pub(crate) use state::{Canary, Doubt, Evidence, Find, First, Lane, Nondeterminism, Split, State, takes_canaries};
 pub(crate) use store::{Earlier, Identity, Store};
 pub(crate) use unreached::Unreached;
-
-use guide::{Corpus, Guided};
-use scheduling::TURN;
-use state::DueRun;
-use yields::Yields;
 
 /// One run out of this many is repeated even if it passes, to find nondeterminism.
 const REPEATED: u64 = 64;
@@ -182,9 +179,9 @@ impl<'a> Hunt<'a> {
     fn is_hopeless(&self) -> bool {
         self.ran_away
             || self.state.lanes.iter().all(|lane| {
-                lane.inconclusive
-                    .as_ref()
-                    .is_some_and(|doubt| doubt.runs == lane.runs && doubt.why.starts_with(CANNOT_SIMULATE))
+                lane.inconclusive.as_ref().is_some_and(|doubt| {
+                    doubt.runs == lane.runs && Abort::from_released(&doubt.why) == Some(Abort::CannotSimulate)
+                })
             })
     }
 
@@ -265,7 +262,7 @@ impl<'a> Hunt<'a> {
 
     /// Counts a run.
     fn take(&mut self, one: &PreparedRun, attempt: &Attempt, busy: Duration) {
-        let Attempt { run, deterministic } = attempt;
+        let Attempt { run, deterministic, .. } = attempt;
         let clock = &mut self.clocks[one.lane];
         (clock.runs, clock.busy) = (clock.runs + 1, clock.busy + busy);
         let scenario = &self.scenarios[one.lane];
@@ -295,7 +292,7 @@ impl<'a> Hunt<'a> {
                 }
             }
         }
-        self.note_limits(one, &run.verdict);
+        self.note_limits(one, attempt);
         let lane = &mut self.state.lanes[one.lane];
         lane.charge += scheduling::charge(run.coverage.events, met_before);
         if let (Some(guided), Some(corpus), true, None) =
@@ -330,18 +327,20 @@ impl PreparedRun {
         }
         let generated = scenario.drawn(self.seed);
         let passes = |early: Scenario| {
-            Some((subject(&early).run(self.seed, None), early)).filter(|(run, _)| run.verdict == Verdict::Pass)
+            Some((subject(&early).execute(self.seed), early))
+                .filter(|(outcome, _)| outcome.run.verdict == Verdict::Pass)
         };
         let mut attempt = match generated.with_early_deadlines().find_map(passes) {
             Some((_, early)) if repeat => subject(&early).attempt(self.seed, true),
-            Some((run, _)) => Attempt::unrepeated(run),
+            Some((outcome, _)) => Attempt::unrepeated(outcome),
             None => subject(&generated).attempt(self.seed, repeat),
         };
         // The length is arbitrary, so a history that is too hard to check gives way to a prefix.
-        if matches!(&attempt.run.verdict, Verdict::Inconclusive(why) if !exceeds_limits(why))
-            && let Some((run, _)) = generated.shortened().find_map(passes)
+        if matches!(attempt.run.verdict, Verdict::Inconclusive(_))
+            && !attempt.abort.is_some_and(Abort::exceeds_limits)
+            && let Some((outcome, _)) = generated.shortened().find_map(passes)
         {
-            attempt = Attempt::unrepeated(run);
+            attempt = Attempt::unrepeated(outcome);
         }
         let pairs = generated.milestone_faults(&attempt.run.coverage);
         (attempt, pairs, began.elapsed())

@@ -9,8 +9,8 @@ use shaketable_sim::run::Run;
 use super::state::Kept;
 use super::*;
 use crate::cases::case_format::expect_and_recorded;
-use crate::cases::case_record::CaseRecord;
 use crate::registry::AnyService;
+use crate::scenario::case_record::CaseRecord;
 use crate::testing::fakes::{Folder, render, scenario, tables};
 
 /// Hunts in this folder. Returns the state.

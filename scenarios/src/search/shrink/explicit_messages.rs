@@ -20,7 +20,7 @@ use super::edit::changed;
 use super::effort::FEW;
 use super::lists::faults;
 use super::{Failing, Shrinker};
-use crate::sweep::run_once::Subject;
+use crate::execution::run_once::Subject;
 
 /// Maximum number of messages. Each becomes a fault.
 const MESSAGES: usize = 600;

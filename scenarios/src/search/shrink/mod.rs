@@ -22,11 +22,12 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::time::{Instant, Span};
 
-use crate::cases::provenance::Provenance;
-use crate::registry::AnyService;
+use crate::execution::run_once::{Subject, fails_by, provenance};
+use crate::registry::{AnyService, RunCost, ShrinkOrder};
+use crate::runtime::provenance::Provenance;
 use crate::scenario::Scenario;
 use crate::sweep::parallel::run_ordered;
-use crate::sweep::run_once::{Subject, fails_by};
+use effort::Effort;
 
 mod coarse_cuts;
 mod edit;
@@ -36,8 +37,6 @@ mod lists;
 mod normalize;
 mod passes;
 mod thresholds;
-
-use effort::Effort;
 
 /// The budget for shrinking.
 #[derive(Clone, Copy)]
@@ -101,7 +100,7 @@ pub(crate) fn shrink(
         right,
         budget,
         keep,
-        provenance: failing.scenario.provenance(&failing.run),
+        provenance: provenance(&failing.scenario, &failing.run),
         smallest: failing,
         runs: u64::from(right != ReferenceVerdict::NotChecked),
         kept: 0,
@@ -190,12 +189,16 @@ impl Shrinker<'_> {
         &self.smallest.scenario
     }
 
+    fn order(&self) -> ShrinkOrder {
+        self.smallest.scenario.protocol.policy.shrinking
+    }
+
     /// Returns the number of seeds for runs with this number of events.
     fn seeds(&self, effort: Effort, events: u64) -> u64 {
-        match (self.provenance.is_some(), self.coarse) {
-            (true, coarse) => effort.seeds_of_programs(coarse),
-            (false, true) => effort.coarse().seeds(events),
-            (false, false) => effort.seeds(events),
+        match (self.smallest.scenario.protocol.policy.cost, self.coarse) {
+            (RunCost::Seconds, coarse) => effort.seeds_of_programs(coarse),
+            (RunCost::Milliseconds, true) => effort.coarse().seeds(events),
+            (RunCost::Milliseconds, false) => effort.seeds(events),
         }
     }
 
@@ -286,7 +289,7 @@ impl Shrinker<'_> {
         let (fails, cost) = reproduces(&scenario, &run, &self.signature, self.right);
         self.runs += cost;
         self.smallest = if fails { Failing { scenario, run } } else { failing };
-        self.provenance = self.smallest.scenario.provenance(&self.smallest.run);
+        self.provenance = provenance(&self.smallest.scenario, &self.smallest.run);
         self.kept += 1;
         if !self.on_trial {
             (self.keep)(&self.smallest, self.runs);

@@ -19,9 +19,9 @@ use super::edit::{
 use super::effort::{FEW, MANY, ONCE};
 use super::lists::{self, faults, operations};
 use super::{Failing, Shrinker, coarse_cuts, explicit_messages, thresholds};
-use crate::registry::Line;
+use crate::registry::{Line, ShrinkOrder};
+use crate::runtime::program::CLIENT_COMMAND;
 use crate::scenario::Scenario;
-use crate::scenario::program::CLIENT_COMMAND;
 
 /// Maximum number of rounds. Cosmetic changes may allow further reductions.
 const ROUNDS: usize = 4;
@@ -29,7 +29,7 @@ const ROUNDS: usize = 4;
 /// Runs all passes until none makes the case smaller.
 pub(super) fn all(shrinker: &mut Shrinker<'_>) {
     write_script(shrinker);
-    if shrinker.provenance.is_some() {
+    if shrinker.order() == ShrinkOrder::Coarse {
         // Cosmetic changes are not worth the time.
         return remove_parts(shrinker);
     }
@@ -74,7 +74,7 @@ const EXPENSIVE_PASSES: &[fn(&mut Shrinker<'_>)] =
 /// parts only when nothing else helps, because other cuts may shorten all runs.
 fn remove_parts(shrinker: &mut Shrinker<'_>) {
     let (passes, expensive) =
-        if shrinker.provenance.is_some() { (PROGRAM_PASSES, &[][..]) } else { (PASSES, EXPENSIVE_PASSES) };
+        if shrinker.order() == ShrinkOrder::Coarse { (PROGRAM_PASSES, &[][..]) } else { (PASSES, EXPENSIVE_PASSES) };
     loop {
         let before = shrinker.kept;
         for pass in passes {
@@ -104,7 +104,7 @@ fn write_script(shrinker: &mut Shrinker<'_>) {
     let Failing { scenario, run } = &shrinker.smallest;
     if scenario.script.is_none() {
         let mut script = script::of(&run.history);
-        if scenario.runs_programs() {
+        if scenario.protocol.hosted {
             // Client programs do not retry elsewhere, so the node is part of the operation.
             script.iter_mut().zip(&run.history).for_each(|(line, operation)| line.to = Some(operation.node));
         }
@@ -117,7 +117,7 @@ fn write_script(shrinker: &mut Shrinker<'_>) {
             let is_other = |name: &str| [LONG_RUNS, CLIENT_COMMAND].contains(&name) || safeguards::is_stored(name);
             let kept = old.iter().filter(|(name, _)| is_common(name) || is_other(name));
             kept.for_each(|(name, value)| clients.mix.set(name, value.clone()));
-            if scenario.runs_programs() {
+            if scenario.protocol.hosted {
                 // The script contains the final reads, which come after `until`.
                 scenario.plan.clients.mix.remove(UNTIL);
                 fix_extension(&mut scenario.plan, run.end);

@@ -9,9 +9,9 @@ use shaketable_sim::digest::digest_of;
 
 use super::tests::{scenarios, sheet};
 use super::{Flaw, Shard, Sheet, merge};
-use crate::cases::case_store::Cases;
+use crate::execution::reproduce::Reproduction;
+use crate::sweep::case_store::Cases;
 use crate::sweep::counts::Part;
-use crate::sweep::reproduce::Reproduction;
 use crate::sweep::{Choice, summary};
 use crate::testing::fakes::{render, tables};
 use crate::testing::fuzz::Fuzz;

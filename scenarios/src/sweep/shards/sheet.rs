@@ -20,11 +20,10 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::sorted::Set;
 
 use super::Shard;
+use crate::execution::run_once::Subject;
 use crate::scenario::Scenario;
-use crate::sweep::VERSION;
 use crate::sweep::counts::Part;
-use crate::sweep::hex;
-use crate::sweep::run_once::Subject;
+use crate::sweep::{VERSION, hex};
 
 /// The version of the format.
 const FORMAT: u64 = 1;

@@ -10,8 +10,8 @@ use shaketable_reports::{Exit, Outcome, Summary, json};
 use shaketable_sim::digest::digest_of;
 
 use super::*;
-use crate::cases::case_store::Cases;
 use crate::scenario::Scenario;
+use crate::sweep::case_store::Cases;
 use crate::sweep::{Choice, Task, count, summary, sweep};
 use crate::testing::fakes::{Folder, render, scenario, tables};
 

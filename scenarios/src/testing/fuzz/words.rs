@@ -12,9 +12,9 @@ use shaketable_sim::time::{Ppm, Span};
 use shaketable_sim::workload::WORKLOADS;
 
 use super::Fuzz;
-use crate::cases::case_record::{Acted, Traffic, read_checkpoint, read_digest};
-use crate::cli::Cli;
+use crate::commands::dispatch::Cli;
 use crate::histories::words::{answered, asked};
+use crate::scenario::case_record::{Acted, Traffic, read_checkpoint, read_digest};
 use crate::scenario::describe::explain;
 use crate::scenario::load::parse_seeds;
 use crate::scenario::tables::Tables;

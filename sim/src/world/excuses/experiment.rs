@@ -8,6 +8,7 @@ use std::panic::{self, AssertUnwindSafe};
 
 use super::{Excuse, Remedy};
 use crate::faults::{FAULTS, InjectedFault, PlannedFault};
+use crate::outcome::{Diagnosis, Outcome};
 use crate::param::Value;
 use crate::plan::Plan;
 use crate::run::{Run, Verdict, Violation};
@@ -22,6 +23,7 @@ const EXCESSIVE: [&str; 6] = ["wipe", "rot", "misdirected-write", "ignore-sync",
 /// A run before its excuse is tested.
 pub(in crate::world) struct Attempt<S: Spec> {
     run: Run<S>,
+    diagnosis: Diagnosis,
     excuse: Option<Excuse>,
     /// The panic that ended it, to be resumed unless it is excused.
     panic: Option<Box<dyn Any + Send>>,
@@ -31,7 +33,8 @@ impl Core<'_> {
     /// Calls `drive`, which runs the core to its end, and concludes the run.
     pub(in crate::world) fn attempt<S: Spec>(mut self, drive: &mut dyn FnMut(&mut Self)) -> Attempt<S> {
         let (verdict, excuse, panic) = self.verdict_after(drive);
-        Attempt { run: self.finish(verdict), excuse, panic }
+        let (run, diagnosis) = self.finish(verdict);
+        Attempt { run, diagnosis, excuse, panic }
     }
 
     fn verdict_after(
@@ -54,8 +57,8 @@ impl Core<'_> {
 }
 
 impl<S: Spec> Attempt<S> {
-    fn into_run(self) -> Run<S> {
-        self.panic.map_or(self.run, |panic| panic::resume_unwind(panic))
+    fn into_outcome(self) -> Outcome<S> {
+        self.panic.map_or(Outcome { run: self.run, diagnosis: self.diagnosis }, |panic| panic::resume_unwind(panic))
     }
 }
 
@@ -63,25 +66,25 @@ impl<S: Spec> Blueprint<'_, S> {
     /// See [`run`](crate::world::run).
     pub(crate) fn run(&self, trace: Option<Sink<'_>>) -> Run<S> {
         match trace {
-            Some(sink) => self.run_with_text(Some(&mut |line| sink(json::parse(line)))),
-            None => self.run_with_text(None),
+            Some(sink) => self.run_with_text(Some(&mut |line| sink(json::parse(line)))).run,
+            None => self.run_with_text(None).run,
         }
     }
 
     #[inline(never)]
-    pub(crate) fn run_with_text(&self, mut trace: Option<TextSink<'_>>) -> Run<S> {
+    pub(crate) fn run_with_text(&self, mut trace: Option<TextSink<'_>>) -> Outcome<S> {
         // A trace must show the run that is reported, which is known only after the experiment.
         let late_trace = trace.take_if(|_| may_be_excused(self.plan, self.build().traits.clock_bound));
         let (result, plan) = self.test_excuse(self.attempt(self.plan, trace), self.plan);
         if late_trace.is_some() {
             self.attempt(plan.as_ref().unwrap_or(self.plan), late_trace);
         }
-        result.into_run()
+        result.into_outcome()
     }
 
     /// Concludes a continuation of a fork. `plan` is equivalent to it.
     pub(in crate::world) fn conclude(&self, attempt: Attempt<S>, plan: &Plan) -> Run<S> {
-        self.test_excuse(attempt, plan).0.into_run()
+        self.test_excuse(attempt, plan).0.into_outcome().run
     }
 
     fn attempt(&self, plan: &Plan, mut trace: Option<TextSink<'_>>) -> Attempt<S> {
@@ -113,7 +116,7 @@ impl<S: Spec> Blueprint<'_, S> {
             }
             Verdict::Pass | Verdict::AssumptionExceeded(_) => Verdict::AssumptionExceeded(why),
         };
-        first.panic = None;
+        (first.panic, first.diagnosis) = (None, Diagnosis::default());
         (first, None)
     }
 }

@@ -8,7 +8,7 @@
 
 use crate::plan::Plan;
 use crate::plan::guarantee::CONVERGENCE;
-use crate::protocol::hosting::{CANNOT_SIMULATE, final_reads_start};
+use crate::protocol::hosting::final_reads_start;
 use crate::queue::{Due, Rank};
 use crate::run::{Verdict, Violation};
 use crate::time::{Instant, Span};
@@ -109,7 +109,7 @@ impl Core<'_> {
                 ("invariant", _) if healed.invariant_failed => Some(Missing::Nodes),
                 _ => None,
             },
-            Verdict::Inconclusive(why) if !why.starts_with(CANNOT_SIMULATE) => {
+            Verdict::Inconclusive(_) if self.diagnosis.abort.is_none() => {
                 self.check_final_reads().or_else(|| self.check_writes()).map(|_| Missing::Service)
             }
             _ => None,

@@ -296,6 +296,10 @@ impl<N: Node> Nodes for Typed<'_, N> {
         self.processes[node.index()].state.as_ref()?.storage()
     }
 
+    fn is_aborted(&self, node: NodeId) -> bool {
+        self.processes[node.index()].state.as_ref().is_some_and(|state| state.is_aborted())
+    }
+
     fn is_restored(&self, node: NodeId) -> bool {
         let restored = |node: &N| node.observe().role != Role::Faulty && node.is_restored();
         self.processes[node.index()].state.as_deref().is_some_and(restored)

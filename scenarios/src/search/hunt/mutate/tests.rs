@@ -5,9 +5,9 @@ use std::path::Path;
 use shaketable_reports::Side;
 
 use super::*;
+use crate::execution::run_once::Subject;
 use crate::scenario::load::load;
 use crate::scenario::tables::Tables;
-use crate::sweep::run_once::Subject;
 
 fn scenario(name: &str) -> Scenario {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(name);

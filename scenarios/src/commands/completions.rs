@@ -1,0 +1,22 @@
+//! `shaketable completions`: prints a shell completion script.
+
+use std::io;
+
+use clap::Command;
+use clap_complete::Shell;
+use shaketable_reports::Exit;
+
+use crate::output::terminal::print;
+
+/// Prints a completion script for a shell.
+///
+/// # Errors
+/// If it cannot be printed.
+pub(super) fn completions(shell: Shell, mut command: Command) -> io::Result<Exit> {
+    let mut script = Vec::new();
+    // Shells complete the name of the file, whatever command started the program.
+    let program = std::env::current_exe().ok().and_then(|path| Some(path.file_stem()?.to_str()?.to_owned()));
+    let program = program.unwrap_or_else(|| "shaketable".to_owned());
+    clap_complete::generate(shell, &mut command, program, &mut script);
+    print(&String::from_utf8_lossy(&script)).map(|()| Exit::Pass)
+}

@@ -1,0 +1,240 @@
+//! The list of commands, and their dispatcher.
+
+use std::io;
+
+use clap::{CommandFactory, Parser, Subcommand};
+use shaketable_reports::Exit;
+
+use super::{
+    blame, bugs, check, ci, completions, diff, explain, hunt, list, merge, metrics, new, regress, replay, run, schema,
+    shrink, trace,
+};
+use crate::cli::Look;
+use crate::guard::Restarts;
+use crate::output::terminal::tell;
+use crate::scenario::tables::Tables;
+
+#[cfg(feature = "programs")]
+use super::inspect;
+#[cfg(feature = "protocols")]
+use super::{demo, placements};
+
+mod groups;
+#[cfg(feature = "programs")]
+mod maelstrom;
+#[cfg(feature = "programs")]
+mod maelstrom_scenario;
+mod outputs;
+mod overwrite;
+
+pub(crate) use groups::grouped_command;
+
+/// Deterministic simulation testing for distributed systems
+#[derive(Parser, Debug)]
+#[command(name = "shaketable", version, after_help = EXIT_CODES)]
+pub(crate) struct Cli {
+    #[command(flatten)]
+    pub(crate) look: Look,
+    #[command(subcommand)]
+    pub(crate) command: Command,
+}
+
+const EXIT_CODES: &str = "\
+Exit codes:
+    0  all results are as expected
+    1  an unexpected violation, or an expected violation that did not occur
+    2  invalid arguments or an invalid input file
+    3  inconclusive: a budget ran out, or a quorum was still catching up
+    4  nothing was tested: no operation completed, or the faults exceeded the fault model
+    5  a run was nondeterministic, or a replay diverged from the recording
+   70  internal error
+   75  `shrink` ran out of budget; run it again to resume
+  130  interrupted";
+
+#[derive(Subcommand, Debug)]
+pub(crate) enum Command {
+    #[cfg(feature = "protocols")]
+    /// Take a one-minute tour: find and shrink a planted bug
+    Demo(demo::Demo),
+    /// Create a crate with a template for your own protocol
+    New(new::New),
+    /// Run scenarios over many seeds and check the expected results
+    Run(run::Run),
+    /// Merge the shards of a sweep into one result
+    ///
+    /// The output is the same as that of an unsharded run.
+    Merge(merge::Merge),
+    /// Search for unknown bugs within a budget (resumable)
+    ///
+    /// Exhausting the budget is a normal end. The exit code is 1 if the hunt found an unexpected
+    /// violation, 5 if a repeated run gave a different result, 3 if a run was inconclusive, and 4
+    /// if the hunt proves nothing: no operation completed, or it missed its canary (a planted bug
+    /// that it must find).
+    Hunt(hunt::HuntArgs),
+    /// Replay a saved case, or one seed of a scenario
+    Replay(replay::Replay),
+    /// Show the events of a run as text, a diagram, an HTML page or an export
+    ///
+    /// An event is shown if it matches all filters. Without filters, the `lanes`, `mermaid` and
+    /// `dot` diagrams of a failing run show only the events that led to the violation.
+    Trace(trace::Trace),
+    #[cfg(feature = "programs")]
+    /// Replay programs up to an event; export files, system calls or packets, or attach gdb
+    Inspect(inspect::Inspect),
+    /// Export a run's metrics for Prometheus, or generate a test for your alert rules
+    Metrics(metrics::MetricsArgs),
+    /// Compare two runs and show where and why they diverge
+    ///
+    /// Compares two traces, saved cases or scenarios. Given one file, compares it with another
+    /// seed, or with the same run without its planted bug.
+    Diff(diff::Diff),
+    /// Shrink a failing run to a small counterexample
+    Shrink(shrink::Shrink),
+    /// Run regression cases, each scenario's seeds, and then fresh seeds, for CI
+    Ci(ci::CiArgs),
+    /// Check a recorded history of any system for linearizability
+    ///
+    /// Use `--level` to check other consistency models, or the isolation level of transactions.
+    Check(check::Check),
+    /// Add, list, replay and refresh regression cases
+    Regress {
+        #[command(subcommand)]
+        what: regress::Regress,
+    },
+    /// Find the events that made a failure likely, and then certain
+    ///
+    /// Forks the failing run at selected events and runs many continuations with different
+    /// randomness. The failure probability at an event is the fraction of its continuations that
+    /// also fail, no later than shortly after the original failure.
+    ///
+    /// Only the randomness changes. A saved case keeps its faults and their times. A scenario with
+    /// random faults resamples the faults after the fork.
+    Blame(blame::Blame),
+    /// Measure how many seeds it takes to catch each planted bug
+    ///
+    /// Also reports which checks detect it.
+    #[command(hide = true)]
+    Bugs(bugs::Bugs),
+    #[cfg(feature = "protocols")]
+    /// Measure load balance and key movement of the placement algorithms
+    ///
+    /// Covers all placement algorithms. Key movement is measured when a node joins or leaves.
+    #[command(hide = true)]
+    Placements(placements::Placements),
+    /// List scenarios, protocols, planted bugs, faults, checks, workloads or models
+    List(list::List),
+    /// Explain a protocol, bug, property, fault, workload, key or check
+    Explain {
+        /// Name to explain, such as `crash` or `raft/forgets-vote`
+        name: String,
+    },
+    /// Print the JSON Schema of scenario files
+    Schema {
+        /// Print the schema for scenarios with `protocol = "program"`
+        #[arg(long)]
+        program: bool,
+    },
+    /// Print a shell completion script
+    Completions {
+        /// Shell to generate the script for
+        shell: clap_complete::Shell,
+    },
+}
+
+/// Runs the command that the arguments name.
+pub(crate) fn dispatch(cli: Cli, tables: Tables) -> Exit {
+    #[cfg(feature = "programs")]
+    let cli = match maelstrom::write_scenarios(cli) {
+        Ok(cli) => cli,
+        Err(exit) => return exit,
+    };
+    if let Err(why) = outputs::spare_inputs(&cli.command, &tables) {
+        tell(&why);
+        return Exit::Usage;
+    }
+    let done = match &cli.command {
+        #[cfg(feature = "protocols")]
+        Command::Demo(args) => demo::demo(args, &cli.look, &tables),
+        Command::New(args) => new::new(args),
+        Command::Run(args) => run::run(args, &cli.look, tables),
+        Command::Ci(args) => ci::ci(args, &cli.look, tables),
+        Command::Regress { what } => regress::regress(what, &cli.look, &tables),
+        Command::Check(args) => check::check(args, &cli.look),
+        Command::Hunt(args) => hunt::hunt(args, &cli.look, tables),
+        Command::Bugs(args) => bugs::bugs(args, &cli.look, &tables),
+        #[cfg(feature = "protocols")]
+        Command::Placements(args) => placements::placements(args),
+        Command::Merge(args) => merge::merge(args, &cli.look, tables),
+        Command::Replay(args) => replay::replay(args, &cli.look, &tables),
+        Command::Trace(args) => trace::trace(args, &cli.look, &tables),
+        #[cfg(feature = "programs")]
+        Command::Inspect(args) => inspect::inspect(args, &cli.look, &tables),
+        Command::Metrics(args) => metrics::metrics(args, &cli.look, &tables),
+        Command::Diff(args) => diff::diff(args, &cli.look, &tables),
+
+        Command::Shrink(args) => shrink::shrink(args, &cli.look, &tables),
+        Command::Blame(args) => blame::blame(args, &cli.look, &tables),
+        Command::List(args) => list::list(args, &cli.look, &tables),
+        Command::Explain { name } => explain::explain(name, &tables),
+        Command::Schema { program } => schema::schema(&tables, *program),
+        Command::Completions { shell } => completions::completions(*shell, Cli::command()),
+    };
+    done.unwrap_or_else(|error: io::Error| {
+        tell(&format!("error: cannot write: {error}\n"));
+        Exit::Usage
+    })
+}
+
+/// Returns how the guard treats a command that ends abnormally. `None` if it needs no guard.
+pub(crate) fn restarts(command: &Command) -> Option<Restarts> {
+    match command {
+        Command::New(_) | Command::Explain { .. } | Command::Schema { .. } | Command::Completions { .. } => None,
+        #[cfg(feature = "programs")]
+        Command::Inspect(_) => None,
+        Command::Replay(args) if args.break_at.is_some() => None,
+        Command::List(_) => Some(Restarts::Never),
+        Command::Check(_) => Some(Restarts::PerInput),
+        _ => Some(Restarts::Once),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+
+    use super::*;
+
+    #[test]
+    fn the_command_line_contradicts_itself_nowhere() {
+        Cli::command().debug_assert();
+    }
+
+    #[test]
+    fn one_seed_and_many_exclude_each_other() {
+        let parse = |words: &[&str]| Cli::try_parse_from(words.iter().copied());
+        assert!(parse(&["shaketable", "run", "x.toml", "--seed", "3"]).is_ok());
+        assert!(parse(&["shaketable", "run", "x.toml", "--seed", "3", "--seeds", "0..9"]).is_err());
+        assert!(parse(&["shaketable", "run", "--jobs", "0"]).is_err());
+    }
+
+    #[test]
+    fn a_shard_is_given_whole_or_as_an_index_with_its_count() {
+        let parse = |rest: &str| Cli::try_parse_from("shaketable run x.toml".split(' ').chain(rest.split(' ')));
+        for right in ["--shard 1/1", "--shard 16/16", "--shard-index I --shard-count 4 --shard-base 1"] {
+            assert!(parse(right).is_ok(), "{right}");
+        }
+        for wrong in [
+            "--shard 0/4",
+            "--shard 5/4",
+            "--shard 1/0",
+            "--shard 3",
+            "--shard -1/4",
+            "--shard-index I",
+            "--shard-count 4",
+            "--shard-index I --shard-count 0",
+            "--shard-index I --shard-count 4 --shard-base 2",
+            "--shard 1/4 --shard-index I --shard-count 4",
+        ] {
+            assert!(parse(wrong).is_err(), "{wrong}");
+        }
+    }
+}

@@ -1,0 +1,76 @@
+//! The files that each command reads and writes, to keep it from overwriting its input.
+
+use std::path::{Path, PathBuf};
+
+use super::Command;
+use super::overwrite::check;
+use crate::commands::merge;
+use crate::output::report_file::Report;
+use crate::scenario::files;
+use crate::scenario::tables::Tables;
+
+/// Checks that no output option of a command names one of its input files.
+///
+/// # Errors
+/// If one does. The message is for people.
+pub(super) fn spare_inputs(command: &Command, tables: &Tables) -> Result<(), String> {
+    // The command itself reports paths that cannot be read.
+    let scenarios = |paths: &[PathBuf]| files::find(paths, tables).map(|(found, _)| found).unwrap_or_default();
+    match command {
+        Command::Run(args) => {
+            check(&[("--digests", args.digests.as_deref()), report(&args.report)], &|| scenarios(&args.paths))
+        }
+        Command::Ci(args) => {
+            let outputs = [
+                ("--junit", args.junit.as_deref()),
+                ("--json", args.json.as_deref()),
+                ("--summary", args.summary.as_deref()),
+                report(&args.report),
+            ];
+            check(&outputs, &|| scenarios(&args.paths))
+        }
+        Command::Hunt(args) => check(&[report(&args.report)], &|| scenarios(&args.paths)),
+        Command::Bugs(args) => check(&[report(&args.report)], &|| scenarios(&args.paths)),
+        Command::Merge(args) => check(&[report(&args.report)], &|| merge::shard_files(&args.paths)),
+        Command::Check(args) => check(&[report(&args.report)], &|| files::histories(&args.paths).0),
+        Command::Replay(args) => {
+            let outputs = [
+                ("--trace", unless_stdout(&args.trace)),
+                ("--history", unless_stdout(&args.history)),
+                ("--page", args.page.as_deref()),
+            ];
+            check(&outputs, &|| vec![args.path.clone()])
+        }
+        Command::Trace(args) => check(&[("--out", args.out.as_deref())], &|| vec![args.path.clone()]),
+        #[cfg(feature = "programs")]
+        Command::Inspect(args) => {
+            let outputs = [("--syscalls", unless_stdout(&args.syscalls)), ("--pcap", args.pcap.as_deref())];
+            check(&outputs, &|| vec![args.path.clone()])
+        }
+        Command::Metrics(args) => {
+            check(&[("--out", args.out.as_deref())], &|| args.rules.iter().chain([&args.path]).cloned().collect())
+        }
+        Command::Diff(args) => {
+            check(&[("--page", args.page.as_deref())], &|| args.other.iter().chain([&args.one]).cloned().collect())
+        }
+        Command::Shrink(args) => check(&[("--to", args.to.as_deref())], &|| scenarios(&args.paths)),
+        // These read no files, or write only new ones. `regress refresh` rewrites on purpose.
+        #[cfg(feature = "protocols")]
+        Command::Demo(_) | Command::Placements(_) => Ok(()),
+        Command::New(_)
+        | Command::Regress { .. }
+        | Command::Blame(_)
+        | Command::List(_)
+        | Command::Explain { .. }
+        | Command::Schema { .. }
+        | Command::Completions { .. } => Ok(()),
+    }
+}
+
+fn report(option: &Report) -> (&'static str, Option<&Path>) {
+    ("--report", option.report.as_ref().map(|file| file.path.as_path()))
+}
+
+fn unless_stdout(path: &Option<PathBuf>) -> Option<&Path> {
+    path.as_deref().filter(|path| *path != Path::new("-"))
+}

@@ -1,0 +1,23 @@
+//! `shaketable explain`: describes a name that scenarios can use.
+
+use std::io;
+
+use shaketable_reports::Exit;
+
+use crate::output::terminal::{print, tell};
+use crate::scenario::describe;
+use crate::scenario::tables::Tables;
+
+/// Explains a name.
+///
+/// # Errors
+/// If the explanation cannot be printed.
+pub(super) fn explain(name: &str, tables: &Tables) -> io::Result<Exit> {
+    match describe::explain(name, tables) {
+        Ok(text) => print(&text).map(|()| Exit::Pass),
+        Err(unknown) => {
+            tell(&format!("error: {unknown}\n"));
+            Ok(Exit::Usage)
+        }
+    }
+}

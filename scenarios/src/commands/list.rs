@@ -1,0 +1,94 @@
+//! `shaketable list`: prints the scenarios, or the names that they can use.
+
+use std::io;
+use std::path::PathBuf;
+
+use clap::builder::PossibleValue;
+use clap::{Args, ValueEnum};
+use shaketable_reports::{Exit, Style};
+
+use super::refuse;
+use crate::cli::{Format, Look};
+use crate::output::terminal::{print, stderr_style};
+use crate::scenario::describe::{self, What};
+use crate::scenario::files::read_all;
+use crate::scenario::tables::Tables;
+
+#[derive(Args, Debug)]
+pub(crate) struct List {
+    /// Category to list, such as `faults`
+    #[arg(value_enum)]
+    pub(crate) what: Listed,
+
+    /// With `scenarios`: the scenario files, or directories that contain them
+    #[arg(default_value = "scenarios", value_name = "FILE|DIR")]
+    pub(crate) paths: Vec<PathBuf>,
+
+    /// Output format
+    #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
+    pub(crate) format: Format,
+}
+
+/// Kinds of things that can be listed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Listed {
+    /// A kind of thing that scenario files can name.
+    Tables(What),
+    /// Scenario files.
+    Scenarios,
+}
+
+impl ValueEnum for Listed {
+    fn value_variants<'a>() -> &'a [Listed] {
+        &[
+            Listed::Scenarios,
+            Listed::Tables(What::Protocols),
+            Listed::Tables(What::Bugs),
+            Listed::Tables(What::Faults),
+            Listed::Tables(What::Checks),
+            Listed::Tables(What::Levels),
+            Listed::Tables(What::Workloads),
+            Listed::Tables(What::Models),
+        ]
+    }
+
+    fn to_possible_value(&self) -> Option<PossibleValue> {
+        match self {
+            Listed::Tables(what) => what.to_possible_value(),
+            Listed::Scenarios => Some(PossibleValue::new("scenarios").help("Scenario files")),
+        }
+    }
+}
+
+/// Lists scenarios, or things that they can name.
+///
+/// # Errors
+/// If the list cannot be printed.
+pub(super) fn list(args: &List, look: &Look, tables: &Tables) -> io::Result<Exit> {
+    let (text, json) = match args.what {
+        Listed::Tables(what) => (describe::list(what, tables), describe::list_json(what, tables)),
+        Listed::Scenarios => match read_all(&args.paths, tables, stderr_style(look.color) == Style::Color) {
+            Ok(scenarios) => (describe::list_scenarios(&scenarios), describe::list_scenarios_json(&scenarios)),
+            Err(trouble) => return Ok(refuse(&trouble)),
+        },
+    };
+    print(&match args.format {
+        Format::Human => text,
+        Format::Json => format!("{json:#}\n"),
+    })?;
+    Ok(Exit::Pass)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn everything_that_can_be_described_can_be_listed() {
+        let listed = Listed::value_variants();
+        for what in What::value_variants() {
+            assert!(listed.contains(&Listed::Tables(*what)), "{what:?} is missing");
+        }
+        assert_eq!(listed.len(), What::value_variants().len() + 1);
+    }
+}

@@ -1,0 +1,222 @@
+//! `shaketable run`: runs scenarios over many seeds, and compares results with expectations.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::num::NonZeroUsize;
+use std::ops::Range;
+use std::path::PathBuf;
+use std::time::Instant;
+
+use clap::Args;
+use shaketable_reports::{Exit, FEW, Pace, Style, command, counted};
+use shaketable_sim::rng::Seed;
+
+use super::{elapsed, fresh, refuse, report, warn};
+use crate::cases::case_format;
+use crate::cli::number::{number, number_in};
+use crate::cli::{Details, Format, Look};
+use crate::guard::interrupt;
+use crate::output::atomic_file::{can_write, write_atomic};
+use crate::output::progress::Progress;
+use crate::output::report_file::{Report, can_save_into};
+use crate::output::terminal::{print, stderr_style, tell};
+use crate::scenario::Strategy;
+use crate::scenario::files::{LoadError, read_all};
+use crate::scenario::load::parse_seeds;
+use crate::scenario::render::render_drawn;
+use crate::scenario::tables::Tables;
+use crate::sweep::case_store::Cases;
+use crate::sweep::parallel::threads;
+use crate::sweep::{Choice, Task, checklist, count};
+use shard::Part;
+
+mod shard;
+
+#[derive(Args, Debug)]
+pub(crate) struct Run {
+    /// Scenario files, or directories that contain them
+    #[arg(default_value = "scenarios", value_name = "FILE|DIR")]
+    #[cfg_attr(feature = "programs", arg(default_value_if("bin", clap::builder::ArgPredicate::IsPresent, None)))]
+    pub(crate) paths: Vec<PathBuf>,
+
+    /// Override the files' seeds with a range, `0..1000` (end excluded), or with random seeds,
+    /// `random:1000`
+    ///
+    /// A file's `reach` requirements are checked only if at least as many seeds run as the file
+    /// specifies.
+    #[arg(long, value_parser = parse_choice, value_name = "SEEDS")]
+    pub(crate) seeds: Option<SeedArg>,
+
+    /// Run only this seed, such as `7`
+    #[arg(long, conflicts_with = "seeds", value_parser = number_in::<u64>(0..=u64::MAX - 1), value_name = "N")]
+    pub(crate) seed: Option<u64>,
+
+    /// Fault generation strategy
+    #[arg(long, value_enum, default_value_t, value_name = "HOW")]
+    pub(crate) strategy: Strategy,
+
+    /// Run every seed twice, to detect nondeterminism [default: failing seeds and one in 64]
+    #[arg(long)]
+    pub(crate) twice: bool,
+
+    /// Print the configuration that this seed generates, as a scenario file, without running it
+    #[arg(long, conflicts_with_all = ["seeds", "seed"], value_parser = number_in::<u64>(0..=u64::MAX - 1), value_name = "N")]
+    pub(crate) explain_seed: Option<u64>,
+
+    /// Number of seeds to run in parallel [default: one per core]
+    ///
+    /// Does not affect the results.
+    #[arg(short, long, env = "SHAKETABLE_JOBS", value_parser = number::<NonZeroUsize>, value_name = "N")]
+    pub(crate) jobs: Option<NonZeroUsize>,
+
+    /// Output format
+    #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
+    pub(crate) format: Format,
+
+    #[command(flatten)]
+    pub(crate) details: Details,
+
+    /// Output directory for the saved cases and HTML pages of failing runs
+    ///
+    /// A page is written for each of the first twenty reported violations. With `--shard`, the
+    /// shard file is written here.
+    #[arg(long, default_value = "shaketable-out", env = "SHAKETABLE_OUT", value_name = "DIR")]
+    pub(crate) out: PathBuf,
+
+    /// Write each run's digest to this file, for comparison with another sweep
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["shard", "shard_index"])]
+    pub(crate) digests: Option<PathBuf>,
+
+    #[command(flatten)]
+    pub(crate) report: Report,
+
+    #[command(flatten)]
+    pub(crate) part: Part,
+
+    #[cfg(feature = "programs")]
+    #[command(flatten)]
+    pub(crate) maelstrom: crate::cli::maelstrom::MaelstromTest,
+}
+
+/// Value of `--seeds`.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum SeedArg {
+    /// A range of seeds.
+    Range(Range<u64>),
+    /// This many fresh seeds, which are drawn at random.
+    Random(u64),
+}
+
+fn parse_choice(text: &str) -> Result<SeedArg, String> {
+    match text.trim().strip_prefix("random:") {
+        Some(count) => match number(count) {
+            Ok(count @ 1..=1_000_000_000_000) => Ok(SeedArg::Random(count)),
+            _ => Err("expected a number of random seeds, such as `random:1000`".to_owned()),
+        },
+        None => parse_seeds(text).map(SeedArg::Range),
+    }
+}
+
+/// Runs the scenarios in `args`, or one shard of the sweep, and prints the results.
+///
+/// # Errors
+/// If the results cannot be printed.
+pub(super) fn run(args: &Run, look: &Look, tables: Tables) -> io::Result<Exit> {
+    let shard = match shard::chosen(args) {
+        Ok(shard) => shard,
+        Err(wrong) => return Ok(refuse(&LoadError::Wrong(wrong))),
+    };
+    let mut scenarios = match read_all(&args.paths, &tables, stderr_style(look.color) == Style::Color) {
+        Ok(scenarios) => scenarios,
+        Err(trouble) => return Ok(refuse(&trouble)),
+    };
+    scenarios.iter_mut().for_each(|scenario| scenario.strategy = args.strategy);
+    scenarios.iter_mut().for_each(|scenario| scenario.twice |= args.twice);
+    if let Some(seed) = args.explain_seed {
+        for scenario in &scenarios {
+            print(&render_drawn(scenario, Seed(seed)))?;
+        }
+        return Ok(Exit::Pass);
+    }
+    let choice = choose(args, look);
+    let tasks: Vec<_> = scenarios.iter().map(|scenario| Task::new(scenario, &choice)).collect();
+    if !can_save_into(&args.out) {
+        return Ok(Exit::Usage);
+    }
+    if let Some(shard) = shard {
+        if args.report.report.is_some() {
+            let merge = command("merge --report FILE");
+            let wrong =
+                format!("error: a shard cannot write a report: use `{merge}` for a report of the whole sweep\n");
+            return Ok(refuse(&LoadError::Wrong(wrong)));
+        }
+        return shard::run(shard, tasks, args, look, tables);
+    }
+    if !args.report.can_be_written() {
+        return Ok(Exit::Usage);
+    }
+    if let Some((file, Err(error))) = args.digests.as_ref().map(|file| (file, can_write(file))) {
+        return Ok(refuse(&LoadError::Wrong(format!("error: cannot write {}: {error}\n", file.display()))));
+    }
+    let began = Instant::now();
+    let mut cases = Cases::new(&args.out, case_format::render, tables);
+    cases.digests = args.digests.as_ref().map(|_| BTreeMap::new());
+    let mut progress = Progress::new(look.progress, look.quiet);
+    progress.begin(&announced(&tasks));
+    let swept = count(&tasks, threads(args.jobs), interrupt::handle(), &mut cases, |done| progress.update(done));
+    let checklist = checklist(&swept.parts);
+    let mut summary = swept.judge(&mut cases);
+    progress.finish();
+    cases.draw(summary.scenarios.iter_mut());
+    warn(&cases);
+    if let (Some(file), Some(digests)) = (&args.digests, &cases.digests) {
+        let line =
+            |((path, seed), digest): (&(PathBuf, u64), &u64)| format!("{} {seed} {digest:016x}\n", path.display());
+        if let Err(error) = write_atomic(file, &digests.iter().map(line).collect::<String>()) {
+            return Ok(refuse(&LoadError::Wrong(format!("error: cannot write {}: {error}\n", file.display()))));
+        }
+    }
+    let pace = Pace { elapsed: elapsed(began), threads: threads(args.jobs).get() as u64 };
+    report((&summary, &checklist), Some(pace), &args.report, (args.format, &args.details), look)
+}
+
+/// Announces a sweep of many scenarios. Empty for a few.
+fn announced(tasks: &[Task<'_>]) -> String {
+    let seeds = tasks.iter().fold(0, |sum: u64, task| sum.saturating_add(task.len()));
+    match tasks.len() {
+        0..=FEW => String::new(),
+        many => format!(
+            "{many} scenarios with up to {}; completed results are kept if you interrupt\n",
+            counted(seeds, "seed")
+        ),
+    }
+}
+
+fn choose(args: &Run, look: &Look) -> Choice {
+    match (&args.seeds, args.seed) {
+        (_, Some(seed)) => Choice::Range(seed..seed.saturating_add(1)),
+        (Some(SeedArg::Range(range)), None) => Choice::Range(range.clone()),
+        (Some(SeedArg::Random(count)), None) => {
+            let range = fresh(*count);
+            if !look.quiet {
+                tell(&format!("seeds {}..{}\n", range.start, range.end));
+            }
+            Choice::Range(range)
+        }
+        (None, None) => Choice::File,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn seeds_are_a_range_or_a_number_of_fresh_ones() {
+        assert_eq!(parse_choice("3..9"), Ok(SeedArg::Range(3..9)));
+        assert_eq!(parse_choice("random:1_000"), Ok(SeedArg::Random(1_000)));
+        for text in ["random:0", "random:", "random:x", "random", "9..3", "random:2000000000000"] {
+            assert!(parse_choice(text).is_err(), "{text} was read as seeds");
+        }
+    }
+}

@@ -1,0 +1,307 @@
+//! `shaketable shrink`: shrinks a failing run, with the smallest case so far always on disk.
+
+use std::io;
+use std::num::NonZeroUsize;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+use clap::Args;
+use shaketable_reports::{Exit, Shrunk, Side, Style, command, counted, headline, shrunk_json, shrunk_text};
+use shaketable_sim::rng::Seed;
+use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::sort::CompactSort;
+use shaketable_sim::time::Span;
+
+use crate::cases::case_format::{Larger, render_smaller};
+use crate::cli::number::number;
+use crate::cli::{Format, Look, Which};
+use crate::execution::run_once::{Attempt, Subject};
+use crate::guard::{self, interrupt};
+use crate::input;
+use crate::output::atomic_file::{can_write, write_atomic};
+use crate::output::destination::{is_stdout, is_stream};
+use crate::output::progress::Show;
+use crate::output::shell::quoted;
+use crate::output::terminal::{print, stderr_style, stdout_style, tell};
+use crate::registry::AnyService;
+use crate::scenario::Scenario;
+use crate::scenario::files::read;
+use crate::scenario::load::load;
+use crate::scenario::tables::Tables;
+use crate::search::shrink::{Budget, Failing, shrink as make_smaller};
+use crate::sweep::parallel::threads;
+use crate::trace::active_faults::every_fault;
+
+mod table;
+
+#[derive(Args, Debug)]
+pub(crate) struct Shrink {
+    /// Saved case or scenario; with `--table`, any number of files or directories
+    #[arg(required = true, value_name = "FILE")]
+    pub(crate) paths: Vec<PathBuf>,
+
+    /// Shrink the failures of several scenarios and print their sizes as a Markdown table
+    ///
+    /// For each scenario that expects a violation, finds the first failing seed, shrinks that run
+    /// and replays the shrunk case.
+    #[arg(long, conflicts_with = "seed")]
+    pub(crate) table: bool,
+
+    #[command(flatten)]
+    pub(crate) which: Which,
+
+    /// Output file for the smallest case so far [default: the case's name with `-shrunk`]
+    ///
+    /// If the file exists, shrinking resumes from it. With `--table`, this is the output directory
+    /// for all cases.
+    #[arg(short = 'o', long, value_name = "FILE")]
+    pub(crate) to: Option<PathBuf>,
+
+    /// Time limit, such as `30s`; with `--table`, the limit per case
+    #[arg(long = "for", default_value = "2min", value_name = "TIME")]
+    pub(crate) lasting: Span,
+
+    /// Stop after this many runs
+    #[arg(long, value_parser = number::<u64>, value_name = "N")]
+    pub(crate) runs: Option<u64>,
+
+    /// Number of parallel runs [default: one per core]
+    ///
+    /// Does not affect the result unless the time limit is reached.
+    #[arg(short, long, env = "SHAKETABLE_JOBS", value_parser = number::<NonZeroUsize>, value_name = "N")]
+    pub(crate) jobs: Option<NonZeroUsize>,
+
+    /// Output format
+    #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
+    pub(crate) format: Format,
+}
+
+/// Time between two lines about the progress.
+const PAUSE: Duration = Duration::from_secs(2);
+
+/// Default folder of cases.
+pub(super) const OUT: &str = "shaketable-out";
+
+/// Maximum number of lines to print about the smaller case.
+const STORY_MAX: usize = 30;
+
+/// Shrinks the run in `args`, and prints what is left.
+///
+/// # Errors
+/// If the report cannot be printed.
+pub(super) fn shrink(args: &Shrink, look: &Look, tables: &Tables) -> io::Result<Exit> {
+    if args.table {
+        return table::table(args, look, tables);
+    }
+    let color = stderr_style(look.color) == Style::Color;
+    let [path] = &args.paths[..] else {
+        tell("error: `shrink` takes one case; pass `--table` to shrink several\n");
+        return Ok(Exit::Usage);
+    };
+    let wanted = Wanted { seed: args.which.seed, to: args.to.clone(), budget: budget(args, interrupt::handle()) };
+    let read = read(path, tables, color).and_then(|scenario| scenario.by(args.which.strategy));
+    let done = read.and_then(|scenario| shrink_one(scenario, wanted, look, tables));
+    let report = match done {
+        Ok(report) => report,
+        Err(why) => {
+            tell(&why);
+            return Ok(Exit::Usage);
+        }
+    };
+    let text = |style| match args.format {
+        Format::Human => shrunk_text(&report, style),
+        Format::Json => format!("{:#}\n", shrunk_json(&report)),
+    };
+    if args.to.as_deref().is_some_and(is_stdout) {
+        tell(&text(stderr_style(look.color)));
+    } else {
+        print(&text(stdout_style(look.color)))?;
+    }
+    Ok(report.exit())
+}
+
+/// What to shrink, and where to save it.
+pub(super) struct Wanted<'a> {
+    /// Seed of the run. `None` for the recorded one.
+    pub(super) seed: Option<u64>,
+    /// File for the smallest case. `None` for one next to the case.
+    pub(super) to: Option<PathBuf>,
+    /// Limits on time and runs.
+    pub(super) budget: Budget<'a>,
+}
+
+/// Returns the limits for shrinking one case, from now on.
+pub(super) fn budget<'a>(args: &Shrink, stop: &'a AtomicBool) -> Budget<'a> {
+    let lasting = Duration::from_nanos(args.lasting.as_nanos());
+    Budget {
+        runs: args.runs.unwrap_or(u64::MAX),
+        deadline: if args.table { Instant::now().checked_add(lasting) } else { guard::deadline(lasting) },
+        threads: threads(args.jobs),
+        stop,
+    }
+}
+
+/// Shrinks one failing run.
+///
+/// # Errors
+/// If there is nothing to shrink, or if the smaller case cannot be saved.
+pub(super) fn shrink_one(
+    scenario: Scenario,
+    wanted: Wanted<'_>,
+    look: &Look,
+    tables: &Tables,
+) -> Result<Shrunk, String> {
+    let budget = wanted.budget;
+    let mut work = Work::begin(scenario, wanted, tables)?;
+    let before = work.original.size();
+    let start = work.start();
+    // A stream cannot be rewritten, so it receives only the final case.
+    let streams = is_stream(&work.to);
+    // Fail before any work is done.
+    if streams {
+        can_write(&work.to).map_err(|error| work.unwritable(&error))?;
+    } else {
+        work.keep(&start)?;
+    }
+    let (mut told, mut wrong) = (Instant::now(), Ok(()));
+    let longest = work.original.scenario.plan.duration;
+    let (smallest, runs, spent) = make_smaller(start, longest, budget, &mut |smaller, runs| {
+        if !streams {
+            wrong = work.keep(smaller);
+        }
+        if !look.quiet && look.progress != Show::None && told.elapsed() >= PAUSE {
+            told = Instant::now();
+            let size = smaller.size();
+            let (faults, operations) = (counted(size.faults, "fault"), counted(size.operations, "operation"));
+            tell(&format!("{}: {faults}, {operations}\n", counted(runs, "run")));
+        }
+    });
+    wrong?;
+    if streams {
+        work.keep(&smallest)?;
+    }
+    Ok(Shrunk {
+        case: work.path.display().to_string(),
+        to: work.to.display().to_string(),
+        seed: smallest.run.seed.0,
+        signature: work.signature.clone(),
+        before,
+        after: smallest.size(),
+        runs,
+        spent,
+        interrupted: budget.stop.load(Ordering::Relaxed),
+        story: story(&smallest),
+        right: smallest.scenario.bug.map(|_| {
+            let right = Subject { scenario: &smallest.scenario, side: Side::Reference };
+            right.run(smallest.run.seed, None).verdict
+        }),
+        reproduce: command(&format!("replay {}", quoted(if streams { Path::new("-") } else { &work.to }))),
+    })
+}
+
+/// The run that is shrunk, and where it is saved.
+struct Work<'a> {
+    path: PathBuf,
+    to: PathBuf,
+    tables: &'a Tables,
+    signature: String,
+    /// The run before shrinking.
+    original: Failing,
+    /// The smallest run of an earlier attempt.
+    resumed: Option<Failing>,
+}
+
+impl Work<'_> {
+    /// Runs the case, and resumes an earlier attempt if there is one.
+    fn begin<'a>(scenario: Scenario, wanted: Wanted<'_>, tables: &'a Tables) -> Result<Work<'a>, String> {
+        let path = scenario.path.display().to_string();
+        let seed = wanted.seed.or(scenario.recorded.as_ref().map(|recorded| recorded.seed));
+        let seed = seed.ok_or_else(|| format!("error: {path} is not a saved case: pass `--seed N`\n"))?;
+        let Attempt { run, deterministic, .. } = Subject { scenario: &scenario, side: Side::Own }.twice(Seed(seed));
+        if !deterministic {
+            return Err(format!("error: seed {seed} of {path} is nondeterministic, so it cannot be shrunk\n"));
+        }
+        let Verdict::Violation(violation) = &run.verdict else {
+            return Err(format!("error: seed {seed} of {path} does not fail: {}\n", run.verdict));
+        };
+        let signature = violation.signature();
+        let to = wanted.to.unwrap_or_else(|| default_path(&scenario, seed));
+        let path = scenario.path.clone();
+        let original = with_injected_faults(scenario, run);
+        let resumed = resumed(&to, &signature, original.run.digest, tables)?;
+        Ok(Work { path, to, tables, signature, original, resumed })
+    }
+
+    fn start(&mut self) -> Failing {
+        self.resumed
+            .take()
+            .unwrap_or_else(|| Failing { scenario: self.original.scenario.clone(), run: self.original.run.clone() })
+    }
+
+    /// Replaces the saved case by a smaller one, atomically. First checks that it can be read back
+    /// and runs to the same digest.
+    fn keep(&self, smaller: &Failing) -> Result<(), String> {
+        let headline = headline(&self.original.size(), &smaller.size());
+        let larger = Larger { path: self.path.clone(), digest: self.original.run.digest, headline };
+        let text = render_smaller(&smaller.scenario, &smaller.run, &larger);
+        let back = load(&self.to, &text, self.tables)
+            .map_err(|wrong| format!("error: the shrunk case does not load:\n{}", wrong.render(false)))?;
+        let again = Subject { scenario: &back, side: Side::Own }.run(smaller.run.seed, None);
+        if again.digest != smaller.run.digest {
+            return Err("error: the shrunk case behaves differently after it is saved and reloaded\n".to_owned());
+        }
+        write_atomic(&self.to, &text).map_err(|error| self.unwritable(&error))
+    }
+
+    fn unwritable(&self, error: &io::Error) -> String {
+        format!("error: cannot write {}: {error}\n", self.to.display())
+    }
+}
+
+/// Returns a run with its faults as they were injected.
+fn with_injected_faults(scenario: Scenario, run: Run<AnyService>) -> Failing {
+    let mut scenario = scenario.drawn(run.seed).into_owned();
+    scenario.plan.faults = scenario.as_struck(&run.applied);
+    Failing { scenario, run }
+}
+
+/// Returns what an earlier attempt at the same case has left, if there was one.
+fn resumed(to: &Path, signature: &str, digest: u64, tables: &Tables) -> Result<Option<Failing>, String> {
+    if !to.exists() || is_stream(to) {
+        return Ok(None);
+    }
+    let scenario = read(to, tables, false)?;
+    let Some(recorded) = scenario.recorded.clone().filter(|recorded| recorded.shrunk_from == Some(digest)) else {
+        return Err(format!(
+            "error: {} already exists and was not shrunk from this run: choose another file with `--to`\n",
+            to.display()
+        ));
+    };
+    let run = Subject { scenario: &scenario, side: Side::Own }.run(Seed(recorded.seed), None);
+    let fails = matches!(&run.verdict, Verdict::Violation(violation) if violation.signature() == signature);
+    Ok(fails.then(|| with_injected_faults(scenario, run)))
+}
+
+/// Returns the default path of the smaller case: `case-shrunk.toml` for `case.toml`. That of a
+/// scenario goes to the folder of cases, because the scenario's own folder holds scenarios to run.
+fn default_path(scenario: &Scenario, seed: u64) -> PathBuf {
+    let stem = input::stem(&scenario.path);
+    match scenario.recorded {
+        Some(_) => scenario.path.with_file_name(format!("{stem}-shrunk.toml")),
+        None => Path::new(OUT).join(format!("{stem}-{seed}-shrunk.toml")),
+    }
+}
+
+/// Describes the smaller case in the order of time: faults, and operations as in a script. At most
+/// [`STORY_MAX`] lines.
+fn story(failing: &Failing) -> Vec<String> {
+    let faults = every_fault(&failing.run.applied).map(|(at, told)| (at, 0, told));
+    let script = failing.scenario.script.iter().flatten();
+    let asked = script.map(|line| (line.at, 1, line.to_string()));
+    let mut story: Vec<_> = faults.chain(asked).collect();
+    story.compact_sort();
+    let more = story.len().saturating_sub(STORY_MAX);
+    let told = story.into_iter().take(STORY_MAX).map(|(_, _, told)| told);
+    told.chain((more > 0).then(|| format!("… and {} more", counted(more as u64, "line")))).collect()
+}

@@ -1,0 +1,7 @@
+//! Executes one seed of a scenario: guards the run, repeats it, and finds where two runs differ.
+
+mod divergence;
+pub(crate) mod isolation;
+pub(crate) mod probe;
+pub(crate) mod reproduce;
+pub(crate) mod run_once;

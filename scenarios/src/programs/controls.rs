@@ -1,0 +1,32 @@
+//! Control runs for the violations of programs. Each repeats the run with one condition changed.
+
+use shaketable_sim::param::Value;
+use shaketable_sim::plan::Plan;
+use shaketable_sim::run::Verdict;
+
+use crate::registry::{Abort, AnyService, Outcome, ProtocolType, Setting};
+use crate::runtime::program::FILE_SYSTEM;
+
+/// Withdraws a violation that a wrong scenario explains, and says which file-system model one after
+/// a power loss needs.
+pub(super) fn apply(protocol: &ProtocolType, setting: Setting<'_>, outcome: &mut Outcome<AnyService>) {
+    let Verdict::Violation(violation) = &mut outcome.run.verdict else { return };
+    if outcome.diagnosis.missed_requirement {
+        let plan = Plan { faults: Vec::new(), ..setting.plan.clone() };
+        let calm = protocol.execute(&Setting { plan: &plan, ..setting }, None, None);
+        if calm.diagnosis.abort == Some(Abort::CannotSimulate) {
+            (outcome.run.verdict, outcome.diagnosis) = (calm.run.verdict, calm.diagnosis);
+            return;
+        }
+    }
+    if outcome.diagnosis.after_power_loss {
+        let mut args = setting.args.clone();
+        args.set(FILE_SYSTEM, Value::Choice("ext4"));
+        let on_ext4 = (args != *setting.args).then(|| protocol.run(&Setting { args: &args, ..setting }, None));
+        violation.story.push(match on_ext4.map(|run| run.verdict) {
+            None => "file system: ext4 with default options can do this".to_owned(),
+            Some(Verdict::Pass) => "file system: this needs the POSIX model; the same run passes on ext4".to_owned(),
+            Some(other) => format!("file system: found with the POSIX model; the same run on ext4 ends with: {other}"),
+        });
+    }
+}

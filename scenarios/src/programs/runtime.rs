@@ -1,0 +1,49 @@
+//! The runtime of programs.
+
+use shaketable_reports::Statistics;
+use shaketable_sim::run::Run;
+use shaketable_sim::trace::TextSink;
+use shaketable_sim::world::Watch;
+
+use super::{controls, maelstrom, provenance};
+use crate::registry::{AnyService, Outcome, ProtocolType, Setting};
+use crate::runtime::provenance::Provenance;
+use crate::runtime::{Rerun, Runtime};
+
+/// Nodes that are processes under the supervisor.
+pub(crate) struct Supervised;
+
+impl Runtime for Supervised {
+    fn execute(
+        &self,
+        protocol: &ProtocolType,
+        setting: &Setting<'_>,
+        watch: Option<&dyn Watch>,
+        trace: Option<TextSink<'_>>,
+    ) -> Outcome<AnyService> {
+        #[cfg(unix)]
+        super::host_causes::note_start();
+        let mut outcome = match trace {
+            Some(sink) => {
+                protocol.execute(setting, watch, Some(&mut |line| shaketable_guest::unrestricted(&mut || sink(line))))
+            }
+            None => protocol.execute(setting, watch, None),
+        };
+        controls::apply(protocol, *setting, &mut outcome);
+        maelstrom::name_n0(setting, &mut outcome.run.verdict);
+        outcome
+    }
+
+    fn provenance(&self, digest: u64, rerun: Rerun<'_>) -> Option<Provenance> {
+        Some(provenance::provenance(digest, rerun))
+    }
+
+    #[cfg(unix)]
+    fn nondeterminism_causes(&self, rerun: Rerun<'_>) -> Option<Vec<String>> {
+        Some(super::host_causes::find(rerun))
+    }
+
+    fn statistics(&self, setting: &Setting<'_>, run: &Run<AnyService>) -> Option<Statistics> {
+        maelstrom::statistics(setting, run)
+    }
+}

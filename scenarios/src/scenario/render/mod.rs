@@ -1,0 +1,133 @@
+//! Writes a scenario as a file, with all of its values.
+
+mod sections;
+
+use std::fmt::Write;
+
+use shaketable_sim::faults::{InjectedFault, PlannedFault};
+use shaketable_sim::param::{Args, Value};
+use shaketable_sim::rng::Seed;
+
+use crate::registry::Bug;
+use crate::scenario::{Scenario, Strategy};
+use sections::{heal_args, host_limit_args, network_args, sections, since_start};
+
+/// Writes what a seed draws before its run: the duration, the network, the protocol's parameters,
+/// the heal, and the planned faults.
+pub(crate) fn render_drawn(scenario: &Scenario, seed: Seed) -> String {
+    let drawn = scenario.drawn(seed);
+    let mut text = String::new();
+    comment(&mut text, &format!("The configuration that seed {seed} generates from {}.", scenario.path.display()));
+    if scenario.strategy != Strategy::File && scenario.is_scripted() {
+        comment(
+            &mut text,
+            "The scenario scripts its leader changes and leaves no time for other faults, so every strategy follows \
+             the file.",
+        );
+    }
+    keys(&mut text, &Args::new(vec![("duration", Value::Span(drawn.plan.duration))]));
+    if scenario.strategy == Strategy::Auto {
+        keys(&mut text, &Args::new(vec![("nodes", Value::Count(drawn.plan.nodes as u64))]));
+        let sampled = sections(&drawn.plan, drawn.script.is_some());
+        let sampled = sampled.iter().filter(|(name, _)| ["disk", "clients"].contains(name));
+        sampled.for_each(|(name, args)| table(&mut text, name, args));
+    }
+    table(&mut text, "network", &network_args(&drawn.plan.network));
+    table(&mut text, drawn.protocol.name, &drawn.config);
+    drawn.plan.heal.iter().for_each(|heal| table(&mut text, "heal", &heal_args(heal)));
+    for fault in &drawn.plan.faults {
+        text += "\n[[fault]]\n";
+        keys(&mut text, &Args::new(vec![(fault.kind.name, Value::Table(non_default_args(fault)))]));
+    }
+    text
+}
+
+/// Writes a scenario in which nothing is left to draw, with its faults as they are planned.
+pub(crate) fn render_planned(drawn: &Scenario, bug: Option<&'static Bug>, seed: Seed) -> String {
+    let mut text = String::new();
+    body(&mut text, &Scenario { bug, ..drawn.clone() }, seed, &[]);
+    for fault in &drawn.plan.faults {
+        text += "\n[[fault]]\n";
+        keys(&mut text, &Args::new(vec![(fault.kind.name, Value::Table(fault.written()))]));
+    }
+    text
+}
+
+/// Returns the keys of a planned fault whose values differ from the defaults.
+fn non_default_args(fault: &PlannedFault) -> Args {
+    let defaults = Args::defaults(fault.kind.params);
+    let written = fault.written();
+    let says = |(name, value): &(&'static str, &Value)| defaults.get(name) != Some(*value);
+    Args::new(written.iter().filter(says).map(|(name, value)| (name, value.clone())).collect())
+}
+
+/// Writes everything that determines the run.
+pub(crate) fn body(text: &mut String, scenario: &Scenario, seed: Seed, faults: &[InjectedFault]) {
+    let protocol = match scenario.bug {
+        Some(bug) => format!("{}/{}", scenario.protocol.name, bug.name),
+        None => scenario.protocol.name.to_owned(),
+    };
+    let seeds = format!("{seed}..{}", seed.0.saturating_add(1));
+    *text += "\n";
+    keys(
+        text,
+        &Args::new(vec![
+            ("protocol", Value::Text(protocol)),
+            ("nodes", Value::Count(scenario.plan.nodes as u64)),
+            ("duration", Value::Span(scenario.plan.duration)),
+            ("seeds", Value::Text(seeds)),
+        ]),
+    );
+    table(text, scenario.protocol.name, &scenario.config);
+    for (name, args) in sections(&scenario.plan, scenario.script.is_some()) {
+        table(text, name, &args);
+        if name == "limits" {
+            keys(text, &host_limit_args(scenario.host_limits));
+        }
+        if name == "clients" {
+            script(text, scenario);
+        }
+    }
+    faults.iter().for_each(|applied| fault(text, applied));
+}
+
+/// Writes the script with one operation per line, because there may be hundreds.
+fn script(text: &mut String, scenario: &Scenario) {
+    let Some(script) = &scenario.script else { return };
+    *text += "script = [\n";
+    for line in script {
+        writeln!(text, "    {},", Value::Text(line.to_string())).expect("a string takes any text");
+    }
+    *text += "]\n";
+}
+
+/// Writes one line of a comment. Control characters become spaces.
+pub(crate) fn comment(text: &mut String, line: &str) {
+    let line: String = line.chars().map(|letter| if letter.is_control() { ' ' } else { letter }).collect();
+    *text += format!("# {line}").trim_end();
+    *text += "\n";
+}
+
+fn fault(text: &mut String, applied: &InjectedFault) {
+    let mut args = applied.args.clone();
+    args.set("at", Value::Span(since_start(applied.at)));
+    if let Some(lasting) = applied.lasting {
+        args.set("for", Value::Spans(lasting, lasting));
+    }
+    if applied.permanent {
+        args.set("permanent", Value::Flag(true));
+    }
+    *text += "\n[[fault]]\n";
+    keys(text, &Args::new(vec![(applied.kind, Value::Table(args))]));
+}
+
+pub(crate) fn table(text: &mut String, name: &str, args: &Args) {
+    *text += &format!("\n[{name}]\n");
+    keys(text, args);
+}
+
+fn keys(text: &mut String, args: &Args) {
+    for (name, value) in args.iter() {
+        *text += &format!("{name} = {value}\n");
+    }
+}

@@ -1,0 +1,294 @@
+//! Saves failing runs as case files: immediately, so that nothing is lost if the sweep is stopped,
+//! or with the results of a shard.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use shaketable_reports::{Side, Tested, command};
+use shaketable_sim::rng::Seed;
+use shaketable_sim::run::Run;
+use shaketable_sim::sorted::Map;
+
+use crate::execution::reproduce::{Reproduction, from_seed};
+use crate::execution::run_once::Subject;
+use crate::input;
+use crate::output::atomic_file::{write_anew, write_atomic};
+use crate::output::shell::quoted;
+use crate::registry::AnyService;
+use crate::scenario::files::read;
+use crate::scenario::load::load;
+use crate::scenario::tables::Tables;
+use crate::scenario::{Expect, Expected, Scenario, Strategy};
+use crate::trace::traced_run::{Keep, record_with};
+
+/// Maximum number of violations of a sweep that get a page.
+pub(crate) const MOST_DRAWN: usize = 20;
+
+/// Writes a failing run as a scenario file.
+pub(crate) type Render = fn(&Scenario, &Run<AnyService>) -> String;
+
+/// A store of failing runs.
+pub(crate) struct Cases {
+    pub(crate) folder: PathBuf,
+    render: Render,
+    tables: Tables,
+    /// Files written before the last [`settle`](Cases::settle), which later runs do not replace.
+    earlier: Vec<PathBuf>,
+    /// The strategy with which each violation was found, by scenario, side and signature.
+    strategies: Map<(String, Side, String), Strategy>,
+    storage: Storage,
+    /// For each name of a page: the scenarios that have such a page, each with its number.
+    drawn: Map<String, Map<PathBuf, usize>>,
+    /// Messages about what could not be saved.
+    pub(crate) troubles: Vec<String>,
+    /// The digest of each run by scenario and seed, if they are wanted.
+    pub(crate) digests: Option<BTreeMap<(PathBuf, u64), u64>>,
+}
+
+enum Storage {
+    /// Cases are written immediately. Holds the file for each scenario, side and signature: the run
+    /// with the fewest events so far.
+    InFiles(Map<(PathBuf, Side, String), PathBuf>),
+    /// Cases stay with the results of a shard. `merge` writes the files that are needed.
+    InResults,
+}
+
+/// A run to be shown on a page.
+pub(crate) struct Exhibit<'a> {
+    /// Whether the scenario's own protocol or the correct one ran.
+    pub(crate) side: Side,
+    /// The signature of the violation.
+    pub(crate) signature: &'a str,
+    /// Its seed.
+    pub(crate) seed: u64,
+    /// The command that reproduces it, unless it is to be derived.
+    pub(crate) reproduce: Option<&'a str>,
+}
+
+impl Cases {
+    /// Creates a store that writes cases into `folder`, which is created with the first case.
+    pub(crate) fn new(folder: &Path, render: Render, tables: Tables) -> Cases {
+        let storage = Storage::InFiles(Map::new());
+        Cases {
+            folder: folder.to_owned(),
+            render,
+            tables,
+            storage,
+            drawn: Map::new(),
+            earlier: Vec::new(),
+            strategies: Map::new(),
+            troubles: Vec::new(),
+            digests: None,
+        }
+    }
+
+    /// Creates a store that leaves cases with the results, until they are [put](Cases::put) into
+    /// `folder`.
+    pub(crate) fn for_later(folder: &Path, render: Render, tables: Tables) -> Cases {
+        Cases { storage: Storage::InResults, ..Cases::new(folder, render, tables) }
+    }
+
+    /// Saves a run in place of the one saved before for the same signature. Returns how to
+    /// reproduce it: from its seed, if the case cannot be saved.
+    pub(crate) fn keep(&mut self, subject: Subject<'_>, run: &Run<AnyService>, signature: &str) -> Reproduction {
+        let Subject { scenario, side } = subject;
+        if scenario.recorded.as_ref().is_some_and(|recorded| recorded.seed == run.seed.0) {
+            return Reproduction::Command(command(&format!("replay {}", quoted(&scenario.path))));
+        }
+        let failing = match side {
+            Side::Own => scenario.clone(),
+            Side::Reference => without_bug(scenario),
+        };
+        let text = match self.verified_text(&failing, run) {
+            Ok(text) => text,
+            Err(trouble) => {
+                self.troubles.push(trouble);
+                return Reproduction::Command(from_seed(&scenario.path, scenario.strategy, side, run.seed.0));
+            }
+        };
+        let Storage::InFiles(_) = self.storage else { return Reproduction::Case(text) };
+        let written = self.write(&scenario.path, side, signature, run.seed.0, &text);
+        let key = (scenario.path.clone(), side, signature.to_owned());
+        if let (Storage::InFiles(files), Some((path, fresh))) = (&mut self.storage, &written) {
+            if let Some(old) = files.remove(&key) {
+                // The file may already be gone.
+                let _ = fs::remove_file(old);
+            }
+            if *fresh {
+                files.insert(key, path.clone());
+            }
+        }
+        let file = written.map(|(path, _)| path);
+        Reproduction::Command(reproduce_command(file.as_deref(), &scenario.path, scenario.strategy, side, run.seed.0))
+    }
+
+    /// Stops later runs from replacing the files written so far, and removes those that no command
+    /// in `told` replays.
+    pub(crate) fn settle(&mut self, told: &[&str]) {
+        let Storage::InFiles(files) = &mut self.storage else { return };
+        self.earlier.extend(std::mem::take(files).into_values());
+        self.earlier.retain(|path| {
+            let replay = command(&format!("replay {}", quoted(path)));
+            let is_told = told.contains(&replay.as_str());
+            if !is_told {
+                // The file may already be gone.
+                let _ = fs::remove_file(path);
+            }
+            is_told
+        });
+    }
+
+    /// Writes a case that was kept with the results into the folder. Returns the command that
+    /// reproduces it. `scenario` and `strategy` are those of the failing run.
+    pub(crate) fn put(
+        &mut self,
+        (scenario, strategy): (&Path, Strategy),
+        side: Side,
+        signature: &str,
+        seed: u64,
+        text: &str,
+    ) -> String {
+        let written = self.write(scenario, side, signature, seed, text).map(|(path, _)| path);
+        reproduce_command(written.as_deref(), scenario, strategy, side, seed)
+    }
+
+    /// Writes a case. Returns its path and whether the file is new, or `None` if it cannot be
+    /// written.
+    fn write(
+        &mut self,
+        scenario: &Path,
+        side: Side,
+        signature: &str,
+        seed: u64,
+        text: &str,
+    ) -> Option<(PathBuf, bool)> {
+        let name = stem(scenario, side, signature, seed);
+        match write_anew(&self.folder, &name, text) {
+            Ok(written) => Some(written),
+            Err(error) => {
+                self.troubles.push(format!("could not save {name} in {}: {error}", self.folder.display()));
+                None
+            }
+        }
+    }
+
+    /// Remembers the strategy with which a scenario found a violation, for its [page](Cases::draw).
+    pub(crate) fn remember(&mut self, (scenario, strategy): (&str, Strategy), side: Side, signature: &str) {
+        self.strategies.insert((scenario.to_owned(), side, signature.to_owned()), strategy);
+    }
+
+    /// Writes a page beside the cases for each reported violation of these scenarios, if its run
+    /// can be repeated.
+    pub(crate) fn draw<'t>(&mut self, scenarios: impl ExactSizeIterator<Item = &'t mut Tested>) {
+        let alone = scenarios.len() == 1;
+        let told = scenarios.filter(|tested| tested.is_told(alone)).flat_map(|tested| {
+            let name = tested.name.clone();
+            tested.violations.iter_mut().map(move |found| (name.clone(), found))
+        });
+        for (name, found) in told.take(MOST_DRAWN) {
+            let key = (name.clone(), found.side, found.signature.clone());
+            let strategy = self.strategies.get(&key).copied().unwrap_or_default();
+            let example = &found.example;
+            let kept = Exhibit {
+                side: found.side,
+                signature: &found.signature,
+                seed: example.seed,
+                reproduce: Some(&example.reproduce),
+            };
+            found.example.page = self.draw_one(Path::new(&name), strategy, &kept);
+        }
+    }
+
+    /// Writes a page about one run of a scenario or case. Returns its path, or `None` if that
+    /// fails.
+    pub(crate) fn draw_one(&mut self, path: &Path, strategy: Strategy, kept: &Exhibit<'_>) -> Option<String> {
+        let scenario = read(path, &self.tables, false).and_then(|scenario| scenario.by(strategy)).ok()?;
+        let seed = Seed(kept.seed);
+        let mut run = record_with(Subject { scenario: &scenario, side: kept.side }, seed, Keep::ForPage, &self.tables);
+        if let Some(reproduce) = kept.reproduce {
+            reproduce.clone_into(&mut run.reproduce);
+        }
+        // The name of a case already describes the violation.
+        let stem = match (&scenario.recorded, kept.side) {
+            (Some(_), Side::Own) => input::stem(path),
+            _ => stem(&scenario.path, kept.side, kept.signature, kept.seed),
+        };
+        let namesakes = self.drawn.get_or_default(stem.clone());
+        let next = namesakes.len() + 1;
+        let file = self.folder.join(match *namesakes.get_or_insert_with(path.to_owned(), || next) {
+            1 => format!("{stem}.html"),
+            number => format!("{stem}-{number}.html"),
+        });
+        match write_atomic(&file, &run.page()) {
+            Ok(()) => Some(file.display().to_string()),
+            Err(error) => {
+                self.troubles.push(format!("could not write {}: {error}", file.display()));
+                None
+            }
+        }
+    }
+
+    /// Saves a run of a scenario's own protocol without replacing earlier cases. Returns its path.
+    ///
+    /// # Errors
+    /// If it cannot be written, or if the file would not reproduce the run.
+    pub(crate) fn save(&self, scenario: &Scenario, run: &Run<AnyService>, signature: &str) -> Result<PathBuf, String> {
+        let name = stem(&scenario.path, Side::Own, signature, run.seed.0);
+        let written = write_anew(&self.folder, &name, &self.verified_text(scenario, run)?);
+        let cannot = |error| format!("could not save {name} in {}: {error}", self.folder.display());
+        written.map(|(path, _)| path).map_err(cannot)
+    }
+
+    /// Returns the text of a case after checking that it reproduces the run.
+    ///
+    /// # Errors
+    /// If it does not.
+    pub(crate) fn verified_text(&self, scenario: &Scenario, run: &Run<AnyService>) -> Result<String, String> {
+        let seed = run.seed;
+        let text = (self.render)(scenario, run);
+        let back = load(&scenario.path, &text, &self.tables).map_err(|wrong| {
+            format!("could not save seed {seed} as a case: the generated file does not load: {}", wrong.render(false))
+        })?;
+        let again = Subject { scenario: &back, side: Side::Own }.run(seed, None);
+        if again.digest == run.digest {
+            Ok(text)
+        } else {
+            Err(format!(
+                "could not save seed {seed} of {} as a case: the generated file does not reproduce the run",
+                scenario.path.display()
+            ))
+        }
+    }
+}
+
+/// Returns the command that replays the file, or runs the seed again if there is none.
+fn reproduce_command(written: Option<&Path>, scenario: &Path, strategy: Strategy, side: Side, seed: u64) -> String {
+    match written {
+        Some(path) => command(&format!("replay {}", quoted(path))),
+        None => from_seed(scenario, strategy, side, seed),
+    }
+}
+
+/// Returns the scenario without its planted bug.
+fn without_bug(scenario: &Scenario) -> Scenario {
+    let expect = Expect { verdict: Expected::Pass, reach: Vec::new(), every_fault_strikes: false };
+    Scenario { bug: None, expect, ..scenario.clone() }
+}
+
+/// Returns the name of a case without its extension: `crashes-invariant-election-safety-17`.
+fn stem(scenario: &Path, side: Side, signature: &str, seed: u64) -> String {
+    let name = input::stem(scenario);
+    let side = match side {
+        Side::Own => "",
+        Side::Reference => "right-",
+    };
+    format!("{name}-{side}{}-{seed}", slug(signature))
+}
+
+/// Converts a text to lower-case letters, digits and single hyphens.
+pub(crate) fn slug(text: &str) -> String {
+    let words = text.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
+    let words: Vec<String> = words.map(str::to_ascii_lowercase).collect();
+    words.join("-").chars().take(100).collect()
+}

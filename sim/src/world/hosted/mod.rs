@@ -1,0 +1,207 @@
+//! Runs clients on machines of their own: see [`crate::protocol::internal::Hosting`].
+
+use super::clients::Client;
+use super::{Core, Event};
+use crate::id::{ClientId, Endpoint, NodeId, RequestId};
+use crate::network::Route;
+use crate::outcome::Abort;
+use crate::protocol::hosting::Requirement;
+use crate::run::{Verdict, Violation};
+use crate::slab::Handle;
+use crate::time::{Instant, Span};
+
+mod storage;
+
+/// Fewer writes may all fail by chance.
+const FAILED_WRITES: usize = 5;
+
+impl Core<'_> {
+    /// Returns the link between two machines.
+    #[inline]
+    pub(super) fn route(&self, from: NodeId, to: NodeId) -> Route {
+        Route { from: self.endpoint(from), to: self.endpoint(to) }
+    }
+
+    /// Returns the node or the client that runs on a machine.
+    #[inline]
+    pub(super) fn endpoint(&self, machine: NodeId) -> Endpoint {
+        match machine.index().checked_sub(self.plan.nodes) {
+            None => Endpoint::Node(machine),
+            Some(client) => Endpoint::Client(ClientId::at(client)),
+        }
+    }
+
+    #[cold]
+    #[inline(never)]
+    pub(super) fn on_hosted_request(&mut self, id: RequestId, op: u32) {
+        let (machine, op) = (NodeId::at(self.plan.nodes + id.op.client.index()), op as usize);
+        self.mark(25, machine.index(), 0);
+        if !self.machines[machine.index()].up {
+            return;
+        }
+        if let Some(recorder) = &mut self.recorder {
+            let line = recorder.line("request").text("node", machine).text("request", id);
+            line.text("op", self.operations.get(op).op);
+        }
+        self.handle(machine, |nodes, core| nodes.on_request(core, machine, id, op));
+    }
+
+    #[cold]
+    #[inline(never)]
+    pub(super) fn on_hosted_answer(&mut self, id: RequestId, answer: Result<Handle, Option<NodeId>>) {
+        let client = id.op.client;
+        self.mark(26, client.index(), 0);
+        match answer {
+            Ok(_) => self.on_answer(self.clients[client.index()].target(), id, answer),
+            Err(hint) if self.clients[client.index()].is_current(id) => {
+                if hint.is_none() {
+                    self.clients[client.index()].close_attempts();
+                }
+                self.give_up(client);
+            }
+            Err(_) => {}
+        }
+    }
+
+    /// Hands the pending operation to the client's machine.
+    #[cold]
+    #[inline(never)]
+    pub(super) fn send_to_host(&mut self, id: RequestId, op: u32, give_up: Instant) {
+        self.push(self.now, Event::HostedRequest { id, op });
+        self.wake_at(id.op.client, give_up);
+    }
+
+    /// Returns when clients start to read back all data, if they do.
+    #[inline]
+    pub(super) fn final_reads_start(&self) -> Option<Instant> {
+        self.traits.hosting.filter(|_| self.operations.has_final_reads()).map(|_| self.recovery.reads_start)
+    }
+
+    /// Returns whether the final reads have begun, and prepares one for this client.
+    /// `Some(false)` means that none is missing.
+    #[cold]
+    #[inline(never)]
+    pub(super) fn prepare_final_read(&mut self, client: ClientId) -> Option<bool> {
+        let since = self.final_reads_start().filter(|&start| self.now >= start)?;
+        let missing = self.missing_reads(since, Some(client))?;
+        // A client whose last request has failed repeats a read, or it could never count as served.
+        let is_unserved = self.clients[client.index()].unserved_since.is_some();
+        Some(missing > 0 || (is_unserved && self.missing_reads(Instant::MAX, Some(client))? > 0))
+    }
+
+    fn missing_reads(&mut self, since: Instant, client: Option<ClientId>) -> Option<usize> {
+        let machines = &self.machines;
+        let runs = |node: NodeId| machines[node.index()].up && !machines[node.index()].is_paused();
+        self.operations.missing_reads(since, &runs, client)
+    }
+
+    /// Returns whether a cluster that does not serve its clients violates liveness.
+    pub(super) fn checks_liveness(&self) -> bool {
+        self.traits.hosting.is_none_or(|hosting| hosting.checks_liveness)
+    }
+
+    /// Applies the workload's own checks of the operations that have ended.
+    fn review_operations(&self, verdict: Verdict) -> Verdict {
+        let is_open = match &verdict {
+            Verdict::Pass => true,
+            // A run that has hit a limit has no complete history.
+            Verdict::Inconclusive(_) => self.diagnosis.abort.is_none(),
+            Verdict::Violation(_) | Verdict::AssumptionExceeded(_) => false,
+        };
+        let pending: Vec<usize> = self.clients.iter().filter_map(Client::waits_for).collect();
+        (is_open && self.plan.check.linearizable).then(|| self.operations.review(&pending)).flatten().unwrap_or(verdict)
+    }
+
+    /// Withdraws a verdict if the scenario did not work as it was meant to.
+    pub(super) fn review_hosted(&mut self, verdict: Verdict) -> Verdict {
+        let Some(hosting) = self.traits.hosting else { return verdict };
+        self.diagnosis.missed_requirement = false; // An extended run is reviewed again.
+        let verdict = self.review_operations(verdict);
+        let stalled = matches!(&verdict, Verdict::Violation(violation) if violation.check == "liveness")
+            || self.healed.as_ref().is_some_and(|healed| healed.invariant_failed);
+        let applies = |required: &&Requirement| verdict == Verdict::Pass || (stalled && required.explains_stall);
+        let is_missed = |required: &&Requirement| self.coverage.milestones.get(required.milestone) == Some(&0);
+        let has_faults = self.injector.injected().iter().any(|fault| fault.acted > 0);
+        match (hosting.required.iter().filter(applies).find(is_missed), verdict) {
+            (Some(missed), Verdict::Violation(mut violation)) if has_faults => {
+                self.diagnosis.missed_requirement = true;
+                violation.story.push(format!(
+                    "a run without faults reaches a milestone that this one never did: {}",
+                    missed.milestone
+                ));
+                Verdict::Violation(violation)
+            }
+            (Some(missed), _) => {
+                self.diagnosis.abort = Some(Abort::CannotSimulate);
+                Verdict::Inconclusive(format!("{} this scenario: {}", Abort::CannotSimulate, missed.otherwise))
+            }
+            (None, Verdict::Pass) => self.check_final_reads().or_else(|| self.check_writes()).unwrap_or(Verdict::Pass),
+            (None, verdict) => verdict,
+        }
+    }
+
+    /// A healed cluster whose data was not read back has not passed.
+    pub(super) fn check_final_reads(&mut self) -> Option<Verdict> {
+        let (served, since) = (self.healed.as_ref()?.served, self.final_reads_start()?);
+        let missing = self.missing_reads(since, None).filter(|&missing| missing > 0)?;
+        let first_request = self.clients.iter().filter_map(|client| client.unserved_since).min().unwrap_or(self.now);
+        Some(match served < since {
+            true => self.outage(
+                self.now.since(served.max(first_request)),
+                format!("no operation has succeeded since {served}"),
+            ),
+            false => Verdict::Inconclusive(format!(
+                "{missing} final reads did not complete; raise `give-up` in [clients], or use fewer keys"
+            )),
+        })
+    }
+
+    /// A cluster that serves only reads has not passed: any history of it is linearizable.
+    pub(super) fn check_writes(&self) -> Option<Verdict> {
+        let since = self.healed.as_ref().map_or(Instant::ZERO, |healed| healed.at);
+        let history = (0..self.operations.len()).map(|index| self.operations.get(index));
+        let writes: Vec<_> = history.filter(|operation| !operation.is_read && operation.invoked >= since).collect();
+        if writes.len() < FAILED_WRITES || writes.iter().any(|write| write.returned) {
+            return None;
+        }
+        let lasted = writes[writes.len() - 1].invoked.since(writes[0].invoked);
+        Some(self.outage(lasted, format!("none of the {} writes since {since} has succeeded", writes.len())))
+    }
+
+    /// An outage after the heal is a violation if it lasts for half of the time to recover.
+    fn outage(&self, lasted: Span, story: String) -> Verdict {
+        match self.plan.heal.filter(|_| self.healed.is_some() && self.checks_liveness()) {
+            Some(heal) if lasted.times(2) >= self.recovery.within => {
+                let story = vec![format!("the faults ended at {}, but {story}", heal.at)];
+                Verdict::Violation(Violation::new("liveness", "service", self.now, story))
+            }
+            _ => Verdict::Inconclusive(format!("{story}; a longer run would show whether the cluster recovers")),
+        }
+    }
+
+    /// Adds a note of a node to the trace. The log lines of a program are part of the digest.
+    #[inline(never)]
+    pub(super) fn node_note(&mut self, node: NodeId, text: String) {
+        if self.traits.hosting.is_some() {
+            self.mark_with(27, node.index(), 0, &text);
+            self.cover_log_line(node, &text);
+        }
+        self.note(text);
+    }
+
+    /// Starts the clients if they wait for this milestone.
+    #[cold]
+    pub(super) fn start_hosted_clients(&mut self, milestone: &str) {
+        if self.traits.hosting.is_some_and(|hosting| hosting.ready == Some(milestone))
+            && self.coverage.milestones.get(milestone) == Some(&1)
+        {
+            self.start_clients();
+        }
+    }
+}
+
+impl Client {
+    fn is_current(&self, id: RequestId) -> bool {
+        self.waits_for().is_some() && self.seq == id.op.seq
+    }
+}

@@ -1,0 +1,90 @@
+//! Applies disk faults to the [files of hosted nodes](crate::protocol::internal::Storage).
+
+use serde_json::json;
+
+use crate::faults::{DiskAfterCrash, DiskTrouble};
+use crate::id::NodeId;
+use crate::outcome::Abort;
+use crate::protocol::internal::PowerLoss;
+use crate::run::Violation;
+use crate::time::{Instant, Ppm};
+use crate::world::Core;
+use crate::world::excuses::LossCause;
+use crate::world::machine::DiskLoss;
+
+/// The number of power losses that a report lists, and of operations for each.
+const SHOWN_LOSSES: usize = 3;
+const SHOWN_OPERATIONS: usize = 6;
+
+impl Core<'_> {
+    /// Counts what a node's disk has done, and tells it which faults are in force. Call it before
+    /// and after they change.
+    #[cold]
+    #[inline(never)]
+    pub(in crate::world) fn update_storage(&mut self, node: NodeId) {
+        let Some(storage) = self.nodes.as_ref().and_then(|nodes| nodes.storage(node)) else { return };
+        let (counts, machine) = (storage.take_counts(), &mut self.machines[node.index()]);
+        storage.set_faults(&machine.troubles.iter().map(|trouble| trouble.what).collect::<Vec<_>>());
+        self.coverage.syncs += counts.syncs;
+        self.coverage.syncs_slowed += counts.slowed;
+        self.coverage.syncs_failed += counts.failed;
+        self.coverage.writes_refused += counts.refused;
+        for trouble in &machine.troubles {
+            let times = match trouble.what {
+                DiskTrouble::Slow(_) => counts.slowed,
+                DiskTrouble::FailSync => counts.failed,
+                DiskTrouble::IgnoreSync => counts.ignored,
+                DiskTrouble::Full => counts.refused,
+            };
+            (0..times).for_each(|_| self.injector.acted(trouble.fault));
+            if trouble.what == DiskTrouble::IgnoreSync && times > 0 {
+                machine.sync_ignored_by = Some(trouble.fault);
+            }
+        }
+    }
+
+    #[cold]
+    #[inline(never)]
+    pub(in crate::world) fn crash_storage(&mut self, node: NodeId, keep: DiskAfterCrash) {
+        self.update_storage(node);
+        let now = self.machines[node.index()].clock.read_monotonic(self.now);
+        let loses_power = !matches!(keep, DiskAfterCrash::Nothing | DiskAfterCrash::Share(Ppm::ONE, _));
+        let loss = match self.nodes().storage(node).filter(|_| loses_power).map(|disk| disk.lose_power(keep, now)) {
+            Some(Ok(loss)) if loss.count > 0 => loss,
+            Some(Err(why)) => {
+                return self.abort(Abort::CannotSimulate, format!("{} {node}: {why}", Abort::CannotSimulate));
+            }
+            _ => return,
+        };
+        self.coverage.records_lost += loss.count as u64;
+        self.coverage.records_torn += u64::from(loss.torn);
+        if let Some(fault) = self.machines[node.index()].sync_ignored_by.filter(|_| loss.promised > 0) {
+            self.machines[node.index()].disk_loss = DiskLoss::Unnoticed;
+            self.note_loss(node, fault, LossCause::IgnoredSyncs(loss.promised));
+        }
+        self.show_effect(|| json!({ "loses": node, "unsynced": loss.operations, "durable": 0, "torn": loss.torn }));
+        self.evidence.power_losses.push((self.now, describe(node, self.now, &loss)));
+    }
+
+    /// Adds the file operations that were lost last before a violation to its story.
+    pub(in crate::world) fn add_power_losses(&mut self, violation: &mut Violation) {
+        let losses = &self.evidence.power_losses;
+        let before = &losses[..losses.partition_point(|(at, _)| *at <= violation.at)];
+        self.diagnosis.after_power_loss = !before.is_empty();
+        let (earlier, shown) = before.split_at(before.len().saturating_sub(SHOWN_LOSSES));
+        violation.story.extend(shown.iter().flat_map(|(_, lines)| lines).cloned());
+        if !earlier.is_empty() {
+            violation.story.push(format!("earlier power losses, listed in the trace: {}", earlier.len()));
+        }
+    }
+}
+
+fn describe(node: NodeId, at: Instant, loss: &PowerLoss) -> Vec<String> {
+    let PowerLoss { model, operations, .. } = loss;
+    let mut lines = vec![format!("a power loss of {node} at {at} undid these file operations ({model} model):")];
+    lines.extend(operations.iter().take(SHOWN_OPERATIONS).map(|operation| format!("  {operation}")));
+    if let more @ 1.. = operations.len().saturating_sub(SHOWN_OPERATIONS) {
+        lines.push(format!("  and {more} more, listed in the trace"));
+    }
+    lines
+}
