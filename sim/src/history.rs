@@ -6,10 +6,6 @@ use crate::id::{NodeId, OpId};
 use crate::spec::Spec;
 use crate::time::Instant;
 
-#[doc(hidden)]
-#[allow(deprecated)]
-pub use crate::renamed::until;
-
 /// A moment in a history. `order` is total and has no ties: it, and not the time, decides what
 /// happened before what.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize)]
@@ -68,6 +64,12 @@ pub fn observed_prefix<S: Spec>(history: &[Operation<S>], seen: impl Fn(Moment) 
         _ => operation.clone(),
     });
     known.collect()
+}
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `observed_prefix`")]
+pub fn until<S: Spec>(history: &[Operation<S>], seen: impl Fn(Moment) -> bool) -> History<S> {
+    observed_prefix(history, seen)
 }
 
 #[cfg(test)]

@@ -13,9 +13,6 @@ use crate::spec::Spec;
 use crate::time::Instant;
 
 pub use crate::coverage::{Coverage, FaultCounts, NeverStruck, Obstacle};
-#[doc(hidden)]
-#[allow(deprecated)]
-pub use crate::renamed::Struck;
 
 /// Everything that is known of a run when it is over.
 #[derive(Clone, Debug)]
@@ -149,3 +146,7 @@ impl fmt::Display for Verdict {
         }
     }
 }
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `FaultCounts`")]
+pub type Struck = FaultCounts;

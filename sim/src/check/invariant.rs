@@ -9,10 +9,6 @@ use crate::id::{NodeId, OpId};
 use crate::node::Node;
 use crate::time::Instant;
 
-#[doc(hidden)]
-#[allow(deprecated)]
-pub use crate::renamed::{Breach, Earlier, Sight};
-
 /// A property that a protocol promises, under its paper's name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Property {
@@ -309,3 +305,15 @@ impl<N: Node> Invariants<N> for NoInvariants {
         Ok(())
     }
 }
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `InvariantViolation`")]
+pub type Breach = InvariantViolation;
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `ConflictingEvent`")]
+pub type Earlier = ConflictingEvent;
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `NodeEvent`")]
+pub type Sight = NodeEvent;

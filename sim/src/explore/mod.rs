@@ -43,10 +43,6 @@ mod state;
 
 use state::{State, Step};
 
-#[doc(hidden)]
-#[allow(deprecated)]
-pub use crate::renamed::SmallWorld;
-
 /// The cluster to explore, and what may happen to it.
 pub struct BoundedModel<N: Node> {
     /// Number of nodes.
@@ -209,6 +205,10 @@ where
     }
     state
 }
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `BoundedModel`")]
+pub type SmallWorld<N> = BoundedModel<N>;
 
 #[cfg(test)]
 mod tests;

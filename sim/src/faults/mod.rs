@@ -20,15 +20,14 @@ use crate::rng::{Delay, Stream};
 use crate::time::{Instant, Ppm, Span};
 
 pub(crate) mod build;
+mod impact;
 mod kinds;
 mod settle;
 mod show;
 pub mod target;
 pub mod trigger;
 
-#[doc(hidden)]
-#[allow(deprecated)]
-pub use crate::renamed::{About, Applied, Keep, Planned};
+pub(crate) use impact::Impact;
 pub use kinds::FAULTS;
 pub use settle::{ends, links, nodes, settle_node, whom};
 use target::ClusterView;
@@ -278,23 +277,7 @@ pub enum Action {
 impl Action {
     /// Returns the nodes that the action is about; for links, those at either end.
     pub fn nodes(&self) -> BTreeSet<NodeId> {
-        let node = |end: &Endpoint| if let Endpoint::Node(node) = end { Some(*node) } else { None };
-        match self {
-            Action::Links { links, .. } => {
-                links.iter().flat_map(|(from, to)| [node(from), node(to)]).flatten().collect()
-            }
-            Action::Crash { nodes, .. }
-            | Action::Pause { nodes }
-            | Action::PauseBetweenEffects { nodes, .. }
-            | Action::Processor { nodes, .. }
-            | Action::Upgrade { nodes }
-            | Action::Misdirect { nodes, .. }
-            | Action::Disk { nodes, .. }
-            | Action::Rot { nodes, .. }
-            | Action::Jump { nodes, .. }
-            | Action::Command { nodes, .. }
-            | Action::Drift { nodes, .. } => nodes.iter().copied().collect(),
-        }
+        Impact::from(self.clone()).nodes()
     }
 }
 
@@ -375,3 +358,18 @@ impl DiskTrouble {
         }
     }
 }
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `MessageFilter`")]
+pub type About = MessageFilter;
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `InjectedFault`")]
+pub type Applied = InjectedFault;
+
+#[doc(hidden)]
+pub use DiskAfterCrash as Keep;
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `PlannedFault`")]
+pub type Planned = PlannedFault;

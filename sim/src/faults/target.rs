@@ -8,10 +8,6 @@ use crate::node::{Observation, Role};
 use crate::rng::Stream;
 use crate::sort::CompactSort;
 
-#[doc(hidden)]
-#[allow(deprecated)]
-pub use crate::renamed::View;
-
 /// Nodes or clients, as a scenario file names them. They are resolved when the fault is injected.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Target {
@@ -359,6 +355,10 @@ impl fmt::Display for Target {
         }
     }
 }
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `ClusterView`")]
+pub type View<'a> = ClusterView<'a>;
 
 #[cfg(test)]
 mod tests {

@@ -25,10 +25,6 @@ use crate::id::{NodeId, RequestId};
 use crate::spec::{Data, Spec};
 use crate::time::{Instant, Ppm, Span};
 
-#[doc(hidden)]
-#[allow(deprecated)]
-pub use crate::renamed::Electorate;
-
 mod ctx;
 mod encoded;
 pub mod journal;
@@ -428,3 +424,7 @@ impl DiskError {
         }
     }
 }
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `VoterSet`")]
+pub type Electorate = VoterSet;

@@ -11,10 +11,6 @@ use crate::faults::target::Target;
 use crate::rng::Delay;
 use crate::time::{Ppm, Span};
 
-#[doc(hidden)]
-#[allow(deprecated)]
-pub use crate::renamed::Default;
-
 mod near;
 mod parse;
 mod raw;
@@ -322,3 +318,6 @@ impl fmt::Display for ParamError {
 }
 
 impl std::error::Error for ParamError {}
+
+#[doc(hidden)]
+pub use DefaultValue as Default;

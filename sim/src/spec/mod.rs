@@ -41,9 +41,6 @@ pub mod string;
 mod text;
 pub mod unrecorded;
 
-#[doc(hidden)]
-#[allow(deprecated)]
-pub use crate::renamed::unheard;
 pub mod words;
 
 pub use text::{NotAnAnswer, NotAnOperation};
@@ -259,4 +256,10 @@ impl<S: Spec> Objects<S> {
             None => S::apply(&mut S::State::default(), op),
         }
     }
+}
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `unrecorded`")]
+pub mod unheard {
+    pub use crate::spec::unrecorded::{Op, Ret, UnrecordedResults as Unheard};
 }

@@ -25,9 +25,6 @@ mod fault_model;
 mod menu;
 mod pct;
 
-#[doc(hidden)]
-#[allow(deprecated)]
-pub use crate::renamed::{Dial, Tolerance};
 pub use aims::aimed;
 pub use fault_model::FaultModel;
 pub use pct::priorities;
@@ -177,3 +174,11 @@ fn fault(kind: &str, params: &[(&str, String)]) -> PlannedFault {
     let params: Vec<(&str, &str)> = params.iter().map(|(name, text)| (*name, text.as_str())).collect();
     PlannedFault::new(kind, &params).expect("a swarm draws faults that there are")
 }
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `TunableParam`")]
+pub type Dial = TunableParam;
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `FaultModel`")]
+pub type Tolerance = FaultModel;

@@ -38,10 +38,6 @@ use crate::history::Operation;
 use crate::id::Key;
 use crate::spec::Spec;
 
-#[doc(hidden)]
-#[allow(deprecated)]
-pub use crate::renamed::{Seen, Shares, Verdict, Watch};
-
 mod answers;
 mod calls;
 mod counterexample;
@@ -352,3 +348,17 @@ impl BudgetShare {
         }
     }
 }
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `PartialResult`")]
+pub type Seen = PartialResult;
+
+#[doc(hidden)]
+#[deprecated(note = "renamed to `ParallelCheck`")]
+pub type Shares<'h, S> = ParallelCheck<'h, S>;
+
+#[doc(hidden)]
+pub use ProofResult as Verdict;
+
+#[doc(hidden)]
+pub use OnlineVerdict as Watch;

@@ -11,7 +11,7 @@ mod experiment;
 
 use super::Core;
 use crate::check::invariant::Excess;
-use crate::faults::{Action, LinkRule};
+use crate::faults::{Impact, LinkRule};
 use crate::run::{Verdict, Violation};
 use crate::time::{Instant, Ppm};
 
@@ -56,8 +56,8 @@ impl Excuse {
     }
 }
 
-fn is_cut(action: &Action) -> bool {
-    matches!(action, Action::Links { rule: LinkRule::Cut | LinkRule::Hold, .. })
+fn is_cut(action: &Impact) -> bool {
+    matches!(action, Impact::Links { rule: LinkRule::Cut | LinkRule::Hold, .. })
 }
 
 impl Core<'_> {

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::faults::{Action, DiskTrouble, InjectedFault, LinkRule, MessageFilter};
+use crate::faults::{DiskTrouble, Impact, InjectedFault, LinkRule, MessageFilter};
 use crate::id::{Endpoint, NodeId};
 use crate::network::Route;
 use crate::sort::CompactSort;
@@ -36,14 +36,14 @@ pub(super) enum Grade {
 type Part = (Endpoint, Endpoint);
 
 /// A fault in force, with its index.
-type InForce<'a> = (usize, &'a InjectedFault, &'a Action);
+type InForce<'a> = (usize, &'a InjectedFault, &'a Impact);
 
 fn has_acted((_, fault, _): &InForce<'_>) -> bool {
     fault.acted > 0
 }
 
-fn is_selective(action: &Action) -> bool {
-    matches!(action, Action::Links { about, .. } if *about != MessageFilter::default())
+fn is_selective(action: &Impact) -> bool {
+    matches!(action, Impact::Links { about, .. } if *about != MessageFilter::default())
 }
 
 /// The nodes and links that are not healthy.
@@ -174,7 +174,7 @@ impl Core<'_> {
     fn burdens(&self, counts: fn(&InForce<'_>) -> bool) -> Vec<(Part, usize, Burden)> {
         let mut burdens = Vec::new();
         for (index, _, action) in self.injector.in_force().filter(counts) {
-            if let Action::Links { rule, about, links } = action {
+            if let Impact::Links { rule, about, links } = action {
                 burdens.extend(links.iter().map(|&link| (link, index, self.link_burden(link, *rule, about))));
             } else {
                 let part = |node| (Endpoint::Node(node), Endpoint::Node(node));
@@ -236,18 +236,18 @@ impl Core<'_> {
         }
     }
 
-    fn node_burden(&self, node: NodeId, action: &Action) -> Burden {
+    fn node_burden(&self, node: NodeId, action: &Impact) -> Burden {
         match *action {
-            Action::Crash { .. } | Action::Pause { .. } | Action::PauseBetweenEffects { .. } => {
+            Impact::Crash { .. } | Impact::Pause { .. } | Impact::PauseBetweenEffects { .. } => {
                 Burden::of(Grade::Failed)
             }
-            Action::Disk { trouble: DiskTrouble::FailSync | DiskTrouble::Full, .. } => Burden::of(Grade::Degraded),
-            Action::Disk { trouble: DiskTrouble::Slow(by), .. } => Burden::latency(by.longest()),
-            Action::Drift { rate, .. } => {
+            Impact::Disk { trouble: DiskTrouble::FailSync | DiskTrouble::Full, .. } => Burden::of(Grade::Degraded),
+            Impact::Disk { trouble: DiskTrouble::Slow(by), .. } => Burden::latency(by.longest()),
+            Impact::Drift { rate, .. } => {
                 let tolerated = self.model.map_or(Ppm::ZERO, |model| model.drift).max(FaultModel::default().drift);
                 Burden::of(if rate.unsigned_abs() > tolerated.parts() { Grade::Degraded } else { Grade::Healthy })
             }
-            Action::Processor { takes, .. } => {
+            Impact::Processor { takes, .. } => {
                 let machine = &self.machines[node.index()];
                 // An operation takes several events on each node.
                 let latency = (takes.event + Span::nanos(takes.kilobyte.as_nanos() / (1_000 / SMALL))).times(4);
