@@ -14,7 +14,8 @@ fn main() {
     println!("cargo::rerun-if-changed=build.rs");
     let mut files = Vec::new();
     if env::var_os("CARGO_FEATURE_PROTOCOLS").is_some() {
-        let is_code = |path: &Path| ["src", "tests", "target", "guest"].iter().any(|name| path.ends_with(name));
+        let is_code =
+            |path: &Path| ["src", "tests", "target", "guest", "histories"].iter().any(|name| path.ends_with(name));
         for entry in entries(&root).into_iter().filter(|path| path.is_dir() && !is_code(path)) {
             println!("cargo::rerun-if-changed={}", entry.display());
             walk(&entry, &mut files);

@@ -19,7 +19,6 @@ mod runtime;
 mod cases;
 mod debug;
 mod guard;
-mod histories;
 mod input;
 mod output;
 #[cfg(feature = "programs")]

@@ -10,6 +10,7 @@ use std::sync::atomic::AtomicBool;
 use clap::builder::Resettable;
 use clap::{Arg, Command, CommandFactory, FromArgMatches};
 use libtest_mimic::{Arguments, FormatSetting, Trial};
+use shaketable_histories::models;
 use shaketable_reports::{Exit, Style, call_program, human, limit_width};
 use shaketable_sim::faults::{FAULTS, FaultType, SCHEDULE};
 
@@ -18,7 +19,6 @@ use crate::commands::dispatch::{Cli, dispatch, grouped_command, restarts};
 use crate::debug::logs;
 use crate::execution::probe::serve_if_probe;
 use crate::guard::{self, Restarts, interrupt};
-use crate::histories::models;
 use crate::output::streams::{Diverted, with_stdout_path};
 use crate::output::terminal;
 use crate::registry::{ProtocolType, refuse_common};

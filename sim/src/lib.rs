@@ -7,8 +7,6 @@
 pub mod id;
 pub mod rng;
 #[doc(hidden)]
-pub mod scan;
-#[doc(hidden)]
 pub mod sort;
 pub mod sorted;
 pub mod time;

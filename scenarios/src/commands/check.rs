@@ -9,6 +9,12 @@ use std::thread;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, ValueEnum};
+use shaketable_histories::calls::Keyed;
+use shaketable_histories::models::{Model, all, named};
+use shaketable_histories::rename::Rename;
+use shaketable_histories::typed::parse_value;
+use shaketable_histories::value::Value;
+use shaketable_histories::{CheckOptions, HistoryOptions, check_file, source};
 use shaketable_reports::{Checked, Exit, Wrong, checked, checked_all, checked_json, command, wrong};
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::check::transactions::Assumptions;
@@ -17,12 +23,7 @@ use crate::cli::number::number_in;
 use crate::cli::{Format, Look};
 use crate::guard::interrupt::{self, POLL_INTERVAL};
 use crate::guard::{self, journal};
-use crate::histories::calls::Keyed;
-use crate::histories::models::{Model, all, named};
-use crate::histories::rename::Rename;
-use crate::histories::typed::parse_value;
-use crate::histories::value::Value;
-use crate::histories::{CheckOptions, HistoryOptions, check_file, source};
+use crate::input::forbid_restart_if_piped;
 use crate::output::report_file::Report;
 use crate::output::terminal::{NARROWEST, WIDEST, columns, print, stderr_style, stdout_style, tell};
 use crate::scenario::files;
@@ -214,7 +215,11 @@ pub(super) fn check(args: &Check, look: &Look) -> io::Result<Exit> {
     let worker = thread::Builder::new().spawn(move || {
         for (index, path) in paths.iter().enumerate().take_while(|_| !stop.load(Ordering::Relaxed)) {
             let so_far = |known| drop(sender.send(Found::SoFar(known)));
-            if sender.send(Found::All(check_guarded(index, path, &|| check_file(path, &how, &so_far)))).is_err() {
+            let check = || {
+                forbid_restart_if_piped(path);
+                check_file(path, &how, &so_far)
+            };
+            if sender.send(Found::All(check_guarded(index, path, &check))).is_err() {
                 return;
             }
         }

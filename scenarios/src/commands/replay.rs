@@ -5,6 +5,8 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use serde_json::json;
+use shaketable_histories::drawn::contradiction;
+use shaketable_histories::export::export;
 use shaketable_reports::{Exit, Side, Style, Tint, Verdicts, causal_slice, counted, not_checked, replayed, states};
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::rng::Seed;
@@ -17,8 +19,6 @@ use crate::cli::number::number_in;
 use crate::cli::{Look, Which};
 use crate::debug::breakpoint::break_at;
 use crate::execution::run_once::Subject;
-use crate::histories::drawn::contradiction;
-use crate::histories::export::export;
 use crate::output::atomic_file::write_atomic;
 use crate::output::terminal::{columns, print, stderr_style, stdout_style, tell, unless_closed};
 use crate::output::{destination, streams};

@@ -1,11 +1,11 @@
 //! The properties that apply to a scenario, and which of them it does not check.
 
+use shaketable_histories::final_reads;
+use shaketable_histories::simulated::{self, CONSISTENCY};
 use shaketable_reports::{Check, Checklist, Stage};
 use shaketable_sim::param::Value;
 use shaketable_sim::plan::guarantee::{CONVERGENCE, EVENTUAL, LEADER_STABILITY};
 
-use crate::histories::final_reads;
-use crate::histories::simulated::{self, CONSISTENCY};
 use crate::runtime::program;
 use crate::scenario::Scenario;
 

@@ -2,15 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::io;
-use std::io::Read;
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
+use shaketable_histories::stores::{self, JEPSEN_FILES};
 use shaketable_reports::command;
 use shaketable_sim::sort::CompactSort;
 use toml::de::DeTable;
 
-use crate::histories::stores::{self, JEPSEN_FILES};
 use crate::input;
 use crate::scenario::Scenario;
 use crate::scenario::load::load;

@@ -16,6 +16,7 @@ use std::path::PathBuf;
 
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
+use shaketable_histories::simulated::check_level;
 use shaketable_reports::Statistics;
 use shaketable_sim::faults::{FAULTS, InjectedFault, PlannedFault};
 use shaketable_sim::param::{Args, ParamError};
@@ -25,7 +26,6 @@ use shaketable_sim::run::Run;
 use shaketable_sim::swarm::{FaultModel, Swarm};
 
 use crate::guard::HostLimits;
-use crate::histories::simulated::check_level;
 use crate::registry::{AnyService, Bug, Line, ProtocolType, Setting, WorkloadType};
 use crate::runtime::Runtime;
 use crate::scenario::case_record::CaseRecord;

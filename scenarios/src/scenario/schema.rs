@@ -319,7 +319,7 @@ mod tests {
         while let Some(folder) = folders.pop() {
             for entry in std::fs::read_dir(&folder).expect("a folder") {
                 let path = entry.expect("an entry").path();
-                if path.is_dir() && path != root.join("src") && path != root.join("guest") {
+                if path.is_dir() && path != root.join("src") && !path.join("Cargo.toml").exists() {
                     folders.push(path);
                 } else if folder != root && path.extension().is_some_and(|extension| extension == "toml") {
                     found.push(path);

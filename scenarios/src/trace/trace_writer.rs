@@ -23,6 +23,7 @@ use std::io::{self, BufWriter, Write};
 use std::path::Path;
 
 use serde_json::json;
+use shaketable_histories::drawn::involved;
 use shaketable_reports::Check;
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::digest::digest_of;
@@ -32,7 +33,6 @@ use shaketable_sim::trace::TextSink;
 
 use crate::debug::logs::with_logs;
 use crate::execution::run_once::Subject;
-use crate::histories::drawn::involved;
 use crate::output::destination;
 use crate::output::terminal::unless_closed;
 use crate::registry::AnyService;

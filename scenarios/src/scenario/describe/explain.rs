@@ -1,5 +1,6 @@
 //! `explain NAME`: everything that a name means in a scenario file.
 
+use shaketable_histories::models::{self, Model};
 use shaketable_reports::command;
 use shaketable_sim::faults::trigger::{ON_MESSAGE, WHEN};
 use shaketable_sim::faults::{FaultType, SCHEDULE, target};
@@ -9,7 +10,6 @@ use shaketable_sim::plan::guarantee::LEVELS;
 use shaketable_sim::run::Coverage;
 
 use super::layout::{Page, column, unbroken};
-use crate::histories::models::{self, Model};
 use crate::registry::{Bug, CHECKS, ProtocolType, WorkloadType};
 use crate::runtime::program::{self, PROGRAM};
 use crate::scenario::tables::{SECTIONS, TOP, Tables};

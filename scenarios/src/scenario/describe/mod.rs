@@ -1,18 +1,18 @@
 //! The texts of `list` and `explain`, printed from the tables of scenario files.
 
 use serde_json::{Map, Value as Json, json};
+use shaketable_histories::models::{self, Model};
 use shaketable_sim::plan::guarantee::LEVELS;
 
-use crate::histories::models::{self, Model};
 use crate::registry::CHECKS;
 use crate::scenario::tables::Tables;
 use crate::scenario::{Expected, Scenario};
+use layout::{Page, column};
 
 mod explain;
 mod layout;
 
 pub(crate) use explain::explain;
-use layout::{Page, column};
 
 /// A kind of thing that `list` can show.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]

@@ -1,5 +1,7 @@
 //! Selects the level and the model of a scenario: from `[check]`, or else from its protocol.
 
+use shaketable_histories::export::model_of;
+use shaketable_histories::{final_reads, models, simulated};
 use shaketable_sim::id::ClientId;
 use shaketable_sim::param::{Args, ParamError, Raw, RawKind, Value};
 use shaketable_sim::plan::Plan;
@@ -9,8 +11,6 @@ use shaketable_sim::spec::Spec;
 use super::Parser;
 use super::sections::Sections;
 use crate::debug::panics;
-use crate::histories::export::model_of;
-use crate::histories::{final_reads, models, simulated};
 use crate::registry::{AnyService, Op, ProtocolType, WorkloadType};
 
 const LINEARIZABLE: &str = "linearizable";

@@ -4,6 +4,7 @@ use std::fmt::{Debug, Display};
 use std::str::FromStr;
 
 use clap::Parser;
+use shaketable_histories::words::{answered, asked};
 use shaketable_sim::faults::target::Target;
 use shaketable_sim::id::{ClientId, Key, NodeId};
 use shaketable_sim::param::Shift;
@@ -13,7 +14,6 @@ use shaketable_sim::workload::WORKLOADS;
 
 use super::Fuzz;
 use crate::commands::dispatch::Cli;
-use crate::histories::words::{answered, asked};
 use crate::scenario::case_record::{Acted, Traffic, read_checkpoint, read_digest};
 use crate::scenario::describe::explain;
 use crate::scenario::load::parse_seeds;

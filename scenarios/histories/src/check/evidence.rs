@@ -1,0 +1,61 @@
+//! Detects histories that would satisfy a model only because they record nothing to check.
+
+use super::judge::LINEARIZABLE;
+use super::model::{Model, Verb};
+use crate::calls::{Call, Fate, History, IgnoredField};
+use crate::event::Mistake;
+use crate::value::{Value, cut};
+
+/// Returns why a history tests nothing, if that is so.
+pub(crate) fn untested(model: &Model, history: &History) -> Option<String> {
+    if history.calls.iter().all(|call| call.returned().is_none()) {
+        let failed = history.calls.iter().filter(|call| matches!(call.fate, Fate::Failed)).count();
+        let unknown = history.calls.len() - failed;
+        return Some(format!("no operation completed ({failed} failed, {unknown} with an unknown outcome)"));
+    }
+    // The other levels are defined by results alone.
+    (model.levels[0] != LINEARIZABLE && !has_results(model, history)).then(|| no_results(model))
+}
+
+/// Returns a note if only operations without a result completed.
+pub(crate) fn note(model: &Model, history: &History) -> Option<String> {
+    (!has_results(model, history)).then(|| format!("{}, so no result was checked", no_results(model)))
+}
+
+fn has_results(model: &Model, history: &History) -> bool {
+    let has_result = |call: &Call| model.verb(history.f(call)).is_some_and(|verb| !verb.answers.is_empty());
+    history.calls.iter().any(|call| call.returned().is_some() && has_result(call))
+}
+
+fn no_results(model: &Model) -> String {
+    let verbs = model.verbs.iter().filter(|verb| !verb.answers.is_empty());
+    format!("no {} completed", verbs.map(|verb| format!("`{}`", verb.name)).collect::<Vec<_>>().join(" or "))
+}
+
+/// Returns an error if all arguments or all results of an operation are nil, and an ignored field
+/// may hold them. `models` are the candidates for the history.
+pub(crate) fn misplaced_values(models: &[&Model], history: &History) -> Option<Mistake> {
+    let is_candidate =
+        |field: &&IgnoredField| history.ignored.iter().all(|other| other.name != field.name || !other.beside_value);
+    let candidates: Vec<&IgnoredField> = history.ignored.iter().filter(is_candidate).collect();
+    candidates.iter().find_map(|field| {
+        let calls = || history.calls.iter().filter(|call| history.f(call) == field.f);
+        let is_unanswered = |call: &Call| !matches!(&call.fate, Fate::Answered(value, _) if *value != Value::Nil);
+        let required = |part: fn(&Verb) -> &str| {
+            let mut verbs = models.iter().filter_map(|model| model.verb(&field.f)).peekable();
+            verbs.peek().is_some() && verbs.all(|verb| !verb.is_optional && !part(verb).is_empty())
+        };
+        let part = if required(|verb| verb.takes) && calls().all(|call| call.argument == Value::Nil) {
+            "an argument"
+        } else if field.in_result && required(|verb| verb.answers) {
+            "a result"
+        } else {
+            return None;
+        };
+        let beside = candidates.iter().filter(|other| other.f == field.f && other.in_result == field.in_result);
+        let names: Vec<String> = beside.take(8).map(|other| format!("`{}`", cut(&other.name, 40))).collect();
+        let given = format!("no `{}` has {part}, but it may be in {}", cut(&field.f, 40), names.join(" or "));
+        let allowed = "name the field `value`, or remove it if it holds neither arguments nor results";
+        calls().all(is_unanswered).then(|| Mistake::new(field.line, given, allowed))
+    })
+}
