@@ -1,13 +1,11 @@
 //! Each probe prints the same natively and simulated, and repeats exactly from a seed.
-#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
-#![allow(clippy::disallowed_methods)] // It compiles and starts programs.
-
-mod common;
 
 use std::path::Path;
 use std::{fs, process};
 
 use shaketable_guest::ExitStatus;
+
+use crate::common;
 
 fn conforms(family: &str, flags: &[&str]) {
     let directory = common::directory(&format!("{family}{}", flags.concat()));

@@ -1,14 +1,12 @@
 //! What guests cannot do, and how a machine reports what it cannot simulate.
-#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
-#![allow(clippy::disallowed_methods)] // It compiles and starts programs.
-
-mod common;
 
 use std::fs;
 use std::path::Path;
 
 use shaketable_guest::{Config, ExitStatus};
 use shaketable_sim::time::Span;
+
+use crate::common;
 
 /// Builds a program from the body of its `main`. Returns the configuration that runs it.
 fn program(name: &str, body: &str) -> Config {

@@ -1,0 +1,7 @@
+//! The tests that run programs. They form one binary, so that the crate is linked only once.
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![allow(clippy::disallowed_methods)] // It compiles and starts programs.
+
+mod common;
+mod conformance;
+mod containment;
