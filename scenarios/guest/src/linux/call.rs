@@ -9,6 +9,12 @@ use crate::model::clock::Deadline;
 use crate::model::disk::{Id, Sequence};
 use crate::model::scheduler::{Tid, Until};
 
+/// A file descriptor of a guest.
+pub(super) type Fd = i32;
+
+/// An address in the memory of a guest.
+pub(super) type Pointer = u64;
+
 /// A trapped system call. One that blocks is attempted again whenever its thread is woken.
 #[derive(Debug)]
 pub(super) struct Call {
@@ -16,6 +22,7 @@ pub(super) struct Call {
     pub(super) process: Tid,
     pub(super) memory: Memory,
     pub(super) number: Sysno,
+    /// The raw registers, for forwarding and tracing. Handlers get their arguments from the table.
     pub(super) args: [u64; 6],
     /// Whether this is a later attempt.
     pub(super) retried: bool,
@@ -69,16 +76,6 @@ impl Call {
             announced,
             sync,
         }
-    }
-
-    /// Returns an argument of type `int`.
-    pub(super) fn int(&self, index: usize) -> i32 {
-        self.args[index] as i32
-    }
-
-    /// Returns whether an argument has any of these flags.
-    pub(super) fn has(&self, index: usize, flags: i32) -> bool {
-        self.int(index) & flags != 0
     }
 }
 

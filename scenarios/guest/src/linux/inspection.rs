@@ -6,9 +6,10 @@ use std::os::unix::fs::MetadataExt;
 
 use nix::libc;
 use nix::sys::ptrace;
-use syscalls::Sysno::*;
 
 use super::call::{Call, Failure, Outcome, Reply};
+use super::calls::table;
+use super::calls::table::entry::DEFAULT_TRACE;
 use super::kernel::Kernel;
 use super::status::mappings;
 use super::sys;
@@ -18,39 +19,14 @@ use crate::{Error, Output, Process};
 /// The number of bytes that are shown of a write.
 const SHOWN_BYTES: u64 = 48;
 
-/// The arguments of a call: `n` is a number, `x` flags or an address, `s` a path, and `b` a buffer
-/// whose length follows.
-fn signature(call: &Call) -> &'static str {
-    match call.number {
-        open | mkdir | chmod | creat | stat | lstat | readlink | execve | statfs => "sx",
-        unlink | rmdir => "s",
-        truncate => "sn",
-        rename | link | symlink => "ss",
-        openat | mkdirat | unlinkat | newfstatat | readlinkat => "nsx",
-        renameat | renameat2 | linkat => "nsns",
-        write | sendto => "nbn",
-        pwrite64 => "nbnn",
-        pread64 | fallocate | epoll_wait | epoll_pwait => "nxnn",
-        read | recvfrom | readv | writev | connect | bind => "nxn",
-        close | fsync | fdatasync | syncfs | exit | exit_group | dup => "n",
-        ftruncate | flock | kill | dup2 | listen | shutdown => "nn",
-        fcntl => "nnx",
-        tgkill | socket | setsockopt | getsockopt | epoll_ctl => "nnn",
-        fstat | accept | accept4 | ioctl | getsockname | getpeername | wait4 | clock_nanosleep => "nx",
-        futex => "xnn",
-        sched_yield | sync | pause | fork | vfork => "",
-        _ => "xxx",
-    }
-}
-
 /// Describes a call that is about to be made.
 pub(super) fn describe(call: &Call) -> String {
     let quoted = |bytes: Vec<u8>| format!("\"{}\"", bytes.escape_ascii());
-    let argument = |(index, kind)| {
-        let value: u64 = call.args[index];
+    let argument = |(index, kind): (usize, char)| {
+        let value = call.args[index];
         match kind {
-            'n' if call.int(index) == libc::AT_FDCWD => Ok("AT_FDCWD".to_owned()),
-            'n' if value >> 32 == 0 => Ok(call.int(index).to_string()),
+            'n' if value as i32 == libc::AT_FDCWD => Ok("AT_FDCWD".to_owned()),
+            'n' if value >> 32 == 0 => Ok((value as i32).to_string()),
             'n' => Ok((value as i64).to_string()),
             's' => call.memory.read_path(value).map(quoted),
             'b' => call.memory.read(value, call.args[index + 1].min(SHOWN_BYTES) as usize).map(quoted),
@@ -58,14 +34,19 @@ pub(super) fn describe(call: &Call) -> String {
         }
         .unwrap_or_else(|_| format!("{value:#x}"))
     };
-    let arguments: Vec<String> = signature(call).chars().enumerate().map(argument).collect();
+    let format = table::find(call.number).map_or(DEFAULT_TRACE, |entry| entry.trace);
+    let arguments: Vec<String> = format.chars().enumerate().map(argument).collect();
     format!("[{}] {}({})", call.tid, call.number, arguments.join(", "))
+}
+
+fn opens_file(call: &Call) -> bool {
+    table::find(call.number).is_some_and(|entry| entry.opens_file)
 }
 
 impl Kernel {
     /// Dispatches a call, and reports it once it has a result.
     pub(super) fn dispatch_observed(&mut self, call: &mut Call) -> Reply {
-        let (description, is_open) = (describe(call), matches!(call.number, open | openat));
+        let (description, is_open) = (describe(call), opens_file(call));
         let reply = self.dispatch(call);
         if matches!(reply, Ok(Outcome::Pass)) && (self.config.observe.calls || is_open) {
             let tracee = &mut self.thread(call.tid).tracee;
@@ -82,7 +63,7 @@ impl Kernel {
         let error = |errno| format!(" = {:?}", nix::Error::from_raw(errno));
         let ending = match *reply {
             Ok(Outcome::Return(errno @ -4095..0)) => error(-errno as i32),
-            Ok(Outcome::Return(fd)) if matches!(call.number, open | openat) => {
+            Ok(Outcome::Return(fd)) if opens_file(call) => {
                 self.note_host_file(&format!("/proc/{}/fd/{fd}", call.memory.0));
                 format!(" = {fd}")
             }

@@ -11,7 +11,7 @@ use super::memory::to_bytes;
 use super::status::Status;
 use super::sys::{self, ARCH_SET_CPUID, PAGE};
 use super::tracee::{Stop, Tracee};
-use super::{cpuid, vdso};
+use super::{cpuid, filter, vdso};
 use crate::model::scheduler::Tid;
 use crate::{Command, Error, Output};
 
@@ -20,7 +20,8 @@ const USER_CS: u64 = 0x33;
 
 impl Kernel {
     pub(super) fn start_program(&mut self, command: &Command) -> Result<(), Error> {
-        let tracee = self.sandbox.spawn(command, &self.config.working_directory)?;
+        let filter = filter::program().map_err(|error| Error(error.to_string()))?;
+        let tracee = self.sandbox.spawn(command, &self.config.working_directory, &filter)?;
         let (pid, (console, files)) = (Status::of(tracee.tid)?.guest_id("NSpid"), Console::new());
         (self.main, self.console) = (pid, console);
         self.processes.insert(pid, Process::new(tracee.tid, INIT, (0..).zip(files).collect(), Vec::new()));

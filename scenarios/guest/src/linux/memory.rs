@@ -14,6 +14,15 @@ const IOV_MAX: u64 = 1024;
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Memory(pub(super) Pid);
 
+/// The data argument of a read or write.
+#[derive(Clone, Copy)]
+pub(super) enum Data {
+    /// The address and length of one buffer.
+    Buffer(u64, u64),
+    /// The address and number of `iovec` structures.
+    Vector(u64, u64),
+}
+
 /// The buffers of a vectored read or write.
 pub(super) struct Buffers(Vec<RemoteIoVec>);
 
@@ -91,6 +100,13 @@ impl Memory {
         let entries = self.read(address, 16 * count as usize)?;
         let buffers = entries.chunks(16).flat_map(|entry| Buffers::single(u64_at(entry, 0), u64_at(entry, 8)).0);
         Ok(Buffers(buffers.collect()))
+    }
+
+    pub(super) fn buffers(self, data: Data) -> Result<Buffers> {
+        match data {
+            Data::Buffer(address, len) => Ok(Buffers::single(address, len)),
+            Data::Vector(address, count) => self.read_iovec(address, count),
+        }
     }
 
     pub(super) fn read_path(self, address: u64) -> Result<Vec<u8>> {

@@ -4,7 +4,7 @@
 //! - `sandbox` creates the namespaces, `root` the file system, and `procfs` its `/proc`.
 //! - `kernel` is the state of a machine; `run` schedules its threads; `lifecycle` and `signals`
 //!   start, interrupt and end them.
-//! - `filter` traps system calls, and `calls` implements them.
+//! - `calls` lists the system calls in a table and implements them. `filter` traps them.
 //! - `vdso`, `instructions`, `cpuid` and `spin` handle what needs no system call: reading the
 //!   clock, `rdtsc` and `cpuid`, and spin loops.
 //! - `data_directory` connects the real files to the durability model.

@@ -17,9 +17,9 @@ use syscalls::Sysno;
 
 use super::memory::to_bytes;
 use super::status::Status;
+use super::sys;
 use super::tracee::{Stop, Tracee, wait_any};
 use super::tracer::Tracer;
-use super::{filter, sys};
 use crate::{Command, Error, Limits};
 
 /// The user and group id of guests.
@@ -178,14 +178,13 @@ impl Sandbox {
         while self.init.inject(Sysno::wait4, &any_child).is_ok_and(|reaped| reaped > 0) {}
     }
 
-    /// Starts a program under the filter. Returns it stopped in `execve`.
-    pub(super) fn spawn(&mut self, command: &Command, directory: &str) -> Result<Tracee, Error> {
+    /// Starts a program under a seccomp filter. Returns it stopped in `execve`.
+    pub(super) fn spawn(&mut self, command: &Command, directory: &str, filter: &[u8]) -> Result<Tracee, Error> {
         let mut data = Scratch::new(self.scratch);
         let argv = data.add_list(std::iter::once(&command.program).chain(&command.args));
         let env = data.add_list(&command.env);
         let [program, directory] = [&command.program, directory].map(|text| data.add(path(text)));
-        let filter = filter::program().map_err(|error| Error(error.to_string()))?;
-        let filter = [filter.len() as u64 / 8, data.add(Arg::Data(&filter))];
+        let filter = [filter.len() as u64 / 8, data.add(Arg::Data(filter))];
         let [filter, pipe] = [to_bytes(&filter), vec![0; 8]].map(|bytes| data.add(Arg::Data(&bytes)));
         data.store(&self.init)?;
 

@@ -7,9 +7,8 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use nix::libc;
-use syscalls::Sysno;
 
-use crate::linux::call::{Call, Failure, OK, Outcome, Reply, count, fail};
+use crate::linux::call::{Call, Failure, Fd, OK, Outcome, Pointer, Reply, count, fail};
 use crate::linux::kernel::Kernel;
 use crate::linux::memory::i32_at;
 use crate::model::abi::{EBADF, ENODEV, ENOTTY};
@@ -35,57 +34,63 @@ impl Kernel {
         OK
     }
 
-    pub(super) fn create(&mut self, call: &Call) -> Reply {
+    pub(super) fn pipe(&mut self, call: &Call, fds: Pointer, flags: i32) -> Reply {
+        self.forward(call)?;
+        let (reader, writer) = pipe(CAPACITY, flags & libc::O_DIRECT != 0);
+        let kinds = [Kind::PipeReader(reader), Kind::PipeWriter(writer)];
+        self.install_pair(call, fds, kinds, flags & libc::O_NONBLOCK != 0)
+    }
+
+    pub(super) fn eventfd(&mut self, call: &Call, initial: u32, flags: i32) -> Reply {
         let fd = self.forward(call)?;
-        let has_flags = matches!(call.number, Sysno::pipe2 | Sysno::eventfd2 | Sysno::timerfd_create);
-        let flag = |flag| has_flags && call.has(1, flag);
-        let kind = match call.number {
-            Sysno::pipe | Sysno::pipe2 => {
-                let (reader, writer) = pipe(CAPACITY, flag(libc::O_DIRECT));
-                let kinds = [Kind::PipeReader(reader), Kind::PipeWriter(writer)];
-                return self.install_pair(call, call.args[0], kinds, flag(libc::O_NONBLOCK));
-            }
-            Sysno::eventfd | Sysno::eventfd2 => {
-                Kind::Event(RefCell::new(EventFd::new(call.args[0] as u32, flag(libc::EFD_SEMAPHORE))))
-            }
-            Sysno::timerfd_create => Kind::Timer(RefCell::new(Timer::new(Clock::from_id(call.int(0))?))),
-            _ => Kind::Epoll(RefCell::new(Epoll::new())),
-        };
-        let file = File::new(kind, flag(libc::O_NONBLOCK));
-        if call.number == Sysno::timerfd_create {
-            self.timers.push(Rc::downgrade(&file));
-        }
+        let kind = Kind::Event(RefCell::new(EventFd::new(initial, flags & libc::EFD_SEMAPHORE != 0)));
+        self.install(call, fd, File::new(kind, flags & libc::EFD_NONBLOCK != 0))
+    }
+
+    pub(super) fn timerfd_create(&mut self, call: &Call, clock: i32, flags: i32) -> Reply {
+        let fd = self.forward(call)?;
+        let kind = Kind::Timer(RefCell::new(Timer::new(Clock::from_id(clock)?)));
+        let file = File::new(kind, flags & libc::TFD_NONBLOCK != 0);
+        self.timers.push(Rc::downgrade(&file));
         self.install(call, fd, file)
     }
 
-    pub(super) fn close(&mut self, call: &mut Call) -> Reply {
-        if call.number == Sysno::close_range {
-            self.forward(call)?;
-            self.forget_closed_files(call.process);
-            return OK;
-        }
-        call.free = self.process(call.process).files.remove(&call.int(0)).is_none();
+    pub(super) fn epoll_create(&mut self, call: &Call) -> Reply {
+        let fd = self.forward(call)?;
+        self.install(call, fd, File::new(Kind::Epoll(RefCell::new(Epoll::new())), false))
+    }
+
+    pub(super) fn close_range(&mut self, call: &Call) -> Reply {
+        self.forward(call)?;
+        self.forget_closed_files(call.process);
+        OK
+    }
+
+    pub(super) fn close(&mut self, call: &mut Call, fd: Fd) -> Reply {
+        call.free = self.process(call.process).files.remove(&fd).is_none();
         self.scheduler.notify(); // It may release a lock.
         Ok(Outcome::Pass)
     }
 
-    pub(super) fn duplicate(&mut self, call: &Call) -> Reply {
-        let (fd, file) = (self.forward(call)?, self.file(call, call.int(0)));
+    pub(super) fn duplicate(&mut self, call: &Call, original: Fd) -> Reply {
+        let (fd, file) = (self.forward(call)?, self.file(call, original));
         self.process(call.process).files.remove(&(fd as i32));
         file.map_or(Ok(Outcome::Return(fd)), |file| self.install(call, fd, file))
     }
 
-    pub(super) fn fcntl(&mut self, call: &mut Call) -> Reply {
-        match (call.int(1), self.file(call, call.int(0))) {
-            (libc::F_DUPFD | libc::F_DUPFD_CLOEXEC, _) => self.duplicate(call),
-            (libc::F_SETLK | libc::F_SETLKW | libc::F_OFD_SETLK | libc::F_OFD_SETLKW, _) => self.lock(call),
-            (libc::F_SETFL, _) if call.has(2, libc::O_ASYNC) => Err(Failure::Unsupported(" with O_ASYNC")),
+    pub(super) fn fcntl(&mut self, call: &mut Call, fd: Fd, command: i32, argument: u64) -> Reply {
+        let flags = argument as i32;
+        match (command, self.file(call, fd)) {
+            (libc::F_DUPFD | libc::F_DUPFD_CLOEXEC, _) => self.duplicate(call, fd),
+            (libc::F_SETLK | libc::F_SETLKW, _) => self.lock(call, fd, command, libc::F_SETLK, argument),
+            (libc::F_OFD_SETLK | libc::F_OFD_SETLKW, _) => self.lock(call, fd, command, libc::F_OFD_SETLK, argument),
+            (libc::F_SETFL, _) if flags & libc::O_ASYNC != 0 => Err(Failure::Unsupported(" with O_ASYNC")),
             (libc::F_GETFL, Some(file)) => {
                 let flags = self.forward(call)? as i32 & !libc::O_NONBLOCK;
                 count((flags | if file.nonblocking.get() { libc::O_NONBLOCK } else { 0 }) as usize)
             }
             (libc::F_SETFL, Some(file)) => {
-                file.nonblocking.set(call.has(2, libc::O_NONBLOCK));
+                file.nonblocking.set(flags & libc::O_NONBLOCK != 0);
                 OK
             }
             _ => {
@@ -95,17 +100,17 @@ impl Kernel {
         }
     }
 
-    pub(super) fn ioctl(&mut self, call: &mut Call) -> Reply {
+    pub(super) fn ioctl(&mut self, call: &mut Call, fd: Fd, request: u32, argument: Pointer) -> Reply {
         call.free = true;
-        let file = self.file(call, call.int(0));
-        match (call.args[1] as u32, &file, file.as_ref().and_then(|file| file.available())) {
+        let file = self.file(call, fd);
+        match (request, &file, file.as_ref().and_then(|file| file.available())) {
             (request, Some(file), _) if request == libc::FIONBIO as u32 => {
-                file.nonblocking.set(call.memory.read_i32(call.args[2])? != 0);
+                file.nonblocking.set(call.memory.read_i32(argument)? != 0);
                 OK
             }
             (request, _, Some(available)) if request == libc::FIONREAD as u32 => {
                 call.free = false;
-                call.memory.write(call.args[2], &(available as i32).to_le_bytes())?;
+                call.memory.write(argument, &(available as i32).to_le_bytes())?;
                 OK
             }
             (request, ..)
@@ -114,11 +119,11 @@ impl Kernel {
                 Ok(Outcome::Pass)
             }
             (request, Some(file), _) if request == libc::SIOCGIFINDEX as u32 && file.is_socket() => {
-                let index = interface_index(&call.memory.read_path(call.args[2])?).ok_or(ENODEV)?;
-                call.memory.write(call.args[2] + libc::IFNAMSIZ as u64, &index.to_le_bytes())?;
+                let index = interface_index(&call.memory.read_path(argument)?).ok_or(ENODEV)?;
+                call.memory.write(argument + libc::IFNAMSIZ as u64, &index.to_le_bytes())?;
                 OK
             }
-            _ => self.check_open(call, call.int(0)).and(fail(ENOTTY)),
+            _ => self.check_open(call, fd).and(fail(ENOTTY)),
         }
     }
 

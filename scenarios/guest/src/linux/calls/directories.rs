@@ -10,16 +10,43 @@ use std::path::{Path, PathBuf};
 
 use nix::fcntl::{AT_FDCWD, AtFlags, OFlag, OpenHow, ResolveFlag, openat2};
 use nix::libc;
-use syscalls::Sysno::*;
 
 use super::storage::descriptor_path;
-use crate::linux::call::{Call, Failure, OK, Outcome, Reply};
+use crate::linux::call::{Call, Failure, Fd, OK, Outcome, Pointer, Reply};
 use crate::linux::data_directory::{copy_mode, read_inode};
 use crate::linux::kernel::Kernel;
 use crate::linux::procfs::descriptor_of;
 use crate::model::abi::Errno;
 use crate::model::disk::{Entry, Id};
 use crate::{DATA, Point};
+
+/// A path argument, after the directory that it is relative to.
+pub(super) type PathAt = (Fd, Pointer);
+
+/// A kind of change to a directory.
+#[derive(Clone, Copy)]
+enum Change {
+    Create,
+    Mkdir,
+    Delete,
+    Link,
+    /// Gives a name to the file of a descriptor.
+    LinkDescriptor(Fd),
+    Rename,
+}
+
+impl Change {
+    /// Returns its name in the report of a power loss.
+    fn verb(self) -> &'static str {
+        match self {
+            Change::Create => "create",
+            Change::Mkdir => "mkdir",
+            Change::Delete => "delete",
+            Change::Link | Change::LinkDescriptor(_) => "link",
+            Change::Rename => "rename",
+        }
+    }
+}
 
 /// A name in a directory below the data directory.
 struct Name {
@@ -40,10 +67,10 @@ impl Name {
 
 /// Returns the descriptor that a call to `linkat` gives a name to. Guests have no real `/proc`, and
 /// whether `AT_EMPTY_PATH` is permitted depends on the host.
-fn linked_descriptor(call: &Call) -> Option<i32> {
-    match &call.memory.read_path(call.args[1]).ok()?[..] {
-        b"" => call.has(4, libc::AT_EMPTY_PATH).then(|| call.int(0)),
-        path => descriptor_of(path).filter(|_| call.has(4, libc::AT_SYMLINK_FOLLOW)),
+fn linked_descriptor(call: &Call, (directory, path): PathAt, flags: i32) -> Option<Fd> {
+    match &call.memory.read_path(path).ok()?[..] {
+        b"" => (flags & libc::AT_EMPTY_PATH != 0).then_some(directory),
+        path => descriptor_of(path).filter(|_| flags & libc::AT_SYMLINK_FOLLOW != 0),
     }
 }
 
@@ -75,45 +102,55 @@ impl Kernel {
         Some(Name { _directory: directory, host, entry, shown, before })
     }
 
-    pub(super) fn change_directory(&mut self, call: &mut Call) -> Reply {
-        // Each path argument, and whether a directory descriptor precedes it.
-        let (verb, arguments): (_, &[(usize, bool)]) = match call.number {
-            mkdir => ("mkdir", &[(0, false)]),
-            mkdirat => ("mkdir", &[(1, true)]),
-            rmdir | unlink => ("delete", &[(0, false)]),
-            unlinkat => ("delete", &[(1, true)]),
-            link | symlink => ("link", &[(1, false)]),
-            symlinkat => ("link", &[(2, true)]),
-            linkat => ("link", &[(3, true)]),
-            rename => ("rename", &[(0, false), (1, false)]),
-            _ => ("rename", &[(1, true), (3, true)]),
-        };
+    pub(super) fn mkdir(&mut self, call: &mut Call, path: PathAt) -> Reply {
+        self.change_directory(call, Change::Mkdir, &[path])
+    }
+
+    pub(super) fn delete(&mut self, call: &mut Call, path: PathAt) -> Reply {
+        self.change_directory(call, Change::Delete, &[path])
+    }
+
+    /// Creates a hard or symbolic link at `path`.
+    pub(super) fn link(&mut self, call: &mut Call, path: PathAt) -> Reply {
+        self.change_directory(call, Change::Link, &[path])
+    }
+
+    pub(super) fn linkat(&mut self, call: &mut Call, from: PathAt, to: PathAt, flags: i32) -> Reply {
+        let change = linked_descriptor(call, from, flags).map_or(Change::Link, Change::LinkDescriptor);
+        self.change_directory(call, change, &[to])
+    }
+
+    pub(super) fn rename(&mut self, call: &mut Call, from: PathAt, to: PathAt) -> Reply {
+        self.change_directory(call, Change::Rename, &[from, to])
+    }
+
+    /// Executes a call that changes the entries at `paths`.
+    fn change_directory(&mut self, call: &mut Call, change: Change, paths: &[PathAt]) -> Reply {
         let mut names = Vec::new();
-        for &(index, is_relative) in arguments {
-            let directory = if is_relative { call.int(index - 1) } else { libc::AT_FDCWD };
-            names.extend(self.name(call, directory, &call.memory.read_path(call.args[index])?));
+        for &(directory, path) in paths {
+            names.extend(self.name(call, directory, &call.memory.read_path(path)?));
         }
-        match verb {
-            _ if names.len() < arguments.len() => return Ok(Outcome::Pass),
-            "rename" if !call.announced => return self.announce(call, Point::BeforeRename),
-            "mkdir" if names[0].before.is_none() => self.allocate()?,
+        match change {
+            _ if names.len() < paths.len() => return Ok(Outcome::Pass),
+            Change::Rename if !call.announced => return self.announce(call, Point::BeforeRename),
+            Change::Mkdir if names[0].before.is_none() => self.allocate()?,
             _ => {}
         }
         // A power loss may bring back a file that this call deletes.
         names.iter().filter_map(Name::lookup).for_each(|file| copy_mode(&mut self.data.disk, &file));
-        match (call.number == linkat).then(|| linked_descriptor(call)).flatten() {
-            Some(fd) => {
+        match change {
+            Change::LinkDescriptor(fd) => {
                 let (from, to) = (descriptor_path(call, fd), &names[0].host);
                 let linked = nix::unistd::linkat(AT_FDCWD, Path::new(&from), AT_FDCWD, to, AtFlags::AT_SYMLINK_FOLLOW);
                 linked.map_err(|error| Errno(error as i32))?;
             }
-            None => drop(self.forward(call)?),
+            _ => drop(self.forward(call)?),
         }
         if let [from, to] = &names[..] {
             self.data.disk.rename_paths(&from.shown, &to.shown);
             self.reach(Point::AfterRename);
         }
-        self.record_names(verb, &names).and(OK)
+        self.record_names(change, &names).and(OK)
     }
 
     /// Opens a file with `O_CREAT` or `O_TRUNC`.
@@ -128,7 +165,7 @@ impl Kernel {
                 // The path may have ended in a symbolic link.
                 let real = fs::read_link(descriptor_path(call, fd as i32))?;
                 let name = self.name(call, libc::AT_FDCWD, real.as_os_str().as_bytes());
-                self.record_names("create", name.map(|name| Name { before: None, ..name }).as_slice())?;
+                self.record_names(Change::Create, name.map(|name| Name { before: None, ..name }).as_slice())?;
             }
             Some(file) if file.is_file() => self.data.disk.resize(file.ino(), file.len()),
             _ => {}
@@ -136,7 +173,7 @@ impl Kernel {
         Ok(Outcome::Return(fd))
     }
 
-    fn record_names(&mut self, verb: &str, names: &[Name]) -> Result<(), Failure> {
+    fn record_names(&mut self, change: Change, names: &[Name]) -> Result<(), Failure> {
         let mut entries = Vec::new();
         for name in names {
             let after = name.lookup();
@@ -151,7 +188,7 @@ impl Kernel {
         replacement.map_or(Ok(()), |id| self.data.scan_mapped(Some(id)))?;
         let shown: Vec<&str> = names.iter().map(|name| name.shown.as_str()).collect();
         self.data.disk.relink(
-            format!("{verb} {}", shown.join(" to ")),
+            format!("{} {}", change.verb(), shown.join(" to ")),
             entries,
             names.last().and_then(|name| name.before),
         );

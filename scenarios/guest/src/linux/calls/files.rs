@@ -8,7 +8,7 @@ use std::path::Path;
 use nix::libc;
 use syscalls::Sysno;
 
-use crate::linux::call::{Call, Failure, OK, OnSignal, Outcome, Reply};
+use crate::linux::call::{Call, Failure, Fd, OK, OnSignal, Outcome, Pointer, Reply};
 use crate::linux::kernel::Kernel;
 use crate::linux::memory::{i32_at, to_bytes, u64_at};
 use crate::linux::procfs::descriptor_of;
@@ -24,18 +24,15 @@ const EXT4_MAGIC: u64 = 0xef53;
 
 impl Kernel {
     /// Reads the path in an argument, and prepares it if it is in `/proc`.
-    pub(super) fn path(&self, call: &Call, index: usize) -> Result<Vec<u8>, Failure> {
-        let path = call.memory.read_path(call.args[index])?;
+    pub(super) fn path(&self, call: &Call, address: Pointer) -> Result<Vec<u8>, Failure> {
+        let path = call.memory.read_path(address)?;
         self.prepare_path(call.process, &path)?;
         Ok(path)
     }
 
-    pub(super) fn open(&mut self, call: &mut Call) -> Reply {
-        let index = usize::from(call.number == Sysno::openat);
-        let path = self.path(call, index)?;
+    pub(super) fn open(&mut self, call: &mut Call, directory: Fd, path: Pointer, flags: i32) -> Reply {
+        let path = self.path(call, path)?;
         let creates = libc::O_CREAT | libc::O_TRUNC;
-        let flags = if call.number == Sysno::creat { creates | libc::O_WRONLY } else { call.int(index + 1) };
-        let directory = if index == 0 { libc::AT_FDCWD } else { call.int(0) };
         call.free = flags & libc::O_ACCMODE == 0;
         if path.ends_with(b"random") && (flags & creates == 0 || path.starts_with(b"/dev/")) {
             let fd = self.forward(call)?;
@@ -65,19 +62,21 @@ impl Kernel {
         self.install(call, copy, file)
     }
 
-    pub(super) fn readlink(&mut self, call: &mut Call) -> Reply {
-        call.free = true;
-        self.path(call, usize::from(call.number == Sysno::readlinkat)).map(|_| Outcome::Pass)
+    pub(super) fn readlink(&mut self, call: &Call, path: Pointer) -> Reply {
+        self.path(call, path).map(|_| Outcome::Pass)
     }
 
-    pub(super) fn stat(&mut self, call: &mut Call) -> Reply {
-        call.free = true;
-        let index = usize::from(call.number == Sysno::newfstatat);
-        if call.number != Sysno::fstat && call.args[index] != 0 {
-            self.path(call, index)?;
+    pub(super) fn stat(&mut self, call: &Call, path: Pointer, status: Pointer) -> Reply {
+        if path != 0 {
+            self.path(call, path)?;
         }
+        self.fstat(call, status)
+    }
+
+    /// Executes any call of the `stat` family, and replaces the fields that vary between runs.
+    pub(super) fn fstat(&mut self, call: &Call, status: Pointer) -> Reply {
         self.forward(call)?;
-        let real = call.memory.read(call.args[index + 1], size_of::<libc::stat>())?;
+        let real = call.memory.read(status, size_of::<libc::stat>())?;
         let field = |offset| u64_at(&real, offset);
         let (device, mode) =
             (field(offset_of!(libc::stat, st_dev)), i32_at(&real, offset_of!(libc::stat, st_mode)) as u32);
@@ -98,31 +97,27 @@ impl Kernel {
             device, inode, links, u64::from(mode) | user << 32, user, field(offset_of!(libc::stat, st_rdev)),
             size, 4096, size.div_ceil(512), time, 0, time, 0, time, 0,
         ];
-        call.memory.write(call.args[index + 1], &to_bytes(&shown))?;
+        call.memory.write(status, &to_bytes(&shown))?;
         OK
     }
 
-    pub(super) fn statfs(&mut self, call: &mut Call) -> Reply {
-        call.free = true;
+    pub(super) fn statfs(&mut self, call: &Call, status: Pointer) -> Reply {
         self.forward(call)?;
         let blocks = self.config.limits.disk / 4096;
-        call.memory.write(
-            call.args[1],
-            &to_bytes(&[EXT4_MAGIC, 4096, blocks, blocks, blocks, blocks, blocks, 0, 255, 4096, 0]),
-        )?;
+        call.memory
+            .write(status, &to_bytes(&[EXT4_MAGIC, 4096, blocks, blocks, blocks, blocks, blocks, 0, 255, 4096, 0]))?;
         OK
+    }
+
+    pub(super) fn flock(&mut self, call: &Call, fd: Fd, operation: i32) -> Reply {
+        self.lock(call, fd, operation, operation | libc::LOCK_NB, 0)
     }
 
     /// Takes or releases a lock with `flock` or `fcntl`. The host's kernel never waits for it.
-    pub(super) fn lock(&mut self, call: &Call) -> Reply {
-        let immediate = match (call.number, call.int(1)) {
-            (Sysno::flock, operation) => operation | libc::LOCK_NB,
-            (_, libc::F_SETLKW) => libc::F_SETLK,
-            (_, libc::F_OFD_SETLKW) => libc::F_OFD_SETLK,
-            (_, command) => command,
-        };
-        match self.execute(call, call.number, &[call.args[0], immediate as u64, call.args[2]]) {
-            Err(Failure::Errno(EAGAIN | EACCES)) if immediate != call.int(1) => {
+    /// `immediate` is the variant of `command` that does not block.
+    pub(super) fn lock(&mut self, call: &Call, fd: Fd, command: i32, immediate: i32, range: Pointer) -> Reply {
+        match self.execute(call, call.number, &[fd as u64, immediate as u64, range]) {
+            Err(Failure::Errno(EAGAIN | EACCES)) if immediate != command => {
                 Ok(Outcome::Block(Until::Notified, OnSignal::Restart))
             }
             result => {

@@ -2,7 +2,7 @@
 
 use nix::libc;
 
-use crate::linux::call::{Call, Failure, OK, OnSignal, Reply, count, fail};
+use crate::linux::call::{Call, Failure, OK, OnSignal, Pointer, Reply, count, fail};
 use crate::linux::kernel::Kernel;
 use crate::linux::status::mappings;
 use crate::model::abi::{EAGAIN, EINVAL, ENOSYS, ETIMEDOUT};
@@ -11,45 +11,67 @@ use crate::model::scheduler::{FutexKey, Until};
 
 const ANY: u32 = u32::MAX;
 
+/// The arguments of `futex`, whose meaning depends on the operation.
+#[derive(Clone, Copy)]
+pub(super) struct Futex {
+    pub(super) word: Pointer,
+    pub(super) operation: i32,
+    /// The value that a wait expects, or the number of threads to wake.
+    pub(super) value: i32,
+    /// The timeout of a wait. Operations on two words pass a second number of threads instead.
+    pub(super) timeout: Pointer,
+    pub(super) word2: Pointer,
+    /// A bit set, the value that a requeue expects, or the encoded operation of `FUTEX_WAKE_OP`.
+    pub(super) value3: i32,
+}
+
 impl Kernel {
-    pub(super) fn futex(&mut self, call: &mut Call) -> Reply {
-        let (limit, bits) = (call.int(2).max(1) as usize, call.args[5] as u32);
-        match call.int(1) & !(libc::FUTEX_PRIVATE_FLAG | libc::FUTEX_CLOCK_REALTIME) {
+    pub(super) fn futex(&mut self, call: &mut Call, futex: Futex) -> Reply {
+        let Futex { word, operation, value, timeout, word2, value3 } = futex;
+        let (limit, limit2, bits) = (value.max(1) as usize, timeout as i32, value3 as u32);
+        let key = |address| futex_key(call, address, operation);
+        match operation & !(libc::FUTEX_PRIVATE_FLAG | libc::FUTEX_CLOCK_REALTIME) {
             _ if call.woken => OK,
             libc::FUTEX_WAIT_BITSET | libc::FUTEX_WAKE_BITSET if bits == 0 => fail(EINVAL),
-            libc::FUTEX_WAIT => self.futex_wait(call, ANY, false),
-            libc::FUTEX_WAIT_BITSET => self.futex_wait(call, bits, true),
-            libc::FUTEX_WAKE => count(self.wake_futex(futex_key(call, 0)?, limit, ANY)),
-            libc::FUTEX_WAKE_BITSET => count(self.wake_futex(futex_key(call, 0)?, limit, bits)),
-            libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE if call.int(2) < 0 || call.int(3) < 0 => fail(EINVAL),
-            libc::FUTEX_CMP_REQUEUE if call.memory.read_i32(call.args[0])? != call.int(5) => fail(EAGAIN),
+            libc::FUTEX_WAIT => self.futex_wait(call, futex, ANY, false),
+            libc::FUTEX_WAIT_BITSET => self.futex_wait(call, futex, bits, true),
+            libc::FUTEX_WAKE => count(self.wake_futex(key(word)?, limit, ANY)),
+            libc::FUTEX_WAKE_BITSET => count(self.wake_futex(key(word)?, limit, bits)),
+            libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE if value < 0 || limit2 < 0 => fail(EINVAL),
+            libc::FUTEX_CMP_REQUEUE if call.memory.read_i32(word)? != value3 => fail(EAGAIN),
             libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE => {
-                let (from, to) = (futex_key(call, 0)?, futex_key(call, 4)?);
-                let woken = self.wake_futex(from, call.int(2) as usize, ANY);
-                count(woken + self.scheduler.futex_requeue(from, to, call.int(3) as usize))
+                let (from, to) = (key(word)?, key(word2)?);
+                let woken = self.wake_futex(from, value as usize, ANY);
+                count(woken + self.scheduler.futex_requeue(from, to, limit2 as usize))
             }
             libc::FUTEX_WAKE_OP => {
-                let (first, second) = (futex_key(call, 0)?, futex_key(call, 4)?);
-                let (new, wakes) = wake_op(call.int(5), call.memory.read_i32(call.args[4])?).ok_or(ENOSYS)?;
-                call.memory.write(call.args[4], &new.to_le_bytes())?;
-                let second_limit = if wakes { call.int(3).max(1) as usize } else { 0 };
+                let (first, second) = (key(word)?, key(word2)?);
+                let (new, wakes) = wake_op(value3, call.memory.read_i32(word2)?).ok_or(ENOSYS)?;
+                call.memory.write(word2, &new.to_le_bytes())?;
+                let second_limit = if wakes { limit2.max(1) as usize } else { 0 };
                 count(self.wake_futex(first, limit, ANY) + self.wake_futex(second, second_limit, ANY))
             }
-            6..=8 | 11..=13 => Err(Failure::Unsupported(" with priority inheritance")),
+            libc::FUTEX_LOCK_PI
+            | libc::FUTEX_UNLOCK_PI
+            | libc::FUTEX_TRYLOCK_PI
+            | libc::FUTEX_WAIT_REQUEUE_PI
+            | libc::FUTEX_CMP_REQUEUE_PI
+            | libc::FUTEX_LOCK_PI2 => Err(Failure::Unsupported(" with priority inheritance")),
             _ => fail(ENOSYS),
         }
     }
 
-    fn futex_wait(&mut self, call: &mut Call, bits: u32, absolute: bool) -> Reply {
+    fn futex_wait(&mut self, call: &mut Call, futex: Futex, bits: u32, absolute: bool) -> Reply {
+        let Futex { word, operation, value: expected, timeout, .. } = futex;
         if !call.retried {
-            let clock = if call.has(1, libc::FUTEX_CLOCK_REALTIME) { Clock::Wall } else { Clock::Monotonic };
+            let clock = if operation & libc::FUTEX_CLOCK_REALTIME != 0 { Clock::Wall } else { Clock::Monotonic };
             let deadline = |at| if absolute { Deadline { clock, at } } else { self.time.after(at) };
-            call.deadline = call.memory.read_timeout(call.args[3], 1)?.map(deadline);
+            call.deadline = call.memory.read_timeout(timeout, 1)?.map(deadline);
         } else if self.has_expired(call) {
             return fail(ETIMEDOUT);
         }
-        let key = futex_key(call, 0)?;
-        if call.memory.read_i32(call.args[0])? != call.int(2) {
+        let key = futex_key(call, word, operation)?;
+        if call.memory.read_i32(word)? != expected {
             return fail(EAGAIN);
         }
         self.block(call, Until::Futex { key, bits }, OnSignal::Restart, fail(ETIMEDOUT))
@@ -68,13 +90,12 @@ impl Kernel {
     }
 }
 
-/// Returns the key of the futex in an argument.
-fn futex_key(call: &Call, index: usize) -> Result<FutexKey, Failure> {
-    let address = call.args[index];
+/// Returns the key of the futex at an address.
+fn futex_key(call: &Call, address: Pointer, operation: i32) -> Result<FutexKey, Failure> {
     if !address.is_multiple_of(4) {
         return Err(EINVAL.into());
     }
-    if !call.has(1, libc::FUTEX_PRIVATE_FLAG) {
+    if operation & libc::FUTEX_PRIVATE_FLAG == 0 {
         let mapping = mappings(call.memory.0)?.into_iter().find(|mapping| mapping.range.contains(&address));
         if let Some(shared) = mapping.filter(|mapping| mapping.permissions.ends_with('s')) {
             return Ok(FutexKey::Shared { inode: shared.inode, offset: shared.offset + address - shared.range.start });

@@ -9,9 +9,9 @@ use syscalls::Sysno;
 
 use super::socket_address::Address;
 use crate::Point;
-use crate::linux::call::{Call, Failure, OnSignal, Outcome, Reply, count, fail};
+use crate::linux::call::{Call, Failure, Fd, OnSignal, Outcome, Pointer, Reply, count, fail};
 use crate::linux::kernel::Kernel;
-use crate::linux::memory::Buffers;
+use crate::linux::memory::{Buffers, Data};
 use crate::model::abi::{EAGAIN, EINVAL, EPIPE, ESPIPE, Events, IN, OUT};
 use crate::model::file::{File, Kind};
 use crate::model::scheduler::Until;
@@ -24,6 +24,27 @@ const NAME_LEN: u64 = 8;
 const CONTROL_LEN: u64 = 40;
 const TRANSFERRED: u64 = 56;
 const MMSGHDR_SIZE: u64 = 64;
+
+/// The most messages that one call transfers.
+const MAX_BATCH: u64 = 1024;
+
+/// How a call passes its messages.
+#[derive(Clone, Copy)]
+pub(super) enum Messages {
+    Plain(Data),
+    /// Data with a socket address and its length, as in [`Transfer`].
+    Addressed(Data, Pointer, u64),
+    /// A `msghdr`.
+    Header(Pointer),
+    /// The address and number of `mmsghdr` structures.
+    Batch(Pointer, u64),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Direction {
+    Receive,
+    Send,
+}
 
 /// The arguments of a read or write, whichever call makes it.
 struct Transfer {
@@ -38,43 +59,50 @@ struct Transfer {
 }
 
 impl Transfer {
-    /// `index` selects the message of `sendmmsg` and `recvmmsg`.
-    fn of(call: &Call, index: u64) -> Result<Transfer, Failure> {
-        let [_, data, len, _, name, name_len] = call.args;
-        let plain = |buffers| Transfer { buffers, flags: 0, name: 0, name_len: 0, header: 0 };
-        Ok(match call.number {
-            Sysno::read | Sysno::pread64 | Sysno::write => plain(Buffers::single(data, len)),
-            Sysno::readv | Sysno::preadv | Sysno::writev => plain(call.memory.read_iovec(data, len)?),
-            Sysno::recvfrom | Sysno::sendto => {
-                Transfer { flags: call.int(3), name, name_len, ..plain(Buffers::single(data, len)) }
-            }
-            number => {
-                let header = data + index * MMSGHDR_SIZE;
+    /// Reads the first of the messages.
+    fn of(call: &Call, direction: Direction, messages: Messages, flags: i32) -> Result<Transfer, Failure> {
+        let (data, name, name_len, header) = match messages {
+            Messages::Plain(data) => (data, 0, 0, 0),
+            Messages::Addressed(data, name, name_len) => (data, name, name_len, 0),
+            Messages::Header(header) | Messages::Batch(header, _) => {
                 let [name, name_len, iovec, count, _, control_len] = call.memory.read_words(header)?;
-                let writes = matches!(number, Sysno::sendmsg | Sysno::sendmmsg);
+                let writes = direction == Direction::Send;
                 if writes && control_len > 0 {
                     return Err(Failure::Unsupported(" with control messages"));
                 }
-                let flags = call.int(if is_batch(call) { 3 } else { 2 });
                 let name_len = if writes { name_len & 0xffff_ffff } else { header + NAME_LEN };
-                Transfer { buffers: call.memory.read_iovec(iovec, count)?, flags, name, name_len, header }
+                (Data::Vector(iovec, count), name, name_len, header)
             }
-        })
+        };
+        Ok(Transfer { buffers: call.memory.buffers(data)?, flags, name, name_len, header })
     }
 }
 
-fn is_batch(call: &Call) -> bool {
-    matches!(call.number, Sysno::sendmmsg | Sysno::recvmmsg)
-}
-
 impl Kernel {
-    /// Returns the simulated file of a read or write, or `None` if the host's kernel handles it.
-    fn target(&self, call: &Call) -> Option<Rc<File>> {
-        let plain = matches!(call.number, Sysno::read | Sysno::readv | Sysno::write | Sysno::writev);
-        let positioned = matches!(call.number, Sysno::pread64 | Sysno::preadv);
-        let applies =
-            |file: &Rc<File>| if positioned { matches!(file.kind, Kind::Random) } else { plain || file.is_socket() };
-        self.file(call, call.int(0)).filter(applies)
+    pub(super) fn read(&mut self, call: &mut Call, fd: Fd, data: Data) -> Reply {
+        self.receive_messages(call, self.file(call, fd), Messages::Plain(data), 0)
+    }
+
+    /// Reads at an offset. Of the simulated files, only the random devices allow that.
+    pub(super) fn pread(&mut self, call: &mut Call, fd: Fd, data: Data) -> Reply {
+        let file = self.file(call, fd).filter(|file| matches!(file.kind, Kind::Random));
+        self.receive_messages(call, file, Messages::Plain(data), 0)
+    }
+
+    pub(super) fn recv(&mut self, call: &mut Call, fd: Fd, messages: Messages, flags: i32) -> Reply {
+        self.receive_messages(call, self.file(call, fd).filter(|file| file.is_socket()), messages, flags)
+    }
+
+    pub(super) fn write(&mut self, call: &mut Call, fd: Fd, data: Data) -> Reply {
+        match self.file(call, fd).filter(|file| !matches!(file.kind, Kind::Random)) {
+            Some(file) => self.send_messages(call, &file, Messages::Plain(data), 0),
+            None => self.write_file_call(call, fd, data, None),
+        }
+    }
+
+    pub(super) fn send(&mut self, call: &mut Call, fd: Fd, messages: Messages, flags: i32) -> Reply {
+        let Some(file) = self.file(call, fd).filter(|file| file.is_socket()) else { return Ok(Outcome::Pass) };
+        self.send_messages(call, &file, messages, flags)
     }
 
     /// Blocks a call until its file has these events, unless it must not wait.
@@ -87,27 +115,25 @@ impl Kernel {
         self.block(call, Until::Ready(vec![(Rc::clone(file), events)]), OnSignal::Restart, gave_up)
     }
 
-    pub(super) fn receive_call(&mut self, call: &mut Call) -> Reply {
-        let Some(file) = self.target(call) else {
+    /// Reads from a simulated file. Without one, the host's kernel executes the call.
+    fn receive_messages(&mut self, call: &mut Call, file: Option<Rc<File>>, messages: Messages, flags: i32) -> Reply {
+        let Some(file) = file else {
             call.free = true;
             return Ok(Outcome::Pass);
         };
         if matches!(file.kind, Kind::Signal(_)) {
             return self.read_signals(call, &file);
         }
-        self.each_message(call, |kernel, call, transfer| kernel.receive_one(call, &file, transfer))
+        self.each_message(call, &file, Direction::Receive, messages, flags)
     }
 
-    pub(super) fn send_call(&mut self, call: &mut Call) -> Reply {
-        let Some(file) = self.target(call).filter(|file| !matches!(file.kind, Kind::Random)) else {
-            return self.write_file_call(call);
-        };
+    fn send_messages(&mut self, call: &mut Call, file: &Rc<File>, messages: Messages, flags: i32) -> Reply {
         let is_client = |peer: SocketAddrV4| self.config.clients.contains(peer.ip());
         let is_response = matches!(&file.kind, Kind::Inet(socket) if socket.borrow().peer().is_ok_and(is_client));
         if is_response && !call.announced {
             return self.announce(call, Point::BeforeResponse);
         }
-        let reply = self.each_message(call, |kernel, call, transfer| kernel.send_one(call, &file, transfer));
+        let reply = self.each_message(call, file, Direction::Send, messages, flags);
         if is_response && matches!(reply, Ok(Outcome::Return(1..))) {
             self.reach(Point::AfterResponse);
         }
@@ -118,23 +144,31 @@ impl Kernel {
     fn each_message(
         &mut self,
         call: &mut Call,
-        mut one: impl FnMut(&mut Kernel, &mut Call, Transfer) -> Reply,
+        file: &Rc<File>,
+        direction: Direction,
+        messages: Messages,
+        flags: i32,
     ) -> Reply {
-        if !is_batch(call) {
-            return one(self, call, Transfer::of(call, 0)?);
-        }
-        for index in 0..call.args[2].min(1024) {
-            match Transfer::of(call, index).and_then(|transfer| one(self, call, transfer)) {
+        let mut one = |call: &mut Call, message| {
+            let transfer = Transfer::of(call, direction, message, flags)?;
+            match direction {
+                Direction::Receive => self.receive_one(call, file, transfer),
+                Direction::Send => self.send_one(call, file, transfer),
+            }
+        };
+        let Messages::Batch(headers, len) = messages else { return one(call, messages) };
+        for index in 0..len.min(MAX_BATCH) {
+            let header = headers + index * MMSGHDR_SIZE;
+            match one(call, Messages::Header(header)) {
                 Ok(Outcome::Return(len)) => {
-                    call.memory
-                        .write(call.args[1] + index * MMSGHDR_SIZE + TRANSFERRED, &(len as u32).to_le_bytes())?;
+                    call.memory.write(header + TRANSFERRED, &(len as u32).to_le_bytes())?;
                     call.progress = 0;
                 }
                 Ok(_) | Err(Failure::Errno(_)) if index > 0 => return count(index as usize),
                 other => return other,
             }
         }
-        count(call.args[2].min(1024) as usize)
+        count(len.min(MAX_BATCH) as usize)
     }
 
     fn receive_one(&mut self, call: &mut Call, file: &Rc<File>, mut transfer: Transfer) -> Reply {
@@ -224,22 +258,28 @@ impl Kernel {
         }
     }
 
-    pub(super) fn sendfile(&mut self, call: &mut Call) -> Reply {
-        let [_, input, offset_pointer, len, ..] = call.args;
-        if self.file(call, call.int(1)).is_some() {
+    pub(super) fn sendfile(
+        &mut self,
+        call: &mut Call,
+        output: Fd,
+        input: Fd,
+        offset_pointer: Pointer,
+        len: u64,
+    ) -> Reply {
+        if self.file(call, input).is_some() {
             return fail(if offset_pointer == 0 { EINVAL } else { ESPIPE });
         }
-        let Some(file) = self.file(call, call.int(0)) else { return self.copy_to_file(call) };
-        let position = self.execute(call, Sysno::lseek, &[input, 0, libc::SEEK_CUR as u64])? as u64;
+        let Some(file) = self.file(call, output) else { return self.copy_to_file(call, output) };
+        let position = self.execute(call, Sysno::lseek, &[input as u64, 0, libc::SEEK_CUR as u64])? as u64;
         let [offset] = if offset_pointer == 0 { [position] } else { call.memory.read_words(offset_pointer)? };
         let mut bytes = vec![0; (len as usize).saturating_sub(call.progress).min(CHUNK)];
-        let source = std::fs::File::open(format!("/proc/{}/fd/{}", call.memory.0, call.int(1)));
+        let source = std::fs::File::open(format!("/proc/{}/fd/{input}", call.memory.0));
         let read = source.and_then(|source| source.read_at(&mut bytes, offset)).map_err(|_| EINVAL)?;
         let before = call.progress;
         let reply = self.write_bytes(call, &file, &bytes[..read], None, 0);
         let end = offset + (call.progress - before) as u64;
         if offset_pointer == 0 {
-            self.execute(call, Sysno::lseek, &[input, end, libc::SEEK_SET as u64])?;
+            self.execute(call, Sysno::lseek, &[input as u64, end, libc::SEEK_SET as u64])?;
         }
         call.memory.write_optional(offset_pointer, &end.to_le_bytes())?;
         reply

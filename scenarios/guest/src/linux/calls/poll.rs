@@ -3,9 +3,8 @@
 use std::rc::Rc;
 
 use nix::libc;
-use syscalls::Sysno;
 
-use crate::linux::call::{Call, Failure, OK, OnSignal, Outcome, Reply, count, fail};
+use crate::linux::call::{Call, Failure, Fd, OK, OnSignal, Outcome, Pointer, Reply, count, fail};
 use crate::linux::kernel::Kernel;
 use crate::linux::memory::{i32_at, time_bytes, u64_at};
 use crate::linux::sandbox::MAX_FILES;
@@ -18,12 +17,26 @@ const INVALID: Events = libc::POLLNVAL as Events;
 
 type Watched = Vec<(Rc<File>, Events)>;
 
+/// The address and size of a signal mask.
+pub(super) struct Mask(pub(super) Pointer, pub(super) u64);
+
+impl Mask {
+    /// Keeps the thread's own mask.
+    pub(super) const NONE: Mask = Mask(0, 0);
+}
+
+/// The timeout of an `epoll` wait.
+pub(super) enum Timeout {
+    Milliseconds(i32),
+    Timespec(Pointer),
+}
+
 fn milliseconds(timeout: i32) -> Option<Nanos> {
     u64::try_from(timeout).ok().map(|timeout| timeout * MILLISECOND)
 }
 
 /// Reads the signal mask that applies during the wait.
-pub(super) fn read_mask(call: &mut Call, address: u64, size: u64) -> Result<(), Failure> {
+pub(super) fn read_mask(call: &mut Call, Mask(address, size): Mask) -> Result<(), Failure> {
     if address != 0 && size != 8 {
         return Err(EINVAL.into());
     }
@@ -62,14 +75,18 @@ impl Kernel {
         Ok(())
     }
 
-    pub(super) fn poll(&mut self, call: &mut Call) -> Reply {
-        let [address, len, timeout, mask, mask_size, _] = call.args;
-        if call.number == Sysno::ppoll {
-            self.start_wait(call, timeout, 1)?;
-            read_mask(call, mask, mask_size)?;
-        } else {
-            self.start_timeout(call, milliseconds(call.int(2)));
-        }
+    pub(super) fn poll(&mut self, call: &mut Call, fds: Pointer, len: u64, timeout: i32) -> Reply {
+        self.start_timeout(call, milliseconds(timeout));
+        self.poll_descriptors(call, fds, len)
+    }
+
+    pub(super) fn ppoll(&mut self, call: &mut Call, fds: Pointer, len: u64, timeout: Pointer, mask: Mask) -> Reply {
+        self.start_wait(call, timeout, 1)?;
+        read_mask(call, mask)?;
+        self.poll_descriptors(call, fds, len)
+    }
+
+    fn poll_descriptors(&mut self, call: &mut Call, address: Pointer, len: u64) -> Reply {
         if len > MAX_FILES {
             return fail(EINVAL);
         }
@@ -85,16 +102,33 @@ impl Kernel {
         self.finish_wait(call, ready, watched)
     }
 
-    pub(super) fn select(&mut self, call: &mut Call) -> Reply {
-        self.start_wait(call, call.args[4], if call.number == Sysno::select { MICROSECOND } else { 1 })?;
-        if call.number == Sysno::pselect6 && call.args[5] != 0 {
-            let [mask, size] = call.memory.read_words(call.args[5])?;
-            read_mask(call, mask, size)?;
+    pub(super) fn select(&mut self, call: &mut Call, len: i32, sets: [Pointer; 3], timeout: Pointer) -> Reply {
+        self.start_wait(call, timeout, MICROSECOND)?;
+        self.select_descriptors(call, len, sets)
+    }
+
+    /// `mask` points to the address and size of a signal mask.
+    pub(super) fn pselect(
+        &mut self,
+        call: &mut Call,
+        len: i32,
+        sets: [Pointer; 3],
+        timeout: Pointer,
+        mask: Pointer,
+    ) -> Reply {
+        self.start_wait(call, timeout, 1)?;
+        if mask != 0 {
+            let [address, size] = call.memory.read_words(mask)?;
+            read_mask(call, Mask(address, size))?;
         }
-        let len = usize::try_from(call.int(0)).map_err(|_| EINVAL)?.min(MAX_FILES as usize);
+        self.select_descriptors(call, len, sets)
+    }
+
+    /// `sets` holds the descriptors to watch for reading, writing and exceptions.
+    fn select_descriptors(&mut self, call: &mut Call, len: i32, sets: [Pointer; 3]) -> Reply {
+        let len = usize::try_from(len).map_err(|_| EINVAL)?.min(MAX_FILES as usize);
         let (mut results, mut watched, mut ready) = (Vec::new(), Vec::new(), 0);
-        for (&address, wanted) in call.args[1..4].iter().zip([IN | HUP | ERR, OUT | ERR, 0]).filter(|(at, _)| **at != 0)
-        {
+        for (&address, wanted) in sets.iter().zip([IN | HUP | ERR, OUT | ERR, 0]).filter(|(at, _)| **at != 0) {
             let set = call.memory.read(address, len.div_ceil(64) * 8)?;
             let mut result = vec![0; set.len()];
             for fd in (0..len).filter(|fd| set[fd / 8] >> (fd % 8) & 1 == 1) {
@@ -115,13 +149,12 @@ impl Kernel {
         Ok(outcome)
     }
 
-    pub(super) fn epoll_ctl(&mut self, call: &Call) -> Reply {
-        let (operation, fd) = (call.int(1), call.int(2));
-        let event = if operation == libc::EPOLL_CTL_DEL { vec![0; 12] } else { call.memory.read(call.args[3], 12)? };
-        self.check_open(call, call.int(0))?;
+    pub(super) fn epoll_ctl(&mut self, call: &Call, epoll: Fd, operation: i32, fd: Fd, event: Pointer) -> Reply {
+        let event = if operation == libc::EPOLL_CTL_DEL { vec![0; 12] } else { call.memory.read(event, 12)? };
+        self.check_open(call, epoll)?;
         self.check_open(call, fd)?;
         let target = self.file(call, fd).filter(|file| !matches!(file.kind, Kind::Random)).ok_or(EPERM)?;
-        let file = self.file(call, call.int(0)).filter(|file| !Rc::ptr_eq(file, &target)).ok_or(EINVAL)?;
+        let file = self.file(call, epoll).filter(|file| !Rc::ptr_eq(file, &target)).ok_or(EINVAL)?;
         let Kind::Epoll(epoll) = &file.kind else { return fail(EINVAL) };
         let (events, data) = (i32_at(&event, 0) as Events, u64_at(&event, 4));
         match operation {
@@ -134,20 +167,25 @@ impl Kernel {
         OK
     }
 
-    pub(super) fn epoll_wait(&mut self, call: &mut Call) -> Reply {
-        let [_, address, _, timeout, mask, mask_size] = call.args;
-        let precise = call.number == Sysno::epoll_pwait2;
-        self.start_timeout(
-            call,
-            if precise { call.memory.read_timeout(timeout, 1)? } else { milliseconds(call.int(3)) },
-        );
-        if call.number != Sysno::epoll_wait {
-            read_mask(call, mask, mask_size)?;
-        }
-        self.check_open(call, call.int(0))?;
-        let file = self.file(call, call.int(0)).filter(|_| call.int(2) > 0).ok_or(EINVAL)?;
+    pub(super) fn epoll_wait(
+        &mut self,
+        call: &mut Call,
+        epoll: Fd,
+        address: Pointer,
+        capacity: i32,
+        timeout: Timeout,
+        mask: Mask,
+    ) -> Reply {
+        let timeout = match timeout {
+            Timeout::Milliseconds(timeout) => milliseconds(timeout),
+            Timeout::Timespec(pointer) => call.memory.read_timeout(pointer, 1)?,
+        };
+        self.start_timeout(call, timeout);
+        read_mask(call, mask)?;
+        self.check_open(call, epoll)?;
+        let file = self.file(call, epoll).filter(|_| capacity > 0).ok_or(EINVAL)?;
         let Kind::Epoll(epoll) = &file.kind else { return fail(EINVAL) };
-        let ready = epoll.borrow_mut().take(call.int(2) as usize);
+        let ready = epoll.borrow_mut().take(capacity as usize);
         let encode = |(events, data): &(Events, u64)| events.to_le_bytes().into_iter().chain(data.to_le_bytes());
         call.memory.write(address, &ready.iter().flat_map(encode).collect::<Vec<u8>>())?;
         self.finish_wait(call, ready.len(), vec![(file, IN)])

@@ -8,13 +8,13 @@ use nix::unistd::Pid;
 use syscalls::Sysno;
 
 use crate::Error;
-use crate::linux::call::{Call, Failure, OK, OnSignal, Outcome, Reply, count, fail};
+use crate::linux::call::{Call, Failure, OK, OnSignal, Outcome, Pointer, Reply, count, fail};
 use crate::linux::kernel::{Kernel, Process, Thread};
 use crate::linux::status::Status;
 use crate::linux::tracee::{Stop, Tracee, wait_any};
 use crate::linux::vdso::SCRATCH_ADDRESS;
 use crate::model::abi::{EINVAL, EPERM};
-use crate::model::scheduler::{FutexKey, Until};
+use crate::model::scheduler::{FutexKey, Tid, Until};
 
 const NAMESPACES: i32 = libc::CLONE_NEWNS
     | libc::CLONE_NEWUSER
@@ -26,13 +26,23 @@ const NAMESPACES: i32 = libc::CLONE_NEWNS
 
 const PR_SET_VMA: i32 = 0x5356_4d41;
 
+const LAST_SIGNAL: u64 = 64;
+
+/// The offset of `si_pid` in `siginfo_t`.
+const SIGINFO_PID: u64 = 16;
+
+/// Ends or blocks a wait for a child, after the host's kernel has looked for one with `WNOHANG`.
+fn finish_child_wait(call: &Call, result: i64, found: bool, options: i32, usage: Pointer) -> Reply {
+    if found {
+        call.memory.write_optional(usage, &[0; size_of::<libc::rusage>()])?;
+    } else if options & libc::WNOHANG == 0 {
+        return Ok(Outcome::Block(Until::Notified, OnSignal::Restart));
+    }
+    Ok(Outcome::Return(result))
+}
+
 impl Kernel {
-    pub(super) fn clone_call(&mut self, call: &Call) -> Reply {
-        let flags = match call.number {
-            Sysno::clone => call.int(0),
-            Sysno::vfork => libc::CLONE_VFORK,
-            _ => 0,
-        };
+    pub(super) fn clone_call(&mut self, call: &Call, flags: i32, child_tid: Pointer) -> Reply {
         let has = |wanted: i32| flags & wanted != 0;
         if has(NAMESPACES | libc::CLONE_UNTRACED) {
             return fail(EPERM);
@@ -63,7 +73,7 @@ impl Kernel {
             self.processes.insert(tid, Process { vfork_parent: has(libc::CLONE_VFORK).then_some(call.tid), ..child });
         }
         let process = if has(libc::CLONE_THREAD) { call.process } else { tid };
-        let clear_tid = if has(libc::CLONE_CHILD_CLEARTID) { call.args[3] } else { 0 };
+        let clear_tid = if has(libc::CLONE_CHILD_CLEARTID) { child_tid } else { 0 };
         self.threads.insert(tid, Thread::new(Tracee::new(host)?, process, clear_tid));
         self.scheduler.wake(tid);
         if has(libc::CLONE_VFORK) {
@@ -78,8 +88,8 @@ impl Kernel {
         Outcome::Done
     }
 
-    pub(super) fn execve(&mut self, call: &Call) -> Reply {
-        self.path(call, 0)?;
+    pub(super) fn execve(&mut self, call: &Call, path: Pointer) -> Reply {
+        self.path(call, path)?;
         let threads = self.threads_of(call.process);
         let caller = &mut self.thread(call.tid).tracee;
         caller.begin(call.number, &call.args)?;
@@ -100,14 +110,12 @@ impl Kernel {
         Ok(Outcome::Done)
     }
 
-    pub(super) fn exit(&mut self, call: &Call) -> Reply {
+    pub(super) fn exit(&mut self, call: &Call, status: i32) -> Reply {
         let running = self.threads_of(call.process).len() - usize::from(self.process(call.process).leader_exited);
-        let thread = self.thread(call.tid);
-        if call.number == Sysno::exit_group || running == 1 {
-            thread.tracee.begin(Sysno::exit_group, &call.args[..1])?;
-            self.reap(call.process)?;
-            return Ok(Outcome::Done);
+        if running == 1 {
+            return self.exit_group(call, status);
         }
+        let thread = self.thread(call.tid);
         let address = thread.clear_tid;
         if call.tid == call.process {
             // The kernel would not report its exit before that of the others.
@@ -123,49 +131,67 @@ impl Kernel {
         Ok(Outcome::Done)
     }
 
-    pub(super) fn wait_for_child(&mut self, call: &Call) -> Reply {
-        let (options, usage) = if call.number == Sysno::wait4 { (2, 3) } else { (3, 4) };
-        let mut args = call.args;
-        args[options] |= libc::WNOHANG as u64;
-        if call.number == Sysno::waitid && args[2] == 0 {
-            args[2] = SCRATCH_ADDRESS;
-        }
-        let result = self.execute(call, call.number, &args)?;
-        let found = if call.number == Sysno::wait4 { result > 0 } else { call.memory.read_i32(args[2] + 16)? != 0 };
-        if found {
-            call.memory.write_optional(args[usage], &[0; size_of::<libc::rusage>()])?;
-        } else if !call.has(options, libc::WNOHANG) {
-            return Ok(Outcome::Block(Until::Notified, OnSignal::Restart));
-        }
-        Ok(Outcome::Return(result))
+    pub(super) fn exit_group(&mut self, call: &Call, status: i32) -> Reply {
+        self.thread(call.tid).tracee.begin(Sysno::exit_group, &[status as u64])?;
+        self.reap(call.process)?;
+        Ok(Outcome::Done)
+    }
+
+    pub(super) fn wait4(&mut self, call: &Call, pid: Tid, status: Pointer, options: i32, usage: Pointer) -> Reply {
+        let result =
+            self.execute(call, Sysno::wait4, &[pid as u64, status, (options | libc::WNOHANG) as u64, usage])?;
+        finish_child_wait(call, result, result > 0, options, usage)
+    }
+
+    pub(super) fn waitid(
+        &mut self,
+        call: &Call,
+        kind: i32,
+        id: i32,
+        info: Pointer,
+        options: i32,
+        usage: Pointer,
+    ) -> Reply {
+        let info = if info == 0 { SCRATCH_ADDRESS } else { info };
+        let args = [kind as u64, id as u64, info, (options | libc::WNOHANG) as u64, usage];
+        let result = self.execute(call, Sysno::waitid, &args)?;
+        finish_child_wait(call, result, call.memory.read_i32(info + SIGINFO_PID)? != 0, options, usage)
     }
 
     /// System V shared memory, which is real: each machine has its own IPC namespace.
-    pub(super) fn shared_memory(&mut self, call: &Call) -> Reply {
-        if call.number == Sysno::shmctl && ![libc::IPC_RMID, libc::IPC_STAT].contains(&call.int(1)) {
+    pub(super) fn shmget(&mut self, call: &Call) -> Reply {
+        let id = self.forward(call)?;
+        self.segments.insert(id as u64);
+        Ok(Outcome::Return(id))
+    }
+
+    /// Attaches or detaches a segment.
+    pub(super) fn map_segment(&mut self, call: &Call) -> Reply {
+        self.forward(call).map(Outcome::Return)
+    }
+
+    pub(super) fn shmctl(&mut self, call: &Call, command: i32, status: Pointer) -> Reply {
+        if ![libc::IPC_RMID, libc::IPC_STAT].contains(&command) {
             return Err(Failure::Unsupported(" with this command"));
         }
         let result = self.forward(call)?;
-        if call.number == Sysno::shmget {
-            self.segments.insert(result as u64);
-        } else if call.number == Sysno::shmctl && call.int(1) == libc::IPC_STAT {
+        if command == libc::IPC_STAT {
             // Its three timestamps are the host's.
-            call.memory.write(call.args[2] + offset_of!(libc::shmid_ds, shm_atime) as u64, &[0; 24])?;
+            call.memory.write(status + offset_of!(libc::shmid_ds, shm_atime) as u64, &[0; 24])?;
         }
         Ok(Outcome::Return(result))
     }
 
-    pub(super) fn set_tid_address(&mut self, call: &mut Call) -> Reply {
-        (self.thread(call.tid).clear_tid, call.free) = (call.args[0], true);
+    pub(super) fn set_tid_address(&mut self, call: &Call, address: Pointer) -> Reply {
+        self.thread(call.tid).clear_tid = address;
         Ok(Outcome::Pass)
     }
 
-    pub(super) fn prctl(&mut self, call: &mut Call) -> Reply {
-        call.free = true;
+    pub(super) fn prctl(&mut self, call: &Call, option: i32, argument: u64) -> Reply {
         let death_signal = &mut self.process(call.process).parent_death_signal;
-        match call.int(0) {
-            libc::PR_SET_PDEATHSIG if call.args[1] <= 64 => *death_signal = call.int(1),
-            libc::PR_GET_PDEATHSIG => call.memory.write(call.args[1], &death_signal.to_le_bytes())?,
+        match option {
+            libc::PR_SET_PDEATHSIG if argument <= LAST_SIGNAL => *death_signal = argument as i32,
+            libc::PR_GET_PDEATHSIG => call.memory.write(argument, &death_signal.to_le_bytes())?,
             libc::PR_GET_DUMPABLE => return count(1),
             // A process that is not dumpable could not be inspected.
             libc::PR_SET_DUMPABLE

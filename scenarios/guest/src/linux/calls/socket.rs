@@ -8,7 +8,7 @@ use nix::libc;
 use syscalls::Sysno;
 
 use super::socket_address::Address;
-use crate::linux::call::{Call, Failure, OK, Outcome, Reply, fail};
+use crate::linux::call::{Call, Failure, Fd, OK, Outcome, Pointer, Reply, fail};
 use crate::linux::kernel::Kernel;
 use crate::linux::vdso::SCRATCH_ADDRESS;
 use crate::model::abi::{
@@ -22,15 +22,29 @@ use crate::model::unix::{Framing, UnixSocket};
 
 const TYPE_FLAGS: i32 = libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC;
 
+/// One end of a connection.
+pub(super) enum End {
+    Local,
+    Peer,
+}
+
 impl Kernel {
-    /// Returns the socket in the first argument.
-    pub(super) fn socket_of(&self, call: &Call) -> Result<Rc<File>, Failure> {
-        self.check_open(call, call.int(0))?;
-        Ok(self.file(call, call.int(0)).filter(|file| file.is_socket()).ok_or(ENOTSOCK)?)
+    /// Returns the socket of a descriptor.
+    pub(super) fn socket_of(&self, call: &Call, fd: Fd) -> Result<Rc<File>, Failure> {
+        self.check_open(call, fd)?;
+        Ok(self.file(call, fd).filter(|file| file.is_socket()).ok_or(ENOTSOCK)?)
     }
 
-    pub(super) fn socket(&mut self, call: &Call) -> Reply {
-        let (family, kind, protocol) = (call.int(0), call.int(1) & !TYPE_FLAGS, call.int(2));
+    /// Creates a socket, or two connected ones whose descriptors are stored at `pair`.
+    pub(super) fn socket(
+        &mut self,
+        call: &Call,
+        family: i32,
+        kind: i32,
+        protocol: i32,
+        pair: Option<Pointer>,
+    ) -> Reply {
+        let (kind, nonblocking) = (kind & !TYPE_FLAGS, kind & libc::SOCK_NONBLOCK != 0);
         match (family, kind, protocol) {
             (libc::AF_INET, libc::SOCK_RAW, _) => return fail(EPERM),
             (libc::AF_INET, _, 0 | libc::IPPROTO_TCP | libc::IPPROTO_UDP)
@@ -39,17 +53,17 @@ impl Kernel {
             (libc::AF_INET | libc::AF_NETLINK, ..) => return fail(EPROTONOSUPPORT),
             _ => return fail(EAFNOSUPPORT),
         }
-        let (fd, nonblocking) = (self.forward(call)?, call.has(1, libc::SOCK_NONBLOCK));
+        let fd = self.forward(call)?;
         let framing = match kind {
             libc::SOCK_STREAM => Framing::Stream,
             libc::SOCK_SEQPACKET => Framing::SequencedPackets,
             _ => Framing::Datagrams,
         };
         let unix = |socket| Kind::Unix(RefCell::new(socket));
+        if let Some(fds) = pair {
+            return self.install_pair(call, fds, UnixSocket::pair(framing).map(unix), nonblocking);
+        }
         let kind = match family {
-            _ if call.number == Sysno::socketpair => {
-                return self.install_pair(call, call.args[3], UnixSocket::pair(framing).map(unix), nonblocking);
-            }
             libc::AF_UNIX => unix(UnixSocket::new(framing)),
             libc::AF_INET => Kind::Inet(self.network.socket(kind == libc::SOCK_DGRAM)),
             _ => Kind::Netlink(Netlink::new(self.config.address)),
@@ -69,9 +83,9 @@ impl Kernel {
         Ok(format!("{} {}", file.dev(), file.ino()).into_bytes())
     }
 
-    pub(super) fn bind(&mut self, call: &Call) -> Reply {
-        let file = self.socket_of(call)?;
-        match (&file.kind, Address::load(call.memory, call.args[1], call.args[2])?) {
+    pub(super) fn bind(&mut self, call: &Call, fd: Fd, address: Pointer, len: u64) -> Reply {
+        let file = self.socket_of(call, fd)?;
+        match (&file.kind, Address::load(call.memory, address, len)?) {
             (Kind::Inet(socket), address) => self.network.bind(socket, address.inet()?)?,
             // It asks for any name, as clients of the system's log do.
             (Kind::Unix(_), Address::Unix(name)) if name.is_empty() => {}
@@ -102,17 +116,17 @@ impl Kernel {
         OK
     }
 
-    pub(super) fn listen(&mut self, call: &Call) -> Reply {
-        match &self.socket_of(call)?.kind {
-            Kind::Inet(socket) => self.network.listen(socket, call.args[1] as u32 as usize),
+    pub(super) fn listen(&mut self, call: &Call, fd: Fd, backlog: u32) -> Reply {
+        match &self.socket_of(call, fd)?.kind {
+            Kind::Inet(socket) => self.network.listen(socket, backlog as usize),
             Kind::Unix(socket) => socket.borrow_mut().listen(),
             _ => Err(EOPNOTSUPP),
         }?;
         OK
     }
 
-    pub(super) fn accept(&mut self, call: &mut Call) -> Reply {
-        let (file, flags) = (self.socket_of(call)?, if call.number == Sysno::accept4 { call.int(3) } else { 0 });
+    pub(super) fn accept(&mut self, call: &mut Call, fd: Fd, address: Pointer, len: Pointer, flags: i32) -> Reply {
+        let file = self.socket_of(call, fd)?;
         let accepted = match &file.kind {
             _ if flags & !TYPE_FLAGS != 0 => Err(EINVAL),
             Kind::Inet(socket) => socket
@@ -128,7 +142,7 @@ impl Kernel {
             Err(EAGAIN) => return self.wait_for(call, &file, IN, 0),
             accepted => accepted?,
         };
-        Address::store(Some(&peer), call.memory, call.args[1], call.args[2])?;
+        Address::store(Some(&peer), call.memory, address, len)?;
         let fd = self.execute(call, Sysno::socket, &[family as u64, (libc::SOCK_STREAM | flags) as u64])?;
         let accepted = File::new(kind, flags & libc::SOCK_NONBLOCK != 0);
         accepted.receive_timeout.set(file.receive_timeout.get());
@@ -136,9 +150,9 @@ impl Kernel {
         self.install(call, fd, accepted)
     }
 
-    pub(super) fn connect(&mut self, call: &mut Call) -> Reply {
-        let file = self.socket_of(call)?;
-        match (&file.kind, Address::load(call.memory, call.args[1], call.args[2])?) {
+    pub(super) fn connect(&mut self, call: &mut Call, fd: Fd, address: Pointer, len: u64) -> Reply {
+        let file = self.socket_of(call, fd)?;
+        match (&file.kind, Address::load(call.memory, address, len)?) {
             (Kind::Inet(socket), Address::Unspecified) => Network::disconnect(socket),
             (Kind::Inet(socket), address) => match self.network.connect(socket, address.inet()?) {
                 Err(EINPROGRESS | EALREADY) if !file.nonblocking.get() => {
@@ -164,10 +178,10 @@ impl Kernel {
         OK
     }
 
-    pub(super) fn shutdown(&mut self, call: &Call) -> Reply {
-        let (read, write) = (call.int(1) != libc::SHUT_WR, call.int(1) != libc::SHUT_RD);
-        match &self.socket_of(call)?.kind {
-            _ if !(0..=2).contains(&call.int(1)) => return fail(EINVAL),
+    pub(super) fn shutdown(&mut self, call: &Call, fd: Fd, how: i32) -> Reply {
+        let (read, write) = (how != libc::SHUT_WR, how != libc::SHUT_RD);
+        match &self.socket_of(call, fd)?.kind {
+            _ if !matches!(how, libc::SHUT_RD | libc::SHUT_WR | libc::SHUT_RDWR) => return fail(EINVAL),
             Kind::Inet(socket) => socket.borrow_mut().shutdown(read, write)?,
             Kind::Unix(socket) => socket.borrow().shutdown(read, write),
             _ => return fail(EOPNOTSUPP),
@@ -175,18 +189,19 @@ impl Kernel {
         OK
     }
 
-    pub(super) fn socket_name(&mut self, call: &Call) -> Reply {
-        let address = match (&self.socket_of(call)?.kind, call.number == Sysno::getpeername) {
-            (Kind::Inet(socket), false) => Address::Inet(socket.borrow().local),
-            (Kind::Inet(socket), true) => Address::Inet(socket.borrow().peer()?),
-            (Kind::Unix(socket), false) => Address::Unix(socket.borrow().name.clone()),
-            (Kind::Unix(socket), true) if socket.borrow().is_connected() => {
+    pub(super) fn socket_name(&mut self, call: &Call, fd: Fd, end: End, name: Pointer, len: Pointer) -> Reply {
+        let address = match (&self.socket_of(call, fd)?.kind, end) {
+            (Kind::Inet(socket), End::Local) => Address::Inet(socket.borrow().local),
+            (Kind::Inet(socket), End::Peer) => Address::Inet(socket.borrow().peer()?),
+            (Kind::Unix(socket), End::Local) => Address::Unix(socket.borrow().name.clone()),
+            (Kind::Unix(socket), End::Peer) if socket.borrow().is_connected() => {
                 Address::Unix(socket.borrow().peer_name.clone())
             }
-            (Kind::Unix(_), true) => return fail(ENOTCONN),
-            (_, peer) => Address::Netlink(if peer { 0 } else { netlink::PORT }),
+            (Kind::Unix(_), End::Peer) => return fail(ENOTCONN),
+            (_, End::Local) => Address::Netlink(netlink::PORT),
+            (_, End::Peer) => Address::Netlink(0),
         };
-        Address::store(Some(&address), call.memory, call.args[1], call.args[2])?;
+        Address::store(Some(&address), call.memory, name, len)?;
         Ok(Outcome::Return(0))
     }
 }

@@ -3,7 +3,7 @@
 
 use nix::libc::{self, IPPROTO_TCP, SOL_SOCKET};
 
-use crate::linux::call::{Call, OK, Outcome, Reply};
+use crate::linux::call::{Call, Fd, OK, Outcome, Pointer, Reply};
 use crate::linux::kernel::Kernel;
 use crate::linux::memory::time_bytes;
 use crate::model::abi::{EINVAL, MICROSECOND, MILLISECOND, SECOND};
@@ -16,11 +16,11 @@ fn buffer_size(value: i32) -> usize {
 }
 
 impl Kernel {
-    pub(super) fn setsockopt(&mut self, call: &Call) -> Reply {
-        let file = self.socket_of(call)?;
+    pub(super) fn setsockopt(&mut self, call: &Call, fd: Fd, level: i32, name: i32, pointer: Pointer) -> Reply {
+        let file = self.socket_of(call, fd)?;
         self.forward(call)?;
-        let (option, pointer) = ((call.int(1), call.int(2)), call.args[3]);
-        if let (SOL_SOCKET, name @ (libc::SO_RCVTIMEO | libc::SO_SNDTIMEO)) = option {
+        let option = (level, name);
+        if let (SOL_SOCKET, libc::SO_RCVTIMEO | libc::SO_SNDTIMEO) = option {
             let timeout = call.memory.read_time(pointer, MICROSECOND).ok().filter(|&timeout| timeout > 0);
             if name == libc::SO_RCVTIMEO { &file.receive_timeout } else { &file.send_timeout }.set(timeout);
         }
@@ -46,12 +46,20 @@ impl Kernel {
         OK
     }
 
-    pub(super) fn getsockopt(&mut self, call: &Call) -> Reply {
-        let file = self.socket_of(call)?;
+    pub(super) fn getsockopt(
+        &mut self,
+        call: &Call,
+        fd: Fd,
+        level: i32,
+        name: i32,
+        pointer: Pointer,
+        len_pointer: Pointer,
+    ) -> Reply {
+        let file = self.socket_of(call, fd)?;
         let inet = if let Kind::Inet(socket) = &file.kind { Some(socket) } else { None };
         let options = inet.map_or_else(Options::default, |socket| socket.borrow().options);
         let int = |value: i32| value.to_le_bytes().to_vec();
-        let value = match (call.int(1), call.int(2)) {
+        let value = match (level, name) {
             (SOL_SOCKET, libc::SO_ERROR) => {
                 int(inet.and_then(|socket| socket.borrow_mut().take_error()).map_or(0, |errno| errno.0))
             }
@@ -69,9 +77,9 @@ impl Kernel {
             (IPPROTO_TCP, libc::TCP_INFO) => vec![0; 104],
             _ => return Ok(Outcome::Pass),
         };
-        let len = usize::try_from(call.memory.read_i32(call.args[4])?).map_err(|_| EINVAL)?.min(value.len());
-        call.memory.write(call.args[3], &value[..len])?;
-        call.memory.write(call.args[4], &(len as u32).to_le_bytes())?;
+        let len = usize::try_from(call.memory.read_i32(len_pointer)?).map_err(|_| EINVAL)?.min(value.len());
+        call.memory.write(pointer, &value[..len])?;
+        call.memory.write(len_pointer, &(len as u32).to_le_bytes())?;
         OK
     }
 }

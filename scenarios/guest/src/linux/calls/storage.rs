@@ -11,14 +11,23 @@ use syscalls::Sysno;
 
 use super::mapping::synced_mapping;
 use crate::Point;
-use crate::linux::call::{Call, Failure, OK, OnSignal, Outcome, PendingSync, Reply, fail};
+use crate::linux::call::{Call, Failure, Fd, OK, OnSignal, Outcome, PendingSync, Pointer, Reply, fail};
 use crate::linux::data_directory::{open, record_differences};
 use crate::linux::kernel::Kernel;
-use crate::linux::memory::Buffers;
+use crate::linux::memory::Data;
 use crate::linux::status::position_and_flags;
 use crate::model::abi::{EBADF, EINVAL, EIO, ENOSPC, EOPNOTSUPP};
 use crate::model::disk::Id;
 use crate::model::scheduler::Until;
+
+/// The part of the file system that a sync makes durable.
+#[derive(Clone, Copy)]
+pub(super) enum SyncScope {
+    All,
+    File(Fd),
+    FileData(Fd),
+    Mapping { address: Pointer, flags: i32 },
+}
 
 pub(super) fn descriptor_path(call: &Call, fd: i32) -> String {
     format!("/proc/{}/fd/{fd}", call.memory.0)
@@ -40,22 +49,15 @@ impl Kernel {
         Err(ENOSPC.into())
     }
 
-    /// Writes to a file that is not simulated.
-    pub(super) fn write_file_call(&mut self, call: &mut Call) -> Reply {
+    /// Writes to a file that is not simulated, at `offset` or else at its position.
+    pub(super) fn write_file_call(&mut self, call: &mut Call, fd: Fd, data: Data, offset: Option<u64>) -> Reply {
         if call.sync.is_some() {
             return self.finish_sync(call);
         }
-        let Some(file) = self.data_file(call, call.int(0)).filter(Metadata::is_file) else { return Ok(Outcome::Pass) };
-        let ([_, data, len, given, ..], (position, flags)) =
-            (call.args, position_and_flags(call.memory.0, call.int(0))?);
-        let (buffers, offset) = match call.number {
-            Sysno::write => (Buffers::single(data, len), position),
-            Sysno::writev => (call.memory.read_iovec(data, len)?, position),
-            Sysno::pwrite64 => (Buffers::single(data, len), given),
-            Sysno::pwritev => (call.memory.read_iovec(data, len)?, given),
-            _ => return Ok(Outcome::Pass),
-        };
-        let offset = if flags & libc::O_APPEND != 0 { file.len() } else { offset };
+        let Some(file) = self.data_file(call, fd).filter(Metadata::is_file) else { return Ok(Outcome::Pass) };
+        let (position, flags) = position_and_flags(call.memory.0, fd)?;
+        let buffers = call.memory.buffers(data)?;
+        let offset = if flags & libc::O_APPEND != 0 { file.len() } else { offset.unwrap_or(position) };
         // Holes count as allocated, because `fallocate` leaves them.
         if offset.saturating_add(buffers.len() as u64) > file.len() {
             self.allocate()?;
@@ -76,46 +78,52 @@ impl Kernel {
     }
 
     /// Lets the host's kernel copy data into a file.
-    pub(super) fn copy_to_file(&mut self, call: &mut Call) -> Reply {
+    pub(super) fn copy_to_file(&mut self, call: &mut Call, fd: Fd) -> Reply {
         if call.sync.is_some() {
             return self.finish_sync(call);
         }
-        let Some(file) = self.data_file(call, call.int(0)) else { return Ok(Outcome::Pass) };
+        let Some(file) = self.data_file(call, fd) else { return Ok(Outcome::Pass) };
         self.allocate()?;
         let copied = self.forward(call)?;
-        let target = open(Path::new(&descriptor_path(call, call.int(0))), &file)?;
+        let target = open(Path::new(&descriptor_path(call, fd)), &file)?;
         record_differences(&mut self.data.disk, file.ino(), &target)?;
-        self.end_write(call, file.ino(), position_and_flags(call.memory.0, call.int(0))?.1, copied)
+        self.end_write(call, file.ino(), position_and_flags(call.memory.0, fd)?.1, copied)
     }
 
-    pub(super) fn truncate(&mut self, call: &Call) -> Reply {
+    pub(super) fn truncate(&mut self, call: &Call, path: Pointer) -> Reply {
         self.forward(call)?;
-        let file = match call.number {
-            Sysno::truncate => self.resolve(call, libc::AT_FDCWD, &self.path(call, 0)?).map(|(_, file)| file),
-            _ => self.data_file(call, call.int(0)),
-        };
-        file.into_iter().for_each(|file| self.data.disk.resize(file.ino(), file.len()));
+        if let Some((_, file)) = self.resolve(call, libc::AT_FDCWD, &self.path(call, path)?) {
+            self.data.disk.resize(file.ino(), file.len());
+        }
+        OK
+    }
+
+    pub(super) fn ftruncate(&mut self, call: &Call, fd: Fd) -> Reply {
+        self.forward(call)?;
+        if let Some(file) = self.data_file(call, fd) {
+            self.data.disk.resize(file.ino(), file.len());
+        }
         OK
     }
 
     /// Extends a file without taking memory for it.
-    pub(super) fn fallocate(&mut self, call: &Call) -> Reply {
-        let ([fd, _, offset, len, ..], data_file) = (call.args, self.data_file(call, call.int(0)));
-        let size = fs::metadata(descriptor_path(call, call.int(0))).map(|file| file.len());
+    pub(super) fn fallocate(&mut self, call: &Call, fd: Fd, mode: i32, offset: u64, len: u64) -> Reply {
+        let data_file = self.data_file(call, fd);
+        let size = fs::metadata(descriptor_path(call, fd)).map(|file| file.len());
         match (offset as i64).checked_add(len as i64) {
-            _ if call.has(1, libc::FALLOC_FL_PUNCH_HOLE) || self.file(call, call.int(0)).is_some() => {
+            _ if mode & libc::FALLOC_FL_PUNCH_HOLE != 0 || self.file(call, fd).is_some() => {
                 self.forward(call)?;
                 data_file.into_iter().for_each(|file| self.data.disk.zero(file.ino(), offset..offset + len));
                 OK
             }
-            _ if call.has(1, !libc::FALLOC_FL_KEEP_SIZE) => fail(EOPNOTSUPP),
+            _ if mode & !libc::FALLOC_FL_KEEP_SIZE != 0 => fail(EOPNOTSUPP),
             Some(end) if offset as i64 >= 0 && len as i64 > 0 => {
                 let size = size.map_err(|_| EBADF)?;
                 if data_file.is_some() && end as u64 > size {
                     self.allocate()?;
                 }
-                let end = if call.int(1) == 0 { size.max(end as u64) } else { size };
-                match self.execute(call, Sysno::ftruncate, &[fd, end]) {
+                let end = if mode == 0 { size.max(end as u64) } else { size };
+                match self.execute(call, Sysno::ftruncate, &[fd as u64, end]) {
                     Err(Failure::Errno(EINVAL)) => return fail(EBADF), // It is read-only.
                     other => other?,
                 };
@@ -126,19 +134,21 @@ impl Kernel {
         }
     }
 
-    pub(super) fn sync(&mut self, call: &mut Call) -> Reply {
+    pub(super) fn sync(&mut self, call: &mut Call, scope: SyncScope) -> Reply {
         if call.sync.is_some() {
             return self.finish_sync(call);
         }
-        let id = match call.number {
-            Sysno::sync | Sysno::syncfs => return self.begin_sync(call, None, false, 0),
-            Sysno::msync => self.forward(call).and_then(|_| synced_mapping(call))?,
-            _ => match self.data_file(call, call.int(0)) {
+        let id = match scope {
+            SyncScope::All => return self.begin_sync(call, None, false, 0),
+            SyncScope::Mapping { address, flags } => {
+                self.forward(call).and_then(|_| synced_mapping(call, address, flags))?
+            }
+            SyncScope::File(fd) | SyncScope::FileData(fd) => match self.data_file(call, fd) {
                 Some(file) => Some(file.ino()),
                 None => self.forward(call).map(|_| None)?,
             },
         };
-        id.map_or(OK, |id| self.begin_sync(call, Some(id), call.number != Sysno::fsync, 0))
+        id.map_or(OK, |id| self.begin_sync(call, Some(id), !matches!(scope, SyncScope::File(_)), 0))
     }
 
     /// Starts to sync one inode or all. It covers the writes so far, and counts only at its end.

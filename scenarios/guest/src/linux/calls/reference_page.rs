@@ -1,0 +1,79 @@
+//! Generates the reference page from the table, and tests that the manual's copy is current.
+
+use std::{env, fs};
+
+use syscalls::Sysno;
+
+use super::table::entry::{Action, Entry};
+use super::table::{FAMILIES, find};
+
+const PAGE: &str = "docs/reference/system-calls.md";
+const RENEW: &str = "RENEW_PAGE=1 cargo test -p shaketable-guest --lib reference_page";
+
+const INTRODUCTION: &str = "\
+This page lists the system calls of Linux on x86-64, with their support for [programs](../guides/programs.md).
+The [program model](program-model.md) and [program storage](program-storage.md) describe the differences that are not
+specific to a call. In addition, a blocked call looks up its descriptor again when it wakes, whereas Linux keeps the
+original file if another thread closes the descriptor.
+
+| support | meaning |
+|---|---|
+| full | the call has no known limitation of its own |
+| partial | the call works, with the stated limitation |
+| stub | the call returns 0 without checking its arguments, and has no effect |
+| refused | the call always fails, as without a kernel feature or a privilege. Programs usually have a fallback |
+| [unsupported](#unsupported) | the call ends the run as inconclusive, and the report names it |
+
+If a program has a fallback for an unsupported call, or for an unsupported flag or command, add the call to `enosys` in
+[`[program]`](program-scenarios.md). It then fails with `ENOSYS` instead of ending the run.
+
+A call that is not *trapped* goes directly to the host's kernel. It takes no simulated time, lets no other thread run,
+and does not appear in the [exported system calls](../guides/program-debugging.md).
+";
+
+/// Returns the cells of a row that follow the names.
+fn cells(entry: &Entry) -> String {
+    let support = match entry.action {
+        Action::Refused(errno) => format!("refused (`{:?}`)", nix::Error::from_raw(errno.0)),
+        Action::Stub => "stub".to_owned(),
+        _ if entry.limitation.is_some() => "partial".to_owned(),
+        _ => "full".to_owned(),
+    };
+    let trapped = match entry.action {
+        Action::Native => "no",
+        _ if entry.native_if.is_empty() => "yes",
+        _ => "some uses",
+    };
+    format!("{support} | {trapped} | {}", entry.limitation.unwrap_or_default())
+}
+
+fn names(numbers: impl Iterator<Item = Sysno>) -> String {
+    numbers.map(|number| format!("`{number}`")).collect::<Vec<_>>().join(", ")
+}
+
+fn render() -> String {
+    let mut page =
+        format!("# System calls\n\n<!-- Generated from the supervisor's table by: {RENEW} -->\n\n{INTRODUCTION}");
+    for (heading, entries) in FAMILIES {
+        page += &format!("\n## {heading}\n\n| calls | support | trapped | limitation |\n|---|---|---|---|\n");
+        for row in entries.chunk_by(|one, other| cells(one) == cells(other)) {
+            page += &format!("| {} | {} |\n", names(row.iter().map(|entry| entry.number)), cells(&row[0]));
+        }
+    }
+    let known = (0..Sysno::table_size()).filter_map(Sysno::new);
+    let mut missing: Vec<Sysno> = known.filter(|&number| find(number).is_none()).collect();
+    missing.sort_by_key(Sysno::name);
+    page += "\n## Unsupported\n\nThese calls end the run. A call that is not on this page fails with `ENOSYS`.\n\n";
+    // With one line for each initial, a new entry changes only one line.
+    let lines = missing.chunk_by(|one, other| one.name()[..1] == other.name()[..1]);
+    page + &lines.map(|line| names(line.iter().copied())).collect::<Vec<_>>().join(",\n") + "\n"
+}
+
+#[test]
+fn the_reference_page_is_current() {
+    let (path, page) = (format!("{}/../../{PAGE}", env!("CARGO_MANIFEST_DIR")), render());
+    if env::var_os("RENEW_PAGE").is_some() {
+        fs::write(&path, &page).expect("the page is writable");
+    }
+    assert!(fs::read_to_string(&path).is_ok_and(|stored| stored == page), "{PAGE} is stale; run `{RENEW}`");
+}

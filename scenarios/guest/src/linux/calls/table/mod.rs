@@ -1,0 +1,70 @@
+//! The table of system calls, from which dispatch, the filter, the trace and the reference page are
+//! derived. A call that is not listed never reaches the host's kernel.
+
+pub(in crate::linux) mod entry;
+mod files;
+mod io;
+mod processes;
+mod system;
+
+use syscalls::Sysno;
+
+use self::entry::{Action, Entry};
+use crate::linux::call::{Call, Failure, OK, Outcome, Reply, fail};
+use crate::linux::kernel::Kernel;
+
+/// The entries, with their headings on the reference page.
+pub(super) static FAMILIES: &[(&str, &[Entry])] = &[
+    ("Time", system::TIME),
+    ("Processes", processes::PROCESSES),
+    ("Futexes and scheduling", processes::SCHEDULING),
+    ("Signals", processes::SIGNALS),
+    ("Users", processes::USERS),
+    ("Memory", system::MEMORY),
+    ("Descriptors", io::DESCRIPTORS),
+    ("Reads and writes", io::TRANSFERS),
+    ("Polling", io::POLLING),
+    ("Sockets", io::SOCKETS),
+    ("Files", files::FILES),
+    ("Directories", files::DIRECTORIES),
+    ("Durability", files::DURABILITY),
+    ("Machine", system::MACHINE),
+];
+
+/// The index is built at compile time, so that a duplicate entry does not compile.
+static BY_NUMBER: [Option<&Entry>; Sysno::table_size()] = {
+    let mut index = [None; Sysno::table_size()];
+    let mut families = FAMILIES;
+    while let [(_, family), later @ ..] = families {
+        let mut entries = *family;
+        while let [entry, rest @ ..] = entries {
+            assert!(index[entry.number as usize].is_none(), "a system call has two entries");
+            index[entry.number as usize] = Some(entry);
+            entries = rest;
+        }
+        families = later;
+    }
+    index
+};
+
+pub(in crate::linux) fn find(number: Sysno) -> Option<&'static Entry> {
+    BY_NUMBER[number as usize]
+}
+
+pub(in crate::linux) fn entries() -> impl Iterator<Item = &'static Entry> {
+    BY_NUMBER.iter().flatten().copied()
+}
+
+impl Kernel {
+    /// Makes one attempt at a trapped call.
+    pub(in crate::linux) fn dispatch(&mut self, call: &mut Call) -> Reply {
+        let entry = find(call.number).ok_or(Failure::Unsupported(""))?;
+        call.free |= entry.free;
+        match entry.action {
+            Action::Handled(handler) => handler(self, call),
+            Action::Native | Action::Passed => Ok(Outcome::Pass),
+            Action::Stub => OK,
+            Action::Refused(errno) => fail(errno),
+        }
+    }
+}
