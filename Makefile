@@ -6,7 +6,7 @@ check: lint test doc api ## Everything that a commit must pass.
 
 lint:
 	cargo fmt --all --check
-	cargo clippy --workspace --all-targets --quiet -- -D warnings
+	cargo clippy --workspace --all-targets --features benchmarks --quiet -- -D warnings
 
 test:
 	cargo test --workspace
@@ -32,7 +32,7 @@ hunt: ## Hours of fresh seeds of every right protocol: for a night, not for a co
 
 verdicts: ## 20,000 fresh scenarios for the correct protocols, and every planted bug with every harmless fault. `make verdicts SEED=1 COUNT=500` repeats a part.
 	cargo build --release -p shaketable
-	SHAKETABLE_TESTED=$(CURDIR)/target/release/shaketable VERDICT_SCENARIOS=$(or $(COUNT),20000) VERDICT_SEED=$(or $(SEED),$$(date +%s)) cargo test --workspace --test generated -- --nocapture
+	SHAKETABLE_TESTED=$(CURDIR)/target/release/shaketable VERDICT_SCENARIOS=$(or $(COUNT),20000) VERDICT_SEED=$(or $(SEED),$$(date +%s)) cargo test --workspace --test integration generated:: -- --nocapture
 
 build-times: ## CPU time of three first builds, beside the last release.
 	.ci/build-times 276c511
@@ -41,7 +41,7 @@ shrink-table: ## How small the failures of all planted bugs become, and how fast
 	cargo run --release -- shrink scenarios/negative/*.toml --table --for 30s
 
 bench: ## Every benchmark beside its reference, in one call, and the ratios at its end.
-	cargo bench -p shaketable-sim -p shaketable-protocols
+	cargo bench -p shaketable-sim -p shaketable-protocols --features benchmarks
 	cargo run --quiet --release -p shaketable-sim --example ratios
 
 growth: ## CPU time and memory at 1, 10 and 100 times the duration. `make growth ONLY="raft zab/lists"` measures some rows.

@@ -2,9 +2,6 @@
 //! which searches, and weaker levels allow more.
 
 #[allow(dead_code)] // Other tests use the rest.
-mod common;
-
-use common::{args, every, plan, run, target};
 use shaketable_protocols::Protocol;
 use shaketable_protocols::paxos::PAXOS;
 use shaketable_protocols::raft::RAFT;
@@ -13,6 +10,8 @@ use shaketable_sim::param::Value;
 use shaketable_sim::plan::{ISOLATION, Plan};
 use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::spec::any::Any;
+
+use crate::common::{args, every, plan, run, target};
 
 /// A plan in which leaders are cut off from the others, and clients mostly read.
 fn cut_off() -> Plan {

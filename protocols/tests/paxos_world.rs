@@ -1,9 +1,6 @@
 //! Paxos in the simulated world: the correct protocol survives its fault model, and planted bugs
 //! are caught.
 
-mod common;
-
-use common::{args, assert_at_least, every, heal, plan, run, seeds_that_catch, survives, target};
 use shaketable_protocols::paxos::PAXOS;
 use shaketable_protocols::paxos::config::Config;
 use shaketable_sim::faults::PlannedFault;
@@ -13,6 +10,8 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Verdict;
 use shaketable_sim::time::{Ppm, Span};
 use shaketable_sim::workload::WORKLOADS;
+
+use crate::common::{args, assert_at_least, every, heal, plan, run, seeds_that_catch, survives, target};
 
 /// Draws a mixture of faults, cluster size, workload, quorums and variant of the protocol from the
 /// seed.

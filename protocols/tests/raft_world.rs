@@ -1,12 +1,8 @@
 //! Raft in the simulated world: the correct protocol survives its fault model, and planted bugs are
 //! caught.
 
-mod common;
-
-use common::{args, assert_at_least, every, heal, plan, run, seeds_that_catch, survives, target};
-use shaketable_protocols::raft::RAFT;
-use shaketable_protocols::raft::Raft;
 use shaketable_protocols::raft::config::{Config, PARAMS};
+use shaketable_protocols::raft::{RAFT, Raft};
 use shaketable_protocols::tamper::{Setup, Tamper, Tampered};
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::faults::trigger::{Occasion, Phase, State, Trigger};
@@ -19,6 +15,8 @@ use shaketable_sim::spec::any::Any;
 use shaketable_sim::time::{Ppm, Span};
 use shaketable_sim::workload::WORKLOADS;
 use shaketable_sim::world;
+
+use crate::common::{args, assert_at_least, every, heal, plan, run, seeds_that_catch, survives, target};
 
 /// Draws a mixture of faults, cluster size, workload and variant of the protocol from the seed.
 fn swarm(seed: u64) -> (Plan, Args) {

@@ -2,15 +2,14 @@
 //! Raft, seed by seed.
 
 #[allow(dead_code)] // Other tests use the rest.
-mod common;
-
-use common::{args, every, heal, plan, run, target};
 use shaketable_protocols::raft::RAFT;
 use shaketable_protocols::shards::SHARDS;
 use shaketable_sim::param::Value;
 use shaketable_sim::plan::Plan;
 use shaketable_sim::run::Verdict;
 use shaketable_sim::time::Ppm;
+
+use crate::common::{args, every, heal, plan, run, target};
 
 fn troubled() -> Plan {
     let mut plan = plan(5, 10, "kv");

@@ -2,10 +2,9 @@
 //! else.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program and reads its files.
 
-mod common;
-
-use common::{ROOT, file, folder, shaketable};
 use serde_json::Value as Json;
+
+use crate::common::{self, ROOT, file, folder, shaketable};
 
 /// Runs a scenario with this text. Returns its result.
 fn result(name: &str, text: &str) -> Json {
@@ -95,7 +94,7 @@ fn answers_that_no_lease_gave_are_not_excused_by_a_clock() {
     let once = result("set-late-at-once", &format!("{LOCAL_READS}\n[check]\nat-once = true\n"));
     assert_eq!(seeds(&once), (wrong, excused), "{once}");
     // The diagram shows the reported operation, although there were further violations later.
-    let path = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("set-late/lease.toml");
+    let path = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("assumptions/set-late/lease.toml");
     let mut drawn = 0;
     for seed in 0..30 {
         let text = shaketable(&["replay", path.to_str().expect("text"), "--seed", &seed.to_string()]).stdout;

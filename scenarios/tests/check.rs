@@ -1,17 +1,16 @@
 //! Tests `shaketable check`: verdicts, diagrams, mistakes, exit codes, and histories of our runs.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program and reads its files.
 
-mod common;
-
 use std::fs;
 use std::io::Write;
 use std::path::Path;
 use std::process::{Child, Stdio};
 
-use common::{Output, ROOT, command, file, folder, shaketable};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use serde_json::Value as Json;
+
+use crate::common::{Output, ROOT, command, file, folder, shaketable};
 
 const HISTORIES: &str = "scenarios/tests/histories";
 

@@ -1,16 +1,16 @@
 //! Tests `shaketable ci`, which runs all checks for a change, as a CI system calls it.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program and reads its files.
 
-mod common;
-
 #[cfg(unix)]
 use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
+
+use serde_json::Value as Json;
+
+use crate::common::{ROOT, command, file, folder, shaketable};
+
 #[cfg(unix)]
 use std::process::Stdio;
-
-use common::{ROOT, command, file, folder, shaketable};
-use serde_json::Value as Json;
 
 const RIGHT: &str = "protocol = \"raft\"\nnodes = 3\nduration = \"3s\"\nseeds = \"0..6\"\n";
 

@@ -1,15 +1,14 @@
 //! Tests the command line as a user sees it: output, files, and exit codes.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program and reads its files.
 
-mod common;
-
 #[cfg(unix)]
 use std::os::unix::process::ExitStatusExt;
 #[cfg(unix)]
 use std::process::Stdio;
 
-use common::{command, file, folder, shaketable};
 use serde_json::Value as Json;
+
+use crate::common::{command, file, folder, shaketable};
 
 /// Returns a scenario in which a leader is isolated. `head` comes first.
 fn scenario(head: &str, rest: &str) -> String {

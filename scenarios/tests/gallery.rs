@@ -1,15 +1,13 @@
 //! Tests the gallery in `reports/gallery`: famous bugs, each as small as possible, with an
 //! explanation and a diagram.
 //!
-//! `UPDATE=1 cargo test -p shaketable --test gallery` writes the files. Without it, the test
+//! `UPDATE=1 cargo test -p shaketable --test integration gallery::` writes the files. Without it, the test
 //! compares them with the output.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program, and reads and writes files.
 
-mod common;
-
 use std::fmt::Write;
 
-use common::{ROOT, file, folder, shaketable};
+use crate::common::{ROOT, file, folder, shaketable};
 
 /// For each bug a title, the directed scenario that shows it, and why it is famous.
 const PICTURES: [(&str, &str, &str); 11] = [
@@ -132,7 +130,7 @@ fn placements() -> String {
 fn the_gallery_is_current() {
     let folder = format!("{ROOT}/reports/gallery");
     let mut index = "# Gallery of well-known bugs\n\nEach page shows a planted bug and a directed scenario that triggers it. This command generates the pages:\n\n    \
-                     UPDATE=1 cargo test -p shaketable --test gallery\n\n| bug | description |\n|---|---|\n"
+                     UPDATE=1 cargo test -p shaketable --test integration gallery::\n\n| bug | description |\n|---|---|\n"
         .to_owned();
     let mut files = vec![];
     for picture in PICTURES {
@@ -160,7 +158,10 @@ fn the_gallery_is_current() {
             std::fs::write(&path, text).expect("a file that can be written");
         }
         let kept = std::fs::read_to_string(&path).unwrap_or_default();
-        assert!(kept == *text, "{name} is not what comes out: UPDATE=1 cargo test -p shaketable --test gallery");
+        assert!(
+            kept == *text,
+            "{name} is not what comes out: UPDATE=1 cargo test -p shaketable --test integration gallery::"
+        );
     }
     let there = std::fs::read_dir(&folder).expect("a folder").count();
     assert_eq!(there, files.len(), "there are other files in the gallery");

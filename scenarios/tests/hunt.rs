@@ -1,10 +1,7 @@
 //! Tests hunts that are killed: every finding is saved completely, and the next start continues.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program and reads its files.
 
-mod common;
-#[path = "hunt/coverage.rs"]
 mod coverage;
-#[path = "hunt/minimal.rs"]
 mod minimal;
 
 use std::collections::BTreeSet;
@@ -12,8 +9,9 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
-use common::{command, file, folder, kill_after, shaketable};
 use serde_json::Value as Json;
+
+use crate::common::{command, file, folder, kill_after, shaketable};
 
 /// Writes scenarios with short runs, in each of which violations occur occasionally.
 fn scenarios(folder: &Path) -> Vec<String> {

@@ -2,18 +2,15 @@
 //! levels, models and initial values; and text that cannot be read.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program and reads its files.
 
-mod common;
-#[path = "levels/elle.rs"]
 mod elle;
-#[path = "levels/ordered.rs"]
 mod ordered;
-#[path = "levels/scenarios.rs"]
 mod scenarios;
 
 use std::fs;
 
-use common::{Output, file, folder, shaketable};
 use serde_json::Value as Json;
+
+use crate::common::{Output, file, folder, shaketable};
 
 const HISTORIES: &str = "scenarios/tests/histories";
 

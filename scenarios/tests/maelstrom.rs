@@ -1,15 +1,11 @@
 //! Maelstrom nodes from end to end, as shell scripts that need no further packages.
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
-#[path = "maelstrom/command_line.rs"]
 mod command_line;
-mod common;
-#[path = "maelstrom/settings.rs"]
 mod settings;
-#[path = "maelstrom/verdicts.rs"]
 mod verdicts;
 
-use common::{Output, file, folder, shaketable};
+use crate::common::{Output, file, folder, shaketable};
 
 /// Reads each message into variables, and calls the function that has the name of its type.
 const LIBRARY: &str = r#"

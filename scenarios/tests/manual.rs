@@ -1,12 +1,10 @@
 //! Tests the paths and commands that the manual shows.
 #![allow(clippy::disallowed_methods)] // It reads the manual and runs its commands.
 
-mod common;
-
 use std::fs;
 use std::path::Path;
 
-use common::{ROOT, command, file, folder};
+use crate::common::{ROOT, command, file, folder};
 
 /// Directories that hold build products or output, and are not part of the repository.
 const GENERATED: [&str; 4] = [".git", "target", "node_modules", "shaketable-out"];

@@ -1,12 +1,11 @@
 //! Tests `metrics` as a user sees it. `.ci/metrics` gives what it writes to the real Prometheus.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program and reads its files.
 
-mod common;
-
 use std::path::{Path, PathBuf};
 
-use common::{Output, command, file, folder};
 use serde_json::{Value, json};
+
+use crate::common::{Output, command, file, folder};
 
 /// Makes a folder with `rules.yml` and `run.toml`, in which a node is paused from 1 s to 2.5 s.
 fn prepared(name: &str) -> PathBuf {

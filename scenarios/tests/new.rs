@@ -2,12 +2,10 @@
 //! installed program finds in an empty folder, and the code on the documentation page.
 #![allow(clippy::disallowed_methods)] // It reads files that the program writes, and those of the project.
 
-mod common;
-
 use std::fs;
 use std::path::Path;
 
-use common::{ROOT, command, folder};
+use crate::common::{ROOT, command, folder};
 
 /// Runs the program in another folder than the root of the project. Returns its exit code and all
 /// of its output.

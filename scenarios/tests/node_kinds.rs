@@ -1,11 +1,10 @@
 //! Tests fault targets and `max-down` in clusters with node kinds.
 
-mod common;
-
 use std::collections::BTreeSet;
 
-use common::{file, folder, shaketable};
 use serde_json::Value;
+
+use crate::common::{file, folder, shaketable};
 
 /// Three servers and three agents.
 const QUEUE: &str = "protocol = 'queue'\nnodes = 6\nclients.workload = 'queue'";

@@ -1,12 +1,11 @@
 //! Tests that all output formats agree on whether a property held, was violated or was not checked.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program and reads its files.
 
-mod common;
-
 use std::collections::{BTreeMap, BTreeSet};
 
-use common::{ROOT, file, folder, shaketable};
 use serde_json::Value;
+
+use crate::common::{ROOT, file, folder, shaketable};
 
 const WITHOUT_HEAL: &str = r#"
 protocol = "dynamo"

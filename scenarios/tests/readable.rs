@@ -17,7 +17,7 @@ const CRATES: [&str; 4] = ["sim", "protocols", "reports", "scenarios"];
 type Module = Vec<String>;
 
 /// All source files below a folder, in order.
-fn sources(folder: &Path) -> Vec<PathBuf> {
+pub(crate) fn sources(folder: &Path) -> Vec<PathBuf> {
     let mut found = Vec::new();
     let mut folders = vec![folder.to_owned()];
     while let Some(folder) = folders.pop() {
@@ -105,7 +105,7 @@ fn modules(crate_name: &str) -> BTreeMap<Module, String> {
 }
 
 /// The paths that a `use` names: `super::{a, b::c}` names two.
-fn names(prefix: &[&str], tree: &str, found: &mut Vec<Module>) {
+pub(crate) fn names(prefix: &[&str], tree: &str, found: &mut Vec<Module>) {
     let (path, inner) = match tree.split_once('{') {
         Some((path, inner)) => (path, inner.rsplit_once('}').map(|(inner, _)| inner)),
         None => (tree.split(" as ").next().unwrap_or_default(), None),
@@ -184,7 +184,7 @@ fn circles(crate_name: &str) -> Vec<Vec<String>> {
 
 #[test]
 fn few_files_import_each_other_in_a_circle() {
-    for (crate_name, most) in [("sim", 14), ("protocols", 0), ("reports", 4), ("scenarios", 4)] {
+    for (crate_name, most) in [("sim", 14), ("protocols", 0), ("reports", 4), ("scenarios", 2), ("scenarios/histories", 2)] {
         let circles = circles(crate_name);
         let files: usize = circles.iter().map(Vec::len).sum();
         assert!(files <= most, "{crate_name}: {files} files in circles, {most} at most: {circles:#?}");

@@ -2,13 +2,12 @@
 //! are valid. `make scale-test` runs those that work on a single machine.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program and reads the recipes.
 
-mod common;
-
 use std::path::Path;
 
-use common::{ROOT, command, folder};
 use serde_json::{Value as Json, json};
 use shaketable_reports::Exit;
+
+use crate::common::{self, ROOT, command, folder};
 
 fn recipe(name: &str) -> String {
     std::fs::read_to_string(Path::new(ROOT).join(".ci/recipes").join(name)).expect("a recipe")

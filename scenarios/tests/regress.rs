@@ -2,12 +2,11 @@
 //! diverging after a change.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program and reads its files.
 
-mod common;
-
 use std::path::{Path, PathBuf};
 
-use common::{ROOT, folder, shaketable};
 use serde_json::Value as Json;
+
+use crate::common::{ROOT, folder, shaketable};
 
 /// A regression case of this repository: a deposed leader answers a read, because it is isolated.
 const CASE: &str = "scenarios/regressions/raft-local-reads-linearizability-read.toml";

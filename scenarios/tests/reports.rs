@@ -1,12 +1,10 @@
 //! Tests report files as a user requests them.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program and reads its files.
 
-mod common;
-
 use std::fs;
 use std::path::Path;
 
-use common::{file, folder, shaketable};
+use crate::common::{self, file, folder, shaketable};
 
 /// Writes a scenario with a broken protocol, which is expected to pass.
 fn broken(folder: &Path) -> String {

@@ -2,16 +2,14 @@
 //! is refused with the cause.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program and reads its files.
 
-mod common;
-mod recorded;
-
 use std::fs;
 use std::io::Write;
 use std::path::Path;
 
-use common::{ROOT, command, file, folder};
 use flate2::Compression;
 use flate2::write::GzEncoder;
+
+use crate::common::{ROOT, command, file, folder};
 
 /// Runs the program in a folder, with these bytes in its file `input` and on stdin. Returns the
 /// exit code and all that it prints.

@@ -6,20 +6,15 @@
 
 #![allow(clippy::disallowed_methods)] // It reads the scenarios.
 
-mod common;
-#[path = "scenarios/kafka_settings.rs"]
 mod kafka_settings;
-#[path = "scenarios/long_runs.rs"]
 mod long_runs;
-#[path = "scenarios/opt_in.rs"]
 mod opt_in;
-#[path = "scenarios/saved_long_runs.rs"]
 mod saved_long_runs;
-#[path = "scenarios/smallest.rs"]
 mod smallest;
 
-use common::{ROOT, command, folder, shaketable};
 use shaketable_protocols::all;
+
+use crate::common::{ROOT, command, folder, shaketable};
 
 /// The folder `scenarios` has the program's tests, too. Their inputs must not be taken along.
 #[test]

@@ -1,15 +1,15 @@
 //! Tests `trace`, `diff` and the pages of runs, as a user sees them.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program and reads its files.
 
-mod common;
 mod outputs;
 mod streaming;
 
 use std::collections::BTreeSet;
 
-use common::{Output, file, folder, shaketable};
 use serde_json::Value;
 use shaketable_sim::time::Span;
+
+use crate::common::{self, Output, file, folder, shaketable};
 
 /// A script with a stale read, which gives the same run for every seed.
 const STALE: &str = "scenarios/negative/directed/raft-local-reads.toml";

@@ -3,10 +3,9 @@
 
 #![allow(clippy::disallowed_methods)] // It reads the scenarios.
 
-mod common;
-
-use common::{ROOT, file, folder, shaketable};
 use serde_json::Value;
+
+use crate::common::{ROOT, file, folder, shaketable};
 
 /// Scenarios that violate this invariant only after, or together with, another one.
 const SECOND_VIOLATIONS: &[(&str, &str)] = &[

@@ -1,16 +1,16 @@
 //! Tests shards as a batch system runs them: each in its own process, some of which are killed.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program and reads its files.
 
-mod common;
-
 use std::path::{Path, PathBuf};
+
+use serde_json::Value as Json;
+
+use crate::common::{Output, command, file, folder, kill_after, shaketable};
+
 #[cfg(unix)]
 use std::process::{Command, Stdio};
 #[cfg(unix)]
 use std::time::Duration;
-
-use common::{Output, command, file, folder, kill_after, shaketable};
-use serde_json::Value as Json;
 
 /// Writes scenarios with a few short runs: one that passes, one that fails, and two with a planted
 /// bug, one of which is not caught.

@@ -1,12 +1,11 @@
 //! Tests that faults which have nothing to do with a planted bug do not hide it.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program and reads its files.
 
-mod common;
-
 use std::path::Path;
 
-use common::{ROOT, file, folder, shaketable};
 use shaketable_sim::time::Span;
+
+use crate::common::{ROOT, file, folder, shaketable};
 
 /// Returns the value of a key of a scenario, as it is written there.
 fn value<'a>(scenario: &'a str, key: &str) -> Option<&'a str> {

@@ -14,12 +14,12 @@ use shaketable_sim::sorted::{Map, Set};
 use shaketable_sim::spec::any::{Op, Ret};
 use shaketable_sim::time::{Instant, Span};
 
-use crate::clients::Clients;
-use crate::disk::Disk;
-use crate::earlier::Events;
-use crate::links::{Link, Links};
-use crate::script::{Crash, Pick, Timer};
-use crate::spoken::{Setup, Spoken, sent, told};
+use crate::dialogues::clients::Clients;
+use crate::dialogues::disk::Disk;
+use crate::dialogues::earlier::Events;
+use crate::dialogues::links::{Link, Links};
+use crate::dialogues::script::{Crash, Pick, Timer};
+use crate::dialogues::spoken::{Setup, Spoken, sent, told};
 
 /// Maximum number of rounds of `deliver all`: far more than any script needs.
 const MOST_ROUNDS: usize = 1_000;

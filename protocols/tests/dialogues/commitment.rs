@@ -15,7 +15,7 @@ use shaketable_sim::node::{Node, Role};
 use shaketable_sim::param::{Args, ParamError};
 use shaketable_sim::spec::{list, lists};
 
-use crate::spoken::{Setup, Spoken};
+use crate::dialogues::spoken::{Setup, Spoken};
 
 impl Spoken for AtomicCommit {
     const LINEARIZABLE: bool = true;

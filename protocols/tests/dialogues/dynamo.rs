@@ -19,7 +19,7 @@ use shaketable_sim::id::{Key, NodeId};
 use shaketable_sim::param::{Args, ParamError};
 use shaketable_sim::spec::any::{Any, State};
 
-use crate::spoken::{Setup, Spoken, value};
+use crate::dialogues::spoken::{Setup, Spoken, value};
 
 impl Spoken for Dynamo<Any> {
     const LINEARIZABLE: bool = false;

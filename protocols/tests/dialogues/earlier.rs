@@ -4,8 +4,8 @@ use shaketable_sim::check::invariant::{ConflictingEvent, Now};
 use shaketable_sim::id::NodeId;
 use shaketable_sim::time::Instant;
 
-use crate::play::{Expected, play};
-use crate::{Script, scripts};
+use crate::dialogues::play::{Expected, play};
+use crate::dialogues::{Script, scripts};
 
 /// The planted bugs whose scripts violate an invariant because an event is missing: a decision, a
 /// vote or a lock. No earlier event conflicts with them.

@@ -7,7 +7,7 @@ use shaketable_sim::id::NodeId;
 use shaketable_sim::node::Message;
 use shaketable_sim::sorted::{Map, Set};
 
-use crate::script::Pick;
+use crate::dialogues::script::Pick;
 
 /// Sender and receiver.
 pub(crate) type Link = (NodeId, NodeId);

@@ -16,7 +16,7 @@ use shaketable_sim::node::{Node, Role};
 use shaketable_sim::param::{Args, ParamError};
 use shaketable_sim::spec::any::{Any, Op};
 
-use crate::spoken::{Setup, Spoken};
+use crate::dialogues::spoken::{Setup, Spoken};
 
 impl Spoken for Paxos<Any> {
     const LINEARIZABLE: bool = true;

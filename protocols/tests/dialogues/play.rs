@@ -21,9 +21,9 @@ use shaketable_sim::param::{Args, Entry, ParamError, Raw, RawKind, parse_table};
 use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::any::Any;
 
-use crate::cluster::Cluster;
-use crate::script::{Boot, Command, Line, Messages, parse};
-use crate::spoken::{Setup, Spoken};
+use crate::dialogues::cluster::Cluster;
+use crate::dialogues::script::{Boot, Command, Line, Messages, parse};
+use crate::dialogues::spoken::{Setup, Spoken};
 
 /// The result of a script with one protocol.
 pub(crate) struct Played {

@@ -9,8 +9,8 @@ use shaketable_protocols::queue::{Broker, Config, QUEUE, config};
 use shaketable_sim::node::Node;
 use shaketable_sim::param::{Args, ParamError};
 
-use crate::raft;
-use crate::spoken::{Setup, Spoken};
+use crate::dialogues::raft;
+use crate::dialogues::spoken::{Setup, Spoken};
 
 impl Spoken for Broker {
     const LINEARIZABLE: bool = false;

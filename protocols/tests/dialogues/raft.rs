@@ -17,7 +17,7 @@ use shaketable_sim::param::{Args, ParamError};
 use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::any::{Any, Op};
 
-use crate::spoken::{Setup, Spoken};
+use crate::dialogues::spoken::{Setup, Spoken};
 
 impl Spoken for Raft<Any> {
     const LINEARIZABLE: bool = true;

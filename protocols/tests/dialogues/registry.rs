@@ -9,8 +9,8 @@ use shaketable_protocols::registry::{Config, Part, REGISTRY, Registry, config, t
 use shaketable_sim::node::Node;
 use shaketable_sim::param::{Args, ParamError};
 
-use crate::raft;
-use crate::spoken::{Setup, Spoken, value};
+use crate::dialogues::raft;
+use crate::dialogues::spoken::{Setup, Spoken, value};
 
 impl Spoken for Registry {
     const LINEARIZABLE: bool = true;

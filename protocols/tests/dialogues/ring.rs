@@ -13,7 +13,7 @@ use shaketable_sim::id::Key;
 use shaketable_sim::param::{Args, ParamError};
 use shaketable_sim::spec::any::{Any, State};
 
-use crate::spoken::{Setup, Spoken, value};
+use crate::dialogues::spoken::{Setup, Spoken, value};
 
 impl Spoken for Store<Any> {
     const LINEARIZABLE: bool = true;

@@ -8,8 +8,8 @@ use shaketable_protocols::shards::{Config, Planted, Shards, planted};
 use shaketable_sim::param::{Args, ParamError};
 use shaketable_sim::spec::any::Any;
 
-use crate::raft;
-use crate::spoken::{Setup, Spoken};
+use crate::dialogues::raft;
+use crate::dialogues::spoken::{Setup, Spoken};
 
 impl Spoken for Shards {
     const LINEARIZABLE: bool = true;

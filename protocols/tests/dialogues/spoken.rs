@@ -6,7 +6,7 @@ use shaketable_sim::node::{Effect, EffectOf, Message, Node};
 use shaketable_sim::param::{Args, ParamError};
 use shaketable_sim::spec::any::{Any, State};
 
-use crate::links::Link;
+use crate::dialogues::links::Link;
 
 /// A protocol that scripts can run: how its messages, records and states are written.
 pub(crate) trait Spoken: Node<Service = Any> {

@@ -14,8 +14,8 @@ use shaketable_sim::node::Node;
 use shaketable_sim::param::{Args, ParamError};
 use shaketable_sim::spec::list;
 
-use crate::raft;
-use crate::spoken::{Setup, Spoken};
+use crate::dialogues::raft;
+use crate::dialogues::spoken::{Setup, Spoken};
 
 impl Spoken for Transactions {
     const LINEARIZABLE: bool = true;

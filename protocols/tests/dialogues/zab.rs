@@ -10,7 +10,7 @@ use shaketable_protocols::zab::{Config, Epoch, Rank, Zab};
 use shaketable_sim::node::Node;
 use shaketable_sim::param::{Args, ParamError};
 
-use crate::spoken::{Setup, Spoken};
+use crate::dialogues::spoken::{Setup, Spoken};
 
 impl Spoken for Zab {
     const LINEARIZABLE: bool = false;

@@ -2,7 +2,9 @@
 
 use shaketable_protocols::paxos::types::{Msg, Slot};
 
-use crate::node::{Start, accept, accepted, addition, ballot, has_accepted, has_promised, prepare, promise, vote};
+use crate::paxos_paper::node::{
+    Start, accept, accepted, addition, ballot, has_accepted, has_promised, prepare, promise, vote,
+};
 
 /// §2.2, P1.
 #[test]

@@ -3,7 +3,7 @@
 use shaketable_protocols::paxos::types::{Msg, Slot};
 use shaketable_sim::param::Value as Setting;
 
-use crate::node::{Bench, Start, accept, accepted, addition, ballot, has_accepted, heartbeat, vote};
+use crate::paxos_paper::node::{Bench, Start, accept, accepted, addition, ballot, has_accepted, heartbeat, vote};
 
 fn decided(bench: &Bench, slot: u64) -> bool {
     bench.ledger().is_decided(Slot::new(slot))

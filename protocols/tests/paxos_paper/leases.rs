@@ -6,7 +6,7 @@ use shaketable_sim::node::{Command, Role};
 use shaketable_sim::param::Value as Setting;
 use shaketable_sim::time::{Ppm, Span};
 
-use crate::node::{Bench, Done, Start, ballot, heartbeat, prepare, promise};
+use crate::paxos_paper::node::{Bench, Done, Start, ballot, heartbeat, prepare, promise};
 
 fn leases() -> Start {
     Start::default().set("read", Setting::Choice("lease")).set("clock-bound", Setting::Odds(Ppm::percent(20)))

@@ -5,7 +5,7 @@ use shaketable_sim::node::{Command, Role};
 use shaketable_sim::param::Value as Setting;
 use shaketable_sim::time::Span;
 
-use crate::node::{Done, ME, Start, ballot, heartbeat};
+use crate::paxos_paper::node::{Done, ME, Start, ballot, heartbeat};
 
 fn election(done: &Done) -> Option<Span> {
     done.timers_set().iter().rev().find(|(timer, _)| *timer == Timer::Election).map(|(_, after)| *after)

@@ -4,7 +4,7 @@ use shaketable_protocols::paxos::types::{Msg, Value};
 use shaketable_sim::node::Role;
 use shaketable_sim::param::Value as Setting;
 
-use crate::node::{Start, addition, ballot, has_accepted, prepare, promise, vote};
+use crate::paxos_paper::node::{Start, addition, ballot, has_accepted, prepare, promise, vote};
 
 /// §2.2, phase 1 (a).
 #[test]

@@ -12,7 +12,7 @@ use shaketable_sim::node::{Command, Role};
 use shaketable_sim::param::Value as Setting;
 use shaketable_sim::spec::counter::Op;
 
-use crate::node::{
+use crate::paxos_paper::node::{
     Bench, Done, Start, accept, accepted, addition, ballot, heartbeat, knows, promise, promise_dropping, vote,
 };
 

@@ -3,7 +3,7 @@
 use shaketable_protocols::paxos::types::{Msg, Slot, Timer, Value};
 use shaketable_sim::param::Value as Setting;
 
-use crate::node::{Bench, Start, accepted, addition, ballot, knows, prepare, vote};
+use crate::paxos_paper::node::{Bench, Start, accepted, addition, ballot, knows, prepare, vote};
 
 fn choose(leader: &mut Bench, slot: u64) -> Vec<Option<u64>> {
     let ballot = leader.promised();

@@ -2,7 +2,7 @@
 
 use shaketable_protocols::paxos::types::{Msg, Slot, Timer};
 
-use crate::node::{Start, accept, accepted, addition, ballot, has_accepted, prepare, promise, vote};
+use crate::paxos_paper::node::{Start, accept, accepted, addition, ballot, has_accepted, prepare, promise, vote};
 
 /// §2.5: an acceptor records its intended response before it sends it.
 #[test]
@@ -45,7 +45,7 @@ fn two_proposers_never_use_one_number() {
         let mut node = Start::default().boot();
         node.hears(seen.node.index(), Msg::Nack(seen));
         let own = node.prepares();
-        assert_eq!((own, own.node), (next(seen.round.get()), crate::node::ME));
+        assert_eq!((own, own.node), (next(seen.round.get()), crate::paxos_paper::node::ME));
         assert!(own > seen);
     }
 }

@@ -7,7 +7,7 @@ use shaketable_sim::node::Role;
 use shaketable_sim::param::Value as Setting;
 use shaketable_sim::spec::counter::Counter;
 
-use crate::node::{
+use crate::paxos_paper::node::{
     Bench, Message, Start, accept, accepted, addition, ballot, prepare, promise, promise_dropping, vote,
 };
 

@@ -6,7 +6,7 @@ use shaketable_sim::id::NodeId;
 use shaketable_sim::node::{Effect, Role};
 use shaketable_sim::spec::counter::Action;
 
-use crate::server::{
+use crate::raft_paper::server::{
     Done, ME, Server, Start, addition, append, appended, ballot, durable, entries, id, matched, request, vote,
 };
 

@@ -6,7 +6,7 @@ use shaketable_protocols::raft::types::{Msg, Outcome, Timer};
 use shaketable_sim::node::{Effect, Role};
 use shaketable_sim::time::Span;
 
-use crate::server::{Start, append, appended, ballot, entries, id, vote};
+use crate::raft_paper::server::{Start, append, appended, ballot, entries, id, vote};
 
 /// §5.1.
 #[test]
@@ -201,7 +201,7 @@ fn a_candidate_only_increments_its_term_if_it_first_learns_from_a_majority_that_
 #[test]
 fn a_pre_vote_is_granted_if_the_log_is_up_to_date_and_no_leader_was_heard_of_for_a_baseline_election_timeout() {
     let start = Start { elections: "pre-vote", ..Start::with_log(&[1]) };
-    let ask = |server: &mut crate::server::Server, term, last| {
+    let ask = |server: &mut crate::raft_paper::server::Server, term, last| {
         let done = server.hears(1, Msg::RequestPreVote(ballot(term, last)));
         assert!(server.journal.is_empty() && server.vote().is_none(), "a pre-vote binds nobody");
         done.to(1)

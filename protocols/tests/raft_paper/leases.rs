@@ -5,7 +5,7 @@ use shaketable_sim::node::{Command, Role};
 use shaketable_sim::spec::counter::Action;
 use shaketable_sim::time::Span;
 
-use crate::server::{Server, Start, append, appended, ballot, entries, id, matched, vote};
+use crate::raft_paper::server::{Server, Start, append, appended, ballot, entries, id, matched, vote};
 
 const PROMISE: Span = Span::millis(150);
 /// The part of the promise that a leader may rely on if clocks drift by at most 1 %.

@@ -5,7 +5,7 @@ use shaketable_sim::id::NodeId;
 use shaketable_sim::node::{Effect, Message, Recovered, Role, Stored};
 use shaketable_sim::spec::counter::Action;
 
-use crate::server::{Start, append, appended, ballot, entries, id, matched, vote};
+use crate::raft_paper::server::{Start, append, appended, ballot, entries, id, matched, vote};
 
 /// Figure 2 (persistent state).
 #[test]
@@ -60,10 +60,10 @@ fn a_leader_waits_for_one_sync_at_a_time() {
         done.iter().map(|done| done.to(0).len()).sum()
     };
     assert_eq!(told, 1);
-    let done = server.hears(0, crate::server::durable(2, 1));
-    assert_eq!(done.to(0), [crate::server::durable(2, 4)]);
+    let done = server.hears(0, crate::raft_paper::server::durable(2, 1));
+    assert_eq!(done.to(0), [crate::raft_paper::server::durable(2, 4)]);
     assert_eq!(server.commit(), 1);
-    assert_eq!(server.hears(0, crate::server::durable(2, 4)).answers(), [Some(1), Some(2), Some(3)]);
+    assert_eq!(server.hears(0, crate::raft_paper::server::durable(2, 4)).answers(), [Some(1), Some(2), Some(3)]);
 }
 
 /// Thesis §3.8, §11.7.3: a server that has lost its persistent state must not continue under its

@@ -4,7 +4,9 @@ use shaketable_protocols::raft::types::{AppendEntries, LogIndex, Msg, Outcome, P
 use shaketable_sim::node::Role;
 use shaketable_sim::spec::counter::{Action, Op};
 
-use crate::server::{Done, Server, Start, addition, append, appended, ballot, durable, entries, id, matched, vote};
+use crate::raft_paper::server::{
+    Done, Server, Start, addition, append, appended, ballot, durable, entries, id, matched, vote,
+};
 
 /// Returns the AppendEntries to a node, which must be the only message to it.
 fn only(done: &Done, to: usize) -> AppendEntries<Op> {

@@ -8,7 +8,9 @@ use shaketable_sim::id::Key;
 use shaketable_sim::node::{Recovered, Stored};
 use shaketable_sim::spec::counter::{Action, Counter, Ret};
 
-use crate::server::{Message, Server, Start, addition, append, appended, durable, entries, id, matched, request};
+use crate::raft_paper::server::{
+    Message, Server, Start, addition, append, appended, durable, entries, id, matched, request,
+};
 
 /// The counter of these tests. Its only client has a session.
 fn object(state: u64) -> PieceOf<Counter> {
@@ -65,7 +67,7 @@ fn a_server_restarts_from_its_snapshot_with_objects_and_sessions() {
     let (mut server, _) = start.boot_from(Recovered { first_boot: false, records });
     assert_eq!((server.commit(), server.observe().applied, server.term()), (2, 2, 2));
     server.timer(Timer::Election);
-    server.hears(0, Msg::Vote(crate::server::vote(3, true)));
+    server.hears(0, Msg::Vote(crate::raft_paper::server::vote(3, true)));
     server.hears(0, durable(3, 3));
     assert_eq!(
         server.asked(1, Action::Add(5)).answers(),

@@ -5,7 +5,7 @@ use shaketable_sim::id::NodeId;
 use shaketable_sim::node::{Command, Role};
 use shaketable_sim::spec::counter::Action;
 
-use crate::server::{Message, Start, append, appended, entries, id, matched};
+use crate::raft_paper::server::{Message, Start, append, appended, entries, id, matched};
 
 fn to(node: usize) -> Command {
     Command::Transfer(NodeId::at(node))

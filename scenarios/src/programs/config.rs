@@ -15,7 +15,7 @@ use shaketable_sim::protocol::Duty;
 use shaketable_sim::rng::Delay;
 use shaketable_sim::time::Span;
 
-use super::maelstrom::Options;
+use super::maelstrom::options::Options;
 use super::observer;
 use super::paths::Paths;
 use super::template::expand;

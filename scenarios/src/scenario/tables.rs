@@ -42,13 +42,6 @@ impl Tables {
         Tables { protocols, faults: Vec::leak(faults), workloads: Vec::leak(workloads), carried: &[], shipped: 0 }
     }
 
-    /// Returns the tables of the program as it is shipped.
-    #[cfg(test)]
-    pub(crate) fn shipped() -> Tables {
-        static SHIPPED: std::sync::LazyLock<Tables> = std::sync::LazyLock::new(|| crate::shipped().tables());
-        *SHIPPED
-    }
-
     /// Returns the protocol with this name.
     pub(crate) fn protocol(&self, name: &str) -> Option<&'static ProtocolType> {
         self.protocols.iter().find(|protocol| protocol.name == name)

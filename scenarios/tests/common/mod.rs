@@ -39,9 +39,12 @@ pub(crate) fn kill_after(command: &mut Command, wait: impl FnOnce(&mut Child)) -
     child.wait_with_output().expect("it ends").status
 }
 
-/// Creates an empty folder for a test.
+/// Creates an empty folder for a test. The name must be unique within the top-level test module.
+#[track_caller]
 pub(crate) fn folder(name: &str) -> std::path::PathBuf {
-    let path = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
+    let caller = std::path::Path::new(std::panic::Location::caller().file()).with_extension("");
+    let module = caller.iter().skip_while(|part| *part != "tests").nth(1).expect("a file below `tests`");
+    let path = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join(module).join(name);
     let _ = std::fs::remove_dir_all(&path);
     std::fs::create_dir_all(&path).expect("a folder");
     path

@@ -14,7 +14,7 @@ use shaketable_sim::swarm::{FaultModel, Swarm};
 use shaketable_sim::time::{Instant, Ppm, Span};
 
 use crate::common::ROOT;
-use crate::values::{delay, magnitude, near_defaults, percent, pick, span, target};
+use crate::generated::values::{delay, magnitude, near_defaults, percent, pick, span, target};
 
 /// Parameters whose purpose is to give up a guarantee, or to demand one that the protocol lacks.
 const UNSAFE: &[&str] = &[

@@ -29,7 +29,7 @@ fn finding<'a>(report: &'a Json, check: &str) -> Option<&'a Json> {
 
 /// Returns the path of the saved case whose violation belongs to this check.
 fn case_of(report: &Json, check: &str) -> String {
-    let cases = crate::cases(Path::new(report["folder"].as_str().expect("a folder")));
+    let cases = crate::hunt::cases(Path::new(report["folder"].as_str().expect("a folder")));
     let has_it = |path: &&std::path::PathBuf| {
         std::fs::read_to_string(path).expect("a case").contains(&format!("signature = \"{check}"))
     };

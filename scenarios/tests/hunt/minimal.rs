@@ -49,7 +49,7 @@ fn a_finding_is_an_ordinary_case_that_replays_and_shrinks() {
     let (report, output) = hunt("minimal-finding", "protocol = \"synod/promise-not-durable\"\n", "32");
     assert_eq!((output.code, &report["strategy"]), (Some(1), &"auto".into()), "{report:#}");
     let folder = std::path::Path::new(report["folder"].as_str().expect("a folder"));
-    let case = crate::cases(folder).remove(0);
+    let case = crate::hunt::cases(folder).remove(0);
     let case = case.to_str().expect("text");
     let replayed = shaketable(&["replay", case]);
     assert!(replayed.stdout.contains("invariant/"), "{}{}", replayed.stdout, replayed.stderr);

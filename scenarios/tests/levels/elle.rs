@@ -1,7 +1,7 @@
 //! Tests the isolation levels that are checked only if selected.
 
 use crate::common::{file, folder, shaketable};
-use crate::{check, unwrapped};
+use crate::levels::{check, unwrapped};
 
 /// Returns a history of sequential transactions, each with its process.
 fn history(transactions: &[(u32, &str)]) -> String {

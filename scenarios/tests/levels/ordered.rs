@@ -118,6 +118,7 @@ fn comparing_subsets_of_unknown_updates_counts_against_the_budget() {
 #[test]
 fn a_linearizable_history_with_many_timeouts_needs_no_long_search() {
     let path = "scenarios/tests/timeouts/files.ndjson.gz";
-    let output = crate::check(&[path, "--level", "ordered-sequential", "--budget-states", &u64::MAX.to_string()]);
+    let output =
+        crate::levels::check(&[path, "--level", "ordered-sequential", "--budget-states", &u64::MAX.to_string()]);
     assert_eq!(output.code, Some(0), "{}{}", output.stdout, output.stderr);
 }

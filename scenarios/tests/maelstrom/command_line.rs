@@ -5,8 +5,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 
 use crate::common::{Output, command, file, folder};
-use crate::settings::{FLOOD, PRIMARY, reproduced};
-use crate::{INCONCLUSIVE, LIBRARY, PASS, USAGE, VIOLATION, assert_ends};
+use crate::maelstrom::settings::{FLOOD, PRIMARY, reproduced};
+use crate::maelstrom::{INCONCLUSIVE, LIBRARY, PASS, USAGE, VIOLATION, assert_ends};
 
 /// A directory with the executable `node.sh`.
 struct Project(PathBuf);

@@ -4,8 +4,8 @@ use std::fs;
 
 use serde_json::Value;
 
-use super::common::shaketable;
 use super::{INCONCLUSIVE, PASS, USAGE, VIOLATION, assert_ends, run};
+use crate::common::shaketable;
 
 /// Identifiers come from one counter on n0. A node forwards a request, and keeps its `src`.
 pub(super) const PRIMARY: &str = r#"
@@ -125,7 +125,7 @@ fn a_run_reports_messages_per_operation_and_stable_latencies() {
     let lines = ["messages per op 0.40 between servers (2 messages)", "stable latency min 0ms, median 249ms"];
     assert_ends(&output, PASS, &lines);
 
-    let folder = format!("{}/maelstrom-statistics", env!("CARGO_TARGET_TMPDIR"));
+    let folder = format!("{}/maelstrom/maelstrom-statistics", env!("CARGO_TARGET_TMPDIR"));
     let (scenario, shards) = (format!("{folder}/scenario.toml"), format!("{folder}/shards"));
     for shard in ["1/2", "2/2"] {
         assert_ends(&shaketable(&["run", &scenario, "--seeds", "0..2", "--shard", shard, "--out", &shards]), PASS, &[]);

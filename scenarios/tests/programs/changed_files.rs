@@ -4,9 +4,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use std::{fs, thread};
 
-use crate::STORE;
 use crate::common::file;
-use crate::project::Project;
+use crate::programs::STORE;
+use crate::programs::project::Project;
 
 #[test]
 fn a_file_that_changes_between_two_runs_is_named() {

@@ -6,7 +6,7 @@ use std::os::unix::fs::MetadataExt;
 use serde_json::Value;
 
 use crate::common::file;
-use crate::project::{Project, machines_with};
+use crate::programs::project::{Project, machines_with};
 
 pub(crate) fn scenario(style: &str, file_system: &str, faults: &[&str]) -> String {
     let faults: String = faults.iter().map(|fault| format!("[[fault]]\n{fault}\n")).collect();

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::common::file;
-use crate::project::Project;
+use crate::programs::project::Project;
 
 /// Returns the result of a scenario. `rest` continues the table `[network]`.
 fn result(project: &Project, nodes: usize, mode: &str, duration: &str, rest: &str) -> Value {

@@ -3,8 +3,8 @@
 use std::fs;
 
 use crate::common::file;
-use crate::durability::{crash, scenario};
-use crate::project::Project;
+use crate::programs::durability::{crash, scenario};
+use crate::programs::project::Project;
 
 const CASE: &str = "case.toml";
 

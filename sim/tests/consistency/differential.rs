@@ -3,8 +3,8 @@
 use shaketable_sim::check::consistency::{Action, Call, Content, Level, Verdict, check};
 use shaketable_sim::rng::{Seed, Stream};
 
-use crate::exhaustive::{Counts, compare};
-use crate::{AMPLE, brute, call, unanswered};
+use crate::consistency::exhaustive::{Counts, compare};
+use crate::consistency::{AMPLE, brute, call, unanswered};
 
 /// Parameters of random histories.
 pub(crate) struct Shape {

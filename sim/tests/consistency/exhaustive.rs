@@ -2,7 +2,7 @@
 
 use shaketable_sim::check::consistency::{Action, Call, Content, Guarantee, Guarantees, Level, Verdict, check};
 
-use crate::{AMPLE, brute, call, unanswered};
+use crate::consistency::{AMPLE, brute, call, unanswered};
 
 /// For each level, how often it holds, is violated and is undecided.
 #[derive(Default, Debug)]

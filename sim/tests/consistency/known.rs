@@ -2,7 +2,7 @@
 
 use shaketable_sim::check::consistency::{Action, Call, Doubt, Guarantee, Guarantees, Level, Pattern, Verdict, check};
 
-use crate::{AMPLE, call, read, swap, unanswered, write};
+use crate::consistency::{AMPLE, call, read, swap, unanswered, write};
 
 use Guarantee::*;
 

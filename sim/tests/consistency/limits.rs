@@ -3,9 +3,9 @@
 use shaketable_sim::check::consistency::{Budget, Call, Doubt, Level, Verdict, check};
 use shaketable_sim::rng::Seed;
 
-use crate::differential::{Shape, drawn};
-use crate::memory::memory;
-use crate::{AMPLE, read, write};
+use crate::consistency::differential::{Shape, drawn};
+use crate::consistency::memory::memory;
+use crate::consistency::{AMPLE, read, write};
 
 #[test]
 fn a_large_history_that_is_sequential_is_found_to_be() {

@@ -10,10 +10,10 @@ use shaketable_sim::spec::unrecorded::{self, UnrecordedResults};
 use shaketable_sim::spec::{Spec, queue, stack};
 use shaketable_sim::time::Ppm;
 
-use crate::differential::{assert_both, compare};
-use crate::exhaustive::{Fate, compare_all};
-use crate::generate::{Shape, history, spoil};
-use crate::{AMPLE, brute, is_linearizable, is_proved, moment, operation, verify};
+use crate::linearizability::differential::{assert_both, compare};
+use crate::linearizability::exhaustive::{Fate, compare_all};
+use crate::linearizability::generate::{Shape, history, spoil};
+use crate::linearizability::{AMPLE, brute, is_linearizable, is_proved, moment, operation, verify};
 
 /// A queue or a stack, as the tests of both see it.
 trait Buffer: Spec {

@@ -8,8 +8,8 @@ use shaketable_sim::spec::unrecorded::{self, UnrecordedResults};
 use shaketable_sim::spec::{Footprint, Spec, cell, consensus, counter, kv, list, register, string};
 use shaketable_sim::time::Ppm;
 
-use crate::generate::{Shape, history, key, spoil};
-use crate::{AMPLE, brute, is_linearizable, is_proved};
+use crate::linearizability::generate::{Shape, history, key, spoil};
+use crate::linearizability::{AMPLE, brute, is_linearizable, is_proved};
 
 /// Compares `count` random histories of up to ten operations. Returns how many were linearizable,
 /// and how many were not.

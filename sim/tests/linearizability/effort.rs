@@ -14,9 +14,9 @@ use shaketable_sim::spec::queue::{self, Queue};
 use shaketable_sim::spec::{Footprint, Spec};
 use shaketable_sim::time::Ppm;
 
-use crate::AMPLE;
-use crate::differential::Taciturn;
-use crate::generate::{Shape, history, spoil};
+use crate::linearizability::AMPLE;
+use crate::linearizability::differential::Taciturn;
+use crate::linearizability::generate::{Shape, history, spoil};
 
 thread_local! {
     static ASKED: Cell<u64> = const { Cell::new(0) };

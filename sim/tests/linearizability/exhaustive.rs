@@ -5,7 +5,7 @@ use shaketable_sim::id::Key;
 use shaketable_sim::spec::any::{self, Any};
 use shaketable_sim::spec::{Spec, consensus, counter, kv, list, register};
 
-use crate::{brute, is_linearizable, is_proved, moment, operation};
+use crate::linearizability::{brute, is_linearizable, is_proved, moment, operation};
 
 /// The outcome of an operation, without its time.
 pub(crate) enum Fate<R> {

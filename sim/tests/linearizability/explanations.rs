@@ -16,8 +16,8 @@ use shaketable_sim::spec::register::{self, Register};
 use shaketable_sim::spec::stack::{self, Stack};
 use shaketable_sim::time::Ppm;
 
-use crate::AMPLE;
-use crate::generate::{Shape, history, spoil};
+use crate::linearizability::AMPLE;
+use crate::linearizability::generate::{Shape, history, spoil};
 
 /// Returns one line about each of some histories: the number of returns that are explained, the
 /// culprit and its result, the results that it could have had, the indices of the story, the return

@@ -4,7 +4,7 @@
 //! With `SHAKETABLE_HISTORIES=2000000` it compares as many of each kind:
 //!
 //! ```sh
-//! SHAKETABLE_HISTORIES=2000000 cargo test --release -p shaketable-sim --test linearizability general
+//! SHAKETABLE_HISTORIES=2000000 cargo test --release -p shaketable-sim --test integration linearizability::general
 //! ```
 
 use shaketable_sim::check::linearizable::{Budget, ProofResult, decide};
@@ -15,9 +15,9 @@ use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::kv::{Action, Kv, Op, Ret};
 use shaketable_sim::time::Ppm;
 
-use crate::differential::Taciturn;
-use crate::generate::{Shape, history, spoil};
-use crate::{is_linearizable, is_proved, verify};
+use crate::linearizability::differential::Taciturn;
+use crate::linearizability::generate::{Shape, history, spoil};
+use crate::linearizability::{is_linearizable, is_proved, verify};
 
 /// The budget of the general search. Few of these histories take more, and those prove nothing.
 const BUDGET: Budget = Budget { states: 20_000, bytes: 20_000_000 };

@@ -7,7 +7,7 @@ use shaketable_sim::spec::kv::{Action, Kv, Op, Ret};
 use shaketable_sim::spec::unrecorded::{self, UnrecordedResults};
 use shaketable_sim::spec::{Spec, counter, list};
 
-use crate::{AMPLE, is_linearizable, moment, operation};
+use crate::linearizability::{AMPLE, is_linearizable, moment, operation};
 
 /// Returns an operation on the first key.
 fn op(action: Action) -> Op {

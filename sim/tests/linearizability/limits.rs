@@ -12,9 +12,9 @@ use shaketable_sim::spec::queue::{self, Queue};
 use shaketable_sim::spec::unrecorded::{self, UnrecordedResults};
 use shaketable_sim::time::Ppm;
 
-use crate::generate::{Shape, history, spoil};
-use crate::structures::Opaque;
-use crate::{AMPLE, assert_holds, moment, operation};
+use crate::linearizability::generate::{Shape, history, spoil};
+use crate::linearizability::structures::Opaque;
+use crate::linearizability::{AMPLE, assert_holds, moment, operation};
 
 /// The default budget of a run.
 const USUAL: Budget = Budget { states: 2_000_000, bytes: 64_000_000 };

@@ -11,10 +11,10 @@ use shaketable_sim::spec::unrecorded::{self, UnrecordedResults};
 use shaketable_sim::spec::{Spec, queue};
 use shaketable_sim::time::Ppm;
 
-use crate::differential::{assert_both, compare};
-use crate::exhaustive::{Fate, compare_all};
-use crate::generate::{Shape, history, key, spoil};
-use crate::{is_linearizable, is_proved};
+use crate::linearizability::differential::{assert_both, compare};
+use crate::linearizability::exhaustive::{Fate, compare_all};
+use crate::linearizability::generate::{Shape, history, key, spoil};
+use crate::linearizability::{is_linearizable, is_proved};
 
 fn set(key: Key, elements: u64, reads: bool, rng: &mut Stream) -> set::Op {
     let element = rng.below(elements);

@@ -8,8 +8,8 @@ use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::spec::{Spec, counter, kv, list, register};
 use shaketable_sim::time::Ppm;
 
-use crate::brute;
-use crate::generate::{Shape, history, spoil};
+use crate::linearizability::brute;
+use crate::linearizability::generate::{Shape, history, spoil};
 
 /// Number of configurations of one object that the tests allow.
 const MOST: usize = 10_000;

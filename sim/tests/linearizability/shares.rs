@@ -8,7 +8,7 @@ use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::spec::kv::{Action, Kv, Op};
 use shaketable_sim::time::Ppm;
 
-use crate::generate::{Shape, history, key, spoil};
+use crate::linearizability::generate::{Shape, history, key, spoil};
 
 /// Returns operations on few values, so that there is something to search.
 fn op(keys: u64) -> impl Fn(OpId, &mut Stream) -> Op {

@@ -10,8 +10,8 @@ use shaketable_sim::spec::semantics::Semantics;
 use shaketable_sim::spec::{Footprint, Passage, Spec};
 use shaketable_sim::time::Ppm;
 
-use crate::generate::{Shape, history, spoil};
-use crate::{AMPLE, assert_holds, looked_at, moment, operation};
+use crate::linearizability::generate::{Shape, history, spoil};
+use crate::linearizability::{AMPLE, assert_holds, looked_at, moment, operation};
 
 /// Returns the operations of a story, the culprit's last.
 fn told<S: Spec>(found: &Counterexample<S>) -> Vec<&Operation<S>> {

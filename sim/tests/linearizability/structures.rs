@@ -1,7 +1,7 @@
 //! Compares the algorithms for counters, sequences, entries and priority queues with the slow
 //! reference and with the general search, and counts their steps on long histories.
 //!
-//! `SHAKETABLE_HISTORIES` sets the number of histories of each kind, as for [`crate::general`].
+//! `SHAKETABLE_HISTORIES` sets the number of histories of each kind, as for [`crate::linearizability::general`].
 
 use std::marker::PhantomData;
 
@@ -20,9 +20,9 @@ use shaketable_sim::spec::string::{self, Str};
 use shaketable_sim::spec::unrecorded::{self, UnrecordedResults};
 use shaketable_sim::time::Ppm;
 
-use crate::general::histories;
-use crate::generate::{Shape, history, spoil};
-use crate::{AMPLE, brute, is_linearizable, is_proved, verify};
+use crate::linearizability::general::histories;
+use crate::linearizability::generate::{Shape, history, spoil};
+use crate::linearizability::{AMPLE, brute, is_linearizable, is_proved, verify};
 
 /// The same objects as those of `S`, which only the general search can check.
 #[derive(Clone, Debug)]

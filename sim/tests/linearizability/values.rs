@@ -8,8 +8,8 @@ use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::spec::kv::{Action, Kv, Op, Ret};
 use shaketable_sim::time::Ppm;
 
-use crate::buffers::{Draft, by_monitor, drafted};
-use crate::{brute, is_proved};
+use crate::linearizability::buffers::{Draft, by_monitor, drafted};
+use crate::linearizability::{brute, is_proved};
 
 /// Parameters of random histories: the number of values, the share of swaps that find something
 /// else, and the share of unknown outcomes.
@@ -95,8 +95,8 @@ fn swaps_that_find_something_else_are_seldom_left_to_the_search() {
 #[test]
 fn a_contradiction_within_a_long_chain_of_swaps_is_told_by_few_of_them() {
     let step = |at: u32, action, ret| {
-        let outcome = Outcome::Ok { ret, returned: crate::moment(2 * at + 1) };
-        crate::operation::<Kv>(0, Op { key: Key::at(0), action }, 2 * at, outcome)
+        let outcome = Outcome::Ok { ret, returned: crate::linearizability::moment(2 * at + 1) };
+        crate::linearizability::operation::<Kv>(0, Op { key: Key::at(0), action }, 2 * at, outcome)
     };
     let put = step(0, Action::Put(0), Ret::Done);
     let swap = |at: u32| {
@@ -106,10 +106,15 @@ fn a_contradiction_within_a_long_chain_of_swaps_is_told_by_few_of_them() {
     let mut history: Vec<_> = std::iter::once(put).chain((1..20).map(swap)).collect();
     for (late, most) in [(18, 3), (17, 4), (10, 11)] {
         history.push(step(20, Action::Get, Ret::Value(Some(late))));
-        let ProofResult::Violation { conflict, .. } = decide(&history, crate::AMPLE) else { panic!("{late} is gone") };
+        let ProofResult::Violation { conflict, .. } = decide(&history, crate::linearizability::AMPLE) else {
+            panic!("{late} is gone")
+        };
         assert!(conflict.len() <= most && conflict.contains(&20), "{late}: {conflict:?}");
         let told: Vec<_> = conflict.iter().map(|&place| history[place as usize].clone()).collect();
-        assert!(matches!(decide(&told, crate::AMPLE), ProofResult::Violation { .. }), "{late}: {conflict:?}");
+        assert!(
+            matches!(decide(&told, crate::linearizability::AMPLE), ProofResult::Violation { .. }),
+            "{late}: {conflict:?}"
+        );
         history.pop();
     }
 }
@@ -117,12 +122,20 @@ fn a_contradiction_within_a_long_chain_of_swaps_is_told_by_few_of_them() {
 #[test]
 fn values_that_are_made_of_each_other_alone_contradict_each_other_and_nobody_else() {
     let swap = |at: u32, expect, new| {
-        let outcome = Outcome::Ok { ret: Ret::Swapped(true), returned: crate::moment(20) };
-        crate::operation::<Kv>(at as usize, Op { key: Key::at(0), action: Action::Cas { expect, new } }, at, outcome)
+        let outcome = Outcome::Ok { ret: Ret::Swapped(true), returned: crate::linearizability::moment(20) };
+        crate::linearizability::operation::<Kv>(
+            at as usize,
+            Op { key: Key::at(0), action: Action::Cas { expect, new } },
+            at,
+            outcome,
+        )
     };
-    let put = crate::operation::<Kv>(9, Op { key: Key::at(0), action: Action::Put(9) }, 0, Outcome::Unknown);
+    let put =
+        crate::linearizability::operation::<Kv>(9, Op { key: Key::at(0), action: Action::Put(9) }, 0, Outcome::Unknown);
     let history = [put, swap(1, 9, 5), swap(2, 1, 2), swap(3, 2, 3), swap(4, 3, 1), swap(5, 5, 6)];
-    let ProofResult::Violation { conflict, .. } = decide(&history, crate::AMPLE) else { panic!("nobody made 1 first") };
+    let ProofResult::Violation { conflict, .. } = decide(&history, crate::linearizability::AMPLE) else {
+        panic!("nobody made 1 first")
+    };
     assert_eq!(conflict, [2, 3, 4]);
 }
 
@@ -130,8 +143,8 @@ fn values_that_are_made_of_each_other_alone_contradict_each_other_and_nobody_els
 fn what_was_there_at_first_cannot_be_missed_while_it_is_there() {
     use shaketable_sim::spec::cell::{self, Cell};
     let step = |at: u32, action, ret| {
-        let outcome = Outcome::Ok { ret, returned: crate::moment(at + 1) };
-        crate::operation::<Cell>(0, cell::Op { key: Key::at(0), action }, at, outcome)
+        let outcome = Outcome::Ok { ret, returned: crate::linearizability::moment(at + 1) };
+        crate::linearizability::operation::<Cell>(0, cell::Op { key: Key::at(0), action }, at, outcome)
     };
     let miss = step(0, cell::Action::Cas { expect: None, new: Some(1) }, cell::Ret::Swapped(false));
     let history = [miss, step(2, cell::Action::Read, cell::Ret::Value(None))];

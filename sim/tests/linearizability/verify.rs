@@ -8,7 +8,7 @@ use shaketable_sim::check::linearizable::Counterexample;
 use shaketable_sim::history::{Operation, Outcome};
 use shaketable_sim::spec::{Objects, Spec};
 
-use crate::looked_at;
+use crate::linearizability::looked_at;
 
 /// Asserts that carrying out the operations at these indices one after another gives all results of
 /// a history, each operation between its invocation and its return. Keys are independent, so only

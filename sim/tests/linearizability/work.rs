@@ -9,7 +9,7 @@ use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::counter::{Action, Counter, Op, Ret};
 use shaketable_sim::spec::{kv, queue};
 
-use crate::{AMPLE, moment, operation};
+use crate::linearizability::{AMPLE, moment, operation};
 
 thread_local! {
     static CALLS: Cell<u64> = const { Cell::new(0) };

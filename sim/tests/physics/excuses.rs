@@ -18,7 +18,7 @@ use shaketable_sim::time::{Instant, Ppm, Span};
 use shaketable_sim::workload::Workload;
 use shaketable_sim::world;
 
-use crate::{fault, plan};
+use crate::physics::{fault, plan};
 
 #[derive(Clone, Copy, PartialEq)]
 enum Flaw {

@@ -15,7 +15,7 @@ use shaketable_sim::tasks::Tasks;
 use shaketable_sim::time::Span;
 use shaketable_sim::world;
 
-use crate::{Puts, fault};
+use crate::replicated_log::{Puts, fault};
 
 const PARTIAL: Milestone = Milestone { name: "partial-batches", doc: "a node recovered a part of a batch" };
 const WHOLE: Milestone = Milestone { name: "whole-batches", doc: "a node recovered whole batches" };

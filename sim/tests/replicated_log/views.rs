@@ -9,8 +9,8 @@ use shaketable_sim::tasks::Tasks;
 use shaketable_sim::time::{Instant, Ppm, Span};
 use shaketable_sim::world;
 
-use crate::viewstamped::{Config, Mistake, Viewstamped};
-use crate::{Puts, fault};
+use crate::replicated_log::viewstamped::{Config, Mistake, Viewstamped};
+use crate::replicated_log::{Puts, fault};
 
 fn plan(nodes: usize) -> Plan {
     let mut plan = Plan::without_faults(nodes, Span::secs(4));

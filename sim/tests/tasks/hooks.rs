@@ -15,7 +15,7 @@ use shaketable_sim::tasks::{AsyncNode, Io, Tasks};
 use shaketable_sim::time::{Instant, Span};
 use shaketable_sim::world;
 
-use crate::{Values, alone};
+use crate::tasks::{Values, alone};
 
 const SYNCED: Milestone = Milestone { name: "rounds-synced", doc: "a round became durable" };
 const FAILED: Milestone = Milestone { name: "rounds-failed", doc: "a round met a disk error" };
@@ -174,5 +174,5 @@ fn a_trace_shows_sleeps_but_no_internal_timers() {
         timers.iter().all(|timer| timer.starts_with("set timer Sleep(") && timer.ends_with(") 10ms")),
         "{timers:?}"
     );
-    assert_eq!(run.digest, crate::run::<Writer<false>>(&alone(), &1, 1).digest);
+    assert_eq!(run.digest, crate::tasks::run::<Writer<false>>(&alone(), &1, 1).digest);
 }

@@ -5,9 +5,9 @@ use shaketable_sim::check::transactions::{Key, Level, ListOp, Outcome, Transacti
 use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::time::Ppm;
 
-use crate::Lists;
-use crate::engine::{Engine, Shape, read_all, run, spoil};
-use crate::judge::{Counts, compare};
+use crate::transactions::Lists;
+use crate::transactions::engine::{Engine, Shape, read_all, run, spoil};
+use crate::transactions::judge::{Counts, compare};
 
 pub(crate) const ENGINES: [Engine; 9] = [
     Engine::Serial,
@@ -62,7 +62,7 @@ fn nothing_there(history: &mut Lists) {
             *completed += 2;
         }
     }
-    history.insert(0, crate::committed(100, 100, vec![of(0), of(1)], (0, 1)));
+    history.insert(0, crate::transactions::committed(100, 100, vec![of(0), of(1)], (0, 1)));
 }
 
 /// Returns the order of appends that begins with the longest list of a key. Appends that were never

@@ -6,8 +6,8 @@ use shaketable_sim::check::transactions::{Key, ListOp, Outcome, Process, Transac
 use shaketable_sim::rng::Stream;
 use shaketable_sim::time::Ppm;
 
-use crate::Lists;
-use crate::brute::State;
+use crate::transactions::Lists;
+use crate::transactions::brute::State;
 
 /// How a database executes transactions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

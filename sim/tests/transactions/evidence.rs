@@ -5,7 +5,7 @@ use shaketable_sim::check::transactions::{
     Scope, Seen, Shape, Step, Transaction, TransactionId, Value, check_lists,
 };
 
-use crate::{append, brute, committed, read, singles};
+use crate::transactions::{append, brute, committed, read, singles};
 
 /// The facts about an operation that can be looked up.
 pub(crate) trait Fact: std::fmt::Debug {
@@ -371,6 +371,6 @@ fn a_read_is_told_of_its_own_key() {
         committed(2, 2, vec![read(2, &[9, 7]), read(1, &[8, 7]), append(3, 1)], (2, 102)),
         committed(3, 3, vec![append(2, 7)], (3, 103)),
     ];
-    let report = crate::judge::compare(&history);
+    let report = crate::transactions::judge::compare(&history);
     assert!(report.to_string().contains("wr: T2 read k1 = [8 7], and T1 wrote 7"), "{report}");
 }

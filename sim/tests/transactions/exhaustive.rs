@@ -2,8 +2,8 @@
 
 use shaketable_sim::check::transactions::{Key, ListOp, Outcome, Process, Transaction, TransactionId, Value};
 
-use crate::Lists;
-use crate::judge::{Counts, compare};
+use crate::transactions::Lists;
+use crate::transactions::judge::{Counts, compare};
 
 /// An operation without its value or result.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

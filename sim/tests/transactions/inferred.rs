@@ -7,9 +7,9 @@ use shaketable_sim::check::transactions::{
     Anomaly, Assumption, Assumptions, Error, Key, Level, Outcome, RegisterOp, Report, Scope, Shape, Transaction, Value,
 };
 
-use crate::brute::precedes;
-use crate::evidence::Fact;
-use crate::singles::participants;
+use crate::transactions::brute::precedes;
+use crate::transactions::evidence::Fact;
+use crate::transactions::singles::participants;
 
 /// A transaction that read or wrote a version of a key; `None` is the initial one.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

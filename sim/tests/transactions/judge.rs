@@ -2,8 +2,8 @@
 
 use shaketable_sim::check::transactions::{Anomaly, Level, ListOp, Report, Transaction, Verdict, check_lists};
 
-use crate::evidence::assert_true;
-use crate::{brute, singles, versions};
+use crate::transactions::evidence::assert_true;
+use crate::transactions::{brute, singles, versions};
 
 /// Returns whether a history of lists satisfies a level, by a slow reference.
 pub(crate) fn twin(level: Level, history: &[Transaction<ListOp>]) -> bool {

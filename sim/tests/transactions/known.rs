@@ -5,7 +5,7 @@ use shaketable_sim::check::transactions::{
     TransactionId, Value, Verdict, check_lists, check_registers,
 };
 
-use crate::{Lists, append, as_registers, committed, read};
+use crate::transactions::{Lists, append, as_registers, committed, read};
 
 /// Returns concurrent transactions. Their names and processes are their indices, from 1.
 fn concurrent(transactions: Vec<Vec<ListOp>>) -> Lists {
@@ -17,7 +17,7 @@ fn names(report: &Report) -> Vec<&'static str> {
 }
 
 fn check(history: &Lists) -> Report {
-    crate::judge::compare(history);
+    crate::transactions::judge::compare(history);
     check_lists(history).expect("it meets the preconditions")
 }
 

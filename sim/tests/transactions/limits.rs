@@ -6,7 +6,7 @@ use shaketable_sim::check::transactions::{
     Verdict, check_lists, check_registers,
 };
 
-use crate::{Lists, Registers, append, committed, read};
+use crate::transactions::{Lists, Registers, append, committed, read};
 
 const MANY: u64 = 20_000;
 

@@ -10,12 +10,12 @@ use shaketable_sim::check::transactions::{
 use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::time::Ppm;
 
-use crate::brute::{self, State, precedes};
-use crate::differential::{ENGINES, small};
-use crate::engine::{Engine, Shape, run, spoil};
-use crate::evidence::assert_true;
-use crate::judge::Counts;
-use crate::{Registers, as_registers, inferred, singles};
+use crate::transactions::brute::{self, State, precedes};
+use crate::transactions::differential::{ENGINES, small};
+use crate::transactions::engine::{Engine, Shape, run, spoil};
+use crate::transactions::evidence::assert_true;
+use crate::transactions::judge::Counts;
+use crate::transactions::{Registers, as_registers, inferred, singles};
 
 /// Levels at which transactions are executed as a whole.
 const EXECUTED: [Level; 7] = [
@@ -169,7 +169,7 @@ fn what_is_reported_of_all_histories_of_some_forms_is_so() {
             let (form, answer) = (digit(at as u32), digit(at as u32 + 3));
             let value = Some((answer > 0).then_some(Value(answer)));
             let ops = vec![RegisterOp::Read { key: Key(form % 2), value }, write(form / 2, at + 1)];
-            crate::committed(at, at % 2, ops, (10 * at, if at == 0 { 15 } else { 10 * at + 7 }))
+            crate::transactions::committed(at, at % 2, ops, (10 * at, if at == 0 { 15 } else { 10 * at + 7 }))
         };
         let history: Registers = (0..3).map(transaction).collect();
         if compare(&history, Assumptions::default()).is_some() {
@@ -243,9 +243,9 @@ fn a_process_that_goes_back_to_what_it_replaced_breaks_the_assumption() {
     let write = |value| RegisterOp::Write { key: Key(0), value: Value(value) };
     let read = |value| RegisterOp::Read { key: Key(0), value: Some(Some(Value(value))) };
     let history = [
-        crate::committed(1, 1, vec![write(1)], (1, 2)),
-        crate::committed(2, 1, vec![read(1), write(2)], (3, 4)),
-        crate::committed(3, 1, vec![read(1)], (5, 6)),
+        crate::transactions::committed(1, 1, vec![write(1)], (1, 2)),
+        crate::transactions::committed(2, 1, vec![read(1), write(2)], (3, 4)),
+        crate::transactions::committed(3, 1, vec![read(1)], (5, 6)),
     ];
     let assume = Assumptions { sequential_keys: true, ..Assumptions::default() };
     let error = check_registers(&history, assume).expect_err("it is broken");

@@ -7,7 +7,7 @@ use shaketable_sim::check::transactions::{
     Anomaly, Excerpt, Key, ListOp, Outcome, RegisterOp, Report, Seen, Transaction, TransactionId, Value,
 };
 
-use crate::evidence::{Fact, values};
+use crate::transactions::evidence::{Fact, values};
 
 /// Returns the transactions that take part: those that committed, and all of unknown outcome that
 /// they read from.

@@ -8,9 +8,9 @@ use shaketable_sim::check::transactions::{
 };
 use shaketable_sim::rng::{Seed, Stream};
 
-use crate::brute::{Execute, State, precedes};
-use crate::evidence::{Fact, assert_cycles_are_true, values};
-use crate::{Lists, Registers, append, as_registers, committed, differential, read};
+use crate::transactions::brute::{Execute, State, precedes};
+use crate::transactions::evidence::{Fact, assert_cycles_are_true, values};
+use crate::transactions::{Lists, Registers, append, as_registers, committed, differential, read};
 
 const AMPLE: Budget = Budget { states: 1_000_000, bytes: 100_000_000 };
 

@@ -15,7 +15,7 @@ use shaketable_sim::spec::counter::Counter;
 use shaketable_sim::time::{Ppm, Span};
 use shaketable_sim::world;
 
-use crate::common::adding;
+use crate::world::common::adding;
 
 /// Counts to every node that it is connected to, beginning anew with each connection, and checks
 /// that the others do.

@@ -1,7 +1,7 @@
 //! Faults that wait for a state or an occasion are injected then, target what it is about, and
 //! replay at their times.
 
-use crate::common::{Chatter, again, calm, fault, run, target, trace};
+use crate::world::common::{Chatter, again, calm, fault, run, target, trace};
 use serde_json::Value as Json;
 use shaketable_sim::faults::trigger::{Occasion, Phase, State, Trigger};
 use shaketable_sim::faults::{PlannedFault, Start};

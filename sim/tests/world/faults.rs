@@ -1,7 +1,7 @@
 //! Every kind of fault has an effect, is recorded in full, and does the same again when the
 //! recording is replayed.
 
-use crate::common::{again, calm, fault, run, target, trace};
+use crate::world::common::{again, calm, fault, run, target, trace};
 use serde_json::Value as Json;
 use shaketable_sim::faults::{FAULTS, PlannedFault, Start};
 use shaketable_sim::param::Value;

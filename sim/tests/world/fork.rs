@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::common::{Chatter, adding, calm, fault, run, target};
+use crate::world::common::{Chatter, adding, calm, fault, run, target};
 use shaketable_sim::faults::{PlannedFault, Start};
 use shaketable_sim::param::Value;
 use shaketable_sim::plan::{Fork, Plan};

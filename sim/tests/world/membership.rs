@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::common::{adding, calm, fault, target};
+use crate::world::common::{adding, calm, fault, target};
 use serde::Serialize;
 use shaketable_sim::check::invariant::NoInvariants;
 use shaketable_sim::faults::PlannedFault;

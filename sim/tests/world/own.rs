@@ -17,7 +17,7 @@ use shaketable_sim::spec::counter::Counter;
 use shaketable_sim::time::{Instant, Span};
 use shaketable_sim::world;
 
-use crate::common::{adding, calm, fault, target};
+use crate::world::common::{adding, calm, fault, target};
 
 const REGISTRY: NodeId = NodeId::at(0);
 

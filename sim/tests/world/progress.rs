@@ -1,6 +1,6 @@
 //! While faults last, a quorum that is up and connected has to serve somebody.
 
-use crate::common::{adding, calm, fault, target};
+use crate::world::common::{adding, calm, fault, target};
 use shaketable_sim::check::invariant::NoInvariants;
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::id::{NodeId, RequestId};

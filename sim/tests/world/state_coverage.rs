@@ -1,6 +1,6 @@
 //! State coverage: different runs reach the same abstract states.
 
-use crate::common::{calm, fault, run, target};
+use crate::world::common::{calm, fault, run, target};
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::plan::Plan;
 use shaketable_sim::time::Span;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::common::{calm, run};
+use crate::world::common::{calm, run};
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::node::Milestone;
 use shaketable_sim::param::{Args, DefaultValue, Literal, Param, Shape, Value};

@@ -12,7 +12,7 @@ use shaketable_sim::spec::counter::Counter;
 use shaketable_sim::time::Span;
 use shaketable_sim::world;
 
-use crate::common::adding;
+use crate::world::common::adding;
 
 thread_local! {
     /// The last number that was said to be durable, and how many were.

@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use shaketable_sim::id::{ClientId, NodeId, RequestId};
 use shaketable_sim::time::Span;
 
-use super::message::{Cluster, Message, SERVICES, TIMEOUT, error};
+use super::cluster::{Cluster, SERVICES};
+use super::message::{Message, TIMEOUT, error};
 use super::services::Services;
 use crate::programs::agent::{Action, Agent, Io, Request, Wire};
 use crate::programs::guest::Guest;

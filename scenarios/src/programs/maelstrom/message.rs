@@ -1,7 +1,6 @@
 //! Maelstrom's messages: their envelope, addresses and error codes.
 
 use serde_json::{Value, json};
-use shaketable_sim::id::{ClientId, NodeId};
 
 use crate::programs::agent::Wire;
 use crate::programs::config::intern;
@@ -14,10 +13,6 @@ pub(super) const PRECONDITION_FAILED: u64 = 22;
 
 /// The client that sends `init` and `topology`. It has no machine.
 pub(super) const SETUP_CLIENT: &str = "c0";
-
-pub(super) const N0: &str = "n0";
-
-pub(super) const SERVICES: [&str; 4] = ["lin-kv", "seq-kv", "lww-kv", "lin-tso"];
 
 /// Returns whether an error with this code promises that the operation never takes effect.
 pub(super) fn is_definite(code: u64) -> bool {
@@ -34,42 +29,6 @@ pub(super) fn canonical(value: &Value) -> String {
     let mut value = value.clone();
     value.sort_all_objects();
     value.to_string()
-}
-
-/// The machines of a cluster, and the names that programs use for them.
-#[derive(Clone, Copy)]
-pub(super) struct Cluster {
-    pub(super) nodes: usize,
-    pub(super) clients: usize,
-    /// Whether the last node is called `n0`. All other nodes keep their names, so a name never means
-    /// one node in a report and another in a log.
-    pub(super) has_n0: bool,
-}
-
-impl Cluster {
-    /// Returns the nodes in the order of their names.
-    pub(super) fn members(self) -> Vec<NodeId> {
-        let mut nodes: Vec<NodeId> = NodeId::all(self.nodes).collect();
-        nodes.rotate_right(usize::from(self.has_n0));
-        nodes
-    }
-
-    pub(super) fn name(self, node: NodeId) -> String {
-        if self.has_n0 && node.index() + 1 == self.nodes { N0.to_owned() } else { node.to_string() }
-    }
-
-    /// Returns the machine of a node, a client or a service.
-    pub(super) fn machine(self, name: &str) -> Option<NodeId> {
-        if SERVICES.contains(&name) {
-            return Some(NodeId::at(self.nodes));
-        }
-        if self.has_n0 && name == N0 {
-            return Some(NodeId::at(self.nodes - 1));
-        }
-        let node = name.parse().ok().filter(|node: &NodeId| node.index() < self.nodes - usize::from(self.has_n0));
-        let client = name.parse().ok().filter(|client: &ClientId| client.index() < self.clients);
-        node.or(client.map(|client| NodeId::at(self.nodes + client.index())))
-    }
 }
 
 /// A message with its envelope.
@@ -158,23 +117,5 @@ mod tests {
     fn a_renumbered_line_has_one_id_in_its_envelope() {
         assert_eq!(renumbered(r#"{"id":null,"body":{}}"#, 7), r#"{"id":7,"body":{}}"#);
         assert_eq!(renumbered(r#"{"body": {"id": 1.50}}"#, 7), r#"{"body": {"id": 1.50},"id":7}"#);
-    }
-
-    #[test]
-    fn services_share_the_machine_of_the_first_client() {
-        let machine = |name| Cluster { nodes: 3, clients: 2, has_n0: false }.machine(name).map(NodeId::index);
-        assert_eq!(["n3", "c1", "c2", "seq-kv"].map(machine), [2, 3, 4, 3].map(Some));
-        assert_eq!(["n0", "n4", "c3", "kv"].map(machine), [None; 4]);
-    }
-
-    #[test]
-    fn n0_is_the_last_node_and_the_others_keep_their_names() {
-        let cluster = Cluster { nodes: 3, clients: 1, has_n0: true };
-        assert_eq!(
-            cluster.members().into_iter().map(|node| cluster.name(node)).collect::<Vec<_>>(),
-            ["n0", "n1", "n2"]
-        );
-        let machine = |name| cluster.machine(name).map(NodeId::index);
-        assert_eq!(["n0", "n1", "n2", "n3"].map(machine), [Some(2), Some(0), Some(1), None]);
     }
 }

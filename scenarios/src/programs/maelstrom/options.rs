@@ -5,7 +5,7 @@ use shaketable_sim::param::{Args, ParamError, Raw, Value};
 use shaketable_sim::plan::Plan;
 use shaketable_sim::time::Ppm;
 
-use super::message::Cluster;
+use super::cluster::Cluster;
 use super::topology::Topology;
 use crate::runtime::program::{MAELSTROM, MAELSTROM_KEYS};
 

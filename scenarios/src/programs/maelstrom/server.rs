@@ -6,7 +6,8 @@ use serde_json::{Map, Value, json};
 use shaketable_sim::id::NodeId;
 use shaketable_sim::time::{Instant, Span};
 
-use super::message::{Cluster, Message, N0, SERVICES, SETUP_CLIENT, renumbered, with_id};
+use super::cluster::{Cluster, N0, SERVICES};
+use super::message::{Message, SETUP_CLIENT, renumbered, with_id};
 use super::options::Options;
 use super::topology::Topology;
 use crate::programs::agent::{Action, Agent, Io, Wire};

@@ -21,9 +21,19 @@ use crate::scenario::tables::{SECTIONS, TOP, Tables};
 /// # Errors
 /// If the name is unknown: a sentence that suggests the nearest one.
 pub(crate) fn explain(name: &str, tables: &Tables) -> Result<String, String> {
+    explainer(tables)(name)
+}
+
+/// Returns [`explain`] for these tables, which it indexes once.
+pub(crate) fn explainer(tables: &Tables) -> impl Fn(&str) -> Result<String, String> {
+    let all = meanings(tables);
+    move |name| look_up(name, &all)
+}
+
+fn look_up(name: &str, all: &[Meaning]) -> Result<String, String> {
     let bare = name.trim_matches(['[', ']']);
     let mut page = Page::default();
-    for meaning in meanings(tables).iter().filter(|meaning| meaning.has_name(bare)) {
+    for meaning in all.iter().filter(|meaning| meaning.has_name(bare)) {
         page.gap();
         page.line(&format!("{bare}: {}", meaning.kind));
         page.line("");
@@ -32,7 +42,6 @@ pub(crate) fn explain(name: &str, tables: &Tables) -> Result<String, String> {
     match page.text() {
         text if !text.is_empty() => Ok(text),
         _ => {
-            let all = meanings(tables);
             let names = all.iter().flat_map(|meaning| meaning.names.iter().map(String::as_str));
             Err(match nearest(bare, names) {
                 Some(near) => format!("unknown name `{bare}`; did you mean `{near}`?"),

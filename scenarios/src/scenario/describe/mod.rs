@@ -13,6 +13,8 @@ mod explain;
 mod layout;
 
 pub(crate) use explain::explain;
+#[cfg(test)]
+pub(crate) use explain::explainer;
 
 /// A kind of thing that `list` can show.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]

@@ -1,7 +1,7 @@
 //! Reads the tables of a scenario file, each by its declaration.
 
 use shaketable_sim::faults::SCHEDULE;
-use shaketable_sim::param::{Args, Entry, Param, ParamError, Raw, RawKind, Value, suggest};
+use shaketable_sim::param::{Args, Entry, Param, ParamError, Raw, RawKind, Value, nearest, suggest};
 use shaketable_sim::plan::guarantee::{CHECK_KEYS, client_keys};
 use shaketable_sim::plan::long_runs::{self, UNBOUNDED};
 use shaketable_sim::plan::safeguards::{ASSIGNMENT, EXTEND_TO, STORM};
@@ -142,15 +142,15 @@ impl Parser<'_> {
             None => (given.as_str(), None),
         };
         let Some(protocol) = self.tables.protocol(name) else {
-            let mut help = suggest(
-                name,
+            let known = || {
                 self.tables
                     .protocols
                     .iter()
                     .map(|protocol| protocol.name)
-                    .chain(cfg!(feature = "programs").then_some(PROGRAM)),
-            );
-            if cfg!(feature = "protocols") && help.starts_with("known here") {
+                    .chain(cfg!(feature = "programs").then_some(PROGRAM))
+            };
+            let mut help = suggest(name, known());
+            if cfg!(feature = "protocols") && nearest(name, known()).is_none() {
                 help += "; to run a custom protocol, use its crate's binary: `cargo run -- …`";
             }
             self.error(raw.error(format!("unknown protocol `{name}`")).help(help));

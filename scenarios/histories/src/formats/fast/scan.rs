@@ -93,7 +93,8 @@ pub(crate) struct Scanned {
 /// The name of a field that is not in [`Scanned::fields`], and the index of its first token.
 pub(crate) type OtherField = (Range<usize>, usize);
 
-/// Scans an event like [`event`], and replaces the contents of `others` with its other fields.
+/// Scans the event at the start of `bytes`. Replaces the contents of `tokens`, and those of
+/// `others` with the remaining fields.
 pub(crate) fn event_with_others(
     syntax: Syntax,
     bytes: &[u8],

@@ -4,8 +4,6 @@
 //! - §, Figure: Ongaro & Ousterhout, 2014 (extended version).
 //! - Thesis: Ongaro, 2014.
 
-#[path = "../common/bench.rs"]
-mod bench;
 mod clients;
 mod elections;
 mod leases;

@@ -13,8 +13,6 @@
 //! | `VERDICT_PROTOCOLS` | the protocols to generate scenarios for, separated by commas |
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program on all cores.
 
-#[path = "../common/mod.rs"]
-mod common;
 mod harmless;
 mod scenario;
 mod values;
@@ -22,9 +20,10 @@ mod values;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use common::{file, folder, shaketable};
 use serde_json::Value;
 use shaketable_sim::faults::FAULTS;
+
+use crate::common::{file, folder, shaketable};
 
 fn variable(name: &str) -> Option<u64> {
     std::env::var(name).ok().map(|text| text.parse().unwrap_or_else(|_| panic!("{name} must be an integer")))

@@ -6,8 +6,6 @@
 //! - Live: Chandra, Griesemer & Redstone, "Paxos Made Live", 2007.
 
 mod accepting;
-#[path = "../common/bench.rs"]
-mod bench;
 mod learning;
 mod leases;
 mod node;

@@ -51,7 +51,7 @@ impl Project {
     fn new(name: &str) -> Project {
         let project = Project(folder(&format!("outputs-{name}")));
         file(&project.0, "s.toml", &failing_scenario());
-        fs::copy(format!("{ROOT}/{}", crate::STALE), project.0.join("bug.toml")).expect("a copy");
+        fs::copy(format!("{ROOT}/{}", crate::seeing::STALE), project.0.join("bug.toml")).expect("a copy");
         fs::copy(format!("{ROOT}/scenarios/tests/histories/cas-ok.edn"), project.0.join("history.edn"))
             .expect("a copy");
         project.run("run s.toml --shard 1/1 --out", "shards");

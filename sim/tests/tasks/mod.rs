@@ -1,7 +1,5 @@
 //! Nodes written as async code: they are right or wrong as any others, and a run repeats itself.
 
-extern crate shaketable_sim as shaketable; // The example uses it by that name.
-
 mod hooks;
 #[path = "../../../docs/examples/register/src/server.rs"]
 mod quorum;

@@ -8,7 +8,7 @@ use std::fs;
 use crate::common::{ROOT, command, file, folder, shaketable};
 
 fn failing_scenario() -> String {
-    let text = fs::read_to_string(format!("{ROOT}/{}", crate::STALE)).expect("a scenario");
+    let text = fs::read_to_string(format!("{ROOT}/{}", crate::seeing::STALE)).expect("a scenario");
     text.split("[expect]").next().expect("its beginning").to_owned()
 }
 

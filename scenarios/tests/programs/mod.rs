@@ -3,21 +3,21 @@
 #![allow(clippy::disallowed_methods)] // It compiles and starts programs.
 
 mod changed_files;
-#[path = "../common/mod.rs"]
-mod common;
 mod durability;
 mod project;
 mod storms;
 mod tools;
 
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
+use std::thread;
 use std::time::Duration;
-use std::{fs, thread};
 
-use common::{file, shaketable};
-use project::{Project, machines_with};
 use serde_json::Value;
+
+use crate::common::{self, file, shaketable};
+use project::{Project, machines_with};
 
 const STORE: &str = r#"
 protocol = "program"

@@ -1,0 +1,6 @@
+//! The integration tests, in one binary so that shared code is compiled and linked once.
+
+mod ci;
+mod golden;
+mod regress;
+mod replay;

@@ -1,0 +1,102 @@
+//! The modules of the command-line crate form layers, and import only from lower ones.
+#![allow(clippy::disallowed_methods)] // It reads the sources.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use crate::readable::{names, sources};
+
+/// The modules of `src`, from top to bottom. `docs/internals/architecture.md` describes them.
+const LAYERS: &[&str] = &[
+    "main",
+    "lib",
+    "current",
+    "shipped",
+    "program",
+    "commands",
+    "cli",
+    "ci",
+    "search",
+    "cases",
+    "sweep",
+    "trace",
+    "execution",
+    "scenario",
+    "programs",
+    "runtime",
+    "input",
+    "debug",
+    "guard",
+    "output",
+    "registry",
+];
+
+/// Returns the path at the start of a text, with its group in braces if it has one.
+fn leading_path(text: &str) -> &str {
+    let mut depth = 0;
+    let end = text.find(|letter: char| match letter {
+        '{' => {
+            depth += 1;
+            false
+        }
+        '}' if depth > 0 => {
+            depth -= 1;
+            false
+        }
+        _ => depth == 0 && !letter.is_alphanumeric() && !"_:".contains(letter),
+    });
+    &text[..end.unwrap_or(text.len())]
+}
+
+/// Returns the higher layers that a file names outside its comments and its inline tests.
+fn upward_imports(file: &Path, text: &str) -> Vec<String> {
+    let file = file.with_extension("");
+    let module: Vec<_> = file.iter().filter(|part| *part != "mod").collect();
+    let layer = LAYERS.iter().position(|layer| module[0] == *layer);
+    let allowed = &LAYERS[layer.unwrap_or_else(|| panic!("add the module of {} to LAYERS", file.display()))..];
+    let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
+    let code: Vec<&str> = code.lines().filter(|line| !line.trim_start().starts_with("//")).collect();
+    let (code, mut paths) = (code.join("\n"), Vec::new());
+    for root in ["crate::".to_owned(), "super::".repeat(module.len())] {
+        code.split(&root).skip(1).for_each(|rest| names(&[], leading_path(rest), &mut paths));
+    }
+    paths.into_iter().filter_map(|path| path.into_iter().next()).filter(|top| !allowed.contains(&&**top)).collect()
+}
+
+/// Returns the modules that a file declares only for tests, as paths without an extension.
+fn test_modules(file: &Path, text: &str) -> Vec<PathBuf> {
+    let names = text.split("#[cfg(test)]\nmod ").skip(1).filter_map(|rest| rest.lines().next()?.strip_suffix(';'));
+    names.map(|name| file.with_file_name(name)).collect()
+}
+
+#[test]
+fn no_import_points_upwards() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    let read = |file: PathBuf| {
+        (file.strip_prefix(&root).expect("a source").to_owned(), fs::read_to_string(file).expect("text"))
+    };
+    let mut files: Vec<(PathBuf, String)> = sources(&root).into_iter().map(read).collect();
+    let tests: Vec<PathBuf> = files.iter().flat_map(|(file, text)| test_modules(file, text)).collect();
+    files.retain(|(file, _)| !tests.iter().any(|test| file.with_extension("").starts_with(test)));
+    assert!(files.len() > 150, "only {} files were checked", files.len());
+    let found = files.iter().map(|(file, text)| (file, upward_imports(file, text)));
+    let found: Vec<_> = found.filter(|(_, layers)| !layers.is_empty()).collect();
+    assert!(found.is_empty(), "these files import from higher layers: {found:#?}");
+}
+
+#[test]
+fn each_form_of_an_upward_import_is_detected() {
+    let cases: [(&str, &str, &[&str]); 8] = [
+        ("sweep/tally.rs", "use crate::cases::replay::compare;", &["cases"]),
+        ("sweep/tally.rs", "use crate::{guard, search::{hunt, shrink::edit}};", &["search", "search"]),
+        ("sweep/tally.rs", "fn f() { crate::commands::fresh(1) }", &["commands"]),
+        ("sweep/tally.rs", "use super::super::ci;", &["ci"]),
+        ("sweep/mod.rs", "#[cfg(test)]\nmod tests;\nuse super::cli::Look;", &["cli"]),
+        ("registry.rs", "use crate::Program;", &["Program"]),
+        ("sweep/tally.rs", "use super::counts;\nuse crate::scenario::Scenario;\n/// [crate::cases]", &[]),
+        ("sweep/tally.rs", "#[cfg(test)]\nmod tests {\n    use crate::cases;\n}", &[]),
+    ];
+    for (file, text, expected) in cases {
+        assert_eq!(upward_imports(Path::new(file), text), expected, "{text}");
+    }
+}
