@@ -93,7 +93,9 @@ def summarize(samples: list[Sample], budget: float) -> None:
     print("| without | found | rate of the hard bugs | bugs that depend on it |\n|---|--:|--:|---|")
     for name in samples[0].optional():
         ratios = [sample.rate_without(name) / sample.rate_without("") for sample in hard]
-        rate = f"{statistics.mean(ratios):.2f} ± {statistics.stdev(ratios) / len(ratios) ** 0.5:.2f}" if hard[1:] else ""
+        rate = (
+            f"{statistics.mean(ratios):.2f} ± {statistics.stdev(ratios) / len(ratios) ** 0.5:.2f}" if hard[1:] else ""
+        )
         dependent = [sample.name for sample in samples if sample.depends_on(name)]
         print(f"| `{name}` | {found(name):.1f} | {rate} | {len(dependent)}: {', '.join(dependent)} |")
 

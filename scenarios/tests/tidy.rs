@@ -209,3 +209,21 @@ fn every_folder_of_the_program_says_what_is_in_it() {
         assert!(first.ends_with('.'), "{}/mod.rs must open with one line that says what is inside", folder.display());
     }
 }
+
+#[test]
+fn every_integration_test_file_is_compiled() {
+    for name in CRATES.into_iter().chain(["scenarios/guest"]) {
+        let root = Path::new(ROOT).join(name);
+        let declarations = ["Cargo.toml", "tests/main.rs", "tests/own.rs"]
+            .map(|file| std::fs::read_to_string(root.join(file)).unwrap_or_default())
+            .concat();
+        for entry in std::fs::read_dir(root.join("tests")).expect("a directory") {
+            let path = entry.expect("an entry").path();
+            let is_module = path.extension().is_some_and(|end| end == "rs") || path.join("mod.rs").exists();
+            let stem = path.file_stem().expect("a name").display();
+            let forms = [format!("mod {stem};"), format!("name = \"{stem}\""), format!("tests/{stem}.rs")];
+            let is_declared = forms.iter().any(|form| declarations.contains(form));
+            assert!(!is_module || is_declared, "add {} to tests/main.rs", path.display());
+        }
+    }
+}

@@ -215,7 +215,8 @@ impl TempFile {
     #[cfg_attr(not(unix), allow(unused_variables))]
     fn create(path: &Path, access: Access) -> io::Result<(TempFile, File)> {
         // The name is hidden, and unlikely to be that of another machine or process: a killed
-        // process leaves the file behind. It must fit even if the final name has the maximum length.
+        // process leaves the file behind. It must fit even if the final name has the maximum
+        // length.
         let name: String = path.file_name().unwrap_or_default().to_string_lossy().chars().take(48).collect();
         let path = folder_of(path).join(format!(".{name}.{}-{:08x}", process::id(), rand::random::<u32>()));
         let mut options = File::options();

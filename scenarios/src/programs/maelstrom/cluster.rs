@@ -11,8 +11,8 @@ pub(super) const SERVICES: [&str; 4] = ["lin-kv", "seq-kv", "lww-kv", "lin-tso"]
 pub(super) struct Cluster {
     pub(super) nodes: usize,
     pub(super) clients: usize,
-    /// Whether the last node is called `n0`. All other nodes keep their names, so a name never means
-    /// one node in a report and another in a log.
+    /// Whether the last node is called `n0`. All other nodes keep their names, so a name never
+    /// means one node in a report and another in a log.
     pub(super) has_n0: bool,
 }
 

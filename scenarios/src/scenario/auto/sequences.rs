@@ -56,8 +56,8 @@ impl Schedule<'_> {
         }
     }
 
-    /// Lets a disk ignore syncs while a peer lags, and then cuts its power. Later, the leader fails,
-    /// so the node's lost acknowledgements decide the next election.
+    /// Lets a disk ignore syncs while a peer lags, and then cuts its power. Later, the leader
+    /// fails, so the node's lost acknowledgements decide the next election.
     pub(super) fn ignore_syncs(&mut self) {
         let (node, start, lasting) = (self.voter(), scale(self.time(), 50), self.timeouts(50, 300));
         let failover = lasting + self.timeouts(150, 400);

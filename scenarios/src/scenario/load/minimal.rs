@@ -42,8 +42,8 @@ impl Parser<'_> {
         matches!(signature.split('/').next(), Some("linearizability" | "isolation"))
     }
 
-    /// Fills in `nodes` and `duration` if the file omits them. Disables the check of linearizability
-    /// if neither the protocol nor the file claims it.
+    /// Fills in `nodes` and `duration` if the file omits them. Disables the check of
+    /// linearizability if neither the protocol nor the file claims it.
     pub(super) fn complete(&mut self, sections: &mut Sections) {
         let omits = |key| self.root.get(key).is_none();
         let (omits_nodes, omits_duration) = (omits("nodes"), omits("duration"));

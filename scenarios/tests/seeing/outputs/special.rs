@@ -22,8 +22,8 @@ const OUT: &str = "out.md";
 
 const TRACE: &str = "trace s.toml --seed 0 -o";
 
-/// Each option that names an output file, as the last word of a command. The tests of programs cover
-/// `inspect`. `placements` shares its `--report` with the other commands.
+/// Each option that names an output file, as the last word of a command. The tests of programs
+/// cover `inspect`. `placements` shares its `--report` with the other commands.
 const OPTIONS: [&str; 18] = [
     TRACE,
     "trace s.toml --seed 0 --as csv -o",
@@ -302,7 +302,8 @@ fn a_regular_file_is_replaced_atomically_with_its_owner_and_acl() {
     let project = Project::new("replace");
     let name = "x".repeat(255);
     let path = file(&project.0, &name, "old");
-    // Version 2, then tag, permissions and ID: the owner, user 4242, the group, the mask and others.
+    // Version 2, then tag, permissions and ID: the owner, user 4242, the group, the mask and
+    // others.
     let acl =
         [2, 0x6_0001, !0, 0x6_0002, 4242, 0x0_0004, !0, 0x6_0010, !0, 0x0_0020, !0].map(u32::to_le_bytes).concat();
     // These need a file system with access control lists, and root.
@@ -374,7 +375,8 @@ fn output_directories_may_be_links_and_contain_special_files() {
         fs::remove_file(project.0.join(name)).expect("a file");
         assert!(project.through_fifo(name, || drop(project.run(option, out))) == expected, "{name}");
     }
-    // A case takes the next free name, and a hunt does not wait for the FIFO when it reads the cases.
+    // A case takes the next free name, and a hunt does not wait for the FIFO when it reads the
+    // cases.
     let hunt = "hunt s.toml --runs 1 --from 0 --strategy file --out";
     fs::remove_file(project.0.join(&case)).expect("a file");
     project.node(&case, FileType::Fifo, 0).expect("a FIFO");
