@@ -6,13 +6,14 @@
 use std::any::Any;
 use std::panic::{self, AssertUnwindSafe};
 
-use super::{Excuse, Remedy};
+use super::{Excuse, RECONFIGURE, Remedy, excludes_membership_changes};
 use crate::faults::{FAULTS, InjectedFault, PlannedFault};
 use crate::outcome::{Diagnosis, Outcome};
 use crate::param::Value;
 use crate::plan::Plan;
 use crate::run::{Run, Verdict, Violation};
 use crate::spec::Spec;
+use crate::swarm::FaultModel;
 use crate::time::Ppm;
 use crate::trace::{Sink, TextSink, json};
 use crate::world::{Blueprint, Core};
@@ -74,7 +75,7 @@ impl<S: Spec> Blueprint<'_, S> {
     #[inline(never)]
     pub(crate) fn run_with_text(&self, mut trace: Option<TextSink<'_>>) -> Outcome<S> {
         // A trace must show the run that is reported, which is known only after the experiment.
-        let late_trace = trace.take_if(|_| may_be_excused(self.plan, self.build().traits.clock_bound));
+        let late_trace = trace.take_if(|_| may_be_excused(self.plan, self.model, self.build().traits.clock_bound));
         let (result, plan) = self.test_excuse(self.attempt(self.plan, trace), self.plan);
         if late_trace.is_some() {
             self.attempt(plan.as_ref().unwrap_or(self.plan), late_trace);
@@ -122,9 +123,10 @@ impl<S: Spec> Blueprint<'_, S> {
 }
 
 /// Returns whether a run of this plan is likely to be replaced by a repetition.
-fn may_be_excused(plan: &Plan, clock_bound: Option<Ppm>) -> bool {
+fn may_be_excused(plan: &Plan, model: Option<&FaultModel>, clock_bound: Option<Ppm>) -> bool {
     let custom = |fault: &PlannedFault| FAULTS.iter().all(|known| known.name != fault.kind.name);
     plan.faults.iter().any(|fault| fault.permanent || EXCESSIVE.contains(&fault.kind.name) || custom(fault))
+        || (excludes_membership_changes(model) && plan.faults.iter().any(|fault| fault.kind.name == RECONFIGURE))
         || clock_bound.is_some_and(|bound| plan.clock.drift > bound)
 }
 

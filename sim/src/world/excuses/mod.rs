@@ -13,6 +13,7 @@ use super::Core;
 use crate::check::invariant::Excess;
 use crate::faults::{Impact, LinkRule};
 use crate::run::{Verdict, Violation};
+use crate::swarm::FaultModel;
 use crate::time::{Instant, Ppm};
 
 pub(super) use disks::LossCause;
@@ -56,6 +57,13 @@ impl Excuse {
     }
 }
 
+const RECONFIGURE: &str = "reconfigure";
+
+/// Returns whether a fault model lists its operator commands, and omits membership changes.
+fn excludes_membership_changes(model: Option<&FaultModel>) -> bool {
+    model.is_some_and(|model| !model.commands.is_empty() && !model.commands.contains(&RECONFIGURE))
+}
+
 fn is_cut(action: &Impact) -> bool {
     matches!(action, Impact::Links { rule: LinkRule::Cut | LinkRule::Hold, .. })
 }
@@ -75,6 +83,7 @@ impl Core<'_> {
             .claimed_excuse(&violation)
             .or_else(|| self.disk_excuse(&violation))
             .or_else(|| self.degradation_excuse(&violation))
+            .or_else(|| self.membership_excuse(&violation))
             .or_else(|| self.clock_excuse(verdict))?;
         excuse.why += &format!(" ({})", violation.property);
         Some(excuse)
@@ -93,6 +102,24 @@ impl Core<'_> {
         let clocks = self.evidence.clock_errors.iter().filter_map(|error| error.fault);
         Excuse::removing(why.clone(), losses.chain(clocks))
             .or_else(|| Excuse::removing(why, 0..self.injector.injected().len()))
+    }
+
+    /// A removed member can depose every leader (Ongaro's thesis §4.2.3), so a protocol may exclude
+    /// membership changes from the commands that it recovers from.
+    fn membership_excuse(&self, violation: &Violation) -> Option<Excuse> {
+        if violation.check != "liveness"
+            || self.coverage.reconfigurations == 0
+            || !excludes_membership_changes(self.model)
+        {
+            return None;
+        }
+        let changes = self.injector.injected().iter().enumerate().filter(|(_, fault)| fault.kind == RECONFIGURE);
+        let (_, first) = changes.clone().next()?;
+        let why = format!(
+            "the command `{RECONFIGURE}` at {} changed the membership, which the fault model excludes with these parameters",
+            first.at
+        );
+        Excuse::removing(why, changes.map(|(index, _)| index))
     }
 
     /// A node or link that is neither healthy nor dead can stall any protocol with timeouts, for

@@ -20,6 +20,10 @@ pub(super) const MILD_LOSS: Ppm = Ppm::percent(5);
 /// The size of a small message in bytes, for costs that depend on size.
 const SMALL: u64 = 100;
 
+/// If a small message takes longer than this, heartbeats alone can use up a limited capacity. A
+/// longer election timeout tolerates the latency, but adds no capacity.
+const MAX_SERVICE_TIME: Span = Span::millis(15);
+
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub(super) enum Grade {
     #[default]
@@ -213,6 +217,17 @@ impl Core<'_> {
         health
     }
 
+    /// Returns the effect of a capacity limit, from the latency of a small message and the backlog.
+    fn capacity_burden(&self, latency: Span, queue: Span) -> Burden {
+        let is_starved = latency > MAX_SERVICE_TIME && queue > self.mild_latency();
+        Burden {
+            grade: if is_starved { Grade::Degraded } else { Grade::Healthy },
+            latency,
+            queue: Some(queue),
+            loss: 0,
+        }
+    }
+
     fn link_burden(&self, (from, to): Part, rule: LinkRule, about: &MessageFilter) -> Burden {
         let ordered = self.keeps_order();
         match rule {
@@ -229,10 +244,10 @@ impl Core<'_> {
             LinkRule::Reorder(odds, _) => Burden { loss: odds.parts(), ..Burden::default() },
             LinkRule::Duplicate(_, later) if self.plan.network.fifo => Burden::latency(later.longest()),
             LinkRule::Duplicate(..) => Burden::default(),
-            LinkRule::Narrow(rate) => Burden {
-                queue: Some(self.network.busy_until(Route { from, to }).max(self.now).since(self.now)),
-                ..Burden::latency(Span::nanos(SMALL * 1_000_000_000 / rate.max(1)))
-            },
+            LinkRule::Narrow(rate) => self.capacity_burden(
+                Span::nanos(SMALL * 1_000_000_000 / rate.max(1)),
+                self.network.busy_until(Route { from, to }).max(self.now).since(self.now),
+            ),
         }
     }
 
@@ -251,7 +266,7 @@ impl Core<'_> {
                 let machine = &self.machines[node.index()];
                 // An operation takes several events on each node.
                 let latency = (takes.event + Span::nanos(takes.kilobyte.as_nanos() / (1_000 / SMALL))).times(4);
-                Burden { queue: Some(machine.last_busy.times(machine.inbox.len() as u64)), ..Burden::latency(latency) }
+                self.capacity_burden(latency, machine.last_busy.times(machine.inbox.len() as u64))
             }
             _ => Burden::default(),
         }
