@@ -1,8 +1,8 @@
 //! Tests the gallery in `reports/gallery`: famous bugs, each as small as possible, with an
 //! explanation and a diagram.
 //!
-//! `UPDATE=1 cargo test -p shaketable --test integration gallery::` writes the files. Without it, the test
-//! compares them with the output.
+//! `UPDATE=1 cargo test -p shaketable --test integration gallery::` writes the files. Without it,
+//! the test compares them with the output.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program, and reads and writes files.
 
 use std::fmt::Write;

@@ -8,8 +8,8 @@
 //! - Each rule of each protocol has a script whose transcript differs if the rule is broken.
 //!
 //! After a change, this command writes the transcripts anew:
-//! `INSTA_UPDATE=always cargo test -p shaketable-protocols --test integration dialogues::`. Commit only those
-//! that you understand.
+//! `INSTA_UPDATE=always cargo test -p shaketable-protocols --test integration dialogues::`. Commit
+//! only those that you understand.
 #![allow(clippy::disallowed_methods)] // It reads the scripts.
 
 use std::collections::BTreeSet;

@@ -28,8 +28,15 @@ impl Frame<'_> {
 
     /// Returns whether it belongs to the event loop or to its callers.
     fn is_outer(&self) -> bool {
-        self.is_in(&["shaketable_sim::world::", "shaketable::sweep::"], &["/scenarios/src/sweep/"])
-            || (self.is_simulator() && self.location.contains("/src/world/"))
+        self.is_in(
+            &[
+                "shaketable_sim::world::",
+                "shaketable::runtime::",
+                "shaketable::execution::",
+                "shaketable::debug::panics::",
+            ],
+            &["/scenarios/src/runtime/", "/scenarios/src/execution/"],
+        ) || (self.is_simulator() && self.location.contains("/src/world/"))
     }
 }
 
@@ -76,7 +83,7 @@ mod tests {
 
     #[test]
     fn only_the_frames_of_the_protocol_remain() {
-        let backtrace = "   0: shaketable::sweep::panics::record_panic
+        let backtrace = "   0: shaketable::debug::panics::record_panic
    1: std::panicking::panic_with_hook
              at /rustc/abc/library/std/src/panicking.rs:850:13
    2: __rustc::rust_begin_unwind

@@ -108,7 +108,7 @@ mod tests {
     fn a_panic_comes_back_with_what_it_said_and_where() {
         let line = line!() + 1;
         let caught = catch(|| -> u32 { panic!("term {} went back", 7) });
-        let place = Some(format!("scenarios/src/sweep/panics.rs:{line}"));
+        let place = Some(format!("scenarios/src/debug/panics.rs:{line}"));
         assert_eq!(caught, Err(Panic { message: "term 7 went back".to_owned(), place }));
     }
 

@@ -1,4 +1,4 @@
-//! Tests the smallest scenario of every protocol and workload: it passes, or is refused with a reason.
+//! The smallest scenario of every protocol and workload passes, or is refused with a reason.
 
 use std::path::Path;
 

@@ -1,7 +1,7 @@
 //! Compares the algorithms for counters, sequences, entries and priority queues with the slow
 //! reference and with the general search, and counts their steps on long histories.
 //!
-//! `SHAKETABLE_HISTORIES` sets the number of histories of each kind, as for [`crate::linearizability::general`].
+//! `SHAKETABLE_HISTORIES` sets the number of histories of each kind, as for [`super::general`].
 
 use std::marker::PhantomData;
 
