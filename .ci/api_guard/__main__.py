@@ -8,7 +8,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from .compare import breaking_changes
+from .compare import breaking_changes, is_nominal
 from .extract import extract
 from .model import Api
 from .rustdoc import FLAGS
@@ -40,7 +40,19 @@ def record(commit: str) -> None:
         os.environ["CARGO_TARGET_DIR"] = str(Path(checkout, "target"))
         # Hidden items are internals, or old names that an earlier snapshot covers.
         documented = [flag for flag in FLAGS if flag != "--document-hidden-items"]
-        document(Path(checkout), documented).save(RELEASES / f"{name}.json.xz")
+        api = document(Path(checkout), documented)
+        resolve_hidden_types(api, document(Path(checkout), FLAGS))
+        api.save(RELEASES / f"{name}.json.xz")
+
+
+def resolve_hidden_types(documented: Api, complete: Api) -> None:
+    """Takes signatures from the complete API, because rustdoc cannot name hidden types in the documented one."""
+    for name, members in documented.items.items():
+        resolved = complete.items.get(complete.paths.get(name, name), {})
+        for key in members.keys() & resolved.keys():
+            # A type's own declaration would list its hidden fields.
+            if key or not is_nominal(documented, name):
+                members[key] = resolved[key]
 
 
 def check(current: Api, releases: Path) -> bool:
