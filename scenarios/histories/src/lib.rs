@@ -19,6 +19,8 @@
 
 // This crate reads files and starts threads.
 #![allow(clippy::disallowed_types, clippy::disallowed_methods)]
+// The crate is internal, and `make doc` includes its private items.
+#![allow(rustdoc::private_intra_doc_links)]
 
 use std::path::Path;
 

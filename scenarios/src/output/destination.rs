@@ -122,7 +122,8 @@ pub(crate) fn require_regular(path: &Path) -> Result<(), String> {
     Ok(())
 }
 
-/// Opens an output that is useful even if it is incomplete, such as a log. Truncates a regular file.
+/// Opens an output that is useful even if it is incomplete, such as a log. Truncates a regular
+/// file.
 ///
 /// # Errors
 /// If it cannot be opened.

@@ -32,7 +32,8 @@ pub(super) fn find(rerun: Rerun<'_>) -> Vec<String> {
     let mut watch = |event: Event| {
         for (machine, output) in &event.outputs {
             if let Output::HostFile(path) = output {
-                // Linux adds this suffix to a file that was replaced or removed after it was opened.
+                // Linux adds this suffix to a file that was replaced or removed after it was
+                // opened.
                 let name = path.to_string_lossy();
                 let replaced = name.strip_suffix(" (deleted)");
                 let file = || fs::metadata(event.host_path(machine, path).ok()?).ok();

@@ -93,7 +93,8 @@ fn verdict(
                 let why = reason.to_string();
                 let reached = Some(explainer.reached(key, explained));
                 undecided.get_or_insert(Judged::Undecided { key: object(key), why, reached });
-                // Later groups may still show a violation, but must not each spend the whole budget.
+                // Later groups may still show a violation, but must not each spend the whole
+                // budget.
                 left.states /= 2;
             }
         }

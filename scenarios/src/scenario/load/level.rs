@@ -213,7 +213,8 @@ fn inherit(check: &mut Args, defaults: &Args, has_transactions: bool) {
     }
 }
 
-/// Returns whether a level applies only to transactions. `causal` also applies to single operations.
+/// Returns whether a level applies only to transactions. `causal` also applies to single
+/// operations.
 fn is_isolation(level: &str) -> bool {
     level != "causal" && ISOLATION_LEVELS.iter().any(|(name, _)| *name == level)
 }
