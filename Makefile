@@ -35,7 +35,7 @@ verdicts: ## 20,000 fresh scenarios for the correct protocols, and every planted
 	SHAKETABLE_TESTED=$(CURDIR)/target/release/shaketable VERDICT_SCENARIOS=$(or $(COUNT),20000) VERDICT_SEED=$(or $(SEED),$$(date +%s)) cargo test --workspace --test integration generated:: -- --nocapture
 
 build-times: ## CPU time of three first builds, beside the last release.
-	.ci/build-times 276c511
+	.ci/build-times 56de0d76
 
 shrink-table: ## How small the failures of all planted bugs become, and how fast.
 	cargo run --release -- shrink scenarios/negative/*.toml --table --for 30s
