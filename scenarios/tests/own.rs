@@ -240,7 +240,7 @@ fn a_run_has_metrics() {
 
 fn a_failure_is_saved_replayed_and_made_smaller() {
     let (folder, case) = failure("own-failure");
-    let (code, told) = bank_says(&folder, &["shrink", &case]);
+    let (code, told) = bank_says(&folder, &["shrink", &case, "--for", "20min"]);
     assert_eq!(code, 0, "{told}");
     // The script may contain quotes and backslashes, unless shrinking removed them. The case
     // written by `regress add` has the whole script.
