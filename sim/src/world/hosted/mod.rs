@@ -16,8 +16,8 @@ mod storage;
 
 pub(super) use commands::TestCommands;
 
-/// Fewer writes may all fail by chance.
-const FAILED_WRITES: usize = 5;
+/// Fewer reads or writes may all fail by chance.
+const MIN_FAILURES: usize = 5;
 
 impl Core<'_> {
     /// Returns the link between two machines.
@@ -149,9 +149,21 @@ impl Core<'_> {
                 self.diagnosis.abort = Some(Abort::CannotSimulate);
                 Verdict::Inconclusive(format!("{} this scenario: {}", Abort::CannotSimulate, missed.otherwise))
             }
-            (None, Verdict::Pass) => self.check_final_reads().or_else(|| self.check_writes()).unwrap_or(Verdict::Pass),
-            (None, verdict) => verdict,
+            (None, Verdict::Pass) => match self.check_final_reads().or_else(|| self.check_writes()) {
+                Some(verdict) => self.unless_outage(verdict, has_faults),
+                None => Verdict::Pass,
+            },
+            (None, verdict) => self.unless_outage(verdict, has_faults),
         }
+    }
+
+    /// Replaces an inconclusive verdict if faults have left the cluster without reads or writes.
+    fn unless_outage(&self, verdict: Verdict, has_faults: bool) -> Verdict {
+        if !has_faults || !matches!(verdict, Verdict::Inconclusive(_)) || self.diagnosis.abort.is_some() {
+            return verdict;
+        }
+        let mut outages = [false, true].into_iter().filter_map(|is_read| self.check_any_succeeds(is_read));
+        outages.find(|outage| matches!(outage, Verdict::Violation(_))).unwrap_or(verdict)
     }
 
     /// A healed cluster whose data was not read back has not passed.
@@ -172,14 +184,21 @@ impl Core<'_> {
 
     /// A cluster that serves only reads has not passed: any history of it is linearizable.
     pub(super) fn check_writes(&self) -> Option<Verdict> {
+        self.check_any_succeeds(false)
+    }
+
+    /// Returns a verdict if all reads, or all writes, have failed since the heal.
+    fn check_any_succeeds(&self, is_read: bool) -> Option<Verdict> {
         let since = self.healed.as_ref().map_or(Instant::ZERO, |healed| healed.at);
         let history = (0..self.operations.len()).map(|index| self.operations.get(index));
-        let writes: Vec<_> = history.filter(|operation| !operation.is_read && operation.invoked >= since).collect();
-        if self.test_commands.is_some() || writes.len() < FAILED_WRITES || writes.iter().any(|write| write.returned) {
+        let all: Vec<_> =
+            history.filter(|operation| operation.is_read == is_read && operation.invoked >= since).collect();
+        if self.test_commands.is_some() || all.len() < MIN_FAILURES || all.iter().any(|one| one.returned) {
             return None;
         }
-        let lasted = writes[writes.len() - 1].invoked.since(writes[0].invoked);
-        Some(self.outage(lasted, format!("none of the {} writes since {since} has succeeded", writes.len())))
+        let lasted = all[all.len() - 1].invoked.since(all[0].invoked);
+        let kind = if is_read { "reads" } else { "writes" };
+        Some(self.outage(lasted, format!("none of the {} {kind} since {since} has succeeded", all.len())))
     }
 
     /// An outage after the heal is a violation if it lasts for half of the time to recover.
