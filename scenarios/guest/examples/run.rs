@@ -39,6 +39,7 @@ fn main() -> Result<ExitCode, Box<dyn error::Error>> {
         sync_latency: Delay::Fixed(Span::millis(1)),
         file_system: FileSystem::Ext4,
         writeback: Span::secs(30),
+        corrupts_by_file: false,
         observe: Observe { calls: setting("CALLS", 0)? == 1, ..Observe::default() },
         enosys: Vec::new(),
         limits: Limits {

@@ -13,7 +13,7 @@ pub mod container;
 pub mod coverage;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod linux;
-#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code, unused_imports))]
 mod model;
 
 use std::net::Ipv4Addr;
@@ -85,6 +85,8 @@ pub struct Config {
     pub file_system: FileSystem,
     /// The age at which unsynced writes become durable.
     pub writeback: Span,
+    /// Whether each file is equally likely to be corrupted, instead of each sector.
+    pub corrupts_by_file: bool,
     /// The optional outputs.
     pub observe: Observe,
     /// Unsupported system calls that fail with `ENOSYS` instead of stopping the machine.

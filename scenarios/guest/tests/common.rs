@@ -41,6 +41,7 @@ pub(crate) fn config(directory: &Path) -> Config {
         sync_latency: Delay::Fixed(Span::millis(1)),
         file_system: FileSystem::Ext4,
         writeback: Span::secs(30),
+        corrupts_by_file: false,
         observe: Observe::default(),
         enosys: Vec::new(),
         limits: Limits {

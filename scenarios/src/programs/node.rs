@@ -18,13 +18,12 @@ use super::guest::Guest;
 use super::history;
 use super::launcher::Launcher;
 use super::log::printable;
+use crate::runtime::program;
 
 pub(super) const NO_UNPLANNED_EXIT: Property =
-    Property { name: crate::runtime::program::NO_UNPLANNED_EXIT, doc: "a program runs until a fault kills it" };
-pub(super) const READY_AFTER_HEAL: Property = Property {
-    name: "ready-after-heal",
-    doc: "after the heal, each node is ready, according to its log and its health check",
-};
+    Property { name: program::NO_UNPLANNED_EXIT, doc: program::NO_UNPLANNED_EXIT_DOC };
+pub(super) const READY_AFTER_HEAL: Property =
+    Property { name: program::READY_AFTER_HEAL.0, doc: program::READY_AFTER_HEAL.1 };
 
 /// The outcome of an operation.
 #[derive(PartialEq, Eq, Debug)]

@@ -13,6 +13,11 @@ pub(crate) const FILE_SYSTEM: &str = "file-system";
 
 /// The invariant that every program has.
 pub(crate) const NO_UNPLANNED_EXIT: &str = "no-unplanned-exit";
+pub(crate) const NO_UNPLANNED_EXIT_DOC: &str = "a program runs until a fault kills it";
+
+/// The name and the description of the invariant of programs that report readiness.
+pub(crate) const READY_AFTER_HEAL: (&str, &str) =
+    ("ready-after-heal", "after the heal, each node is ready, according to its log and its health check");
 
 /// The value of `interface` for Maelstrom nodes, and the key of `[program]` with their settings.
 pub(crate) const MAELSTROM: &str = "maelstrom";
@@ -139,6 +144,7 @@ pub(crate) static PARAMS: &[Param] = &[
         "ext4",
         "the file-system model, which determines the data that survives a power loss",
     ),
+    optional("corrupt-by-file", Shape::Flag, "give each file, instead of each sector, an equal share of corruption"),
     Param::span("writeback", "30s", "the age at which unsynced writes become durable"),
     Param::count("lost-disks", 0..=100, 0, "the number of nodes whose disk may be wiped or corrupted"),
     Param::count("cpus", 1..=64, 2, "the number of processors that programs see"),

@@ -195,7 +195,7 @@ impl Machine for Kernel {
 
     fn corrupt(&mut self, place: Ppm, misdirected: bool) -> Result<Option<String>, Error> {
         self.data.persist()?;
-        let damage = self.data.disk.corrupt(|last| place.of(last), misdirected);
+        let damage = self.data.disk.corrupt(|last| place.of(last), self.config.corrupts_by_file, misdirected);
         self.restore_data().map(|()| damage)
     }
 

@@ -155,6 +155,7 @@ pub(super) struct Config {
     sync_latency: Delay,
     file_system: FileSystem,
     writeback: Span,
+    corrupts_by_file: bool,
 }
 
 impl Program {
@@ -250,6 +251,7 @@ impl Config {
             restart: (!plan.check.enables(NO_UNPLANNED_EXIT)).then_some(plan.disk.restart),
             file_system: if args.choice(FILE_SYSTEM) == "posix" { FileSystem::Posix } else { FileSystem::Ext4 },
             writeback: args.span("writeback"),
+            corrupts_by_file: args.get("corrupt-by-file") == Some(&Value::Flag(true)),
         }
     }
 
@@ -321,6 +323,7 @@ impl Config {
                 .collect(),
             file_system: self.file_system,
             writeback: self.writeback,
+            corrupts_by_file: self.corrupts_by_file,
             observe: observer::wanted(),
             mounts: program.mounts.clone(),
             working_directory: program.paths.working_directory(),

@@ -315,9 +315,15 @@ impl Disk {
         self.charge(OPERATION_COST + cost);
     }
 
-    /// Damages the sector at this share of all files, by flipping a bit or by overwriting it with
-    /// the last sector. Returns a description, or `None` if there is no data.
-    pub(crate) fn corrupt(&mut self, share: impl FnOnce(u64) -> u64, misdirected: bool) -> Option<String> {
+    /// Damages the sector at this share of all data, by flipping a bit or by overwriting it with
+    /// the last sector. `by_file` gives each file an equal share. Returns a description, or `None`
+    /// if there is no data.
+    pub(crate) fn corrupt(
+        &mut self,
+        share: impl FnOnce(u64) -> u64,
+        by_file: bool,
+        misdirected: bool,
+    ) -> Option<String> {
         const SECTOR: usize = power_loss::SECTOR as usize;
         const STEPS: usize = 1 << 24;
         let pages = self.inodes.iter().flat_map(|(id, inode)| inode.cached.extents().map(move |page| (*id, page)));
@@ -327,11 +333,15 @@ impl Disk {
         let sectors: Vec<_> = sectors.filter(|(.., data)| data.iter().any(|&byte| byte != 0)).collect();
         // The last sector cannot damage itself.
         let targets = &sectors[..sectors.len().checked_sub(misdirected.into())?];
-        // Each file has an equal share, or a manifest would hardly ever be hit beside a log.
-        let files: Vec<_> = targets.chunk_by(|one, next| one.0 == next.0).collect();
-        let position = share((files.len() * STEPS).checked_sub(1)? as u64) as usize;
-        let file = files[position / STEPS];
-        let (id, offset, old) = file[position % STEPS * file.len() / STEPS];
+        let last = targets.len().checked_sub(1)?;
+        let ((id, offset, old), position) = if by_file {
+            let files: Vec<_> = targets.chunk_by(|one, next| one.0 == next.0).collect();
+            let position = share((files.len() * STEPS - 1) as u64) as usize;
+            let file = files[position / STEPS];
+            (file[position % STEPS * file.len() / STEPS], position)
+        } else {
+            (targets[last.min(share(sectors.len() as u64 - 1) as usize)], 0)
+        };
         let mut data = old.to_vec();
         if misdirected {
             data.iter_mut().zip(sectors.last()?.2).for_each(|(byte, other)| *byte = *other);
