@@ -9,10 +9,16 @@ export function scripts() {
   return [...readFileSync(here("page.html"), "utf8").matchAll(/<script src="([^"]+)"><\/script>/g)].map((match) => match[1]);
 }
 
+/** Reads a file without indentation and comment lines, as the page writer does. @param {string} name */
+function compact(name) {
+  return readFileSync(here(name), "utf8").replace(/^ *(\/\/.*|\/\*((?!\*\/)[^])*\*\/)$/gm, "").replace(/^\s+|\/\*\* @type .*?\*\/ */gm, "")
+    .replace(/^(?!.*\/\/)(.*[;{])\n/gm, "$1");
+}
+
 /** @param {string} base64 the data */
 export function inline(base64) {
-  return readFileSync(here("page.html"), "utf8")
-    .replace(/<link rel="stylesheet" href="([^"]+)">/, (_, name) => `<style>\n${readFileSync(here(name), "utf8")}</style>`)
-    .replace(/<script src="([^"]+)"><\/script>/g, (_, name) => `<script>\n${readFileSync(here(name), "utf8")}</script>`)
+  return compact("page.html")
+    .replace(/<link rel="stylesheet" href="([^"]+)">/, (_, name) => `<style>\n${compact(name)}</style>`)
+    .replace(/<script src="([^"]+)"><\/script>/g, (_, name) => `<script>\n${compact(name)}</script>`)
     .replace(/(<script type="application\/octet-stream;base64" id="data">)(<\/script>)/, (_, open, close) => open + base64 + close);
 }

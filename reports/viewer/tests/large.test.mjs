@@ -6,8 +6,7 @@ import { load } from "./load.mjs";
 import { oneRun } from "./synthetic.mjs";
 
 const EVENTS = 100_000;
-/** Unlike the page writer, this test does not omit more details to reach one megabyte. */
-const MOST_BYTES = 1_060_000;
+const MOST_BYTES = 1_000_000;
 
 /** @type {Browser} */
 let browser;
