@@ -36,6 +36,8 @@ pub(super) enum Reason {
     /// A node acts for the first time after a pause.
     Resumed,
     Elected,
+    /// It sent the offending message that this event received.
+    Sent(Place),
     /// It is among the events with the highest rank.
     Ranked,
 }
@@ -101,7 +103,7 @@ pub(super) fn find(failure: &Failure<'_>) -> Chosen {
 
 /// The last messages of the same type that reached the node before the one with the violation.
 /// A node counts such responses towards a quorum without reporting a change of its state.
-fn quorum(failure: &Failure<'_>) -> Vec<Place> {
+pub(super) fn quorum(failure: &Failure<'_>) -> Vec<Place> {
     let last = failure.recording.event(failure.shown);
     let alike = |place: &Place| {
         let event = failure.recording.event(*place);
@@ -165,7 +167,10 @@ fn faults<'a>(failure: &Failure<'a>, first: Place, lanes: &[LaneAt]) -> Vec<&'a 
         let active = band.to.is_none_or(|to| to >= since);
         let hits = super::faults::targets(recording, band).iter().any(|lane| lanes.contains(lane));
         let destroys = recording.event(band.event).detail.contains("\"loses\":");
-        2 * u8::from(active) + 2 * u8::from(hits) + u8::from(destroys)
+        // A program loses its memory for good, and a test may notice that much later.
+        let restarts = recording.about.protocol == "program"
+            && ["crash", "kill", "terminate", "wipe"].contains(&band.kind.as_str());
+        2 * u8::from(active) + 2 * u8::from(hits) + u8::from(destroys) + 3 * u8::from(restarts)
     };
     bands.compact_sort_by_key(|band| std::cmp::Reverse((weight(band), band.event)));
     bands.truncate(FAULTS);
@@ -183,8 +188,9 @@ fn add_fault(failure: &Failure<'_>, band: &Band, chosen: &mut Chosen) {
     };
     for (nth, down) in band.on.iter().filter_map(stops).enumerate() {
         add(chosen, down.event, Reason::Fault);
-        // If a whole cluster stops, one node stands for all.
-        if nth > 0 && band.on.len() > 2 && down.lane != recording.event(failure.shown).lane {
+        // If a whole cluster stops, one node stands for all. Services differ, and have names.
+        let is_replica = failure.name(down.lane).strip_prefix('n').is_some_and(|rest| rest.parse::<u32>().is_ok());
+        if nth > 0 && is_replica && band.on.len() > 2 && down.lane != recording.event(failure.shown).lane {
             continue;
         }
         if let Some(write) = lost_write(failure, down.lane, down.event) {

@@ -219,12 +219,11 @@ fn logged(failure: &Failure<'_>) -> BTreeMap<Place, u64> {
         let rank = |logged: &str| {
             let lower = logged.to_lowercase();
             let any = |words: &[&str]| u64::from(words.iter().any(|word| lower.contains(word)));
+            // A function such as `GetSnapshot` reports no recovery.
+            let mut words = lower.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+            let recovers = u64::from(words.any(|word| RECOVERY.iter().any(|stem| word.starts_with(stem))));
             let new = u64::from(!usual.contains(&template(logged)));
-            if *place < first_fault {
-                1 + 4 * any(&ALARMS)
-            } else {
-                3 + new * (22 + 24 * any(&ALARMS) + 40 * any(&RECOVERY))
-            }
+            if *place < first_fault { 1 + 4 * any(&ALARMS) } else { 3 + new * (22 + 24 * any(&ALARMS) + 40 * recovers) }
         };
         let best = notes(&line, "log: ").map(rank).max().unwrap_or(0);
         let recent = 12_u64.saturating_sub(2 * (places.len() - index) as u64);

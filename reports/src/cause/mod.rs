@@ -5,6 +5,7 @@
 //! - [`decisive`] finds the events that are always shown, each with its reason.
 //! - [`ranking`] fills the remaining rows with the events that are causally closest to these
 //!   and carry the most [`information`].
+//! - [`senders`] adds the events that sent the offending messages.
 //! - [`rows`] and [`steps`] describe the events; [`contents`] shortens messages and records.
 //! - [`summary`], [`faults`] and [`lanes`] name the anomaly, the faults and the nodes.
 
@@ -15,6 +16,7 @@ mod information;
 pub(crate) mod lanes;
 mod ranking;
 mod rows;
+mod senders;
 mod steps;
 mod summary;
 #[cfg(test)]

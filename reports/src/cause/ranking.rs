@@ -11,7 +11,7 @@ use shaketable_sim::sort::CompactSort;
 
 use super::decisive::{Chosen, Reason};
 use super::information::{FULL, Information, begin, lasts, template};
-use super::{Failure, contents, effects, notes};
+use super::{Failure, contents, effects, notes, senders};
 use crate::recording::{LaneAt, LaneKind, Place};
 
 /// Number of rows that fit on a screen.
@@ -82,7 +82,7 @@ pub(super) fn fill(failure: &Failure<'_>, mut chosen: Chosen) -> Chosen {
     let numbered = chosen.values().filter(|reasons| !reasons.is_empty()).count();
     let mut steps = STEPS.saturating_sub(numbered).clamp(RANKED_STEPS.0, RANKED_STEPS.1);
     let mut spare = true; // One more number, for something that happens only once.
-    let mut replication = 0;
+    let (mut replication, mut context) = (0, Vec::new());
     // Even a slice that is full of decisive events gets its best ranked ones.
     for _ in 0..ROWS.saturating_sub(chosen.len()).max(RANKED_STEPS.0) {
         let Some(best) = (0..candidates.len()).max_by_key(|at| (candidates[*at].rank, candidates[*at].place)) else {
@@ -93,10 +93,22 @@ pub(super) fn fill(failure: &Failure<'_>, mut chosen: Chosen) -> Chosen {
         let decisive = notable && (steps > 0 || information.is_unique(best.place) && std::mem::take(&mut spare));
         steps = steps.saturating_sub(decisive.into());
         chosen.insert(best.place, if decisive { vec![Reason::Ranked] } else { Vec::new() });
+        context.push(best.place);
         discount(&mut candidates, &best);
         if information.only_replicates(best.place) {
             replication += 1;
             candidates.retain(|other| replication < REPLICATION_ROWS || !information.only_replicates(other.place));
+        }
+    }
+    let rows = chosen.len().max(ROWS);
+    for (message, sender) in senders::find(failure, &chosen) {
+        chosen.entry(sender).or_default().push(Reason::Sent(message));
+        context.retain(|place| *place != message);
+    }
+    // The senders replace the unnumbered rows with the lowest rank.
+    for place in context.iter().rev() {
+        if chosen.len() > rows && chosen[place].is_empty() {
+            chosen.remove(place);
         }
     }
     chosen

@@ -199,7 +199,7 @@ fn describe_effects(failure: &Failure<'_>, place: Place, line: &Value) -> Vec<St
     all.extend(notes(line, "panic: ").map(|message| format!("panics: {}", cut(message, EFFECT))));
     all.extend(notes(line, "halt: ").map(|why| format!("halts: {why}")));
     all.extend(notes(line, "reply ").map(|reply| format!("replies to {}", cut(reply, EFFECT))));
-    all.extend(notes(line, "reject ").map(|_| "rejects the request".to_owned()));
+    all.extend(notes(line, "reject ").take(1).map(|_| "rejects the request".to_owned()));
     let remarks = notes(line, "").filter(|note| !KNOWN.iter().any(|known| note.starts_with(known)));
     let (logs, mut remarks): (Vec<&str>, Vec<&str>) = remarks.partition(|note| is_log_record(note));
     remarks.dedup();

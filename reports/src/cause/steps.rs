@@ -30,7 +30,8 @@ impl<'a> Steps<'a> {
         let reasons = self.slice.get(&row.event).filter(|reasons| !reasons.is_empty())?;
         let mut sentences: Vec<String> = reasons.iter().filter_map(|reason| self.why(*reason, row)).collect();
         // These reasons say what an event means, but not what happened in it.
-        let is_abstract = |reason: &Reason| matches!(reason, Reason::Violation | Reason::Conflict | Reason::Ranked);
+        let is_abstract =
+            |reason: &Reason| matches!(reason, Reason::Violation | Reason::Conflict | Reason::Ranked | Reason::Sent(_));
         let violates = reasons.contains(&Reason::Violation);
         if reasons.iter().all(is_abstract) || violates && reasons.contains(&Reason::Elected) {
             sentences.insert(0, self.action(row, if violates { 2 * BRIEF } else { BRIEF }));
@@ -62,6 +63,7 @@ impl<'a> Steps<'a> {
             Reason::Returned(index) => self.returned(failure.operations[index], row),
             Reason::Served(index) => self.served(failure.operations[index], row.event),
             Reason::Fault => self.fault(row),
+            Reason::Sent(message) => self.sent(node, message),
             Reason::LostWrite(crash) => self.lost_write(row.event, crash),
             Reason::Restart => {
                 let before_sends = row.effects.iter().take_while(|effect| !effect.starts_with("sends "));
@@ -87,9 +89,11 @@ impl<'a> Steps<'a> {
         let line = failure.line(row.event);
         let (name, contents) = (line["msg"].as_str().unwrap_or(&row.label), body(&line, BRIEF / 3));
         let message = if contents.is_empty() { name.to_owned() } else { format!("{name} ({contents})") };
+        let is_sender = self.slice[&row.event].iter().any(|reason| matches!(reason, Reason::Sent(_)));
         let trigger = match (failure.kind(row.event), row.from) {
             ("message", Some(from)) if row.effects.is_empty() && !event.detail.contains("\"packet\":") => {
-                return format!("{node} receives {message} from {}, and sends nothing", failure.name(from));
+                let silent = if is_sender { "" } else { ", and sends nothing" };
+                return format!("{node} receives {message} from {}{silent}", failure.name(from));
             }
             _ if row.effects.is_empty() || row.label == "log" => return cut(&row.text, longest),
             ("message", Some(from)) => format!("{node} receives {message} from {}", failure.name(from)),
@@ -98,7 +102,8 @@ impl<'a> Steps<'a> {
         };
         let writes = super::writes(event);
         let central = row.event == failure.shown || failure.violation.against.contains(&row.event);
-        let tells = |effect: &&String| central || !writes || !effect.starts_with("sends ");
+
+        let tells = |effect: &&String| central || !(writes || is_sender) || !effect.starts_with("sends ");
         let effects: Vec<&str> = row.effects.iter().filter(tells).map(String::as_str).collect();
         // A missing write causes many violations, and no effect shows it.
         let answers = matches!(failure.kind(row.event), "message" | "own") && event.detail.contains("{\"send\":");
@@ -107,6 +112,17 @@ impl<'a> Steps<'a> {
         let silent = if answers && decides && stores && !writes { ", without a disk write" } else { "" };
         let colon = if effects.is_empty() { "" } else { ": " };
         cut(&format!("{trigger}{silent}{colon}{}", effects.join("; ")), longest)
+    }
+
+    fn sent(&self, node: &str, message: Place) -> String {
+        let (event, line) = (self.failure.recording.event(message), self.failure.line(message));
+        let (name, contents) = (line["msg"].as_str().unwrap_or("message"), body(&line, BRIEF / 3));
+        let contents = if contents.is_empty() { contents } else { format!(" ({contents})") };
+        let when = match self.slice.get(&message) {
+            Some(reasons) if !reasons.is_empty() => format!("in step {}", self.number(message)),
+            _ => format!("at {}", rounded(event.at)),
+        };
+        format!("{node} sends the {name}{contents} that {} receives {when}", self.failure.name(event.lane))
     }
 
     fn fault(&self, row: &Row) -> String {
@@ -178,7 +194,7 @@ impl<'a> Steps<'a> {
             return String::new();
         };
         // A program reports only its role and epoch.
-        let shown = if failure.recording.about.protocol == "program" { 1 } else { 4 };
+        let shown = if failure.recording.about.protocol == "program" { usize::from(epoch(lane) > Some(0)) } else { 4 };
         let field = |name: &&str| Some(format!(", {name} {}", failure.state(lane, name, place)?));
         let state: String = ["epoch", "commit", "applied", "last"].iter().take(shown).filter_map(field).collect();
         format!(". {node} is {role}{state}")

@@ -155,7 +155,7 @@ fn notation(failure: &Failure<'_>, rows: &[Row]) -> Vec<(&'static str, &'static 
         notation.push(("Vote/g2", "a message of Raft group 2 (the raw trace counts groups from 0)"));
     }
     if rows.iter().flat_map(|row| &row.effects).any(|effect| effect.starts_with('[')) {
-        notation.push(("[name]", "a milestone that the node's code reports"));
+        notation.push(("[name]", "a coverage point that the node's code reports"));
     }
     notation
 }

@@ -35,6 +35,7 @@ struct Part {
 ///   and of these first the ones in which all nodes agree.
 /// - A node that is down is shown with its last state.
 /// - The fields that every node has are left out if no node has set any of them by then.
+/// - For programs, only values that their logs have reported are shown.
 /// - The table is empty if no node has reported anything.
 pub fn states(recording: &Recording, at: Place, columns: usize, style: Style) -> String {
     let states = states_at(recording, at);
@@ -73,12 +74,15 @@ fn states_at(recording: &Recording, at: Place) -> Map<LaneAt, Map<Name, Part>> {
         let changed = change.event == at;
         let (was, value) = recording.before_and_after(change);
         observed |= default(change.field).is_some_and(|(_, default)| *default != value);
-        let text = match was.filter(|_| changed) {
+        let is_unreported = |value: &str| {
+            recording.about.protocol == "program" && default(change.field).is_some_and(|(_, default)| *default == value)
+        };
+        let text = match was.filter(|was| changed && !is_unreported(was)) {
             Some(was) => format!("{} → {}", cut(was), cut(value)),
             None => cut(value),
         };
         let state = states.get_or_default(lane);
-        if value.is_empty() && !changed {
+        if is_unreported(value) || value.is_empty() && !changed {
             state.remove(&change.field);
         } else {
             state.insert(change.field, Part { text, changed });
@@ -175,6 +179,10 @@ mod tests {
         assert_eq!(words(0), "");
         assert_eq!(words(1), "hints n1 n2 3");
         assert!(words(2).contains("n1 peer 0 0"), "{}", words(2));
+        let mut run = run.clone();
+        run.about.protocol = "program".into();
+        let text = states(&run, Place(2), 100, Style::Plain);
+        assert_eq!(text.split_whitespace().collect::<Vec<_>>().join(" "), "role hints n1 n2 3 n3 leader");
     }
 
     #[test]

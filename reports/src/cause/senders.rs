@@ -1,0 +1,51 @@
+//! Numbers the events that sent the offending messages. A check often fails at the receiver,
+//! although the bug is in the sender.
+
+use super::contents::body;
+use super::decisive::{Chosen, Reason, quorum};
+use super::{Failure, writes};
+use crate::recording::{LaneKind, Place};
+
+/// Returns each offending message with the event that sent it.
+pub(super) fn find(failure: &Failure<'_>, chosen: &Chosen) -> Vec<(Place, Place)> {
+    let recording = failure.recording;
+    // A lack of progress has no offending message.
+    if failure.violation.signature.starts_with("liveness") {
+        return Vec::new();
+    }
+    let is_served = |reason: &Reason| matches!(reason, Reason::Served(_));
+    let served = chosen.iter().find(|(_, reasons)| reasons.iter().any(is_served));
+    let last = served.map_or(failure.shown, |(place, _)| *place);
+    // An event that writes nothing acts on the node's earlier state.
+    let sets_state = |(place, reasons): &(&Place, &Vec<Reason>)| {
+        let event = recording.event(**place);
+        !reasons.is_empty() && event.lane == recording.event(last).lane && writes(event)
+    };
+    let is_explained = |reason: &Reason| matches!(reason, Reason::Elected | Reason::LostWrite(_));
+    let state = chosen.range(..=last).rfind(sets_state).filter(|(_, reasons)| !reasons.iter().any(is_explained));
+    let mut messages: Vec<Place> = quorum(failure).into_iter().filter(|place| is_cited(failure, *place)).collect();
+    messages.extend(state.map(|(place, _)| *place).filter(|place| *place != last));
+    messages.push(last);
+    messages.into_iter().filter_map(|message| Some((message, sender(failure, message)?))).collect()
+}
+
+/// Returns whether the violation cites a number that is in this message, but not in the last one.
+fn is_cited(failure: &Failure<'_>, message: Place) -> bool {
+    fn numbers(text: &str) -> impl Iterator<Item = &str> {
+        text.split(|letter: char| !letter.is_alphanumeric()).filter(|word| word.parse::<u64>().is_ok())
+    }
+    let [own, last] = [message, failure.shown].map(|place| body(&failure.line(place), 200));
+    let mut cited = failure.violation.story.iter().take(1).flat_map(|line| numbers(line));
+    cited.any(|cited| numbers(&own).any(|one| one == cited) && numbers(&last).all(|one| one != cited))
+}
+
+/// Returns the event that decided to send a message, which may then have waited for a sync.
+fn sender(failure: &Failure<'_>, message: Place) -> Option<Place> {
+    let recording = failure.recording;
+    if !matches!(failure.kind(message), "message" | "own") || recording.event(message).detail.contains("\"packet\":") {
+        return None;
+    }
+    let sent = failure.sender(message)?;
+    let decided = recording.event(sent).cause.filter(|_| failure.kind(sent) == "synced").unwrap_or(sent);
+    (recording.lane(recording.event(decided).lane).kind == LaneKind::Node).then_some(decided)
+}
