@@ -91,7 +91,7 @@ pub use {
     program::{call_program, command, limit_width, line_width},
     results::checks::{Check, CheckResult, Checklist, Stage, Verdicts, not_checked},
     results::properties::{PropertyResult, add_properties_json},
-    results::{blame::Told, check::Spot, replay::Left, statistics::Statistics},
+    results::{blame::Told, check::Spot, replay::Left, statistics::Statistics, triage},
     text::hunt::hunted_text_with,
     text::{also_in_lines, brief::FEW, check::wrong, columns, counted, grouped, shrink::headline, visible},
 };

@@ -15,6 +15,7 @@ mod cli;
 mod commands;
 mod execution;
 mod runtime;
+mod triage;
 
 mod cases;
 mod debug;

@@ -82,7 +82,7 @@ fn a_found_bug_is_saved_and_replays_exactly() {
     let out = folder.join("out");
     let found = shaketable(&["run", &wrong, "--out", out.to_str().expect("text")]);
     assert_eq!(found.code, Some(1), "a scenario that expects a pass fails: {}{}", found.stdout, found.stderr);
-    let mut lines = found.stdout.lines().rev();
+    let mut lines = found.stdout.split("\n\n").next().expect("a violation").lines().rev();
     let page = lines.next().and_then(|line| line.strip_prefix("page:      ")).expect("the last line names a page");
     let text = std::fs::read_to_string(page).expect("a page");
     assert!(text.starts_with("<!doctype html>") && text.contains("linearizability/read: raft/local-reads, seed "));

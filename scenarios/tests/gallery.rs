@@ -116,9 +116,13 @@ fn sweep() -> String {
     let out = out.to_str().expect("text");
     let paths = [&mine, "scenarios/negative/directed", "scenarios/raft/crashes.toml", "scenarios/paxos/crashes.toml"];
     let text = report(&[&["run"][..], &paths, &["--seeds", "0..6", "--quiet", "--out", out]].concat());
-    // The gallery leaves out the page of the failing run and its path.
+    // The gallery leaves out the pages of runs and their paths.
     let linked = |line: &&str| line.starts_with("<p><a href=");
     let text = text.lines().filter(|line| !linked(line)).fold(String::new(), |text, line| text + line + "\n");
+    let unlinked = |cell: &str| cell.split_once("\">").map(|(_, rest)| rest.replacen("</a>", "", 1));
+    let mut cells = text.split("<td><a href=");
+    let text =
+        cells.next().map(str::to_owned).into_iter().chain(cells.filter_map(unlinked)).collect::<Vec<_>>().join("<td>");
     text.replace(&mine, "mine.toml").replace(out, "shaketable-out")
 }
 

@@ -16,6 +16,7 @@ const LAYERS: &[&str] = &[
     "commands",
     "cli",
     "ci",
+    "triage",
     "search",
     "cases",
     "sweep",

@@ -20,7 +20,7 @@ fn wrong(folder: &Path, bug: &str) -> String {
 }
 
 /// Asserts that all files to which the page links exist. Returns their number.
-fn count_valid_links(page: &Path) -> usize {
+pub(crate) fn count_valid_links(page: &Path) -> usize {
     let text = fs::read_to_string(page).expect("the page");
     let links = text.split(" href=\"").skip(1).filter_map(|rest| rest.split('"').next());
     let files: Vec<&str> = links.filter(|link| !link.starts_with('#')).collect();
@@ -45,7 +45,7 @@ fn a_sweep_is_told_as_a_page_and_as_markdown() {
     let page = folder.join("deep/er/report.html");
     let output = run(&page);
     assert_eq!(output.code, Some(1), "{}{}", output.stdout, output.stderr);
-    assert_eq!(count_valid_links(&page), 1);
+    assert_eq!(count_valid_links(&page), 13, "the failure twice, and each property with an example");
     let markdown = folder.join("report.md");
     assert_eq!(run(&markdown).stdout, output.stdout, "what is printed does not depend on the report");
     let text = fs::read_to_string(&markdown).expect("the report");
@@ -73,7 +73,7 @@ fn a_hunt_shows_what_it_found_and_how_its_search_grew() {
     assert!(count_valid_links(&page) >= 1);
     assert!(output.stdout.contains("\npage:      "), "{}", output.stdout);
     let text = fs::read_to_string(&page).expect("the page");
-    for part in ["<polyline", "linearizability/read", "New states", "Milestones"] {
+    for part in ["<polyline", "linearizability/read", "New states", "Coverage points", "Coverage over time"] {
         assert!(text.contains(part), "{part}");
     }
 }
@@ -138,4 +138,42 @@ fn a_report_that_cannot_be_written_is_refused_before_anything_runs() {
     refused(&["hunt", directed, "--runs", "1", "--report", &below], "error: cannot write ");
     let report = format!("{}/r.html", folder.display());
     refused(&["run", directed, "--shard", "1/2", "--report", &report], "shaketable merge --report FILE");
+}
+
+#[test]
+fn run_begins_with_the_violation_and_shrink_writes_a_page() {
+    let folder = folder("reports-first");
+    let (scenario, out) = (wrong(&folder, "directed/raft-votes-twice"), folder.to_str().expect("text"));
+    let run = |more: &[&str]| shaketable(&[&["run", &scenario, "--seed=0", "--out", out], more].concat()).stdout;
+    for (text, has_counters) in [(run(&[]), false), (run(&["--details"]), true)] {
+        assert!(text.starts_with("violated: ") && text.contains("\nnot hit") == has_counters, "{text}");
+    }
+    let text = shaketable(&["shrink", &scenario, "--seed=0", "--runs=50", "--to", &format!("{out}/small.toml")]).stdout;
+    assert!(text.ends_with(&format!("page:      {out}/small.html\n")), "{text}");
+    shaketable(&["replay", &format!("{out}/small.toml"), "--page", &format!("{out}/replayed.html")]);
+    assert!(
+        fs::read(folder.join("small.html")).expect("a page") == fs::read(folder.join("replayed.html")).expect("a page")
+    );
+}
+
+#[test]
+fn the_page_of_a_trace_keeps_the_strategy() {
+    let folder = folder("reports-strategy");
+    let run = ["trace", &file(&folder, "s.toml", "protocol = 'raft'\nduration = '1s'"), "--seed=1", "--strategy=swarm"];
+    let trace = file(&folder, "t.ndjson", "");
+    shaketable(&[&["replay"], &run[1..], &["--trace", &trace]].concat());
+    let [direct, stored] =
+        [&run[..], &["trace", &trace]].map(|args| shaketable(&[args, &["--as=page"]].concat()).stdout);
+    assert!(direct.contains("<title>") && direct == stored);
+}
+
+#[test]
+fn the_causal_view_numbers_the_sender_of_the_offending_message() {
+    for (bug, seed, sentence) in [
+        ("raft-ack-overclaims", "3", "n3 sends the Appended (term 10, round 1, match 79) that n1 receives"),
+        ("partitioned-log-commits-fetched-offsets", "0", "n7 sends the Call (commit-offsets("),
+    ] {
+        let text = shaketable(&["replay", &format!("scenarios/negative/{bug}.toml"), "--seed", seed]).stdout;
+        assert!(text.split_whitespace().collect::<Vec<_>>().join(" ").contains(sentence), "{text}");
+    }
 }

@@ -42,6 +42,7 @@ impl Checked {
         ];
         Document {
             title: "Check".to_owned(),
+            comment: String::new(),
             verdict,
             facts: Vec::new(),
             sections: sections.into_iter().flatten().collect(),

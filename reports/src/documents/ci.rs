@@ -31,9 +31,10 @@ impl Ci {
         sections.extend(Section::of("Inconclusive", vec![Part::Table(unknown)]));
         let (own, fresh) = tested.split_at(self.own.len());
         sections.extend(unchecked(own, checklist));
-        sections.extend(of_scenarios(&[("Scenarios", own), ("Fresh seeds", fresh)]));
+        sections.extend(of_scenarios(&[("Scenarios", own), ("Fresh seeds", fresh)], true));
         Document {
             title: "Shaketable".to_owned(),
+            comment: String::new(),
             verdict: verdict(self.exit()),
             facts: facts(&tested, pace),
             sections,

@@ -22,7 +22,7 @@ pub(super) fn exercised(all: &[(&str, &Coverage)]) -> Vec<Section> {
     let lead = if coverage.kinds.is_empty() { "" } else { lead }.to_owned();
     let sections = [
         Section::of("Faults", vec![Part::Text(lead), Part::Table(faults(&coverage))]),
-        Section::of("Milestones", milestones(all)),
+        Section::of("Coverage points", milestones(all)),
         Section::of("Counters", numbers(&coverage)),
     ];
     sections.into_iter().flatten().collect()
@@ -57,7 +57,7 @@ fn milestones(all: &[(&str, &Coverage)]) -> Vec<Part> {
         return Vec::new();
     }
     let mut parts = vec![Part::Text(format!(
-        "Milestones are code paths that a protocol reports. The runs reached {} of {}; the table lists the \
+        "Coverage points are code paths that a protocol reports. The runs reached {} of {}; the table lists the \
          rarest first.",
         grouped(reached.len() as u64),
         grouped((reached.len() + missed.len()) as u64)
@@ -68,7 +68,7 @@ fn milestones(all: &[(&str, &Coverage)]) -> Vec<Part> {
         parts.push(Part::Text(format!("Never reached in {protocol}: {}.", names.join(", "))));
     }
     reached.compact_sort_by_key(|(_, (sum, _))| *sum);
-    let mut table = Table::new(["protocol", "milestone", "#times reached", "#scenarios"]);
+    let mut table = Table::new(["protocol", "coverage point", "#times reached", "#scenarios"]);
     table.rows.extend(reached.into_iter().map(|((protocol, name), (sum, scenarios))| {
         vec![Cell::new(protocol), Cell::code(name.as_ref()), Cell::number(sum), Cell::number(scenarios)]
     }));

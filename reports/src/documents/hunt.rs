@@ -3,8 +3,10 @@
 use shaketable_sim::sort::CompactSort;
 
 use super::coverage::exercised;
+use super::triage;
 use crate::documents::format::{Axis, Cell, Document, Part, Plot, Section, Series, Table, details_that_fit};
 use crate::results::hunt::{Canary, HuntFinding, Hunted, HuntedScenario};
+use crate::results::triage::Triage;
 use crate::text::hunt::{finding_block, runs, sentence, unusable_runs};
 use crate::text::report_block::Block;
 use crate::text::{Style, Tint, counted, grouped, long_span};
@@ -12,12 +14,12 @@ use crate::text::{Style, Tint, counted, grouped, long_span};
 impl Hunted {
     /// The full report of the hunt.
     pub fn document(&self) -> Document {
-        self.document_with(&[])
+        self.document_with(&[], None)
     }
 
-    /// The same, with the cause of each finding.
+    /// The same, with the cause of each finding and the sections for triage.
     #[doc(hidden)]
-    pub fn document_with(&self, causes: &[&str]) -> Document {
+    pub fn document_with(&self, causes: &[&str], triage: Option<&Triage>) -> Document {
         let (tint, found) = sentence(self);
         let simulated =
             self.grounds.iter().fold(shaketable_sim::time::Span::ZERO, |sum, scenario| sum + scenario.simulated);
@@ -29,16 +31,24 @@ impl Hunted {
             fact("resumes from", self.folder.clone()),
         ];
         facts.extend(self.canaries.iter().map(|canary| fact("canary", canary_text(canary))));
-        let mut sections = Vec::from_iter(finds(self, causes));
+        facts.splice(0..0, triage.and_then(Triage::counts).map(|counts| fact("failures", counts)));
+        let mut sections: Vec<Section> = triage.into_iter().flat_map(triage::sections).collect();
+        sections.extend(finds(self, causes, triage));
         let captioned: Vec<_> =
             self.grounds.iter().map(|scenario| (scenario.name.clone(), &scenario.coverage)).collect();
-        sections.extend(super::properties::section(&captioned));
+        sections.extend(super::properties::section(&captioned).filter(|_| triage.is_none()));
         sections.extend(Section::of("Scenarios", vec![Part::Table(grounds(self))]));
         sections.extend(growth(self));
         let exercises: Vec<_> =
             self.grounds.iter().map(|scenario| (scenario.protocol.as_str(), &scenario.coverage)).collect();
         sections.extend(exercised(&exercises));
-        Document { title: "Hunt".to_owned(), verdict: (tint, found), facts, sections }
+        Document {
+            title: "Hunt".to_owned(),
+            comment: triage.map(Triage::index).unwrap_or_default(),
+            verdict: (tint, found),
+            facts,
+            sections,
+        }
     }
 }
 
@@ -52,11 +62,12 @@ fn canary_text(canary: &Canary) -> String {
 }
 
 /// The violations as a table, unexpected ones first, followed by their details.
-fn finds(hunted: &Hunted, causes: &[&str]) -> Option<Section> {
+fn finds(hunted: &Hunted, causes: &[&str], triage: Option<&Triage>) -> Option<Section> {
     let mut findings: Vec<(&HuntFinding, &str)> = hunted.findings(causes).collect();
     findings.compact_sort_by_key(|(finding, _)| finding.expected);
     let mut table = Table::new(["violation", "protocol", "#runs", "first found in", "#fewest events", "reproduce"]);
-    table.rows.extend(findings.iter().map(|(finding, _)| {
+    let untriaged = findings.iter().filter(|(finding, _)| finding.expected || triage.is_none());
+    table.rows.extend(untriaged.map(|(finding, _)| {
         let first = finding.first.as_ref();
         let first = first
             .map_or("an existing case".to_owned(), |first| format!("run {} of {}", grouped(first.run), first.scenario));
@@ -77,7 +88,7 @@ fn finds(hunted: &Hunted, causes: &[&str]) -> Option<Section> {
     all.extend(hunted.grounds.iter().flat_map(|scenario| unusable_runs(scenario, Style::Plain)));
     let mut parts = vec![Part::Table(table)];
     parts.extend(details_that_fit(all.into_iter().map(Block::details).collect()));
-    Section::of("Violations", parts)
+    Section::of(if triage.is_some() { "Details" } else { "Violations" }, parts)
 }
 
 fn grounds(hunted: &Hunted) -> Table {
@@ -91,7 +102,7 @@ fn grounds(hunted: &Hunted) -> Table {
             Cell::number(scenario.runs).share(scenario.runs, most),
             if scenario.finding > 0 { finding.tinted(Tint::Bad) } else { finding },
             Cell::new(long_span(scenario.simulated)),
-            Cell::number(scenario.completed),
+            Cell::number(scenario.completed.max(scenario.coverage.completed_ops)),
             Cell::number(scenario.coverage.events),
             Cell::new(scenario.speed()),
         ]

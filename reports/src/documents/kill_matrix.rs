@@ -48,6 +48,7 @@ impl Matrix {
         let matrix = Section::of("Kill matrix", vec![Part::Text(lead.to_owned()), Part::Table(table)]);
         Document {
             title: "Planted bugs".to_owned(),
+            comment: String::new(),
             verdict,
             facts,
             sections: matrix.into_iter().chain(checks).collect(),

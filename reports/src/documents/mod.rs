@@ -13,3 +13,4 @@ mod properties;
 pub(crate) mod shrink_table;
 mod sweep;
 mod timeline;
+mod triage;

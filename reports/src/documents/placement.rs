@@ -58,7 +58,13 @@ impl Survey {
             Section::of("Movement", movement.into()),
             Section::of("Measurements", vec![Part::Table(numbers)]),
         ];
-        Document { title: "Placements".to_owned(), verdict, facts, sections: sections.into_iter().flatten().collect() }
+        Document {
+            title: "Placements".to_owned(),
+            comment: String::new(),
+            verdict,
+            facts,
+            sections: sections.into_iter().flatten().collect(),
+        }
     }
 
     /// A plot with one line for each placement.

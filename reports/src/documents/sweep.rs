@@ -7,9 +7,11 @@ use shaketable_sim::sorted::{Map, Set};
 
 use super::coverage::exercised;
 use super::timeline::with_timelines;
+use super::triage;
 use crate::documents::format::{Cell, Details, Document, Pace, Part, Section, Table, details_that_fit, logarithm};
 use crate::results::checks::Checklist;
 use crate::results::summary::{Found, Side, Summary, Tested, totals};
+use crate::results::triage::Triage;
 use crate::text::failure::{self, Meaning};
 use crate::text::summary::{result, sentence};
 use crate::text::{Style, Tint, counted, grouped, long_span};
@@ -20,18 +22,34 @@ const MOST_SEEDS: u64 = 1 << 14;
 impl Summary {
     /// The full report of the sweep.
     pub fn document(&self, pace: Option<Pace>) -> Document {
-        self.document_with(&Checklist::default(), pace)
+        self.build(&Checklist::default(), pace, None)
     }
 
     /// The same, with the properties that were not checked.
     #[doc(hidden)]
     pub fn document_with(&self, checklist: &Checklist, pace: Option<Pace>) -> Document {
+        self.build(checklist, pace, None)
+    }
+
+    /// The same, with the sections for triage.
+    #[doc(hidden)]
+    pub fn triage_document(&self, checklist: &Checklist, pace: Option<Pace>, triage: &Triage) -> Document {
+        self.build(checklist, pace, Some(triage))
+    }
+
+    fn build(&self, checklist: &Checklist, pace: Option<Pace>, triage: Option<&Triage>) -> Document {
         let all: Vec<&Tested> = self.scenarios.iter().collect();
-        let mut sections = Vec::from_iter(violations(&all, self.scenarios.len() == 1));
+        let mut sections: Vec<Section> = triage.into_iter().flat_map(triage::sections).collect();
+        sections.extend(match triage {
+            Some(_) => Section::of("Details", details(&all)),
+            None => Section::of("Failures", [vec![Part::Table(by_signature(&all))], details(&all)].concat()),
+        });
         sections.extend(unchecked(&all, checklist));
-        sections.extend(of_scenarios(&[("Scenarios", &all)]));
-        let (tint, verdict) = sentence(self);
-        Document { title: "Run".to_owned(), verdict: (tint, verdict), facts: facts(&all, pace), sections }
+        sections.extend(of_scenarios(&[("Scenarios", &all)], triage.is_none()));
+        let mut facts = facts(&all, pace);
+        facts.splice(0..0, triage.and_then(Triage::counts).map(|counts| ("failures".to_owned(), counts)));
+        let comment = triage.map(Triage::index).unwrap_or_default();
+        Document { title: "Run".to_owned(), verdict: sentence(self), facts, sections, comment }
     }
 }
 
@@ -64,14 +82,14 @@ pub(super) fn facts(all: &[&Tested], pace: Option<Pace>) -> Vec<(String, String)
 }
 
 /// All sections but the violations. Scenarios come in groups, each with a title.
-pub(super) fn of_scenarios(groups: &[(&'static str, &[&Tested])]) -> Vec<Section> {
+pub(super) fn of_scenarios(groups: &[(&'static str, &[&Tested])], with_properties: bool) -> Vec<Section> {
     let all: Vec<&Tested> = groups.iter().flat_map(|(_, group)| *group).copied().collect();
     let mut sections: Vec<Section> = planted(&all).into_iter().collect();
     let mut captioned = Vec::new();
     for (title, group) in groups {
         captioned.extend(group.iter().map(|tested| (format!("{title}: {}", tested.name), &tested.coverage)));
     }
-    sections.extend(super::properties::section(&captioned));
+    sections.extend(super::properties::section(&captioned).filter(|_| with_properties));
     for (title, group) in groups {
         sections.extend(Section::of(title, vec![Part::Table(overview(group))]));
     }
@@ -80,20 +98,19 @@ pub(super) fn of_scenarios(groups: &[(&'static str, &[&Tested])]) -> Vec<Section
     sections
 }
 
-/// Unexpected results: a table by signature, followed by the details.
-fn violations(all: &[&Tested], alone: bool) -> Option<Section> {
+/// The details of unexpected results.
+fn details(all: &[&Tested]) -> Vec<Part> {
     let mut worst: Vec<&&Tested> = all.iter().collect();
     worst.compact_sort_by_key(|tested| Reverse(tested.outcome.exit().weight()));
     let texts = worst.into_iter().flat_map(|tested| {
-        let blocks = failure::blocks(tested, alone, Style::Plain).into_iter().rev();
+        let blocks = failure::blocks(tested, all.len() == 1, Style::Plain).into_iter().rev();
         blocks.map(|block| {
             let details = block.details();
             Details { title: format!("{} in {}", details.title, tested.name), ..details }
         })
     });
-    let mut parts = vec![Part::Table(by_signature(all))];
-    parts.extend(with_timelines(details_that_fit(texts.collect()), all));
-    Section::of("Failures", parts)
+
+    with_timelines(details_that_fit(texts.collect()), all)
 }
 
 /// Unexpected violations, by protocol and signature.

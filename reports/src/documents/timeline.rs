@@ -132,7 +132,13 @@ mod tests {
     fn bars_are_to_scale_and_labels_stay_text() {
         let timeline = timeline(&found(&["c1#1 put <b> → ok   1s … 1.5s"], &[])).expect("a timeline");
         let sections = Vec::from_iter(Section::of("Failures", vec![Part::Timeline(timeline)]));
-        let document = Document { title: String::new(), verdict: (Tint::Bad, String::new()), facts: vec![], sections };
+        let document = Document {
+            title: String::new(),
+            comment: String::new(),
+            verdict: (Tint::Bad, String::new()),
+            facts: vec![],
+            sections,
+        };
         let html = document.html(|_| None);
         assert!(html.contains("put &lt;b&gt; → ok") && html.contains("<rect x=\"0\" width=\"500\""), "{html}");
     }

@@ -122,6 +122,31 @@ impl Hunted {
         self.prey.iter().zip(causes.iter().copied().chain(std::iter::repeat("")))
     }
 
+    /// Like [`hunted_json`], but findings that differ only in their cause share an item.
+    #[doc(hidden)]
+    pub fn json_with(&self, causes: &[&str]) -> Value {
+        let all: Vec<_> = self.findings(causes).collect();
+        let key = |finding: &HuntFinding| (finding.protocol.clone(), finding.signature.clone(), finding.expected);
+        let merge = |group: &[(&HuntFinding, &str)]| {
+            let findings = || group.iter().map(|(finding, _)| *finding);
+            let mut json = finding_json(&HuntFinding {
+                runs: findings().map(|finding| finding.runs).sum(),
+                first: findings().filter_map(|finding| finding.first.clone()).min_by_key(|first| first.run),
+                ..findings().min_by_key(|finding| finding.events)?.clone()
+            });
+            if group.iter().any(|(_, cause)| !cause.is_empty()) {
+                json["causes"] = findings().map(finding_json).collect();
+                for (index, (_, cause)) in group.iter().enumerate() {
+                    json["causes"][index]["cause"] = (!cause.is_empty()).then_some(*cause).into();
+                }
+            }
+            Some(json)
+        };
+        let mut json = hunted_json(self);
+        json["found"] = all.chunk_by(|one, next| key(one.0) == key(next.0)).filter_map(merge).collect();
+        json
+    }
+
     /// Exit status of the program. Spending the whole budget is a normal end. A hunt that could not
     /// have found anything has tested nothing.
     pub fn exit(&self) -> Exit {
@@ -208,19 +233,6 @@ pub fn hunted_json(hunted: &Hunted) -> Value {
         let (bug, signature) = canary.found.clone().unzip();
         json!({ "protocol": canary.protocol, "runs": canary.runs, "bug": bug, "signature": signature })
     };
-    let finding = |finding: &HuntFinding| {
-        json!({
-            "protocol": finding.protocol,
-            "signature": finding.signature,
-            "expected": finding.expected,
-            "runs": finding.runs,
-            "first": finding.first.as_ref().map(|first| json!({ "scenario": first.scenario, "seed": first.seed, "run": first.run })),
-            "cheapest": { "seed": finding.seed, "events": finding.events },
-            "reproduce": finding.reproduce,
-            "shrink": finding.shrink,
-            "page": finding.page,
-        })
-    };
     let speed = |scenario: &HuntedScenario| json!({ "name": scenario.name, "runs": scenario.timed, "busy-ms": millis(scenario.busy) });
     json!({
         "v": 1,
@@ -231,13 +243,27 @@ pub fn hunted_json(hunted: &Hunted) -> Value {
         "base": hunted.base,
         "folder": hunted.folder,
         "runs": hunted.runs(),
-        "found": hunted.prey.iter().map(finding).collect::<Vec<_>>(),
+        "found": hunted.prey.iter().map(finding_json).collect::<Vec<_>>(),
         "canaries": hunted.canaries.iter().map(canary).collect::<Vec<_>>(),
         "scenarios": hunted.grounds.iter().map(scenario).collect::<Vec<_>>(),
         "speed": {
             "elapsed-ms": millis(hunted.elapsed),
             "scenarios": hunted.grounds.iter().map(speed).collect::<Vec<_>>(),
         },
+    })
+}
+
+fn finding_json(finding: &HuntFinding) -> Value {
+    json!({
+        "protocol": finding.protocol,
+        "signature": finding.signature,
+        "expected": finding.expected,
+        "runs": finding.runs,
+        "first": finding.first.as_ref().map(|first| json!({ "scenario": first.scenario, "seed": first.seed, "run": first.run })),
+        "cheapest": { "seed": finding.seed, "events": finding.events },
+        "reproduce": finding.reproduce,
+        "shrink": finding.shrink,
+        "page": finding.page,
     })
 }
 

@@ -26,3 +26,4 @@ pub(crate) mod shrink;
 pub(crate) mod shrink_table;
 pub(crate) mod statistics;
 pub(crate) mod summary;
+pub mod triage;

@@ -24,6 +24,12 @@ impl Checklist {
         if summary.scenarios.len() <= FEW {
             return self.human(summary, style);
         }
+        let (head, result) = self.by_folder(summary, style);
+        assemble(head, result, summary, style)
+    }
+
+    /// Returns the table with a line for each folder, and the result.
+    pub(super) fn by_folder(&self, summary: &Summary, style: Style) -> (Vec<String>, String) {
         let (tint, mut sentence) = sentence(summary);
         if summary.interrupted {
             let through = summary.scenarios.iter().filter(|scenario| scenario.outcome != Outcome::Unfinished).count();
@@ -39,7 +45,7 @@ impl Checklist {
         let (sentence, more) = (style.paint(tint, &sentence), style.paint(Tint::Faint, &more));
         let excused = summary.scenarios.iter().any(|tested| tested.exceeded.is_some());
         let result = if excused { format!("{more}\n{sentence}\n") } else { format!("{sentence}\n{more}\n") };
-        assemble(vec![overview(&summary.scenarios, style)], result, summary, style)
+        (vec![overview(&summary.scenarios, style)], result)
     }
 }
 

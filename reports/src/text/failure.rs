@@ -141,7 +141,7 @@ fn verdict(scenario: &Tested, style: Style) -> Option<Block> {
                 block.line("reach", &format!("{} {} of {}", unmet.name, grouped(unmet.got), grouped(unmet.wanted)));
             }
             if scenario.unmet.is_empty() {
-                block.line("reason", "every seed was excused or inconclusive, or completed no operation");
+                block.line("reason", "every seed exceeded the fault model, was inconclusive or completed no operation");
             }
         }
         _ => return None,

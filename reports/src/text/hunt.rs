@@ -46,7 +46,7 @@ fn grounds(hunted: &Hunted, style: Style) -> String {
             plain(scenario.name.clone()),
             plain(grouped(scenario.runs)),
             plain(long_span(scenario.simulated)),
-            plain(grouped(scenario.completed)),
+            plain(grouped(scenario.completed.max(scenario.coverage.completed_ops))),
             plain(speed),
             found,
         ]
@@ -82,7 +82,8 @@ pub(crate) fn unusable_runs(scenario: &HuntedScenario, style: Style) -> Vec<Bloc
 pub(crate) fn finding_block((finding, cause): (&HuntFinding, &str), style: Style) -> Block {
     let mut block = Block::new(style);
     let (tint, title) = if finding.expected { (Tint::Good, "found, as expected") } else { (Tint::Bad, "found") };
-    block.title(tint, title, &format!("{} of {}", finding.signature, finding.protocol));
+    let of = if finding.protocol == "program" { String::new() } else { format!(" of {}", finding.protocol) };
+    block.title(tint, title, &format!("{}{of}", finding.signature));
     if !cause.is_empty() {
         block.line("cause", cause);
     }

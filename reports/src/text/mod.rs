@@ -2,7 +2,7 @@
 //!
 //! Most files write the value of the same name in [`results`](crate::results). The others are:
 //!
-//! - [`brief`]: what `shaketable run` prints by default. Up to 12 scenarios look as [`summary`]
+//! - [`brief`]: one line for each folder of scenarios. Up to 12 scenarios look as [`summary`]
 //!   writes them.
 //! - [`failure`]: the part of a summary about what went wrong.
 //! - [`style`]: colours, numbers and tables.

@@ -1,5 +1,4 @@
-//! The result of a sweep for a terminal: one line for each scenario, their coverage, then what went
-//! wrong. The most important comes last, next to the cursor.
+//! The result of a sweep for a terminal: one line for each scenario, their coverage and failures.
 
 use shaketable_sim::run::{Coverage, FaultCounts};
 use shaketable_sim::sort::CompactSort;
@@ -9,6 +8,7 @@ use crate::program::line_width;
 use crate::results::checks::Checklist;
 use crate::results::properties::is_missed;
 use crate::results::summary::{Outcome, Sought, Summary, Tested, totals};
+use crate::text::brief::FEW;
 use crate::text::report_block::Block;
 use crate::text::{Cell, Style, Tint, counted, failure, grouped, long_span, table, wrapped};
 
@@ -27,8 +27,31 @@ pub fn human(summary: &Summary, style: Style) -> String {
 impl Checklist {
     /// [`human()`], with the properties that were not checked.
     pub fn human(&self, summary: &Summary, style: Style) -> String {
+        let (head, result) = self.by_scenario(summary, true, style);
+        assemble(head, result, summary, style)
+    }
+
+    /// The output of `run`: the failures, the most serious first, then the tables and the result.
+    pub fn failures_first(&self, summary: &Summary, details: bool, style: Style) -> String {
+        let all = &summary.scenarios;
+        let (tables, result) = if details || all.len() <= FEW {
+            self.by_scenario(summary, details, style)
+        } else {
+            self.by_folder(summary, style)
+        };
+        let mut order: Vec<&Tested> = all.iter().collect();
+        order.compact_sort_by_key(|scenario| std::cmp::Reverse(scenario.outcome.exit().weight()));
+        let blocks =
+            order.into_iter().flat_map(|scenario| failure::blocks(scenario, all.len() == 1, style).into_iter().rev());
+        let parts = blocks.map(Block::text).chain(tables).chain([result]);
+        parts.filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n")
+    }
+
+    /// Returns the tables with a line for each scenario, and the result.
+    fn by_scenario(&self, summary: &Summary, with_counters: bool, style: Style) -> (Vec<String>, String) {
         let scenarios = &summary.scenarios;
-        let mut head = vec![overview(scenarios, style), coverage(scenarios, style)];
+        let mut head = vec![overview(scenarios, style)];
+        head.extend(with_counters.then(|| coverage(scenarios, style)));
         head.extend(scenarios.iter().filter_map(|tested| {
             let name = (scenarios.len() > 1).then(|| ("scenario", tested.name.clone()));
             let row = |(label, text): (&str, String)| vec![faint(label.to_owned()), plain(text)];
@@ -37,7 +60,7 @@ impl Checklist {
         head.push(properties(scenarios, style));
         head.push(gaps(scenarios, self, style));
         let (tint, sentence) = sentence(summary);
-        assemble(head, format!("{}\n", style.paint(tint, &sentence)), summary, style)
+        (head, format!("{}\n", style.paint(tint, &sentence)))
     }
 }
 
@@ -77,7 +100,7 @@ pub(crate) fn gaps(scenarios: &[Tested], checklist: &Checklist, style: Style) ->
 pub(crate) fn excused<'a>(scenarios: impl IntoIterator<Item = &'a Tested>) -> String {
     match scenarios.into_iter().filter_map(|tested| tested.exceeded.as_ref()).map(|notice| notice.seeds).sum() {
         0 => String::new(),
-        seeds => format!("; {} excused by faults beyond the fault model", counted(seeds, "seed")),
+        seeds => format!("; {} exceeded the fault model", counted(seeds, "seed")),
     }
 }
 

@@ -166,6 +166,7 @@ mod tests {
         let meaning = Meaning { acted: Vec::new(), messages: traffic(&run) };
         scenario.recorded = Some(CaseRecord {
             seed: 3,
+            cause: None,
             digest: if matches!(known, Known::Exactly) { run.digest } else { !run.digest },
             version: "0.0.0".to_owned(),
             signature: signature.to_owned(),

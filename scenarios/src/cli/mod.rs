@@ -35,7 +35,7 @@ pub(crate) struct Look {
 /// Level of detail in text for people.
 #[derive(Args, Debug)]
 pub(crate) struct Details {
-    /// Print one line per scenario, even in large sweeps, and the coverage of all scenarios
+    /// Print the fault and coverage counters, and one line per scenario even in large sweeps
     #[arg(long)]
     pub(crate) details: bool,
 }

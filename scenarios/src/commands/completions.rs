@@ -20,3 +20,12 @@ pub(super) fn completions(shell: Shell, mut command: Command) -> io::Result<Exit
     clap_complete::generate(shell, &mut command, program, &mut script);
     print(&String::from_utf8_lossy(&script)).map(|()| Exit::Pass)
 }
+
+/// Writes a manual page for each command. Returns `false` after printing an error.
+#[cfg(feature = "protocols")]
+pub(super) fn man_pages(command: Command, directory: &std::path::Path) -> bool {
+    use crate::output::{destination::create_folder, terminal::tell};
+
+    let written = create_folder(directory).and_then(|()| clap_mangen::generate_to(command, directory));
+    written.inspect_err(|error| tell(&format!("error: cannot write to {}: {error}\n", directory.display()))).is_ok()
+}

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use shaketable_reports::{
     Canary, Exit, First, HuntFinding, Hunted, HuntedScenario, Nondeterminism, Notice, Side, Split, Style, command,
-    counted, grouped, hunted_json, hunted_text_with,
+    counted, grouped, hunted_text_with,
 };
 use shaketable_sim::time::Span;
 
@@ -33,6 +33,7 @@ use crate::scenario::{Scenario, Strategy};
 use crate::search::hunt::{self, Budget, Clock, Earlier, Evidence, Hunt, Identity, State, Store, Unreached, recall};
 use crate::sweep::case_store::{Cases, Exhibit, MOST_DRAWN};
 use crate::sweep::parallel::threads;
+use crate::triage::{Baseline, Collector};
 
 #[derive(Args, Debug)]
 pub(crate) struct HuntArgs {
@@ -78,6 +79,9 @@ pub(crate) struct HuntArgs {
 
     #[command(flatten)]
     pub(crate) report: Report,
+
+    #[command(flatten)]
+    pub(crate) baseline: Baseline,
 
     #[command(flatten)]
     pub(crate) functions: FunctionCoverage,
@@ -143,6 +147,10 @@ pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<E
     }
     let identity = Identity::new(&scenarios, &search.name());
     let folder = args.out.clone().unwrap_or_else(|| Path::new(OUT).join(identity.name()));
+    let collector = match Collector::new((&args.report, &args.baseline), &folder, tables, look.quiet) {
+        Ok(collector) => collector,
+        Err(error) => return Ok(refuse(&error)),
+    };
     let (store, earlier) = match Store::open(&folder, identity, args.from, || fresh(1).start) {
         Ok(opened) => opened,
         Err(why) => {
@@ -186,7 +194,7 @@ pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<E
     for trouble in &hunt.troubles {
         tell(&format!("warning: {trouble}\n"));
     }
-    let yields = hunt.yields.json();
+    let (yields, branches) = (hunt.yields.json(), hunt.branches());
     let (state, clocks) = hunt.done();
     let pages = write_pages(&mut cases, &state, search.strategy());
     for trouble in &cases.troubles {
@@ -204,7 +212,8 @@ pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<E
         prey: state.finds.iter().zip(pages).map(|(find, page)| prey(find, &folder, search.strategy(), page)).collect(),
     };
     let causes: Vec<&str> = state.finds.iter().map(|find| find.cause.as_str()).collect();
-    let written = args.report.write(|| done.document_with(&causes)) & args.functions.write();
+    let document = || done.document_with(&causes, Some(&collector.hunt(&done, &state, &scenarios, &branches)));
+    let written = args.report.write(document) & args.functions.write();
     let generated = scenarios.iter().zip(&state.lanes).filter(|(scenario, _)| scenario.samples_mechanisms());
     let unreached: Vec<Unreached> = generated.map(|(scenario, lane)| Unreached::new(scenario, lane)).collect();
     print(&match args.format {
@@ -216,10 +225,7 @@ pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<E
             text
         }
         Format::Json => {
-            let mut json = hunted_json(&done);
-            for (index, cause) in causes.into_iter().enumerate().filter(|(_, cause)| !cause.is_empty()) {
-                json["found"][index]["cause"] = cause.into();
-            }
+            let mut json = done.json_with(&causes);
             if let Some((now, before)) = executions().zip(executed) {
                 json["speed"]["executions"] = (now - before).into();
             }

@@ -8,7 +8,7 @@ use clap::Args;
 use shaketable_reports::Exit;
 use shaketable_sim::sort::CompactSort;
 
-use super::{report, warn};
+use super::{refuse, report, warn};
 use crate::cases::case_format;
 use crate::cli::{Details, Format, Look};
 use crate::input;
@@ -18,6 +18,7 @@ use crate::scenario::tables::Tables;
 use crate::sweep::case_store::Cases;
 use crate::sweep::shards::{self, Flaw, Refusal, Sheet};
 use crate::sweep::{checklist, summary};
+use crate::triage::{Baseline, Collector};
 
 #[derive(Args, Debug)]
 pub(crate) struct Merge {
@@ -40,6 +41,9 @@ pub(crate) struct Merge {
 
     #[command(flatten)]
     pub(crate) report: Report,
+
+    #[command(flatten)]
+    pub(crate) baseline: Baseline,
 }
 
 /// Reads the shards in `args`, and prints the results of the whole sweep.
@@ -50,6 +54,10 @@ pub(super) fn merge(args: &Merge, look: &Look, tables: Tables) -> io::Result<Exi
     if !args.report.can_be_written() || !can_save_into(&args.out) {
         return Ok(Exit::Usage);
     }
+    let collector = match Collector::new((&args.report, &args.baseline), &args.out, tables, look.quiet) {
+        Ok(collector) => collector,
+        Err(error) => return Ok(refuse(&error)),
+    };
     let merged = read_all(&args.paths).and_then(|read| shards::merge(&read));
     let parts = match merged {
         Ok(parts) => parts,
@@ -60,10 +68,10 @@ pub(super) fn merge(args: &Merge, look: &Look, tables: Tables) -> io::Result<Exi
     };
     let mut cases = Cases::new(&args.out, case_format::render, tables);
     let checklist = checklist(&parts);
-    let mut summary = summary(parts, &mut cases);
+    let mut summary = summary(parts.clone(), &mut cases);
     cases.draw(summary.scenarios.iter_mut());
     warn(&cases);
-    report((&summary, &checklist), None, &args.report, (args.format, &args.details), look)
+    report((&summary, &checklist), None, (&args.report, collector, &parts), (args.format, &args.details), look)
 }
 
 /// Reads these files, and all files in these folders that are named like shards.

@@ -41,6 +41,8 @@ use crate::output::report_file::Report;
 use crate::output::terminal::{print, stdout_style, tell};
 use crate::scenario::files::LoadError;
 use crate::sweep::case_store::Cases;
+use crate::sweep::counts::Part;
+use crate::triage::Collector;
 
 /// Prints why there is nothing to do, and returns the exit status.
 fn refuse(trouble: &LoadError) -> Exit {
@@ -63,14 +65,13 @@ fn refuse(trouble: &LoadError) -> Exit {
 fn report(
     (summary, checklist): (&Summary, &Checklist),
     pace: Option<Pace>,
-    file: &Report,
+    (file, collector, parts): (&Report, Collector, &[Part]),
     (format, details): (Format, &Details),
     look: &Look,
 ) -> io::Result<Exit> {
-    let written = file.write(|| summary.document_with(checklist, pace));
+    let written = file.write(|| summary.triage_document(checklist, pace, &collector.sweep(summary, parts)));
     print(&match format {
-        Format::Human if details.details => checklist.human(summary, stdout_style(look.color)),
-        Format::Human => checklist.brief(summary, stdout_style(look.color)),
+        Format::Human => checklist.failures_first(summary, details.details, stdout_style(look.color)),
         Format::Json => format!("{:#}\n", checklist.json(summary)),
     })?;
     Ok(if written { summary.exit() } else { summary.exit().or(Exit::Usage) })

@@ -8,7 +8,7 @@ use clap::{Subcommand, ValueEnum};
 use shaketable_reports::{Exit, Kept, Style, kept_json, kept_text, regressions, regressions_json};
 
 use super::refuse;
-use crate::cases::regress::{self, Accept, Added, Renewed, read_cases, replay_all};
+use crate::cases::regress::{self, Accept, Added, REGRESSIONS, Renewed, read_cases, replay_all};
 use crate::cli::number::number;
 use crate::cli::{Format, Look};
 use crate::guard::interrupt;
@@ -75,9 +75,6 @@ pub(crate) enum Regress {
         accept: Option<Accepted>,
     },
 }
-
-/// Default folder of regression cases.
-const REGRESSIONS: &str = "scenarios/regressions";
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Debug)]
 pub(crate) enum Accepted {

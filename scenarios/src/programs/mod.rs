@@ -50,6 +50,7 @@ mod startup;
 mod template;
 mod test_commands;
 mod trace_names;
+mod versions;
 
 pub(crate) use config::MAX_CLIENTS;
 pub(crate) use guest::UNIX_EPOCH_AT_START;

@@ -156,7 +156,7 @@ impl Paths {
     }
 
     /// Returns the highest ancestor that the scenario reaches with `../`.
-    fn top(&self) -> &Path {
+    pub(super) fn top(&self) -> &Path {
         let below_root = self.base.ancestors().filter(|ancestor| ancestor.parent().is_some()).zip(0..);
         let reached = below_root.take_while(|(_, depth)| self.mentioned.contains(&"../".repeat(*depth)));
         reached.last().map_or(&self.base, |(ancestor, _)| ancestor)

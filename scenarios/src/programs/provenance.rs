@@ -19,7 +19,7 @@ use crate::runtime::Rerun;
 use crate::runtime::provenance::{Aim, FileHash, Provenance, SEARCH_SEEDS};
 
 /// The name of the one hash for the files that are not listed, such as an interpreter's modules.
-const OTHERS: &str = "(other files of the host)";
+pub(super) const OTHERS: &str = "(other files of the host)";
 
 thread_local! {
     /// The last result, by the digest of its run: shrinking asks twice for each.
@@ -91,6 +91,13 @@ pub(super) fn provenance(program: &Program, digest: u64, rerun: Rerun<'_>) -> Pr
     {
         return known;
     }
+    let found = find(program, rerun);
+    LAST.set(Some((digest, found.clone())));
+    found
+}
+
+/// Observes a run, and returns its provenance.
+pub(super) fn find(program: &Program, rerun: Rerun<'_>) -> Provenance {
     let mut files: BTreeMap<PathBuf, Option<(String, bool)>> = BTreeMap::new();
     let (mut aims, mut last_milestone) = (Vec::new(), None);
     let mut watch = |event: Event| {
@@ -126,13 +133,11 @@ pub(super) fn provenance(program: &Program, digest: u64, rerun: Rerun<'_>) -> Pr
         if is_listed { listed.push(file) } else { others.update(file.to_string()) }
     }
     listed.push(FileHash { sha256: hex(others), path: OTHERS.to_owned() });
-    let found = Provenance {
+    Provenance {
         model: shaketable_guest::EXECUTION_MODEL,
         cpu: shaketable_guest::processor(),
         files: listed,
         aims,
         search_seeds: SEARCH_SEEDS,
-    };
-    LAST.set(Some((digest, found.clone())));
-    found
+    }
 }

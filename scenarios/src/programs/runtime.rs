@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use shaketable_reports::Statistics;
+use shaketable_reports::triage::Binary;
 use shaketable_sim::param::Args;
 use shaketable_sim::protocol::internal::PropertyState;
 use shaketable_sim::rng::Seed;
@@ -12,7 +13,7 @@ use shaketable_sim::trace::TextSink;
 use shaketable_sim::world::Watch;
 
 use super::config::Program;
-use super::{controls, exit_cause, maelstrom, provenance, snapshots, test_commands, trace_names};
+use super::{controls, exit_cause, maelstrom, provenance, snapshots, test_commands, trace_names, versions};
 use crate::registry::{AnyService, Outcome, ProtocolType, Setting};
 use crate::runtime::provenance::{FileHash, Provenance};
 use crate::runtime::{Driver, Rerun, Runtime};
@@ -93,6 +94,10 @@ impl Runtime for Supervised {
     #[cfg(unix)]
     fn nondeterminism_causes(&self, rerun: Rerun<'_>) -> Option<Vec<String>> {
         Some(super::host_causes::find(rerun))
+    }
+
+    fn binaries(&self, rerun: Rerun<'_>) -> Vec<Binary> {
+        versions::binaries(&self.0, rerun)
     }
 
     fn cause(&self, violation: &Violation) -> Option<String> {

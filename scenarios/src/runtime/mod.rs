@@ -7,6 +7,7 @@ pub(crate) mod workers;
 use std::any::Any;
 
 use shaketable_reports::Statistics;
+use shaketable_reports::triage::Binary;
 use shaketable_sim::param::Args;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Violation};
@@ -91,6 +92,11 @@ pub(crate) trait Runtime: Any + Sync {
     /// Returns the host's files and processor, if the run with this digest depends on them.
     fn provenance(&self, _digest: u64, _: Rerun<'_>) -> Option<Provenance> {
         None
+    }
+
+    /// Returns the images and executables that a run uses.
+    fn binaries(&self, _: Rerun<'_>) -> Vec<Binary> {
+        Vec::new()
     }
 
     /// Returns the likely causes of nondeterminism, one per line, if they are on the host.

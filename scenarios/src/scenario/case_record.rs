@@ -23,6 +23,8 @@ pub(crate) struct CaseRecord {
     pub(crate) version: String,
     /// The violation's signature.
     pub(crate) signature: String,
+    /// The log line that explains the crash of a program.
+    pub(crate) cause: Option<String>,
     /// The file of the original scenario, as given on the command line; `None` for cases older than
     /// this key.
     pub(crate) scenario: Option<String>,
@@ -76,6 +78,7 @@ impl CaseRecord {
             digest: run.digest,
             version: env!("CARGO_PKG_VERSION").to_owned(),
             signature,
+            cause: None,
             scenario: None,
             shrunk_from: None,
             provenance: None,

@@ -72,7 +72,7 @@ fn within_limit(file: impl Read) -> io::Result<Vec<u8>> {
 
 /// Returns the text of a file. What TOML allows as it is stays so: shards and hunts know a scenario
 /// by the digest of its text.
-fn read_text(path: &Path) -> io::Result<String> {
+pub(crate) fn read_text(path: &Path) -> io::Result<String> {
     let bytes = within_limit(input::open(path)?)?;
     let decoded = input::decode(&bytes)?;
     if is_compose(path, &decoded) {

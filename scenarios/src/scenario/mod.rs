@@ -22,7 +22,7 @@ use shaketable_sim::faults::{FAULTS, InjectedFault, PlannedFault};
 use shaketable_sim::param::{Args, ParamError};
 use shaketable_sim::plan::Plan;
 use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Run;
+use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::swarm::{FaultModel, Swarm};
 
 use crate::guard::HostLimits;
@@ -105,6 +105,12 @@ impl Scenario {
     /// Returns the statistics of a run, if the runtime has any.
     pub(crate) fn statistics(&self, run: &Run<AnyService>) -> Option<Statistics> {
         self.runtime.statistics(&self.setting(self.bug, run.seed), run)
+    }
+
+    /// Returns the cause of a failure, if its signature can have several.
+    pub(crate) fn cause(&self, run: &Run<AnyService>) -> Option<String> {
+        let Verdict::Violation(violation) = &run.verdict else { return None };
+        self.runtime.cause(violation)
     }
 
     /// Returns the scenario file from which runs of this scenario originate: its own file, or for a

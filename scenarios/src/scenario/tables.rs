@@ -269,6 +269,7 @@ static RECORDED: &[Param] = &[
         Shape::Count(1, 1_000_000),
         "the version of the execution model of programs; 1 by default",
     ),
+    optional("cause", Shape::Text, "the log line that explains the crash of a program"),
     optional("cpu", Shape::Text, "the processor that programs saw"),
     optional(
         "search-seeds",

@@ -21,6 +21,8 @@ use crate::execution::run_once::Subject;
 use crate::registry::Abort;
 use crate::scenario::{Expected, Scenario, Strategy};
 use crate::sweep::case_store::Cases;
+use crate::sweep::causes::{self, Causes};
+use crate::sweep::first_runs::FirstRuns;
 use crate::sweep::hex;
 
 /// A scenario's seeds, and the terms by which its runs are judged.
@@ -37,7 +39,7 @@ pub(crate) struct Terms {
     /// Whether a bug is planted.
     planted: bool,
     /// How each seed draws its faults.
-    strategy: Strategy,
+    pub(crate) strategy: Strategy,
     /// Whether this is a saved case. It reproduces one run, which may be without completed
     /// operations.
     kept: bool,
@@ -98,6 +100,8 @@ pub(crate) struct Counts {
     /// The statistics of Maelstrom nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) statistics: Option<Statistics>,
+    #[serde(default, skip_serializing_if = "FirstRuns::is_empty")]
+    pub(crate) first_runs: FirstRuns,
 }
 
 /// The runs without a verdict. Shards store only the notice.
@@ -133,6 +137,9 @@ pub(crate) struct ViolationGroup {
     pub(crate) seeds: u64,
     /// The run with the fewest events; of several, the first.
     pub(crate) cheapest: ViolatingRun,
+    /// The seeds by cause, for programs.
+    #[serde(default, skip_serializing_if = "Causes::is_empty")]
+    pub(crate) causes: Causes,
 }
 
 /// A run with a violation.
@@ -264,11 +271,13 @@ impl Counts {
         self.simulated = self.simulated + later.simulated;
         self.coverage.add(&later.coverage);
         self.counted_ops += later.counted_ops;
+        self.first_runs.append(later.first_runs);
         for met in later.violations {
             match self.violation_group(met.side, &met.signature) {
                 None => self.violations.push(met),
                 Some(known) => {
                     known.seeds += met.seeds;
+                    met.causes.into_iter().for_each(|(cause, count)| causes::add(&mut known.causes, cause, count));
                     if met.cheapest.events < known.cheapest.events {
                         known.cheapest = met.cheapest;
                     }

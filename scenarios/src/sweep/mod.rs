@@ -1,8 +1,10 @@
 //! Sweeps: run many seeds of many scenarios on all cores. Their number does not change the results.
 
 pub(crate) mod case_store;
+pub(crate) mod causes;
 pub(crate) mod confirmation;
 pub(crate) mod counts;
+pub(crate) mod first_runs;
 mod hex;
 pub(crate) mod parallel;
 pub(crate) mod shards;

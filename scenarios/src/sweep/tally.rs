@@ -13,6 +13,7 @@ use crate::registry::{Abort, AnyService};
 use crate::runtime::Driver;
 use crate::scenario::{Scenario, Strategy};
 use crate::sweep::case_store::Cases;
+use crate::sweep::causes::{self, CauseCount, Causes};
 use crate::sweep::confirmation::deferred_signature;
 use crate::sweep::counts::{Counts, Part, Terms, ViolatingRun, ViolationGroup};
 use crate::trace::active_faults::faults_of;
@@ -58,6 +59,9 @@ impl<'a> Tally<'a> {
             digests.insert((self.scenario.path.clone(), trial.own.run.seed.0), trial.own.run.digest);
         }
         self.counts.coverage.add(&trial.own.run.coverage);
+        if trial.own.deterministic {
+            self.counts.first_runs.add(trial.own.run.seed.0 - self.terms.first, &trial.own.run);
+        }
         if let Some(statistics) = &trial.statistics {
             self.counts.statistics.get_or_insert_default().add(statistics);
         }
@@ -139,9 +143,12 @@ impl<'a> Tally<'a> {
             self.counts.caught.get_or_insert(seed);
         }
         let events = run.coverage.events;
-        let known = self.counts.violation_group(side, &signature);
-        if let Some(known) = known {
+        let cause = self.scenario.protocol.hosted.then(|| self.scenario.runtime.cause(violation).unwrap_or_default());
+        let own: Causes =
+            cause.map(|cause| (cause, CauseCount { seeds: 1, shortest: (events, seed) })).into_iter().collect();
+        if let Some(known) = self.counts.violation_group(side, &signature) {
             known.seeds += 1;
+            own.iter().for_each(|(cause, count)| causes::add(&mut known.causes, cause.clone(), *count));
             if known.cheapest.events <= events {
                 return;
             }
@@ -162,7 +169,7 @@ impl<'a> Tally<'a> {
         };
         match self.counts.violation_group(side, &signature) {
             Some(known) => known.cheapest = cheapest,
-            None => self.counts.violations.push(ViolationGroup { signature, side, seeds: 1, cheapest }),
+            None => self.counts.violations.push(ViolationGroup { signature, side, seeds: 1, cheapest, causes: own }),
         }
     }
 

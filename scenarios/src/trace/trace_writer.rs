@@ -4,6 +4,7 @@
 //!
 //! - `trace`: the version of this format, 1
 //! - `tool`, `scenario`, `protocol` and `seed`
+//! - `strategy`, unless it is `file`
 //! - `text`: the digest of the scenario file
 //! - `unchecked`: the properties that the scenario does not check
 //! - `checks`: all properties, with `name`, `stage`, and in `skipped` why one is not checked
@@ -38,6 +39,7 @@ use crate::execution::run_once::Subject;
 use crate::output::destination;
 use crate::output::terminal::unless_closed;
 use crate::registry::AnyService;
+use crate::scenario::Strategy;
 
 /// Runs a seed, and passes on its trace line by line.
 pub(crate) fn trace(subject: Subject<'_>, seed: Seed, line: TextSink<'_>) -> Run<AnyService> {
@@ -61,6 +63,9 @@ pub(super) fn header(subject: Subject<'_>, seed: Seed) -> String {
         "unchecked": unchecked.collect::<Vec<_>>(),
         "checks": checks,
     });
+    if scenario.strategy != Strategy::File {
+        header["strategy"] = json!(scenario.strategy);
+    }
     if scenario.workload.reads_answers() {
         header["model"] = json!(scenario.workload.name); // Shipped operations need none.
     }

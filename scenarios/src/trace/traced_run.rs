@@ -273,12 +273,13 @@ fn read_trace(path: &Path, keep: Keep, tables: &Tables) -> Result<TracedRun, Str
             lines(line)
         })
     })?;
+    let strategy = header.as_ref().and_then(|header| Strategy::deserialize(&header["strategy"]).ok());
     let checks = header.and_then(|header| Vec::<Check>::deserialize(header.get("checks")?).ok());
     let properties = [reported, properties(&recording, checks, tables)].concat();
     // A trace may be an excerpt, or come from another version. Its run may not be reproducible
     // exactly, but the seed is known.
     let about = &recording.about;
-    let reproduce = command(&format!("replay {} --seed {}", quoted(Path::new(&about.scenario)), about.seed));
+    let reproduce = from_seed(Path::new(&about.scenario), strategy.unwrap_or_default(), Side::Own, about.seed);
     Ok(TracedRun { annotations: with_bug(annotations, &recording, tables), recording, reproduce, properties })
 }
 

@@ -143,6 +143,6 @@ fn the_default_heal_waits_for_service() {
 #[test]
 fn a_lost_reply_in_a_short_run_is_no_violation() {
     let rest = "pause = \"100ms\"\n[network]\nloss = \"5%\"";
-    let result = Setup::new("lossy", "", (1, "1500ms"), "echo", rest).run_with(&["--seeds=0..20"]);
+    let result = Setup::new("lossy", "", (1, "1500ms"), "echo", rest).run_with(&["--seeds=0..20", "--details"]);
     assert_ends(&result, PASS, &["recovery-extensions"]);
 }

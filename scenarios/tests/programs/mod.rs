@@ -17,6 +17,7 @@ mod snapshots;
 mod storms;
 mod test_commands;
 mod tools;
+mod triage;
 mod workloads;
 
 use std::fs;

@@ -37,7 +37,7 @@ impl Project {
     }
 
     pub(crate) fn run(&self, scenario: &str, code: i32) -> String {
-        self.expect(&["run", &file(&self.0, "s.toml", scenario)], code)
+        self.expect(&["run", &file(&self.0, "s.toml", scenario), "--details"], code)
     }
 
     /// Returns the trace of seed 0.

@@ -8,10 +8,14 @@ use crate::common::{file, folder};
 use crate::programs::project::Project;
 use crate::programs::{STORE, forgetful};
 
+/// A script that exits for one of two causes.
+pub(super) const TWO_CRASHES: &str = "n=$(od -An -N2 -tu2 /dev/urandom)\n\
+                 [ $((n % 2)) = 0 ] && echo panic: page $n is free || echo error: no log at $n\necho bye; exit 1";
+
 /// One shell script without clients.
 const SCRIPT: &str = "protocol = 'program'\nnodes = 1\nduration = '10s'\n[program]\ncommand = 'sh node.sh'\n";
 
-fn script(name: &str, script: &str, keys: &str) -> Project {
+pub(super) fn script(name: &str, script: &str, keys: &str) -> Project {
     let project = Project(folder(&format!("programs-search-{name}")));
     file(&project.0, "node.sh", &format!("{script}\nexec sleep 999"));
     file(&project.0, "s.toml", &format!("{SCRIPT}{keys}"));
@@ -148,12 +152,11 @@ fn a_fault_can_wait_for_any_rarely_satisfied_property() {
 
 #[test]
 fn crashes_with_different_causes_each_get_a_case() {
-    let crash = "n=$(od -An -N2 -tu2 /dev/urandom)\n\
-                 [ $((n % 2)) = 0 ] && echo panic: page $n is free || echo error: no log at $n\necho bye; exit 1";
-    let project = script("causes", crash, "");
+    let project = script("causes", TWO_CRASHES, "");
     let causes = |runs| {
         let result = hunt(&project, &["--strategy=file", runs, "--out=out"], 1);
-        let found = result["found"].as_array().expect("findings");
+        assert_eq!((&result["found"][0]["runs"], &result["found"][1]), (&result["runs"], &Value::Null));
+        let found = result["found"][0]["causes"].as_array().expect("findings");
         assert_ne!(found[0]["reproduce"], found[1]["reproduce"]);
         found.iter().map(|one| one["cause"].clone()).collect::<Vec<_>>()
     };
@@ -169,8 +172,11 @@ fn crashes_with_different_causes_each_get_a_case() {
 #[test]
 fn the_number_of_causes_is_limited() {
     let project = script("many-causes", "echo error: $(od -An -N8 -tx8 /dev/urandom | tr 0-9 g-p); exit 1", "");
-    let found = &hunt(&project, &["--strategy=file", "--runs=15"], 1)["found"];
-    assert_eq!((found.as_array().map(Vec::len), found[0].get("cause"), &found[0]["runs"]), (Some(13), None, &json!(3)));
+    let found = &hunt(&project, &["--strategy=file", "--runs=15"], 1)["found"][0]["causes"];
+    assert_eq!(
+        (found.as_array().map(Vec::len), found[0]["cause"].as_str(), &found[0]["runs"]),
+        (Some(13), None, &json!(3))
+    );
 }
 
 #[test]
@@ -181,10 +187,48 @@ fn corruption_can_repeat_and_reaches_small_files() {
             "[[fault]]\n{fault} = {{ node = 'n1', since = '1s', every = '1ms', times = 12, max-down = 'any' }}\n\
              [[fault]]\ncrash = {{ node = 'n1', at = '2s', for = '1ms', max-down = 'any' }}"
         );
-        let project = script(fault, files, &faults);
+        let project = script(fault, files, &format!("corrupt-by-file = true\n{faults}"));
         project.command(&["inspect", "s.toml", "--seed=0", "--export=files"]);
         let log = fs::read_to_string(project.0.join("files/n1.log")).expect("a log");
         assert_eq!(log.matches(damage).count(), 12, "{log}");
         assert!(log.contains("log)") && log.contains("manifest)"), "{log}");
     }
+}
+
+#[test]
+fn a_place_is_a_share_of_all_sectors_by_default() {
+    let files = "[ -e /data/log ] || { seq 99999 >/data/log; seq 200 >/data/manifest; sync; }";
+    let faults = "[[fault]]\nrot = { node = 'n1', at = '1s', record = 'exact', place = '75%', max-down = 'any' }\n\
+                  [[fault]]\ncrash = { node = 'n1', at = '2s', for = '1ms', max-down = 'any' }";
+    let trace = script("place", files, faults).command(&["trace", "s.toml", "--seed=0", "--as=json"]).stdout;
+    // The files have 1,151 and 2 sectors.
+    assert!(trace.contains(&format!("sector at offset {} of", 1_152 * 3 / 4 * 512)), "{trace}");
+}
+
+#[test]
+fn a_cluster_that_serves_no_read_after_the_heal_violates_liveness() {
+    let (ok, fail) = (r#"echo '{"type":"ok","value":null}'"#, r#"echo '{"type":"fail"}'"#);
+    let project = script("write-only", "", "");
+    file(&project.0, "client.sh", &format!("while read op; do case $op in *read*) {fail};; *) {ok};; esac; done"));
+    for workload in ["register", "set"] {
+        let text = format!(
+            "seeds = '0..1'\n{SCRIPT}[clients]\ncommand = 'sh client.sh'\nworkload = '{workload}'\ncount = 1\npause = '400ms'\n"
+        );
+        // Without a fault, the client may simply lack reads.
+        project.run(&text, 3);
+        let text =
+            project.run(&(text + "[[fault]]\nkill = { node = 'n1', at = '1s', for = '1s', max-down = 'any' }"), 1);
+        assert!(text.starts_with("violated: liveness/service") && text.contains(" reads since 6s"), "{text}");
+    }
+}
+
+#[test]
+fn a_counterexample_has_only_the_state_that_the_logs_report() {
+    let project = script(
+        "state",
+        "[ -e /tmp/old ] || echo late; : >/tmp/old; echo leads",
+        "log = { leader = 'leads', ready = 'late' }\n[[fault]]\nkill = { node = 'n1', at = '1s', for = '1s', max-down = 'any' }",
+    );
+    let text = project.expect(&["replay", "s.toml", "--seed=0"], 1);
+    assert!(text.contains("nodes: n1 leader") && !text.contains("commit"), "{text}");
 }

@@ -35,7 +35,10 @@ fn passes(folder: &Path, protocol: &str, clients: &str) -> bool {
     sizes.truncate(3);
     if !sizes.is_empty() {
         let Output { stdout, stderr, code } = run(folder, protocol, &sizes, clients);
-        assert!(code == Some(0) && !stdout.contains("excused"), "{protocol}\n{clients}{stdout}{stderr}");
+        assert!(
+            code == Some(0) && !stdout.contains("exceeded the fault model"),
+            "{protocol}\n{clients}{stdout}{stderr}"
+        );
     }
     !sizes.is_empty()
 }

@@ -37,25 +37,29 @@ impl Document {
         for (place, section) in self.sections.iter().enumerate() {
             text += &written(place, section, &link);
         }
-        text + "</main>\n</body>\n</html>\n"
+        text + "</main>\n" + &self.comment + "</body>\n</html>\n"
     }
 }
 
 fn written(place: usize, section: &Section, link: &impl Fn(&str) -> Option<String>) -> String {
     let title = escaped(section.title);
     let mut text = format!("<section aria-labelledby=\"s{place}\">\n<h2 id=\"s{place}\">{title}</h2>\n");
+    let mut tables = 0;
     for part in &section.parts {
         text += &match part {
             Part::Text(words) => format!("<p>{}</p>\n", escaped(words)),
             Part::Table(table) => {
                 let (shown, more) = table.folded();
-                let mut text = rows_of(section.title, table, shown);
+                // Screen readers need a distinct name for each region.
+                tables += 1;
+                let name = if tables > 1 { format!("{} {tables}", section.title) } else { section.title.to_owned() };
+                let mut text = rows_of(&name, table, shown, link);
                 if !more.is_empty() {
                     let count = grouped(more.len() as u64);
-                    let name = format!("{}, remaining rows", section.title);
+                    let name = format!("{name}, remaining rows");
                     text += &format!(
                         "<details>\n<summary>{count} more</summary>\n{}</details>\n",
-                        rows_of(&name, table, more)
+                        rows_of(&name, table, more, link)
                     );
                 }
                 text
@@ -68,7 +72,7 @@ fn written(place: usize, section: &Section, link: &impl Fn(&str) -> Option<Strin
     text + "</section>\n"
 }
 
-fn rows_of(name: &str, table: &Table, rows: &[Vec<Cell>]) -> String {
+fn rows_of(name: &str, table: &Table, rows: &[Vec<Cell>], link: &dyn Fn(&str) -> Option<String>) -> String {
     // A table that is too wide scrolls. The `tabindex` lets it scroll by keyboard, too.
     let name = escaped(name);
     let mut text = format!(
@@ -82,18 +86,26 @@ fn rows_of(name: &str, table: &Table, rows: &[Vec<Cell>]) -> String {
     for row in rows {
         text += "<tr>";
         for (head, cell) in table.heads.iter().zip(row) {
-            text += &cell_of(head.number, cell);
+            text += &cell_of(head.number, cell, cell.link.as_deref().and_then(link));
         }
         text += "</tr>\n";
     }
     text + "</tbody>\n</table>\n</div>\n"
 }
 
-fn cell_of(number: bool, cell: &Cell) -> String {
-    let words = match (cell.code, cell.text.is_empty()) {
+fn cell_of(number: bool, cell: &Cell, address: Option<String>) -> String {
+    let mut words = match (cell.code, cell.text.is_empty()) {
         (true, false) => format!("<code>{}</code>", escaped(&cell.text)),
         _ => escaped(&cell.text),
     };
+    match (address, &cell.link) {
+        (Some(address), _) => words = format!("<a href=\"{}\">{words}</a>", escaped(&address)),
+        (None, Some(path)) => words += &format!("<small>{}</small>", escaped(path)),
+        (None, None) => {}
+    }
+    if !cell.note.is_empty() {
+        words += &format!("<small>{}</small>", escaped(&cell.note));
+    }
     let classes = [if number { "number" } else { "" }, class(cell.tint)];
     let classes: Vec<&str> = classes.into_iter().filter(|class| !class.is_empty()).collect();
     let class = if classes.is_empty() { String::new() } else { format!(" class=\"{}\"", classes.join(" ")) };

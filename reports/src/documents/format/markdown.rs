@@ -26,7 +26,7 @@ impl Document {
                 text += &written(part);
             }
         }
-        text
+        if self.comment.is_empty() { text } else { text + "\n" + &self.comment }
     }
 }
 
@@ -80,7 +80,8 @@ fn rows_of(table: &Table, rows: &[Vec<Cell>]) -> String {
                 _ => escaped(&cell.text),
             };
             let sign = if cell.tint == Tint::Bad { sign(cell.tint) } else { "" };
-            write!(text, "| {said}{sign} ").expect(ANY);
+            let note = if cell.note.is_empty() { String::new() } else { format!("<br>{}", escaped(&cell.note)) };
+            write!(text, "| {said}{sign}{note} ").expect(ANY);
         }
         text += "|\n";
     }

@@ -35,6 +35,8 @@ pub struct Document {
     /// The most important facts, as pairs of name and text.
     pub(crate) facts: Vec<(String, String)>,
     pub(crate) sections: Vec<Section>,
+    /// An HTML comment that ends the document in both formats. It may be empty.
+    pub(crate) comment: String,
 }
 
 /// How fast the runs were. That depends on the machine and its load.
@@ -98,6 +100,10 @@ pub(crate) struct Cell {
     /// Whether the text is a name or a command, which is set as code.
     pub(crate) code: bool,
     pub(crate) bar: Option<Bar>,
+    /// The path of a page to link to.
+    pub(crate) link: Option<String>,
+    /// A second, less prominent line. It may be empty.
+    pub(crate) note: String,
 }
 
 /// A bar below the text of a cell. Positions are in thousandths of the cell's width.
@@ -111,7 +117,7 @@ pub(crate) struct Bar {
 
 impl Cell {
     pub(crate) fn new(text: impl Into<String>) -> Cell {
-        Cell { text: text.into(), tint: Tint::None, code: false, bar: None }
+        Cell { text: text.into(), tint: Tint::None, code: false, bar: None, link: None, note: String::new() }
     }
 
     pub(crate) fn code(text: impl Into<String>) -> Cell {
@@ -126,6 +132,10 @@ impl Cell {
         Cell { tint, ..self }
     }
 
+    pub(crate) fn with_note(self, note: &str) -> Cell {
+        Cell { note: note.to_owned(), ..self }
+    }
+
     /// Adds a bar for a share of a whole.
     pub(crate) fn share(self, part: u64, whole: u64) -> Cell {
         let to = u128::from(part) * 1_000 / u128::from(whole.max(1));
@@ -134,6 +144,16 @@ impl Cell {
 }
 
 impl Table {
+    pub(crate) fn without_empty_columns(mut self) -> Table {
+        for column in (0..self.heads.len()).rev() {
+            if self.rows.iter().all(|row| row[column].text.is_empty()) {
+                self.heads.remove(column);
+                self.rows.iter_mut().for_each(|row| drop(row.remove(column)));
+            }
+        }
+        self
+    }
+
     /// The rows that are shown at once, and the folded ones.
     fn folded(&self) -> (&[Vec<Cell>], &[Vec<Cell>]) {
         self.rows.split_at(if self.rows.len() > MANY { SHOWN } else { self.rows.len() })
@@ -184,7 +204,10 @@ impl Pace {
     /// Duration and rates: runs, events, and simulated seconds for each real second.
     pub(crate) fn facts(self, runs: u64, events: u64, simulated: Span) -> Vec<(String, String)> {
         let nanos = u128::from(self.elapsed.as_nanos()).max(1);
-        let rate = |count: u128| grouped(u64::try_from(count * 1_000_000_000 / nanos).unwrap_or(u64::MAX));
+        let rate = |count: u128| match count * 1_000_000_000_000 / nanos {
+            thousandths @ 1..1_000 => format!("0.{thousandths:03}"),
+            thousandths => grouped(u64::try_from(thousandths / 1_000).unwrap_or(u64::MAX)),
+        };
         let seconds = u128::from(simulated.as_nanos()) / 1_000_000_000;
         let took = format!("{} on {}", long_span(self.elapsed), counted(self.threads, "thread"));
         [

@@ -3,7 +3,13 @@ use crate::documents::format::escape::escaped;
 
 fn document(parts: Vec<Part>) -> Document {
     let sections = Section::of("What", parts).into_iter().collect();
-    Document { title: "Run".to_owned(), verdict: (Tint::Good, "fine".to_owned()), facts: Vec::new(), sections }
+    Document {
+        title: "Run".to_owned(),
+        comment: String::new(),
+        verdict: (Tint::Good, "fine".to_owned()),
+        facts: Vec::new(),
+        sections,
+    }
 }
 
 fn series(name: &str, points: &[(u64, u64)]) -> Series {

@@ -172,7 +172,9 @@ fn reach(tested: &Tested, name: &str) -> Option<Status> {
 fn something(tested: &Tested) -> Option<Status> {
     let nothing = tested.outcome == Outcome::NothingTested && tested.unmet.is_empty();
     nothing.then(|| {
-        Status::Broken(without_run("every seed was excused or inconclusive, or completed no operation".to_owned()))
+        Status::Broken(without_run(
+            "every seed exceeded the fault model, was inconclusive or completed no operation".to_owned(),
+        ))
     })
 }
 

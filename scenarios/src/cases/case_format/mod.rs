@@ -110,6 +110,7 @@ fn outcome(text: &mut String, scenario: &Scenario, run: &Run<AnyService>, larger
         verdict => (Expects::Pass, verdict.to_string()),
     };
     let recorded = CaseRecord {
+        cause: scenario.cause(run),
         scenario: Some(scenario.origin()),
         shrunk_from: larger.map(|larger| larger.digest),
         provenance: provenance(scenario, run),
@@ -138,6 +139,9 @@ pub(crate) fn expect_and_recorded(expects: Expects, recorded: &CaseRecord) -> St
     ]);
     if let Some(scenario) = scenario {
         args.set("scenario", Value::Text(scenario.clone()));
+    }
+    if let Some(cause) = &recorded.cause {
+        args.set("cause", Value::Text(cause.clone()));
     }
     if let Some(larger) = shrunk_from {
         args.set("shrunk-from", Value::Text(format!("{larger:016x}")));

@@ -60,6 +60,7 @@ pub(crate) fn add(case: &Scenario, folder: &Path, name: Option<&str>, tables: &T
     }
     let (kept, run) = reduce(case, old).ok_or_else(|| format!("error: {path} does not fail reproducibly\n"))?;
     let new = CaseRecord {
+        cause: kept.cause(&run),
         scenario: old.scenario.clone(),
         shrunk_from: old.shrunk_from,
         provenance: provenance(&kept, &run),

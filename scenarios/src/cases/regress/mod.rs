@@ -32,6 +32,9 @@ mod refresh;
 pub(crate) use add::{Added, add};
 pub(crate) use refresh::{Accept, Renewed, refresh};
 
+/// Default folder of regression cases.
+pub(crate) const REGRESSIONS: &str = "scenarios/regressions";
+
 /// Reads saved cases.
 ///
 /// # Errors

@@ -62,6 +62,7 @@ pub(crate) fn refresh(case: &Scenario, accept: Accept, tables: &Tables) -> Resul
         _ => new,
     });
     let new = CaseRecord {
+        cause: case.cause(&run).or_else(|| old.cause.clone()),
         scenario: old.scenario.clone(),
         shrunk_from: old.shrunk_from,
         provenance,

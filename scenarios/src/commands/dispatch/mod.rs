@@ -143,6 +143,10 @@ pub(crate) enum Command {
     Completions {
         /// Shell to generate the script for
         shell: clap_complete::Shell,
+        /// Also write the manual pages into this directory, for packaging
+        #[cfg(feature = "protocols")]
+        #[arg(long, hide = true, value_name = "DIR")]
+        man_pages: Option<std::path::PathBuf>,
     },
 }
 
@@ -191,7 +195,13 @@ pub(crate) fn dispatch(cli: Cli, tables: Tables) -> Exit {
         Command::List(args) => list::list(args, &cli.look, &tables),
         Command::Explain { name } => explain::explain(name, &tables),
         Command::Schema { program } => schema::schema(&tables, *program),
-        Command::Completions { shell } => completions::completions(*shell, Cli::command()),
+        #[cfg(feature = "protocols")]
+        Command::Completions { man_pages: Some(directory), .. }
+            if !completions::man_pages(Cli::command(), directory) =>
+        {
+            Ok(Exit::Usage)
+        }
+        Command::Completions { shell, .. } => completions::completions(*shell, Cli::command()),
     };
     done.unwrap_or_else(|error: io::Error| {
         tell(&format!("error: cannot write: {error}\n"));

@@ -21,7 +21,7 @@ pub(super) fn spare_inputs(command: &Command, tables: &Tables) -> Result<(), Str
     match command {
         Command::Run(args) => {
             check(&[("--digests", args.digests.as_deref()), args.functions.output(), report(&args.report)], &|| {
-                scenarios(&args.paths)
+                [scenarios(&args.paths), args.baseline.known.clone()].concat()
             })
         }
         Command::Ci(args) => {
@@ -33,9 +33,13 @@ pub(super) fn spare_inputs(command: &Command, tables: &Tables) -> Result<(), Str
             ];
             check(&outputs, &|| scenarios(&args.paths))
         }
-        Command::Hunt(args) => check(&[args.functions.output(), report(&args.report)], &|| scenarios(&args.paths)),
+        Command::Hunt(args) => check(&[args.functions.output(), report(&args.report)], &|| {
+            [scenarios(&args.paths), args.baseline.known.clone()].concat()
+        }),
         Command::Bugs(args) => check(&[report(&args.report)], &|| scenarios(&args.paths)),
-        Command::Merge(args) => check(&[report(&args.report)], &|| merge::shard_files(&args.paths)),
+        Command::Merge(args) => {
+            check(&[report(&args.report)], &|| [merge::shard_files(&args.paths), args.baseline.known.clone()].concat())
+        }
         Command::Check(args) => check(&[report(&args.report)], &|| files::histories(&args.paths).0),
         Command::Replay(args) => {
             let outputs = [

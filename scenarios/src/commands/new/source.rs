@@ -6,6 +6,8 @@ use std::env;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use crate::output::terminal::tell;
+
 /// Returns the dependency for `Cargo.toml`: `git = "…", rev = "…"`, `path = "…"` or
 /// `version = "…"`. `given` is a folder or the URL of a repository; it overrides the source of this
 /// program.
@@ -25,7 +27,7 @@ pub(super) fn dependency(given: Option<&str>) -> Result<String, String> {
         },
         None => Ok(installed().unwrap_or_else(|| match is_ours(built_in) {
             true => in_folder(built_in),
-            false => format!("version = {:?}", env!("CARGO_PKG_VERSION")),
+            false => { tell("warning: the crates are not published, so this one will not build; create it with `--source DIR|URL`\n"); format!("version = {:?}", env!("CARGO_PKG_VERSION")) }
         })),
     }
 }

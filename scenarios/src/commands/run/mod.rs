@@ -29,6 +29,7 @@ use crate::scenario::tables::Tables;
 use crate::sweep::case_store::Cases;
 use crate::sweep::parallel::threads;
 use crate::sweep::{Choice, Task, checklist, count};
+use crate::triage::{Baseline, Collector};
 use shard::Part;
 
 mod shard;
@@ -90,6 +91,9 @@ pub(crate) struct Run {
 
     #[command(flatten)]
     pub(crate) report: Report,
+
+    #[command(flatten)]
+    pub(crate) baseline: Baseline,
 
     #[command(flatten)]
     pub(crate) functions: FunctionCoverage,
@@ -163,13 +167,17 @@ pub(super) fn run(args: &Run, look: &Look, tables: Tables) -> io::Result<Exit> {
     if let Some((file, Err(error))) = args.digests.as_ref().map(|file| (file, can_write(file))) {
         return Ok(refuse(&LoadError::Wrong(format!("error: cannot write {}: {error}\n", file.display()))));
     }
+    let collector = match Collector::new((&args.report, &args.baseline), &args.out, tables, look.quiet) {
+        Ok(collector) => collector,
+        Err(error) => return Ok(refuse(&error)),
+    };
     let began = Instant::now();
     let mut cases = Cases::new(&args.out, case_format::render, tables);
     cases.digests = args.digests.as_ref().map(|_| BTreeMap::new());
     let mut progress = Progress::new(look.progress, look.quiet);
     progress.begin(&announced(&tasks));
     let swept = count(&tasks, threads(args.jobs), interrupt::handle(), &mut cases, |done| progress.update(done));
-    let checklist = checklist(&swept.parts);
+    let (checklist, parts) = (checklist(&swept.parts), swept.parts.clone());
     let mut summary = swept.judge(&mut cases);
     progress.finish();
     cases.draw(summary.scenarios.iter_mut());
@@ -182,7 +190,8 @@ pub(super) fn run(args: &Run, look: &Look, tables: Tables) -> io::Result<Exit> {
         }
     }
     let pace = Pace { elapsed: elapsed(began), threads: threads(args.jobs).get() as u64 };
-    report((&summary, &checklist), Some(pace), &args.report, (args.format, &args.details), look).map(with_coverage)
+    report((&summary, &checklist), Some(pace), (&args.report, collector, &parts), (args.format, &args.details), look)
+        .map(with_coverage)
 }
 
 /// Announces a sweep of many scenarios. Empty for a few.

@@ -13,7 +13,7 @@ use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::Span;
 
-use crate::cases::case_format::{Larger, render_smaller};
+use crate::cases::case_format::{Larger, render, render_smaller};
 use crate::cli::number::number;
 use crate::cli::{Format, Look, Which};
 use crate::execution::run_once::{Attempt, Subject, is_confirmed_by_provenance};
@@ -25,11 +25,12 @@ use crate::output::progress::Show;
 use crate::output::shell::quoted;
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
 use crate::registry::{AnyService, RunCost};
-use crate::scenario::Scenario;
 use crate::scenario::files::read;
 use crate::scenario::load::load;
 use crate::scenario::tables::Tables;
+use crate::scenario::{Scenario, Strategy};
 use crate::search::shrink::{Budget, Failing, shrink as make_smaller};
+use crate::sweep::case_store::{Cases, Exhibit};
 use crate::sweep::parallel::threads;
 use crate::trace::active_faults::every_fault;
 
@@ -112,9 +113,16 @@ pub(super) fn shrink(args: &Shrink, look: &Look, tables: &Tables) -> io::Result<
             return Ok(Exit::Usage);
         }
     };
+    let page = write_page(&report, tables);
     let text = |style| match args.format {
-        Format::Human => shrunk_text(&report, style),
-        Format::Json => format!("{:#}\n", shrunk_json(&report)),
+        Format::Human => {
+            shrunk_text(&report, style) + &page.as_ref().map(|page| format!("page:      {page}\n")).unwrap_or_default()
+        }
+        Format::Json => {
+            let mut json = shrunk_json(&report);
+            json["page"] = page.clone().into();
+            format!("{json:#}\n")
+        }
     };
     if args.to.as_deref().is_some_and(is_stdout) {
         tell(&text(stderr_style(look.color)));
@@ -122,6 +130,21 @@ pub(super) fn shrink(args: &Shrink, look: &Look, tables: &Tables) -> io::Result<
         print(&text(stdout_style(look.color)))?;
     }
     Ok(report.exit())
+}
+
+/// Writes the page of the shrunk case beside it, and returns its path.
+fn write_page(shrunk: &Shrunk, tables: &Tables) -> Option<String> {
+    let case = Path::new(&shrunk.to);
+    // The page must replace neither case.
+    let is_html = |path: &str| Path::new(path).extension().is_some_and(|extension| extension == "html");
+    if shrunk.interrupted || is_stream(case) || is_html(&shrunk.to) || is_html(&shrunk.case) {
+        return None;
+    }
+    let mut cases = Cases::new(case.parent()?, render, *tables);
+    let run = Exhibit { side: Side::Own, signature: &shrunk.signature, seed: shrunk.seed, reproduce: None };
+    let page = cases.draw_one(case, Strategy::File, &run);
+    super::warn(&cases);
+    page
 }
 
 /// What to shrink, and where to save it.

@@ -80,7 +80,7 @@ fn meanings(tables: &Tables) -> Vec<Meaning> {
             all.push(Meaning::new(&[&full, bug.name], kind, |page| write_bug(page, protocol, bug)));
         }
         for milestone in protocol.milestones {
-            let kind = format!("a milestone of {}, for `[expect] reach`", protocol.name);
+            let kind = format!("a coverage point (milestone) of {}, for `[expect] reach`", protocol.name);
             all.push(Meaning::new(&[milestone.name], kind, |page| page.paragraph(2, milestone.doc)));
         }
         for (name, doc) in &protocol.targets {
@@ -109,6 +109,10 @@ fn meanings(tables: &Tables) -> Vec<Meaning> {
     );
     if tables.protocol(PROGRAM).is_none() {
         all.push(Meaning::new(&[PROGRAM], "a protocol", write_program));
+        for (name, doc) in [(program::NO_UNPLANNED_EXIT, program::NO_UNPLANNED_EXIT_DOC), program::READY_AFTER_HEAL] {
+            let names = [name, &format!("invariant/{name}")];
+            all.push(Meaning::new(&names, "a property of programs", move |page| page.paragraph(2, doc)));
+        }
     }
     all.push(Meaning::new(&["fault"], "a fault to inject, under `[[fault]]`", write_schedule));
     all.extend(
@@ -184,7 +188,11 @@ fn write_protocol(page: &mut Page, protocol: &ProtocolType) {
     }
     write_params(page, &format!("Keys of `[{}]`", protocol.name), protocol.params);
     write_names(page, "Properties", protocol.properties.iter().map(|property| (property.name, property.doc)));
-    write_names(page, "Milestones", protocol.milestones.iter().map(|milestone| (milestone.name, milestone.doc)));
+    write_names(
+        page,
+        "Coverage points (milestones)",
+        protocol.milestones.iter().map(|milestone| (milestone.name, milestone.doc)),
+    );
     write_names(page, "Protocol-specific targets", protocol.targets.iter().copied());
     write_names(page, "Planted bugs", protocol.bugs.iter().map(|bug| (bug.name, bug.doc)));
 }

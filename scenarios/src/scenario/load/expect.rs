@@ -97,10 +97,10 @@ impl Parser<'_> {
             return None;
         };
         let (version, signature) = (version.clone(), signature.clone());
-        let scenario = match args.get("scenario") {
-            Some(Value::Text(scenario)) => Some(scenario.clone()),
+        let [scenario, cause] = ["scenario", "cause"].map(|key| match args.get(key) {
+            Some(Value::Text(text)) => Some(text.clone()),
             _ => None,
-        };
+        });
         let shrunk_from = match raw.get("shrunk-from") {
             Some(raw) => Some(self.digest(args.get("shrunk-from"), Some(raw))?),
             None => None,
@@ -122,6 +122,7 @@ impl Parser<'_> {
             digest: digest?,
             version,
             signature,
+            cause,
             scenario,
             shrunk_from,
             meaning,

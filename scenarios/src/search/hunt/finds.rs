@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use shaketable_reports::{Side, Sought};
 use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Verdict, Violation};
+use shaketable_sim::run::{Run, Violation};
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::sorted::Set;
 
@@ -19,17 +19,14 @@ use crate::scenario::case_record::CaseRecord;
 use crate::scenario::files::read;
 use crate::scenario::tables::Tables;
 use crate::scenario::{Expected, Scenario};
+use crate::sweep::causes::MAX_CAUSES;
 use crate::sweep::confirmation::deferred_signature;
-
-/// The most causes that a hunt distinguishes. Each costs a run, and a log line may never repeat.
-const MAX_CAUSES: usize = 12;
 
 /// Returns the cause under which a failing run is counted.
 fn cause(state: &State, scenario: &Scenario, run: &Run<AnyService>) -> String {
-    let Verdict::Violation(violation) = &run.verdict else { return String::new() };
     let known = || state.finds.iter().map(|find| &find.cause).filter(|cause| !cause.is_empty());
     let has_room = |cause: &String| known().count() < MAX_CAUSES || known().any(|other| other == cause);
-    scenario.runtime.cause(violation).filter(has_room).unwrap_or_default()
+    scenario.cause(run).filter(has_room).unwrap_or_default()
 }
 
 impl Hunt<'_> {

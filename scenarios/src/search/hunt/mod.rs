@@ -22,6 +22,7 @@
 
 mod branch;
 mod canary;
+mod examples;
 mod finds;
 mod guide;
 mod limits;
@@ -55,6 +56,7 @@ use scheduling::TURN;
 use state::DueRun;
 use yields::Yields;
 
+pub(crate) use examples::Branches;
 pub(crate) use finds::recall;
 pub(crate) use guide::search;
 pub(crate) use state::{Canary, Doubt, Evidence, Find, First, Lane, Nondeterminism, Split, State, takes_canaries};
@@ -303,6 +305,7 @@ impl<'a> Hunt<'a> {
         let seed = run.seed.0;
         let mut met_before = None;
         if *deterministic {
+            lane.add_example(one, run);
             match &run.verdict {
                 Verdict::Pass => lane.completed += run.coverage.completed_ops,
                 Verdict::Violation(violation) => met_before = Some(self.count_violation(one, run, violation)),

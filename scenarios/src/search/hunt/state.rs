@@ -7,6 +7,7 @@ use shaketable_sim::run::Coverage;
 
 use super::guide::{RunOrigin, SavedCorpus};
 use crate::scenario::{Expected, Scenario};
+use crate::sweep::first_runs::FirstRuns;
 
 /// Upper bound of a plausible count. At a million events a second, counting this far takes ten
 /// thousand years.
@@ -66,6 +67,11 @@ pub(crate) struct Lane {
     /// The milestones that triggered a generated fault, each with the fault's type, sorted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) pairs: Vec<(String, String)>,
+    #[serde(default, skip_serializing_if = "FirstRuns::is_empty")]
+    pub(crate) first_runs: FirstRuns,
+    /// Those of the first runs that derive from another run, by index.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) branches: Vec<(u64, RunOrigin)>,
 }
 
 /// Runs without a conclusive verdict.
@@ -231,6 +237,10 @@ impl State {
         };
         self.lanes.len() == scenarios
             && self.lanes.iter().all(|lane| counted(lane) && lane.trail.is_sound())
+            && self
+                .lanes
+                .iter()
+                .all(|lane| lane.branches.iter().all(|(at, made)| *at < MOST && lane.trail.has_parents(*made)))
             && self.rest.iter().all(|due| due.place < MOST && can_be_made(due))
             && self.finds.is_sorted_by(|one, next| one.key() < next.key())
             && self.finds.iter().all(|find| find.runs < MOST)

@@ -48,7 +48,7 @@ impl Unreached {
     pub(crate) fn text(&self) -> String {
         let mut rows = Vec::new();
         if !self.milestones.is_empty() {
-            rows.push(("milestones".to_owned(), &self.milestones));
+            rows.push(("coverage".to_owned(), &self.milestones));
         }
         rows.extend(self.pairs.iter().map(|(fault, names)| (format!("{fault} at"), names)));
         if rows.is_empty() || self.runs == 0 {

@@ -1,0 +1,113 @@
+//! Repeats the runs that a report links to as examples.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
+
+use shaketable_reports::triage::{Binary, ExampleRun};
+use shaketable_reports::{Side, command};
+use shaketable_sim::digest::digest_of;
+use shaketable_sim::rng::Seed;
+
+use crate::cases::case_format;
+use crate::execution::reproduce::from_seed;
+use crate::execution::run_once::Subject;
+use crate::guard::interrupt;
+use crate::input;
+use crate::output::atomic_file::write_atomic;
+use crate::output::shell::quoted;
+use crate::output::terminal::tell;
+use crate::scenario::tables::Tables;
+use crate::scenario::{Scenario, Strategy};
+use crate::search::hunt::Branches;
+use crate::trace::traced_run::{Keep, record_with};
+
+/// The most examples that are repeated for one report. Further ones have only a command.
+const MAX_EXAMPLES: usize = 20;
+
+/// The runs of one scenario, by their index.
+pub(super) struct Runs<'a> {
+    pub(super) name: &'a str,
+    /// `None` if the file is missing or has changed.
+    pub(super) scenario: Option<&'a Scenario>,
+    pub(super) strategy: Strategy,
+    pub(super) first_seed: u64,
+    pub(super) branches: &'a Branches,
+}
+
+impl Runs<'_> {
+    /// Runs the seed of this index, if it has programs, and returns their binaries.
+    pub(super) fn binaries(&self, index: u64) -> Vec<Binary> {
+        let Some(scenario) = self.scenario.filter(|_| !is_interrupted()) else { return Vec::new() };
+        let seed = Seed(self.first_seed.saturating_add(index));
+        scenario.runtime.binaries(&|sink| drop(Subject { scenario, side: Side::Own }.run(seed, Some(sink))))
+    }
+}
+
+fn is_interrupted() -> bool {
+    interrupt::handle().load(Ordering::Relaxed)
+}
+
+pub(super) struct Examples {
+    folder: PathBuf,
+    has_pages: bool,
+    tables: Tables,
+    /// The examples that were repeated, by the stem of their files.
+    written: BTreeMap<String, ExampleRun>,
+}
+
+impl Examples {
+    pub(super) fn new(out: &Path, has_pages: bool, tables: Tables) -> Examples {
+        Examples { folder: out.join("examples"), has_pages, tables, written: BTreeMap::new() }
+    }
+
+    /// Returns the example for a run. A branch needs a saved case, so it may have none.
+    pub(super) fn of_run(&mut self, runs: &Runs<'_>, index: u64, may_repeat: bool) -> Option<ExampleRun> {
+        let seed = runs.first_seed.saturating_add(index);
+        let Some(branch) = runs.branches.get(&index) else {
+            return Some(self.of_seed(&Runs { scenario: runs.scenario.filter(|_| may_repeat), ..*runs }, seed));
+        };
+        let stem = stem(runs, &format!("run-{}", index.saturating_add(1)));
+        if let Some((scenario, seed)) = branch.as_ref().filter(|_| may_repeat && self.is_due(&stem)) {
+            let run = Subject { scenario, side: Side::Own }.run(*seed, None);
+            let case = self.write(&format!("{stem}.toml"), &case_format::render(scenario, &run))?;
+            self.add(&stem, scenario, seed.0, command(&format!("replay {}", quoted(&case))));
+        }
+        self.written.get(&stem).cloned()
+    }
+
+    pub(super) fn of_seed(&mut self, runs: &Runs<'_>, seed: u64) -> ExampleRun {
+        let reproduce = from_seed(Path::new(runs.name), runs.strategy, Side::Own, seed);
+        let stem = stem(runs, &seed.to_string());
+        if let Some(scenario) = runs.scenario.filter(|_| self.has_pages && self.is_due(&stem)) {
+            self.add(&stem, scenario, seed, reproduce.clone());
+        }
+        self.written.get(&stem).cloned().unwrap_or(ExampleRun { seed, reproduce, page: None })
+    }
+
+    fn is_due(&self, stem: &str) -> bool {
+        !self.written.contains_key(stem) && self.written.len() < MAX_EXAMPLES && !is_interrupted()
+    }
+
+    fn add(&mut self, stem: &str, scenario: &Scenario, seed: u64, reproduce: String) {
+        let page = self.has_pages.then(|| {
+            let mut run = record_with(Subject { scenario, side: Side::Own }, Seed(seed), Keep::ForPage, &self.tables);
+            run.reproduce.clone_from(&reproduce);
+            Some(self.write(&format!("{stem}.html"), &run.page())?.display().to_string())
+        });
+        self.written.insert(stem.to_owned(), ExampleRun { seed, reproduce, page: page.flatten() });
+    }
+
+    fn write(&self, name: &str, text: &str) -> Option<PathBuf> {
+        let path = self.folder.join(name);
+        let written = write_atomic(&path, text);
+        written.inspect_err(|error| tell(&format!("warning: could not write {}: {error}\n", path.display()))).ok()?;
+        Some(path)
+    }
+}
+
+/// The digest distinguishes strategies, and scenarios of one name in different directories.
+fn stem(runs: &Runs<'_>, run: &str) -> String {
+    let digest = digest_of(&format!("{}{}", runs.name, runs.strategy.option())) as u32;
+    format!("{}-{digest:08x}-{run}", input::stem(Path::new(runs.name)))
+}
