@@ -1,6 +1,6 @@
 # Each target is one or two cargo lines.
 
-.PHONY: check test lint doc api viewer programs snapshots defects harnesses suites check-ext4 demo hunt verdicts build-times shrink-table bench growth detection mechanisms clean-hunts peers instructions fuzz ci scale-test
+.PHONY: check dist dist-test portability test lint doc api viewer programs snapshots defects harnesses suites check-ext4 demo hunt verdicts build-times shrink-table bench growth detection mechanisms clean-hunts peers instructions fuzz ci scale-test
 
 check: lint test doc api ## Everything that a commit must pass.
 
@@ -16,6 +16,15 @@ doc:
 
 api: ## Compares the public API with every release. Needs Python 3.11.
 	.ci/api
+
+dist: ## A static binary as a tarball, a Debian package and a Python wheel, in target/dist. Needs Debian or Ubuntu, and python3-venv.
+	.ci/dist/build
+
+dist-test: dist ## Installs and uses each package, without Rust and without privileges.
+	.ci/dist/test
+
+portability: ## Type-checks the workspace for macOS and Windows.
+	.ci/portability
 
 viewer: ## The page that shows runs: types, lint, and tests in a real browser. Needs Node.js and Chromium.
 	bash .ci/viewer

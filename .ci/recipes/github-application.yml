@@ -1,0 +1,38 @@
+# Tests an application without Rust: regression cases for each pull request, and a hunt every night.
+#
+# Copy it to .github/workflows, set the variable SHAKETABLE_WHEEL to the URL or path of a wheel, and name your scenario below.
+name: shaketable
+on:
+  pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+permissions:
+  contents: read
+env:
+  SCENARIO: app.toml
+  WHEEL: ${{ vars.SHAKETABLE_WHEEL }}
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v7
+      - run: pipx install "$WHEEL"
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - name: Save the images
+        run: |
+          docker compose pull --ignore-buildable
+          docker compose build
+          mkdir -p images
+          docker compose config --images | xargs docker save -o images/all.tar
+      - if: hashFiles('scenarios/regressions/*.toml') != ''
+        run: shaketable regress run
+      - if: github.event_name == 'pull_request'
+        run: shaketable run "$SCENARIO" --strategy auto --seeds 0..32 --report shaketable-out/report.html
+      - if: github.event_name != 'pull_request'
+        run: shaketable hunt "$SCENARIO" --for 2h --report shaketable-out/report.html
+      - uses: actions/upload-artifact@v7
+        if: ${{ !cancelled() }}
+        with:
+          name: report
+          path: shaketable-out
