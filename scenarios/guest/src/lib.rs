@@ -30,7 +30,7 @@ pub use model::packet::Packet;
 pub use shaketable_sim::protocol::internal::CrashPoint as Point;
 
 /// The version of the execution model. It increases whenever a change alters the runs of programs.
-pub const EXECUTION_MODEL: u64 = 2;
+pub const EXECUTION_MODEL: u64 = 3;
 
 /// The directory that survives a reboot.
 pub const DATA: &str = "/data";

@@ -22,6 +22,7 @@ mod config;
 mod container;
 mod controls;
 mod descriptor;
+mod execution_model;
 mod exit_cause;
 mod guest;
 mod history;

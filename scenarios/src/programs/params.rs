@@ -26,6 +26,7 @@ const SHADOWED_BY_LISTS: &[&str] = &[
     "tmpfs",
     "libvoidstar",
     "test",
+    "execution-model",
 ];
 
 /// Returns whether a key of this `[program]` table defines a list.

@@ -134,7 +134,7 @@ pub(super) fn find(program: &Program, rerun: Rerun<'_>) -> Provenance {
     }
     listed.push(FileHash { sha256: hex(others), path: OTHERS.to_owned() });
     Provenance {
-        model: shaketable_guest::EXECUTION_MODEL,
+        model: program.model,
         cpu: shaketable_guest::processor(),
         files: listed,
         aims,

@@ -152,6 +152,11 @@ pub(crate) static PARAMS: &[Param] = &[
     Param::flag("libvoidstar", false, "provide /usr/lib/libvoidstar.so, for programs with Antithesis instrumentation"),
     optional("enosys", Shape::Names, "unsupported system calls that fail with ENOSYS instead of ending the run"),
     optional("limits", Shape::Table(LIMITS), "limits on the resources of each machine"),
+    optional(
+        "execution-model",
+        Shape::Count(2, 3),
+        "the version of the execution model; by default the latest, or the one that a saved case was found with",
+    ),
 ];
 
 /// The keys of `[program.test]`.

@@ -72,6 +72,8 @@ pub(super) fn intern(text: &str) -> &'static str {
 
 /// The validated content of `[program]`.
 pub(super) struct Program {
+    /// The version of the execution model, which selects defaults and checks.
+    pub(super) model: u64,
     /// `None` if the programs use sockets.
     pub(super) maelstrom: Option<Options>,
     /// The first group has all nodes that the others leave.

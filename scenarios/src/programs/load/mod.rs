@@ -28,7 +28,7 @@ use super::config::{Config, Group, HOST_PATH, List, OTHER_PORT, PLACEHOLDERS, Pr
 use super::maelstrom::{self, Options};
 use super::paths::Paths;
 use super::template::{expand, is_name};
-use super::{Supervised, descriptor, model_workloads, params, revisions};
+use super::{Supervised, descriptor, execution_model, model_workloads, params, revisions};
 use crate::runtime::program::MAELSTROM;
 
 /// The name of the nodes that are in no group.
@@ -78,6 +78,7 @@ pub(crate) fn load(root: &Raw, file: &Path, needs_client: bool) -> Result<Loaded
         return Err(errors);
     }
     Options::complete(&mut args, root);
+    execution_model::pin(&mut args, root);
     let origin = text(root.get("recorded").and_then(|recorded| recorded.get("scenario")));
     let paths = Paths::new(file, origin, text(raw.get("directory")));
     if let Some(directory) = raw.get("directory").filter(|_| !paths.base.is_dir()) {
@@ -144,6 +145,7 @@ fn settings(args: &Args, paths: Paths) -> Program {
     let defaults = Args::defaults(params::LIMITS);
     let limits = if args.get("limits").is_some() { args.table("limits") } else { &defaults };
     Program {
+        model: execution_model::of(args),
         maelstrom: Options::of(args).filter(|_| args.choice("interface") == MAELSTROM),
         groups: vec![Group { name: SERVER, nodes: 0, duty: Duty::CatchUp, software: Software::default() }],
         client: None,
