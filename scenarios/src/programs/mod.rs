@@ -16,6 +16,7 @@
 //!   `provenance` for saved cases, and `host_causes` to explain nondeterminism.
 
 mod agent;
+mod aims;
 pub(crate) mod boot;
 mod checking;
 mod config;

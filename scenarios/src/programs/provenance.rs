@@ -9,14 +9,14 @@ use std::path::{Path, PathBuf};
 use sha2::{Digest, Sha256};
 use shaketable_guest::container::Source;
 use shaketable_guest::{Observe, Output, SCENARIO};
-use shaketable_sim::protocol::internal::split_property;
 
+use super::aims::AimFinder;
 use super::config::Program;
 use super::container::host_source;
 use super::log::printable;
 use super::observer::{Event, observe};
 use crate::runtime::Rerun;
-use crate::runtime::provenance::{Aim, FileHash, Provenance, SEARCH_SEEDS};
+use crate::runtime::provenance::{FileHash, Provenance, SEARCH_SEEDS};
 
 /// The name of the one hash for the files that are not listed, such as an interpreter's modules.
 pub(super) const OTHERS: &str = "(other files of the host)";
@@ -99,7 +99,7 @@ pub(super) fn provenance(program: &Program, digest: u64, rerun: Rerun<'_>) -> Pr
 /// Observes a run, and returns its provenance.
 pub(super) fn find(program: &Program, rerun: Rerun<'_>) -> Provenance {
     let mut files: BTreeMap<PathBuf, Option<(String, bool)>> = BTreeMap::new();
-    let (mut aims, mut last_milestone) = (Vec::new(), None);
+    let mut aims = AimFinder::default();
     let mut watch = |event: Event| {
         for (name, output) in &event.outputs {
             if let Output::HostFile(path) = output {
@@ -109,20 +109,7 @@ pub(super) fn find(program: &Program, rerun: Rerun<'_>) -> Provenance {
                 files.entry(key).or_insert_with(|| hash_file(&event.host_path(name, path).ok()?).ok());
             }
         }
-        let (line, time) = (&event.line, event.line["t"].as_u64().unwrap_or(0));
-        let effects = line["effects"].as_array().into_iter().flatten();
-        let reached = effects.filter_map(|effect| effect.as_str()?.strip_prefix("reached "));
-        // Generated faults wait for crash points and log patterns, never for properties.
-        if let Some(milestone) = reached.max_by_key(|name| split_property(name).is_none()) {
-            let machine = ["node", "to", "client"].into_iter().find_map(|key| line[key].as_str());
-            last_milestone = machine.map(|machine| (time, milestone.to_owned(), machine.to_owned()));
-        }
-        // A trigger injects its fault a nanosecond later.
-        if let (Some(number), Some((_, milestone, machine))) =
-            (line["number"].as_u64(), last_milestone.clone().filter(|(reached, ..)| reached + 1 == time))
-        {
-            aims.push(Aim { fault: number as usize, milestone, machine });
-        }
+        aims.observe(&event);
     };
     observe(Observe { files: true, ..Observe::default() }, &mut watch, rerun);
 
@@ -137,7 +124,7 @@ pub(super) fn find(program: &Program, rerun: Rerun<'_>) -> Provenance {
         model: program.model,
         cpu: shaketable_guest::processor(),
         files: listed,
-        aims,
+        aims: aims.finish(),
         search_seeds: SEARCH_SEEDS,
     }
 }
