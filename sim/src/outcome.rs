@@ -5,6 +5,7 @@
 use std::fmt;
 
 use crate::id::NodeId;
+use crate::protocol::programs::CleanExit;
 use crate::run::{Run, Verdict};
 use crate::spec::Spec;
 use crate::time::Instant;
@@ -29,6 +30,8 @@ pub struct Diagnosis {
     pub after_power_loss: bool,
     /// The states that programs have reported, in order. Empty unless the plan records states.
     pub sightings: Vec<Sighting>,
+    /// The services that have exited with code 0 after a fault.
+    pub clean_exits: Vec<CleanExit>,
 }
 
 /// The first occurrence of a log template, a satisfied property or a guidance value in a run.

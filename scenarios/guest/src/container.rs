@@ -10,6 +10,9 @@ use shaketable_sim::rng::Stream;
 use crate::model::metadata::ImageFile;
 use crate::{Config, Error, Machine};
 
+/// The path from which the Antithesis SDKs load their library.
+pub const VOIDSTAR: &str = "/usr/lib/libvoidstar.so";
+
 /// The image and the volumes of a machine. The default is the host's root, read-only.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Container {
@@ -26,6 +29,9 @@ pub struct Container {
     pub hidden: Vec<PathBuf>,
     /// Whether the machine has the bundled `/usr/lib/libvoidstar.so`.
     pub has_voidstar: bool,
+    /// Whether the machine has [`crate::STOP_FAULTS`], hides the library from programs that cannot
+    /// load it, and stops if the library cannot write a record.
+    pub supports_harness: bool,
 }
 
 /// The metadata that guests see for a file of an image.

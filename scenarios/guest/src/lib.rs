@@ -44,6 +44,12 @@ pub const HOST_COMMANDS: &str = "/.path";
 /// The directory in which each line that is written to a file becomes an [`Output::Record`].
 pub const OUTPUT: &str = "/dev/antithesis";
 
+/// An executable that writes its argument as a line to [`STOP_FAULTS_FILE`].
+pub const STOP_FAULTS: &str = "/dev/stop-faults";
+
+/// A file in [`OUTPUT`].
+pub const STOP_FAULTS_FILE: &str = "shaketable-stop-faults";
+
 /// The most bytes in a line of a file in [`OUTPUT`]. A longer line ends the run.
 pub const MAX_RECORD: usize = 4 << 20;
 
@@ -218,6 +224,13 @@ pub enum Output {
     },
     /// The first process of a job has ended.
     JobExit(Job, ExitStatus),
+    /// A process that is not the first of the program or of a job has died of a fault or an abort.
+    Crashed {
+        /// Its name and id, and the signal.
+        description: String,
+        /// The job that it belongs to.
+        job: Option<Job>,
+    },
     /// The machine has been busy for so long that system calls now take this many times as long.
     Slowed(u32),
     /// A thread has been stalled. The text says which, where and for how long.
@@ -241,6 +254,13 @@ pub enum ExitStatus {
     Code(i32),
     /// This signal killed it.
     Signal(i32),
+}
+
+impl ExitStatus {
+    /// Returns whether it is SIGILL, SIGABRT, SIGBUS, SIGFPE or SIGSEGV.
+    pub fn is_crash(self) -> bool {
+        matches!(self, ExitStatus::Signal(4 | 6 | 7 | 8 | 11))
+    }
 }
 
 impl fmt::Display for ExitStatus {
@@ -301,6 +321,10 @@ pub trait Machine {
 
     /// Returns the path by which the caller reaches a file of the machine.
     fn host_path(&self, path: &Path) -> PathBuf;
+
+    /// Returns the non-empty executables in the subdirectories of a directory, as sorted
+    /// `SUBDIRECTORY/FILE`.
+    fn executables(&self, directory: &str) -> Vec<String>;
 
     /// Leaves the processes stopped for a debugger. The machine cannot run afterwards.
     fn detach(&mut self) -> Result<Vec<Process>, Error>;

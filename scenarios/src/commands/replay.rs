@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use serde_json::json;
 use shaketable_histories::drawn::contradiction;
-use shaketable_histories::export::export;
+use shaketable_histories::export::{export, header};
 use shaketable_reports::{Exit, Side, Style, Tint, Verdicts, causal_slice, counted, not_checked, replayed, states};
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::rng::Seed;
@@ -176,7 +176,11 @@ fn write_history(path: &Path, subject: Subject<'_>, run: &Run<AnyService>) -> io
     });
     let about = about.as_object().cloned().unwrap_or_default();
     let mut out = BufWriter::new(destination::create(path)?);
-    unless_closed(export(&run.history, &subject.scenario.plan, about, &mut out).and_then(|_| out.flush()))
+    let written = match subject.scenario.runtime.recorded_history(&|sink| drop(subject.run(run.seed, Some(sink)))) {
+        Some((model, events)) => write!(out, "{}\n{events}", header(Some(model), about)),
+        None => export(&run.history, &subject.scenario.plan, about, &mut out).map(drop),
+    };
+    unless_closed(written.and_then(|()| out.flush()))
 }
 
 fn wrong(why: &str) -> Exit {

@@ -5,14 +5,21 @@ use shaketable_sim::plan::Plan;
 use shaketable_sim::protocol::internal::RUNS_WITHOUT_WORKLOAD;
 use shaketable_sim::run::Verdict;
 
-use super::test_commands::NO_WORKLOAD;
+use super::config::Program;
+use super::{early_exits, test_commands};
 use crate::registry::{Abort, AnyService, Outcome, ProtocolType, Setting};
 use crate::runtime::program::FILE_SYSTEM;
 
 /// Withdraws a violation that a wrong scenario explains, and says which file-system model one after
 /// a power loss needs.
-pub(super) fn apply(protocol: &ProtocolType, setting: Setting<'_>, outcome: &mut Outcome<AnyService>) {
-    if setting.workload.name == NO_WORKLOAD && outcome.run.verdict == Verdict::Pass {
+pub(super) fn apply(
+    program: &Program,
+    protocol: &ProtocolType,
+    setting: Setting<'_>,
+    outcome: &mut Outcome<AnyService>,
+) {
+    early_exits::check(protocol, setting, outcome);
+    if test_commands::is_self_driven(program, &setting) && outcome.run.verdict == Verdict::Pass {
         outcome.run.coverage.milestones.insert(RUNS_WITHOUT_WORKLOAD.into(), 1);
     }
     let Verdict::Violation(violation) = &mut outcome.run.verdict else { return };

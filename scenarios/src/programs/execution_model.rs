@@ -12,7 +12,8 @@ const OLDEST: u64 = 2;
 /// Writes the version of an older saved case into `[program]`. It then survives shrinking and
 /// refreshing, which replace `[recorded]`.
 pub(super) fn pin(program: &mut Args, root: &Raw) {
-    let Some(recorded) = root.get("recorded") else { return };
+    // A new case is reloaded before it has a provenance, and so before it has a version.
+    let Some(recorded) = root.get("recorded").filter(|recorded| recorded.get("cpu").is_some()) else { return };
     let version = match recorded.get(KEY) {
         Some(&Raw { kind: RawKind::Int(version), .. }) => u64::try_from(version).unwrap_or(OLDEST),
         _ => OLDEST,

@@ -63,6 +63,11 @@ impl RecordedHistory {
         None
     }
 
+    /// Returns the checked events, one per line.
+    pub(super) fn into_text(self) -> String {
+        self.text
+    }
+
     pub(super) fn check(&self, model: ModelCheck, budget: Budget) -> Action {
         if self.text.is_empty() {
             return report(model, PropertyState::Declared);

@@ -4,10 +4,11 @@ use std::cell::{Cell, RefCell};
 
 use shaketable_guest::{Error, Machine};
 use shaketable_sim::faults::{DiskAfterCrash, DiskTrouble};
-use shaketable_sim::protocol::internal::{DiskCounts, PowerLoss, Preemption, Storage};
+use shaketable_sim::protocol::internal::{DiskCounts, PowerLoss, Preemption, RunEnd, Storage, Unfinished};
 use shaketable_sim::time::{Instant, Ppm};
 
 use super::log::printable;
+use super::overtime::Overtime;
 
 /// How far a machine's clocks are ahead of its node's, in nanoseconds.
 #[derive(Clone, Copy, Default)]
@@ -30,6 +31,7 @@ pub(super) struct Host {
     pub(super) is_set_up: Cell<bool>,
     /// Whether the program is a service that has exited with code 0. It never runs again.
     pub(super) has_completed: Cell<bool>,
+    pub(super) overtime: RefCell<Overtime>,
     /// The damage that shows at the next boot.
     latent: RefCell<Vec<(Ppm, bool)>>,
     pub(super) is_corrupted: Cell<bool>,
@@ -43,7 +45,7 @@ pub(super) struct Host {
 }
 
 impl Host {
-    pub(super) fn new(machine: Box<dyn Machine>, head_start: HeadStart) -> Host {
+    pub(super) fn new(machine: Box<dyn Machine>, head_start: HeadStart, overtime: Overtime) -> Host {
         let (faults, is_set_up, latent, is_corrupted) = Default::default();
         Host {
             machine: RefCell::new(machine),
@@ -56,6 +58,7 @@ impl Host {
             preemption: RefCell::default(),
             stalls: Cell::new(0),
             has_completed: Cell::new(false),
+            overtime: RefCell::new(overtime),
         }
     }
 
@@ -108,6 +111,11 @@ impl Storage for Host {
 
     fn has_completed(&self) -> bool {
         self.has_completed.get()
+    }
+
+    fn unfinished(&self, end: RunEnd) -> Option<Unfinished> {
+        let end = RunEnd { now: self.head_start.get().apply(end.now), ..end };
+        self.overtime.borrow().check(end).filter(|_| !self.has_completed.get())
     }
 
     fn slowdown(&self) -> u32 {

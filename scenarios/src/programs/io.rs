@@ -6,7 +6,7 @@ use serde_json::Value;
 use shaketable_guest::{FailedCall, Packet};
 use shaketable_sim::id::{NodeId, RequestId};
 use shaketable_sim::node::{Message, Milestone};
-use shaketable_sim::protocol::internal::PropertyEvent;
+use shaketable_sim::protocol::internal::{ProgramEvent, PropertyEvent};
 use shaketable_sim::rng::Stream;
 use shaketable_sim::time::{Instant, Span};
 
@@ -62,6 +62,8 @@ pub(super) enum Action {
     Log(String),
     /// Report on an assertion, a log property or a test command.
     Property(PropertyEvent),
+    /// Report a completion, or request a period without faults.
+    Program(ProgramEvent),
     /// Count a milestone.
     Reached(Milestone),
     /// Call the agent after this time, instead of any earlier request.

@@ -8,16 +8,16 @@ use shaketable_sim::check::invariant::{InvariantViolation, Invariants, Property}
 use shaketable_sim::history::History;
 use shaketable_sim::id::{NodeId, RequestId};
 use shaketable_sim::node::{Ctx, Milestone, Node, Observation, Recovered};
-use shaketable_sim::protocol::internal::{Abort, Control, PropertyEvent, PropertyState, Storage};
+use shaketable_sim::protocol::internal::{Abort, Control, ProgramEvent, PropertyEvent, PropertyState, Storage};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::spec::Spec;
 
 use super::agent::{Action, Agent, Io, Request, Wire};
 use super::config::{Config, intern};
 use super::guest::Guest;
-use super::history;
 use super::launcher::Launcher;
 use super::log::printable;
+use super::{history, observer};
 use crate::runtime::program;
 
 pub(super) const NO_UNPLANNED_EXIT: Property =
@@ -75,6 +75,7 @@ pub(super) struct ProgramNode<S: Spec> {
     aborted: bool,
     /// The reports that the simulator has not taken yet.
     properties: Vec<PropertyEvent>,
+    events: Vec<ProgramEvent>,
 }
 
 impl<S: Spec> Clone for ProgramNode<S> {
@@ -94,6 +95,7 @@ impl<S: Spec> ProgramNode<S> {
                 Action::Respond(id, response) => self.respond(id, &response, ctx),
                 Action::Log(line) => ctx.note(format!("log: {line}")),
                 Action::Property(event) => self.properties.push(event),
+                Action::Program(event) => self.events.push(event),
                 Action::Reached(milestone) => ctx.reached(milestone),
                 Action::JobEnded { name, failure: None } => ctx.reached(Milestone { name, doc: "" }),
                 Action::JobEnded { .. } | Action::Failed(_) => {}
@@ -165,6 +167,7 @@ impl<S: Spec> Node for ProgramNode<S> {
             exit,
             aborted,
             properties,
+            events: Vec::new(),
         };
         config.history.borrow_mut().on_boot(me);
         node.handle(ctx, &mut |agent, io| {
@@ -190,6 +193,7 @@ impl<S: Spec> Node for ProgramNode<S> {
     fn before_hosted_run(setting: &NodeConfig<S>, seed: Seed) {
         setting.launcher.reset(seed);
         setting.config.history.take();
+        observer::note_history(&setting.config.history);
     }
 
     fn on_hosted_control(&mut self, control: &Control, ctx: &mut Ctx<'_, Self>) {
@@ -227,6 +231,10 @@ impl<S: Spec> Node for ProgramNode<S> {
 
     fn take_properties(&mut self) -> Option<Vec<PropertyEvent>> {
         Some(std::mem::take(&mut self.properties))
+    }
+
+    fn take_program_events(&mut self) -> Option<Vec<ProgramEvent>> {
+        Some(std::mem::take(&mut self.events))
     }
 
     fn is_aborted(&self) -> bool {

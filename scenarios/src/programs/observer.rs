@@ -10,6 +10,7 @@ use serde_json::Value;
 use shaketable_guest::{Observe, Output, Process};
 use shaketable_sim::trace::Sink;
 
+use super::history::RecordedHistory;
 use super::host::Host;
 
 thread_local! {
@@ -24,6 +25,7 @@ struct State {
     outputs: Vec<(String, Output)>,
     /// False until the trace begins, except in a start-up: untraced attempts may precede it.
     is_collecting: bool,
+    history: Option<Rc<RefCell<RecordedHistory>>>,
 }
 
 /// An event of an observed run.
@@ -101,6 +103,23 @@ pub(super) fn in_startup<R>(run: impl FnOnce() -> R) -> R {
 /// Returns the optional outputs that new machines must produce.
 pub(super) fn wanted() -> Observe {
     OBSERVER.with_borrow(|state| state.as_ref().map(|state| state.wanted)).unwrap_or_default()
+}
+
+/// Notes where a run records its history. Control runs, which follow the trace, are ignored.
+pub(super) fn note_history(history: &Rc<RefCell<RecordedHistory>>) {
+    OBSERVER.with_borrow_mut(|state| {
+        if let Some(state) = state.as_mut().filter(|state| !state.is_collecting || state.history.is_none()) {
+            state.history = Some(Rc::clone(history));
+        }
+    });
+}
+
+/// Repeats a run, and returns the history that its commands record.
+pub(super) fn history(rerun: impl FnOnce(Sink<'_>)) -> Option<RecordedHistory> {
+    observe(Observe::default(), &mut drop, |sink| {
+        rerun(sink);
+        OBSERVER.with_borrow(|state| Some(state.as_ref()?.history.as_ref()?.take()))
+    })
 }
 
 pub(super) fn note_host(name: String, host: &Rc<Host>) {

@@ -25,6 +25,8 @@ const SHADOWED_BY_LISTS: &[&str] = &[
     "volumes",
     "tmpfs",
     "libvoidstar",
+    "wait-for-workload",
+    "discovery",
     "test",
     "execution-model",
 ];

@@ -53,7 +53,7 @@ impl Runtime for Supervised {
             }
             None => snapshots::track(|| protocol.execute(setting, watch, None)),
         };
-        controls::apply(protocol, *setting, &mut outcome);
+        controls::apply(&self.0, protocol, *setting, &mut outcome);
         maelstrom::name_n0(setting, &mut outcome.run.verdict);
         self.conclude_properties(setting, &mut outcome.run);
         outcome
@@ -98,6 +98,10 @@ impl Runtime for Supervised {
 
     fn binaries(&self, rerun: Rerun<'_>) -> Vec<Binary> {
         versions::binaries(&self.0, rerun)
+    }
+
+    fn recorded_history(&self, rerun: Rerun<'_>) -> Option<(&'static str, String)> {
+        Some((self.0.history?.model.name, super::observer::history(rerun)?.into_text()))
     }
 
     fn cause(&self, violation: &Violation) -> Option<String> {

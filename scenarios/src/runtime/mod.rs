@@ -104,6 +104,11 @@ pub(crate) trait Runtime: Any + Sync {
         None
     }
 
+    /// Returns the model and the lines of the history that test commands record, if they do.
+    fn recorded_history(&self, _: Rerun<'_>) -> Option<(&'static str, String)> {
+        None
+    }
+
     /// Returns a text that distinguishes unrelated failures with the same signature.
     fn cause(&self, _: &Violation) -> Option<String> {
         None

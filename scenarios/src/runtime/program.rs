@@ -11,6 +11,9 @@ pub(crate) const CLIENT_COMMAND: &str = "command";
 /// The key of `[program]` that selects the file-system model.
 pub(crate) const FILE_SYSTEM: &str = "file-system";
 
+/// The key of `[program]` that lets a workload outlast the duration.
+pub(crate) const WAIT_FOR_WORKLOAD: &str = "wait-for-workload";
+
 /// The invariant that every program has.
 pub(crate) const NO_UNPLANNED_EXIT: &str = "no-unplanned-exit";
 pub(crate) const NO_UNPLANNED_EXIT_DOC: &str = "a program runs until a fault kills it";
@@ -149,7 +152,21 @@ pub(crate) static PARAMS: &[Param] = &[
     Param::count("lost-disks", 0..=100, 0, "the number of nodes whose disk may be wiped or corrupted"),
     Param::count("cpus", 1..=64, 2, "the number of processors that programs see"),
     Param::span("timer-slack", "500us", "timeouts expire at multiples of this"),
-    Param::flag("libvoidstar", false, "provide /usr/lib/libvoidstar.so, for programs with Antithesis instrumentation"),
+    optional(
+        "libvoidstar",
+        Shape::Flag,
+        "provide /usr/lib/libvoidstar.so to the Antithesis SDKs; the default with images or services",
+    ),
+    optional(
+        WAIT_FOR_WORKLOAD,
+        Shape::Flag,
+        "continue beyond `duration` for jobs and late checks; the default for a Compose file without a duration",
+    ),
+    optional(
+        "discovery",
+        Shape::Table(DISCOVERY),
+        "the behaviour of the services, which a run without faults discovers",
+    ),
     optional("enosys", Shape::Names, "unsupported system calls that fail with ENOSYS instead of ending the run"),
     optional("limits", Shape::Table(LIMITS), "limits on the resources of each machine"),
     optional(
@@ -157,6 +174,17 @@ pub(crate) static PARAMS: &[Param] = &[
         Shape::Count(2, 3),
         "the version of the execution model; by default the latest, or the one that a saved case was found with",
     ),
+];
+
+/// The keys of `[program.discovery]`.
+static DISCOVERY: &[Param] = &[
+    Param::flag("enabled", true, "run the services once, to fill in the keys that this table omits"),
+    optional("setup", Shape::Text, "the node that writes `antithesis_setup`; the start-up waits for that record"),
+    optional("commands", Shape::Names, "the test commands that entry points install, each as `NODE/TEMPLATE/FILE`"),
+    optional("jobs", Shape::Names, "the nodes that are meant to exit with code 0"),
+    optional("may-exit", Shape::Names, "the nodes that may exit with code 0 because of a fault"),
+    optional("jobs-within", Shape::Span, "the longest time for which a run waits for these jobs"),
+    optional("observe", Shape::Span, "the time without faults that the services need to reach their last check"),
 ];
 
 /// The keys of `[program.test]`.

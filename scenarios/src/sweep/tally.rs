@@ -3,6 +3,7 @@
 use std::ops::{ControlFlow, Range};
 
 use shaketable_reports::{Nondeterminism, Notice, Side, Statistics};
+use shaketable_sim::protocol::internal::RUNS_WITHOUT_WORKLOAD;
 use shaketable_sim::run::{Run, Verdict, Violation};
 use shaketable_sim::time::Span;
 
@@ -10,7 +11,6 @@ use crate::execution::reproduce::{Reproduction, from_seed};
 use crate::execution::run_once::{Attempt, Subject};
 use crate::guard::journal;
 use crate::registry::{Abort, AnyService};
-use crate::runtime::Driver;
 use crate::scenario::{Scenario, Strategy};
 use crate::sweep::case_store::Cases;
 use crate::sweep::causes::{self, CauseCount, Causes};
@@ -111,7 +111,9 @@ impl<'a> Tally<'a> {
         }
         match &run.verdict {
             // Without a workload, the run itself is the evidence.
-            Verdict::Pass if self.scenario.runtime.driver() == Driver::Programs => self.counts.counted_ops += 1,
+            Verdict::Pass if run.coverage.milestones.contains_key(RUNS_WITHOUT_WORKLOAD) => {
+                self.counts.counted_ops += 1
+            }
             Verdict::Pass if counts => self.counts.counted_ops += run.coverage.completed_ops,
             Verdict::Pass => {}
             Verdict::Violation(violation) => self.violation(subject, run, violation, cases),

@@ -13,7 +13,13 @@ fn run(name: &str, during: &str, after: &str, check: &str, code: i32) -> String 
         "protocol = 'program'\nnodes = 1\nduration = '2s'\nseeds = '0..1'\n[program]\ncommand = 'sleep 1000'\n\
          [program.test]\nduring = 'sh record.sh {during}'\nafter = 'sh record.sh {after}'\n{check}\n"
     );
-    project.run(&scenario, code)
+    let report = project.run(&scenario, code);
+    if code <= 1 && check == REGISTER {
+        // The exported history has the verdict of the run.
+        project.expect(&["replay", "s.toml", "--seed=0", "--history=h.ndjson"], code);
+        project.expect(&["check", "h.ndjson"], code);
+    }
+    report
 }
 
 const REGISTER: &str = "model = 'register'";

@@ -131,7 +131,7 @@ fn the_restart_policy_decides_what_follows_an_exit() {
         ("exit 0", "", 1, None),
         ("exit 3", "", 1, Some("app exited with code 3")),
         ("exit 0", "restart = 'on-failure'", 1, None),
-        ("exit 3", "restart = 'on-failure'", 3, None),
+        ("exit 3", "restart = 'on-failure'", 4, Some("app is in a restart loop")),
         ("exit 0", "restart = 'always'", 3, None),
         ("exit 3", "restart = 'on-failure'\nmax-restarts = 1", 2, Some("code 3 after 1 restart")),
         ("kill -SEGV $$", "restart = 'always'", 1, Some("app was killed by SIGSEGV")),

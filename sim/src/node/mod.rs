@@ -155,6 +155,13 @@ pub trait Node: Sized + Clone + 'static {
         None
     }
 
+    /// Returns the life-cycle events of a hosted node's last handler.
+    #[doc(hidden)]
+    #[inline(always)]
+    fn take_program_events(&mut self) -> Option<Vec<crate::protocol::internal::ProgramEvent>> {
+        None
+    }
+
     /// Resets the state that hosted nodes share.
     #[doc(hidden)]
     fn before_hosted_run(_: &Self::Config, _: crate::rng::Seed) {}

@@ -112,6 +112,12 @@ impl PropertyEvent {
         matches!(self.kind, PropertyKind::Sometimes | PropertyKind::Reachable)
     }
 
+    /// Returns whether this is a violation, or the success of an assertion that could have failed.
+    pub fn is_check(&self) -> bool {
+        let can_fail = matches!(self.kind, PropertyKind::Always | PropertyKind::AlwaysOrUnreachable);
+        self.violation().is_some() || (can_fail && self.state == PropertyState::Satisfied)
+    }
+
     /// Returns the explanation, if this is a violation.
     pub fn violation(&self) -> Option<&str> {
         if let PropertyState::Violated(story) = &self.state { Some(story) } else { None }

@@ -10,6 +10,7 @@ pub use super::conditions::{Conditional, Restricted};
 pub use super::hosting::{Hosting, Requirement, final_reads_start, initial_clock};
 pub use super::node_names::NodeNames;
 pub use super::policy::{CaseMatching, DefaultSearch, Policy, RunCost, ShrinkOrder};
+pub use super::programs::{CleanExit, ProgramEvent, RunEnd, Unfinished};
 pub use super::recipe::{Inputs, Recipe};
 pub use super::service::{AnyService, Op, Ret};
 pub use super::storage::{CrashPoint, DiskCounts, PowerLoss, Storage};

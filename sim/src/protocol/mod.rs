@@ -41,6 +41,7 @@ pub(crate) mod kinds;
 mod modes;
 pub(crate) mod node_names;
 mod policy;
+pub(crate) mod programs;
 #[allow(missing_docs)] // Exported only through `internal`.
 mod recipe;
 mod runner;

@@ -1,5 +1,6 @@
 //! Nodes that keep their data in files, instead of the simulator's journal.
 
+use super::programs::{RunEnd, Unfinished};
 use crate::faults::hosted::Preemption;
 use crate::faults::{DiskAfterCrash, DiskTrouble};
 use crate::node::Milestone;
@@ -25,6 +26,11 @@ pub trait Storage {
     /// Returns whether the program of its machine is a job that has completed.
     fn has_completed(&self) -> bool {
         false
+    }
+
+    /// Returns why the program of its machine keeps the run from passing, if it does.
+    fn unfinished(&self, _: RunEnd) -> Option<Unfinished> {
+        None
     }
 
     /// Sets the preemption of its machine. Returns the number of stalls since the last call.

@@ -52,6 +52,15 @@ impl Kernel {
         self.jobs.iter_mut().fold(count, |count, (&job, running)| count + running.drain(job, false, outputs))
     }
 
+    /// Reports that a process is about to crash, unless its exit is reported anyway.
+    pub(super) fn report_crash(&mut self, pid: Tid, status: ExitStatus) {
+        let is_first = pid == self.main || self.jobs.values().any(|job| job.leader == Some(pid));
+        if status.is_crash() && !is_first {
+            let description = format!("{} {status}", self.describe_process(pid));
+            self.outputs.push(Output::Crashed { description, job: self.processes[&pid].job });
+        }
+    }
+
     /// Reports the exit of a thread, if it was the first of the program or of a job.
     pub(super) fn report_exit(&mut self, tid: Tid, status: ExitStatus) {
         let Some(job) = self.processes.get(&tid).map(|process| process.job) else { return };

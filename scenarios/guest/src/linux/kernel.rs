@@ -207,6 +207,10 @@ impl Machine for Kernel {
         self.sandbox.host_path(path)
     }
 
+    fn executables(&self, directory: &str) -> Vec<String> {
+        self.sandbox.executables(Path::new(directory))
+    }
+
     fn detach(&mut self) -> Result<Vec<crate::Process>, Error> {
         self.detach_all()
     }

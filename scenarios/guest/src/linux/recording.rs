@@ -260,6 +260,10 @@ impl Machine for Recorded {
         self.with(|player| player.kernel().map(|kernel| kernel.host_path(path)).unwrap_or_default())
     }
 
+    fn executables(&self, directory: &str) -> Vec<String> {
+        query!(self, Request::Executables(directory.into()), Names).unwrap_or_default()
+    }
+
     fn detach(&mut self) -> Result<Vec<Process>, Error> {
         self.with(|player| {
             player.is_cached = false;

@@ -193,6 +193,10 @@ impl Sandbox {
             self.unlink(voidstar::PATH)?;
             self.write(voidstar::PATH, &voidstar::image())?;
         }
+        if config.container.supports_harness {
+            self.write(crate::STOP_FAULTS, &voidstar::stop_faults())?;
+            set_mode(&self.host_path(crate::STOP_FAULTS), 0o755)?;
+        }
         for (link, target) in PROC_LINKS {
             symlink(target, self.unlink(link)?)?;
         }

@@ -14,10 +14,10 @@ use super::memory::time_bytes;
 use super::status::Status;
 use super::sys;
 use super::vdso::SCRATCH_ADDRESS;
-use crate::Error;
 use crate::model::abi::EINTR;
 use crate::model::file::Kind;
 use crate::model::scheduler::Tid;
+use crate::{Error, ExitStatus};
 
 /// The kernel's result for a call that is restarted if the handler has `SA_RESTART`.
 const ERESTARTSYS: i64 = -512;
@@ -128,6 +128,10 @@ impl Kernel {
             return Ok(false);
         } else if STOPPING & bit(signal) != 0 {
             return self.change_state(pid, signal).map(|()| true);
+        }
+        // A watchdog may stop a correct process with SIGABRT.
+        if info::sender(&info).is_none_or(|sender| sender == pid) {
+            self.report_crash(pid, ExitStatus::Signal(signal));
         }
         self.thread(tid).tracee.resume(signal)?;
         self.reap(pid).map(|()| true)

@@ -1,16 +1,118 @@
 //! `libvoidstar.so`, which the Antithesis SDKs and instrumented programs load. It is assembled
 //! here, so that a build needs no C compiler, and it depends on no C library.
 
-use super::memory::to_bytes;
+use nix::libc;
+use object::ReadCache;
+
+use super::call::{Call, Failure, Reply};
+use super::elf::{self, Elf};
+use super::kernel::Kernel;
+use super::memory::{to_bytes, u64_at};
 use super::sys::PAGE;
 use super::vdso::SCRATCH_ADDRESS;
-use crate::OUTPUT;
+use crate::model::abi::{ENOENT, Errno};
+use crate::{Error, OUTPUT, STOP_FAULTS_FILE};
 
-pub(super) const PATH: &str = "/usr/lib/libvoidstar.so";
+pub(super) const PATH: &str = crate::container::VOIDSTAR;
 
 /// A word of the clock page: the number of edges until the library traps, or 0 for never. At the
 /// trap, `rax` holds this address.
 pub(super) const COUNTDOWN_ADDRESS: u64 = SCRATCH_ADDRESS - 8;
+
+/// The file in [`OUTPUT`] that the library writes to.
+const RECORDS: &str = "sdk.jsonl";
+
+/// Returns whether the caller has the note of glibc's start files. Unlike musl, glibc implements
+/// `dlopen` in static programs.
+fn uses_glibc(call: &Call) -> bool {
+    let Some(file) = elf::open(&format!("/proc/{}/exe", call.memory.0)).map(ReadCache::new) else { return false };
+    Elf::parse(&file).is_some_and(|program| program.section(".note.ABI-tag").is_some())
+}
+
+impl Kernel {
+    /// Hides the library from a program that cannot load it. The SDKs abort if it exists and
+    /// fails to load; without it, they write their records to a file.
+    pub(super) fn hide_voidstar(&self, call: &Call, path: &[u8]) -> Result<(), Errno> {
+        if path != PATH.as_bytes() || !self.config.container.supports_harness {
+            return Ok(());
+        }
+        let mut entries = self.processes[&call.process].auxv.chunks_exact(16);
+        let has_loader = entries.any(|entry| u64_at(entry, 0) == libc::AT_BASE && u64_at(entry, 8) != 0);
+        if has_loader || uses_glibc(call) { Ok(()) } else { Err(ENOENT) }
+    }
+
+    /// Stops the machine if it has no descriptor left for a record. The library cannot return that
+    /// error, and the record may be a failed assertion.
+    pub(super) fn check_record_open(&self, call: &Call, path: &[u8], reply: Reply) -> Reply {
+        let is_lost = matches!(reply, Err(Failure::Errno(Errno(libc::EMFILE))))
+            && self.config.container.supports_harness
+            && path == format!("{OUTPUT}/{RECORDS}").as_bytes();
+        if !is_lost {
+            return reply;
+        }
+        Err(Failure::Fatal(Error(format!(
+            "{} has too many open files to report an assertion; close some, or raise `open-files` in [program.limits]",
+            self.describe_process(call.process)
+        ))))
+    }
+}
+
+/// Returns a function of a text and its length, which appends a line to a file in [`OUTPUT`].
+fn append_line(file: &str) -> Vec<u8> {
+    let append: &[&[u8]] = &[
+        &[0xbe, 0x41, 0x04, 0x08, 0],     // mov esi, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC
+        &[0xba, 0xb6, 1, 0, 0],           // mov edx, 0666
+        &[0xb8, 2, 0, 0, 0, 0x0f, 0x05],  // open()
+        &[0x89, 0xc7, 0x48, 0x89, 0xe6],  // mov edi, eax; mov rsi, rsp
+        &[0xba, 2, 0, 0, 0],              // mov edx, 2
+        &[0xb8, 20, 0, 0, 0, 0x0f, 0x05], // writev()
+        &[0xb8, 3, 0, 0, 0, 0x0f, 0x05],  // close()
+        &[0x48, 0x83, 0xc4, 40, 0xc3],    // add rsp, 40; ret
+    ];
+    let append = append.concat();
+    let path = format!("{OUTPUT}/{file}\0");
+    let record: &[&[u8]] = &[
+        &[0x6a, b'\n', 0x48, 0x89, 0xe0],                 // push '\n'; mov rax, rsp
+        &[0x6a, 1, 0x50, 0x56, 0x57],                     // push 1; push rax; push rsi; push rdi
+        &[0x48, 0x8d, 0x3d, append.len() as u8, 0, 0, 0], // lea rdi, [path]
+        &append,
+        path.as_bytes(),
+    ];
+    record.concat()
+}
+
+/// Returns the executable [`crate::STOP_FAULTS`]. A script would not run in an image without a shell.
+pub(super) fn stop_faults() -> Vec<u8> {
+    const BASE: u64 = 0x40_0000;
+    const HEADERS: u64 = 64 + 56;
+    // The sleep lets the faults end before the caller continues.
+    let finish: &[&[u8]] = &[
+        &[0x68, 0x40, 0x42, 0x0f, 0, 0x6a, 0],         // push 1000000; push 0
+        &[0x48, 0x89, 0xe7, 0x31, 0xf6],               // mov rdi, rsp; xor esi, esi
+        &[0xb8, 35, 0, 0, 0, 0x0f, 0x05],              // nanosleep()
+        &[0x31, 0xff, 0xb8, 231, 0, 0, 0, 0x0f, 0x05], // exit_group(0)
+    ];
+    let finish = finish.concat();
+    let code: &[&[u8]] = &[
+        &[0x48, 0x8b, 0x7c, 0x24, 16, 0x31, 0xf6], // mov rdi, argv[1]; xor esi, esi
+        &[0x48, 0x85, 0xff, 0x74, 10],             // test rdi, rdi; jz 1f
+        &[0x80, 0x3c, 0x37, 0, 0x74, 4],           // 0: cmp byte [rdi + rsi], 0; je 1f
+        &[0xff, 0xc6, 0xeb, 0xf6],                 // inc esi; jmp 0b
+        &[0xe8, finish.len() as u8, 0, 0, 0],      // 1: call append_line
+        &finish,
+        &append_line(STOP_FAULTS_FILE),
+    ];
+    let code = code.concat();
+    let size = HEADERS + code.len() as u64;
+    #[rustfmt::skip]
+    let headers = [
+        u64::from_le_bytes(*b"\x7fELF\x02\x01\x01\0"), 0,
+        2 | 62 << 16 | 1 << 32, BASE + HEADERS, 64, 0,       // ET_EXEC, x86-64, version; entry; offsets
+        64 << 32 | 56 << 48, 1 | 64 << 16,                   // header sizes and counts
+        1 | 5 << 32, 0, BASE, BASE, size, size, PAGE as u64, // PT_LOAD, readable and executable
+    ];
+    [to_bytes(&headers), code].concat()
+}
 
 /// Returns the name and the machine code of each function.
 fn functions() -> [(&'static str, Vec<u8>); 9] {
@@ -33,27 +135,9 @@ fn functions() -> [(&'static str, Vec<u8>); 9] {
         &[0xb8, 0x3e, 1, 0, 0, 0x0f, 0x05], // getrandom()
         &[0x58, 0xc3],                      // pop rax; ret
     ];
-    let append: &[&[u8]] = &[
-        &[0xbe, 0x41, 0x04, 0x08, 0],     // mov esi, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC
-        &[0xba, 0xb6, 1, 0, 0],           // mov edx, 0666
-        &[0xb8, 2, 0, 0, 0, 0x0f, 0x05],  // open()
-        &[0x89, 0xc7, 0x48, 0x89, 0xe6],  // mov edi, eax; mov rsi, rsp
-        &[0xba, 2, 0, 0, 0],              // mov edx, 2
-        &[0xb8, 20, 0, 0, 0, 0x0f, 0x05], // writev()
-        &[0xb8, 3, 0, 0, 0, 0x0f, 0x05],  // close()
-        &[0x48, 0x83, 0xc4, 40, 0xc3],    // add rsp, 40; ret
-    ];
-    let (append, path) = (append.concat(), format!("{OUTPUT}/sdk.jsonl\0"));
-    let record: &[&[u8]] = &[
-        &[0x6a, b'\n', 0x48, 0x89, 0xe0],                 // push '\n'; mov rax, rsp
-        &[0x6a, 1, 0x50, 0x56, 0x57],                     // push 1; push rax; push rsi; push rdi
-        &[0x48, 0x8d, 0x3d, append.len() as u8, 0, 0, 0], // lea rdi, [path]
-        &append,
-        path.as_bytes(),
-    ];
     let zero = vec![0x31, 0xc0, 0xc3]; // return 0
     [
-        ("fuzz_json_data", record.concat()),
+        ("fuzz_json_data", append_line(RECORDS)),
         ("fuzz_flush", zero.clone()),
         ("fuzz_get_random", random.concat()),
         // Edges are counted but not told apart, so all modules have the offset 0.

@@ -17,6 +17,17 @@ use super::as_model;
 use super::ndjson::{VERSION, json as value};
 use super::words::{Asked, answered, asked, own_asked, own_word};
 
+/// Returns the first line of a history, with the fields of `about`.
+pub fn header(model: Option<&str>, about: Map<String, Json>) -> Json {
+    let mut head = Map::new();
+    head.insert("history".to_owned(), json!(VERSION));
+    if let Some(model) = model {
+        head.insert("model".to_owned(), json!(model));
+    }
+    head.extend(about);
+    Json::Object(head)
+}
+
 /// Writes the history of a run with this plan: a header with the fields of `about`, then one event
 /// per line. Returns the line of each operation's invocation.
 ///
@@ -32,13 +43,7 @@ pub fn export(
     out: &mut dyn Write,
 ) -> io::Result<Vec<u64>> {
     let workload = plan.clients.workload;
-    let mut head = Map::new();
-    head.insert("history".to_owned(), json!(VERSION));
-    if let Some(model) = plan.model().or_else(|| model(history, workload)) {
-        head.insert("model".to_owned(), json!(model));
-    }
-    head.extend(about);
-    writeln!(out, "{}", Json::Object(head))?;
+    writeln!(out, "{}", header(plan.model().or_else(|| model(history, workload)), about))?;
     let mut events: Vec<(Moment, &Operation<AnyService>, bool)> = Vec::with_capacity(history.len() * 2);
     for operation in history {
         events.push((operation.invoked, operation, true));

@@ -46,6 +46,7 @@ impl Config {
             hardware.working_directory = workdir.unwrap_or_default().to_string_lossy().into_owned();
         }
         hardware.container.mounts.clone_from(&container.mounts);
+        hardware.container.supports_harness = self.program.supports_harness();
         hardware.container.hidden.clone_from(&container.hidden);
         hardware.container.has_voidstar = self.program.groups.iter().any(|group| group.software.container.has_voidstar);
         hardware

@@ -11,7 +11,7 @@ use std::rc::Rc;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use regex_lite::Regex;
-use shaketable_guest::{Command, DATA, FileSystem, Limits, OUTPUT};
+use shaketable_guest::{Command, DATA, FileSystem, Limits, OUTPUT, STOP_FAULTS};
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::id::{ClientId, NodeId};
 use shaketable_sim::node::Milestone;
@@ -23,6 +23,7 @@ use shaketable_sim::time::Span;
 
 use super::checking::model::ModelCheck;
 use super::container::Container;
+use super::discovery::Discovery;
 use super::history::{self, RecordedHistory};
 use super::io::Action;
 use super::maelstrom::options::Options;
@@ -32,7 +33,7 @@ use super::properties::{LogProperties, LogProperty};
 use super::service::Service;
 use super::template::expand;
 use super::test_commands::Tests;
-use crate::runtime::program::{FILE_SYSTEM, NO_UNPLANNED_EXIT};
+use crate::runtime::program::{FILE_SYSTEM, NO_UNPLANNED_EXIT, READY_AFTER_HEAL};
 
 pub(super) use super::template::CommandLine;
 
@@ -80,6 +81,7 @@ pub(super) struct Program {
     pub(super) groups: Vec<Group>,
     pub(super) client: Option<Software>,
     pub(super) tests: Option<Tests>,
+    pub(super) discovery: Discovery,
     /// The check of the history that the tests record.
     pub(super) history: Option<ModelCheck>,
     /// Whether the start-up precedes time 0.
@@ -145,6 +147,9 @@ pub(super) struct Config {
     pub(super) client_timeout: Span,
     pub(super) seeds_per_startup: u64,
     pub(super) test_template: Option<&'static str>,
+    /// In a control run, the service whose exit is in question.
+    pub(super) suspect: Option<NodeId>,
+    pub(super) checks_restart_loops: bool,
     /// Whether nodes run their `upgrade` command.
     pub(super) upgraded: bool,
     pub(super) history: Rc<RefCell<RecordedHistory>>,
@@ -169,6 +174,16 @@ impl Program {
             _ if self.starts_ready => DEFAULT,
             _ => 1,
         }
+    }
+
+    /// Returns whether restart loops, early exits and crashes of child processes are violations.
+    pub(super) fn checks_life_cycle(&self) -> bool {
+        self.model >= 3
+    }
+
+    /// Returns whether the machines have the parts of Antithesis's interface that version 2 lacks.
+    pub(super) fn supports_harness(&self) -> bool {
+        self.model >= 3 && self.maelstrom.is_none()
     }
 
     /// Returns the log properties of all groups.
@@ -240,6 +255,10 @@ impl Config {
             // The slots of test commands share one machine.
             clients: if program.tests.is_some() { 1 } else { plan.clients.count },
             test_template: super::test_commands::stated_template(args),
+            suspect: super::early_exits::suspect(args),
+            checks_restart_loops: program.checks_life_cycle()
+                && plan.heal.is_some()
+                && plan.check.enables(READY_AFTER_HEAL.0),
             workload: plan.clients.workload,
             client_timeout: plan.clients.timeout,
             seeds_per_startup: program.seeds_per_startup(args),
@@ -296,9 +315,12 @@ impl Config {
         // Each SDK reads only one of these variables. Users cannot replace them, or assertions
         // would be lost.
         let records = intern(&format!("{OUTPUT}/sdk.jsonl"));
-        let sdk = [("ANTITHESIS_OUTPUT_DIR", OUTPUT), ("ANTITHESIS_SDK_LOCAL_OUTPUT", records)];
+        let mut sdk = vec![("ANTITHESIS_OUTPUT_DIR", OUTPUT), ("ANTITHESIS_SDK_LOCAL_OUTPUT", records)];
+        sdk.extend(self.program.supports_harness().then_some(("ANTITHESIS_STOP_FAULTS", STOP_FAULTS)));
         let own = own.iter().map(|(name, value)| (*name, value.as_str()));
-        let env = defaults.chain(own.filter(|(name, _)| sdk.iter().all(|(fixed, _)| fixed != name))).chain(sdk);
+        let env = defaults
+            .chain(own.filter(|(name, _)| sdk.iter().all(|(fixed, _)| fixed != name)))
+            .chain(sdk.iter().copied());
         let history = self.program.history.map(|_| (history::VARIABLE, intern(&format!("{OUTPUT}/{}", history::FILE))));
         let env = env.chain(history);
         Command {

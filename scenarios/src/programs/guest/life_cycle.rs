@@ -2,14 +2,16 @@
 
 use std::rc::Rc;
 
-use shaketable_guest::{Error, ExitStatus};
+use shaketable_guest::{Error, ExitStatus, Job};
 use shaketable_sim::node::Role;
+use shaketable_sim::protocol::internal::ProgramEvent;
 use shaketable_sim::time::{Instant, Span};
 
 use super::Guest;
 use super::health::{Checking, Health};
 use crate::programs::io::{Action, Io};
 use crate::programs::log::Log;
+use crate::programs::overtime::Failure;
 use crate::programs::service::{Restart, Service};
 
 pub(super) const POST_START: &str = "post-start";
@@ -27,9 +29,6 @@ const STABLE: Span = Span::secs(10);
 
 /// A machine whose next wakeup is further away waits for input or for a timer.
 const IDLE: Span = Span::millis(2);
-
-/// SIGILL, SIGABRT, SIGBUS, SIGFPE and SIGSEGV. A restart policy does not excuse them.
-const CRASH_SIGNALS: [i32; 5] = [4, 6, 7, 8, 11];
 
 /// The starts of a program since the boot.
 #[derive(Default)]
@@ -161,12 +160,52 @@ impl Guest {
             self.restart_later(status, io)?;
         } else if !has_failed && self.service().rules.is_service {
             self.host.has_completed.set(true);
+            self.report_completion(io);
             self.clean_up("has completed", io)?;
         } else {
             let is_planned = self.host.machine.borrow().has_disk_error();
             io.actions.push(Action::Exited((!is_planned).then(|| self.describe_exit(status))));
         }
         Ok(())
+    }
+
+    /// Returns whether a disk fault excuses the end of a process. Stopping is a correct response.
+    fn has_bad_disk(&self) -> bool {
+        self.host.is_corrupted.get() || self.host.machine.borrow().has_disk_error()
+    }
+
+    fn report_completion(&self, io: &mut Io<'_>) {
+        let program = &self.config.program;
+        let is_expected = program.discovery.jobs.contains(&self.me) || program.discovery.may_exit.contains(&self.me);
+        if self.config.suspect == Some(self.me) {
+            // The control run has its answer, so the rest would be wasted.
+            self.abort("the service also completes without faults", io);
+        } else if program.checks_life_cycle() && !is_expected && !self.has_bad_disk() {
+            let summary =
+                format!("{} exited with code 0, although it keeps running without faults", self.config.name(self.me));
+            io.actions.push(Action::Program(ProgramEvent::Completed(self.log.after(&summary))));
+        }
+    }
+
+    /// Treats the crash of any process like one of the program, even if its parent continues.
+    pub(super) fn on_child_crash(&mut self, description: &str, job: Option<Job>, io: &mut Io<'_>) {
+        if !self.config.program.checks_life_cycle() {
+            return;
+        }
+        io.actions.push(Action::Log(format!("({description})")));
+        if self.config.restart.is_some() || self.is_stopped || !self.is_set_up() || self.has_bad_disk() {
+            return;
+        }
+        // The result of a running command or health check has rules of its own.
+        let is_judged_later = job.is_some_and(|job| {
+            self.tests.on_child_crash(job, description, io)
+                || self.jobs.iter().any(|(running, ..)| *running == job)
+                || self.health.as_mut().is_some_and(|health| health.log_of(job).is_some())
+        });
+        if !is_judged_later {
+            let summary = format!("a process of {} crashed: {description}", self.config.name(self.me));
+            io.actions.push(Action::Exited(Some(self.log.after(&summary))));
+        }
     }
 
     fn describe_exit(&self, status: ExitStatus) -> String {
@@ -180,7 +219,7 @@ impl Guest {
 
     fn may_restart(&self, status: ExitStatus) -> bool {
         match (self.service().restart, status) {
-            (_, ExitStatus::Signal(signal)) if CRASH_SIGNALS.contains(&signal) => false,
+            _ if status.is_crash() => false,
             (Restart::No, _) | (Restart::OnFailure { .. }, ExitStatus::Code(0)) => false,
             (Restart::OnFailure { limit }, _) => self.starts.restarts < limit,
             (Restart::Always, _) => true,
@@ -190,6 +229,10 @@ impl Guest {
     fn restart_later(&mut self, status: ExitStatus, io: &mut Io<'_>) -> Result<(), Error> {
         let is_unready = status != ExitStatus::Code(0) || self.health.is_some();
         let failure = is_unready.then(|| self.describe_exit(status));
+        if let Some(story) = failure.clone().filter(|_| status != ExitStatus::Code(0)) {
+            let uptime = self.now.since(self.starts.latest);
+            self.host.overtime.borrow_mut().add_failure(Failure { at: self.now, uptime, story });
+        }
         let previous = if self.now < self.starts.latest + STABLE { self.starts.backoff } else { Span::ZERO };
         let is_awaited = is_unready && self.checking == Checking::UntilHealthy;
         let backoff = previous.times(2).clamp(MIN_BACKOFF, if is_awaited { MAX_STARTUP_BACKOFF } else { MAX_BACKOFF });

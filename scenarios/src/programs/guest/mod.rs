@@ -2,6 +2,7 @@
 
 mod health;
 mod life_cycle;
+mod records;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -20,7 +21,8 @@ use super::config::{CommandLine, Config, OTHER_PORT};
 use super::host::{HeadStart, Host};
 use super::io::{Action, Io, Wire};
 use super::log::{Log, printable};
-use super::properties::{is_sdk_banner, read_record};
+use super::overtime::Overtime;
+use super::properties::is_sdk_banner;
 use super::test_commands::Jobs;
 use super::{observer, snapshots};
 use health::Health;
@@ -46,8 +48,8 @@ pub(super) struct Cluster {
     volumes: RefCell<Weak<SharedVolumes>>,
     /// Empty unless a start-up precedes time 0.
     pub(super) head_starts: RefCell<BTreeMap<NodeId, HeadStart>>,
-    /// Whether a program has written the record `antithesis_setup`.
-    pub(super) is_setup_complete: Cell<bool>,
+    /// The first machine that has written the record `antithesis_setup`.
+    pub(super) setup_writer: Cell<Option<NodeId>>,
 }
 
 impl Cluster {
@@ -55,7 +57,7 @@ impl Cluster {
     pub(super) fn reset(&self) {
         self.elections.set(0);
         self.volumes.take();
-        self.is_setup_complete.set(false);
+        self.setup_writer.take();
         self.head_starts.take();
     }
 }
@@ -112,7 +114,8 @@ impl Guest {
             Some(host) => host,
             None => {
                 let machine = snapshots::create_machine(|| volumes.create(config.hardware(me), rng.clone()))?;
-                Rc::new(Host::new(machine, cluster.head_starts.borrow().get(&me).copied().unwrap_or_default()))
+                let head_start = cluster.head_starts.borrow().get(&me).copied().unwrap_or_default();
+                Rc::new(Host::new(machine, head_start, Overtime::new(config, me)))
             }
         };
         cluster.machines.borrow_mut().remove(&me);
@@ -307,12 +310,8 @@ impl Guest {
                     io.actions
                         .push(Action::Log(format!("(the machine is busy: system calls take {factor} times as long)")));
                 }
-                Output::Record { file, line, job } => {
-                    io.actions.extend(self.config.history.borrow_mut().record(self.me, job, &file, &line));
-                    if read_record(&self.config.name(self.me), &file, &line, &mut io.actions) {
-                        self.cluster.is_setup_complete.set(true);
-                    }
-                }
+                Output::Record { file, line, job } => self.on_record(&file, &line, job, io),
+                Output::Crashed { description, job } => self.on_child_crash(&printable(&description), job, io),
                 Output::Failed(call) => io.actions.push(Action::Failed(call)),
                 Output::Postponed(process) => io
                     .actions
@@ -327,7 +326,8 @@ impl Guest {
         if !io.actions.iter().any(Action::ends_program) {
             self.supervise(io).unwrap_or_else(|error| self.abort(&error.to_string(), io));
         }
-        let wakeups = [self.host.machine.borrow().next_wakeup(), self.starts.restart_at, self.next_check()];
+        let retry = self.tests.retry_postponed(&self.host, &self.config, self.now, io);
+        let wakeups = [self.host.machine.borrow().next_wakeup(), self.starts.restart_at, self.next_check(), retry];
         let wakeup = wakeups.into_iter().flatten().min();
         io.actions.extend(wakeup.map(|at| Action::WakeAfter(at.max(self.now).since(self.now))));
         lines

@@ -88,6 +88,7 @@ impl Reader {
         let directory = base.join(text(setting(common, "images")).unwrap_or(DEFAULT_IMAGES));
         let own = self.program.groups.iter().map(|group| common.get("groups")?.get(group.name));
         let groups: Vec<Tables<'_>> = own.map(|own| Tables { own, common }).collect();
+        let has_voidstar = self.has_voidstar(common, &groups);
         let (mut images, mut binds, earlier_errors) = (BTreeMap::new(), Vec::new(), self.errors.len());
         for (index, &tables) in groups.iter().enumerate() {
             let mut container = Container::default();
@@ -102,7 +103,11 @@ impl Reader {
             if !container.mounts.is_empty() {
                 container.hidden = self.hidden_files(&directory);
             }
-            container.has_voidstar = setting(common, "libvoidstar").is_some_and(|raw| raw.kind == RawKind::Flag(true));
+            container.has_voidstar = has_voidstar;
+            if has_voidstar && self.program.supports_harness() {
+                // A stub that is mounted there would discard all assertions.
+                container.mounts.retain(|mount| mount.target != Path::new(guest::VOIDSTAR));
+            }
             self.run_as(&mut container, tables);
             if let Some((workdir, place)) = tables.text("workdir") {
                 container.workdir = self.workdir(workdir, place);
@@ -116,6 +121,17 @@ impl Reader {
             if !self.errors.contains(&error) {
                 self.errors.push(error);
             }
+        }
+    }
+
+    /// Other programs get the library only on request, because adding a file to the host's
+    /// `/usr/lib` takes a mount for each of its entries.
+    fn has_voidstar(&self, common: &Raw, groups: &[Tables<'_>]) -> bool {
+        let is_container =
+            |tables: &Tables<'_>| tables.text("image").is_some() || text(tables.get("role")) == Some("service");
+        match setting(common, "libvoidstar") {
+            Some(stated) => stated.kind == RawKind::Flag(true),
+            None => self.program.supports_harness() && groups.iter().any(is_container),
         }
     }
 

@@ -2,6 +2,7 @@
 
 mod command;
 mod container;
+mod discovery;
 mod history;
 mod life_cycle;
 mod properties;
@@ -89,11 +90,18 @@ pub(crate) fn load(root: &Raw, file: &Path, needs_client: bool) -> Result<Loaded
     reader.groups(&args, raw, root);
     reader.containers(raw);
     reader.services(&args, raw, root);
+    reader.read_discovery(&args, raw);
+    let earlier_errors = reader.errors.len();
     reader.test_commands(&args, raw, root);
+    let test_errors = reader.errors.len() - earlier_errors;
     reader.program.history = history::read(raw).map_err(|error| reader.errors.push(error)).unwrap_or_default();
     reader.life_cycle(&args, raw);
     reader.log_references(root);
     reader.client(root, raw, needs_client);
+    // `[program.test]` may refer to templates that have yet to be discovered.
+    if reader.errors.len() == test_errors {
+        reader = reader.discover(&mut args, raw, root);
+    }
     if !reader.errors.is_empty() {
         return Err(reader.errors);
     }
@@ -150,6 +158,7 @@ fn settings(args: &Args, paths: Paths) -> Program {
         groups: vec![Group { name: SERVER, nodes: 0, duty: Duty::CatchUp, software: Software::default() }],
         client: None,
         tests: None,
+        discovery: Default::default(),
         history: None,
         starts_ready: false,
         start_timeout: life_cycle::START_TIMEOUT,

@@ -3,6 +3,7 @@
 //! This phase precedes time 0, so that the times in plans, saved cases and reports do not depend on
 //! its duration. Afterwards, the clocks of all machines stay ahead by that duration.
 
+mod discovery;
 mod sharing;
 
 use std::collections::BTreeMap;
@@ -19,6 +20,8 @@ use super::guest::{Checking, Cluster, Guest};
 use super::io::{Action, Io, Wire};
 use super::service::{Condition, Service};
 use super::test_commands::{self, Launch};
+
+pub(super) use discovery::discover;
 
 /// How long a cluster runs if neither a pattern nor an `init` command shows when it is ready.
 const UNOBSERVED: Span = Span::secs(10);
@@ -61,6 +64,8 @@ pub(super) struct Startup<'a> {
     /// When the cluster first became ready.
     ready_at: Option<Span>,
     loads_clients: bool,
+    /// Whether a violated property ends the start-up.
+    checks_properties: bool,
 }
 
 fn io(clock: Instant, rng: &mut Stream) -> Io<'_> {
@@ -91,6 +96,7 @@ impl<'a> Startup<'a> {
             has_failed,
             ready_at,
             loads_clients,
+            checks_properties: true,
         };
         startup.power_on(Startup::machines(config))?;
         Ok(startup)
@@ -280,12 +286,17 @@ the start-up took {end}; {LIMIT}"
     /// Returns a node that the start-up waits for, and its unmet condition.
     fn awaited(&self) -> Option<(NodeId, &'static str)> {
         self.unready().or_else(|| self.unmet_dependency()).or_else(|| {
-            let tests = self.config.program.tests.as_ref().filter(|_| !self.cluster.is_setup_complete.get())?;
+            let node = self.expected_setup_writer().filter(|_| self.cluster.setup_writer.get().is_none())?;
+            Some((node, "no program wrote the record `antithesis_setup`"))
+        })
+    }
+
+    fn expected_setup_writer(&self) -> Option<NodeId> {
+        self.config.program.discovery.setup.or_else(|| {
+            let tests = self.config.program.tests.as_ref().filter(|tests| tests.has_image_templates())?;
             // The service with the test commands usually writes the record.
-            let mut places =
-                tests.commands.iter().filter(|_| tests.has_image_templates()).flat_map(|test| &test.places);
-            let (node, _) = places.find(|(node, _)| !self.config.is_client(*node))?;
-            Some((*node, "no program wrote the record `antithesis_setup`"))
+            let mut places = tests.commands.iter().flat_map(|test| &test.places).map(|(node, _)| *node);
+            places.find(|node| !self.config.is_client(*node))
         })
     }
 
@@ -342,7 +353,8 @@ the start-up took {end}; {LIMIT}"
     fn apply_all(&mut self, node: NodeId, actions: Vec<Action>, report: Report<'_>) {
         for action in actions {
             if let Some(action) = self.apply(node, action) {
-                self.has_failed |= action.ends_program() || self.config.violation(&action).is_some();
+                self.has_failed |=
+                    action.ends_program() || (self.checks_properties && self.config.violation(&action).is_some());
                 report(self.now, node, action);
             }
         }

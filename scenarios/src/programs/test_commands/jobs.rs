@@ -9,10 +9,10 @@ use shaketable_guest::{Error, ExitStatus, Job, Output};
 use shaketable_sim::id::{ClientId, NodeId, RequestId};
 use shaketable_sim::protocol::internal::PropertyState;
 use shaketable_sim::rng::Seed;
-use shaketable_sim::time::Span;
+use shaketable_sim::time::{Instant, Span};
 
 use super::operation::{Ending, Start};
-use super::{DEFAULT_WITHIN, Launch, TestCommand, Tests};
+use super::{DEFAULT_WITHIN, IMAGE_TEMPLATES, Launch, TestCommand, Tests};
 use crate::programs::config::Config;
 use crate::programs::host::Host;
 use crate::programs::io::{Action, Io};
@@ -22,6 +22,9 @@ use crate::programs::printable;
 /// prints the cause of a panic first, and pytest prints its failures last.
 const HEAD: usize = 10;
 const TAIL: usize = 50;
+
+/// The interval at which a postponed command's file is looked for.
+const RETRY: Span = Span::millis(100);
 
 fn tests(config: &Config) -> &Tests {
     config.program.tests.as_ref().expect("only scenarios with tests start commands")
@@ -84,6 +87,9 @@ pub(in crate::programs) struct Jobs {
     running: BTreeMap<Job, Running>,
     /// The names of all jobs so far, whose background processes may still write.
     names: BTreeMap<Job, String>,
+    /// The starts of commands that the entry point has yet to install again after a fault.
+    postponed: Vec<(RequestId, Start)>,
+    retry_at: Option<Instant>,
 }
 
 impl Jobs {
@@ -96,8 +102,47 @@ impl Jobs {
         start: &Value,
         io: &mut Io<'_>,
     ) {
-        let launch = Start::deserialize(start).ok().and_then(|start| tests(config).launch(&start));
-        self.start(host, config, &launch.expect("the schedule starts known commands"), Some(id), io);
+        let start = Start::deserialize(start).expect("the codec has encoded a start");
+        self.start_if_installed(host, config, id, start, io);
+    }
+
+    fn start_if_installed(&mut self, host: &Host, config: &Config, id: RequestId, start: Start, io: &mut Io<'_>) {
+        let launch = tests(config).launch(&start).expect("the schedule starts known commands");
+        let may_be_missing = config.program.discovery.commands.contains(&(launch.machine, start.command.clone()));
+        if may_be_missing && !host.machine.borrow().executables(IMAGE_TEMPLATES).contains(&start.command) {
+            self.postponed.push((id, start));
+            // The next run of the machine sets the time of the retry.
+            io.actions.push(Action::WakeAfter(Span::ZERO));
+        } else {
+            self.start(host, config, &launch, Some(id), io);
+        }
+    }
+
+    /// Starts the postponed commands that exist by now. Returns the time of the next attempt.
+    pub(in crate::programs) fn retry_postponed(
+        &mut self,
+        host: &Host,
+        config: &Config,
+        now: Instant,
+        io: &mut Io<'_>,
+    ) -> Option<Instant> {
+        if self.retry_at.take_if(|at| *at <= now).is_some() {
+            for (id, start) in std::mem::take(&mut self.postponed) {
+                self.start_if_installed(host, config, id, start, io);
+            }
+        }
+        (!self.postponed.is_empty()).then(|| *self.retry_at.get_or_insert(now + RETRY))
+    }
+
+    /// Judges the crash of a job's child process. Returns whether the job is a running command.
+    pub(in crate::programs) fn on_child_crash(&mut self, job: Job, description: &str, io: &mut Io<'_>) -> bool {
+        let Some(running) = self.running.get(&job) else { return false };
+        // `during` and `after` are ordinary test suites, which may crash a process on purpose.
+        if running.command().template().is_some() {
+            let story = running.story(&format!("had a crash: {description}"));
+            io.actions.push(running.command().property(PropertyState::Violated(story)));
+        }
+        true
     }
 
     pub(in crate::programs) fn start(
@@ -181,6 +226,10 @@ impl Jobs {
         is_late: bool,
         io: &mut Io<'_>,
     ) -> Result<(), Error> {
+        for (id, Start { command, .. }) in self.postponed.extract_if(.., |(id, _)| id.op.client == slot) {
+            let why = format!("the command `{command}` was not installed again after a fault; add it to the image");
+            io.actions.push(Action::Respond(id, json!(is_late.then_some(Ending::Unfinished(why)))));
+        }
         let found = self.running.iter().find(|(_, running)| running.request.is_some_and(|id| id.op.client == slot));
         let Some((job, running)) = found.map(|(&job, _)| job).and_then(|job| self.running.remove_entry(&job)) else {
             return Ok(());

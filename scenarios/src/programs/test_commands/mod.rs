@@ -13,6 +13,7 @@ mod schedule;
 
 use shaketable_sim::id::NodeId;
 use shaketable_sim::param::{Args, Value};
+use shaketable_sim::protocol::Setting;
 use shaketable_sim::protocol::internal::{PropertyEvent, PropertyKind, PropertyState};
 use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::time::Span;
@@ -23,7 +24,10 @@ use crate::runtime::Driver;
 
 pub(super) use jobs::Jobs;
 pub(super) use operation::Start;
-pub(super) use protocol::{NO_WORKLOAD, protocol, workload};
+pub(super) use protocol::{protocol, workload};
+
+/// The directory of the templates in a container.
+pub(super) const IMAGE_TEMPLATES: &str = "/opt/antithesis/test/v1";
 
 const DEFAULT_WITHIN: Span = Span::secs(120);
 
@@ -132,6 +136,11 @@ impl Tests {
         self.from_images
     }
 
+    /// Returns whether a template has drivers or `anytime_` commands.
+    pub(super) fn has_workload(&self) -> bool {
+        self.commands.iter().any(|command| command.kind.is_workload())
+    }
+
     /// Returns the sorted names of the templates.
     pub(super) fn templates(&self) -> Vec<&str> {
         let mut names: Vec<&str> = self.commands.iter().filter_map(TestCommand::template).collect();
@@ -165,6 +174,13 @@ pub(super) fn driver(program: &Program) -> Driver {
         None if program.client.is_some() || program.maelstrom.is_some() => Driver::Clients,
         None => Driver::Programs,
     }
+}
+
+/// Returns whether the programs are the workload of a run. A `first_` command may start them.
+pub(super) fn is_self_driven(program: &Program, setting: &Setting<'_>) -> bool {
+    let Some(tests) = &program.tests else { return setting.workload.name == protocol::NO_WORKLOAD };
+    let template = tests.select_template(stated_template(setting.args), setting.seed);
+    tests.select(template, |kind| kind != Kind::First).is_empty()
 }
 
 /// Returns `test.template` in the values of `[program]`.

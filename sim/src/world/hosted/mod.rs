@@ -12,9 +12,11 @@ use crate::time::{Instant, Span};
 
 mod commands;
 mod control;
+mod programs;
 mod storage;
 
 pub(super) use commands::TestCommands;
+pub(super) use programs::Programs;
 
 /// Fewer reads or writes may all fail by chance.
 const MIN_FAILURES: usize = 5;

@@ -49,6 +49,7 @@ pub(super) enum Request {
     WriteStdin(Box<[u8]>),
     Run,
     NextWakeup,
+    Executables(Box<str>),
 }
 
 #[derive(Clone)]
@@ -59,6 +60,7 @@ pub(super) enum Response {
     Loss(PowerLoss),
     Damage(Option<String>),
     Job(Job),
+    Names(Vec<String>),
     Outputs(Vec<Output>),
     Wakeup(Option<Instant>),
 }
@@ -88,6 +90,7 @@ impl Request {
             Request::Receive(packet) => machine.receive(Packet::clone(packet)),
             Request::WriteStdin(bytes) => machine.write_stdin(bytes),
             Request::Run => return machine.run().map(Response::Outputs),
+            Request::Executables(directory) => return Ok(Response::Names(machine.executables(directory))),
             Request::NextWakeup => return Ok(Response::Wakeup(machine.next_wakeup())),
         }
         Ok(Response::Done)

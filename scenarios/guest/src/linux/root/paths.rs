@@ -81,6 +81,21 @@ impl Sandbox {
         }
     }
 
+    /// Implements [`crate::Machine::executables`].
+    pub(in crate::linux) fn executables(&self, directory: &Path) -> Vec<String> {
+        let on_host = |relative: &str| self.resolve(directory.join(relative)).map(|path| self.host_path(path));
+        let list = |relative: &str| {
+            let entries = on_host(relative).and_then(|path| super::sorted_entries(&path)).unwrap_or_default();
+            entries.into_iter().filter_map(|entry| Some(entry.file_name()?.to_str()?.to_owned()))
+        };
+        let is_executable = |relative: &String| {
+            let file = on_host(relative).and_then(fs::metadata);
+            file.is_ok_and(|file| file.is_file() && file.len() > 0 && file.mode() & 0o111 != 0)
+        };
+        let files = list("").flat_map(|parent| list(&parent).map(move |file| format!("{parent}/{file}")));
+        files.filter(is_executable).collect()
+    }
+
     /// Searches the command's `PATH` for its program, unless that has a slash.
     pub(in crate::linux) fn find_program(&self, command: &Command, directory: &str) -> Option<PathBuf> {
         let search = command.env.iter().find_map(|variable| variable.strip_prefix("PATH="));

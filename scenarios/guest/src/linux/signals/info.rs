@@ -34,6 +34,11 @@ pub(in crate::linux) const SIGINFO: Layout =
 pub(in crate::linux) const SIGNALFD: Layout =
     Layout { pid: 12, uid: 16, status: 40, times: 56, timer: 24, overrun: 32, integer: 44, pointer: 48 };
 
+/// Returns the sender in a `siginfo_t`, unless the kernel has generated the signal.
+pub(super) fn sender(info: &[u8]) -> Option<Tid> {
+    (i32_at(info, CODE) <= libc::SI_USER).then(|| i32_at(info, PID))
+}
+
 impl Kernel {
     pub(in crate::linux) fn correct_info(&mut self, tid: Tid, info: &mut [u8], layout: &Layout) -> Result<(), Error> {
         let [signal, mut code, mut sender] = [0, CODE, layout.pid].map(|offset| i32_at(info, offset));

@@ -1,6 +1,6 @@
 //! Reads `[program.test]`.
 
-mod templates;
+pub(super) mod templates;
 
 use shaketable_sim::id::{ClientId, NodeId};
 use shaketable_sim::param::{Args, Raw, RawKind, suggest};

@@ -10,15 +10,19 @@ use crate::programs::config::CommandLine;
 use crate::programs::load::{Reader, text};
 use crate::programs::paths::is_executable;
 use crate::programs::printable;
-use crate::programs::test_commands::{Kind, TestCommand, Tests};
-
-const IMAGE_TEMPLATES: &str = "/opt/antithesis/test/v1";
+use crate::programs::test_commands::{IMAGE_TEMPLATES, Kind, TestCommand, Tests};
 
 /// The maximum number of commands in all templates.
 const MAX_COMMANDS: usize = 1000;
 
 fn is_ignored(name: &str) -> bool {
     name.starts_with("helper_") || name.starts_with('.') || name == "__pycache__"
+}
+
+/// Returns the kind of `TEMPLATE/FILE` in a container, if it is a command.
+pub(in crate::programs::load) fn kind_of(id: &str) -> Option<Kind> {
+    let (template, file) = id.split_once('/')?;
+    Kind::of_file(file).filter(|_| !is_ignored(template))
 }
 
 /// Returns the sorted names in a directory.
@@ -47,15 +51,19 @@ fn add(tests: &mut Tests, id: String, kind: Kind, machine: NodeId, path: String)
 }
 
 /// Keeps only the template that the scenario selects, and checks that each can run.
-fn select(tests: &mut Tests, raw: &Raw) -> Result<(), ParamError> {
+fn select(tests: &mut Tests, raw: &Raw, test_machine: NodeId) -> Result<(), ParamError> {
     if let Some((place, name)) = raw.get("template").zip(text(raw.get("template"))) {
         if !tests.templates().contains(&name) {
             return Err(place.error(format!("unknown template `{name}`")).help(suggest(name, tests.templates())));
         }
         tests.commands.retain(|command| command.template().is_none_or(|template| template == name));
     }
+    // In a service, a `first_` command can release a workload that is the main process.
+    let drives = |command: &TestCommand| {
+        command.kind.is_workload() || (command.kind == Kind::First && command.places[0].0 != test_machine)
+    };
     for name in tests.templates() {
-        if !tests.commands.iter().any(|command| command.template() == Some(name) && command.kind.is_workload()) {
+        if !tests.commands.iter().any(|command| command.template() == Some(name) && drives(command)) {
             let error = raw.get("templates").unwrap_or(raw).error(format!("the template `{name}` has no driver"));
             return Err(error.help(
                 "add an executable `parallel_driver_`, `serial_driver_`, `singleton_driver_` or `anytime_` file",
@@ -72,7 +80,7 @@ impl Reader {
             .image_templates(tests, machine.index())
             .map_err(|why| raw.error(why))
             .and_then(|()| raw.get("templates").map_or(Ok(()), |place| self.local_templates(tests, place, machine)))
-            .and_then(|()| select(tests, raw));
+            .and_then(|()| select(tests, raw, machine));
         self.errors.extend(result.err());
     }
 
@@ -90,6 +98,11 @@ impl Reader {
                     }
                 }
             }
+        }
+        for (node, id) in &self.program.discovery.commands {
+            let kind = kind_of(id)
+                .ok_or_else(|| printable(&format!("`{id}` in [program.discovery] is not a test command")))?;
+            add(tests, id.clone(), kind, *node, format!("{IMAGE_TEMPLATES}/{id}"))?;
         }
         Ok(())
     }

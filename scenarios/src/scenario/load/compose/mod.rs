@@ -15,7 +15,7 @@ use shaketable_sim::param::{ParamError, Raw, RawKind};
 use super::implied::{Included, set_default};
 use crate::output::shell;
 use crate::programs::printable;
-use crate::runtime::program::PROGRAM;
+use crate::runtime::program::{PROGRAM, WAIT_FOR_WORKLOAD};
 use groups::{table, take, text};
 use host::Files;
 
@@ -96,6 +96,9 @@ fn apply(
     if included.errors.is_empty() {
         included.hints = services.iter().filter_map(|service| build_hint(service, files)).collect();
         groups::add(&mut program, &services, directory, &mut included.errors);
+        if root.get("duration").is_none() {
+            set_default(&mut program, WAIT_FOR_WORKLOAD, Raw { at: files[0].at.clone(), kind: RawKind::Flag(true) });
+        }
         take(root, PROGRAM);
         set_default(root, PROGRAM, program);
         set_default(root, "duration", text(&files[0], DURATION));

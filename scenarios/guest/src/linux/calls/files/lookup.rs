@@ -106,6 +106,10 @@ impl Kernel {
     pub(super) fn prepare_target(&mut self, call: &Call, target: Target) -> Result<Vec<u8>, Failure> {
         let Target::At(directory, path, flags) = target else { return Ok(Vec::new()) };
         let path = call.memory.read_path(path)?;
+        // `ls` and `find` follow no links, and expect each listed entry to exist.
+        if flags & libc::AT_SYMLINK_NOFOLLOW == 0 {
+            self.hide_voidstar(call, &path)?;
+        }
         if !path.is_empty() {
             self.prepare_proc(call, directory, &path, flags & libc::AT_SYMLINK_NOFOLLOW == 0)?;
         }

@@ -110,8 +110,10 @@ impl Kernel {
                 self.install(call, fd, File::new(Kind::Random, has(flags, libc::O_NONBLOCK)))
             }
             _ => {
-                let opened = self.open_real(call, directory, &path, flags, existing.is_some())?;
-                self.attach_sink(call, opened, flags, existing.as_ref().map(Handle::host_path))
+                let opened = self.open_real(call, directory, &path, flags, existing.is_some());
+                let link = existing.as_ref().map(Handle::host_path);
+                let reply = opened.and_then(|opened| self.attach_sink(call, opened, flags, link));
+                self.check_record_open(call, &path, reply)
             }
         }
     }

@@ -1,0 +1,136 @@
+//! Reads `[program.discovery]`, and completes it by running the services.
+
+use std::sync::Arc;
+
+use shaketable_sim::id::NodeId;
+use shaketable_sim::param::{Args, Raw, Value, parse_table, suggest};
+use shaketable_sim::plan::{CLOCK, ClockPlan, Plan};
+use shaketable_sim::time::Span;
+
+use super::test_commands::configures_clients;
+use super::test_commands::templates::kind_of;
+use super::{Reader, setting, text};
+use crate::programs::config::{Config, Program};
+use crate::programs::discovery::Discovery;
+use crate::programs::paths::is_executable;
+use crate::programs::startup;
+use crate::programs::test_commands::{IMAGE_TEMPLATES, Tests};
+use crate::runtime::program::WAIT_FOR_WORKLOAD;
+
+const KEY: &str = "discovery";
+
+/// The scenario's loader refuses a larger cluster, but only afterwards.
+const MAX_NODES: usize = 100;
+
+fn node_count(program: &Program) -> usize {
+    program.groups.iter().map(|group| group.nodes).sum()
+}
+
+fn node_names(program: &Program) -> Vec<String> {
+    let nodes = node_count(program);
+    (0..nodes.min(MAX_NODES)).map(|node| program.name(node, nodes)).collect()
+}
+
+/// Returns the table, or `None` if a list has its name.
+fn table(args: &Args) -> Option<Args> {
+    let table = args.get(KEY).map_or_else(Args::default, |_| args.table(KEY).clone());
+    table.get("each").is_none().then_some(table)
+}
+
+/// Returns the table `stated` with the discovered values of the keys that it omits.
+fn complete(stated: &Args, found: &Discovery, names: &[String]) -> Args {
+    let name = |node: &NodeId| names[node.index()].clone();
+    let list = |items: Vec<String>| (!items.is_empty()).then_some(Value::Names(items));
+    let mut table = stated.clone();
+    table.set("enabled", Value::Flag(false));
+    for (key, value) in [
+        ("setup", found.setup.as_ref().map(name).map(Value::Text)),
+        ("commands", list(found.commands.iter().map(|(node, id)| format!("{}/{id}", name(node))).collect())),
+        ("jobs", list(found.jobs.iter().map(name).collect())),
+        ("jobs-within", found.jobs_within.map(Value::Span)),
+        ("observe", found.observe.map(Value::Span)),
+    ] {
+        if let Some(value) = value.filter(|_| stated.get(key).is_none()) {
+            table.set(key, value);
+        }
+    }
+    table
+}
+
+impl Reader {
+    pub(super) fn read_discovery(&mut self, args: &Args, raw: &Raw) {
+        let Some(table) = table(args) else { return };
+        let names = node_names(&self.program);
+        let place = setting(raw, KEY).unwrap_or(raw);
+        let mut node = |key: &str, name: &str| {
+            let index = names.iter().position(|known| known == name);
+            if index.is_none() {
+                let error = place.get(key).unwrap_or(place).error(format!("unknown node `{name}`"));
+                self.errors.push(error.help(suggest(name, names.iter().map(String::as_str))));
+            }
+            index.map(NodeId::at)
+        };
+        let list = |key| table.get(key).map_or(&[][..], |_| table.names(key)).iter();
+        let span = |key| table.get(key).map(|_| table.span(key));
+        let commands = list("commands").map(|command| command.split_once('/').unwrap_or((command, "")));
+        self.program.discovery = Discovery {
+            setup: table.get("setup").and_then(|_| node("setup", table.text("setup"))),
+            commands: commands.filter_map(|(name, id)| Some((node("commands", name)?, id.to_owned()))).collect(),
+            jobs: list("jobs").filter_map(|name| node("jobs", name)).collect(),
+            may_exit: list("may-exit").filter_map(|name| node("may-exit", name)).collect(),
+            jobs_within: span("jobs-within"),
+            observe: span("observe"),
+        };
+    }
+
+    /// Returns whether the services contain the workload, if there is one.
+    fn needs_discovery(&self, root: &Raw) -> bool {
+        let program = &self.program;
+        program.supports_harness()
+            && program.services().any(|service| service.rules.is_service)
+            && program.client.is_none()
+            && node_count(program) <= MAX_NODES
+            && !configures_clients(root, program)
+            && root.get("recorded").is_none()
+    }
+
+    /// Runs the services, and adds the results to the program and to `args`. Any errors so far must
+    /// be those of the test commands, which are read again.
+    pub(super) fn discover(mut self, args: &mut Args, raw: &Raw, root: &Raw) -> Reader {
+        let is_enabled = |table: &Args| table.get("enabled") != Some(&Value::Flag(false));
+        let Some(stated) = table(args).filter(|table| is_enabled(table) && self.needs_discovery(root)) else {
+            return self;
+        };
+        // The scenario's loader reports an invalid duration or clock.
+        let Some(Ok(duration)) = text(root.get("duration")).map(str::parse::<Span>) else { return self };
+        let names = node_names(&self.program);
+        let mut plan = Plan::without_faults(names.len(), duration);
+        plan.clients.count = 1;
+        if let Some((clock, errors)) = root.get("clock").map(|clock| parse_table(&[CLOCK], clock))
+            && errors.is_empty()
+        {
+            plan.clock = ClockPlan::from_args(&clock);
+        }
+        let limit = (args.get(WAIT_FOR_WORKLOAD) != Some(&Value::Flag(true))).then_some(duration);
+        // An installed `first_` command may start a workload, which only a second run shows.
+        for _ in 0..2 {
+            let program = Arc::new(Program { mounts: self.program.paths.mounts(), ..self.program });
+            let config = Config::new(&program, args, &plan);
+            // The first real run reports why a machine cannot be simulated.
+            let mut found = startup::discover(&config, limit).unwrap_or_default();
+            found.commands.retain(|(node, id)| {
+                let in_image = config.software(*node).container.host_path(format!("{IMAGE_TEMPLATES}/{id}"));
+                kind_of(id).is_some() && !in_image.is_some_and(|path| is_executable(&path))
+            });
+            drop(config);
+            self = Reader { program: Arc::into_inner(program).expect("the run has ended"), errors: Vec::new() };
+            args.set(KEY, Value::Table(complete(&stated, &found, &names)));
+            self.read_discovery(args, raw);
+            self.test_commands(args, raw, root);
+            if found.commands.is_empty() || self.program.tests.as_ref().is_none_or(Tests::has_workload) {
+                break;
+            }
+        }
+        self
+    }
+}

@@ -1,0 +1,49 @@
+//! What hosted nodes report about the life cycle of their programs.
+
+use crate::id::NodeId;
+use crate::time::{Instant, Span};
+
+/// An event of a program that the core acts on.
+pub enum ProgramEvent {
+    /// A service has exited with code 0. The text is the report, in case it should have kept running.
+    Completed(String),
+    /// A program requests a period without faults.
+    StopFaults(Span),
+}
+
+/// A service that has exited with code 0 after a fault. Only a run without faults shows whether it
+/// has finished its work or has given up.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct CleanExit {
+    /// Its node.
+    pub node: NodeId,
+    /// The simulated time.
+    pub at: Instant,
+    /// The description of the exit, with the end of the log.
+    pub story: String,
+}
+
+/// The times at which a passing run is about to end.
+#[derive(Clone, Copy)]
+pub struct RunEnd {
+    /// The node's monotonic time.
+    pub now: Instant,
+    /// The time since the heal, or since time 0 if no fault was injected.
+    pub without_faults: Span,
+    /// The time since the recovery bound, or zero before it.
+    pub past_bound: Span,
+    /// The time for which the run has already waited for its programs.
+    pub overtime: Span,
+    /// Whether a fault has outlasted the heal.
+    pub has_permanent_fault: bool,
+}
+
+/// Why a run cannot pass yet.
+pub enum Unfinished {
+    /// More time will decide.
+    Waiting,
+    /// The invariant with this name is violated, as the text describes.
+    Violated(&'static str, String),
+    /// The time is up, as the text describes.
+    Inconclusive(String),
+}

@@ -1,0 +1,102 @@
+//! Lets programs suspend the faults, and prolong a run that would otherwise pass.
+//!
+//! In this *overtime* there are no faults and no client operations. The history has been checked,
+//! so only the programs can still change the verdict.
+
+use crate::check::invariant::InvariantViolation;
+use crate::id::NodeId;
+use crate::protocol::programs::{CleanExit, ProgramEvent, RunEnd, Unfinished};
+use crate::run::Verdict;
+use crate::time::{Instant, Span};
+use crate::world::{Core, Event};
+
+/// The interval at which the programs are polled in overtime. Polling is not an event.
+const POLL: Span = Span::secs(1);
+
+#[derive(Clone)]
+pub(in crate::world) struct Programs {
+    quiet_until: Instant,
+    overtime_since: Option<Instant>,
+}
+
+impl Programs {
+    pub(in crate::world) fn new() -> Programs {
+        Programs { quiet_until: Instant::ZERO, overtime_since: None }
+    }
+
+    pub(in crate::world) fn is_in_overtime(&self) -> bool {
+        self.overtime_since.is_some()
+    }
+
+    pub(in crate::world) fn allows_faults(&self, now: Instant) -> bool {
+        now >= self.quiet_until && !self.is_in_overtime()
+    }
+}
+
+impl Core<'_> {
+    #[cold]
+    #[inline(never)]
+    pub(in crate::world) fn on_program_event(&mut self, node: NodeId, event: ProgramEvent) {
+        match event {
+            ProgramEvent::Completed(_) if self.injector.injected().is_empty() => {}
+            ProgramEvent::Completed(story) => self.diagnosis.clean_exits.push(CleanExit { node, at: self.now, story }),
+            ProgramEvent::StopFaults(span) => {
+                self.programs.quiet_until = self.programs.quiet_until.max(self.now + span);
+                let temporary = self.injector.in_force().filter(|(_, fault, _)| !fault.permanent);
+                let temporary: Vec<usize> = temporary.map(|(applied, ..)| applied).collect();
+                for applied in temporary {
+                    self.push(self.now, Event::FaultOver { applied });
+                }
+            }
+        }
+    }
+
+    /// Handles the end of a run. Returns whether it continues.
+    #[cold]
+    #[inline(never)]
+    pub(in crate::world) fn wait_for_programs(&mut self) -> bool {
+        let Some(unfinished) = self.traits.hosting.and_then(|_| self.unfinished_program()) else { return false };
+        if !self.programs.is_in_overtime() {
+            self.report_checking();
+            self.recovery.verdict = Some(self.conclude());
+            self.report_running();
+            if self.recovery.verdict != Some(Verdict::Pass) {
+                return false;
+            }
+            self.programs.overtime_since = Some(self.end);
+            self.clients_until = self.clients_until.min(self.end);
+        }
+        match unfinished {
+            Unfinished::Waiting => self.end += POLL,
+            Unfinished::Inconclusive(why) => self.stop(Verdict::Inconclusive(why)),
+            Unfinished::Violated(invariant, story) => {
+                let violation = InvariantViolation::new(invariant, story);
+                self.with_nodes(|nodes, core| core.on_invariant_violation(nodes, None, violation));
+                self.healed.iter_mut().for_each(|healed| healed.invariant_failed = true);
+                return false;
+            }
+        }
+        self.verdict.is_none()
+    }
+
+    fn unfinished_program(&self) -> Option<Unfinished> {
+        // Faults that never end leave nothing to wait for.
+        let faults_end = if self.injector.injected().is_empty() { Instant::ZERO } else { self.healed.as_ref()?.at };
+        let bound = self.plan.heal.map_or(Instant::MAX, |heal| heal.at + self.plan.extend_to().unwrap_or(heal.within));
+        let poll = |node: NodeId| {
+            self.nodes().storage(node)?.unfinished(RunEnd {
+                now: self.machines[node.index()].clock.read_monotonic(self.end),
+                without_faults: self.end.since(faults_end),
+                past_bound: self.end.since(bound),
+                overtime: self.end.since(self.programs.overtime_since.unwrap_or(self.end)),
+                has_permanent_fault: self.injector.in_force().next().is_some(),
+            })
+        };
+        // One program's timeout must not hide a violation that another is about to show.
+        NodeId::all(self.plan.nodes).filter_map(poll).min_by_key(|unfinished| match unfinished {
+            Unfinished::Violated(..) => 0,
+            Unfinished::Waiting => 1,
+            Unfinished::Inconclusive(_) => 2,
+        })
+    }
+}
