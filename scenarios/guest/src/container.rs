@@ -27,11 +27,33 @@ pub struct Container {
     /// The canonical paths that a copy of a host's directory omits.
     /// A bare name applies at any depth.
     pub hidden: Vec<PathBuf>,
+    /// Further files that those copies omit, as do listings of the scenario's files and of binds.
+    pub unlisted: PathFilter,
     /// Whether the machine has the bundled `/usr/lib/libvoidstar.so`.
     pub has_voidstar: bool,
     /// Whether the machine has [`crate::STOP_FAULTS`], hides the library from programs that cannot
     /// load it, and stops if the library cannot write a record.
     pub supports_harness: bool,
+}
+
+/// Selects files by a path that the supervisor can open. The default selects none.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct PathFilter(pub Option<fn(&Path) -> bool>);
+
+impl PathFilter {
+    /// Returns whether it selects this file.
+    pub fn matches(self, path: &Path) -> bool {
+        self.0.is_some_and(|matches| matches(path))
+    }
+}
+
+impl PartialEq for PathFilter {
+    fn eq(&self, other: &PathFilter) -> bool {
+        match (self.0, other.0) {
+            (Some(one), Some(other)) => std::ptr::fn_addr_eq(one, other),
+            (one, other) => one.is_none() && other.is_none(),
+        }
+    }
 }
 
 /// The metadata that guests see for a file of an image.

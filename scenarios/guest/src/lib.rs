@@ -131,6 +131,33 @@ pub struct Observe {
     pub failures: bool,
 }
 
+impl Observe {
+    /// Returns whether the supervisor must see the result of calls that the host executes.
+    pub fn needs_results(self) -> bool {
+        self.calls || self.failures
+    }
+}
+
+/// An access to a file of the host.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Access {
+    /// What the process has learned.
+    pub kind: AccessKind,
+    /// The path that guests see.
+    pub path: PathBuf,
+}
+
+/// What an [`Access`] reveals.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum AccessKind {
+    /// The content of a file that is opened or executed. The path has no symbolic links.
+    Content,
+    /// The names in a directory.
+    Listing,
+    /// Whether a path exists, and where it leads.
+    Status,
+}
+
 /// A system call whose failure may explain why a program does not start.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FailedCall {
@@ -243,8 +270,8 @@ pub enum Output {
     Failed(FailedCall),
     /// A system call, with its result.
     Call(String),
-    /// A process has opened or executed this file of the host. The path is that which guests see.
-    HostFile(PathBuf),
+    /// A process has made this access for the first time.
+    HostFile(Access),
 }
 
 /// How a process ended.

@@ -39,8 +39,8 @@ impl ValueEnum for Search {
         match self {
             Search::Drawn(strategy) => strategy.to_possible_value(),
             Search::Guided => {
-                let help =
-                    "Coverage-guided: like `pct`, but also mutates the faults of runs that reach new cluster states";
+                let help = "Coverage-guided: like `pct`, but also mutates the faults of runs that reach new cluster \
+                     states. For programs: like `auto`, but also continues runs from rare events";
                 Some(PossibleValue::new("guided").help(help))
             }
         }

@@ -144,6 +144,7 @@ pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<E
     for scenario in &mut scenarios {
         let is_dense = search == Search::Guided && scenario.has_dense_faults();
         scenario.strategy = if is_dense { Strategy::Auto } else { search.strategy() };
+        scenario.runtime.track_inputs();
     }
     let identity = Identity::new(&scenarios, &search.name());
     let folder = args.out.clone().unwrap_or_else(|| Path::new(OUT).join(identity.name()));
@@ -158,16 +159,7 @@ pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<E
             return Ok(Exit::Usage);
         }
     };
-    if earlier == Earlier::OtherBuild && !look.quiet {
-        tell(
-            "this hunt was started by a different build, so it restarts from scratch; its saved cases are checked \
-             again\n",
-        );
-    }
-    let mut state = match earlier {
-        Earlier::So(state) => state.of(&scenarios),
-        Earlier::Nothing | Earlier::OtherBuild => State::new(&scenarios),
-    };
+    let mut state = resume(earlier, &scenarios, look);
     for trouble in recall(&mut state, &scenarios, &store, &tables) {
         tell(&format!("warning: {trouble}\n"));
     }
@@ -196,6 +188,11 @@ pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<E
     }
     let (yields, branches) = (hunt.yields.json(), hunt.branches());
     let (state, clocks) = hunt.done();
+    if let Some(changes) = state.changes(&scenarios) {
+        tell(&format!(
+            "warning: the tested system changed during the hunt ({changes}); hunt again to test the new one\n"
+        ));
+    }
     let pages = write_pages(&mut cases, &state, search.strategy());
     for trouble in &cases.troubles {
         tell(&format!("warning: {trouble}\n"));
@@ -241,6 +238,22 @@ pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<E
         tell(&format!("error: cannot save the hunt's progress in {}: {error}\n", folder.display()));
     });
     Ok(if kept.is_ok() && written { done.exit() } else { done.exit().or(Exit::Usage) })
+}
+
+/// Returns the state to continue from. Runs of another build or system say nothing about this one.
+fn resume(earlier: Earlier, scenarios: &[Scenario], look: &Look) -> State {
+    let reason = match earlier {
+        Earlier::Nothing => return State::new(scenarios),
+        Earlier::OtherBuild => "this hunt was started by a different build, so it".to_owned(),
+        Earlier::So(state) => match state.changes(scenarios) {
+            Some(changes) => format!("the tested system has changed ({changes}), so the hunt"),
+            None => return state.of(scenarios),
+        },
+    };
+    if !look.quiet {
+        tell(&format!("{reason} restarts from scratch; its saved cases are checked again\n"));
+    }
+    State::new(scenarios)
 }
 
 /// Writes a page for each unexpected violation, up to the limit. Returns the paths of the pages.

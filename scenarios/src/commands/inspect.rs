@@ -22,6 +22,7 @@ use crate::cli::number::number;
 use crate::cli::{Look, Which};
 use crate::execution::run_once::Subject;
 use crate::output::destination;
+use crate::output::own_files;
 use crate::output::streams::stdout;
 use crate::output::terminal::{stderr_style, tell, unless_closed};
 use crate::programs::boot::Ending;
@@ -169,6 +170,9 @@ fn boot(args: &Inspect, scenario: &Scenario, seed: Seed, quiet: bool) -> Result<
     };
     let booted = programs.boot(&scenario.drawn(seed).setting(None, seed), args.export.as_deref(), &mut log);
     let (ending, failures) = booted.map_err(|error| error.to_string())?;
+    if let Some(to) = &args.export {
+        own_files::mark_export(to).map_err(|error| cannot_write(to, &error))?;
+    }
     for (to, (node, log)) in args.export.iter().cycle().zip(logs) {
         fs::write(to.join(format!("{node}.log")), log).map_err(|error| cannot_write(to, &error))?;
     }
@@ -247,6 +251,7 @@ impl Inspector<'_> {
         }
         if let Some(to) = &self.args.export {
             destination::create_folder(to).map_err(|error| cannot_write(to, &error))?;
+            own_files::mark_export(to).map_err(|error| cannot_write(to, &error))?;
             for (name, log) in &self.logs {
                 fs::write(to.join(format!("{name}.log")), log).map_err(|error| cannot_write(to, &error))?;
             }

@@ -14,8 +14,11 @@ use crate::cli::{Details, Format, Look};
 use crate::input;
 use crate::output::report_file::{Report, can_save_into};
 use crate::output::terminal::tell;
+use crate::runtime::identity::SystemIdentity;
+use crate::scenario::files;
 use crate::scenario::tables::Tables;
 use crate::sweep::case_store::Cases;
+use crate::sweep::counts::Part;
 use crate::sweep::shards::{self, Flaw, Refusal, Sheet};
 use crate::sweep::{checklist, summary};
 use crate::triage::{Baseline, Collector};
@@ -58,9 +61,9 @@ pub(super) fn merge(args: &Merge, look: &Look, tables: Tables) -> io::Result<Exi
         Ok(collector) => collector,
         Err(error) => return Ok(refuse(&error)),
     };
-    let merged = read_all(&args.paths).and_then(|read| shards::merge(&read));
-    let parts = match merged {
-        Ok(parts) => parts,
+    let merged = read_all(&args.paths).and_then(|read| Ok((shards::merge_systems(&read)?, shards::merge(&read)?)));
+    let (systems, parts) = match merged {
+        Ok(merged) => merged,
         Err(Refusal { exit, text }) => {
             tell(&text);
             return Ok(exit);
@@ -69,9 +72,27 @@ pub(super) fn merge(args: &Merge, look: &Look, tables: Tables) -> io::Result<Exi
     let mut cases = Cases::new(&args.out, case_format::render, tables);
     let checklist = checklist(&parts);
     let mut summary = summary(parts.clone(), &mut cases);
-    cases.draw(summary.scenarios.iter_mut());
+    // A page repeats its run, which needs the files that the shards have tested.
+    if !warn_of_local_changes(&parts, &systems, &tables) {
+        cases.draw(summary.scenarios.iter_mut());
+    }
+    let collector = collector.with_systems(systems);
     warn(&cases);
     report((&summary, &checklist), None, (&args.report, collector, &parts), (args.format, &args.details), look)
+}
+
+/// Returns whether this machine has other files than those that the shards have tested.
+fn warn_of_local_changes(parts: &[Part], systems: &[SystemIdentity], tables: &Tables) -> bool {
+    let mut recorded = parts.iter().zip(systems).filter(|(_, system)| !system.is_empty());
+    let changes = recorded.find_map(|(part, system)| {
+        files::read(Path::new(&part.terms.name), tables, false).ok()?.runtime.changes_since(system)
+    });
+    if let Some(changes) = &changes {
+        tell(&format!(
+            "warning: the files here differ from those that the shards tested ({changes}), so no run is repeated for a page\n"
+        ));
+    }
+    changes.is_some()
 }
 
 /// Reads these files, and all files in these folders that are named like shards.

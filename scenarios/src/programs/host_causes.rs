@@ -9,7 +9,7 @@ use std::os::unix::fs::MetadataExt;
 use std::sync::OnceLock;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use shaketable_guest::{Observe, Output};
+use shaketable_guest::{Access, AccessKind, Observe, Output};
 
 use crate::programs::observer::{Event, observe};
 use crate::programs::printable;
@@ -31,7 +31,7 @@ pub(super) fn find(rerun: Rerun<'_>) -> Vec<String> {
     let mut has_changed: BTreeMap<String, bool> = BTreeMap::new();
     let mut watch = |event: Event| {
         for (machine, output) in &event.outputs {
-            if let Output::HostFile(path) = output {
+            if let Output::HostFile(Access { kind: AccessKind::Content, path }) = output {
                 // Linux adds this suffix to a file that was replaced or removed after it was
                 // opened.
                 let name = path.to_string_lossy();

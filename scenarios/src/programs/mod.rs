@@ -13,7 +13,8 @@
 //! - `operations` holds the JSON form of the workloads, and their final reads. `revisions` and
 //!   `model_workloads` are only for programs; `checking` has what such workloads share.
 //! - `runtime` is the interface to sweeps and searches. It uses `controls` to confirm violations,
-//!   `provenance` for saved cases, and `host_causes` to explain nondeterminism.
+//!   `inputs` and `provenance` to identify the tested system, and
+//!   `host_causes` to explain nondeterminism.
 
 mod agent;
 mod aims;
@@ -32,6 +33,7 @@ mod history;
 mod host;
 #[cfg(unix)]
 mod host_causes;
+mod inputs;
 mod io;
 mod launcher;
 mod load;

@@ -12,6 +12,7 @@ use shaketable_sim::trace::Sink;
 
 use super::history::RecordedHistory;
 use super::host::Host;
+use super::inputs::Input;
 
 thread_local! {
     static OBSERVER: RefCell<Option<State>> = const { RefCell::new(None) };
@@ -23,6 +24,7 @@ struct State {
     hosts: BTreeMap<String, Weak<Host>>,
     /// The outputs of the present event.
     outputs: Vec<(String, Output)>,
+    inputs: Vec<(String, Input)>,
     /// False until the trace begins, except in a start-up: untraced attempts may precede it.
     is_collecting: bool,
     history: Option<Rc<RefCell<RecordedHistory>>>,
@@ -34,6 +36,8 @@ pub(crate) struct Event {
     pub(crate) line: Value,
     /// What the machines have produced in it, each with the name of its machine.
     pub(crate) outputs: Vec<(String, Output)>,
+    /// What they have read from the host for the first time.
+    pub(super) inputs: Vec<(String, Input)>,
     hosts: BTreeMap<String, Weak<Host>>,
 }
 
@@ -70,10 +74,10 @@ pub(crate) fn observe<R>(wanted: Observe, watch: &mut dyn FnMut(Event), run: imp
         let taken = OBSERVER.with_borrow_mut(|state| {
             let state = state.as_mut()?;
             state.is_collecting = true;
-            Some((mem::take(&mut state.outputs), state.hosts.clone()))
+            Some((mem::take(&mut state.outputs), mem::take(&mut state.inputs), state.hosts.clone()))
         });
-        let (outputs, hosts) = taken.unwrap_or_default();
-        watch(Event { line, outputs, hosts });
+        let (outputs, inputs, hosts) = taken.unwrap_or_default();
+        watch(Event { line, outputs, inputs, hosts });
     });
     OBSERVER.set(None);
     result
@@ -124,6 +128,11 @@ pub(super) fn history(rerun: impl FnOnce(Sink<'_>)) -> Option<RecordedHistory> {
 
 pub(super) fn note_host(name: String, host: &Rc<Host>) {
     OBSERVER.with_borrow_mut(|state| state.as_mut().map(|state| state.hosts.insert(name, Rc::downgrade(host))));
+}
+
+/// A machine reports each input once, so this also keeps those from before the first event.
+pub(super) fn note_input(name: impl Fn() -> String, input: Input) {
+    OBSERVER.with_borrow_mut(|state| state.as_mut().map(|state| state.inputs.push((name(), input))));
 }
 
 pub(super) fn note_outputs(name: impl Fn() -> String, outputs: &[Output]) {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
 use std::{env, fs};
 
+use shaketable_guest::container::PathFilter;
 use shaketable_guest::{PRIVATE, SCENARIO};
 
 /// A directory with more entries is shown as a whole.
@@ -25,6 +26,8 @@ pub(super) struct Paths {
     pub(super) search: String,
     /// The executables on it that are outside the system's directories.
     pub(super) commands: Vec<PathBuf>,
+    /// The executables that the scenario's own commands have found on it, by name.
+    pub(super) searched: BTreeMap<String, PathBuf>,
 }
 
 /// Returns the directory or file to mount, if a private directory of machines hides this path.
@@ -69,7 +72,7 @@ impl Paths {
         let base = canonical(&found.map_or(own, canonical).join(directory.unwrap_or(".")));
         let (mentioned, exposed, commands) = Default::default();
         let search = env::var_os("PATH").unwrap_or_default().to_string_lossy().into_owned();
-        let mut paths = Paths { base, mentioned, exposed, search, commands };
+        let mut paths = Paths { base, mentioned, exposed, search, commands, searched: BTreeMap::new() };
         paths.find_commands();
         paths
     }
@@ -152,6 +155,9 @@ impl Paths {
                 self.exposed.push(top);
             }
         }
+        if !name.contains('/') {
+            self.searched.insert(name.to_owned(), path.clone());
+        }
         Ok(path.to_string_lossy().into_owned())
     }
 
@@ -166,14 +172,14 @@ impl Paths {
     ///
     /// Interpreters list the directory of a script, and that changes their heap. So the entries are
     /// shown one by one, in order, and without those that using Shaketable adds.
-    pub(super) fn mounts(&self) -> Vec<(PathBuf, PathBuf)> {
+    pub(super) fn mounts(&self, own: PathFilter) -> Vec<(PathBuf, PathBuf)> {
         let mut mounts: Vec<_> = self.exposed.iter().map(|directory| (directory.clone(), directory.clone())).collect();
         let top = self.top();
         let place = |path: &Path| Path::new(SCENARIO).join(path.strip_prefix(top).unwrap_or(path));
         let levels = self.base.ancestors().take_while(|level| level.starts_with(top));
         let mut entries: Vec<PathBuf> =
             levels.flat_map(fs::read_dir).flatten().flatten().map(|entry| entry.path()).collect();
-        entries.retain(|entry| !self.base.starts_with(entry) && self.is_shown(entry));
+        entries.retain(|entry| !self.base.starts_with(entry) && self.is_shown(entry, own));
         entries.sort();
         if entries.len() > MAX_ENTRIES {
             mounts.push((top.to_owned(), SCENARIO.into()));
@@ -183,11 +189,12 @@ impl Paths {
         mounts
     }
 
-    fn is_shown(&self, entry: &Path) -> bool {
+    fn is_shown(&self, entry: &Path, own: PathFilter) -> bool {
         let name = entry.file_name().unwrap_or_default().to_string_lossy();
         let is_output = ["shaketable-out", "scenarios", "__pycache__"].contains(&&*name)
             || [".html", ".ndjson"].iter().any(|ending| name.ends_with(ending))
-            || (name.ends_with(".toml") && (!entry.is_file() || is_scenario(entry)));
+            || (name.ends_with(".toml") && (!entry.is_file() || is_scenario(entry)))
+            || own.matches(entry);
         !is_output || self.mentioned.contains(&*name)
     }
 

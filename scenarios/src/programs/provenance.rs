@@ -1,86 +1,27 @@
 //! Finds the [`Provenance`] of a run by repeating it under observation.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{self, File};
-use std::io::{self, Read};
-use std::path::{Path, PathBuf};
+use std::collections::BTreeMap;
 
-use sha2::{Digest, Sha256};
-use shaketable_guest::container::Source;
-use shaketable_guest::{Observe, Output, SCENARIO};
+use shaketable_guest::{AccessKind, Observe};
 
 use super::aims::AimFinder;
 use super::config::Program;
-use super::container::host_source;
+use super::inputs::{Input, MISSING, copies, hashes, images};
 use super::log::printable;
 use super::observer::{Event, observe};
 use crate::runtime::Rerun;
 use crate::runtime::provenance::{FileHash, Provenance, SEARCH_SEEDS};
 
 /// The name of the one hash for the files that are not listed, such as an interpreter's modules.
-pub(super) const OTHERS: &str = "(other files of the host)";
+const OTHERS: &str = "(other files of the host)";
+
+/// The name of the one hash for the paths that were looked up, and the host's listings.
+const LOOKUPS: &str = "(the result of looking for files)";
 
 thread_local! {
     /// The last result, by the digest of its run: shrinking asks twice for each.
     static LAST: RefCell<Option<(u64, Provenance)>> = const { RefCell::new(None) };
-}
-
-fn hex(hash: Sha256) -> String {
-    hash.finalize().iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
-/// Returns the hash of a file, and whether it is an executable or a library.
-fn hash_file(path: &Path) -> io::Result<(String, bool)> {
-    let (mut file, mut hash, mut buffer, mut is_code) = (File::open(path)?, Sha256::new(), vec![0; 1 << 16], None);
-    while let len @ 1.. = file.read(&mut buffer)? {
-        is_code.get_or_insert([&b"\x7fELF"[..], b"PK", b"#!"].iter().any(|magic| buffer.starts_with(magic)));
-        hash.update(&buffer[..len]);
-    }
-    Ok((hex(hash), is_code == Some(true)))
-}
-
-/// Hashes the names and contents of the files that a copy of `path` has.
-fn hash_tree(path: &Path, hidden: &[PathBuf]) -> String {
-    let mut hash = Sha256::new();
-    if let Ok(target) = fs::read_link(path) {
-        hash.update(target.as_os_str().as_encoded_bytes());
-    } else if path.is_file() {
-        hash.update(hash_file(path).unwrap_or_default().0);
-    } else {
-        let entries = fs::read_dir(path).into_iter().flatten().flatten().map(|entry| entry.path());
-        for entry in entries.filter(|entry| !hidden.iter().any(|path| entry.ends_with(path))).collect::<BTreeSet<_>>() {
-            hash.update(entry.file_name().unwrap_or_default().as_encoded_bytes());
-            hash.update(hash_tree(&entry, hidden));
-        }
-    }
-    hex(hash)
-}
-
-/// Returns the digest of each image.
-pub(super) fn images(program: &Program) -> Vec<FileHash> {
-    let containers = program.groups.iter().map(|group| &group.software.container);
-    let images: BTreeMap<_, _> =
-        containers.filter_map(|container| container.reference.as_ref().zip(container.image.as_ref())).collect();
-    images
-        .iter()
-        .map(|(name, image)| FileHash { sha256: image.digest.clone(), path: printable(&format!("image {name}")) })
-        .collect()
-}
-
-/// Returns the hashes of the bind mounts that machines copy, because their use is not observed.
-fn copies(program: &Program) -> Vec<FileHash> {
-    let mut copies = Vec::new();
-    for group in &program.groups {
-        let container = &group.software.container;
-        for mount in container.mounts.iter().filter(|mount| matches!(mount.source, Source::Volume(_))) {
-            let path = printable(&format!("{}:{}", group.name, mount.target.display()));
-            copies.extend(
-                host_source(mount).map(|source| FileHash { sha256: hash_tree(source, &container.hidden), path }),
-            );
-        }
-    }
-    copies
 }
 
 /// Returns the provenance of the run with this digest.
@@ -97,29 +38,37 @@ pub(super) fn provenance(program: &Program, digest: u64, rerun: Rerun<'_>) -> Pr
 }
 
 /// Observes a run, and returns its provenance.
-pub(super) fn find(program: &Program, rerun: Rerun<'_>) -> Provenance {
-    let mut files: BTreeMap<PathBuf, Option<(String, bool)>> = BTreeMap::new();
+fn find(program: &Program, rerun: Rerun<'_>) -> Provenance {
+    let mut files: BTreeMap<Input, (Option<String>, bool)> = BTreeMap::new();
     let mut aims = AimFinder::default();
     let mut watch = |event: Event| {
-        for (name, output) in &event.outputs {
-            if let Output::HostFile(path) = output {
-                // Machines can mount different files at one path.
-                let is_mounted = program.groups.iter().any(|group| group.software.container.mount_of(path).is_some());
-                let key = if is_mounted { format!("{name}:{}", path.display()).into() } else { path.clone() };
-                files.entry(key).or_insert_with(|| hash_file(&event.host_path(name, path).ok()?).ok());
+        for (machine, input) in &event.inputs {
+            // Older cases record only contents, and must still match an unchanged system.
+            if input.kind == AccessKind::Content || program.model >= 3 {
+                let shown = Input { group: input.group.as_ref().map(|_| machine.clone()), ..input.clone() };
+                files.entry(shown).or_insert_with(|| (input.hash(program), input.is_notable(program)));
             }
         }
         aims.observe(&event);
     };
     observe(Observe { files: true, ..Observe::default() }, &mut watch, rerun);
 
-    let (mut listed, mut others) = ([images(program), copies(program)].concat(), Sha256::new());
-    for (path, (sha256, is_code)) in files.into_iter().filter_map(|(path, hash)| Some((path, hash?))) {
-        let is_listed = is_code || path.starts_with(SCENARIO) || path.is_relative();
-        let file = FileHash { sha256, path: printable(&path.to_string_lossy()) };
-        if is_listed { listed.push(file) } else { others.update(file.to_string()) }
+    let mut listed = [images(program), copies(program)].concat();
+    let mut others = String::new();
+    let mut lookups = String::new();
+    for (input, (hash, is_notable)) in files {
+        let path = printable(&input.to_string());
+        match (hash, input.kind) {
+            (Some(sha256), _) if is_notable => listed.push(FileHash { sha256, path }),
+            (Some(sha256), AccessKind::Content) => others += &FileHash { sha256, path }.to_string(),
+            (None, AccessKind::Content) => {}
+            (hash, _) => lookups += &format!("{} {path}\n", hash.as_deref().unwrap_or(MISSING)),
+        }
     }
-    listed.push(FileHash { sha256: hex(others), path: OTHERS.to_owned() });
+    listed.push(FileHash { sha256: hashes::text(&others), path: OTHERS.to_owned() });
+    if !lookups.is_empty() {
+        listed.push(FileHash { sha256: hashes::text(&lookups), path: LOOKUPS.to_owned() });
+    }
     Provenance {
         model: program.model,
         cpu: shaketable_guest::processor(),

@@ -15,6 +15,7 @@ use shaketable_sim::world::Watch;
 use super::config::Program;
 use super::{controls, exit_cause, maelstrom, provenance, snapshots, test_commands, trace_names, versions};
 use crate::registry::{AnyService, Outcome, ProtocolType, Setting};
+use crate::runtime::identity::SystemIdentity;
 use crate::runtime::provenance::{FileHash, Provenance};
 use crate::runtime::{Driver, Rerun, Runtime};
 
@@ -84,7 +85,7 @@ impl Runtime for Supervised {
     }
 
     fn images(&self) -> Vec<FileHash> {
-        provenance::images(&self.0)
+        super::inputs::images(&self.0)
     }
 
     fn provenance(&self, digest: u64, rerun: Rerun<'_>) -> Option<Provenance> {
@@ -96,8 +97,20 @@ impl Runtime for Supervised {
         Some(super::host_causes::find(rerun))
     }
 
-    fn binaries(&self, rerun: Rerun<'_>) -> Vec<Binary> {
-        versions::binaries(&self.0, rerun)
+    fn track_inputs(&self) {
+        self.0.track_inputs();
+    }
+
+    fn identity(&self) -> SystemIdentity {
+        self.0.identity()
+    }
+
+    fn changes_since(&self, earlier: &SystemIdentity) -> Option<String> {
+        earlier.difference(&self.0.present_identity(earlier))
+    }
+
+    fn binaries(&self, system: &SystemIdentity) -> Vec<Binary> {
+        versions::binaries(&self.0, system)
     }
 
     fn recorded_history(&self, rerun: Rerun<'_>) -> Option<(&'static str, String)> {

@@ -3,24 +3,30 @@
 use std::fs;
 use std::path::Path;
 
-use shaketable_guest::SCENARIO;
+use shaketable_guest::AccessKind;
 use shaketable_reports::triage::Binary;
 
 use super::config::Program;
-use super::provenance::{self, OTHERS};
-use crate::runtime::Rerun;
-use crate::runtime::provenance::FileHash;
+use super::inputs::{Input, MISSING, images};
+use super::log::printable;
+use crate::runtime::identity::SystemIdentity;
 
-/// Returns the images, executables and scripts that a run uses.
-pub(super) fn binaries(program: &Program, rerun: Rerun<'_>) -> Vec<Binary> {
-    let is_library = |path: &str| path.ends_with(".so") || path.contains(".so.");
-    let files = provenance::find(program, rerun).files.into_iter();
-    let binary = |FileHash { sha256, path: name }| {
-        let path = Path::new(&name);
-        let on_host = path.strip_prefix(SCENARIO).map_or(path.to_owned(), |rest| program.paths.top().join(rest));
-        Binary { version: path.is_absolute().then(|| version(&on_host)).flatten(), name, sha256 }
-    };
-    files.filter(|file| file.path != OTHERS && !is_library(&file.path)).map(binary).collect()
+/// Returns the images, executables and scripts of a system.
+pub(super) fn binaries(program: &Program, system: &SystemIdentity) -> Vec<Binary> {
+    let images = images(program).into_iter();
+    let mut binaries: Vec<_> =
+        images.map(|image| Binary { name: image.path, version: None, sha256: image.sha256 }).collect();
+    for (name, sha256) in &system.0 {
+        let Some(input) = Input::parse(name).filter(|input| input.kind == AccessKind::Content) else { continue };
+        let is_library = name.ends_with(".so") || name.contains(".so.");
+        if !is_library && sha256 != MISSING && input.is_notable(program) {
+            // The version of a file that has changed since would be that of untested code.
+            let file = input.on_host(program).filter(|_| input.hash(program).as_ref() == Some(sha256));
+            let version = file.and_then(|file| version(&file));
+            binaries.push(Binary { name: printable(name), version, sha256: sha256.clone() });
+        }
+    }
+    binaries
 }
 
 fn version(file: &Path) -> Option<String> {

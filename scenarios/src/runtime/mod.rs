@@ -1,5 +1,6 @@
 //! The interface between scenarios and nodes that depend on the host, such as programs.
 
+pub(crate) mod identity;
 pub(crate) mod program;
 pub(crate) mod provenance;
 pub(crate) mod workers;
@@ -15,6 +16,7 @@ use shaketable_sim::trace::{Sink, TextSink};
 use shaketable_sim::world::Watch;
 
 use crate::registry::{AnyService, Outcome, ProtocolType, Setting};
+use identity::SystemIdentity;
 use provenance::Provenance;
 
 /// Repeats a run, and passes its trace to the sink.
@@ -94,8 +96,21 @@ pub(crate) trait Runtime: Any + Sync {
         None
     }
 
-    /// Returns the images and executables that a run uses.
-    fn binaries(&self, _: Rerun<'_>) -> Vec<Binary> {
+    /// Makes all further runs add what they read to the [`identity`](Runtime::identity).
+    fn track_inputs(&self) {}
+
+    /// Returns the identity of the system that the tracked runs have tested.
+    fn identity(&self) -> SystemIdentity {
+        SystemIdentity::default()
+    }
+
+    /// Names the inputs of an identity that now differ on the host, if any do.
+    fn changes_since(&self, _: &SystemIdentity) -> Option<String> {
+        None
+    }
+
+    /// Returns the images and executables of a system.
+    fn binaries(&self, _: &SystemIdentity) -> Vec<Binary> {
         Vec::new()
     }
 

@@ -15,6 +15,7 @@ use crate::execution::reproduce::{Reproduction, from_seed};
 use crate::execution::run_once::{Attempt, Subject};
 use crate::input;
 use crate::output::atomic_file::{write_anew, write_atomic};
+use crate::output::own_files;
 use crate::output::shell::quoted;
 use crate::registry::AnyService;
 use crate::scenario::files::read;
@@ -235,6 +236,11 @@ impl Cases {
             1 => format!("{stem}.html"),
             number => format!("{stem}-{number}.html"),
         });
+        // The user may have named both the case and a file of their own after a ticket.
+        if scenario.recorded.is_some() && file.is_file() && !own_files::has_signature(&file) {
+            self.troubles.push(format!("did not replace {}, because it is not the page of a run", file.display()));
+            return None;
+        }
         match write_atomic(&file, &run.page()) {
             Ok(()) => Some(file.display().to_string()),
             Err(error) => {
@@ -249,8 +255,21 @@ impl Cases {
     /// # Errors
     /// If it cannot be written, or if the file would not reproduce the run.
     pub(crate) fn save(&self, scenario: &Scenario, run: &Run<AnyService>, signature: &str) -> Result<PathBuf, String> {
+        self.save_with(scenario, run, signature, &|_, _| ())
+    }
+
+    /// Like [`save`](Cases::save), but first passes the preferred file name and the text to `announce`.
+    pub(crate) fn save_with(
+        &self,
+        scenario: &Scenario,
+        run: &Run<AnyService>,
+        signature: &str,
+        announce: &dyn Fn(&str, &str),
+    ) -> Result<PathBuf, String> {
         let name = stem(&scenario.path, Side::Own, signature, run.seed.0);
-        let written = write_anew(&self.folder, &name, &self.verified_text(scenario, run)?);
+        let text = self.verified_text(scenario, run)?;
+        announce(&format!("{name}.toml"), &text);
+        let written = write_anew(&self.folder, &name, &text);
         let cannot = |error| format!("could not save {name} in {}: {error}", self.folder.display());
         written.map(|(path, _)| path).map_err(cannot)
     }

@@ -17,6 +17,7 @@ use crate::input;
 use crate::output::atomic_file::write_atomic;
 use crate::output::shell::quoted;
 use crate::output::terminal::tell;
+use crate::runtime::identity::SystemIdentity;
 use crate::scenario::tables::Tables;
 use crate::scenario::{Scenario, Strategy};
 use crate::search::hunt::Branches;
@@ -30,17 +31,25 @@ pub(super) struct Runs<'a> {
     pub(super) name: &'a str,
     /// `None` if the file is missing or has changed.
     pub(super) scenario: Option<&'a Scenario>,
+    pub(super) system: &'a SystemIdentity,
     pub(super) strategy: Strategy,
     pub(super) first_seed: u64,
     pub(super) branches: &'a Branches,
 }
 
 impl Runs<'_> {
-    /// Runs the seed of this index, if it has programs, and returns their binaries.
+    /// Returns the binaries that the runs have used.
     pub(super) fn binaries(&self, index: u64) -> Vec<Binary> {
         let Some(scenario) = self.scenario.filter(|_| !is_interrupted()) else { return Vec::new() };
-        let seed = Seed(self.first_seed.saturating_add(index));
-        scenario.runtime.binaries(&|sink| drop(Subject { scenario, side: Side::Own }.run(seed, Some(sink))))
+        if !self.system.is_empty() {
+            return scenario.runtime.binaries(self.system);
+        }
+        // The shards of older releases do not record them, so the run of this index must show them.
+        scenario.runtime.track_inputs();
+        if !scenario.runtime.identity().is_empty() {
+            Subject { scenario, side: Side::Own }.run(Seed(self.first_seed.saturating_add(index)), None);
+        }
+        scenario.runtime.binaries(&scenario.runtime.identity())
     }
 }
 

@@ -14,6 +14,7 @@ use shaketable_sim::run::Coverage;
 
 use crate::output::report_file::{Report, Written};
 use crate::output::terminal::tell;
+use crate::runtime::identity::SystemIdentity;
 use crate::runtime::program::PROGRAM;
 use crate::scenario::Scenario;
 use crate::scenario::files::{LoadError, read};
@@ -36,6 +37,8 @@ pub(crate) struct Collector {
     examples: Examples,
     tables: Tables,
     is_quiet: bool,
+    /// The tested system of each scenario of a sweep.
+    systems: Vec<SystemIdentity>,
 }
 
 /// The results of one scenario, from a sweep or a hunt.
@@ -61,22 +64,33 @@ impl Collector {
     ) -> Result<Collector, LoadError> {
         let has_links = report.report.as_ref().is_some_and(|file| file.shape == Written::Page);
         let triage = Triage { baseline: baseline.read(report, &tables)?, ..Triage::default() };
-        Ok(Collector { triage, examples: Examples::new(out, has_links, tables), tables, is_quiet })
+        Ok(Collector { triage, examples: Examples::new(out, has_links, tables), tables, is_quiet, systems: Vec::new() })
+    }
+
+    pub(crate) fn with_systems(self, systems: Vec<SystemIdentity>) -> Collector {
+        Collector { systems, ..self }
     }
 
     /// Triages a sweep. `parts` are the counts behind its summary.
     pub(crate) fn sweep(mut self, summary: &Summary, parts: &[Part]) -> Triage {
         let is_alone = parts.len() == 1;
+        let systems = std::mem::take(&mut self.systems).into_iter().chain(std::iter::repeat_with(Default::default));
         // Planted bugs that were caught have a section of their own.
-        let listed =
-            summary.scenarios.iter().zip(parts).filter(|(one, _)| one.sought.is_none() || one.is_told(is_alone));
-        for (tested, Part { terms, counts }) in listed {
+        let listed = summary
+            .scenarios
+            .iter()
+            .zip(parts)
+            .zip(systems)
+            .filter(|((one, _), _)| one.sought.is_none() || one.is_told(is_alone));
+        for ((tested, Part { terms, counts }), system) in listed {
             // The machine that merges shards may not have the scenario.
             let scenario = read(Path::new(&terms.name), &self.tables, false).and_then(|one| one.by(terms.strategy));
             let scenario = scenario.ok().filter(|scenario| digest_of(&scenario.text) == terms.text);
+            let scenario = scenario.filter(|one| system.is_empty() || one.runtime.changes_since(&system).is_none());
             let runs = Runs {
                 name: &terms.name,
                 scenario: scenario.as_ref(),
+                system: &system,
                 strategy: terms.strategy,
                 first_seed: terms.first,
                 branches: &Branches::new(),
@@ -146,7 +160,14 @@ impl Collector {
             scenarios.iter().zip(&state.lanes).zip(&done.grounds).zip(branches)
         {
             let (name, first, strategy) = (&hunted.name, &lane.first_runs, scenario.strategy);
-            let runs = Runs { name, scenario: Some(scenario), strategy, first_seed: done.base, branches };
+            let runs = Runs {
+                name,
+                scenario: Some(scenario),
+                system: &lane.system,
+                strategy,
+                first_seed: done.base,
+                branches,
+            };
             // The state of an earlier release does not record which scenario had a violation.
             let is_partial = lane.finding > 0 && first.growth().first().is_none_or(|(run, _)| *run > 1);
             let others = state.finds.iter().filter(|find| is_partial && find.protocol == hunted.protocol);

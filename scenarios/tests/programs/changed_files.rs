@@ -1,8 +1,7 @@
 //! Tests the report of nondeterminism that the host causes.
 
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
-use std::{fs, thread};
+use std::io::Read;
+use std::process::{Command, Stdio};
 
 use crate::common::{Output, file};
 use crate::programs::STORE;
@@ -17,30 +16,16 @@ fn a_file_that_changes_between_two_runs_is_named() {
     file(&project.0, "failing.toml", &scenario.replace("^panic", "is ready"));
     file(&project.0, "aborted.toml", &scenario.replace("[program]", "[program]\nsetup = 'cat version.txt missing'"));
     let scenario = file(&project.0, "s.toml", &scenario);
-    let write = |version: u64| {
-        let new = file(&project.0, "version.new", &format!("{version}\n"));
-        fs::rename(new, project.0.join("version.txt")).expect("a file");
-    };
-    write(0);
-    let is_done = AtomicBool::new(false);
-    let ([text, json], failing, aborted) = thread::scope(|scope| {
-        scope.spawn(|| {
-            for version in (1..).take_while(|_| !is_done.load(Ordering::Relaxed)) {
-                write(version);
-                thread::sleep(Duration::from_millis(2));
-            }
-        });
-        // A busy host can stall the writer for two whole runs, which then read the same version.
-        let run = |args: &[&str]| {
-            let differing = (0..4).map(|_| project.command(args)).find(|output| output.code == Some(5));
-            differing.unwrap_or_else(|| project.command(args))
-        };
-        let outputs = ["--format=human", "--format=json"].map(|format| run(&["run", &scenario, "--twice", format]));
-        let failing = run(&["run", "failing.toml"]);
-        let aborted = project.command(&["replay", "aborted.toml", "--seed=0"]);
-        is_done.store(true, Ordering::Relaxed);
-        (outputs, failing, aborted)
-    });
+    project.build("rewriter", &[]);
+    let mut rewriter = Command::new(project.0.join("rewriter"));
+    let mut rewriter = rewriter.current_dir(&project.0).stdout(Stdio::piped()).spawn().expect("it starts");
+    rewriter.stdout.as_mut().expect("a pipe").read_exact(&mut [0]).expect("it is ready");
+    let [text, json] =
+        ["--format=human", "--format=json"].map(|format| project.command(&["run", &scenario, "--twice", format]));
+    let failing = project.command(&["run", "failing.toml"]);
+    let aborted = project.command(&["replay", "aborted.toml", "--seed=0"]);
+    rewriter.kill().expect("it is a child");
+    rewriter.wait().expect("it ends");
     assert_eq!(aborted.code, Some(3), "{}", aborted.stdout);
     for Output { stdout, .. } in [&text, &failing] {
         assert!(stdout.lines().any(|line| line.contains("not checked") && line.contains("log/panic")), "{stdout}");

@@ -8,6 +8,7 @@ mod compose;
 mod durability;
 mod harnesses;
 mod history;
+mod identity;
 mod images;
 mod life_cycle;
 mod preemption;

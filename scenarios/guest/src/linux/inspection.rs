@@ -15,7 +15,7 @@ use super::kernel::Kernel;
 use super::status::mappings;
 use super::sys;
 use crate::model::scheduler::Tid;
-use crate::{Error, FailedCall, FailureCause, Output, Process};
+use crate::{AccessKind, Error, FailedCall, FailureCause, Output, Process};
 
 /// The number of bytes that are shown of a write.
 const SHOWN_BYTES: u64 = 48;
@@ -49,16 +49,12 @@ fn path_argument(call: &Call) -> Option<u64> {
     Some(call.args[table::find(call.number)?.trace.find('s')?])
 }
 
-fn opens_file(call: &Call) -> bool {
-    table::find(call.number).is_some_and(|entry| entry.opens_file)
-}
-
 impl Kernel {
     /// Dispatches a call, and reports it once it has a result.
     pub(super) fn dispatch_observed(&mut self, call: &mut Call) -> Reply {
         let observe = self.config.observe;
         let description = if observe.calls { describe(call) } else { String::new() };
-        let needs_result = observe.calls || opens_file(call) || (observe.failures && path_argument(call).is_some());
+        let needs_result = observe.calls || (observe.failures && path_argument(call).is_some());
         let reply = self.dispatch(call);
         if matches!(reply, Ok(Outcome::Pass)) && needs_result {
             let tracee = &mut self.thread(call.tid).tracee;
@@ -80,10 +76,6 @@ impl Kernel {
         let error = |errno| format!(" = {:?}", nix::Error::from_raw(errno));
         let ending = match *reply {
             Ok(Outcome::Return(errno @ -4095..0)) => error(-errno as i32),
-            Ok(Outcome::Return(fd)) if opens_file(call) => {
-                self.note_host_file(&format!("/proc/{}/fd/{fd}", call.memory.0));
-                format!(" = {fd}")
-            }
             Ok(Outcome::Return(result)) => format!(" = {result}"),
             Ok(Outcome::Block(..)) if !call.retried => " blocks".to_owned(),
             Ok(Outcome::Done) => String::new(),
@@ -115,13 +107,6 @@ impl Kernel {
         self.outputs.extend(subject.map(|subject| Output::Failed(FailedCall { process, cause, subject })));
     }
 
-    fn note_host_file(&mut self, descriptor: &str) {
-        let is_of_host = |file: fs::Metadata| file.is_file() && !self.root.devices.contains(&file.dev());
-        if self.config.observe.files && fs::metadata(descriptor).is_ok_and(is_of_host) {
-            self.outputs.extend(fs::read_link(descriptor).map(Output::HostFile));
-        }
-    }
-
     /// Reports the executable and the dynamic loader of a new program.
     pub(super) fn note_executable(&mut self, pid: Tid) -> Result<(), Error> {
         if self.config.observe.files {
@@ -131,7 +116,7 @@ impl Kernel {
                 fs::metadata(self.sandbox.host_path(name)).is_ok_and(|file| !self.root.devices.contains(&file.dev()))
             };
             let names: Vec<String> = names.filter(of_host).collect();
-            self.outputs.extend(names.into_iter().map(|name| Output::HostFile(name.into())));
+            names.into_iter().for_each(|name| self.report_access(AccessKind::Content, name.into()));
         }
         Ok(())
     }

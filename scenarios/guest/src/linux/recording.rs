@@ -18,7 +18,7 @@ use shaketable_sim::time::{Instant, Ppm, Span};
 use self::pool::Reservation;
 use self::request::{Request, Response, Rng};
 use super::kernel::Kernel;
-use crate::{Command, Config, Error, Job, Machine, Observe, Output, Packet, Process, Restorable, Snapshot, cache};
+use crate::{Command, Config, Error, Job, Machine, Output, Packet, Process, Restorable, Snapshot, cache};
 
 /// A recording ends at this many bytes of requests, or of responses.
 const MAX_BYTES: u64 = 64 << 20;
@@ -173,7 +173,7 @@ pub(crate) struct Recorded(RefCell<Option<Player>>);
 impl Recorded {
     /// The machine must not mount shared volumes.
     pub(crate) fn new(config: Config, rng: Stream) -> Result<Recorded, Error> {
-        let (rng, is_cached) = (Rng::from(rng), cache::is_enabled() && config.observe == Observe::default());
+        let (rng, is_cached) = (Rng::from(rng), cache::is_enabled() && !config.observe.needs_results());
         let found = is_cached.then(|| pool::take(&config, &rng)).flatten();
         let (steps, snapshots, position, request_bytes, response_bytes) = Default::default();
         let recording =

@@ -15,7 +15,7 @@ use super::tracee::Stop;
 use super::vdso::READING_COST;
 use crate::model::abi::{ENOSYS, MICROSECOND, MILLISECOND, Nanos, SECOND};
 use crate::model::scheduler::{Tid, Until};
-use crate::{Error, Observe, Output};
+use crate::{Error, Output};
 
 /// How far a machine's clock may run ahead of the simulator's before it gets new input.
 pub(super) const SLICE: Nanos = 200 * MICROSECOND;
@@ -242,7 +242,7 @@ impl Kernel {
 
     fn attempt(&mut self, mut call: Call) -> Result<Next, Error> {
         self.hide_host_process()?;
-        let is_observed = self.config.observe != Observe::default();
+        let is_observed = self.config.observe.needs_results();
         let outcome = match if is_observed { self.dispatch_observed(&mut call) } else { self.dispatch(&mut call) } {
             Ok(Outcome::Block(_, on_signal))
                 if on_signal != OnSignal::Wait && self.has_signal(call.tid, Some(&call))? =>

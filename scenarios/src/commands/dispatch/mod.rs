@@ -11,6 +11,7 @@ use super::{
 };
 use crate::cli::Look;
 use crate::guard::Restarts;
+use crate::output::own_files;
 use crate::output::terminal::tell;
 use crate::scenario::tables::Tables;
 
@@ -163,6 +164,9 @@ pub(crate) fn dispatch(cli: Cli, tables: Tables) -> Exit {
         Ok(cli) => cli,
         Err(exit) => return exit,
     };
+    if let Some(directory) = outputs::directory(&cli.command) {
+        own_files::set_output_directory(directory);
+    }
     if let Err(why) = outputs::spare_inputs(&cli.command, &tables) {
         tell(&why);
         return Exit::Usage;

@@ -75,6 +75,17 @@ pub(super) fn spare_inputs(command: &Command, tables: &Tables) -> Result<(), Str
     }
 }
 
+/// Returns the directory into which a command saves cases.
+pub(super) fn directory(command: &Command) -> Option<&Path> {
+    match command {
+        Command::Run(args) => Some(&args.out),
+        Command::Ci(args) => Some(&args.out),
+        Command::Merge(args) => Some(&args.out),
+        Command::Hunt(args) => args.out.as_deref(),
+        _ => None,
+    }
+}
+
 fn report(option: &Report) -> (&'static str, Option<&Path>) {
     ("--report", option.report.as_ref().map(|file| file.path.as_path()))
 }

@@ -171,6 +171,9 @@ pub(super) fn run(args: &Run, look: &Look, tables: Tables) -> io::Result<Exit> {
         Ok(collector) => collector,
         Err(error) => return Ok(refuse(&error)),
     };
+    if args.report.report.is_some() {
+        scenarios.iter().for_each(|scenario| scenario.runtime.track_inputs());
+    }
     let began = Instant::now();
     let mut cases = Cases::new(&args.out, case_format::render, tables);
     cases.digests = args.digests.as_ref().map(|_| BTreeMap::new());
@@ -189,6 +192,7 @@ pub(super) fn run(args: &Run, look: &Look, tables: Tables) -> io::Result<Exit> {
             return Ok(refuse(&LoadError::Wrong(format!("error: cannot write {}: {error}\n", file.display()))));
         }
     }
+    let collector = collector.with_systems(scenarios.iter().map(|scenario| scenario.runtime.identity()).collect());
     let pace = Pace { elapsed: elapsed(began), threads: threads(args.jobs).get() as u64 };
     report((&summary, &checklist), Some(pace), (&args.report, collector, &parts), (args.format, &args.details), look)
         .map(with_coverage)

@@ -17,6 +17,7 @@ use crate::guard::interrupt;
 use crate::output::atomic_file::write_atomic;
 use crate::output::progress::Progress;
 use crate::output::terminal::{print, tell};
+use crate::runtime::identity::SystemIdentity;
 use crate::scenario::tables::Tables;
 use crate::sweep::case_store::Cases;
 use crate::sweep::parallel::threads;
@@ -93,6 +94,7 @@ fn index(variable: &str, value: Option<&str>) -> Result<u32, String> {
 /// # Errors
 /// If the result cannot be printed.
 pub(super) fn run(shard: Shard, tasks: Vec<Task<'_>>, args: &Run, look: &Look, tables: Tables) -> io::Result<Exit> {
+    tasks.iter().for_each(|task| task.scenario.runtime.track_inputs());
     let probes = probes(tasks.iter().map(|task| (task.scenario, task.seeds.start)));
     let tasks: Vec<_> = tasks.into_iter().enumerate().map(|(place, task)| task.shared(place, shard)).collect();
     let mut cases = Cases::for_later(&args.out, case_format::render, tables);
@@ -105,7 +107,17 @@ pub(super) fn run(shard: Shard, tasks: Vec<Task<'_>>, args: &Run, look: &Look, t
         tell(&format!("interrupted: shard {shard} wrote no file; run it again\n"));
         return Ok(Exit::Interrupted);
     }
-    let sheet = Sheet { shard, probes, parts };
+    let mut systems: Vec<_> = tasks.iter().map(|task| task.scenario.runtime.identity()).collect();
+    if let Some(changes) =
+        tasks.iter().zip(&systems).find_map(|(task, system)| task.scenario.runtime.changes_since(system))
+    {
+        tell(&format!("error: the tested system changed while shard {shard} ran ({changes}); run it again\n"));
+        return Ok(Exit::Nondeterministic);
+    }
+    if systems.iter().all(SystemIdentity::is_empty) {
+        systems.clear();
+    }
+    let sheet = Sheet { shard, probes, systems, parts };
     let path = args.out.join(sheet.file_name());
     if let Err(error) = write_atomic(&path, &sheet.render()) {
         tell(&format!("error: cannot write {}: {error}\n", path.display()));

@@ -45,6 +45,7 @@ impl Config {
             let workdir = resolve(&Path::new(&hardware.working_directory).join(&container.workdir), &|_| None);
             hardware.working_directory = workdir.unwrap_or_default().to_string_lossy().into_owned();
         }
+        hardware.container.unlisted = self.program.own_files();
         hardware.container.mounts.clone_from(&container.mounts);
         hardware.container.supports_harness = self.program.supports_harness();
         hardware.container.hidden.clone_from(&container.hidden);

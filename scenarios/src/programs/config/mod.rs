@@ -25,6 +25,7 @@ use super::checking::model::ModelCheck;
 use super::container::Container;
 use super::discovery::Discovery;
 use super::history::{self, RecordedHistory};
+use super::inputs::Tracker;
 use super::io::Action;
 use super::maelstrom::options::Options;
 use super::observer;
@@ -94,6 +95,7 @@ pub(super) struct Program {
     pub(super) ports: Vec<(&'static str, u16)>,
     pub(super) lists: Vec<List>,
     pub(super) paths: Paths,
+    pub(super) inputs: Tracker,
     pub(super) mounts: Vec<(PathBuf, PathBuf)>,
     pub(super) cpus: u32,
     pub(super) timer_slack: Span,
@@ -337,6 +339,8 @@ impl Config {
         let hosts = (0..nodes + self.clients).filter(reaches).flat_map(|other| {
             program.hostnames(other, nodes).into_iter().map(move |name| (name, program.address(other, nodes)))
         });
+        let mut observe = observer::wanted();
+        observe.files |= program.inputs.is_started();
         let hardware = shaketable_guest::Config {
             name: program.hostnames(me, nodes).swap_remove(0),
             address: program.address(me, nodes),
@@ -348,7 +352,7 @@ impl Config {
             file_system: self.file_system,
             writeback: self.writeback,
             corrupts_by_file: self.corrupts_by_file,
-            observe: observer::wanted(),
+            observe,
             mounts: program.mounts.clone(),
             working_directory: program.paths.working_directory(),
             user: self.software(machine).user.unwrap_or(DEFAULT_USER),

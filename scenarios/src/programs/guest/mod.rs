@@ -278,6 +278,7 @@ impl Guest {
         let mut lines = Vec::new();
         let outputs = outputs.inspect_err(|error| self.abort(&error.to_string(), io)).unwrap_or_default();
         observer::note_outputs(|| self.config.name(self.me), &outputs);
+        super::inputs::note(&self.config, self.me, &outputs);
         for output in outputs {
             match output {
                 Output::Packet(packet) => {

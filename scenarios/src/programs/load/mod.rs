@@ -105,7 +105,8 @@ pub(crate) fn load(root: &Raw, file: &Path, needs_client: bool) -> Result<Loaded
     if !reader.errors.is_empty() {
         return Err(reader.errors);
     }
-    let program = Arc::new(Program { mounts: reader.program.paths.mounts(), ..reader.program });
+    let program =
+        Arc::new(Program { mounts: reader.program.paths.mounts(reader.program.own_files()), ..reader.program });
     check_host(&program, &args).map_err(|why| vec![name.error(why)])?;
     let written = root.get("clients").and_then(|clients| clients.get("workload"));
     let has_clients = program.maelstrom.is_some() || test_commands::configures_clients(root, &program);
@@ -167,6 +168,7 @@ fn settings(args: &Args, paths: Paths) -> Program {
         ports: Vec::new(),
         lists: Vec::new(),
         paths,
+        inputs: Default::default(),
         mounts: Vec::new(),
         cpus: args.count("cpus") as u32,
         timer_slack: args.span("timer-slack"),

@@ -12,7 +12,7 @@ use shaketable_sim::sorted::Set;
 
 use super::state::{Evidence, Find, First, Kept, State};
 use super::store::Store;
-use super::{Hunt, PreparedRun};
+use super::{Hunt, PreparedRun, ledger};
 use crate::execution::run_once::{Attempt, Subject, fails_by};
 use crate::registry::{AnyService, RunCost};
 use crate::scenario::case_record::CaseRecord;
@@ -71,7 +71,8 @@ impl Hunt<'_> {
 
     /// Saves a run immediately.
     fn save_run(&mut self, subject: Subject<'_>, run: &Run<AnyService>, signature: &str, scenario: String) -> Kept {
-        let evidence = match self.cases.save(subject.scenario, run, signature) {
+        let claim = |name: &str, text: &str| ledger::claim(&self.store.folder, name, text);
+        let evidence = match self.cases.save_with(subject.scenario, run, signature, &claim) {
             Ok(path) => Evidence::Case(file_name(&path)),
             Err(trouble) => {
                 self.troubles.push(trouble);
@@ -179,14 +180,10 @@ fn insert(state: &mut State, find: Find) {
     }
 }
 
-/// Removes the case of a run that was replaced by one with fewer events.
+/// Removes the case of a run that was replaced by one with fewer events, if a hunt wrote it.
 fn remove_case(folder: &Path, old: &Kept, new: &Kept) {
     if let (Evidence::Case(old), true) = (&old.evidence, old.evidence != new.evidence) {
-        // The file may already be gone. A link or a special file is the user's.
-        let path = folder.join(old);
-        if fs::symlink_metadata(&path).is_ok_and(|found| found.is_file()) {
-            let _ = fs::remove_file(path);
-        }
+        ledger::remove(folder, old);
     }
 }
 

@@ -25,6 +25,7 @@ mod canary;
 mod examples;
 mod finds;
 mod guide;
+mod ledger;
 mod limits;
 mod mutate;
 mod scheduling;
@@ -300,6 +301,7 @@ impl<'a> Hunt<'a> {
         }
         let lane = &mut self.state.lanes[one.lane];
         lane.runs += 1;
+        lane.system.add(scenario.runtime.identity());
         lane.simulated = lane.simulated.saturating_add(run.end.as_nanos());
         lane.coverage.add(&run.coverage);
         let seed = run.seed.0;

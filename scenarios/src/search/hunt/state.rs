@@ -6,6 +6,7 @@ use shaketable_reports as reports;
 use shaketable_sim::run::Coverage;
 
 use super::guide::{RunOrigin, SavedCorpus};
+use crate::runtime::identity::SystemIdentity;
 use crate::scenario::{Expected, Scenario};
 use crate::sweep::first_runs::FirstRuns;
 
@@ -72,6 +73,9 @@ pub(crate) struct Lane {
     /// Those of the first runs that derive from another run, by index.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) branches: Vec<(u64, RunOrigin)>,
+    /// The system that the runs have tested.
+    #[serde(default, skip_serializing_if = "SystemIdentity::is_empty")]
+    pub(crate) system: SystemIdentity,
 }
 
 /// Runs without a conclusive verdict.
@@ -245,6 +249,12 @@ impl State {
             && self.finds.is_sorted_by(|one, next| one.key() < next.key())
             && self.finds.iter().all(|find| find.runs < MOST)
             && self.canaries.iter().all(|canary| canary.runs < MOST)
+    }
+
+    /// Names the inputs of the counted runs that have changed since, if any have.
+    pub(crate) fn changes(&self, scenarios: &[Scenario]) -> Option<String> {
+        let mut lanes = scenarios.iter().zip(&self.lanes).filter(|(_, lane)| lane.runs > 0);
+        lanes.find_map(|(scenario, lane)| scenario.runtime.changes_since(&lane.system))
     }
 
     /// Returns a copy without the first `done` runs of the round, which have been counted.

@@ -15,6 +15,7 @@ use super::state::State;
 use crate::input;
 use crate::output::atomic_file::write_atomic;
 use crate::output::destination::{create_folder, require_regular};
+use crate::output::own_files::{HUNT_LEDGER, HUNT_LOCK};
 use crate::scenario::Scenario;
 use crate::sweep::shards::{Probe, probes};
 
@@ -126,9 +127,10 @@ impl Store {
     ) -> Result<(Store, Earlier), String> {
         let cannot = |error: io::Error| format!("error: cannot use {}: {error}\n", folder.display());
         create_folder(folder).map_err(cannot)?;
-        let (lock, path) = (folder.join("hunt.lock"), folder.join(FILE));
+        let (lock, path) = (folder.join(HUNT_LOCK), folder.join(FILE));
         require_regular(&lock).and(require_regular(&path))?;
-        let lock = File::create(lock).map_err(cannot)?;
+        require_regular(&folder.join(HUNT_LEDGER))?;
+        let lock = File::options().create(true).write(true).truncate(false).open(lock).map_err(cannot)?;
         match lock.try_lock() {
             Ok(()) => {}
             Err(TryLockError::WouldBlock) => {

@@ -7,6 +7,7 @@ use shaketable_sim::sort::CompactSort;
 use shaketable_sim::sorted::Map;
 
 use super::{Probe, Shard, Sheet};
+use crate::runtime::identity::SystemIdentity;
 use crate::sweep::counts::{Counts, Part};
 
 /// Why shards cannot be merged.
@@ -36,7 +37,7 @@ pub(crate) fn merge(read: &[Read]) -> Result<Vec<Part>, Refusal> {
         same_sweep(first, next)?;
         same_build(first, next)?;
         let known = shards.get_or_insert_with(next.1.shard, || next);
-        if known.1 != next.1 {
+        if known.1.parts != next.1.parts {
             let text = format!(
                 "error: {} and {} are both shard {}, but their results differ\n",
                 known.0.display(),
@@ -49,6 +50,35 @@ pub(crate) fn merge(read: &[Read]) -> Result<Vec<Part>, Refusal> {
     none_missing(&shards, first)?;
     let places = 0..first.1.parts.len();
     Ok(places.map(|place| merge_scenario(place, shards.values().map(|(_, sheet)| sheet))).collect())
+}
+
+/// Returns the system that the shards have tested in each scenario.
+///
+/// # Errors
+/// If they belong to several sweeps, or if two have read different contents from one input.
+pub(crate) fn merge_systems(read: &[Read]) -> Result<Vec<SystemIdentity>, Refusal> {
+    let Some(first) = read.first() else { return Ok(Vec::new()) };
+    let system = |sheet: &Sheet, place: usize| sheet.systems.get(place).cloned().unwrap_or_default();
+    let mut merged: Vec<_> = (0..first.1.parts.len()).map(|place| system(&first.1, place)).collect();
+    for next in read {
+        same_sweep(first, next)?;
+        for (place, known) in merged.iter_mut().enumerate() {
+            let own = system(&next.1, place);
+            let conflict = |(path, sheet): &Read| Some((path.clone(), own.difference(&system(sheet, place))?));
+            // Only some shards may have read the input, so a comparison with the first is not enough.
+            if let Some((path, inputs)) = own.difference(known).and_then(|_| read.iter().find_map(conflict)) {
+                let text = format!(
+                    "error: {} and {} tested different systems: {inputs}\n  = help: run all shards with the same \
+                     files and images\n",
+                    path.display(),
+                    next.0.display()
+                );
+                return Err(Refusal { exit: Exit::Nondeterministic, text });
+            }
+            known.add(own);
+        }
+    }
+    Ok(merged)
 }
 
 /// Merges the results that all shards have for the scenario at this index, in the order of its

@@ -13,7 +13,7 @@ use std::num::NonZeroU32;
 use std::ops::Range;
 use std::str::FromStr;
 
-pub(crate) use merge::{Refusal, merge};
+pub(crate) use merge::{Refusal, merge, merge_systems};
 pub(crate) use sheet::{Flaw, Probe, Sheet, probes};
 
 /// One of `count` shards. Written with numbers from 1: `3/16` is the third.

@@ -2,7 +2,7 @@
 //!
 //! 1. The header: `shaketable-shard` (the version of this format, 1), `tool`, `sweep` (a digest of
 //!    all scenarios with their texts and seeds), `shard`, `of`, `scenarios` (the number of lines
-//!    that follow) and `probes`.
+//!    that follow), `probes` and, for programs, `systems`.
 //! 2. One line per scenario, in the order of the sweep, with its `terms` (how it is judged) and
 //!    `counts` (the results of this shard's runs, with failing runs as complete cases).
 //! 3. `end`, the digest of everything before it, which reveals a damaged file.
@@ -21,6 +21,7 @@ use shaketable_sim::sorted::Set;
 
 use super::Shard;
 use crate::execution::run_once::Subject;
+use crate::runtime::identity::SystemIdentity;
 use crate::scenario::Scenario;
 use crate::sweep::counts::Part;
 use crate::sweep::{VERSION, hex};
@@ -35,6 +36,8 @@ pub(crate) struct Sheet {
     pub(crate) shard: Shard,
     /// The results of seeds that every shard runs.
     pub(crate) probes: Vec<Probe>,
+    /// The tested system of each scenario. Empty if none runs programs.
+    pub(crate) systems: Vec<SystemIdentity>,
     /// All scenarios of the sweep, with the results of this shard's runs.
     pub(crate) parts: Vec<Part>,
 }
@@ -84,6 +87,8 @@ struct Head {
     of: NonZeroU32,
     scenarios: u64,
     probes: Vec<Probe>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    systems: Vec<SystemIdentity>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -121,6 +126,7 @@ impl Sheet {
             of: self.shard.count(),
             scenarios: self.parts.len() as u64,
             probes: self.probes.clone(),
+            systems: self.systems.clone(),
         };
         let mut text = line(&head);
         text.extend(self.parts.iter().map(line));
@@ -162,7 +168,7 @@ impl Sheet {
         let head: Head = serde_json::from_str(lines.next()?).ok()?;
         let parts: Vec<Part> = lines.map(serde_json::from_str).collect::<Result<_, _>>().ok()?;
         let shard = Shard::new(head.shard, 1, head.of).ok()?;
-        let sheet = Sheet { shard, probes: head.probes, parts };
+        let sheet = Sheet { shard, probes: head.probes, systems: head.systems, parts };
         let plausible = sheet.parts.iter().all(|part| part.counts.are_plausible());
         (plausible && sheet.sweep() == head.sweep && sheet.parts.len() as u64 == head.scenarios).then_some(sheet)
     }

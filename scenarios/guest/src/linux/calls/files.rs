@@ -1,6 +1,7 @@
 //! File metadata. Files are real, but the supervisor keeps whatever would vary between runs or
 //! hosts: inode numbers, times, owners, extended attributes and the order of directories.
 
+mod accesses;
 mod attributes;
 mod copy_up;
 mod entries;
@@ -18,6 +19,7 @@ use std::fs::Metadata;
 use std::os::unix::fs::MetadataExt;
 use std::rc::{Rc, Weak};
 
+use crate::Access;
 use crate::linux::call::{Call, Fd};
 use crate::linux::identity::Identity;
 use crate::linux::kernel::Kernel;
@@ -62,11 +64,13 @@ pub(in crate::linux) struct Files {
     watched_events: u32,
     last_cookie: u32,
     listings: listing::Listings,
+    /// The accesses to the host's files that have been reported.
+    accesses: BTreeSet<Access>,
 }
 
 duplicate! {
     Files: deep [descriptors, inotify] clone [numbers, last_numbers, devices, started, inodes, pinned, deleted,
-        lingering, in_scenario, watched_events, last_cookie, listings]
+        lingering, in_scenario, watched_events, last_cookie, listings, accesses]
 }
 
 fn key(file: &Metadata) -> Key {

@@ -32,7 +32,9 @@ impl Store {
     /// Finds or creates a volume. Returns its file or directory, relative to the store.
     pub(super) fn provide(&mut self, volume: &Volume, target: &Path, container: &Container) -> io::Result<PathBuf> {
         let known = volume.name.as_ref().and_then(|name| self.named.get(name)).cloned();
-        let entry = known.map_or_else(|| self.create(volume, target, &container.hidden), Ok)?;
+        let hidden =
+            |file: &Path| container.hidden.iter().any(|path| file.ends_with(path)) || container.unlisted.matches(file);
+        let entry = known.map_or_else(|| self.create(volume, target, &hidden), Ok)?;
         let to = self.root.path().join(&entry);
         // As under Docker, any image fills a volume that is still empty.
         if let (Content::Image, Some(image)) = (&volume.content, &container.image)
@@ -40,12 +42,12 @@ impl Store {
             && directory.metadata()?.is_dir()
             && fs::read_dir(&to)?.next().is_none()
         {
-            self.copy(format!("/proc/self/fd/{}/.", directory.as_raw_fd()).into(), to, Some(image), &[])?;
+            self.copy(format!("/proc/self/fd/{}/.", directory.as_raw_fd()).into(), to, Some(image), &|_| false)?;
         }
         Ok(entry)
     }
 
-    fn create(&mut self, volume: &Volume, target: &Path, hidden: &[PathBuf]) -> io::Result<PathBuf> {
+    fn create(&mut self, volume: &Volume, target: &Path, hidden: &dyn Fn(&Path) -> bool) -> io::Result<PathBuf> {
         let (mut entry, mut shown) = (PathBuf::from(self.directories.len().to_string()), target.to_owned());
         let directory = self.root.path().join(&entry);
         fs::create_dir(&directory)?;
@@ -64,19 +66,20 @@ impl Store {
     }
 
     /// Copies the directories, regular files and symbolic links of a tree.
-    fn copy(&mut self, from: PathBuf, to: PathBuf, image: Option<&Image>, hidden: &[PathBuf]) -> io::Result<()> {
+    fn copy(
+        &mut self,
+        from: PathBuf,
+        to: PathBuf,
+        image: Option<&Image>,
+        hidden: &dyn Fn(&Path) -> bool,
+    ) -> io::Result<()> {
         let mut pending = vec![(from, to)];
         while let Some((from, to)) = pending.pop() {
             let file = fs::symlink_metadata(&from)?;
             if file.is_dir() {
                 fs::create_dir_all(&to)?;
                 let pair = |entry: &PathBuf| (entry.clone(), to.join(entry.file_name().unwrap_or_default()));
-                pending.extend(
-                    sorted_entries(&from)?
-                        .iter()
-                        .filter(|entry| !hidden.iter().any(|path| entry.ends_with(path)))
-                        .map(pair),
-                );
+                pending.extend(sorted_entries(&from)?.iter().filter(|entry| !hidden(entry)).map(pair));
             } else if file.is_file() {
                 io::copy(&mut File::open(&from)?, &mut File::create_new(&to)?)?;
             } else if file.is_symlink() {

@@ -12,6 +12,7 @@ use nix::sys::stat::fstatat;
 use syscalls::Sysno;
 
 use super::lookup::{Handle, Target};
+use crate::container::PathFilter;
 use crate::linux::call::{Call, Fd, Pointer, Reply, count, fail};
 use crate::linux::data_directory::with_access;
 use crate::linux::identity::file_id;
@@ -39,13 +40,14 @@ pub(super) struct Listings {
 
 impl Listings {
     /// Returns a listing that is no older than the start of any pass over the directory.
-    fn get(&mut self, directory: &Handle, order: Order, offset: u64) -> io::Result<Listing> {
+    fn get(&mut self, directory: &Handle, order: Order, offset: u64, unlisted: PathFilter) -> io::Result<Listing> {
         let index = self.recent.iter().position(|(key, _)| *key == directory.key());
         let listing = match index.and_then(|index| self.recent.remove(index)) {
             Some((_, listing)) if offset > 0 => listing,
             _ => {
-                let names =
-                    fs::read_dir(directory.host_path())?.map(|entry| Ok(entry?.file_name().into_encoded_bytes()));
+                let entries = fs::read_dir(directory.host_path())?;
+                let shown = entries.filter(|entry| !entry.as_ref().is_ok_and(|entry| unlisted.matches(&entry.path())));
+                let names = shown.map(|entry| Ok(entry?.file_name().into_encoded_bytes()));
                 let names = names.chain([Ok(b".".to_vec()), Ok(b"..".to_vec())]).collect::<io::Result<Vec<_>>>()?;
                 let mut entries: Vec<_> = names.into_iter().map(|name| (order.position(&name), name)).collect();
                 entries.sort();
@@ -96,6 +98,7 @@ impl Kernel {
             return count(0);
         }
         self.refresh_proc(call, fd)?;
+        self.report_listing(&directory);
         let is_writable = self.is_writable_device(directory.metadata.dev());
         let mut read = || self.read_entries(&directory, offset, capacity as usize, layout);
         // Only `open` checks the permissions.
@@ -122,7 +125,9 @@ impl Kernel {
         } else {
             Order::Numeric
         };
-        let listing = self.files.listings.get(directory, order, offset)?;
+        let is_in_project = directory.guest_path().is_some_and(|path| self.is_in_project(&path));
+        let unlisted = if is_in_project { self.config.container.unlisted } else { PathFilter::default() };
+        let listing = self.files.listings.get(directory, order, offset, unlisted)?;
         // A walk through an image must not meet the supervisor's files.
         let is_image_root = self.is_overlay(directory.metadata.dev()) && directory.guest_path() == Some("/".into());
         let is_hidden =

@@ -111,6 +111,7 @@ impl Kernel {
             self.hide_voidstar(call, &path)?;
         }
         if !path.is_empty() {
+            self.report_lookup(call, directory, &path, None);
             self.prepare_proc(call, directory, &path, flags & libc::AT_SYMLINK_NOFOLLOW == 0)?;
         }
         Ok(path)

@@ -73,6 +73,7 @@ impl Kernel {
         if let Some(outcome) = self.open_proc(call, directory, &path, flags)? {
             return Ok(outcome);
         } else if has(flags, libc::O_PATH) || path.is_empty() {
+            self.report_lookup(call, directory, &path, None);
             return Ok(Outcome::Pass);
         }
         let mut existing = self.locate(call, directory, as_path(&path), false);
@@ -96,6 +97,7 @@ impl Kernel {
             let copy = self.execute(call, Sysno::fcntl, &[fd as u64, command as u64])?;
             return self.install(call, copy, file);
         }
+        self.report_lookup(call, directory, &path, existing.as_ref());
         self.check_open_flags(call, (directory, &path), existing.as_mut(), flags)?;
         let is_random = |path: &Path| path == Path::new("/dev/urandom") || path == Path::new("/dev/random");
         match &existing {

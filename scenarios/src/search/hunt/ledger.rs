@@ -1,0 +1,40 @@
+//! The list of the cases that hunts have written into a folder. Only these may be deleted.
+//!
+//! Each line is the digest of a name and a text, so a case that is renamed or edited becomes the
+//! user's. The list is separate from the state, because it must outlive a restart and a kill.
+
+use std::fs::{self, File};
+use std::io::Write;
+use std::path::Path;
+
+use shaketable_sim::digest::digest_of;
+
+use crate::output::own_files::HUNT_LEDGER;
+
+fn entry(name: &str, text: &str) -> String {
+    format!("{:016x}\n", digest_of(&format!("{name}/{text}")))
+}
+
+fn has(folder: &Path, entry: &str) -> bool {
+    fs::read_to_string(folder.join(HUNT_LEDGER)).is_ok_and(|ledger| ledger.contains(entry))
+}
+
+/// Records a case that is about to be written, unless a file already has its name.
+pub(super) fn claim(folder: &Path, name: &str, text: &str) {
+    let entry = entry(name, text);
+    if fs::symlink_metadata(folder.join(name)).is_err() && !has(folder, &entry) {
+        let ledger = File::options().create(true).append(true).open(folder.join(HUNT_LEDGER));
+        // After a failure, the case is merely never deleted.
+        let _ = ledger.and_then(|mut ledger| ledger.write_all(entry.as_bytes()));
+    }
+}
+
+/// Deletes a case if it is still as a hunt wrote it.
+pub(super) fn remove(folder: &Path, name: &str) {
+    let path = folder.join(name);
+    let is_regular = fs::symlink_metadata(&path).is_ok_and(|found| found.is_file());
+    if is_regular && fs::read_to_string(&path).is_ok_and(|text| has(folder, &entry(name, &text))) {
+        // The file may already be gone.
+        let _ = fs::remove_file(path);
+    }
+}
