@@ -49,6 +49,7 @@ mod params;
 mod paths;
 mod properties;
 mod provenance;
+mod redaction;
 mod revisions;
 mod runtime;
 mod service;
@@ -61,8 +62,8 @@ mod versions;
 
 pub(crate) use config::MAX_CLIENTS;
 pub(crate) use guest::UNIX_EPOCH_AT_START;
-pub(crate) use load::{Loaded, load};
+pub(crate) use load::{Loaded, base_directory, load};
 pub(crate) use log::printable;
 pub(crate) use runtime::Supervised;
 pub(crate) use snapshots::Snapshots;
-pub(crate) use template::{escape, is_name};
+pub(crate) use template::{escape, is_name, unescape};

@@ -62,14 +62,17 @@ pub(super) fn is_executable(path: &Path) -> bool {
 impl Paths {
     /// `origin` is the scenario that a saved case came from. It is looked for from each ancestor of
     /// the case, and then from the working directory. `directory` is the value of that key.
-    pub(super) fn new(file: &Path, origin: Option<&str>, directory: Option<&str>) -> Paths {
+    pub(super) fn base(file: &Path, origin: Option<&str>, directory: Option<&str>) -> PathBuf {
         let own = canonical(file.parent().unwrap_or(Path::new("")));
         let candidates: Vec<PathBuf> = match origin {
             Some(origin) => own.ancestors().chain([Path::new(".")]).map(|root| root.join(origin)).collect(),
             None => Vec::new(),
         };
         let found = candidates.iter().find(|file| file.is_file()).and_then(|file| file.parent());
-        let base = canonical(&found.map_or(own, canonical).join(directory.unwrap_or(".")));
+        canonical(&found.map_or(own, canonical).join(directory.unwrap_or(".")))
+    }
+
+    pub(super) fn new(base: PathBuf) -> Paths {
         let (mentioned, exposed, commands) = Default::default();
         let search = env::var_os("PATH").unwrap_or_default().to_string_lossy().into_owned();
         let mut paths = Paths { base, mentioned, exposed, search, commands, searched: BTreeMap::new() };

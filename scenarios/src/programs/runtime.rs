@@ -13,6 +13,7 @@ use shaketable_sim::trace::TextSink;
 use shaketable_sim::world::Watch;
 
 use super::config::Program;
+use super::redaction::Redaction;
 use super::{controls, exit_cause, maelstrom, provenance, snapshots, test_commands, trace_names, versions};
 use crate::registry::{AnyService, Outcome, ProtocolType, Setting};
 use crate::runtime::identity::SystemIdentity;
@@ -49,7 +50,10 @@ impl Runtime for Supervised {
         EXECUTIONS.fetch_add(1, Ordering::Relaxed);
         let mut outcome = match trace {
             Some(sink) => {
-                let mut named = |line: &str| sink(&trace_names::apply(protocol.node_names, line));
+                let mut named = |line: &str| {
+                    let line = self.0.redaction.get().map_or(line.into(), |redaction| redaction.mask_event(line));
+                    sink(&trace_names::apply(protocol.node_names, &line));
+                };
                 protocol.execute(setting, watch, Some(&mut |line| shaketable_guest::unrestricted(&mut || named(line))))
             }
             None => snapshots::track(|| protocol.execute(setting, watch, None)),
@@ -57,6 +61,9 @@ impl Runtime for Supervised {
         controls::apply(&self.0, protocol, *setting, &mut outcome);
         maelstrom::name_n0(setting, &mut outcome.run.verdict);
         self.conclude_properties(setting, &mut outcome.run);
+        if let Some(redaction) = self.0.redaction.get() {
+            redaction.mask_verdict(&mut outcome.run.verdict);
+        }
         outcome
     }
 
@@ -95,6 +102,10 @@ impl Runtime for Supervised {
     #[cfg(unix)]
     fn nondeterminism_causes(&self, rerun: Rerun<'_>) -> Option<Vec<String>> {
         Some(super::host_causes::find(rerun))
+    }
+
+    fn conceal(&self, secrets: Vec<String>) {
+        self.0.redaction.get_or_init(|| Redaction::new(&secrets));
     }
 
     fn track_inputs(&self) {

@@ -39,6 +39,11 @@ pub(crate) fn escape(text: &str) -> String {
     })
 }
 
+/// Returns the text of a template, unless it has placeholders.
+pub(crate) fn unescape(template: &str) -> Option<String> {
+    expand(template, &|_| None).ok()
+}
+
 /// Splits `word}tail`.
 fn word(text: &str) -> Option<(&str, &str)> {
     let (word, tail) = text.split_at(text.find(|letter| !is_name_letter(letter))?);

@@ -96,6 +96,9 @@ pub(crate) trait Runtime: Any + Sync {
         None
     }
 
+    /// Masks these secrets in the verdicts and traces of all runs.
+    fn conceal(&self, _secrets: Vec<String>) {}
+
     /// Makes all further runs add what they read to the [`identity`](Runtime::identity).
     fn track_inputs(&self) {}
 

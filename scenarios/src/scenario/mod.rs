@@ -35,7 +35,7 @@ use crate::scenario::case_record::CaseRecord;
 pub(crate) struct Scenario {
     /// The file it was read from.
     pub(crate) path: PathBuf,
-    /// The file's text.
+    /// The file's text, followed by any Compose services with their secrets.
     pub(crate) text: String,
     /// The first paragraph of the file's opening comment.
     pub(crate) doc: String,
@@ -47,6 +47,8 @@ pub(crate) struct Scenario {
     pub(crate) bug: Option<&'static Bug>,
     /// The protocol's own parameters.
     pub(crate) config: Args,
+    /// The user's variables whose values are in `config`.
+    pub(crate) stored_variables: Vec<String>,
     /// The simulated world. It leaves out the script, which is in `script`.
     pub(crate) plan: Plan,
     /// The limits that the guard enforces.

@@ -14,6 +14,7 @@ mod life_cycle;
 mod preemption;
 mod project;
 mod search;
+mod secrets;
 mod services;
 mod snapshots;
 mod storms;

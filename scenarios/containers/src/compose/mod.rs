@@ -5,22 +5,25 @@
 //! `mounts`. Every value keeps its position, so that later stages can report errors there.
 
 mod dotenv;
+mod masking;
 mod mounts;
 mod project;
 mod reader;
 mod scalars;
+mod secrets;
 mod service;
 #[cfg(test)]
 mod tests;
 mod variables;
 mod yaml;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 pub use project::{override_file, read};
+pub use secrets::{SECRET_PREFIX, Secrets};
 
 /// The limit on the size of a Compose file or an environment file.
 pub const MAX_FILE_BYTES: usize = 1 << 20;
@@ -38,6 +41,12 @@ pub trait Host {
 
     /// Returns the value of an environment variable.
     fn variable(&self, name: &str) -> Option<String>;
+
+    /// Returns the directory from which [`Secrets`] will resolve references. Without one, the
+    /// services contain the secrets themselves.
+    fn secrets_base(&self) -> Option<&Path> {
+        None
+    }
 }
 
 /// The result of reading a project.
@@ -51,6 +60,8 @@ pub struct Project {
     pub errors: Vec<Error>,
     /// Probable mistakes and ignored settings, each with its file, line and column.
     pub warnings: Vec<String>,
+    /// The names and values that were inserted from the environment and from environment files.
+    pub stored: BTreeSet<(String, String)>,
 }
 
 /// A file that was read.

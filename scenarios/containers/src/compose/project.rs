@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use super::reader::{Keys, Reader, Variables, entries, get, suggest};
+use super::reader::{Keys, Reader, entries, get, suggest};
 use super::service::Draft;
 use super::yaml::{self, Node};
-use super::{Error, Host, MountSource, Project, Source, Spanned};
+use super::{Error, Host, MountSource, Project, Secrets, Source, Spanned};
 
 const TOP: Keys = Keys { read: "name services volumes networks", ignored: "version", warned: "" };
 const VOLUME: Keys = Keys { read: "name", ignored: "labels", warned: "driver=local" };
@@ -32,7 +32,9 @@ pub fn override_file(file: &Path) -> Option<PathBuf> {
 pub fn read(files: &[Spanned<PathBuf>], start: usize, host: &dyn Host) -> Project {
     let Some(first) = files.first() else { return Project::default() };
     let mut reader = Reader::new(host, first.value.parent().unwrap_or(Path::new("")), start);
+    reader.secrets = host.secrets_base().map(|base| Secrets::new(host, base));
     let result = reader.files(first, files);
+    reader.project.stored = reader.stored.take();
     reader.report(result);
     if reader.project.errors.is_empty() && reader.project.services.is_empty() {
         reader.report(Err(Error::new(&(start..start), "the Compose file has no enabled `services`")));
@@ -74,9 +76,7 @@ impl Reader<'_> {
                 documents.extend(yaml::parse(&source.text, source.start)?);
             }
         }
-        let mut defaults = Variables::new();
-        self.env_file(&first.with(self.directory.join(".env")), false, false, &Variables::new(), &mut defaults)?;
-        self.defaults = defaults;
+        self.read_defaults(&first.at)?;
         let name = self.project_name(&documents)?;
         self.defaults.insert(PROJECT_NAME.to_owned(), first.with(name.clone()));
         let mut definitions = Definitions::default();

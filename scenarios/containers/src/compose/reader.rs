@@ -1,15 +1,16 @@
 //! Reads files and typed values, substitutes variables, and collects errors.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use super::variables::Substitution;
 use super::yaml::{Entry, MAX_ENTRIES, Node, Value};
-use super::{Command, Error, Host, MAX_FILE_BYTES, Position, Project, Source, Spanned, dotenv, scalars};
+use super::{Command, Error, Host, MAX_FILE_BYTES, Position, Project, Secrets, Source, Spanned, dotenv, scalars};
 
 /// The limit on all text that is read or produced. Each use of a value or file counts.
-const MAX_TOTAL_BYTES: usize = 16 << 20;
+pub(super) const MAX_TOTAL_BYTES: usize = 16 << 20;
 const MAX_ERRORS: usize = 100;
 const MAX_WARNINGS: usize = 100;
 
@@ -31,6 +32,13 @@ pub(super) struct Reader<'a> {
     /// The variables of `.env`.
     pub(super) defaults: Variables,
     pub(super) project: Project,
+    /// `None` if secrets are inserted like other values.
+    pub(super) secrets: Option<Secrets<'a>>,
+    pub(super) is_masking: bool,
+    /// The variables of `.env` that contain a secret one.
+    pub(super) derived: BTreeSet<String>,
+    /// Becomes [`Project::stored`].
+    pub(super) stored: RefCell<BTreeSet<(String, String)>>,
     /// The position of the next file.
     next: usize,
     bytes: usize,
@@ -91,7 +99,19 @@ pub(super) fn items(node: &Node) -> Result<&[Node], Error> {
 impl<'a> Reader<'a> {
     pub(super) fn new(host: &'a dyn Host, directory: &Path, start: usize) -> Reader<'a> {
         let (defaults, project, warned) = Default::default();
-        Reader { host, directory: directory.to_owned(), defaults, project, next: start, bytes: 0, warned }
+        Reader {
+            host,
+            directory: directory.to_owned(),
+            defaults,
+            project,
+            next: start,
+            bytes: 0,
+            warned,
+            secrets: None,
+            is_masking: false,
+            derived: BTreeSet::new(),
+            stored: RefCell::default(),
+        }
     }
 
     /// Records an error, so that reading can continue.
@@ -155,6 +175,15 @@ impl<'a> Reader<'a> {
         Ok(self.project.sources.iter().find(|source| source.path == file.value))
     }
 
+    /// Reads `.env`.
+    pub(super) fn read_defaults(&mut self, at: &Position) -> Result<(), Error> {
+        let file = Spanned { at: at.clone(), value: self.directory.join(".env") };
+        let mut defaults = Variables::new();
+        self.env_file(&file, false, false, &Variables::new(), &mut defaults)?;
+        self.defaults = defaults;
+        Ok(())
+    }
+
     /// Adds the variables of an environment file. Its values can also refer to those in `outer`.
     pub(super) fn env_file(
         &mut self,
@@ -167,6 +196,7 @@ impl<'a> Reader<'a> {
         let Some(source) = self.open(file, is_required)? else { return Ok(()) };
         for (name, value) in dotenv::parse(&source.text, source.start, is_raw)? {
             let value = value.map(|value| self.substitute(&name.at, &value, &[outer, variables])).transpose()?;
+            let value = value.map(|value| name.with(self.entry(&name.value, value.value, &file.value, is_raw)));
             if value.is_none() && self.variable(&name.value).is_none() {
                 continue;
             }
@@ -182,7 +212,7 @@ impl<'a> Reader<'a> {
         name: Spanned,
         value: Option<Spanned>,
     ) -> Result<(), Error> {
-        match value.or_else(|| Some(name.with(self.variable(&name.value)?))) {
+        match value.or_else(|| Some(name.with(self.insertion(&name.value)?))) {
             Some(value) => {
                 self.count_bytes(&name.at, value.value.len())?;
                 variables.insert(name.value, value)
@@ -202,7 +232,11 @@ impl<'a> Reader<'a> {
     fn substitute(&mut self, at: &Position, text: &str, scopes: &[&Variables]) -> Result<Spanned, Error> {
         self.count_bytes(at, text.len())?;
         let lookup = |name: &str| {
-            self.variable(name).or_else(|| Some(scopes.iter().find_map(|scope| scope.get(name))?.value.clone()))
+            self.insertion(name).or_else(|| {
+                let value = scopes.iter().find_map(|scope| scope.get(name))?.value.clone();
+                // While masking, the scopes have references already.
+                Some(if self.is_masking { value } else { self.store(name, value) })
+            })
         };
         let mut substitution = Substitution { lookup: &lookup, unset: Vec::new() };
         let value = substitution.expand(text, 0).map_err(|message| Error::new(at, message))?;
@@ -290,10 +324,13 @@ impl<'a> Reader<'a> {
 
     pub(super) fn command(&mut self, node: &Node) -> Result<Command, Error> {
         if let Value::List(_) = node.value {
-            return Ok(node.with(self.texts(node)?.into_iter().map(|word| word.value).collect()));
+            return Ok(
+                node.with(self.masked(|reader| reader.texts(node))?.into_iter().map(|word| word.value).collect())
+            );
         }
-        let (words, operator) = scalars::words(&self.text(node)?.value)
-            .ok_or_else(|| Error::new(&node.at, "the command has an unclosed quote"))?;
+        let line = self.masked(|reader| reader.text(node))?;
+        let (words, operator) =
+            self.split(&line.value).ok_or_else(|| Error::new(&node.at, "the command has an unclosed quote"))?;
         if let Some(operator) = operator {
             self.warn(
                 &node.at,

@@ -77,7 +77,7 @@ impl Reader<'_> {
             "container_name" => service.container_name = self.optional_text(node)?,
             "command" => service.command = Some(self.command(node)?),
             "entrypoint" => service.entrypoint = Some(self.command(node)?),
-            "environment" => draft.environment.extend(self.assignments(node)?),
+            "environment" => draft.environment.extend(self.environment(node)?),
             "env_file" => draft.env_files.extend_from_slice(items(node)?),
             "profiles" => draft.profiles.extend(self.texts(node)?),
             "depends_on" => self.dependencies(draft, node)?,
@@ -171,7 +171,7 @@ impl Reader<'_> {
     }
 
     fn health_test(&mut self, node: &Node) -> Result<Command, Error> {
-        let texts = self.texts(node)?;
+        let texts = self.masked(|reader| reader.texts(node))?;
         let words: Vec<&str> = texts.iter().map(|word| word.value.as_str()).collect();
         let words = match (&node.value, &words[..]) {
             (Value::Text { .. }, script) | (_, ["CMD-SHELL", script @ ..]) if !script.is_empty() => {
@@ -197,10 +197,11 @@ impl Reader<'_> {
             let raw =
                 get(node, "format").map(|format| self.parsed(format, "`raw`", |text| (text == "raw").then_some(())));
             let is_required = self.flag(node, "required", true)?;
-            self.env_file(&file, is_required, raw.transpose()?.is_some(), &own, &mut service.environment)?;
+            let is_raw = raw.transpose()?.is_some();
+            self.masked(|reader| reader.env_file(&file, is_required, is_raw, &own, &mut service.environment))?;
         }
         for (name, value) in draft.environment {
-            self.assign(&mut service.environment, name, value)?;
+            self.masked(|reader| reader.assign(&mut service.environment, name, value))?;
         }
         let mut addresses = draft.addresses.into_values();
         service.address = addresses.next();

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::rc::Rc;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use regex_lite::Regex;
 use shaketable_guest::{Command, DATA, FileSystem, Limits, OUTPUT, STOP_FAULTS};
@@ -31,6 +31,7 @@ use super::maelstrom::options::Options;
 use super::observer;
 use super::paths::Paths;
 use super::properties::{LogProperties, LogProperty};
+use super::redaction::Redaction;
 use super::service::Service;
 use super::template::expand;
 use super::test_commands::Tests;
@@ -96,6 +97,7 @@ pub(super) struct Program {
     pub(super) lists: Vec<List>,
     pub(super) paths: Paths,
     pub(super) inputs: Tracker,
+    pub(super) redaction: OnceLock<Redaction>,
     pub(super) mounts: Vec<(PathBuf, PathBuf)>,
     pub(super) cpus: u32,
     pub(super) timer_slack: Span,

@@ -10,7 +10,7 @@ mod services;
 mod test_commands;
 mod volumes;
 
-use std::path::{Component, Path};
+use std::path::{Component, Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
 use regex_lite::Regex;
@@ -66,6 +66,12 @@ fn entries<'a>(args: &'a Args, raw: &'a Raw, table: &str) -> Vec<(&'static str, 
     values.iter().map(|(name, value)| (name, value, raw.get(name).unwrap_or(raw))).collect()
 }
 
+/// Returns the directory from which the relative paths of the scenario `root` start.
+pub(crate) fn base_directory(root: &Raw, file: &Path) -> PathBuf {
+    let value = |table, key| text(root.get(table)?.get(key));
+    Paths::base(file, value("recorded", "scenario"), value("program", "directory"))
+}
+
 /// Reads the program of the scenario `root`, which is in `file`.
 ///
 /// # Errors
@@ -80,8 +86,7 @@ pub(crate) fn load(root: &Raw, file: &Path, needs_client: bool) -> Result<Loaded
     }
     Options::complete(&mut args, root);
     execution_model::pin(&mut args, root);
-    let origin = text(root.get("recorded").and_then(|recorded| recorded.get("scenario")));
-    let paths = Paths::new(file, origin, text(raw.get("directory")));
+    let paths = Paths::new(base_directory(root, file));
     if let Some(directory) = raw.get("directory").filter(|_| !paths.base.is_dir()) {
         return Err(vec![directory.error(format!("{} is not a directory", paths.base.display()))]);
     }
@@ -169,6 +174,7 @@ fn settings(args: &Args, paths: Paths) -> Program {
         lists: Vec::new(),
         paths,
         inputs: Default::default(),
+        redaction: OnceLock::new(),
         mounts: Vec::new(),
         cpus: args.count("cpus") as u32,
         timer_slack: args.span("timer-slack"),

@@ -10,6 +10,7 @@ use toml::de::DeTable;
 use super::compose;
 use super::program::runs_programs;
 use super::raw;
+use super::variables::Variables;
 use crate::runtime::program::PROGRAM;
 use crate::scenario::tables::Tables;
 
@@ -23,6 +24,7 @@ pub(super) struct Included {
     pub(super) hints: Vec<(Range<usize>, String)>,
     /// Lines for stderr.
     pub(super) notes: String,
+    pub(super) variables: Variables,
 }
 
 /// Returns whether an input is a Compose file. A saved case may be loaded under the path of one.
@@ -51,8 +53,12 @@ pub(super) fn read(path: &Path, text: &str, tables: &Tables) -> Result<(Raw, Inc
         (raw::read(text)?, Included::default())
     };
     #[cfg(feature = "programs")]
-    let included =
+    let mut included =
         runs_programs(&root, tables).then(|| compose::expand(&mut root, path, text)).flatten().unwrap_or(included);
+    #[cfg(feature = "programs")]
+    if runs_programs(&root, tables) {
+        compose::secrets::reveal(&mut root, path, &mut included);
+    }
     if runs_programs(&root, tables)
         && let Some(nodes) = root.get(PROGRAM).and_then(grouped_nodes)
     {

@@ -15,6 +15,7 @@ use shaketable_sim::time::Span;
 
 use crate::guard::HostLimits;
 use crate::output::terminal::tell;
+use crate::runtime::program::PROGRAM;
 use crate::runtime::{InProcess, Runtime};
 use crate::scenario::auto::Freedom;
 use crate::scenario::tables::Tables;
@@ -35,6 +36,7 @@ mod sections;
 mod seeds;
 mod swarm;
 mod validate;
+mod variables;
 
 pub(crate) use diagnostics::Diagnostics;
 pub(crate) use implied::is_compose;
@@ -53,7 +55,7 @@ fn tell_once(notes: String) {
 /// # Errors
 /// If the file is invalid: all mistakes, in the order of the file.
 pub(crate) fn load(path: &Path, text: &str, tables: &Tables) -> Result<Scenario, Diagnostics> {
-    let (root, implied::Included { files, errors, hints, notes }) =
+    let (root, implied::Included { files, errors, hints, notes, variables }) =
         implied::read(path, text, tables).map_err(|error| Diagnostics::new(path, text, vec![error]))?;
     tell_once(notes);
     let mut parser = Parser { tables, root: &root, errors, program: None, runtime: &InProcess };
@@ -65,6 +67,7 @@ pub(crate) fn load(path: &Path, text: &str, tables: &Tables) -> Result<Scenario,
             // Shards and hunts identify a scenario by its text, which must cover the services.
             scenario.text += &format!("\n\n# {}\n", scenario.config);
         }
+        variables.apply(&mut scenario, root.get(PROGRAM));
         return Ok(scenario);
     }
     for error in &mut parser.errors {
@@ -77,7 +80,8 @@ pub(crate) fn load(path: &Path, text: &str, tables: &Tables) -> Result<Scenario,
 
 /// Returns the Compose files and environment files that a scenario reads.
 pub(crate) fn included_files(path: &Path, text: &str, tables: &Tables) -> Vec<PathBuf> {
-    implied::read(path, text, tables).into_iter().flat_map(|(_, included)| included.files).map(|file| file.0).collect()
+    let Ok((_, included)) = implied::read(path, text, tables) else { return Vec::new() };
+    included.files.into_iter().map(|file| file.0).chain(included.variables.files).collect()
 }
 
 /// Reads a scenario that the program has generated, even if it is implausible, such as one with a
@@ -128,6 +132,7 @@ impl Parser<'_> {
             runtime: self.runtime,
             bug,
             config: sections.config,
+            stored_variables: Vec::new(),
             plan,
             host_limits: HostLimits::from_args(&sections.limits),
             workload,

@@ -66,6 +66,7 @@ fn non_default_args(fault: &PlannedFault) -> Args {
 
 /// Writes everything that determines the run.
 pub(crate) fn body(text: &mut String, scenario: &Scenario, seed: Seed, faults: &[InjectedFault]) {
+    scenario.warn_of_stored_variables();
     let protocol = match scenario.bug {
         Some(bug) => format!("{}/{}", scenario.protocol.name, bug.name),
         None => scenario.protocol.name.to_owned(),

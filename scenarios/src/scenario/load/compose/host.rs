@@ -11,6 +11,8 @@ use crate::input;
 pub(super) struct Files<'a> {
     /// The file on the command line, which may be a pipe, and its text.
     pub(super) already_read: Option<(&'a Path, &'a str)>,
+    /// The directory of the scenario, while a project is read.
+    pub(super) base: Option<&'a Path>,
 }
 
 impl Host for Files<'_> {
@@ -29,6 +31,10 @@ impl Host for Files<'_> {
             return Err(io::Error::other(format!("the file is larger than {} MiB", MAX_FILE_BYTES >> 20)));
         }
         input::decode(&bytes)
+    }
+
+    fn secrets_base(&self) -> Option<&Path> {
+        self.base
     }
 
     fn variable(&self, name: &str) -> Option<String> {

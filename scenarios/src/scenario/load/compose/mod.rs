@@ -1,9 +1,10 @@
 //! Replaces `[program] compose` by a group for each service, before the scenario is read.
 //!
-//! Nothing later depends on the Compose files or on the variables of the host.
+//! Nothing later depends on the Compose files, nor on variables of the host other than `secrets`.
 
 mod groups;
 mod host;
+pub(super) mod secrets;
 
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -32,7 +33,11 @@ pub(super) fn scenario(path: &Path, content: &str) -> (Raw, Included) {
     let (program, mut included) = (table(&file, []), Included::default());
     let mut files = vec![file];
     add_override(&mut files, &mut included);
-    let project = compose::read(&files, content.len() + 1, &Files { already_read: Some((path, content)) });
+    let project = compose::read(
+        &files,
+        content.len() + 1,
+        &Files { already_read: Some((path, content)), base: Some(parent(path)) },
+    );
     apply(&mut root, program, project, (&files, Path::new("")), &mut included);
     (root, included)
 }
@@ -55,7 +60,7 @@ pub(super) fn expand(root: &mut Raw, path: &Path, content: &str) -> Option<Inclu
     if !matches!(value.kind, RawKind::List(_)) {
         add_override(&mut files, &mut included);
     }
-    let project = compose::read(&files, content.len() + 1, &Files { already_read: None });
+    let project = compose::read(&files, content.len() + 1, &Files { already_read: None, base: Some(&base) });
     apply(root, program, project, (&files, parent(names[0])), &mut included);
     Some(included)
 }
@@ -85,7 +90,8 @@ fn apply(
     (files, directory): (&[Spanned<PathBuf>], &Path),
     included: &mut Included,
 ) {
-    let Project { services, sources, errors, warnings } = project;
+    let Project { services, sources, errors, warnings, stored } = project;
+    included.variables.stored = stored;
     included.files = sources.into_iter().map(|source| (source.path, source.text)).collect();
     included.notes.extend(warnings.iter().map(|warning| format!("warning: {}\n", printable(warning))));
     included.errors.extend(errors.into_iter().map(|compose::Error { at, message, help }| ParamError {

@@ -1,0 +1,69 @@
+//! Substitutes the references to secrets in groups, whether Compose files or a case define them.
+
+use std::path::Path;
+
+use shaketable_containers::compose::{self, SECRET_PREFIX, Secrets};
+use shaketable_sim::param::{ParamError, Raw, RawKind};
+
+use super::host::Files;
+use crate::programs::{base_directory, escape, printable, unescape};
+use crate::runtime::program::PROGRAM;
+use crate::scenario::load::implied::Included;
+
+/// The keys of a group whose texts are commands.
+const COMMANDS: [&str; 4] = ["command", "entrypoint", "healthcheck", "post-start"];
+
+fn children(raw: &mut Raw) -> Vec<(&str, &mut Raw)> {
+    match &mut raw.kind {
+        RawKind::Table(entries) => entries.iter_mut().map(|entry| (entry.key.as_str(), &mut entry.value)).collect(),
+        RawKind::List(items) => items.iter_mut().map(|item| ("", item)).collect(),
+        _ => Vec::new(),
+    }
+}
+
+fn child<'a>(raw: &'a mut Raw, key: &str) -> Option<&'a mut Raw> {
+    children(raw).into_iter().find(|(name, _)| *name == key).map(|(_, value)| value)
+}
+
+/// Substitutes the references in the scenario `root`, which is in `file`.
+pub(in crate::scenario::load) fn reveal(root: &mut Raw, file: &Path, included: &mut Included) {
+    let masked = root.get(PROGRAM).cloned();
+    let host = Files { already_read: None, base: None };
+    let mut secrets = Secrets::new(&host, &base_directory(root, file));
+    let Some(groups) = child(root, PROGRAM).and_then(|program| child(program, "groups")) else { return };
+    for (key, value) in children(groups).into_iter().flat_map(|(_, group)| children(group)) {
+        if key == "env" || COMMANDS.contains(&key) {
+            reveal_all(value, key != "env", &mut secrets, &mut included.errors);
+        }
+    }
+    included.variables.masked = masked.filter(|_| !secrets.values.is_empty());
+    included.variables.secrets = secrets.values.into_iter().collect();
+    included.variables.files = secrets.paths;
+}
+
+fn reveal_all(raw: &mut Raw, is_command: bool, secrets: &mut Secrets<'_>, errors: &mut Vec<ParamError>) {
+    if let RawKind::Text(template) = &raw.kind
+        && template.contains(SECRET_PREFIX)
+    {
+        match reveal_one(raw, template, is_command, secrets) {
+            Ok(text) => raw.kind = RawKind::Text(escape(&text)),
+            Err(error) if errors.iter().any(|known| known.message == error.message) => {}
+            Err(error) => errors.push(error),
+        }
+    }
+    children(raw).into_iter().for_each(|(_, child)| reveal_all(child, is_command, secrets, errors));
+}
+
+fn reveal_one(raw: &Raw, template: &str, is_command: bool, secrets: &mut Secrets<'_>) -> Result<String, ParamError> {
+    let placed = |error: compose::Error| ParamError {
+        help: error.help.as_deref().map(printable),
+        ..raw.error(printable(&error.message))
+    };
+    let text = unescape(template).ok_or_else(|| raw.error("a text cannot have both a secret and a placeholder"))?;
+    if !is_command {
+        return secrets.reveal(&text).map_err(placed);
+    }
+    let words = shlex::split(&text).ok_or_else(|| raw.error("the command has an unclosed quote"))?;
+    let words = secrets.reveal_command(&words).map_err(placed)?;
+    shlex::try_join(words.iter().map(String::as_str)).map_err(|_| raw.error("the text contains a null character"))
+}
