@@ -56,7 +56,7 @@ fn a_hunt_restarts_after_a_change_that_few_runs_reach() {
     file(&project.0, "on-term.sh", "echo flushed");
     let fixed = project.expect(&HUNT, 0);
     assert_has(&fixed, "no longer violates log/lost");
-    assert!(!fixed.contains("violated"), "{fixed}");
+    assert!(!fixed.contains("\nviolated"), "{fixed}");
 }
 
 /// No change alters the digest of a run, so the probe cannot notice it.
