@@ -104,6 +104,10 @@ impl Runtime for Supervised {
         Some(super::host_causes::find(rerun))
     }
 
+    fn execution_model(&self) -> Option<u64> {
+        Some(self.0.model)
+    }
+
     fn conceal(&self, secrets: Vec<String>) {
         self.0.redaction.get_or_init(|| Redaction::new(&secrets));
     }

@@ -96,6 +96,11 @@ pub(crate) trait Runtime: Any + Sync {
         None
     }
 
+    /// Returns the version of the execution model, if the nodes run under one.
+    fn execution_model(&self) -> Option<u64> {
+        None
+    }
+
     /// Masks these secrets in the verdicts and traces of all runs.
     fn conceal(&self, _secrets: Vec<String>) {}
 
