@@ -114,7 +114,8 @@ impl Reader {
         let limit = (args.get(WAIT_FOR_WORKLOAD) != Some(&Value::Flag(true))).then_some(duration);
         // An installed `first_` command may start a workload, which only a second run shows.
         for _ in 0..2 {
-            let program = Arc::new(Program { mounts: self.program.paths.mounts(), ..self.program });
+            let program =
+                Arc::new(Program { mounts: self.program.paths.mounts(self.program.own_files()), ..self.program });
             let config = Config::new(&program, args, &plan);
             // The first real run reports why a machine cannot be simulated.
             let mut found = startup::discover(&config, limit).unwrap_or_default();
