@@ -18,7 +18,7 @@ pub(super) fn apply(
     setting: Setting<'_>,
     outcome: &mut Outcome<AnyService>,
 ) {
-    early_exits::check(protocol, setting, outcome);
+    early_exits::check(&program.control_runs, protocol, setting, outcome);
     if test_commands::is_self_driven(program, &setting) && outcome.run.verdict == Verdict::Pass {
         outcome.run.coverage.milestones.insert(RUNS_WITHOUT_WORKLOAD.into(), 1);
     }

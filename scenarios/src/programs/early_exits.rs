@@ -1,5 +1,9 @@
 //! Distinguishes a worker that gives up with code 0 from a job that completes, by a control run.
 
+use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
+
+use shaketable_sim::digest::digest_of;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::Plan;
@@ -13,21 +17,42 @@ use crate::runtime::program::NO_UNPLANNED_EXIT;
 /// The argument of a control run. No scenario can have this key.
 const SUSPECT: &str = "suspect of a control run";
 
+/// The results of a scenario's control runs, by the digest of their inputs. They are long, and
+/// repetitions and shrinking ask for the same ones.
+#[derive(Default)]
+pub(super) struct ControlRuns(Mutex<BTreeMap<u64, bool>>);
+
+impl ControlRuns {
+    fn passes(&self, protocol: &ProtocolType, setting: &Setting<'_>) -> bool {
+        let results = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let key = digest_of(&format!("{:?}", (setting.plan, setting.args, setting.seed, setting.script)));
+        let known = results().get(&key).copied();
+        let passes = known.unwrap_or_else(|| protocol.run(setting, None).verdict == Verdict::Pass);
+        results().insert(key, passes);
+        passes
+    }
+}
+
 /// Returns the node whose exit aborts this run, if it is a control run.
 pub(super) fn suspect(args: &Args) -> Option<NodeId> {
     args.get(SUSPECT).map(|_| NodeId::at(args.count(SUSPECT) as usize))
 }
 
 /// Fails a passing run in which a service has exited that keeps running without the faults.
-pub(super) fn check(protocol: &ProtocolType, setting: Setting<'_>, outcome: &mut Outcome<AnyService>) {
+pub(super) fn check(
+    controls: &ControlRuns,
+    protocol: &ProtocolType,
+    setting: Setting<'_>,
+    outcome: &mut Outcome<AnyService>,
+) {
     if outcome.run.verdict != Verdict::Pass || !setting.plan.check.enables(NO_UNPLANNED_EXIT) {
         return;
     }
     let keeps_running = |exit: &&CleanExit| {
         let mut args = setting.args.clone();
         args.set(SUSPECT, Value::Count(exit.node.index() as u64));
-        let plan = Plan { faults: Vec::new(), ..setting.plan.clone() };
-        protocol.run(&Setting { args: &args, plan: &plan, ..setting }, None).verdict == Verdict::Pass
+        let plan = Plan { faults: Vec::new(), states: false, ..setting.plan.clone() };
+        controls.passes(protocol, &Setting { args: &args, plan: &plan, ..setting })
     };
     let Some(exit) = outcome.diagnosis.clean_exits.iter().find(keeps_running) else { return };
     let mut story: Vec<String> = exit.story.lines().map(str::to_owned).collect();

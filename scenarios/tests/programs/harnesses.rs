@@ -188,3 +188,13 @@ fn a_program_can_suspend_the_faults() {
         harness.app(&format!("$ANTITHESIS_STOP_FAULTS {argument}"), "").expect("", 3, "needs a number of seconds");
     }
 }
+
+#[test]
+fn a_hunt_resumes_after_a_change_of_the_discovered_values() {
+    let harness = Harness::new("resume");
+    harness.app("/staged/main/work", "volumes: ['./staged:/staged:ro']");
+    for seconds in [40, 50] {
+        harness.command("work", &format!("sleep {seconds}; reporter false"));
+        harness.0.expect(&["hunt", "compose.yaml", "--runs=1", "--from=0", "--out=hunt"], 1);
+    }
+}

@@ -24,6 +24,7 @@ use shaketable_sim::time::Span;
 use super::checking::model::ModelCheck;
 use super::container::Container;
 use super::discovery::Discovery;
+use super::early_exits::ControlRuns;
 use super::history::{self, RecordedHistory};
 use super::inputs::Tracker;
 use super::io::Action;
@@ -84,6 +85,7 @@ pub(super) struct Program {
     pub(super) client: Option<Software>,
     pub(super) tests: Option<Tests>,
     pub(super) discovery: Discovery,
+    pub(super) control_runs: ControlRuns,
     /// The check of the history that the tests record.
     pub(super) history: Option<ModelCheck>,
     /// Whether the start-up precedes time 0.

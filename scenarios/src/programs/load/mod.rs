@@ -165,6 +165,7 @@ fn settings(args: &Args, paths: Paths) -> Program {
         client: None,
         tests: None,
         discovery: Default::default(),
+        control_runs: Default::default(),
         history: None,
         starts_ready: false,
         start_timeout: life_cycle::START_TIMEOUT,

@@ -65,7 +65,7 @@ pub(crate) fn load(path: &Path, text: &str, tables: &Tables) -> Result<Scenario,
     {
         if !files.is_empty() && scenario.recorded.is_none() {
             // Shards and hunts identify a scenario by its text, which must cover the services.
-            scenario.text += &format!("\n\n# {}\n", scenario.config);
+            scenario.text += &format!("\n\n# {}\n", program::identifying_keys(&scenario.config));
         }
         variables.apply(&mut scenario, root.get(PROGRAM));
         return Ok(scenario);

@@ -10,13 +10,27 @@ use shaketable_sim::time::Span;
 use crate::registry::ProtocolType;
 
 use super::{Parser, span};
-use crate::runtime::program::{MAELSTROM, PROGRAM, PROGRAM_CLIENTS};
+use crate::runtime::program::{MAELSTROM, PROGRAM, PROGRAM_CLIENTS, WAIT_FOR_WORKLOAD};
 use crate::scenario::tables::Tables;
 
 /// Returns whether a scenario runs programs. A custom protocol may have the same name.
 pub(super) fn runs_programs(root: &Raw, tables: &Tables) -> bool {
     matches!(root.get("protocol"), Some(Raw { kind: RawKind::Text(name), .. }) if name == PROGRAM)
         && tables.protocol(PROGRAM).is_none()
+}
+
+/// Returns the keys of `[program]` by which hunt states and shards identify a scenario. They must
+/// not change with a rebuild of the programs, or with a new default.
+pub(super) fn identifying_keys(config: &Args) -> Args {
+    let mut keys = Args::default();
+    for (name, value) in config.iter().filter(|(name, _)| !["discovery", WAIT_FOR_WORKLOAD].contains(name)) {
+        keys.set(name, value.clone());
+        if name == "timer-slack" {
+            // Stored identities have this former default here. A stated value replaces it.
+            keys.set("libvoidstar", Value::Flag(false));
+        }
+    }
+    keys
 }
 
 impl Parser<'_> {
