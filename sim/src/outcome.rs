@@ -32,6 +32,8 @@ pub struct Diagnosis {
     pub sightings: Vec<Sighting>,
     /// The services that have exited with code 0 after a fault.
     pub clean_exits: Vec<CleanExit>,
+    /// Whether a part of the run came from a snapshot.
+    pub is_restored: bool,
 }
 
 /// The first occurrence of a log template, a satisfied property or a guidance value in a run.

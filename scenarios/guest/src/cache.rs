@@ -15,6 +15,7 @@ static RESTORE_MICROS: AtomicU64 = AtomicU64::new(0);
 static NOTES: Mutex<(Vec<String>, usize)> = Mutex::new((Vec::new(), 0));
 
 thread_local! {
+    static USES: Cell<u64> = const { Cell::new(0) };
     static IS_BYPASSED: Cell<bool> = const { Cell::new(false) };
 }
 
@@ -46,6 +47,11 @@ pub fn restores() -> u64 {
     RESTORES.load(Relaxed)
 }
 
+/// Returns how often the machines of the calling thread have relied on a snapshot.
+pub fn uses() -> u64 {
+    USES.get()
+}
+
 /// Returns the real time that restores have taken.
 pub fn restore_time() -> Duration {
     Duration::from_micros(RESTORE_MICROS.load(Relaxed))
@@ -71,7 +77,12 @@ pub(crate) fn is_enabled() -> bool {
     budget() > 0 && !IS_BYPASSED.get()
 }
 
+pub(crate) fn count_use() {
+    USES.set(USES.get() + 1);
+}
+
 pub(crate) fn count_restore() {
+    count_use();
     RESTORES.fetch_add(1, Relaxed);
 }
 

@@ -31,6 +31,8 @@ pub struct Container {
     pub unlisted: PathFilter,
     /// Whether the machine has the bundled `/usr/lib/libvoidstar.so`.
     pub has_voidstar: bool,
+    /// Whether power losses and disk faults also affect the image's writable layer and shared volumes.
+    pub models_all_storage: bool,
     /// Whether the machine has [`crate::STOP_FAULTS`], hides the library from programs that cannot
     /// load it, and stops if the library cannot write a record.
     pub supports_harness: bool,
@@ -137,7 +139,7 @@ pub enum Source {
 pub struct Volume {
     /// Mounts with the same name show the same files.
     pub name: Option<String>,
-    /// Whether it belongs to the [`SharedVolumes`], where no power loss or disk fault affects it.
+    /// Whether it belongs to the [`SharedVolumes`].
     pub is_shared: bool,
     /// Whether this mount refuses changes.
     pub is_read_only: bool,

@@ -93,6 +93,8 @@ pub struct Config {
     pub writeback: Span,
     /// Whether each file is equally likely to be corrupted, instead of each sector.
     pub corrupts_by_file: bool,
+    /// Whether `/proc/PID/maps` joins adjacent anonymous mappings, which a snapshot can keep apart.
+    pub joins_mappings: bool,
     /// The optional outputs.
     pub observe: Observe,
     /// Unsupported system calls that fail with `ENOSYS` instead of stopping the machine.

@@ -42,6 +42,7 @@ pub(crate) fn config(directory: &Path) -> Config {
         file_system: FileSystem::Ext4,
         writeback: Span::secs(30),
         corrupts_by_file: false,
+        joins_mappings: true,
         observe: Observe::default(),
         enosys: Vec::new(),
         limits: Limits {

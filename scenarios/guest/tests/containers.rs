@@ -1,5 +1,7 @@
 //! Images as the root of a machine, their users, and volumes.
 
+mod power_loss;
+
 use std::path::Path;
 use std::sync::{Arc, LazyLock};
 use std::{fs, process};

@@ -19,7 +19,7 @@ use crate::trace::active_faults::faults_of;
 /// [`search`].
 pub(crate) fn compare(subject: Subject<'_>, seed: Seed) -> (Replayed, Run<AnyService>) {
     let scenario = subject.scenario;
-    let Attempt { mut run, deterministic, abort } = subject.twice(seed);
+    let Attempt { mut run, deterministic, abort, .. } = subject.twice(seed);
     let recorded = scenario.recorded.as_ref().filter(|recorded| Seed(recorded.seed) == seed);
     let past = recorded.map(|recorded| match search_basis(scenario, recorded) {
         Some(then) if deterministic && (recorded.digest != run.digest || has_other_image(scenario, then)) => {

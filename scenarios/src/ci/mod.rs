@@ -15,6 +15,7 @@ use shaketable_sim::digest::digest_of;
 use shaketable_sim::world::RUNAWAY;
 
 use crate::cases::regress::replay_all;
+use crate::execution::audit::Audit;
 use crate::guard;
 use crate::output::progress::Done;
 use crate::registry::Abort;
@@ -82,11 +83,18 @@ pub(crate) fn ci(scenarios: &[Scenario], options: &Options<'_>, cases: &mut Case
         .map(without_reach)
         .collect();
     let done = work.cut_short().is_none();
+    let audit = Audit::new(right.iter());
     let fresh = options.fresh.filter(|_| done).map(|wanted| work.fresh(&right, wanted, &own, cases, &mut watch));
+    // A mismatch in one sweep also discredits the restored runs of the earlier ones. Without time to
+    // repeat them, the checks are cut short.
+    let is_discredited = audit.has_failed();
+    if is_discredited && work.cut_short().is_none() {
+        return ci(scenarios, options, cases, watch);
+    }
     let cut_short = match work.cut_short() {
         // More fresh seeds could always run, so a lack of time for them does not cut the checks
         // short.
-        Some(CutShort::Time) if done => None,
+        Some(CutShort::Time) if done && !is_discredited => None,
         other => other,
     };
     Ci { version: env!("CARGO_PKG_VERSION").to_owned(), own, regressions, fresh, cut_short }

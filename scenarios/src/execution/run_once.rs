@@ -17,8 +17,8 @@ use crate::debug::logs::with_logs;
 use crate::debug::panics::{self, Panic};
 use crate::execution::divergence::first_difference;
 use crate::execution::isolation::Guard;
+use crate::execution::repetition::Repetition;
 use crate::output::streams::Muted;
-use crate::output::terminal::tell;
 use crate::registry::{Abort, AnyService, Bug, Diagnosis, Outcome, RunCost, Setting};
 use crate::runtime::provenance::Provenance;
 use crate::runtime::workers;
@@ -47,6 +47,7 @@ pub(crate) struct Subject<'a> {
 
 /// A run that may have been repeated. One that was not repeated has no history, checkpoints or
 /// messages.
+#[derive(Clone)]
 pub(crate) struct Attempt {
     /// The run.
     pub(crate) run: Run<AnyService>,
@@ -54,6 +55,14 @@ pub(crate) struct Attempt {
     pub(crate) deterministic: bool,
     /// Why the run was aborted, if it was.
     pub(crate) abort: Option<Abort>,
+    /// Whether the run was restored, and no run from the start has confirmed it.
+    pub(crate) relies_on_snapshot: bool,
+}
+
+impl From<Outcome<AnyService>> for Attempt {
+    fn from(Outcome { run, diagnosis }: Outcome<AnyService>) -> Attempt {
+        Attempt { run, deterministic: true, abort: diagnosis.abort, relies_on_snapshot: diagnosis.is_restored }
+    }
 }
 
 impl Attempt {
@@ -61,14 +70,7 @@ impl Attempt {
     pub(crate) fn unrepeated(Outcome { run, diagnosis }: Outcome<AnyService>) -> Attempt {
         // Only failures need these, and they would fill the memory.
         let run = Run { history: Vec::new(), checkpoints: Vec::new(), messages: Vec::new(), ..run };
-        Attempt { run, deterministic: true, abort: diagnosis.abort }
-    }
-
-    fn repeated(mut run: Run<AnyService>, deterministic: bool, abort: Option<Abort>) -> Attempt {
-        if !deterministic {
-            run.coverage.withdraw_properties();
-        }
-        Attempt { run, deterministic, abort }
+        Outcome { run, diagnosis }.into()
     }
 
     /// Returns whether a probe did not survive the run. Such runs take seconds.
@@ -189,59 +191,9 @@ impl Subject<'_> {
         });
     }
 
-    /// Runs a seed. Runs it again if it has a violation or if `repeat` is set.
-    pub(crate) fn attempt(self, seed: Seed, repeat: bool) -> Attempt {
-        self.confirm(self.execute(seed), repeat)
-    }
-
-    /// Repeats a run if it has a violation or if `repeat` is set.
-    pub(crate) fn confirm(self, outcome: Outcome<AnyService>, repeat: bool) -> Attempt {
-        let failed = matches!(outcome.run.verdict, Verdict::Violation(_));
-        // A limit on real time may end such a run, so it need not repeat.
-        let aborted = outcome.diagnosis.abort == Some(Abort::CannotSimulate);
-        if failed || (repeat && !aborted) { self.repeat(outcome) } else { Attempt::unrepeated(outcome) }
-    }
-
-    /// Runs a seed twice, unless it cannot be simulated.
-    pub(crate) fn twice(self, seed: Seed) -> Attempt {
-        match self.execute(seed) {
-            Outcome { run, diagnosis: Diagnosis { abort: abort @ Some(Abort::CannotSimulate), .. } } => {
-                Attempt { run, deterministic: true, abort }
-            }
-            outcome => self.repeat(outcome),
-        }
-    }
-
-    fn repeat(self, Outcome { mut run, diagnosis }: Outcome<AnyService>) -> Attempt {
-        let again = if is_panic(&run) { self.locate_panic(&mut run).into() } else { self.execute_from_start(run.seed) };
-        // `locate_panic` adds details to the verdict of one run only, so verdicts of panics are not
-        // compared.
-        let deterministic = again.run.digest == run.digest && (is_panic(&run) || again.run.verdict == run.verdict);
-        if !deterministic && self.scenario.runtime.distrust_snapshots(run.digest) {
-            return self.replace_restored_run(again);
-        }
-        Attempt::repeated(run, deterministic, diagnosis.abort)
-    }
-
-    /// Checks a run from the start, which takes the place of a differing one from a snapshot.
-    fn replace_restored_run(self, Outcome { run, diagnosis }: Outcome<AnyService>) -> Attempt {
-        let again = self.execute_from_start(run.seed).run;
-        let deterministic = again.digest == run.digest && again.verdict == run.verdict;
-        if deterministic {
-            let causes = self.scenario.runtime.nondeterminism_causes(&|sink| drop(self.run(run.seed, Some(sink))));
-            tell(&format!(
-                "warning: seed {} ran differently from a snapshot than from the start, so snapshots are now disabled\n  \
-                 {}\n  if the host is not the cause, this is a bug in shaketable: pass `--snapshot-memory 0`\n",
-                run.seed,
-                causes.unwrap_or_default().join("\n  ")
-            ));
-        }
-        Attempt::repeated(run, deterministic, diagnosis.abort)
-    }
-
     /// Repeats a run that panicked, with a trace, to find the event. Then runs it again and stops
     /// just before that event, to get everything that had happened.
-    fn locate_panic(self, run: &mut Run<AnyService>) -> Run<AnyService> {
+    pub(super) fn locate_panic(self, run: &mut Run<AnyService>) -> Run<AnyService> {
         let mut last = String::new();
         let again = with_logs(|| self.run_traced(run.seed, &mut |line| line.clone_into(&mut last)));
         if last.is_empty() || !is_panic(&again) {
@@ -322,7 +274,7 @@ fn observe(scenario: &Scenario, run: &Run<AnyService>) -> (Option<Provenance>, b
         let mut scenario = scenario.drawn(run.seed).into_owned();
         scenario.plan.faults = scenario.as_struck(&run.applied);
         let again = Subject { scenario: &scenario, side: Side::Own }.run(run.seed, Some(sink));
-        is_same.set(again.digest == run.digest && again.verdict == run.verdict);
+        is_same.set(Repetition::Case(&again).confirms(run));
     });
     (provenance, is_same.get())
 }
@@ -345,7 +297,7 @@ pub(crate) fn fails_by(run: &Run<AnyService>, signature: &str) -> bool {
     matches!(&run.verdict, Verdict::Violation(violation) if violation.signature() == signature)
 }
 
-fn is_panic(run: &Run<AnyService>) -> bool {
+pub(super) fn is_panic(run: &Run<AnyService>) -> bool {
     matches!(&run.verdict, Verdict::Violation(violation) if violation.check == PANIC)
 }
 

@@ -1,6 +1,7 @@
 //! A machine and its disk, which outlive the crashes of its node.
 
 use std::cell::{Cell, RefCell};
+use std::sync::{Mutex, PoisonError};
 
 use shaketable_guest::{Error, Machine};
 use shaketable_sim::faults::{DiskAfterCrash, DiskTrouble};
@@ -9,6 +10,21 @@ use shaketable_sim::time::{Instant, Ppm};
 
 use super::log::printable;
 use super::overtime::Overtime;
+use crate::output::terminal::tell;
+
+/// The most files that a command warns about. Their names may differ in each run.
+const MAX_UNREACHED: usize = 3;
+
+/// Says once that the durability of a file is not tested.
+fn warn_unreached(file: &str) {
+    static TOLD: Mutex<Vec<String>> = Mutex::new(Vec::new());
+    let mut told = TOLD.lock().unwrap_or_else(PoisonError::into_inner);
+    if told.len() < MAX_UNREACHED && told.iter().all(|known| known != file) {
+        told.push(file.to_owned());
+        let warning = format!("warning: a power loss cannot undo changes to {}\n", printable(file));
+        shaketable_guest::unrestricted(&mut || tell(&warning));
+    }
+}
 
 /// How far a machine's clocks are ahead of its node's, in nanoseconds.
 #[derive(Clone, Copy, Default)]
@@ -106,6 +122,7 @@ impl Storage for Host {
             .borrow_mut()
             .lose_power(keep, self.head_start.get().apply(now))
             .map_err(|error| error.to_string())?;
+        loss.unreached.as_deref().into_iter().for_each(warn_unreached);
         Ok(PowerLoss { operations: loss.operations.iter().map(|line| printable(line)).collect(), ..loss })
     }
 

@@ -48,6 +48,7 @@ impl Runtime for Supervised {
         #[cfg(unix)]
         super::host_causes::note_start();
         EXECUTIONS.fetch_add(1, Ordering::Relaxed);
+        let usage = snapshots::Usage::begin();
         let mut outcome = match trace {
             Some(sink) => {
                 let mut named = |line: &str| {
@@ -56,9 +57,10 @@ impl Runtime for Supervised {
                 };
                 protocol.execute(setting, watch, Some(&mut |line| shaketable_guest::unrestricted(&mut || named(line))))
             }
-            None => snapshots::track(|| protocol.execute(setting, watch, None)),
+            None => protocol.execute(setting, watch, None),
         };
         controls::apply(&self.0, protocol, *setting, &mut outcome);
+        outcome.diagnosis.is_restored = usage.end();
         maelstrom::name_n0(setting, &mut outcome.run.verdict);
         self.conclude_properties(setting, &mut outcome.run);
         if let Some(redaction) = self.0.redaction.get() {
@@ -71,8 +73,8 @@ impl Runtime for Supervised {
         snapshots::are_enabled()
     }
 
-    fn distrust_snapshots(&self, digest: u64) -> bool {
-        snapshots::distrust(digest)
+    fn disable_snapshots(&self) {
+        snapshots::disable();
     }
 
     fn seeds_per_startup(&self, args: &Args) -> u64 {

@@ -1,9 +1,7 @@
 //! Decides which runs use snapshots, and reports on their use.
 
-use std::collections::VecDeque;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use shaketable_guest::cache;
 use shaketable_reports::counted;
@@ -11,11 +9,7 @@ use shaketable_reports::counted;
 use super::printable;
 use crate::guard::os::physical_memory;
 use crate::output::terminal::tell;
-use crate::registry::{AnyService, Outcome};
 use crate::runtime::workers;
-
-/// The number of restored runs whose digests are kept until a repetition may have checked them.
-const REMEMBERED_RUNS: usize = 4096;
 
 const MAX_DEFAULT_MEMORY: u64 = 4 << 30;
 
@@ -63,11 +57,6 @@ fn report_failures() {
     }
 }
 
-fn restored_runs() -> MutexGuard<'static, VecDeque<u64>> {
-    static DIGESTS: Mutex<VecDeque<u64>> = Mutex::new(VecDeque::new());
-    DIGESTS.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 pub(super) fn are_enabled() -> bool {
     IS_ENABLED.load(Relaxed)
 }
@@ -81,26 +70,23 @@ pub(super) fn create_machine<T>(create: impl Fn() -> T) -> T {
     uncached.unwrap_or_else(create)
 }
 
-/// Executes a run, and records whether it may have restored a snapshot.
-pub(super) fn track(run: impl FnOnce() -> Outcome<AnyService>) -> Outcome<AnyService> {
-    let before = cache::restores();
-    let outcome = run();
-    if workers::is_current() {
-        report_failures();
-        if cache::restores() > before {
-            let mut digests = restored_runs();
-            digests.push_front(outcome.run.digest);
-            digests.truncate(REMEMBERED_RUNS);
-        }
-    }
-    outcome
+pub(super) fn disable() {
+    set_budget(0);
 }
 
-/// Disables snapshots if the run with this digest may have restored one. Returns whether it may.
-pub(super) fn distrust(digest: u64) -> bool {
-    let is_restored = restored_runs().contains(&digest);
-    if is_restored {
-        set_budget(0);
+/// The use of snapshots by one run and its control runs, which stay on one thread.
+pub(super) struct Usage(u64);
+
+impl Usage {
+    pub(super) fn begin() -> Usage {
+        Usage(cache::uses())
     }
-    is_restored
+
+    /// Returns whether any machine was restored.
+    pub(super) fn end(self) -> bool {
+        if workers::is_current() {
+            report_failures();
+        }
+        cache::uses() > self.0
+    }
 }

@@ -63,11 +63,8 @@ pub(crate) trait Runtime: Any + Sync {
         false
     }
 
-    /// Reports that a repetition differed from the run with this digest. If a snapshot may be the
-    /// cause, disables snapshots and returns `true`.
-    fn distrust_snapshots(&self, _digest: u64) -> bool {
-        false
-    }
+    /// Makes all further runs of the command execute from the start.
+    fn disable_snapshots(&self) {}
 
     /// Returns the size of the groups of consecutive seeds that have the same start-up.
     fn seeds_per_startup(&self, _: &Args) -> u64 {

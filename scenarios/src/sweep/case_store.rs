@@ -122,7 +122,10 @@ impl Cases {
         let Storage::InFiles(_) = self.storage else { return Reproduction::Case(text) };
         let written = self.write(&scenario.path, side, signature, run.seed.0, &text);
         let key = (scenario.path.clone(), side, signature.to_owned());
-        if let (Storage::InFiles(files), Some((path, fresh))) = (&mut self.storage, &written) {
+        if let (Storage::InFiles(files), Some((path, fresh))) = (&mut self.storage, &written)
+            // A sweep that starts again finds the same case.
+            && files.get(&key) != Some(path)
+        {
             if let Some(old) = files.remove(&key) {
                 // The file may already be gone.
                 let _ = fs::remove_file(old);

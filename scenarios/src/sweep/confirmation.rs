@@ -11,6 +11,7 @@ use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::trace::{Sink, json};
 
 use super::VERSION;
+use crate::execution::repetition::Repetition;
 use crate::execution::run_once::{Attempt, Subject, fails_by};
 use crate::registry::{AnyService, Outcome, RunCost};
 use crate::scenario::load::load;
@@ -32,7 +33,7 @@ pub(crate) fn deferred_signature(scenario: &Scenario, run: &Run<AnyService>) -> 
 /// Like [`Subject::confirm`], but does not repeat a failure with a [`deferred_signature`].
 pub(crate) fn confirm_or_defer(subject: Subject<'_>, outcome: Outcome<AnyService>, repeat: bool) -> Attempt {
     if !subject.scenario.twice && deferred_signature(subject.scenario, &outcome.run).is_some() {
-        return Attempt { run: outcome.run, deterministic: true, abort: None };
+        return outcome.into();
     }
     subject.confirm(outcome, repeat)
 }
@@ -61,12 +62,13 @@ impl Confirmations {
         let room = MAX_TRACE_BYTES - self.traces.iter().map(|known| known.events.len()).sum::<usize>();
         let case = load(&scenario.path, &draft(scenario, &run, signature), tables).ok();
         match case.and_then(|case| observe(&case, &run, room)) {
-            Some((again, events)) if again.digest == run.digest && fails_by(&again, signature) => {
+            Some((again, events)) if Repetition::Case(&again).confirms(&run) => {
+                attempt.relies_on_snapshot = false;
                 self.last = Some(run.digest);
                 self.traces.extend(events.map(|events| Confirmed { origin, strategy: scenario.strategy, run, events }));
             }
-            // Either the run is not deterministic, or its case is wrong.
-            _ => *attempt = Subject { scenario, side: Side::Own }.confirm(run.into(), true),
+            // The run is not deterministic, a snapshot has changed it, or its case is wrong.
+            _ => *attempt = Subject { scenario, side: Side::Own }.repeat(attempt.clone()),
         }
     }
 

@@ -19,6 +19,7 @@ use shaketable_reports::{Checklist, Side, Summary};
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::rng::Seed;
 
+use crate::execution::audit::Audit;
 use crate::execution::run_once::{Subject, is_repeated};
 use crate::guard::journal;
 use crate::output::progress::Done;
@@ -173,9 +174,28 @@ pub(crate) fn count(
     cases: &mut Cases,
     mut watch: impl FnMut(Done),
 ) -> Swept {
-    let mut tallies: Vec<Tally<'_>> = tasks.iter().map(|task| Tally::new(task.scenario, &task.seeds)).collect();
     // The journal has no digests.
-    let recalls = cases.digests.is_none();
+    let mut recalls = cases.digests.is_none();
+    // A failed audit disables snapshots, so the second one cannot fail.
+    loop {
+        match count_once(tasks, threads, stop, cases, recalls, &mut watch) {
+            Some(swept) => return swept,
+            None => recalls = false,
+        }
+    }
+}
+
+/// Returns `None` if a snapshot may have changed a result. `recalls` continues from the journal.
+fn count_once(
+    tasks: &[Task<'_>],
+    threads: NonZeroUsize,
+    stop: &AtomicBool,
+    cases: &mut Cases,
+    recalls: bool,
+    watch: &mut dyn FnMut(Done),
+) -> Option<Swept> {
+    let mut audit = Audit::new(tasks.iter().map(|task| task.scenario));
+    let mut tallies: Vec<Tally<'_>> = tasks.iter().map(|task| Tally::new(task.scenario, &task.seeds)).collect();
     let keys: Vec<String> = tasks.iter().map(Task::key).collect();
     let recalled: Vec<u64> =
         tallies.iter_mut().zip(&keys).map(|(tally, key)| if recalls { tally.recall(key) } else { 0 }).collect();
@@ -200,8 +220,9 @@ pub(crate) fn count(
     let mut kept = Instant::now();
     run_ordered(&lengths, threads, stop, work, |WorkItem { lane, place }, trial| {
         let was_failing = tallies[lane].is_failing();
-        let flow = trial.map_or(ControlFlow::Break(()), |mut trial| {
+        let flow = trial.filter(|_| !audit.has_failed()).map_or(ControlFlow::Break(()), |mut trial| {
             tallies[lane].confirm(&mut trial.own, cases);
+            trial.own = audit.take(lane, tasks[lane].scenario, trial.own);
             tallies[lane].take(&trial, cases)
         });
         if flow.is_break() || place + 1 == lengths[lane] || kept.elapsed() >= journal::INTERVAL {
@@ -218,7 +239,7 @@ pub(crate) fn count(
         watch(done);
         flow
     });
-    Swept { parts: tallies.into_iter().map(Tally::finish).collect(), done }
+    audit.finish().then(|| Swept { parts: tallies.into_iter().map(Tally::finish).collect(), done })
 }
 
 #[cfg(test)]

@@ -96,7 +96,7 @@ impl<'a> Tally<'a> {
     /// Counts the run of one side. `counts` says whether its operations are the evidence that
     /// something was tested.
     fn attempt(&mut self, side: Side, attempt: &Attempt, counts: bool, cases: &mut Cases) {
-        let Attempt { run, deterministic, abort } = attempt;
+        let Attempt { run, deterministic, abort, .. } = attempt;
         let (seed, subject) = (run.seed.0, Subject { scenario: self.scenario, side });
         if !deterministic {
             match &mut self.counts.wavering {

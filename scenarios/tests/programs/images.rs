@@ -16,7 +16,7 @@ const BUILD: &str = r#"
 umask 022
 mkdir -p images rootfs/bin rootfs/etc rootfs/opt rootfs/srv owned/var/db
 PATH=$PATH:/usr/sbin
-for name in sh cat chroot env id ls sleep stat; do cp "$(command -v $name)" rootfs/bin; done
+for name in sh cat chroot env id ls sleep stat sync; do cp "$(command -v $name)" rootfs/bin; done
 cp --parents $(ldd rootfs/bin/* | grep -o '[[:space:]]/[^ ]*' | sort -u) rootfs
 printf 'root:x:0:0::/root:\ndb:x:70:71::/var/db:\n' >rootfs/etc/passwd
 printf 'db:x:71:\nssl:x:9:db\n' >rootfs/etc/group
@@ -160,20 +160,45 @@ fn a_mount_of_the_project_omits_outputs_and_images() {
 }
 
 #[test]
-fn a_power_loss_affects_volumes_and_empties_tmpfs() {
+fn a_power_loss_affects_volumes_and_the_root_and_empties_tmpfs() {
     let project = Project::new("crash", &json!({ "Volumes": { "/var/db": {} } }));
     let command = script(
         "for d in /var/db /named /srv /scratch; do echo x >>$d/file; s=$s,$(cat $d/file); done; echo $s.; sleep 99",
     );
-    let crash = |disk: &str, expected: &str| {
+    let crash = |model: u64, disk: &str, expected: &str| {
         let text = format!(
-            "nodes = 1\n{HEADER}{command}image = 'app:1'\nvolumes = ['v:/named']\ntmpfs = ['/scratch']\ntest.after = 'id'\n\
+            "nodes = 1\n{HEADER}{command}execution-model = {model}\n\
+             image = 'app:1'\nvolumes = ['v:/named']\ntmpfs = ['/scratch']\ntest.after = 'id'\n\
              [[fault]]\ncrash = {{ node = 'n1', at = '500ms', for = '100ms', disk = '{disk}', max-down = 'any' }}"
         );
         project.expect(&["trace", &file(&project.0, "s.toml", &text), "--seed=0", "--as=json"], 0, &[expected]);
     };
-    crash("keep-unsynced", ",seeded x x,x x,x x,x.");
-    crash("lose-unsynced", ",seeded x,x,x x,x.");
+    crash(3, "keep-unsynced", ",seeded x x,x x,x x,x.");
+    crash(2, "lose-unsynced", ",seeded x,x,x x,x.");
+    crash(3, "lose-unsynced", "create /srv/file");
+}
+
+#[test]
+fn a_store_needs_its_sync_in_the_root_and_in_a_shared_volume() {
+    let project = Project::new("unsynced", &json!({}));
+    let run = |path: &str, sync: &str, code, parts: &[&str]| {
+        let store = script(&format!(
+            "if [ ! -e /data/acknowledged ]; then echo x >{path}; {sync} {path}; : >/data/acknowledged; sync /data; fi; \
+             [ -s {path} ] || echo LOST; sleep 99"
+        ));
+        let text = format!(
+            "{HEADER}image = 'app:1'\nvolumes = ['common:/shared']\nlog.never.lost = 'LOST'\n\
+             [program.groups.store]\nrole = 'service'\n{store}\
+             [program.groups.other]\nrole = 'service'\ncommand = 'sleep 99'\n\
+             [[fault]]\ncrash = {{ node = 'store', at = '500ms', for = '100ms', disk = 'lose-unsynced' }}"
+        );
+        project.expect(&["run", &file(&project.0, "s.toml", &text), "--details"], code, parts);
+    };
+    for path in ["/srv/store", "/shared/store"] {
+        run(path, "true", 1, &[&format!("write to {path}: 2 bytes")]);
+        run(path, "sync", 0, &[]);
+    }
+    run("/dev/store", "true", 0, &["warning: a power loss cannot undo changes to /dev/store"]);
 }
 
 #[test]

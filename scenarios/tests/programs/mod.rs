@@ -13,6 +13,7 @@ mod images;
 mod life_cycle;
 mod preemption;
 mod project;
+mod restored_runs;
 mod search;
 mod secrets;
 mod services;

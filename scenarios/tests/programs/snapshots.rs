@@ -80,21 +80,6 @@ fn mistakes_around_the_startup_are_reported() {
 }
 
 #[test]
-fn a_run_that_a_snapshot_has_changed_is_replaced() {
-    let project = Project::new("owner", "snapshot-mismatch");
-    let scenario =
-        "protocol = 'program'\nnodes = 1\nduration = '1s'\n[program]\ncommand = './owner'\nlog.ready = 'ready'";
-    file(&project.0, "s.toml", &starting_ready(scenario));
-    let [without, with] = ["0", "1GiB"].map(|memory| {
-        let args = ["run", "s.toml", "--seeds=0..3", "--twice", "--jobs=1", "--digests=d", "--snapshot-memory", memory];
-        let text = project.expect(&args, 0);
-        assert_eq!(text.contains("seed 1 ran differently from a snapshot"), memory != "0", "{text}");
-        fs::read_to_string(project.0.join("d")).expect("digests")
-    });
-    assert_eq!(without, with);
-}
-
-#[test]
 fn shards_with_snapshots_merge_to_the_sweep_without() {
     let project = Project::new("store", "snapshot-shards");
     file(&project.0, "s.toml", &starting_ready(STORE).replace("0..3", "0..6"));

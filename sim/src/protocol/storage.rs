@@ -72,6 +72,8 @@ pub struct PowerLoss {
     pub torn: bool,
     /// How many of them an ignored sync had acknowledged.
     pub promised: usize,
+    /// A changed file that the power loss could not affect, with the reason.
+    pub unreached: Option<String>,
 }
 
 /// A place in a program at which a crash is most likely to expose a bug.

@@ -1,5 +1,9 @@
 //! Moves the data directory between its real files and the durability model.
 
+mod adoption;
+mod rollback;
+mod sharing;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
 use std::fs::{self, File, Metadata, Permissions};
@@ -15,13 +19,15 @@ use nix::unistd::{Whence, lseek};
 use shaketable_sim::faults::DiskTrouble;
 use shaketable_sim::protocol::internal::DiskCounts;
 
+use self::adoption::Adoption;
+pub(super) use self::sharing::Members;
 use super::identity::Identity;
 use super::root::{Mount, Root, sorted_entries};
 use crate::model::abi::{Nanos, SECOND};
 use crate::model::disk::aio::Context;
 use crate::model::disk::{Attribute, Content, Disk, Id, Inode, Kind, PAGE, Sequence, Target};
 use crate::model::duplicate::duplicate;
-use crate::model::metadata::accessible_mode;
+use crate::model::metadata::{Key, accessible_mode};
 use crate::model::scheduler::Tid;
 use crate::{Config, DATA};
 
@@ -55,11 +61,12 @@ pub(super) struct DataDirectory {
     /// Whether permissions are simulated, so that the real files must stay accessible.
     is_accessible: bool,
     empty: Disk,
+    adoption: Adoption,
 }
 
 duplicate! {
     DataDirectory: deep [contexts] clone [disk, device, faults, counts, has_failed, has_direct_files,
-        has_closed_files, last_scan, volumes, mounts, mounted_inodes, is_accessible, empty] reset [mapped]
+        has_closed_files, last_scan, volumes, mounts, mounted_inodes, is_accessible, empty, adoption] reset [mapped]
 }
 
 /// A mount point of the disk.
@@ -271,6 +278,7 @@ impl DataDirectory {
             mounted_inodes: root.mounted_inodes.clone(),
             is_accessible: config.container.image.is_some(),
             empty,
+            adoption: Adoption::new(root, config),
         };
         data.persist().map(|()| data)
     }
@@ -324,14 +332,14 @@ impl DataDirectory {
 
     /// Records the new mode of a file, if that is on the disk.
     pub(super) fn change_mode(&mut self, file: &Metadata) {
-        if file.dev() == self.device {
-            self.disk.change_mode(file.id(), file.mode() & 0o7777);
+        if let Some(id) = self.known_id(file.key()) {
+            self.disk.change_mode(id, file.mode() & 0o7777);
         }
     }
 
     /// Records a change to an extended attribute, if its file is on the disk.
-    pub(super) fn change_attribute(&mut self, (device, id): (u64, Id), name: &[u8], old: Option<Vec<u8>>) {
-        if device == self.device {
+    pub(super) fn change_attribute(&mut self, file: Key, name: &[u8], old: Option<Vec<u8>>) {
+        if let Some(id) = self.known_id(file) {
             self.disk.change_attribute((id, name.to_vec(), old));
         }
     }
@@ -355,6 +363,7 @@ impl DataDirectory {
     /// Advances the model from the end of the last slice to the start of the next. Returns whether
     /// it has scanned the mapped files.
     pub(super) fn advance(&mut self, now: Nanos) -> io::Result<bool> {
+        self.apply_claims();
         let is_due = now >= self.last_scan + SCAN_INTERVAL;
         if is_due {
             self.last_scan = now;

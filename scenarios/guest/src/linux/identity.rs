@@ -19,11 +19,18 @@ pub(super) fn file_id(device: u64, inode: u64) -> u64 {
 
 pub(super) trait Identity {
     fn id(&self) -> u64;
+
+    /// Returns the device and the id.
+    fn key(&self) -> (u64, u64);
 }
 
 impl Identity for Metadata {
     fn id(&self) -> u64 {
         file_id(self.dev(), self.ino())
+    }
+
+    fn key(&self) -> (u64, u64) {
+        (self.dev(), self.id())
     }
 }
 

@@ -22,6 +22,7 @@ use super::jobs::RunningJob;
 use super::procfs::Procfs;
 use super::root::{Root, SharedDisk};
 use super::sandbox::Sandbox;
+use super::snapshot::Exposure;
 use super::spin::Processor;
 pub(super) use super::task::{Process, Thread};
 use crate::model::abi::Nanos;
@@ -71,6 +72,7 @@ pub(crate) struct Kernel {
     pub(super) processor: Processor,
     pub(super) breakpoints: Breakpoints,
     pub(super) data: DataDirectory,
+    pub(super) exposure: Exposure,
     pub(super) root: Root,
     pub(super) sandbox: Sandbox,
 }
@@ -85,6 +87,7 @@ impl Kernel {
         Ok(Kernel {
             data: DataDirectory::new(&root, &config)?,
             ends_slice: false,
+            exposure: Exposure::Unsaved,
             sandbox,
             time: Time::default(),
             outside: 0,
@@ -186,7 +189,7 @@ impl Machine for Kernel {
         self.data.advance(self.time.now.max(now.as_nanos()))?;
         // Nothing but the fault decides, so that a saved case loses the same operations.
         let mut rng = Seed(self.config.address.to_bits().into()).stream(format_args!("{keep:?}"));
-        let loss = self.data.disk.lose_power(keep, &mut rng);
+        let loss = self.drop_unsynced(keep, &mut rng)?;
         if loss.count > 0 {
             self.restore_data()?;
         }
@@ -195,7 +198,7 @@ impl Machine for Kernel {
 
     fn corrupt(&mut self, place: Ppm, misdirected: bool) -> Result<Option<String>, Error> {
         self.data.persist()?;
-        let damage = self.data.disk.corrupt(|last| place.of(last), self.config.corrupts_by_file, misdirected);
+        let damage = self.damage_sector(place, misdirected)?;
         self.restore_data().map(|()| damage)
     }
 
@@ -285,6 +288,7 @@ impl Machine for Kernel {
 
     fn run(&mut self) -> Result<Vec<Output>, Error> {
         self.run_slice()?;
+        self.publish_processes();
         Ok(std::mem::take(&mut self.outputs))
     }
 

@@ -84,6 +84,7 @@ impl Kernel {
         path: &[u8],
         follows: bool,
     ) -> Result<(), Failure> {
+        self.claim_path(call, directory, path);
         self.find_entry(call, directory, path, follows).map(drop)
     }
 
@@ -95,6 +96,7 @@ impl Kernel {
         path: &[u8],
         flags: i32,
     ) -> Result<Option<Outcome>, Failure> {
+        self.claim_path(call, directory, path);
         let Some(found) = self.find_entry(call, directory, path, flags & libc::O_NOFOLLOW == 0)? else {
             return Ok(None);
         };

@@ -18,6 +18,7 @@ use shaketable_sim::time::{Instant, Ppm, Span};
 use self::pool::Reservation;
 use self::request::{Request, Response, Rng};
 use super::kernel::Kernel;
+use super::snapshot::Exposure;
 use crate::{Command, Config, Error, Job, Machine, Output, Packet, Process, Restorable, Snapshot, cache};
 
 /// A recording ends at this many bytes of requests, or of responses.
@@ -42,7 +43,7 @@ struct Recording {
     steps: Vec<Step>,
     /// Each with the number of steps before it, in ascending order.
     snapshots: Vec<(usize, Snapshot, Reservation)>,
-    /// Whether a restore has failed, so that further snapshots would be wasted.
+    /// Whether a restore has failed or a guest could notice one, so that further snapshots would be wasted.
     avoids_snapshots: bool,
     kernel: Option<Kernel>,
 }
@@ -74,11 +75,17 @@ impl Recording {
                 }
                 Err(cause) => cache::note(&cause.0),
             }
-            self.avoids_snapshots = true;
+            self.abandon_snapshots();
         }
         self.kernel = None;
         self.snapshots.clear();
         repeat(self.kernel.insert(Kernel::new(self.config.clone(), (*self.rng.0).clone(), &mut None)?), &self.steps)
+    }
+
+    fn abandon_snapshots(&mut self) {
+        self.avoids_snapshots = true;
+        self.kernel = None;
+        self.snapshots.clear();
     }
 
     fn take_snapshot(&mut self) {
@@ -153,10 +160,14 @@ impl Player {
         let response = loop {
             let kernel = self.kernel()?;
             kernel.processor.turns.postponed.clone_from(&postponed);
-            match (request.apply(kernel), kernel.processor.turns.stuck.take()) {
+            match (request.apply(kernel), kernel.processor.turns.stuck.take(), kernel.exposure) {
+                (_, _, Exposure::Noticed(state)) if is_recorded => {
+                    cache::note(&format!("snapshots do not cover {state}"));
+                    self.recording.abandon_snapshots();
+                }
                 // How far the thread has got depends on real time, so the machine must go back.
-                (Err(_), Some(turn)) if is_recorded => postponed.push(turn),
-                (result, _) => break result.inspect_err(|_| self.request_bytes = MAX_BYTES)?,
+                (Err(_), Some(turn), _) if is_recorded => postponed.push(turn),
+                (result, ..) => break result.inspect_err(|_| self.request_bytes = MAX_BYTES)?,
             }
             self.is_live = false;
         };
@@ -175,6 +186,10 @@ impl Recorded {
     pub(crate) fn new(config: Config, rng: Stream) -> Result<Recorded, Error> {
         let (rng, is_cached) = (Rng::from(rng), cache::is_enabled() && !config.observe.needs_results());
         let found = is_cached.then(|| pool::take(&config, &rng)).flatten();
+        // Its answers may come from a restored run, even if this one never needs a restore.
+        if found.as_ref().is_some_and(|recording| !recording.snapshots.is_empty()) {
+            cache::count_use();
+        }
         let (steps, snapshots, position, request_bytes, response_bytes) = Default::default();
         let recording =
             found.unwrap_or(Recording { config, rng, steps, snapshots, avoids_snapshots: false, kernel: None });

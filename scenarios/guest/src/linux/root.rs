@@ -69,6 +69,8 @@ pub(super) struct Root {
     pub(super) clock: ClockPage,
     /// The devices of the file systems in memory.
     pub(super) devices: Vec<u64>,
+    /// The device of `/dev`. Without an image, it is that of the root.
+    pub(super) dev_device: u64,
     pub(super) mounts: Vec<Mount>,
     pub(super) proc: Handle,
     pub(super) sys: Handle,
@@ -255,7 +257,21 @@ impl Sandbox {
         self.write(vdso::PATH, &vdso::image())?;
         let clock = ClockPage::map(&File::options().read(true).write(true).open(library)?)?;
         let (hidden, (mounted_inodes, shared, binds)) = (self.handle(HOST)?, Default::default());
-        Ok(Root { clock, devices, mounts, proc, sys, hidden, temporary, disk, mounted_inodes, shared, binds })
+        let dev_device = self.handle("/dev")?.device;
+        Ok(Root {
+            clock,
+            devices,
+            dev_device,
+            mounts,
+            proc,
+            sys,
+            hidden,
+            temporary,
+            disk,
+            mounted_inodes,
+            shared,
+            binds,
+        })
     }
 
     fn create_devices(&mut self) -> Result<(), Error> {

@@ -3,18 +3,24 @@
 //! - `process` freezes a copy of each process, and forks it again. `thread` recreates its threads.
 //! - `descriptors` and `shared_memory` cover the state that a fork does not copy.
 //! - `tree` covers the file systems, and `channel` passes reopened files to a process.
+//! - `exposure` detects the later calls that a snapshot could affect.
+//!
+//! Each descriptor and mapping must be of a kind that is known to be restorable.
 
 mod channel;
 mod descriptors;
+mod exposure;
 mod process;
 mod shared_memory;
 mod thread;
 mod tree;
 
 use std::fs::File;
+use std::path::PathBuf;
 use std::rc::Rc;
 
 use self::descriptors::OpenFiles;
+pub(super) use self::exposure::Exposure;
 use self::process::FrozenProcess;
 use self::shared_memory::SharedMemory;
 use self::tree::Tree;
@@ -23,6 +29,7 @@ use nix::unistd::Pid;
 
 use super::boot::{Boot, ProcessGuard};
 use super::data_directory::Mapped;
+use super::identity::Identity;
 use super::kernel::Kernel;
 use super::memory::Memory;
 use crate::model::disk::Id;
@@ -41,7 +48,7 @@ struct Saved {
     models: Models,
     trees: Vec<Tree>,
     /// The mapped files of the disk, and whether each mapping is writable.
-    mapped: Vec<(Id, bool)>,
+    mapped: Vec<(Id, PathBuf, bool)>,
     files: OpenFiles,
     memory: SharedMemory,
     last_pid: i32,
@@ -59,7 +66,7 @@ impl Kernel {
     fn save_models(&self) -> Result<Models, Error> {
         macro_rules! copy {
             (deep [$($deep:ident),*] clone [$($plain:ident),*]) => {{
-                let Kernel { config: _, root: _, sandbox: _, $($deep,)* $($plain,)* } = self;
+                let Kernel { config: _, root: _, sandbox: _, exposure: _, $($deep,)* $($plain,)* } = self;
                 let mut copier = Copier::default();
                 $(let $deep = $deep.duplicate(&mut copier);)*
                 $(let $plain = Clone::clone($plain);)*
@@ -117,8 +124,7 @@ impl Kernel {
         for thread in saved.processes.iter().flat_map(|process| &process.threads) {
             thread.release(&mut self.thread(thread.id).tracee)?;
         }
-        for &(id, is_writable) in &saved.mapped {
-            let path = saved.trees[0].find(id).ok_or(nix::Error::ENOENT)?;
+        for &(id, ref path, is_writable) in &saved.mapped {
             self.data.mapped.insert(id, Mapped { file: File::open(path)?, is_writable });
         }
         Ok(saved.trees.iter().try_for_each(Tree::restrict)?)
@@ -139,9 +145,13 @@ impl Restorable for Kernel {
         let (models, boot) = (self.save_models()?, self.sandbox.boot()?);
         let ids = boot.counter("ns_last_pid")?;
         let trees = Tree::save_all(self)?;
-        let mapped: Vec<_> = self.data.mapped.iter().map(|(id, file)| (*id, file.is_writable)).collect();
-        if mapped.iter().any(|&(id, _)| trees[0].find(id).is_none()) {
-            return unsupported("a mapping of a deleted file on the disk");
+        let mut mapped = Vec::new();
+        for (&id, Mapped { file, is_writable }) in &self.data.mapped {
+            let key = file.metadata()?.key();
+            let Some(path) = trees.iter().find_map(|tree| tree.find(key)) else {
+                return unsupported("a mapping of a deleted file on the disk");
+            };
+            mapped.push((id, path, *is_writable));
         }
         let (mut files, mut memory) = (OpenFiles::default(), SharedMemory::new(self, &boot)?);
         let (last_pid, pids) = (ids.get()?, self.processes.keys().copied().collect::<Vec<_>>());
@@ -153,10 +163,17 @@ impl Restorable for Kernel {
         ids.set(last_pid)?;
         let processes = processes?;
         memory.check_complete()?;
+        files.check_mapped_locks()?;
         files.close_samples();
+        if self.exposure == Exposure::Unsaved {
+            self.exposure = Exposure::Unnoticed;
+        }
         // The durability model holds the content of the disk once more.
-        let sizes =
-            trees.iter().chain(&trees[..1]).map(Tree::bytes).chain(processes.iter().map(|process| process.bytes));
+        let sizes = trees
+            .iter()
+            .chain(trees.iter().filter(|tree| self.data.covers(tree.device)))
+            .map(Tree::bytes)
+            .chain(processes.iter().map(|process| process.bytes));
         let (bytes, init) = (sizes.sum::<u64>() + files.bytes(), self.sandbox.id());
         Ok(Snapshot {
             state: Box::new(Saved {

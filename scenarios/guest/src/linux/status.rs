@@ -56,6 +56,16 @@ pub(super) struct Mapping {
 }
 
 impl Mapping {
+    /// Extends an anonymous mapping by the next, if that continues it. Returns whether it does.
+    pub(super) fn join(&mut self, next: &Mapping) -> bool {
+        let is_alike = self.permissions == next.permissions && self.name == next.name;
+        let continues = is_alike && self.device == 0 && self.range.end == next.range.start;
+        if continues {
+            self.range.end = next.range.end;
+        }
+        continues
+    }
+
     pub(super) fn parse(line: &str) -> Option<Mapping> {
         let hex = |text: &str| u64::from_str_radix(text, 16).ok();
         let fields: Vec<&str> = line.splitn(6, ' ').collect();

@@ -91,7 +91,8 @@ int main(void) {
     counters[0] = map(MAP_SHARED, -1);
     counters[1] = map(MAP_SHARED, open("mapped", O_CREAT | O_RDWR, 0644));
     counters[2] = map(MAP_SHARED, memfd_create("memory", 0));
-    counters[3] = map(MAP_SHARED, open("/tmp", O_TMPFILE | O_RDWR, 0644));
+    counters[3] = map(MAP_SHARED, open("/tmp/deleted", O_CREAT | O_RDWR, 0644));
+    unlink("/tmp/deleted");
     counters[4] = shmat(segment, NULL, 0);
     madvise(counters[5] = map(MAP_PRIVATE, -1), 4096, MADV_WIPEONFORK);
     madvise(counters[6] = map(MAP_PRIVATE, -1), 4096, MADV_DONTFORK);
@@ -112,6 +113,5 @@ int main(void) {
                lseek(shared, 0, SEEK_CUR), lseek(program, 1, SEEK_CUR), fcntl(shared, F_GETFD), passing,
                memory.shm_nattch, kill(-1, 0));
     }
-    shmctl(segment, IPC_RMID, NULL);
     return pthread_join(thread, NULL);
 }

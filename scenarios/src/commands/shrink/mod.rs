@@ -251,9 +251,7 @@ impl Work<'_> {
         let subject = Subject { scenario: &scenario, side: Side::Own };
         let outcome = subject.execute(Seed(seed));
         let Attempt { run, deterministic, .. } = match outcome.run.verdict {
-            Verdict::Violation(_) if is_confirmed_by_provenance(&scenario, &outcome.run) => {
-                Attempt { run: outcome.run, deterministic: true, abort: None }
-            }
+            Verdict::Violation(_) if is_confirmed_by_provenance(&scenario, &outcome.run) => outcome.into(),
             _ => subject.confirm(outcome, true),
         };
         if !deterministic {

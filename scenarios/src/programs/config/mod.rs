@@ -356,6 +356,7 @@ impl Config {
             file_system: self.file_system,
             writeback: self.writeback,
             corrupts_by_file: self.corrupts_by_file,
+            joins_mappings: program.model >= 3,
             observe,
             mounts: program.mounts.clone(),
             working_directory: program.paths.working_directory(),

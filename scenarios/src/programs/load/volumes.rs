@@ -139,7 +139,7 @@ impl Reader {
     }
 
     /// Shares the volumes that several nodes mount. The test machine does not count, because a
-    /// shared volume has no disk faults. A bind mount that nothing can write needs no copy,
+    /// shared volume prevents snapshots. A bind mount that nothing can write needs no copy,
     /// unless it must omit the outputs in the scenario's directory.
     pub(super) fn share_volumes(&mut self) {
         let (mut users, mut written) = (BTreeMap::<String, BTreeMap<&str, usize>>::new(), BTreeSet::new());

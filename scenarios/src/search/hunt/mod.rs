@@ -28,6 +28,7 @@ mod guide;
 mod ledger;
 mod limits;
 mod mutate;
+mod restart;
 mod scheduling;
 mod state;
 mod store;
@@ -44,6 +45,7 @@ use shaketable_reports::Side;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Verdict;
 
+use crate::execution::audit::Audit;
 use crate::execution::run_once::{Attempt, Subject, is_repeated};
 use crate::guard;
 use crate::registry::{Abort, Bug};
@@ -90,6 +92,7 @@ pub(crate) struct Hunt<'a> {
     /// The corpus of each scenario; empty if the search is not guided.
     corpora: Vec<Corpus>,
     clocks: Vec<Clock>,
+    audit: Audit,
     /// Set when a run has run away unexpectedly.
     ran_away: bool,
     pub(crate) yields: Yields,
@@ -152,24 +155,22 @@ impl<'a> Hunt<'a> {
             guided,
             corpora: Vec::new(),
             clocks,
+            audit: Audit::new(scenarios.iter()),
             ran_away: false,
             yields: Yields::new(),
             troubles: Vec::new(),
         }
     }
 
-    /// Hunts until the budget is spent. Calls `watch` after each run.
-    ///
-    /// # Errors
-    /// If the state cannot be saved.
-    pub(crate) fn run(&mut self, budget: &Budget<'_>, mut watch: impl FnMut(&State)) -> std::io::Result<()> {
+    /// Hunts until the budget is spent or the audit has failed.
+    fn run_rounds(&mut self, budget: &Budget<'_>, mut watch: impl FnMut(&State)) -> std::io::Result<()> {
         self.store.keep(&self.state)?;
         let Some(corpora) = self.rebuild_corpora(budget) else { return Ok(()) };
         self.corpora = corpora;
         let mut kept = Instant::now();
         loop {
             let left = budget.runs.map_or(u64::MAX, |runs| runs.saturating_sub(self.state.runs()));
-            if left == 0 || budget.is_spent() || self.is_hopeless() {
+            if left == 0 || budget.is_spent() || self.is_hopeless() || self.audit.has_failed() {
                 break;
             }
             if self.state.rest.is_empty() {
@@ -243,11 +244,12 @@ impl<'a> Hunt<'a> {
                     None => {
                         self.state.lanes[one.lane].add_pairs(pairs);
                         self.confirm(one, &mut attempt);
+                        let attempt = self.audit.take(one.lane, one.subject(scenarios).scenario, attempt);
                         self.take(one, &attempt, &events, busy);
                     }
                 }
                 watch(&self.state);
-                halt.store(budget.is_spent() || self.is_hopeless(), Ordering::Relaxed);
+                halt.store(budget.is_spent() || self.is_hopeless() || self.audit.has_failed(), Ordering::Relaxed);
                 ControlFlow::Continue(())
             },
         );

@@ -14,7 +14,7 @@ use nix::libc;
 use super::storage::descriptor_path;
 use crate::Point;
 use crate::linux::call::{Call, Failure, Fd, OK, Outcome, Pointer, Reply};
-use crate::linux::data_directory::{open_in_root, read_inode, report_path};
+use crate::linux::data_directory::{open_in_root, report_path};
 use crate::linux::identity::Identity;
 use crate::linux::kernel::Kernel;
 use crate::linux::procfs::descriptor_of;
@@ -53,6 +53,7 @@ impl Change {
 struct Name {
     /// Keeps `host` valid.
     _directory: File,
+    parent: Metadata,
     host: PathBuf,
     entry: Entry,
     /// The path for reports.
@@ -85,18 +86,18 @@ impl Kernel {
             _ => fs::read_link(descriptor_path(call, directory)).ok()?.join(path),
         };
         let file = open_in_root(&self.sandbox.host_path("/"), &absolute).ok()?;
-        let metadata = file.metadata().ok().filter(|metadata| metadata.dev() == self.data.device)?;
+        let metadata = file.metadata().ok().filter(|metadata| self.data.covers(metadata.dev()))?;
         Some((file, metadata))
     }
 
-    fn name(&self, call: &Call, directory: i32, path: &[u8]) -> Option<Name> {
+    fn name(&mut self, call: &Call, directory: i32, path: &[u8]) -> Option<Name> {
         let path = Path::new(OsStr::from_bytes(path));
         let (directory, metadata) = self.resolve(call, directory, path.parent()?.as_os_str().as_bytes())?;
         let (name, parent) = (path.file_name()?, PathBuf::from(format!("/proc/self/fd/{}", directory.as_raw_fd())));
         let shown = report_path(&fs::read_link(&parent).ok()?).join(name).display().to_string();
-        let (host, entry) = (parent.join(name), (metadata.id(), name.as_bytes().to_vec()));
-        let before = fs::symlink_metadata(&host).ok().map(|file| file.id());
-        Some(Name { _directory: directory, host, entry, shown, before })
+        let (host, entry) = (parent.join(name), (self.data.id(&metadata), name.as_bytes().to_vec()));
+        let before = fs::symlink_metadata(&host).ok().map(|file| self.data.id(&file));
+        Some(Name { _directory: directory, parent: metadata, host, entry, shown, before })
     }
 
     pub(super) fn mkdir(&mut self, call: &mut Call, path: PathAt) -> Reply {
@@ -146,6 +147,11 @@ impl Kernel {
             _ if names.len() < paths.len() => return Ok(Outcome::Pass),
             Change::Rename if !call.announced => return self.announce(call, Point::BeforeRename),
             Change::Create | Change::Mkdir if names[0].before.is_none() => self.allocate()?,
+            Change::Delete | Change::Rename => {
+                for (name, file) in names.iter().filter_map(|name| Some((name, name.lookup()?))) {
+                    self.data.adopt(&name.host, &file, &|| name.shown.clone())?;
+                }
+            }
             _ => {}
         }
         match change {
@@ -164,32 +170,52 @@ impl Kernel {
     }
 
     /// Opens a file with any of the [`STORAGE_FLAGS`](super::storage::STORAGE_FLAGS).
-    pub(super) fn open_to_write(&mut self, call: &Call, directory: i32, path: &[u8], flags: i32) -> Reply {
-        let is_new = |kernel: &Kernel| kernel.name(call, directory, path).is_some_and(|name| name.before.is_none());
+    pub(super) fn open_to_write(
+        &mut self,
+        call: &Call,
+        directory: i32,
+        path: &[u8],
+        flags: i32,
+        exists: bool,
+    ) -> Reply {
+        let is_new = |kernel: &mut Kernel| kernel.name(call, directory, path).is_some_and(|name| name.before.is_none());
         if flags & libc::O_CREAT != 0 && !self.data.faults.is_empty() && is_new(self) {
             self.allocate()?;
         }
         let fd = self.forward_open(call, flags)?;
         match self.data_file(call, fd as i32) {
-            Some(file) if flags & libc::O_CREAT != 0 && self.data.disk.inode(file.id()).is_none() => {
+            Some(file) if flags & libc::O_CREAT != 0 && self.is_created(&file, exists) => {
                 // The path may have ended in a symbolic link.
                 let real = fs::read_link(descriptor_path(call, fd as i32))?;
                 self.record_creation(call, real.as_os_str().as_bytes())?;
             }
-            Some(file) if file.is_file() && flags & libc::O_TRUNC != 0 => self.data.disk.resize(file.id(), file.len()),
+            Some(file) if file.is_file() && flags & libc::O_TRUNC != 0 => self.record_size(&file),
             _ => {}
         }
         Ok(Outcome::Return(fd))
     }
 
+    /// Returns whether `open` has just created a file. `exists` is `false` for a link in `/proc`.
+    fn is_created(&mut self, file: &Metadata, exists: bool) -> bool {
+        if self.data.adopts(file.dev()) {
+            return !exists && file.len() == 0 && !self.has_metadata(file.key());
+        }
+        self.data.disk.inode(file.id()).is_none()
+    }
+
     fn record_names(&mut self, change: Change, names: &[Name]) -> Result<(), Failure> {
         let mut entries = Vec::new();
         for name in names {
-            let after = name.lookup();
-            if let Some(new) = after.as_ref().filter(|file| self.data.disk.inode(file.id()).is_none()) {
-                self.data.disk.create(new.id(), read_inode(&name.host, new, name.shown.clone())?);
+            if self.data.adopts(name.parent.dev()) {
+                self.data.claim(name.parent.key());
+                self.data.before_change(name.host.parent().unwrap_or(&name.host), &name.parent)?;
+                self.data.disk.adopt_entry(&name.entry, name.before);
             }
-            let after = after.map(|file| file.id());
+            let after = name.lookup();
+            if let Some(file) = &after {
+                self.data.add_linked(&name.host, file, &name.shown)?;
+            }
+            let after = after.map(|file| self.data.id(&file));
             entries.extend((after != name.before).then(|| (name.entry.clone(), after)));
         }
         let replacement = if let [from, to] = names { to.before.and(from.before) } else { None };
@@ -200,6 +226,9 @@ impl Kernel {
             entries,
             names.last().and_then(|name| name.before),
         );
+        if names.iter().any(|name| self.data.shared_device() == Some(name.parent.dev())) {
+            self.data.release_open_files();
+        }
         Ok(())
     }
 }

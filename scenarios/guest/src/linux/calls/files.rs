@@ -74,7 +74,7 @@ duplicate! {
 }
 
 fn key(file: &Metadata) -> Key {
-    (file.dev(), file.id())
+    file.key()
 }
 
 impl Files {
@@ -139,6 +139,23 @@ impl Kernel {
         let original = self.image_file(file).map(ImageFile::inode);
         let provided = || Inode { has_known_owner: false, ..Inode::new(time, owner) };
         self.files.inodes.of_device(file.0).entry(file).or_insert_with(|| original.unwrap_or_else(provided))
+    }
+
+    /// Gives each new file the metadata of the old one that it stands for, outside a system call.
+    pub(in crate::linux) fn copy_metadata(&mut self, files: &[(Key, Key)]) {
+        self.swap_shared_inodes();
+        for &(old, new) in files {
+            let inode = self.file_inode(old).clone();
+            self.files.inodes.insert(new, inode);
+            let number = self.files.inode_number(old);
+            self.files.numbers.insert(new, number);
+        }
+        self.swap_shared_inodes();
+    }
+
+    /// Returns whether a file is part of the image, or has been created or used by a guest.
+    pub(super) fn has_metadata(&self, file: Key) -> bool {
+        self.files.inodes.contains_key(&file) || self.image_file(file).is_some()
     }
 
     /// Takes the metadata of the shared volumes, or gives it back.

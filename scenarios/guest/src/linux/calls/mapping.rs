@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use nix::libc;
@@ -12,21 +13,33 @@ use syscalls::Sysno;
 
 use super::storage::descriptor_path;
 use crate::linux::call::{Call, Fd, OK, Outcome, Pointer, Reply};
-use crate::linux::data_directory::{Mapped, open};
+use crate::linux::data_directory::{Mapped, open, open_in_root};
 use crate::linux::identity::Identity;
 use crate::linux::kernel::Kernel;
-use crate::linux::status::{Mapping, mappings};
+use crate::linux::status::{Mapping, mappings, position_and_flags};
 use crate::model::abi::ENODEV;
-use crate::model::disk::Target;
+use crate::model::disk::{Id, Target};
 
 /// Unmapped files are closed whenever the number of open ones is a multiple of this.
 const CLEANUP_COUNT: usize = 64;
 
 impl Kernel {
-    /// Returns a thread's shared mappings of files on the disk.
+    /// Returns a thread's shared mappings of files on the disk, with the model's ids as inodes.
     fn data_mappings(&self, thread: Pid) -> io::Result<Vec<Mapping>> {
-        let is_shared_data = |one: &Mapping| one.permissions.ends_with('s') && self.data.contains(&one.name);
-        Ok(mappings(thread)?.into_iter().filter(is_shared_data).collect())
+        let shared = mappings(thread)?.into_iter().filter(|one| one.permissions.ends_with('s'));
+        Ok(shared.filter_map(|one| Some(Mapping { inode: self.mapped_id(&one)?, ..one })).collect())
+    }
+
+    fn mapped_id(&self, mapping: &Mapping) -> Option<Id> {
+        if self.data.contains(&mapping.name) {
+            return Some(mapping.inode);
+        } else if !self.config.container.models_all_storage {
+            return None;
+        }
+        // For a file of an overlay, the numbers in `maps` depend on the host's kernel.
+        let file =
+            open_in_root(&self.sandbox.host_path("/"), Path::new(&mapping.name)).and_then(|file| file.metadata());
+        self.data.known_id(file.map_or((mapping.device, mapping.inode), |file| file.key()))
     }
 
     pub(super) fn msync(&mut self, call: &mut Call, start: Pointer, len: u64, flags: i32) -> Reply {
@@ -52,9 +65,17 @@ impl Kernel {
             return Err(ENODEV.into());
         }
         let Some(metadata) = self.data_file(call, fd) else { return Ok(Outcome::Pass) };
+        // Programs map large files of their image, which such a descriptor cannot change.
+        if self.data.adopts(metadata.dev())
+            && position_and_flags(call.memory.0, fd)?.1 & libc::O_ACCMODE == libc::O_RDONLY
+        {
+            return Ok(Outcome::Pass);
+        }
+        self.file_to_change(call, fd)?;
+        let id = self.data.id(&metadata);
         let address = self.forward(call)?;
         let file = open(Path::new(&descriptor_path(call, fd)), &metadata)?;
-        let mapped = self.data.mapped.entry(metadata.id()).or_insert(Mapped { file, is_writable: false });
+        let mapped = self.data.mapped.entry(id).or_insert(Mapped { file, is_writable: false });
         mapped.is_writable |= protection & libc::PROT_WRITE != 0;
         if self.data.mapped.len().is_multiple_of(CLEANUP_COUNT) {
             let (_, most) = getrlimit(Resource::RLIMIT_NOFILE)?;

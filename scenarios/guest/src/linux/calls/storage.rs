@@ -49,7 +49,20 @@ fn implied_sync(id: Id, flags: i32, range: Range<u64>) -> Option<Target> {
 impl Kernel {
     /// Returns the metadata of a descriptor's file, if that is in the data directory.
     pub(super) fn data_file(&self, call: &Call, fd: i32) -> Option<Metadata> {
-        fs::metadata(descriptor_path(call, fd)).ok().filter(|file| file.dev() == self.data.device)
+        fs::metadata(descriptor_path(call, fd)).ok().filter(|file| self.data.covers(file.dev()))
+    }
+
+    /// Like [`Kernel::data_file`], for a call that is about to change the file.
+    pub(super) fn file_to_change(&mut self, call: &Call, fd: i32) -> io::Result<Option<Metadata>> {
+        let link = PathBuf::from(descriptor_path(call, fd));
+        let Ok(file) = fs::metadata(&link) else { return Ok(None) };
+        self.data.before_change(&link, &file)?;
+        Ok(self.data.covers(file.dev()).then_some(file))
+    }
+
+    pub(super) fn record_size(&mut self, file: &Metadata) {
+        let id = self.data.id(file);
+        self.data.disk.resize(id, file.len());
     }
 
     /// Fails with `ENOSPC` while the disk is full.
@@ -79,7 +92,7 @@ impl Kernel {
         if call.sync.is_some() {
             return self.finish_sync(call);
         }
-        let Some(file) = self.data_file(call, fd).filter(Metadata::is_file) else {
+        let Some(file) = self.file_to_change(call, fd)?.filter(Metadata::is_file) else {
             return self.check_direct_write(call, fd, data, offset).and(Ok(Outcome::Pass));
         };
         let (position, flags) = position_and_flags(call.memory.0, fd)?;
@@ -112,11 +125,12 @@ impl Kernel {
             self.allocate()?;
         }
         let written = self.forward(call)?;
-        self.record_write(file.id(), offset, call.memory.gather(&buffers, written as usize)?, flags);
-        Ok((written, implied_sync(file.id(), flags, offset..offset + written as u64)))
+        self.record_write(file, offset, call.memory.gather(&buffers, written as usize)?, flags);
+        Ok((written, implied_sync(self.data.id(file), flags, offset..offset + written as u64)))
     }
 
-    fn record_write(&mut self, id: Id, offset: u64, bytes: Vec<u8>, flags: i32) {
+    fn record_write(&mut self, file: &Metadata, offset: u64, bytes: Vec<u8>, flags: i32) {
+        let id = self.data.id(file);
         if flags & (direct::MARKER | libc::O_DSYNC) == direct::MARKER {
             self.data.disk.write_direct(id, offset, bytes);
         } else {
@@ -136,7 +150,7 @@ impl Kernel {
         let path = PathBuf::from(descriptor_path(call, fd));
         let (file, (position, flags)) =
             (fs::metadata(&path).map_err(|_| EBADF)?, position_and_flags(call.memory.0, fd)?);
-        let (start, len, is_data) = (offset.unwrap_or(position), bytes.len() as u64, file.dev() == self.data.device);
+        let (start, len, is_data) = (offset.unwrap_or(position), bytes.len() as u64, self.data.covers(file.dev()));
         if flags & libc::O_ACCMODE == libc::O_RDONLY {
             return Err(EBADF.into());
         } else if len == 0 {
@@ -148,10 +162,11 @@ impl Kernel {
         } else if is_data && start + len > file.len() {
             self.allocate()?;
         }
+        self.data.before_change(&path, &file)?;
         let written = open_for_writing(&path, &file).and_then(|target| target.write_at(bytes, start));
         let written = written.map_err(|error| Errno(error.raw_os_error().unwrap_or(libc::EIO)))?;
         if is_data {
-            self.record_write(file.id(), start, bytes[..written].to_vec(), flags);
+            self.record_write(&file, start, bytes[..written].to_vec(), flags);
         }
         if offset.is_none() {
             self.execute(call, Sysno::lseek, &[fd as u64, start + written as u64, libc::SEEK_SET as u64])?;
@@ -162,7 +177,8 @@ impl Kernel {
     /// Returns from a write, after a sync if the descriptor's flags ask for one.
     pub(super) fn end_file_write(&mut self, call: &mut Call, fd: Fd, written: usize) -> Reply {
         if let Some(file) = self.data_file(call, fd).filter(|_| written > 0)
-            && let Some(target) = implied_sync(file.id(), position_and_flags(call.memory.0, fd)?.1, WHOLE_FILE)
+            && let Some(target) =
+                implied_sync(self.data.id(&file), position_and_flags(call.memory.0, fd)?.1, WHOLE_FILE)
         {
             return self.wait_for_sync(call, vec![target], written as i64);
         }
@@ -172,7 +188,7 @@ impl Kernel {
     pub(super) fn truncate(&mut self, call: &Call, path: Pointer) -> Reply {
         self.forward(call)?;
         if let Some((_, file)) = self.resolve(call, libc::AT_FDCWD, &call.memory.read_path(path)?) {
-            self.data.disk.resize(file.id(), file.len());
+            self.record_size(&file);
         }
         OK
     }
@@ -180,7 +196,7 @@ impl Kernel {
     pub(super) fn ftruncate(&mut self, call: &Call, fd: Fd) -> Reply {
         self.forward(call)?;
         if let Some(file) = self.data_file(call, fd) {
-            self.data.disk.resize(file.id(), file.len());
+            self.record_size(&file);
         }
         OK
     }
@@ -204,7 +220,9 @@ impl Kernel {
         } else if offset + len > MAX_FILE_SIZE {
             return fail(EFBIG);
         }
-        let (end, is_data) = (offset + len, file.dev() == self.data.device);
+        let (end, is_data) = (offset + len, self.data.covers(file.dev()));
+        self.file_to_change(call, fd)?;
+        let id = self.data.id(&file);
         if mode != PUNCH && end > file.len() {
             if is_data {
                 self.allocate()?;
@@ -217,10 +235,10 @@ impl Kernel {
             self.execute(call, Sysno::fallocate, &[fd as u64, PUNCH as u64, offset, len])?;
         }
         if is_data && operation != 0 {
-            self.data.disk.punch(file.id(), offset..end);
+            self.data.disk.punch(id, offset..end);
         }
         if is_data && mode != PUNCH {
-            self.data.disk.preallocate(file.id(), offset..end, keeps_size);
+            self.data.disk.preallocate(id, offset..end, keeps_size);
         }
         OK
     }
@@ -229,7 +247,8 @@ impl Kernel {
     pub(super) fn before_close(&mut self, call: &Call, fd: Fd) -> io::Result<()> {
         let truncated = self.data.disk.truncated();
         if !truncated.is_empty()
-            && let Some(id) = self.data_file(call, fd).map(|file| file.id()).filter(|id| truncated.contains(id))
+            && let Some(id) = self.data_file(call, fd).and_then(|file| self.data.known_id(file.key()))
+            && truncated.contains(&id)
         {
             let is_last = self.open_data_files().into_iter().filter(|&other| other == id).count() == 1;
             self.data.scan_mapped(Some(id))?;
@@ -244,7 +263,7 @@ impl Kernel {
         let threads: BTreeMap<_, _> = self.threads.values().map(|one| (one.process, one.tracee.tid)).collect();
         let descriptors = threads.values().flat_map(|tid| fs::read_dir(format!("/proc/{tid}/fd"))).flatten().flatten();
         let files = descriptors.flat_map(|descriptor| fs::metadata(descriptor.path()));
-        files.filter(|file| file.dev() == self.data.device).map(|file| file.id()).collect()
+        files.filter_map(|file| self.data.known_id(file.key())).collect()
     }
 
     /// Completes asynchronous requests, and notices the files that an exit has closed.

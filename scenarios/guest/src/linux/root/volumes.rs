@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use super::paths::set_mode;
 use super::{Handle, sorted_entries};
 use crate::container::{Container, Content, Image, Volume};
-use crate::linux::data_directory::open_in_root;
+use crate::linux::data_directory::{Members, open_in_root};
 use crate::model::metadata::{Inode, Key, checkout_mode};
 
 /// A file system with one directory for each volume.
@@ -22,11 +22,19 @@ pub(in crate::linux) struct Store {
     pub(in crate::linux) directories: Vec<(PathBuf, PathBuf)>,
     /// The file or directory of each named volume, relative to `root`.
     named: BTreeMap<String, PathBuf>,
+    /// The machines that share it.
+    pub(in crate::linux) members: Members,
 }
 
 impl Store {
     pub(super) fn new(root: Handle) -> Store {
-        Store { root, inodes: BTreeMap::new(), directories: Vec::new(), named: BTreeMap::new() }
+        Store {
+            root,
+            inodes: BTreeMap::new(),
+            directories: Vec::new(),
+            named: BTreeMap::new(),
+            members: Members::default(),
+        }
     }
 
     /// Finds or creates a volume. Returns its file or directory, relative to the store.

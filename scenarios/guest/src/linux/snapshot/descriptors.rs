@@ -1,18 +1,18 @@
 //! The descriptors of processes. A restore reopens the machine's own files. Placeholders and the
 //! host's files stay open in the frozen process, and only get their offsets and flags back.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
 use std::fs::{self, File, Metadata};
 use std::os::fd::OwnedFd;
 use std::os::unix::ffi::OsStrExt;
-use std::os::unix::fs::MetadataExt;
+use std::os::unix::fs::{FileTypeExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
 use nix::fcntl::{FcntlArg, OFlag, fcntl, open};
 use nix::libc;
 use nix::sys::stat::Mode;
-use nix::unistd::{Pid, Whence, lseek};
+use nix::unistd::{Whence, lseek};
 use syscalls::Sysno;
 
 use super::channel::Receive;
@@ -21,7 +21,7 @@ use super::unsupported;
 use crate::Error;
 use crate::linux::data_directory::open_in_root;
 use crate::linux::identity::Identity;
-use crate::linux::kernel::Kernel;
+use crate::linux::kernel::{Kernel, Process};
 use crate::linux::memory::to_bytes;
 use crate::linux::remote::Remote;
 use crate::linux::status::position_and_flags;
@@ -46,6 +46,8 @@ pub(super) struct OpenFiles {
     deleted: BTreeMap<Key, (PathBuf, Entry)>,
     /// The files from `memfd_create`, which are restored in place.
     anonymous: BTreeMap<Key, (File, Pages)>,
+    /// The files that some descriptor has a lock on.
+    locked: BTreeSet<Key>,
 }
 
 impl OpenFiles {
@@ -63,25 +65,48 @@ impl OpenFiles {
         self.anonymous.contains_key(&file)
     }
 
-    /// Returns the path by which a restore reopens the file of a descriptor, if it does.
-    fn locate(&mut self, kernel: &Kernel, link: &Path, file: &Metadata) -> Result<Option<PathBuf>, Error> {
-        let (key, shown) = ((file.dev(), file.id()), fs::read_link(link)?);
+    /// Returns the path by which a restore reopens the file of a descriptor, or `None` if the frozen
+    /// process keeps it open. Refuses every kind of file for which neither is known to work.
+    fn locate(
+        &mut self,
+        kernel: &Kernel,
+        link: &Path,
+        file: &Metadata,
+        is_simulated: bool,
+    ) -> Result<Option<PathBuf>, Error> {
+        let shown = fs::read_link(link)?;
         let name = shown.as_os_str().as_bytes();
-        if !kernel.root.devices.contains(&file.dev()) {
-            if name.starts_with(b"/memfd:") && !self.has_anonymous(key) {
-                let file = File::options().read(true).write(true).open(link)?;
-                let pages = Pages::read(&file)?;
-                self.anonymous.insert(key, (file, pages));
-            }
-            return Ok(None);
-        } else if !file.is_file() && !file.is_dir() {
-            return Ok(None);
+        let is_own = kernel.root.devices.contains(&file.dev());
+        let is_plain = file.is_file() || file.is_dir();
+        match name.strip_suffix(b" (deleted)") {
+            Some(_) if !is_own && name.starts_with(b"/memfd:") => self.add_anonymous(link, file).map(|()| None),
+            // Placeholders, the host's read-only files and devices such as `/dev/null` have no content
+            // that a guest could change.
+            _ if !is_own && (is_simulated || is_plain || file.file_type().is_char_device()) => Ok(None),
+            None if is_own && is_plain => Ok(Some(kernel.sandbox.host_path(&shown))),
+            Some(_) if kernel.root.pseudo_file_system(file.dev()).is_some() => Ok(None),
+            Some(name) if is_own && file.is_file() => self.add_deleted(kernel, link, file, name).map(Some),
+            _ => unsupported("an open FIFO, symbolic link, deleted directory or other special file"),
         }
-        let Some(name) = name.strip_suffix(b" (deleted)") else { return Ok(Some(kernel.sandbox.host_path(shown))) };
-        if file.is_dir() || kernel.root.pseudo_file_system(file.dev()).is_some() {
-            return Ok(None);
+    }
+
+    fn add_anonymous(&mut self, link: &Path, metadata: &Metadata) -> Result<(), Error> {
+        if !self.has_anonymous(metadata.key()) {
+            let file = File::options().read(true).write(true).open(link)?;
+            let pages = Pages::read(&file)?;
+            self.anonymous.insert(metadata.key(), (file, pages));
+        }
+        Ok(())
+    }
+
+    /// Saves a deleted file, and returns the path at which a restore creates and deletes it.
+    fn add_deleted(&mut self, kernel: &Kernel, link: &Path, file: &Metadata, name: &[u8]) -> Result<PathBuf, Error> {
+        let key = file.key();
+        // Unlike a deleted file, it can get a name. Linux shows its inode number instead of one.
+        if name.rsplit(|&byte| byte == b'/').next().is_some_and(|last| last.starts_with(b"#")) {
+            return unsupported("an open file from `O_TMPFILE`");
         } else if let Some(path) = self.deleted_path(key) {
-            return Ok(Some(path));
+            return Ok(path);
         }
         // A symbolic link of a guest must not lead the supervisor out of the machine.
         let shown = Path::new(OsStr::from_bytes(name));
@@ -92,12 +117,28 @@ impl OpenFiles {
         if file.nlink() > 0 || inside != outside || inside.is_none_or(|(device, _)| device != file.dev()) {
             return unsupported("an open file that has lost its directory, or one of several names");
         }
-        let mut path = kernel.sandbox.host_path(shown);
-        while path.symlink_metadata().is_ok() || self.deleted.values().any(|(other, _)| *other == path) {
-            path.as_mut_os_string().push("~");
+        let path = kernel.sandbox.host_path(shown);
+        if path.symlink_metadata().is_ok() || self.deleted.values().any(|(other, _)| *other == path) {
+            return unsupported("an open file whose name another file has taken");
         }
         self.deleted.insert(key, (path.clone(), Entry::read(link, file)?));
-        Ok(Some(path))
+        Ok(path)
+    }
+
+    /// Refuses a lock whose descriptor is closed, so that only a mapping keeps it.
+    pub(super) fn check_mapped_locks(&self) -> Result<(), Error> {
+        let mapped = self.descriptions.iter().filter(|one| one.sample.is_none());
+        for file in mapped.filter_map(|one| File::open(&one.path).ok()) {
+            let mut range = libc::flock { l_type: libc::F_WRLCK as i16, l_whence: 0, l_start: 0, l_len: 0, l_pid: 0 };
+            fcntl(&file, FcntlArg::F_OFD_GETLK(&mut range))?;
+            let is_locked = range.l_type != libc::F_UNLCK as i16 || file.try_lock().is_err();
+            // Closing is not enough while another thread's child shares the descriptor.
+            file.unlock()?;
+            if is_locked && !self.locked.contains(&file.metadata()?.key()) {
+                return unsupported("a lock that only a mapping holds");
+            }
+        }
+        Ok(())
     }
 
     /// Releases the original descriptions, which would keep their locks.
@@ -116,7 +157,6 @@ impl OpenFiles {
         self.deleted.values().try_for_each(|(path, entry)| entry.create(path))?;
         let mut files = Vec::new();
         for Description { path, flags, position, .. } in &self.descriptions {
-            let flags = if flags & libc::O_TMPFILE == libc::O_TMPFILE { flags & !libc::O_TMPFILE } else { *flags };
             let file = open(path, OFlag::from_bits_retain(flags | libc::O_CLOEXEC), Mode::empty())?;
             if *position != 0 {
                 lseek(&file, *position as i64, Whence::SeekSet)?;
@@ -169,14 +209,17 @@ struct Descriptor {
 pub(super) struct Table(Vec<Descriptor>);
 
 impl Table {
-    pub(super) fn new(kernel: &Kernel, process: Pid, files: &mut OpenFiles) -> Result<Table, Error> {
+    pub(super) fn new(kernel: &Kernel, owner: &Process, files: &mut OpenFiles) -> Result<Table, Error> {
+        let process = owner.host;
         let mut table = Vec::new();
         for entry in fs::read_dir(format!("/proc/{process}/fd"))? {
             let entry = entry?;
             let Ok(fd) = entry.file_name().to_string_lossy().parse() else { continue };
             let ((position, flags), file) = (position_and_flags(process, fd)?, fs::metadata(entry.path())?);
-            let (mut reopened, mut locks) = (None, Vec::new());
-            if let Some(path) = files.locate(kernel, &entry.path(), &file)? {
+            let info = fs::read_to_string(format!("/proc/{process}/fdinfo/{fd}"))?;
+            let locks: Vec<Lock> = info.lines().filter_map(Lock::parse).collect();
+            let mut reopened = None;
+            if let Some(path) = files.locate(kernel, &entry.path(), &file, owner.files.contains_key(&fd))? {
                 for (index, known) in files.descriptions.iter().enumerate().filter(|(_, known)| known.path == path) {
                     if let Some(sample) = &known.sample
                         && sys::same_description(sample, process, fd)?
@@ -189,9 +232,9 @@ impl Table {
                     let sample = Some(sys::copy_descriptor(process, fd)?);
                     files.descriptions.push(Description { path, flags, position, sample });
                 }
-                locks.extend(
-                    fs::read_to_string(format!("/proc/{process}/fdinfo/{fd}"))?.lines().filter_map(Lock::parse),
-                );
+                files.locked.extend(locks.first().map(|_| file.key()));
+            } else if !locks.is_empty() {
+                return unsupported("a lock on a file outside the machine's file systems");
             }
             let is_seekable = file.is_file() || file.is_dir();
             table.push(Descriptor { fd: fd as u64, position, flags, is_seekable, reopened, locks });

@@ -12,6 +12,7 @@ use super::channel::Channel;
 use super::descriptors::{OpenFiles, Table};
 use super::shared_memory::{AddressSpace, SharedMemory};
 use super::thread::SavedThread;
+use super::unsupported;
 use crate::Error;
 use crate::linux::boot::{Counter, ProcessGuard};
 use crate::linux::calls::process::tree::Membership;
@@ -48,13 +49,16 @@ impl FrozenProcess {
         memory: &mut SharedMemory,
     ) -> Result<FrozenProcess, Error> {
         let Process { host, membership, .. } = kernel.processes[&pid];
-        let table = Table::new(kernel, host, files)?;
+        let table = Table::new(kernel, &kernel.processes[&pid], files)?;
         let space = AddressSpace::new(kernel, host, files, memory)?;
         let threads = kernel.threads_of(pid).into_iter().map(|tid| SavedThread::new(tid, kernel.thread(tid)));
         let (threads, signals) = (threads.collect::<Result<_, _>>()?, sys::pending_signals(host, true)?);
         let link = format!("/proc/{host}/cwd");
-        let is_own =
-            fs::metadata(&link).is_ok_and(|found| found.nlink() > 0 && kernel.root.devices.contains(&found.dev()));
+        let own = fs::metadata(&link).ok().filter(|found| kernel.root.devices.contains(&found.dev()));
+        if own.as_ref().is_some_and(|found| found.nlink() == 0) {
+            return unsupported("a deleted working directory");
+        }
+        let is_own = own.is_some();
         let directory = is_own.then(|| fs::read_link(link)).transpose()?;
 
         let (frozen, guard) = remote::borrow(&mut kernel.thread(pid).tracee, |original| {

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::os::unix::fs::MetadataExt;
+use std::path::Path;
 
 use nix::libc;
 use nix::unistd::Pid;
@@ -19,7 +20,8 @@ use crate::linux::memory::Memory;
 use crate::linux::remote::Remote;
 use crate::linux::status::Mapping;
 use crate::linux::sys::PAGE;
-use crate::linux::vdso::CLOCK_ADDRESS;
+use crate::linux::vdso::{self, CLOCK_ADDRESS};
+use crate::linux::voidstar;
 
 /// The size of the largest mapping whose content is read.
 const MAX_CONTENT: u64 = 1 << 30;
@@ -27,6 +29,9 @@ const MAX_CONTENT: u64 = 1 << 30;
 /// The flags in `smaps` that affect a fork, with the advice that clears and that sets each.
 const ADVICE: [(&str, [i32; 2]); 2] =
     [("wf", [libc::MADV_KEEPONFORK, libc::MADV_WIPEONFORK]), ("dc", [libc::MADV_DOFORK, libc::MADV_DONTFORK])];
+
+/// How `maps` names the shared memory that is in no file system.
+const ANONYMOUS: [&str; 2] = ["/dev/zero ", "/memfd:"];
 
 /// A System V segment.
 struct Segment {
@@ -108,6 +113,21 @@ fn len(mapping: &Mapping) -> u64 {
     mapping.range.end - mapping.range.start
 }
 
+/// Accepts a private mapping only if it is anonymous, or of a file that guests have not written.
+/// The frozen process would keep any other file busy, and lose its own pages if a run truncated it.
+fn check_private(kernel: &Kernel, mapping: &Mapping) -> Result<(), Error> {
+    let Some(name) = mapping.name.strip_prefix('/') else { return Ok(()) };
+    let is_constant = |file: fs::Metadata| match &kernel.sandbox.layer {
+        Some(upper) if file.dev() == kernel.root.devices[0] => upper.path().join(name).symlink_metadata().is_err(),
+        _ => !kernel.root.devices.contains(&file.dev()),
+    };
+    let is_bundled = mapping.name == vdso::PATH || Path::new(name).file_name() == Path::new(voidstar::PATH).file_name();
+    if is_bundled || fs::metadata(kernel.sandbox.host_path(&mapping.name)).is_ok_and(is_constant) {
+        return Ok(());
+    }
+    unsupported("an executable, a library or another private mapping of a writable or deleted file")
+}
+
 impl Region {
     fn new(
         kernel: &Kernel,
@@ -129,10 +149,16 @@ impl Region {
                 segment.is_saved |= is_writable;
                 Source::Segment
             }
-            (None, None) => Source::Inherited,
+            (None, None) if is_named || ANONYMOUS.iter().any(|prefix| mapping.name.starts_with(prefix)) => {
+                Source::Inherited
+            }
+            (None, None) => return unsupported("a shared mapping of a deleted file or a removed segment"),
         };
         let has_file = is_named || matches!(source, Source::File(_)) || files.has_anonymous(key);
-        if has_file || !is_writable || !memory.saved.insert([key.0, key.1, mapping.offset, len(&mapping)]) {
+        if !has_file && !is_writable && matches!(source, Source::Inherited) {
+            // `mprotect` would let a run change it for all later ones.
+            return unsupported("anonymous shared memory that is not writable");
+        } else if has_file || !is_writable || !memory.saved.insert([key.0, key.1, mapping.offset, len(&mapping)]) {
             return Ok(Region { mapping, source, content: None });
         } else if len(&mapping) > MAX_CONTENT {
             return unsupported("a shared mapping of more than 1 GiB");
@@ -187,7 +213,9 @@ impl AddressSpace {
             {
                 let advice = ADVICE.iter().filter(|(flag, _)| flags.contains(flag));
                 space.advice.extend(advice.map(|&(_, pair)| (mapping.range.start, len(&mapping), pair)));
-                if mapping.permissions.ends_with('s') && mapping.range.start != CLOCK_ADDRESS {
+                if mapping.permissions.ends_with('p') {
+                    check_private(kernel, &mapping)?;
+                } else if mapping.range.start != CLOCK_ADDRESS {
                     let access = if flags.contains("mw") { libc::O_RDWR } else { libc::O_RDONLY };
                     let region = Region::new(kernel, process, mapping, access, files, memory)?;
                     space.bytes += region.content.as_ref().map_or(0, |pages| (2 * PAGE * pages.len()) as u64);

@@ -18,6 +18,7 @@ use crate::linux::kernel::Kernel;
 use crate::linux::root::image_inode;
 use crate::linux::vdso;
 use crate::model::disk::{Id, PAGE};
+use crate::model::metadata::Key;
 
 /// The content of a regular file, without its holes.
 pub(super) struct Pages {
@@ -131,7 +132,7 @@ struct Layers {
 
 pub(super) struct Tree {
     root: PathBuf,
-    device: u64,
+    pub(super) device: u64,
     layers: Option<Layers>,
     /// By relative path. `None` stands for a file of the image that has been deleted.
     entries: BTreeMap<PathBuf, Option<Entry>>,
@@ -187,8 +188,8 @@ impl Tree {
     }
 
     /// Returns a path by which the supervisor reaches a saved file.
-    pub(super) fn find(&self, id: Id) -> Option<PathBuf> {
-        self.files().find(|(_, entry)| entry.id == id).map(|(name, _)| self.root.join(name))
+    pub(super) fn find(&self, (device, id): Key) -> Option<PathBuf> {
+        self.files().find(|(_, entry)| device == self.device && entry.id == id).map(|(name, _)| self.root.join(name))
     }
 
     /// Removes all files that are not at their saved place, and notes the modes of the others.

@@ -66,7 +66,7 @@ impl Target {
 }
 
 impl Record {
-    fn updates(&self, id: Id) -> bool {
+    pub(super) fn updates(&self, id: Id) -> bool {
         self.update.as_ref().is_some_and(|(other, _)| *other == id)
     }
 

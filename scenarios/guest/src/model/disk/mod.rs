@@ -11,6 +11,7 @@ pub(crate) mod aio;
 mod content;
 mod inode;
 mod journal;
+mod partial;
 mod power_loss;
 #[cfg(test)]
 mod tests;
@@ -25,6 +26,7 @@ use inode::{Change, Edit};
 pub(crate) use inode::{Inode, Kind};
 pub(crate) use journal::Target;
 use journal::{Record, Update};
+pub(crate) use partial::Unsynced;
 pub(crate) use power_loss::SECTOR;
 
 use super::abi::Nanos;
@@ -316,14 +318,14 @@ impl Disk {
     }
 
     /// Damages the sector at this share of all data, by flipping a bit or by overwriting it with
-    /// the last sector. `by_file` gives each file an equal share. Returns a description, or `None`
-    /// if there is no data.
+    /// the last sector. `by_file` gives each file an equal share. Returns the file and a
+    /// description, or `None` if there is no data.
     pub(crate) fn corrupt(
         &mut self,
         share: impl FnOnce(u64) -> u64,
         by_file: bool,
         misdirected: bool,
-    ) -> Option<String> {
+    ) -> Option<(Id, String)> {
         const SECTOR: usize = power_loss::SECTOR as usize;
         const STEPS: usize = 1 << 24;
         let pages = self.inodes.iter().flat_map(|(id, inode)| inode.cached.extents().map(move |page| (*id, page)));
@@ -352,6 +354,6 @@ impl Disk {
         let inode = self.inodes.get_mut(&id)?;
         inode.cached.write(offset, &data);
         let damage = if misdirected { "a misdirected write" } else { "a flipped bit" };
-        Some(format!("{damage} in the sector at offset {offset} of {}", inode.path))
+        Some((id, format!("{damage} in the sector at offset {offset} of {}", inode.path)))
     }
 }

@@ -84,6 +84,7 @@ impl Disk {
             torn: lost.iter().any(|lost| lost.torn),
             promised: lost.iter().filter(|lost| lost.promised).count(),
             operations: lost.chunk_by(Lost::is_like).map(describe).collect(),
+            unreached: None,
         }
     }
 

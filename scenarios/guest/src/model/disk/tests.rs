@@ -226,7 +226,7 @@ fn a_deleted_file_is_forgotten_once_the_deletion_is_durable() {
 fn corruption_hits_data_and_not_zeros() {
     let text = [[0; 512], [b'x'; 512], [b'z'; 512]].concat();
     let [mut flipped, mut misdirected] = [(); 2].map(|()| disk(Ext4, &text));
-    assert_eq!(flipped.corrupt(|_| 0, false, false).unwrap(), "a flipped bit in the sector at offset 512 of a");
+    assert_eq!(flipped.corrupt(|_| 0, false, false).unwrap().1, "a flipped bit in the sector at offset 512 of a");
     misdirected.corrupt(|_| 0, false, true);
     assert_eq!([show(&flipped), show(&misdirected)], ["a=0xyxz", "a=0z"]);
     assert_eq!(disk(Ext4, b"").corrupt(|_| 0, false, false), None);

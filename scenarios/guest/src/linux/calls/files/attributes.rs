@@ -103,6 +103,7 @@ impl Kernel {
             None if flags & libc::XATTR_REPLACE != 0 => return fail(ENODATA),
             _ => inode.set_attribute(&name, value)?,
         };
+        self.data.before_change(&file.host_path(), &file.metadata)?;
         self.data.change_attribute(file.key(), &name, old);
         self.record_change(&file, libc::IN_ATTRIB);
         OK
@@ -111,6 +112,7 @@ impl Kernel {
     pub(in crate::linux::calls) fn removexattr(&mut self, call: &Call, target: Target, name: Pointer) -> Reply {
         let (file, name) = self.attribute_to_change(call, target, name)?;
         let old = self.file_inode(file.key()).attributes.remove(&name).ok_or(ENODATA)?;
+        self.data.before_change(&file.host_path(), &file.metadata)?;
         self.data.change_attribute(file.key(), &name, Some(old));
         self.record_change(&file, libc::IN_ATTRIB);
         OK
@@ -118,12 +120,15 @@ impl Kernel {
 
     /// Undoes the changes that a power loss has lost, before the files get new inodes.
     pub(in crate::linux) fn revert_lost_attributes(&mut self) {
+        self.swap_shared_inodes();
         for (inode, name, value) in self.data.take_lost_attributes() {
-            let attributes = &mut self.file_inode((self.data.device, inode)).attributes;
+            let Some(file) = self.data.latest_key(inode) else { continue };
+            let attributes = &mut self.file_inode(file).attributes;
             match value {
                 Some(value) => attributes.insert(name, value),
                 None => attributes.remove(&name),
             };
         }
+        self.swap_shared_inodes();
     }
 }

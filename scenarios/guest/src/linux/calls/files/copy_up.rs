@@ -96,6 +96,8 @@ impl Kernel {
             let (inode, number) = (self.file_inode(source.key()).clone(), self.files.inode_number(source.key()));
             self.files.inodes.insert(link.key(), inode);
             self.files.numbers.insert(link.key(), number);
+            let id = self.data.id(&source.metadata);
+            self.data.alias(&link.metadata, id);
             self.pin(&link)?;
         }
         Ok(outcome)

@@ -117,6 +117,18 @@ impl Kernel {
         Ok(path)
     }
 
+    /// Claims the shared files and directories on which the lookup of a path depends.
+    pub(in crate::linux) fn claim_path(&self, call: &Call, directory: Fd, path: &[u8]) {
+        let Some(device) = self.data.shared_device() else { return };
+        let mut found = as_path(path).ancestors().filter_map(|part| self.locate(call, directory, part, true));
+        let Some(deepest) = found.next().filter(|file| file.key().0 == device) else { return };
+        // With symbolic links or a relative path, these are not the directories that it names.
+        let real = deepest.guest_path().filter(|real| real != as_path(path));
+        let parents =
+            real.iter().flat_map(|real| real.ancestors()).filter_map(|part| self.locate_absolute(part, false));
+        found.chain(parents).chain([deepest]).for_each(|file| self.data.claim(file.key()));
+    }
+
     /// Lets the host execute a call that only looks up a path.
     pub(in crate::linux::calls) fn look_up(&mut self, call: &Call, target: Target) -> Reply {
         self.prepare_target(call, target).map(|_| Outcome::Pass)

@@ -99,6 +99,9 @@ impl Kernel {
         }
         self.report_lookup(call, directory, &path, existing.as_ref());
         self.check_open_flags(call, (directory, &path), existing.as_mut(), flags)?;
+        if let Some(file) = existing.as_ref().filter(|_| has(flags, libc::O_TRUNC)) {
+            self.data.before_change(&file.host_path(), &file.metadata)?;
+        }
         let is_random = |path: &Path| path == Path::new("/dev/urandom") || path == Path::new("/dev/random");
         match &existing {
             Some(fifo) if fifo.metadata.file_type().is_fifo() => {
@@ -125,7 +128,7 @@ impl Kernel {
         // A probe for loops can interrupt a passed call, and so the copy of an image's file.
         let may_copy_up = flags & libc::O_ACCMODE != 0 && self.config.container.image.is_some();
         let outcome = if flags & STORAGE_FLAGS != 0 {
-            self.open_to_write(call, directory, path, flags)?
+            self.open_to_write(call, directory, path, flags, exists)?
         } else if is_temporary || may_copy_up || self.files.wants(libc::IN_OPEN | libc::IN_CLOSE) {
             Outcome::Return(self.forward(call)?)
         } else {

@@ -61,6 +61,7 @@ impl Kernel {
         let mut file = self.find_target(call, target)?;
         self.check_owner(call, &file.metadata)?;
         self.before_copy_up(&mut file)?;
+        self.data.before_change(&file.host_path(), &file.metadata)?;
         self.forward(call)?;
         self.adopt_mode(&file.host_path(), &file.file.metadata()?)?;
         self.data.change_mode(&file.file.metadata()?);
@@ -82,6 +83,7 @@ impl Kernel {
         let privileges = libc::S_ISUID | if mode & libc::S_IXGRP == 0 { 0 } else { libc::S_ISGID };
         if mode & privileges != 0 && !file.metadata.is_dir() && self.keeps_times(&file.metadata) {
             self.before_copy_up(&mut file)?;
+            self.data.before_change(&file.host_path(), &file.metadata)?;
             fs::set_permissions(file.host_path(), Permissions::from_mode(mode & !privileges))?;
             self.adopt_mode(&file.host_path(), &file.file.metadata()?)?;
             self.data.change_mode(&file.file.metadata()?);
@@ -133,8 +135,14 @@ impl Kernel {
             self.check_access(call, &file.metadata, libc::W_OK)?;
             self.before_copy_up(&mut file)?;
         }
+        self.data.before_change(&file.host_path(), &file.metadata)?;
         let outcome = match target {
             Target::Descriptor(fd) => self.ftruncate(call, fd)?,
+            Target::At(..) if self.data.adopts(file.key().0) => {
+                self.forward(call)?;
+                self.record_size(&file.file.metadata()?);
+                Outcome::Return(0)
+            }
             Target::At(_, path, _) => self.truncate(call, path)?,
         };
         let outcome = self.complete_on_host(call, outcome)?;

@@ -198,7 +198,7 @@ impl Kernel {
             Some(magic) => (magic, [0; 4], 0),
             None if self.is_writable_device(device) => {
                 let real = fstatvfs(&file.file)?;
-                let is_full = device == self.data.device && self.data.faults.contains(&DiskTrouble::Full);
+                let is_full = self.data.covers(device) && self.data.faults.contains(&DiskTrouble::Full);
                 let free = if is_full { 0 } else { real.blocks_free() };
                 let magic = if is_tmpfs { libc::TMPFS_MAGIC } else { libc::EXT4_SUPER_MAGIC };
                 // How many inodes overlayfs uses for itself depends on the host's kernel.

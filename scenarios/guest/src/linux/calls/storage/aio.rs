@@ -4,7 +4,6 @@
 //! advance without a system call.
 
 use std::fs;
-use std::os::unix::fs::MetadataExt;
 
 use nix::libc;
 use syscalls::Sysno;
@@ -12,13 +11,12 @@ use syscalls::Sysno;
 use super::{descriptor_path, direct, implied_flags};
 use crate::linux::call::{Call, Failure, Fd, OK, OnSignal, Outcome, PendingSync, Pointer, Reply, count, fail};
 use crate::linux::calls::poll::{Mask, read_mask};
-use crate::linux::identity::Identity;
 use crate::linux::kernel::Kernel;
 use crate::linux::memory::{Data, to_bytes};
 use crate::linux::status::position_and_flags;
 use crate::model::abi::{EAGAIN, EBADF, EINPROGRESS, EINVAL, EOPNOTSUPP, Errno, Events, IN, OUT};
 use crate::model::disk::aio::{Context, Request, State, notify, ready_events};
-use crate::model::disk::{PAGE, Target, WHOLE_FILE};
+use crate::model::disk::{PAGE, Target};
 use crate::model::file::Kind;
 use crate::model::scheduler::Until;
 
@@ -144,7 +142,10 @@ impl Kernel {
         let state = match (operation.opcode, self.file(call, fd)) {
             (PREAD | PREADV | PWRITE | PWRITEV, None) => self.submit_transfer(call, operation)?,
             (FSYNC | FDSYNC, None) if is_plain && buffer == 0 => match self.data_file(call, fd) {
-                Some(file) => self.submit_sync(Target::file(file.id(), operation.opcode == FDSYNC, WHOLE_FILE), 0)?,
+                Some(file) => {
+                    let target = self.sync_target(call, fd, &file, operation.opcode == FDSYNC)?;
+                    self.submit_sync(target, 0)?
+                }
                 None => State::Done(self.execute(call, Sysno::fdatasync, &[fd as u64])?),
             },
             (POLL, Some(file)) if is_plain && buffer <= 0xffff => State::Polling(file, buffer as Events),
@@ -189,7 +190,7 @@ impl Kernel {
             Err(EOPNOTSUPP.into())
         } else if flags & libc::RWF_NOWAIT != 0 && extends {
             Err(EAGAIN.into())
-        } else if file.dev() == self.data.device {
+        } else if self.file_to_change(call, fd)?.is_some() {
             self.write_data(call, &file, data, offset, status)
         } else {
             self.check_direct_write(call, fd, data, Some(offset)).and_then(|()| Ok((self.forward(call)?, None)))

@@ -1,5 +1,6 @@
 //! Syncs. Each covers the changes before its start, and takes effect at its end.
 
+use std::fs::Metadata;
 use std::io;
 
 use nix::libc;
@@ -8,7 +9,6 @@ use syscalls::Sysno;
 
 use crate::Point;
 use crate::linux::call::{Call, Fd, OK, OnSignal, Outcome, PendingSync, Reply};
-use crate::linux::identity::Identity;
 use crate::linux::kernel::Kernel;
 use crate::model::abi::{EIO, Errno, Nanos};
 use crate::model::disk::{Target, WHOLE_FILE};
@@ -22,9 +22,20 @@ impl Kernel {
             return self.finish_sync(call);
         }
         match self.data_file(call, fd).filter(|file| file.is_file() || file.is_dir()) {
-            Some(file) => self.wait_for_sync(call, vec![Target::file(file.id(), data_only, WHOLE_FILE)], 0),
+            Some(file) => {
+                let target = self.sync_target(call, fd, &file, data_only)?;
+                self.wait_for_sync(call, vec![target], 0)
+            }
             None => self.forward(call).and(OK),
         }
+    }
+
+    pub(super) fn sync_target(&mut self, call: &Call, fd: Fd, file: &Metadata, data_only: bool) -> io::Result<Target> {
+        // On ext4, a sync of any directory commits the journal, so the model must know its type.
+        if file.is_dir() {
+            self.file_to_change(call, fd)?;
+        }
+        Ok(Target::file(self.data.id(file), data_only, WHOLE_FILE))
     }
 
     /// Syncs the file system of a descriptor, or all of them.
@@ -34,6 +45,7 @@ impl Kernel {
         } else if let Some(fd) = fd.filter(|&fd| self.data_file(call, fd).is_none()) {
             return self.check_open(call, fd).and(OK);
         }
+        self.data.claim_all();
         let reply = self.wait_for_sync(call, vec![Target::ALL], 0);
         call.sync.iter_mut().for_each(|sync| sync.can_fail = fd.is_some());
         reply
@@ -51,8 +63,9 @@ impl Kernel {
         // Without these flags, the host's kernel only checks the arguments.
         self.execute(call, Sysno::sync_file_range, &[fd as u64, offset, len, (flags & !known).into()])?;
         if let Some(file) = self.data_file(call, fd).filter(|_| flags & libc::SYNC_FILE_RANGE_WRITE != 0) {
-            self.data.scan_mapped(Some(file.id()))?;
-            self.data.disk.start_writeback(file.id(), offset..if len == 0 { u64::MAX } else { offset + len });
+            let id = self.data.id(&file);
+            self.data.scan_mapped(Some(id))?;
+            self.data.disk.start_writeback(id, offset..if len == 0 { u64::MAX } else { offset + len });
         }
         OK
     }

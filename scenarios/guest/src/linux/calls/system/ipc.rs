@@ -99,6 +99,10 @@ impl Ipc {
         self.objects.keys().copied()
     }
 
+    pub(in crate::linux) fn has_had_segments(&self) -> bool {
+        self.next_ids[Family::Memory as usize] > 0
+    }
+
     pub(in crate::linux) fn forget_thread(&mut self, tid: Tid) {
         self.waits.remove(&tid);
     }

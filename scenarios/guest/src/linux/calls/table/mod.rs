@@ -81,6 +81,7 @@ impl Kernel {
     fn handle(&mut self, call: &mut Call) -> Reply {
         let entry = find(call.number).ok_or(Failure::Unsupported(""))?;
         call.free |= entry.free;
+        self.check_exposure(call);
         let reply = match entry.action {
             Action::Handled(handler) => match self.track_files(call, handler) {
                 // Passing a free call and forwarding it have the same effect on the schedule.
