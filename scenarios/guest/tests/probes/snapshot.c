@@ -113,5 +113,5 @@ int main(void) {
                lseek(shared, 0, SEEK_CUR), lseek(program, 1, SEEK_CUR), fcntl(shared, F_GETFD), passing,
                memory.shm_nattch, kill(-1, 0));
     }
-    return pthread_join(thread, NULL);
+    return pthread_join(thread, NULL) || shmctl(segment, IPC_RMID, NULL);
 }
