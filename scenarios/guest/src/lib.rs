@@ -11,6 +11,7 @@
 pub mod cache;
 pub mod container;
 pub mod coverage;
+mod exit_status;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod linux;
 #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code, unused_imports))]
@@ -25,6 +26,7 @@ use shaketable_sim::protocol::internal::{DiskCounts, PowerLoss, Preemption};
 use shaketable_sim::rng::{Delay, Stream};
 use shaketable_sim::time::{Instant, Ppm, Span};
 
+pub use exit_status::ExitStatus;
 pub use model::abi::signal_number;
 pub use model::packet::Packet;
 pub use shaketable_sim::protocol::internal::CrashPoint as Point;
@@ -274,35 +276,6 @@ pub enum Output {
     Call(String),
     /// A process has made this access for the first time.
     HostFile(Access),
-}
-
-/// How a process ended.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum ExitStatus {
-    /// It exited with this code.
-    Code(i32),
-    /// This signal killed it.
-    Signal(i32),
-}
-
-impl ExitStatus {
-    /// Returns whether it is SIGILL, SIGABRT, SIGBUS, SIGFPE or SIGSEGV.
-    pub fn is_crash(self) -> bool {
-        matches!(self, ExitStatus::Signal(4 | 6 | 7 | 8 | 11))
-    }
-}
-
-impl fmt::Display for ExitStatus {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let names = [(4, "ILL"), (6, "ABRT"), (7, "BUS"), (8, "FPE"), (9, "KILL"), (11, "SEGV"), (13, "PIPE")];
-        match *self {
-            ExitStatus::Code(code) => write!(f, "exited with code {code}"),
-            ExitStatus::Signal(signal) => match names.iter().find(|(number, _)| *number == signal) {
-                Some((_, name)) => write!(f, "was killed by SIG{name}"),
-                None => write!(f, "was killed by signal {signal}"),
-            },
-        }
-    }
 }
 
 /// Why a machine cannot be simulated. The machine is unusable afterwards.

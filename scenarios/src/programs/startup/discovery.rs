@@ -35,8 +35,9 @@ const HARNESS: Window = Window { shortest: Span::secs(150), longest: Span::secs(
 /// The window until such a program has evaluated an assertion.
 const UNCHECKED_HARNESS: Window = Window { shortest: Span::secs(300), longest: Span::secs(3600) };
 
-/// The number of packets and wakeups after the shortest window: about one CPU second.
-const EXTRA_STEPS: u64 = 5_000;
+/// The range of the number of packets and wakeups after the shortest window. Within it, they are
+/// limited to twice those of that window, because the cost of a step depends on the programs.
+const EXTRA_STEPS: (u64, u64) = (1_000, 5_000);
 
 /// The time that a job gets for recovery, in addition to twice its normal duration.
 const JOB_MARGIN: Span = Span::secs(60);
@@ -119,14 +120,19 @@ pub(in crate::programs) fn discover(config: &Config, limit: Option<Span>) -> Res
 impl Startup<'_> {
     fn observe(&mut self, seen: &mut Observations, limit: Option<Span>) -> Result<(), Error> {
         let mut extra_steps = 0;
-        while !self.has_failed && extra_steps < EXTRA_STEPS {
+        let mut early_steps: u64 = 0;
+        while !self.has_failed && extra_steps < (2 * early_steps).clamp(EXTRA_STEPS.0, EXTRA_STEPS.1) {
             let had_setup = self.cluster.setup_writer.get().is_some();
             let window = seen.window(had_setup);
             let end = seen.origin + limit.unwrap_or(window.longest);
             if !self.step(end, &mut |now, _, action| seen.note(now, &action))? {
                 break;
             }
-            extra_steps += u64::from(self.now > seen.origin + window.shortest);
+            if self.now > seen.origin + window.shortest {
+                extra_steps += 1;
+            } else {
+                early_steps += 1;
+            }
             if !had_setup && self.cluster.setup_writer.get().is_some() {
                 seen.origin = self.now;
             }
