@@ -1,6 +1,6 @@
 # Each target is one or two cargo lines.
 
-.PHONY: check dist dist-test portability test lint doc api viewer programs snapshots defects harnesses suites check-ext4 demo hunt verdicts build-times shrink-table bench growth detection mechanisms clean-hunts peers instructions fuzz ci scale-test
+.PHONY: check dist dist-test portability test lint doc api viewer programs snapshots defects harnesses suites check-ext4 demo hunt verdicts build-times rebuilds shrink-table bench growth detection mechanisms clean-hunts peers instructions fuzz ci scale-test
 
 check: lint test doc api ## Everything that a commit must pass.
 
@@ -61,6 +61,9 @@ verdicts: ## 20,000 fresh scenarios for the correct protocols, and every planted
 
 build-times: ## CPU time of three first builds, beside the last release.
 	.ci/build-times 56de0d76
+
+rebuilds: ## Regression cases of ten bugs in programs, after changes of timing and after their fixes. `SEED=1000` hunts other cases.
+	REBUILD_BUGS="$(or $(ONLY),all)" REBUILD_SEED=$(or $(SEED),0) cargo test -p shaketable --test integration rebuilds::matrix -- --nocapture
 
 shrink-table: ## How small the failures of all planted bugs become, and how fast.
 	cargo run --release -- shrink scenarios/negative/*.toml --table --for 30s

@@ -2,6 +2,8 @@
 
 pub(crate) mod case_format;
 pub(crate) mod matching;
+pub(crate) mod measure;
 pub(crate) mod regress;
 pub(crate) mod replay;
 mod search;
+mod variations;

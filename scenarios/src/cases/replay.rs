@@ -1,68 +1,94 @@
 //! Replays one seed, and compares a saved case with its record.
 
 use serde_json::Value;
-use shaketable_reports::{Expects, Faithful, Left, Past, Replayed};
+use shaketable_reports::{Expects, Faithful, Left, Past, Replayed, Side};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Checkpoint, Run, Verdict};
 
 use crate::cases::matching::faithful;
-use crate::cases::search::search;
-use crate::execution::run_once::{Attempt, Subject};
-use crate::registry::{AnyService, CaseMatching};
-use crate::runtime::provenance::Provenance;
+use crate::cases::search::{Searched, search};
+use crate::cases::variations::{Variations, Workers};
+use crate::execution::repetition::Repetition;
+use crate::execution::run_once::{Attempt, Subject, provenance};
+use crate::registry::AnyService;
 use crate::scenario::case_record::CaseRecord;
 use crate::scenario::{Expected, Scenario};
 use crate::trace::active_faults::faults_of;
 
-/// Runs a seed twice, and compares it with the record of that seed, if there is one. Returns the
-/// comparison and the run. If a case of programs runs differently, that is the result of a
-/// [`search`].
-pub(crate) fn compare(subject: Subject<'_>, seed: Seed) -> (Replayed, Run<AnyService>) {
+/// A replay, compared with the record of its case.
+pub(crate) struct Comparison {
+    pub(crate) replayed: Replayed,
+    pub(crate) run: Run<AnyService>,
+    /// The scenario of `run`, if that is a failure of programs other than the recorded one.
+    pub(crate) found: Option<Scenario>,
+}
+
+/// Runs a seed twice, and compares it with the record of that seed, if there is one. If the
+/// programs of a case have changed, the result is that of a [`search`].
+pub(crate) fn compare(subject: Subject<'_>, seed: Seed) -> Comparison {
+    compare_on(subject, seed, Workers::default())
+}
+
+pub(super) fn compare_on(subject: Subject<'_>, seed: Seed, workers: Workers<'_>) -> Comparison {
     let scenario = subject.scenario;
-    let Attempt { mut run, deterministic, abort, .. } = subject.twice(seed);
+    let attempt = subject.twice(seed);
     let recorded = scenario.recorded.as_ref().filter(|recorded| Seed(recorded.seed) == seed);
-    let past = recorded.map(|recorded| match search_basis(scenario, recorded) {
-        Some(then) if deterministic && (recorded.digest != run.digest || has_other_image(scenario, then)) => {
-            let matches;
-            (matches, run) = search(scenario, (recorded, then), run.clone(), abort);
-            past(scenario, recorded, Faithful::ByMeaning(matches), None)
-        }
-        _ => {
-            let left = (recorded.digest != run.digest).then(|| divergence(subject, recorded, &run));
-            past(scenario, recorded, faithful(scenario, recorded, &run), left)
-        }
+    if let Some(variations) = recorded.and_then(|recorded| Variations::of(scenario, recorded))
+        && attempt.deterministic
+        && needs_search(variations, &attempt.run)
+    {
+        return compare_by_search(variations, attempt, workers);
+    }
+    let past = recorded.map(|recorded| {
+        let left = (recorded.digest != attempt.run.digest).then(|| divergence(subject, recorded, &attempt.run));
+        past(scenario, recorded, faithful(scenario, recorded, &attempt.run), left)
     });
-    let replayed = Replayed {
-        scenario: scenario.path.display().to_string(),
+    Comparison { replayed: describe(subject, &attempt.run, attempt.deterministic, past), run: attempt.run, found: None }
+}
+
+fn needs_search(Variations { case, recorded, provenance: then }: Variations<'_>, run: &Run<AnyService>) -> bool {
+    let has_other_image =
+        case.runtime.images().iter().any(|image| then.files.iter().all(|file| file.sha256 != image.sha256));
+    // A bug can return in code that the passing run does not reach, which leaves its digest alone.
+    let has_other_files = || provenance(case, run).is_some_and(|now| now.files != then.files);
+    recorded.digest != run.digest || has_other_image || (run.verdict == Verdict::Pass && has_other_files())
+}
+
+fn compare_by_search(variations: Variations<'_>, first: Attempt, workers: Workers<'_>) -> Comparison {
+    let Variations { case, recorded, .. } = variations;
+    let Searched { matches, run, varied, doubt } = search(variations, first.run, first.abort, workers);
+    let is_new_failure = matches!(run.verdict, Verdict::Violation(_)) && run.digest != recorded.digest;
+    let is_repeated = varied.is_none();
+    let found = is_new_failure.then(|| {
+        let mut found = varied.unwrap_or_else(|| case.clone());
+        found.plan.faults = case.as_struck(&run.applied);
+        found
+    });
+    let subject = Subject { scenario: found.as_ref().unwrap_or(case), side: Side::Own };
+    let deterministic =
+        is_repeated || !is_new_failure || Repetition::Case(&subject.execute_from_start(run.seed).run).confirms(&run);
+    let past = past(case, recorded, Faithful::ByMeaning(matches), None);
+    let mut replayed = describe(subject, &run, deterministic, Some(past));
+    if let Some(doubt) = doubt {
+        replayed.verdict = Verdict::Inconclusive(doubt.to_owned());
+    }
+    Comparison { replayed, run, found }
+}
+
+fn describe(subject: Subject<'_>, run: &Run<AnyService>, deterministic: bool, past: Option<Past>) -> Replayed {
+    Replayed {
+        scenario: subject.scenario.path.display().to_string(),
         protocol: subject.protocol(),
         seed: run.seed.0,
         digest: run.digest,
         events: run.coverage.events,
         end: run.end,
         operations: Vec::new(),
-        faults: active_faults(scenario, &run),
+        faults: active_faults(subject.scenario, run),
         verdict: run.verdict.clone(),
         recorded: past,
-        wavering: (!deterministic).then(|| subject.split(seed)),
-    };
-    (replayed, run)
-}
-
-/// Returns the scenario of a failing run that [`compare`] has found by a search.
-pub(crate) fn found_by_search(case: &Scenario, run: &Run<AnyService>) -> Option<Scenario> {
-    let recorded = case.recorded.as_ref().filter(|recorded| search_basis(case, recorded).is_some())?;
-    let mut found = case.clone();
-    found.plan.faults = case.as_struck(&run.applied);
-    (recorded.digest != run.digest && matches!(run.verdict, Verdict::Violation(_))).then_some(found)
-}
-
-/// Returns the recorded provenance, if a case that runs differently is matched by a search.
-fn search_basis<'a>(case: &Scenario, recorded: &'a CaseRecord) -> Option<&'a Provenance> {
-    recorded.provenance.as_ref().filter(|_| case.protocol.policy.matching == CaseMatching::Search)
-}
-
-fn has_other_image(case: &Scenario, then: &Provenance) -> bool {
-    case.runtime.images().iter().any(|image| then.files.iter().all(|file| file.sha256 != image.sha256))
+        wavering: (!deterministic).then(|| subject.split(run.seed)),
+    }
 }
 
 fn active_faults(scenario: &Scenario, run: &Run<AnyService>) -> Vec<String> {
@@ -122,7 +148,7 @@ fn first_event_after(subject: Subject<'_>, seed: Seed, event: u64) -> Option<Str
 
 #[cfg(test)]
 mod tests {
-    use shaketable_reports::{Exit, Judgement, Side, Split};
+    use shaketable_reports::{Exit, Judgement, Split};
     use shaketable_sim::time::Instant;
 
     use super::*;
@@ -173,10 +199,12 @@ mod tests {
             scenario: None,
             shrunk_from: None,
             provenance: None,
+            failure_rates: Vec::new(),
+            scenario_digest: None,
             meaning: (!matches!(known, Known::Nothing)).then_some(meaning),
             checkpoints: vec![checkpoint(4, 4), checkpoint(run.coverage.events, 9)],
         });
-        compare(Subject { scenario: &scenario, side: Side::Own }, Seed(3)).0
+        compare(Subject { scenario: &scenario, side: Side::Own }, Seed(3)).replayed
     }
 
     #[test]
@@ -217,7 +245,7 @@ mod tests {
     #[test]
     fn a_seed_is_run_twice_even_if_it_passes() {
         let scenario = scenario("fake", "[fake]\nright = \"3:waver\"\n");
-        let (replay, _) = compare(Subject { scenario: &scenario, side: Side::Own }, Seed(3));
+        let replay = compare(Subject { scenario: &scenario, side: Side::Own }, Seed(3)).replayed;
         assert_eq!((replay.judgement(), replay.exit()), (Judgement::Nondeterministic, Exit::Nondeterministic));
         assert!(matches!(replay.wavering, Some(Split::Event { event: 11, .. })), "{:?}", replay.wavering);
     }

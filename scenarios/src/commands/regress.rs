@@ -4,16 +4,18 @@ use std::io;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 
-use clap::{Subcommand, ValueEnum};
+use clap::{Args, Subcommand, ValueEnum};
 use shaketable_reports::{Exit, Kept, Style, kept_json, kept_text, regressions, regressions_json};
 
 use super::refuse;
+use crate::cases::measure::DEFAULT_RUNS;
 use crate::cases::regress::{self, Accept, Added, REGRESSIONS, Renewed, read_cases, replay_all};
-use crate::cli::number::number;
+use crate::cli::number::{number, number_in};
 use crate::cli::{Format, Look};
 use crate::guard::interrupt;
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
 use crate::scenario::Scenario;
+use crate::scenario::failure_rate::MAX_RUNS;
 use crate::scenario::files::read;
 use crate::scenario::tables::Tables;
 use crate::sweep::parallel::threads;
@@ -35,6 +37,9 @@ pub(crate) enum Regress {
         /// Directory of regression cases
         #[arg(long, default_value = REGRESSIONS, value_name = "DIR")]
         dir: PathBuf,
+
+        #[command(flatten)]
+        measurement: Measurement,
     },
     /// List regression cases
     List {
@@ -73,14 +78,26 @@ pub(crate) enum Regress {
         /// Also update cases whose behaviour changed in this way; they then expect a pass
         #[arg(long, value_enum, value_name = "WHAT")]
         accept: Option<Accepted>,
+
+        #[command(flatten)]
+        measurement: Measurement,
     },
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct Measurement {
+    /// Maximum number of runs that measure how often variations of a case of programs fail
+    ///
+    /// Only a measured case can confirm a fix. Use 0 to skip the measurement.
+    #[arg(long, default_value_t = DEFAULT_RUNS, value_parser = number_in::<u64>(0..=MAX_RUNS), value_name = "N")]
+    runs: u64,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Debug)]
 pub(crate) enum Accepted {
     /// The violation no longer occurs, although the conditions that led to it were reproduced
     Fixed,
-    /// Like `fixed`, but also accept runs that diverged from the recording; check the cause first
+    /// Like `fixed`, but also accept diverged runs and inconclusive searches; check the cause first
     Diverged,
 }
 
@@ -90,12 +107,19 @@ pub(crate) enum Accepted {
 /// If the results cannot be printed.
 pub(super) fn regress(what: &Regress, look: &Look, tables: &Tables) -> io::Result<Exit> {
     let color = stderr_style(look.color) == Style::Color;
-    let read = |paths: &[PathBuf]| read_cases(paths, tables, color);
+    let read = |paths: &[PathBuf]| {
+        read_cases(paths, tables, color)
+            .inspect(|cases| cases.iter().for_each(|case| case.warn_of_changed_origin(tables)))
+    };
     let done = match what {
-        Regress::Add { case, name, dir } => return add(case, dir, name.as_deref(), tables, color),
+        Regress::Add { case, name, dir, measurement } => {
+            return add(case, dir, name.as_deref(), measurement.runs, tables, color);
+        }
         Regress::List { paths, format } => read(paths).map(|cases| list(&cases, *format, look)),
         Regress::Run { paths, jobs, format } => read(paths).map(|cases| replay(&cases, threads(*jobs), *format, look)),
-        Regress::Refresh { paths, accept } => read(paths).map(|cases| refresh(&cases, *accept, tables)),
+        Regress::Refresh { paths, accept, measurement } => {
+            read(paths).map(|cases| refresh(&cases, *accept, measurement.runs, tables))
+        }
     };
     done.unwrap_or_else(|trouble| Ok(refuse(&trouble)))
 }
@@ -119,12 +143,13 @@ fn replay(cases: &[Scenario], threads: NonZeroUsize, format: Format, look: &Look
     Ok(done.exit())
 }
 
-fn add(case: &Path, folder: &Path, name: Option<&str>, tables: &Tables, color: bool) -> io::Result<Exit> {
+fn add(case: &Path, folder: &Path, name: Option<&str>, runs: u64, tables: &Tables, color: bool) -> io::Result<Exit> {
     let read = read(case, tables, color).and_then(|case| match case.recorded {
         Some(_) => Ok(case),
         None => Err(format!("error: {} is not a saved case: it has no [recorded] table\n", case.path.display())),
     });
-    match read.and_then(|case| regress::add(&case, folder, name, tables)) {
+    let read = read.inspect(|case| case.warn_of_changed_origin(tables));
+    match read.and_then(|case| regress::add(&case, folder, name, runs, tables)) {
         Ok(Added::New(path)) => print(&format!("added {}\n", path.display()))?,
         Ok(Added::Known(path)) => {
             let unused = name.map_or(String::new(), |name| format!("; it was not added again as {name}"));
@@ -139,7 +164,7 @@ fn add(case: &Path, folder: &Path, name: Option<&str>, tables: &Tables, color: b
 }
 
 /// Updates the records of cases as far as `accept` allows, and prints the result for each.
-fn refresh(cases: &[Scenario], accept: Option<Accepted>, tables: &Tables) -> io::Result<Exit> {
+fn refresh(cases: &[Scenario], accept: Option<Accepted>, runs: u64, tables: &Tables) -> io::Result<Exit> {
     let accept = match accept {
         None => Accept::Nothing,
         Some(Accepted::Fixed) => Accept::Fixed,
@@ -148,7 +173,7 @@ fn refresh(cases: &[Scenario], accept: Option<Accepted>, tables: &Tables) -> io:
     let mut exit = Exit::Pass;
     for case in cases {
         let path = case.path.display();
-        match regress::refresh(case, accept, tables) {
+        match regress::refresh(case, accept, runs, tables) {
             Ok((_, Renewed::Same)) => print(&format!("up to date: {path}\n"))?,
             Ok((judged, Renewed::Updated)) => print(&format!("updated: {path}\n  result: {}\n", judged.sentence()))?,
             Ok((judged, Renewed::Closed)) => {

@@ -7,19 +7,22 @@ use clap::Args;
 use serde_json::json;
 use shaketable_histories::drawn::contradiction;
 use shaketable_histories::export::{export, header};
-use shaketable_reports::{Exit, Side, Style, Tint, Verdicts, causal_slice, counted, not_checked, replayed, states};
+use shaketable_reports::{
+    Exit, Judgement, Side, Style, Tint, Verdicts, causal_slice, command, counted, not_checked, replayed, states,
+};
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
 
 use super::shrink::OUT;
 use crate::cases::case_format::render;
-use crate::cases::replay::{compare, found_by_search};
+use crate::cases::replay::{Comparison, compare};
 use crate::cli::number::number_in;
 use crate::cli::{Look, Which};
 use crate::debug::breakpoint::break_at;
 use crate::execution::run_once::Subject;
 use crate::output::atomic_file::write_atomic;
+use crate::output::shell::quoted;
 use crate::output::terminal::{columns, print, stderr_style, stdout_style, tell, unless_closed};
 use crate::output::{destination, streams};
 use crate::registry::AnyService;
@@ -82,14 +85,14 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
         return debug(subject, Seed(seed), event);
     }
     streams::mute_repetitions();
-    let (mut result, run) = compare(subject, Seed(seed));
+    scenario.warn_of_changed_origin(tables);
+    let Comparison { replayed: mut result, run, found } = compare(subject, Seed(seed));
     if result.wavering.is_none() && subject.varies(&run) {
         result.wavering = Some(subject.split(run.seed));
     }
     if let Verdict::Violation(violation) = &mut result.verdict {
         violation.story.extend(subject.backtrace(&run));
     }
-    let found = found_by_search(&scenario, &run).filter(|_| result.recorded.is_some());
     let (subject, seed) = (Subject { scenario: found.as_ref().unwrap_or(&scenario), ..subject }, run.seed.0);
     let check = &scenario.plan.check;
     result.operations = contradiction(&run, Budget { states: check.states, bytes: check.bytes });
@@ -134,6 +137,12 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
             Ok(_) => {}
             Err(why) => tell(&format!("warning: {why}\n")),
         }
+    }
+    let is_unmeasured =
+        scenario.recorded.as_ref().is_some_and(|case| case.provenance.is_some() && case.failure_rates.is_empty());
+    if is_unmeasured && result.judgement() == Judgement::StillFails && !look.quiet {
+        let refresh = command(&format!("regress refresh {}", quoted(&scenario.path)));
+        tell(&format!("to confirm a fix later, measure the case while the bug is present: {refresh}\n"));
     }
     Ok(result.exit())
 }

@@ -35,7 +35,8 @@ pub(crate) struct FileHash {
     pub(crate) path: String,
 }
 
-/// A fault that was injected right at a milestone. Written as `fault 2 after-response n1`.
+/// A fault that was injected at a milestone or a log line, or soon after it. Written as
+/// `fault 2 after-response n1` or `fault 1 log: compacting the file n1 +12ms`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Aim {
     /// The index of the fault.
@@ -43,6 +44,8 @@ pub(crate) struct Aim {
     pub(crate) milestone: String,
     /// The machine that reached the milestone.
     pub(crate) machine: String,
+    /// The time from the milestone to the fault.
+    pub(crate) delay: Span,
 }
 
 impl FileHash {
@@ -54,18 +57,28 @@ impl FileHash {
 }
 
 impl Aim {
+    /// Returns whether the fault came right at the milestone. A later one may be a coincidence.
+    pub(crate) fn is_immediate(&self) -> bool {
+        self.delay == Span::ZERO
+    }
+
     pub(crate) fn read(line: &str) -> Option<Aim> {
         // The name of an assertion may contain spaces.
         let (number, rest) = line.strip_prefix("fault ")?.split_once(' ')?;
+        let (rest, delay) = match rest.rsplit_once(' ')? {
+            (start, delay) if delay.starts_with('+') => (start, delay[1..].parse().ok()?),
+            _ => (rest, Span::ZERO),
+        };
         let (milestone, machine) = rest.rsplit_once(' ')?;
         let fault = number.parse::<usize>().ok()?.checked_sub(1)?;
-        Some(Aim { fault, milestone: milestone.to_owned(), machine: machine.to_owned() })
+        Some(Aim { fault, milestone: milestone.to_owned(), machine: machine.to_owned(), delay })
     }
 
-    fn apply(&self, fault: &mut PlannedFault, lead: Span) {
+    /// Makes a fault wait for the milestone from `lead` before its time, and then for `delay`.
+    pub(crate) fn apply(&self, fault: &mut PlannedFault, lead: Span, delay: Span) {
         let Start::At(at) = fault.start else { return };
         let trigger = Trigger { occasion: Some(Occasion::Milestone(self.milestone.clone())), ..Trigger::default() };
-        fault.start = Start::When(trigger, (Span::ZERO, Span::ZERO));
+        fault.start = Start::When(trigger, (delay, delay));
         (fault.from, fault.times) = (Instant::nanos(at.as_nanos().saturating_sub(lead.as_nanos())), 1);
         if let (Some(Value::Target(target)), Ok(machine), Ok(it)) =
             (fault.args.get("node"), self.machine.parse::<Target>(), "it".parse())
@@ -84,11 +97,17 @@ impl fmt::Display for FileHash {
 
 impl fmt::Display for Aim {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "fault {} {} {}", self.fault + 1, self.milestone, self.machine)
+        write!(f, "fault {} {} {}", self.fault + 1, self.milestone, self.machine)?;
+        if self.is_immediate() { Ok(()) } else { write!(f, " +{}", self.delay) }
     }
 }
 
 impl Provenance {
+    /// Returns whether [`aim`](Provenance::aim) can change a fault.
+    pub(crate) fn has_immediate_aims(&self) -> bool {
+        self.aims.iter().any(Aim::is_immediate)
+    }
+
     /// Makes faults wait for their milestones again, because any change to a run shifts those by
     /// more than the window of a bug. `recorded` are the faults that the aims refer to; `faults`
     /// may be fewer, or edited. `attempt` varies how early they start to wait.
@@ -100,8 +119,8 @@ impl Provenance {
             };
             let likest = recorded.iter().map(likeness).enumerate().max_by_key(|(_, likeness)| *likeness);
             let index = likest.filter(|(_, likeness)| *likeness >= 2).map(|(index, _)| index);
-            if let Some(aim) = self.aims.iter().find(|aim| Some(aim.fault) == index) {
-                aim.apply(fault, LEADS[attempt as usize % LEADS.len()]);
+            if let Some(aim) = self.aims.iter().find(|aim| Some(aim.fault) == index && aim.is_immediate()) {
+                aim.apply(fault, LEADS[attempt as usize % LEADS.len()], Span::ZERO);
             }
         }
     }

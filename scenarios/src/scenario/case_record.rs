@@ -9,6 +9,7 @@ use shaketable_sim::param::Value;
 use shaketable_sim::run::{Checkpoint, Run, Sent};
 use shaketable_sim::time::{Instant, Span};
 
+use super::failure_rate::FailureRate;
 use crate::registry::AnyService;
 use crate::runtime::provenance::Provenance;
 
@@ -28,12 +29,16 @@ pub(crate) struct CaseRecord {
     /// The file of the original scenario, as given on the command line; `None` for cases older than
     /// this key.
     pub(crate) scenario: Option<String>,
+    /// The digest of that file and those that it includes, if it runs programs.
+    pub(crate) scenario_digest: Option<u64>,
     /// The digest of the run from which this one was shrunk, if it was.
     pub(crate) shrunk_from: Option<u64>,
     /// The faults and messages of the run; `None` for cases older than these keys.
     pub(crate) meaning: Option<Meaning>,
     /// The files and the processor of a run of programs.
     pub(crate) provenance: Option<Provenance>,
+    /// How often variations of a run of programs failed with the bug; empty if not measured.
+    pub(crate) failure_rates: Vec<FailureRate>,
     /// The digests during the run.
     pub(crate) checkpoints: Vec<Checkpoint>,
 }
@@ -82,6 +87,8 @@ impl CaseRecord {
             scenario: None,
             shrunk_from: None,
             provenance: None,
+            failure_rates: Vec::new(),
+            scenario_digest: None,
             meaning: Some(Meaning { acted: faults.iter().map(Acted::of).collect(), messages: traffic(run) }),
             checkpoints: run.checkpoints.clone(),
         }
@@ -94,6 +101,9 @@ impl CaseRecord {
             *text += &format!("execution-model = {model}\n");
             *text += &format!("cpu = {}\nsearch-seeds = {search_seeds}\n", Value::Text(cpu.clone()));
             list(text, "aims", aims);
+            if !self.failure_rates.is_empty() {
+                list(text, "failure-rates", &self.failure_rates);
+            }
             list(text, "files", files);
         }
         if let Some(Meaning { acted, messages }) = &self.meaning {

@@ -4,8 +4,10 @@ pub(crate) mod auto;
 pub(crate) mod case_record;
 pub(crate) mod checks;
 pub(crate) mod describe;
+pub(crate) mod failure_rate;
 pub(crate) mod files;
 pub(crate) mod load;
+mod origin;
 pub(crate) mod render;
 pub(crate) mod schema;
 mod strategy;
@@ -37,6 +39,8 @@ pub(crate) struct Scenario {
     pub(crate) path: PathBuf,
     /// The file's text, followed by any Compose services with their secrets.
     pub(crate) text: String,
+    /// The digest of the file and those that it includes, unless the scenario is generated.
+    pub(crate) source_digest: Option<u64>,
     /// The first paragraph of the file's opening comment.
     pub(crate) doc: String,
     /// The protocol that runs.

@@ -274,9 +274,15 @@ static RECORDED: &[Param] = &[
     optional(
         "search-seeds",
         Shape::Count(1, 1_000_000),
-        "the number of seeds to try if the programs' execution differs from the recording",
+        "scales the minimum number of variations to try if the programs differ from the recording",
     ),
-    optional("aims", Shape::Names, "the faults that were injected at a milestone, each as \"fault N MILESTONE NODE\""),
+    optional("aims", Shape::Names, "the events at which faults were injected, each as \"fault N EVENT NODE [+DELAY]\""),
+    optional(
+        "failure-rates",
+        Shape::Names,
+        "how often variations failed with the bug, each as \"VARIATION FAILURES of RUNS\"",
+    ),
+    optional("scenario-digest", Shape::Text, "the digest of the original scenario of programs, to detect changes"),
     optional("files", Shape::Names, "the host files that programs read, each as \"SHA256  PATH\""),
     Param {
         name: "acted",

@@ -167,7 +167,7 @@ fn a_failure_with_any_id_replays_shrinks_and_becomes_a_regression_case() {
     assert_has(&text, &[name, "location: shop.py:12 in pay", r#"details: {"order":7}"#]);
     assert!(!text.contains('\x1b'));
     assert_has(&project.expect(&["shrink", case, "--to=small.toml", "--runs=100"], 0), &[name]);
-    project.expect(&["regress", "add", "small.toml"], 0);
+    project.expect(&["regress", "add", "small.toml", "--runs=0"], 0);
     project.expect(&["regress", "run"], 0);
 }
 

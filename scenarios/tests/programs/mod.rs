@@ -13,6 +13,7 @@ mod images;
 mod life_cycle;
 mod preemption;
 mod project;
+mod rebuilds;
 mod restored_runs;
 mod search;
 mod secrets;
@@ -251,7 +252,7 @@ fn a_failure_is_hunted_replayed_shrunk_and_kept() {
     project.command(&["shrink", case, "--for=5s"]);
     let shrunk = case.replace(".toml", "-shrunk.toml");
     assert!(project.expect(&["replay", &shrunk], 1).contains("exactly as recorded"));
-    project.expect(&["regress", "add", &shrunk], 0);
+    project.expect(&["regress", "add", &shrunk, "--runs=0"], 0);
     file(&project.0.join("scenarios"), "store.toml", &STORE.replace("./store", "../store"));
     project.expect(&["ci"], 0);
 }

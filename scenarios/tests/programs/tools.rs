@@ -5,6 +5,7 @@ use std::fs;
 use crate::common::file;
 use crate::programs::durability::{crash, scenario};
 use crate::programs::project::Project;
+use crate::programs::rebuilds::edit;
 
 const CASE: &str = "case.toml";
 
@@ -31,15 +32,14 @@ fn a_case_says_which_binary_has_changed_and_confirms_a_fix() {
     for expected in ["  /scenario/durable\"", "/libc.so", "cpu = \"", "\"fault 3 after-sync n1\""] {
         assert!(text.contains(expected), "{text}");
     }
-    project.expect(&["regress", "add", CASE], 0);
+    edit(&project, CASE, "search-seeds = 20", "search-seeds = 4");
+    project.expect(&["regress", "add", CASE, "--runs=12"], 0);
     // The server has another schedule, and the same mistake.
     project.build("durable", &["-DSTYLE=(usleep(7000), \"rename-before-sync\")"]);
     let report = project.expect(&["replay", CASE], 1);
     assert!(report.contains("/scenario/durable has changed") && report.contains("saved this run as"), "{report}");
     project.build("durable", &["-DSTYLE=\"rename\""]);
-    let report = project.expect(&["replay", CASE], 0);
-    assert!(report.contains("20 seeds tried with the same faults; 20 passed"), "{report}");
-    project.expect(&["regress", "refresh", "--accept=fixed"], 0);
+    assert!(project.expect(&["regress", "refresh", "--accept=fixed"], 0).contains("fixed: passes now"));
     project.expect(&["regress", "run"], 0);
     project.build("durable", &["-DSTYLE=\"rename-before-sync\""]);
     assert!(project.expect(&["regress", "run"], 1).contains("fails again"));
@@ -55,9 +55,10 @@ fn shrinking_keeps_a_crash_at_its_point_and_can_be_resumed() {
     assert!(project.expect(&["replay", "case-shrunk.toml"], 1).contains("exactly as recorded"));
     // A client that connects to the wrong address is no evidence of a fix.
     project.build("durable", &["-DSTYLE=\"rename\"", "-Dinet_addr=inet_network"]);
+    edit(&project, "case-shrunk.toml", "search-seeds = 20", "search-seeds = 4");
     let report = project.command(&["replay", "case-shrunk.toml"]);
     assert!(
-        report.code != Some(0) && report.stdout.contains("20 seeds tried with the same faults; 0 passed"),
+        report.code != Some(0) && report.stdout.contains("recorded variation: 4 runs, 0 effective"),
         "{}",
         report.stdout
     );

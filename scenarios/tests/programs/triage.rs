@@ -41,7 +41,7 @@ fn each_cause_is_new_known_or_regressed() {
     fs::copy(project.0.join("s.toml"), project.0.join("other.toml")).expect("a copy");
     assert_eq!(statuses("run other.toml --seeds=0..10 --known=cases"), ["new", "new"]);
 
-    project.expect(&["regress", "add", "cases/s-invariant-no-unplanned-exit-0.toml", "--name=a"], 0);
+    project.expect(&["regress", "add", "cases/s-invariant-no-unplanned-exit-0.toml", "--name=a", "--runs=0"], 0);
     assert_eq!(statuses("run s.toml --seeds=0..10"), ["known", "new"]);
     let case = fs::read_to_string(project.0.join("scenarios/regressions/a.toml")).expect("a case");
     file(&project.0, "scenarios/regressions/a.toml", &case.replace("verdict = ", "verdict = 'pass' # "));

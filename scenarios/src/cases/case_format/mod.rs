@@ -112,6 +112,7 @@ fn outcome(text: &mut String, scenario: &Scenario, run: &Run<AnyService>, larger
     let recorded = CaseRecord {
         cause: scenario.cause(run),
         scenario: Some(scenario.origin()),
+        scenario_digest: scenario.origin_digest(),
         shrunk_from: larger.map(|larger| larger.digest),
         provenance: provenance(scenario, run),
         ..CaseRecord::of(run, signature, &run.applied)
@@ -139,6 +140,9 @@ pub(crate) fn expect_and_recorded(expects: Expects, recorded: &CaseRecord) -> St
     ]);
     if let Some(scenario) = scenario {
         args.set("scenario", Value::Text(scenario.clone()));
+    }
+    if let Some(digest) = recorded.scenario_digest {
+        args.set("scenario-digest", Value::Text(format!("{digest:016x}")));
     }
     if let Some(cause) = &recorded.cause {
         args.set("cause", Value::Text(cause.clone()));

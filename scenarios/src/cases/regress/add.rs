@@ -9,7 +9,8 @@ use shaketable_sim::time::{Instant, Span};
 
 use super::{Case, quoted, recorded};
 use crate::cases::case_format::render_kept;
-use crate::cases::replay::compare;
+use crate::cases::measure::measure;
+use crate::cases::replay::{Comparison, compare};
 use crate::execution::run_once::{Attempt, Subject, provenance};
 use crate::output::atomic_file::write_anew;
 use crate::registry::AnyService;
@@ -33,17 +34,24 @@ pub(crate) enum Added {
 }
 
 /// Adds a saved case to `folder`, under `name` or a name that describes the violation.
+/// A case of programs is measured with at most `runs` runs.
 ///
 /// # Errors
 /// If the case is rejected, above all because it does not reproduce its violation: the message for
 /// people.
-pub(crate) fn add(case: &Scenario, folder: &Path, name: Option<&str>, tables: &Tables) -> Result<Added, String> {
+pub(crate) fn add(
+    case: &Scenario,
+    folder: &Path,
+    name: Option<&str>,
+    runs: u64,
+    tables: &Tables,
+) -> Result<Added, String> {
     let path = case.path.display();
     if matches!(case.expect.verdict, Expected::Pass) {
         return Err(format!("error: {path} does not expect a violation, so it cannot be a regression case\n"));
     }
     let old = recorded(case);
-    let (replayed, _) = compare(subject(case), Seed(old.seed));
+    let Comparison { replayed, run, found } = compare(subject(case), Seed(old.seed));
     if replayed.judgement() != Judgement::StillFails {
         let told = Case { replayed, path: quoted(&case.path) }.sentence();
         return Err(format!("error: {path} does not fail as recorded: {told}\n"));
@@ -58,23 +66,31 @@ pub(crate) fn add(case: &Scenario, folder: &Path, name: Option<&str>, tables: &T
         );
         return Err(format!("error: {path}: {why}\n"));
     }
-    let (kept, run) = reduce(case, old).ok_or_else(|| format!("error: {path} does not fail reproducibly\n"))?;
-    let new = CaseRecord {
+    // After a rebuild, the run that fails may be a variation of the case.
+    let old = &CaseRecord { seed: run.seed.0, ..old.clone() };
+    let (kept, run) = reduce(found.as_ref().unwrap_or(case), old)
+        .ok_or_else(|| format!("error: {path} does not fail reproducibly\n"))?;
+    let mut new = CaseRecord {
         cause: kept.cause(&run),
         scenario: old.scenario.clone(),
+        scenario_digest: old.scenario_digest,
         shrunk_from: old.shrunk_from,
         provenance: provenance(&kept, &run),
         ..CaseRecord::of(&run, old.signature.clone(), &run.applied)
     };
+    if let Some((new, old)) = new.provenance.as_mut().zip(old.provenance.as_ref()) {
+        new.search_seeds = old.search_seeds;
+    }
     if let Some(known) = find_same_run(&kept, &new, folder, tables)? {
         return Ok(Added::Known(known));
     }
-    let text = render_kept(&kept, &run.applied, Expects::Violation, &new);
     let stem =
         name.map_or_else(|| descriptive_name(&kept, &old.signature), |name| slug(name.trim_end_matches(".toml")));
     if stem.is_empty() {
         return Err("error: the name must contain an ASCII letter or digit\n".to_owned());
     }
+    new.failure_rates = measure(&kept, &new, runs);
+    let text = render_kept(&kept, &run.applied, Expects::Violation, &new);
     let back = load(&folder.join(&stem), &text, tables)
         .map_err(|wrong| format!("error: the generated case does not load:\n{}", wrong.render(false)))?;
     if subject(&back).run(run.seed, None).digest != run.digest {

@@ -17,7 +17,8 @@ use std::sync::atomic::AtomicBool;
 use shaketable_reports::{Case, Expects, Kept, Regressions, Side};
 use shaketable_sim::rng::Seed;
 
-use crate::cases::replay::compare;
+use crate::cases::replay::compare_on;
+use crate::cases::variations::Workers;
 use crate::execution::run_once::Subject;
 use crate::output::shell::quoted;
 use crate::scenario::case_record::CaseRecord;
@@ -60,7 +61,7 @@ pub(crate) fn replay_all(
         &[cases.len() as u64],
         threads,
         stop,
-        |item| replay(cases[item.place as usize]),
+        |item| replay(cases[item.place as usize], Workers { threads, stop }),
         |_, case| {
             watch(&case);
             done.push(case);
@@ -71,9 +72,9 @@ pub(crate) fn replay_all(
 }
 
 /// Replays one case.
-fn replay(case: &Scenario) -> Case {
+fn replay(case: &Scenario, workers: Workers<'_>) -> Case {
     let subject = Subject { scenario: case, side: Side::Own };
-    let (replayed, _) = compare(subject, Seed(recorded(case).seed));
+    let replayed = compare_on(subject, Seed(recorded(case).seed), workers).replayed;
     Case { replayed, path: quoted(&case.path) }
 }
 

@@ -319,7 +319,7 @@ fn cases(protocols: &'static [Protocol]) -> Vec<Scenario> {
 }
 
 fn replay(case: &Scenario) -> Replayed {
-    compare(Subject { scenario: case, side: Side::Own }, Seed(recorded(case).seed)).0
+    compare(Subject { scenario: case, side: Side::Own }, Seed(recorded(case).seed)).replayed
 }
 
 fn faithful(replayed: &Replayed) -> &Faithful {

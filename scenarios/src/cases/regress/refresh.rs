@@ -9,7 +9,8 @@ use shaketable_sim::time::Instant;
 use super::{quoted, recorded};
 use crate::cases::case_format::{expect_and_recorded, render_kept};
 use crate::cases::matching::struck;
-use crate::cases::replay::{compare, found_by_search};
+use crate::cases::measure::{can_confirm_fix, measure};
+use crate::cases::replay::{Comparison, compare};
 use crate::execution::run_once::{Subject, provenance};
 use crate::output::atomic_file::write_atomic;
 use crate::registry::AnyService;
@@ -44,29 +45,41 @@ pub(crate) enum Renewed {
 }
 
 /// Replays a case. If the outcome is expected or accepted, writes the new record into the file.
+/// A case of programs that still fails is measured with at most `runs` runs.
 ///
 /// # Errors
 /// If the file cannot be changed.
-pub(crate) fn refresh(case: &Scenario, accept: Accept, tables: &Tables) -> Result<(Case, Renewed), String> {
+pub(crate) fn refresh(case: &Scenario, accept: Accept, runs: u64, tables: &Tables) -> Result<(Case, Renewed), String> {
     let old = recorded(case);
     let subject = Subject { scenario: case, side: Side::Own };
-    let (replayed, run) = compare(subject, Seed(old.seed));
+    let Comparison { replayed, run, found } = compare(subject, Seed(old.seed));
     let judged = Case { replayed, path: quoted(&case.path) };
     let Some(expects) = expects(&judged, &run, accept) else { return Ok((judged, Renewed::Refused)) };
     let was = judged.replayed.recorded.as_ref().map(|past| past.expects);
-    let found = found_by_search(case, &run);
     let faults = if found.is_some() { run.applied.clone() } else { as_planned(&case.plan.faults, &run) };
     let provenance = provenance(found.as_ref().unwrap_or(case), &run).map(|new| match &old.provenance {
         // The faults of a run that passes have missed their milestones.
-        Some(old) if found.is_none() => Provenance { aims: old.aims.clone(), search_seeds: old.search_seeds, ..new },
-        _ => new,
+        Some(old) if expects == Expects::Pass => {
+            Provenance { aims: old.aims.clone(), search_seeds: old.search_seeds, ..new }
+        }
+        Some(old) => Provenance { search_seeds: old.search_seeds, ..new },
+        None => new,
     });
-    let new = CaseRecord {
+    let mut new = CaseRecord {
         cause: case.cause(&run).or_else(|| old.cause.clone()),
         scenario: old.scenario.clone(),
+        scenario_digest: case.changed_origin(tables).or(old.scenario_digest),
         shrunk_from: old.shrunk_from,
         provenance,
         ..CaseRecord::of(&run, old.signature.clone(), &faults)
+    };
+    new.failure_rates = match expects {
+        Expects::Violation if found.is_some() || !can_confirm_fix(&old.failure_rates) => {
+            measure(found.as_ref().unwrap_or(case), &new, runs)
+        }
+        // The user accepts a fix that these rates cannot confirm, now or later.
+        Expects::Pass if judged.replayed.judgement() == Judgement::Undecided => Vec::new(),
+        _ => old.failure_rates.clone(),
     };
     let text = (found.map(|found| render_kept(&found, &faults, expects, &new)))
         .or_else(|| replace_record(&case.text, &expect_and_recorded(expects, &new)))
@@ -94,7 +107,7 @@ fn expects(case: &Case, run: &Run<AnyService>, accept: Accept) -> Option<Expects
         // The same violation, even if the run diverged, shows that the bug is still there.
         (Judgement::Diverged, Verdict::Violation(_), _) => Some(Expects::Violation),
         (Judgement::Fixed, _, Accept::Fixed | Accept::Diverged) => Some(Expects::Pass),
-        (Judgement::Diverged, Verdict::Pass, Accept::Diverged) => Some(Expects::Pass),
+        (Judgement::Diverged | Judgement::Undecided, Verdict::Pass, Accept::Diverged) => Some(Expects::Pass),
         _ => None,
     }
 }

@@ -12,6 +12,7 @@ use super::{Parser, parse_seeds};
 use crate::registry::{CHECKS, ProtocolType, WorkloadType};
 use crate::runtime::provenance::{Aim, FileHash, Provenance, SEARCH_SEEDS};
 use crate::scenario::case_record::{Acted, CaseRecord, Meaning, Traffic, read_checkpoint, read_digest};
+use crate::scenario::failure_rate::FailureRate;
 use crate::scenario::tables::{EXPECT, REACH, milestones};
 use crate::scenario::{Expect, Expected};
 
@@ -105,6 +106,10 @@ impl Parser<'_> {
             Some(raw) => Some(self.digest(args.get("shrunk-from"), Some(raw))?),
             None => None,
         };
+        let scenario_digest =
+            raw.get("scenario-digest").and_then(|raw| self.digest(args.get("scenario-digest"), Some(raw)));
+        let failure_rates =
+            self.lines(raw.get("failure-rates"), "failure rate", "write `shifted 6 of 58`", FailureRate::read);
         let checkpoints = self.lines(raw.get("checkpoints"), "checkpoint", CHECKPOINT, read_checkpoint);
         let meaning = self.meaning(raw);
         let provenance = match args.get("cpu") {
@@ -127,6 +132,8 @@ impl Parser<'_> {
             shrunk_from,
             meaning,
             provenance,
+            failure_rates,
+            scenario_digest,
             checkpoints,
         })
     }

@@ -78,6 +78,8 @@ fn written(scenario: &Scenario) -> String {
         shrunk_from: None,
         meaning: None,
         provenance: None,
+        failure_rates: Vec::new(),
+        scenario_digest: None,
         checkpoints: Vec::new(),
     });
     let (expects, signature) = match &scenario.expect.verdict {

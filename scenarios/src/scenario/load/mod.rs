@@ -18,6 +18,7 @@ use crate::output::terminal::tell;
 use crate::runtime::program::PROGRAM;
 use crate::runtime::{InProcess, Runtime};
 use crate::scenario::auto::Freedom;
+use crate::scenario::origin::digest_texts;
 use crate::scenario::tables::Tables;
 use crate::scenario::{Scenario, Strategy};
 
@@ -68,6 +69,7 @@ pub(crate) fn load(path: &Path, text: &str, tables: &Tables) -> Result<Scenario,
             scenario.text += &format!("\n\n# {}\n", program::identifying_keys(&scenario.config));
         }
         variables.apply(&mut scenario, root.get(PROGRAM));
+        scenario.source_digest = Some(digest_texts(text, &files));
         return Ok(scenario);
     }
     for error in &mut parser.errors {
@@ -82,6 +84,12 @@ pub(crate) fn load(path: &Path, text: &str, tables: &Tables) -> Result<Scenario,
 pub(crate) fn included_files(path: &Path, text: &str, tables: &Tables) -> Vec<PathBuf> {
     let Ok((_, included)) = implied::read(path, text, tables) else { return Vec::new() };
     included.files.into_iter().map(|file| file.0).chain(included.variables.files).collect()
+}
+
+/// Returns the digest that [`load`] gives a scenario, without loading its programs.
+pub(super) fn source_digest(path: &Path, text: &str, tables: &Tables) -> u64 {
+    let files = implied::read(path, text, tables).map(|(_, included)| included.files);
+    digest_texts(text, &files.unwrap_or_default())
 }
 
 /// Reads a scenario that the program has generated, even if it is implausible, such as one with a
@@ -127,6 +135,7 @@ impl Parser<'_> {
         let scenario = Scenario {
             path: path.to_owned(),
             text: text.to_owned(),
+            source_digest: None,
             doc: opening_comment(text),
             protocol,
             runtime: self.runtime,

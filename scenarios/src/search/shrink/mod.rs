@@ -331,7 +331,7 @@ impl Shrinker<'_> {
         self.runs += cost;
         self.smallest = if fails { Failing { scenario, run } } else { failing };
         // Finding the aims costs a run from the start, and no change adds one.
-        if self.provenance.as_ref().is_some_and(|known| !known.aims.is_empty()) {
+        if self.provenance.as_ref().is_some_and(Provenance::has_immediate_aims) {
             self.provenance = provenance(&self.smallest.scenario, &self.smallest.run);
         }
         self.kept += 1;

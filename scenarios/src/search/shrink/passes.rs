@@ -340,7 +340,7 @@ fn idle_time(shrinker: &mut Shrinker<'_>) {
             earlier
         };
         // A fault that is aimed at a milestone may return to its old time, which is no progress.
-        let has_aims = shrinker.provenance.as_ref().is_some_and(|known| !known.aims.is_empty());
+        let has_aims = shrinker.provenance.as_ref().is_some_and(|known| known.has_immediate_aims());
         let (kept, latest) = (shrinker.kept, to - Span::nanos(gap.as_nanos() / 4));
         let has_moved = |new: &Failing| self::times(&new.scenario).get(place + 1).is_none_or(|&at| at <= latest);
         let try_cuts = |shrinker: &mut Shrinker<'_>| _ = shrinker.try_all(2, cut, FEW);

@@ -220,6 +220,7 @@ impl Core<'_> {
         if self.traits.hosting.is_some() {
             self.mark_with(27, node.index(), 0, &text);
             self.cover_log_line(node, &text);
+            self.note_log_line(node, &text);
         }
         self.note(text);
     }

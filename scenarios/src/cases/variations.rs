@@ -1,0 +1,234 @@
+//! Varies the seed of a case of programs, and the times and durations of its faults.
+//!
+//! A failure rate that was measured with one build must hold for the next. The measured variations
+//! therefore spread their faults evenly, with no preference for the recorded times or for the gaps
+//! between them: a restart begins the timing of a program from scratch.
+
+use std::num::NonZeroUsize;
+use std::ops::{ControlFlow, Range};
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use shaketable_reports::Side;
+use shaketable_sim::faults::{PlannedFault, Start};
+use shaketable_sim::rng::Seed;
+use shaketable_sim::time::{Instant, Span};
+
+use crate::execution::run_once::Subject;
+use crate::registry::{AnyService, CaseMatching, Outcome};
+use crate::runtime::provenance::Provenance;
+use crate::scenario::Scenario;
+use crate::scenario::case_record::CaseRecord;
+use crate::scenario::failure_rate::Variation;
+use crate::sweep::parallel::{run_ordered, threads};
+
+/// The usual range by which the gap before a fault changes.
+const REACH: Span = Span::secs(1);
+
+/// The longest delay that [`Variation::Delayed`] adds.
+const EXTRA_DELAY: Span = Span::millis(200);
+
+/// The durations of faults in successive rounds, in percent. Shrinking leaves a duration just long
+/// enough, so more of them are longer than shorter.
+const DURATIONS: [u64; 6] = [100, 200, 50, 100, 200, 140];
+
+/// The fractional parts of the golden ratio and of the roots of primes, in millionths. Their
+/// multiples fill an interval without the holes that random samples leave for a bug to hide in.
+const GAP_STEPS: [u64; 7] = [618_034, 732_051, 645_751, 316_625, 605_551, 123_106, 358_899];
+const DELAY_STEP: u64 = 414_214;
+const MILLION: u64 = 1_000_000;
+
+/// The threads that run variations, and the flag that interrupts them.
+#[derive(Clone, Copy)]
+pub(crate) struct Workers<'a> {
+    pub(crate) threads: NonZeroUsize,
+    pub(crate) stop: &'a AtomicBool,
+}
+
+impl Default for Workers<'_> {
+    fn default() -> Self {
+        static NEVER: AtomicBool = AtomicBool::new(false);
+        Workers { threads: threads(None), stop: &NEVER }
+    }
+}
+
+impl Workers<'_> {
+    pub(super) fn is_stopped(self) -> bool {
+        self.stop.load(Ordering::Relaxed)
+    }
+}
+
+/// The variations of one case.
+#[derive(Clone, Copy)]
+pub(super) struct Variations<'a> {
+    pub(super) case: &'a Scenario,
+    pub(super) recorded: &'a CaseRecord,
+    pub(super) provenance: &'a Provenance,
+}
+
+impl<'a> Variations<'a> {
+    /// Returns `None` unless the case is one that a search matches.
+    pub(super) fn of(case: &'a Scenario, recorded: &'a CaseRecord) -> Option<Variations<'a>> {
+        let provenance = recorded.provenance.as_ref()?;
+        (case.protocol.policy.matching == CaseMatching::Search).then_some(Variations { case, recorded, provenance })
+    }
+
+    /// Returns the measured variations that apply to the case.
+    pub(super) fn measured(self) -> impl Iterator<Item = Variation> {
+        let has_aims = !self.provenance.aims.is_empty();
+        Variation::MEASURED.into_iter().filter(move |variation| has_aims || !variation.needs_aims())
+    }
+
+    /// Runs rounds of a variation, and passes them to `take` in order until it breaks.
+    pub(super) fn run(
+        self,
+        variation: Variation,
+        rounds: Range<u64>,
+        workers: Workers<'_>,
+        take: &mut dyn FnMut(Scenario, Outcome<AnyService>) -> ControlFlow<()>,
+    ) {
+        run_ordered(
+            &[rounds.end.saturating_sub(rounds.start)],
+            workers.threads,
+            workers.stop,
+            |item| {
+                let round = rounds.start + item.place;
+                let scenario = self.scenario(variation, round);
+                // Each round has its own start-up, so snapshots would save little, and need checks.
+                let outcome = Subject { scenario: &scenario, side: Side::Own }.execute_from_start(self.seed(round));
+                (scenario, outcome)
+            },
+            |_, (scenario, outcome)| take(scenario, outcome),
+        );
+    }
+
+    /// Faults name their nodes, so the search needs start-ups that elect different leaders.
+    fn seed(self, round: u64) -> Seed {
+        let step = self.case.runtime.seeds_per_startup(&self.case.config);
+        Seed(self.recorded.seed.wrapping_add(round.wrapping_mul(step)) % u64::MAX)
+    }
+
+    fn scenario(self, variation: Variation, round: u64) -> Scenario {
+        let recorded = &self.case.plan.faults;
+        let mut varied = self.case.clone();
+        let plan = &mut varied.plan;
+        if variation == Variation::Recorded {
+            self.provenance.aim(&mut plan.faults, recorded, round);
+            return varied;
+        }
+        if variation == Variation::Rigid {
+            move_together(&mut plan.faults, round);
+        } else {
+            move_separately(&mut plan.faults, round);
+        }
+        let mut postponement = last_end(&plan.faults).since(last_end(recorded));
+        if variation.needs_aims() {
+            self.aim(&mut plan.faults, variation, round);
+            postponement = postponement + REACH;
+        }
+        if let Some(heal) = &mut plan.heal {
+            heal.at += postponement;
+        }
+        // A shrunk case ends at its violation, which a slower build reaches later.
+        plan.duration = plan.duration + postponement + REACH;
+        varied
+    }
+
+    /// Makes the aimed faults wait for their events.
+    fn aim(self, faults: &mut [PlannedFault], variation: Variation, round: u64) {
+        let extra = if variation == Variation::Delayed { EXTRA_DELAY } else { Span::ZERO };
+        let starts: Vec<Instant> = faults.iter().filter_map(period).map(|period| period.start).collect();
+        for aim in &self.provenance.aims {
+            let Some(fault) = faults.get_mut(aim.fault) else { continue };
+            let Start::At(at) = fault.start else { continue };
+            let previous = starts.iter().copied().filter(|start| *start < at).max().unwrap_or(Instant::ZERO);
+            let lead = match round % 4 {
+                // These find an event that the previous fault causes, or one that occurs only once.
+                0 => at.since(previous),
+                2 => at.since(Instant::ZERO),
+                _ => aim.delay,
+            };
+            let delay = scale(aim.delay.times(2) + extra, fraction(round, DELAY_STEP), MILLION);
+            aim.apply(fault, lead, delay);
+        }
+    }
+}
+
+/// Returns a term of a low-discrepancy sequence, in millionths.
+fn fraction(round: u64, step: u64) -> u64 {
+    (round + 1) * step % MILLION
+}
+
+fn scale(span: Span, numerator: u64, denominator: u64) -> Span {
+    let scaled = u128::from(span.as_nanos()) * u128::from(numerator) / u128::from(denominator);
+    Span::nanos(u64::try_from(scaled).unwrap_or(u64::MAX))
+}
+
+/// Returns when a fault starts and ends. One that lasts until the heal ends at its start.
+fn period(fault: &PlannedFault) -> Option<Range<Instant>> {
+    let Start::At(at) = fault.start else { return None };
+    Some(at..at + fault.lasting.map_or(Span::ZERO, |(_, longest)| longest))
+}
+
+fn last_end(faults: &[PlannedFault]) -> Instant {
+    faults.iter().filter_map(period).map(|period| period.end).max().unwrap_or(Instant::ZERO)
+}
+
+/// Returns another length for a gap. Four fifths of the fractions change it by at most `reach`, or
+/// by half its length if that is more. The others add up to four times as much.
+fn vary_gap(gap: Span, reach: Span, fraction: u64) -> Span {
+    const NEAR: u64 = MILLION / 5 * 4;
+    let reach = reach.max(scale(gap, 1, 2));
+    let shortest = gap - reach.min(gap);
+    match fraction {
+        ..NEAR => shortest + scale(gap + reach - shortest, fraction, NEAR),
+        _ => gap + reach + scale(reach.times(3), fraction - NEAR, MILLION - NEAR),
+    }
+}
+
+fn move_together(faults: &mut [PlannedFault], round: u64) {
+    let Some(first) = faults.iter().filter_map(period).map(|period| period.start).min() else { return };
+    let moved = Instant::ZERO + vary_gap(first.since(Instant::ZERO), REACH, fraction(round, GAP_STEPS[0]));
+    for fault in faults {
+        if let Start::At(at) = &mut fault.start {
+            *at = moved + at.since(first);
+        }
+    }
+}
+
+/// The start or the end of a fault that has been moved.
+#[derive(Clone, Copy)]
+struct Boundary {
+    recorded: Instant,
+    moved: Instant,
+    /// The new duration of the fault, if this is its start.
+    duration: Option<Span>,
+}
+
+/// Varies the gap before each fault, and scales the durations. A fault that followed the start or
+/// the end of another still does, so that no more nodes are down at once than in the recorded run.
+fn move_separately(faults: &mut [PlannedFault], round: u64) {
+    const RUN_START: Boundary = Boundary { recorded: Instant::ZERO, moved: Instant::ZERO, duration: None };
+    let count = faults.len();
+    // Many faults share the range, which bounds the length of the run.
+    let reach = scale(REACH, 3, count.max(3) as u64);
+    let percent = DURATIONS[round as usize % DURATIONS.len()];
+    let mut boundaries: Vec<Boundary> = Vec::new();
+    for (index, fault) in faults.iter_mut().enumerate() {
+        let Some(old) = period(fault) else { continue };
+        let earlier = boundaries.iter().filter(|boundary| boundary.recorded <= old.start);
+        let previous = earlier.clone().max_by_key(|boundary| boundary.recorded).unwrap_or(&RUN_START);
+        let fraction = fraction(round, GAP_STEPS[(count - 1 - index) % GAP_STEPS.len()]);
+        let gap = match (old.start.since(previous.recorded), previous.duration) {
+            // Simultaneous faults stay simultaneous, and nested ones nested.
+            (Span::ZERO, _) => Span::ZERO,
+            (_, Some(duration)) => scale(duration, fraction, MILLION),
+            (gap, None) => vary_gap(gap, reach, fraction),
+        };
+        let start = earlier.map(|boundary| boundary.moved).max().unwrap_or(Instant::ZERO) + gap;
+        let duration = fault.lasting.map(|(_, longest)| scale(longest, percent, 100).max(Span::nanos(1)));
+        fault.start = Start::At(start);
+        fault.lasting = duration.map(|duration| (duration, duration));
+        boundaries.push(Boundary { recorded: old.start, moved: start, duration });
+        boundaries.extend(duration.map(|span| Boundary { recorded: old.end, moved: start + span, duration: None }));
+    }
+}

@@ -1,0 +1,84 @@
+//! How often the variations of a case of programs fail while its bug is present.
+
+use std::fmt;
+
+/// A fix is confirmed if chance explains the passing runs with a probability of at most 1 in this.
+const ODDS: u128 = 100;
+
+/// A rate that calls for more passing runs than this cannot confirm a fix.
+const MAX_PASSES: u64 = 2000;
+
+/// The maximum number of runs of a measurement.
+pub(crate) const MAX_RUNS: u64 = 100_000;
+
+/// A way to vary a case. Each also varies the seed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Variation {
+    /// The faults keep their times. Its rate is not measured, because it says nothing about
+    /// programs whose timing has changed.
+    Recorded,
+    /// The faults move together. It keeps the gaps between them, so it is not measured either.
+    Rigid,
+    /// The faults wait for any occurrence of the events that they were aimed at.
+    Aimed,
+    /// The same with a delay, because new code may separate an event from the bug.
+    Delayed,
+    /// Each fault moves separately, and depends on no event.
+    Shifted,
+}
+
+impl Variation {
+    pub(crate) const MEASURED: [Variation; 3] = [Variation::Aimed, Variation::Delayed, Variation::Shifted];
+
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Variation::Recorded => "recorded",
+            Variation::Rigid => "rigid",
+            Variation::Aimed => "aimed",
+            Variation::Delayed => "delayed",
+            Variation::Shifted => "shifted",
+        }
+    }
+
+    pub(crate) fn needs_aims(self) -> bool {
+        matches!(self, Variation::Aimed | Variation::Delayed)
+    }
+}
+
+/// Written as `shifted 6 of 58`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct FailureRate {
+    pub(crate) variation: Variation,
+    pub(crate) failures: u64,
+    pub(crate) runs: u64,
+}
+
+impl FailureRate {
+    pub(crate) fn read(line: &str) -> Option<FailureRate> {
+        let (name, counts) = line.split_once(' ')?;
+        let (failures, runs) = counts.split_once(" of ")?;
+        let variation = Variation::MEASURED.into_iter().find(|variation| variation.name() == name)?;
+        let rate = FailureRate { variation, failures: failures.parse().ok()?, runs: runs.parse().ok()? };
+        (rate.failures <= rate.runs && rate.runs <= MAX_RUNS).then_some(rate)
+    }
+
+    /// Returns the number of passing runs that confirm a fix, or `None` if the rate is too low.
+    ///
+    /// This is Fisher's exact test, which allows for the error of a short measurement: if nothing
+    /// was fixed, how likely is it that all failures fall into the measured runs?
+    pub(crate) fn passes_needed(self) -> Option<u64> {
+        const CERTAIN: u128 = 1 << 64;
+        let mut probability = CERTAIN;
+        (1..=MAX_PASSES).find(|passes| {
+            let total = u128::from(self.runs + passes);
+            probability = probability * (total - u128::from(self.failures)) / total;
+            probability * ODDS <= CERTAIN
+        })
+    }
+}
+
+impl fmt::Display for FailureRate {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {} of {}", self.variation.name(), self.failures, self.runs)
+    }
+}
