@@ -300,6 +300,9 @@ pub trait Machine {
     /// Makes the data directory durable as it is. No process may be running.
     fn persist(&mut self) -> Result<(), Error>;
 
+    /// Makes all writes so far durable at once. Processes may be running.
+    fn sync(&mut self) -> Result<(), Error>;
+
     /// Sets the disk faults that are in force.
     fn set_disk_faults(&mut self, faults: &[DiskTrouble]);
 

@@ -150,6 +150,7 @@ fn faults_wait_for_the_setup_record() {
     let setup = "mkdir /data/schema || exit 1; sleep 5; mkdir /data/ready; reporter setup";
     harness.app(&format!("[ -e /data/ready ] || {{ {setup}; }}; sleep infinity"), "");
     harness.expect(KILL, 0, "").expect(&format!("{OLD_MODEL}{KILL}"), 1, "no-unplanned-exit");
+    harness.expect("[[fault]]\ncrash = { node = 'app', disk = 'lose-unsynced', at = '1s', for = '1s' }", 0, "");
 }
 
 #[test]

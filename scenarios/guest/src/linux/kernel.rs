@@ -167,6 +167,13 @@ impl Machine for Kernel {
         Ok(self.data.persist()?)
     }
 
+    fn sync(&mut self) -> Result<(), Error> {
+        self.data.scan_mapped(None)?;
+        let until = self.data.disk.sequence();
+        self.data.disk.sync(&crate::model::disk::Target::ALL, until);
+        Ok(())
+    }
+
     fn set_disk_faults(&mut self, faults: &[DiskTrouble]) {
         self.data.faults = faults.to_vec();
     }

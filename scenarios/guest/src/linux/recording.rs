@@ -243,6 +243,10 @@ impl Machine for Recorded {
         self.call(Request::Persist).map(drop)
     }
 
+    fn sync(&mut self) -> Result<(), Error> {
+        self.call(Request::Sync).map(drop)
+    }
+
     fn set_disk_faults(&mut self, faults: &[DiskTrouble]) {
         self.send(Request::SetDiskFaults(faults.to_vec()));
     }

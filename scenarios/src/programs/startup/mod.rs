@@ -147,6 +147,7 @@ impl<'a> Startup<'a> {
                 self.ready_at = Some(self.now);
                 self.add_clients()?;
             } else if self.are_clients_loaded(end) && self.awaited().is_none() {
+                self.sync_setup()?;
                 self.branch();
                 self.run_first_command(end, report)?;
                 break;
@@ -162,6 +163,14 @@ impl<'a> Startup<'a> {
             }
         }
         Ok(self.now)
+    }
+
+    /// A harness relies on a setup that it has declared complete, so no power loss may undo it.
+    fn sync_setup(&self) -> Result<(), Error> {
+        if !self.config.program.supports_harness() || self.expected_setup_writer().is_none() {
+            return Ok(());
+        }
+        self.members.iter().try_for_each(|member| member.guest.host.machine.borrow_mut().sync())
     }
 
     fn run_first_command(&mut self, end: Span, report: Report<'_>) -> Result<(), Error> {

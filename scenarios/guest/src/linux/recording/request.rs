@@ -31,6 +31,7 @@ impl PartialEq for Rng {
 pub(super) enum Request {
     WriteFile(Box<str>, Box<[u8]>),
     Persist,
+    Sync,
     SetDiskFaults(Vec<DiskTrouble>),
     SetPreemption(Option<Box<Preemption>>),
     TakeDiskCounts,
@@ -70,6 +71,7 @@ impl Request {
         match self {
             Request::WriteFile(path, content) => machine.write_file(path, content)?,
             Request::Persist => machine.persist()?,
+            Request::Sync => machine.sync()?,
             Request::SetDiskFaults(faults) => machine.set_disk_faults(faults),
             Request::SetPreemption(how) => machine.set_preemption(how.as_deref()),
             Request::TakeDiskCounts => return Ok(Response::Counts(machine.take_disk_counts())),
