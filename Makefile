@@ -55,9 +55,9 @@ demo: ## The main job: every scenario over its seeds.
 hunt: ## Hours of fresh seeds of every right protocol: for a night, not for a commit. It can be stopped, and goes on where it was.
 	cargo run --release -- hunt scenarios/raft scenarios/paxos scenarios/synod scenarios/ring scenarios/dynamo scenarios/two-phase scenarios/three-phase scenarios/shards scenarios/transactions scenarios/files scenarios/registry scenarios/queue scenarios/zab scenarios/partitioned-log scenarios/stream-checkpoints scenarios/stream-acks scenarios/mapreduce --for 8h
 
-verdicts: ## 20,000 fresh scenarios for the correct protocols, and every planted bug with every harmless fault. `make verdicts SEED=1 COUNT=500` repeats a part.
+verdicts: ## 20,000 fresh scenarios for the correct protocols, every planted bug with every harmless fault, and 3,000 combinations for programs. `make verdicts SEED=1 COUNT=500` repeats a part, and `ONLY=programs` selects one.
 	cargo build --release -p shaketable
-	SHAKETABLE_TESTED=$(CURDIR)/target/release/shaketable VERDICT_SCENARIOS=$(or $(COUNT),20000) VERDICT_SEED=$(or $(SEED),$$(date +%s)) cargo test --workspace --test integration generated:: -- --nocapture
+	SHAKETABLE_TESTED=$(CURDIR)/target/release/shaketable VERDICT_SCENARIOS=$(or $(COUNT),20000) VERDICT_PROGRAMS=$(or $(COUNT),3000) VERDICT_SEED=$(or $(SEED),$$(date +%s)) cargo test --workspace --test integration generated::$(ONLY) -- --nocapture
 
 build-times: ## CPU time of three first builds, beside the last release.
 	.ci/build-times 56de0d76

@@ -90,6 +90,7 @@ pub use text::{Style, Tint};
 pub use {
     program::{call_program, command, limit_width, line_width},
     results::checks::{Check, CheckResult, Checklist, Stage, Verdicts, not_checked},
+    results::evidence::Evidence,
     results::properties::{PropertyResult, add_properties_json},
     results::{blame::Told, check::Spot, replay::Left, statistics::Statistics, triage},
     text::hunt::hunted_text_with,

@@ -6,6 +6,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::evidence::EVIDENCE;
 use crate::id::NodeId;
 use crate::node::Milestone;
 use crate::sort::CompactSort;
@@ -96,10 +97,11 @@ impl Coverage {
         nodes
     }
 
-    /// Returns the milestones, without the counts of properties and of nodes without requests.
+    /// Returns the milestones, without the counts of properties, evidence and nodes without requests.
     #[doc(hidden)]
     pub fn protocol_milestones(&self) -> impl Iterator<Item = (&Cow<'static, str>, &u64)> {
-        self.milestones.iter().filter(|(name, _)| !name.starts_with(NO_REQUESTS) && !name.starts_with(PROPERTY))
+        let is_reserved = |name: &str| [NO_REQUESTS, PROPERTY, EVIDENCE].iter().any(|prefix| name.starts_with(prefix));
+        self.milestones.iter().filter(move |(name, _)| !is_reserved(name))
     }
 
     /// Returns the coverage of a run before its first event, for a protocol with these milestones.

@@ -19,6 +19,11 @@ pub trait HostedWorkload<S: Spec> {
     /// `None` if the workload has no final reads, and continues until the run ends.
     fn missing_reads(&self, history: &History<S>, since: Instant) -> Option<Vec<FinalRead<S>>>;
 
+    /// Returns whether these reads must also be correct right after a fault.
+    fn reads_back(&self) -> bool {
+        false
+    }
+
     /// Checks a history. `None` leaves it to the check of linearizability or isolation.
     fn judge(&self, history: &History<S>) -> Option<Verdict>;
 

@@ -28,6 +28,7 @@ pub mod workload;
 pub mod check;
 mod clock;
 mod disk;
+mod evidence;
 mod growth;
 mod hosted_workload;
 mod network;

@@ -36,6 +36,7 @@ impl Hunted {
         sections.extend(finds(self, causes, triage));
         let captioned: Vec<_> =
             self.grounds.iter().map(|scenario| (scenario.name.clone(), &scenario.coverage)).collect();
+        sections.extend(super::evidence::section(&captioned));
         sections.extend(super::properties::section(&captioned).filter(|_| triage.is_none()));
         sections.extend(Section::of("Scenarios", vec![Part::Table(grounds(self))]));
         sections.extend(growth(self));

@@ -5,6 +5,7 @@
 mod check;
 mod ci;
 mod coverage;
+mod evidence;
 pub(crate) mod format;
 mod hunt;
 pub(crate) mod kill_matrix;

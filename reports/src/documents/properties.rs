@@ -5,7 +5,7 @@ use shaketable_sim::run::Coverage;
 use crate::documents::format::{Cell, Part, Section, Table};
 use crate::results::properties::by_severity;
 use crate::text::Tint;
-use crate::text::properties::{TRUNCATED, early_end_warning, kind, label};
+use crate::text::properties::{TRUNCATED, kind, label};
 
 /// Returns a table for each scenario that has properties. Each scenario comes with its caption.
 pub(super) fn section(scenarios: &[(String, &Coverage)]) -> Option<Section> {
@@ -29,7 +29,6 @@ pub(super) fn section(scenarios: &[(String, &Coverage)]) -> Option<Section> {
             parts.extend((scenarios.len() > 1).then(|| Part::Text(caption.clone())));
             parts.push(Part::Table(table));
             parts.extend(coverage.omits_properties().then(|| Part::Text(TRUNCATED.to_owned())));
-            parts.extend(early_end_warning(coverage).map(Part::Text));
         }
     }
     Section::of("Properties", parts)

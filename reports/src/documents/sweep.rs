@@ -86,9 +86,13 @@ pub(super) fn of_scenarios(groups: &[(&'static str, &[&Tested])], with_propertie
     let all: Vec<&Tested> = groups.iter().flat_map(|(_, group)| *group).copied().collect();
     let mut sections: Vec<Section> = planted(&all).into_iter().collect();
     let mut captioned = Vec::new();
+    let mut named = Vec::new();
     for (title, group) in groups {
         captioned.extend(group.iter().map(|tested| (format!("{title}: {}", tested.name), &tested.coverage)));
+        let suffix = if *title == groups[0].0 { String::new() } else { format!(" ({})", title.to_lowercase()) };
+        named.extend(group.iter().map(|tested| (format!("{}{suffix}", tested.name), &tested.coverage)));
     }
+    sections.extend(super::evidence::section(&named));
     sections.extend(super::properties::section(&captioned).filter(|_| with_properties));
     for (title, group) in groups {
         sections.extend(Section::of(title, vec![Part::Table(overview(group))]));

@@ -10,7 +10,7 @@ use crate::results::checks::{Check, CheckResult};
 use crate::results::properties::{PropertyResult, by_severity};
 use crate::results::triage::{Binary, ExampleRun, Status, Triage, TriagedScenario};
 use crate::text::Tint;
-use crate::text::properties::{TRUNCATED, early_end_warning, kind, label};
+use crate::text::properties::{TRUNCATED, kind, label};
 
 /// The number of colours that a plot has.
 const MAX_SERIES: usize = 8;
@@ -95,7 +95,6 @@ fn properties(triage: &Triage) -> Option<Section> {
         parts.push(Part::Table(table.without_empty_columns()));
         for TriagedScenario { coverage, .. } in scenarios {
             parts.extend(coverage.omits_properties().then(|| Part::Text(TRUNCATED.to_owned())));
-            parts.extend(early_end_warning(coverage).map(Part::Text));
         }
     }
     Section::of("Properties", parts)

@@ -5,6 +5,7 @@ use shaketable_sim::protocol::internal::RUNS_WITHOUT_WORKLOAD;
 use shaketable_sim::run::Coverage;
 use shaketable_sim::time::Span;
 
+use super::evidence::Evidence;
 use super::exit::Exit;
 use super::json::numbers;
 use super::properties::add_properties_json;
@@ -161,9 +162,15 @@ impl Hunted {
             needs_operations && self.grounds.iter().all(|scenario| scenario.completed == 0 && scenario.finding == 0),
             Exit::NothingTested,
         );
+        also(self.lacks_evidence(), Exit::NothingTested);
         // A protocol without planted bugs has no canary to find.
         also(self.canaries.iter().any(|canary| canary.found.is_none() && canary.runs > 0), Exit::NothingTested);
         exit
+    }
+
+    /// Returns whether a scenario without findings has too little evidence for a pass.
+    pub(crate) fn lacks_evidence(&self) -> bool {
+        self.grounds.iter().any(HuntedScenario::lacks_evidence)
     }
 
     pub(crate) fn runs(&self) -> u64 {
@@ -179,6 +186,10 @@ impl Hunted {
 }
 
 impl HuntedScenario {
+    pub(crate) fn lacks_evidence(&self) -> bool {
+        self.finding == 0 && Evidence(&self.coverage).is_insufficient()
+    }
+
     /// Speed on one core: runs and simulated time for each second of work.
     pub(crate) fn speed(&self) -> String {
         speed(self.timed, self.simulated_in_time(), self.busy)
@@ -227,6 +238,7 @@ pub fn hunted_json(hunted: &Hunted) -> Value {
             "nondeterministic": scenario.wavering.as_ref().map(wavering),
         });
         add_properties_json(&mut json, &scenario.coverage);
+        Evidence(&scenario.coverage).add_json(&mut json);
         json
     };
     let canary = |canary: &Canary| {

@@ -29,6 +29,9 @@
 //! - `checks`: each property, with `name`, `result` (`held`, `violated` or `not-checked`) and `why`
 //!   - Those that programs report can also be `missed`, and have `kind`, `location`,
 //!     `satisfied-runs` and `violated-runs`.
+//! - `evidence`, if a run passed: `passing-runs`, `with-effective-faults`, `with-completed-workload`,
+//!   `with-final-checks`, `properties`, `evaluated-properties`, and `gaps`, each with `kind`,
+//!   `reason`, `remedy` and `prevents-pass`
 //! - `statistics`, for Maelstrom nodes: `operations`, `succeeded`, `failed`, `server-messages`,
 //!   `server-messages-per-op`, and `stable-latency` with `min`, `median`, `p95`, `p99` and `max`
 //!
@@ -47,6 +50,7 @@ use serde_json::{Map, Value, json as value};
 use shaketable_sim::run::Coverage;
 
 use super::checks::Checklist;
+use super::evidence::Evidence;
 use super::properties::add_properties_json;
 use super::summary::{Found, Nondeterminism, Notice, Seeds, Side, Sought, Split, Summary, Tested, Unmet, totals};
 
@@ -99,6 +103,7 @@ pub(crate) fn scenario(tested: &Tested, checklist: &Checklist) -> Value {
         json["checks"] = checklist.results_json(tested);
     }
     add_properties_json(&mut json, &tested.coverage);
+    Evidence(&tested.coverage).add_json(&mut json);
     if let Some(statistics) = checklist.statistics(tested) {
         json["statistics"] = statistics.json();
     }

@@ -12,6 +12,7 @@ pub(crate) mod checks;
 pub(crate) mod ci;
 pub(crate) mod diff;
 pub(crate) mod divergence;
+pub(crate) mod evidence;
 pub(crate) mod exit;
 pub(crate) mod hunt;
 pub mod json;

@@ -45,7 +45,7 @@ impl Checklist {
         let (sentence, more) = (style.paint(tint, &sentence), style.paint(Tint::Faint, &more));
         let excused = summary.scenarios.iter().any(|tested| tested.exceeded.is_some());
         let result = if excused { format!("{more}\n{sentence}\n") } else { format!("{sentence}\n{more}\n") };
-        (vec![overview(&summary.scenarios, style)], result)
+        (vec![overview(&summary.scenarios, style), super::evidence::of_sweep(&summary.scenarios, style)], result)
     }
 }
 

@@ -6,6 +6,7 @@ use crate::program::command;
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::Instant;
 
+use crate::results::evidence::Evidence;
 use crate::results::properties::is_missed;
 use crate::results::summary::{Found, Nondeterminism, Notice, Outcome, Side, Tested};
 use crate::text::report_block::{Block, add_divergence};
@@ -140,7 +141,12 @@ fn verdict(scenario: &Tested, style: Style) -> Option<Block> {
             for unmet in goals {
                 block.line("reach", &format!("{} {} of {}", unmet.name, grouped(unmet.got), grouped(unmet.wanted)));
             }
-            if scenario.unmet.is_empty() {
+            let gaps = Evidence(&scenario.coverage).decisive_gaps();
+            for gap in &gaps {
+                block.line("reason", &gap.reason);
+                block.line("remedy", gap.remedy);
+            }
+            if scenario.unmet.is_empty() && gaps.is_empty() {
                 block.line("reason", "every seed exceeded the fault model, was inconclusive or completed no operation");
             }
         }

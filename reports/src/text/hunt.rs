@@ -15,7 +15,7 @@ pub fn hunted_text(hunted: &Hunted, style: Style) -> String {
 /// [`hunted_text`], with the cause of each finding.
 pub fn hunted_text_with(hunted: &Hunted, causes: &[&str], style: Style) -> String {
     let coverage = hunted.grounds.iter().map(|scenario| (scenario.name.as_str(), &scenario.coverage));
-    let mut parts = vec![grounds(hunted, style), super::properties::tables(coverage, style)];
+    let mut parts = vec![grounds(hunted, style), super::properties::tables(coverage.clone(), style)];
     parts.retain(|part| !part.is_empty());
     parts.extend(hunted.grounds.iter().flat_map(|scenario| unusable_runs(scenario, style)).map(Block::text));
     let (expected, unexpected): (Vec<_>, Vec<_>) = hunted.findings(causes).partition(|(finding, _)| finding.expected);
@@ -27,7 +27,8 @@ pub fn hunted_text_with(hunted: &Hunted, causes: &[&str], style: Style) -> Strin
         runs(hunted),
         hunted.strategy
     );
-    parts.push(canaries(&hunted.canaries, style) + &last);
+    let evidence = super::evidence::lines(&coverage.collect::<Vec<_>>(), style);
+    parts.push(evidence + &canaries(&hunted.canaries, style) + &last);
     parts.join("\n")
 }
 
@@ -38,6 +39,7 @@ fn grounds(hunted: &Hunted, style: Style) -> String {
     rows.extend(hunted.grounds.iter().map(|scenario| {
         let found = match scenario.finding {
             0 if scenario.runs == 0 => Cell { text: "not run yet".to_owned(), tint: Tint::Faint },
+            0 if scenario.lacks_evidence() => Cell { text: "not tested".to_owned(), tint: Tint::Doubtful },
             0 => Cell { text: "nothing".to_owned(), tint: Tint::Good },
             runs => Cell { text: format!("in {}", counted(runs, "run")), tint: Tint::Bad },
         };
@@ -131,6 +133,7 @@ fn canaries(canaries: &[Canary], style: Style) -> String {
 pub(crate) fn sentence(hunted: &Hunted) -> (Tint, String) {
     let unexpected = hunted.prey.iter().filter(|finding| !finding.expected).count() as u64;
     let (tint, found) = match unexpected {
+        0 if hunted.lacks_evidence() => (Tint::Doubtful, "nothing tested".to_owned()),
         0 if hunted.prey.is_empty() => (Tint::Good, "nothing found".to_owned()),
         0 => (Tint::Good, "nothing unexpected found".to_owned()),
         more => (Tint::Bad, format!("{} found", counted(more, "failure"))),

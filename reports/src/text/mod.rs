@@ -19,6 +19,7 @@ pub(crate) mod check;
 pub(crate) mod ci;
 pub mod columns;
 pub(crate) mod event_text;
+pub(crate) mod evidence;
 pub(crate) mod failure;
 pub(crate) mod hunt;
 pub(crate) mod lanes;

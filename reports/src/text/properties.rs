@@ -1,10 +1,10 @@
 //! The table of the properties that programs report.
 
-use shaketable_sim::protocol::internal::{PropertySummary, TESTS_BEFORE_FAULTS};
+use shaketable_sim::protocol::internal::PropertySummary;
 use shaketable_sim::run::Coverage;
 
 use crate::results::properties::{PropertyResult, by_severity, kind_name};
-use crate::text::{Style, Tint, counted, grouped, visible};
+use crate::text::{Style, Tint, grouped, visible};
 
 pub(crate) const TRUNCATED: &str = "Further properties are omitted, because there are too many; use constant ids.";
 
@@ -20,15 +20,6 @@ pub(crate) fn label(result: PropertyResult) -> (String, Tint) {
 
 pub(crate) fn kind(property: &PropertySummary<'_>) -> &'static str {
     kind_name(property).unwrap_or_default()
-}
-
-/// Returns a warning if the test commands met no fault in most of the passing runs.
-pub(crate) fn early_end_warning(coverage: &Coverage) -> Option<String> {
-    let early = *coverage.milestones.get(TESTS_BEFORE_FAULTS)?;
-    let passed = coverage.properties().iter().map(|property| property.passed).max()?;
-    let runs = counted(early, "run");
-    (early > passed / 2)
-        .then(|| format!("warning: in {runs}, the tests ended before the first fault; repeat them in a loop"))
 }
 
 /// Returns a table for each scenario that has properties.
@@ -61,6 +52,5 @@ fn table(scenario: Option<&str>, coverage: &Coverage, style: Style) -> Option<St
         lines.push(cells.join("  "));
     }
     lines.extend(coverage.omits_properties().then(|| style.paint(Tint::Doubtful, TRUNCATED)));
-    lines.extend(early_end_warning(coverage).map(|warning| style.paint(Tint::Doubtful, &warning)));
     Some(lines.join("\n") + "\n")
 }

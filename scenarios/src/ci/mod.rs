@@ -104,7 +104,7 @@ pub(crate) fn ci(scenarios: &[Scenario], options: &Options<'_>, cases: &mut Case
 fn without_reach(scenario: &Scenario) -> Scenario {
     let mut scenario = scenario.clone();
     scenario.expect.reach.clear();
-    scenario.expect.requires_properties = false;
+    scenario.expect.requires_evidence = false;
     scenario
 }
 

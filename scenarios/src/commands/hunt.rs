@@ -311,7 +311,7 @@ fn grounds(scenarios: &[Scenario], state: &State, clocks: &[Clock]) -> Vec<Hunte
             finding: lane.finding,
             completed: lane.completed,
             simulated: Span::nanos(lane.simulated),
-            coverage: lane.coverage.clone(),
+            coverage: lane.judged_coverage(scenario, state.runs()),
             states: lane.trail.growth(),
             timed: clock.runs,
             busy: span(clock.busy),

@@ -2,6 +2,7 @@
 
 pub(crate) mod audit;
 mod divergence;
+pub(crate) mod evidence;
 pub(crate) mod isolation;
 pub(crate) mod probe;
 pub(crate) mod repetition;

@@ -16,6 +16,7 @@ use crate::debug::backtrace;
 use crate::debug::logs::with_logs;
 use crate::debug::panics::{self, Panic};
 use crate::execution::divergence::first_difference;
+use crate::execution::evidence;
 use crate::execution::isolation::Guard;
 use crate::execution::repetition::Repetition;
 use crate::output::streams::Muted;
@@ -146,8 +147,10 @@ impl Subject<'_> {
             return Outcome { run: bare_run(seed, verdict), diagnosis: Diagnosis { abort, ..Diagnosis::default() } };
         }
         let _muted = Muted::if_repeated();
-        panics::catch(|| drawn.runtime.execute(drawn.protocol, &setting, guard.watch(), trace))
-            .unwrap_or_else(|panic| panicked_run(seed, &panic).into())
+        let mut outcome = panics::catch(|| drawn.runtime.execute(drawn.protocol, &setting, guard.watch(), trace))
+            .unwrap_or_else(|panic| panicked_run(seed, &panic).into());
+        evidence::record(&drawn, &mut outcome.run);
+        outcome
     }
 
     /// Runs a seed until this many events have happened, then calls `then` with that checkpoint and

@@ -213,6 +213,9 @@ fn hosting(program: &Program) -> Hosting {
         delays_self_messages: program.maelstrom.is_some_and(|options| !options.is_legacy),
         checks_liveness: program.maelstrom.is_none_or(|options| options.checks_liveness),
         pins_clients: program.maelstrom.is_some_and(|options| options.pins_clients),
+        // Maelstrom defines its own workloads.
+        verifies_recovery: program.model >= 3 && !is_maelstrom,
+        relies_on_clock: program.relies_on_clock,
     }
 }
 

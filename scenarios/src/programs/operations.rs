@@ -166,6 +166,10 @@ impl HostedWorkload<Any> for ReadEveryKey {
         self.enabled.then(|| missing.into_iter().map(|((_, node), read)| (read, node)).collect())
     }
 
+    fn reads_back(&self) -> bool {
+        self.enabled && self.nodes.is_none()
+    }
+
     fn judge(&self, _: &History<Any>) -> Option<Verdict> {
         None
     }

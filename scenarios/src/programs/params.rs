@@ -9,6 +9,7 @@ pub(super) use crate::runtime::program::{DOC, LIMITS, PARAMS};
 
 /// Released scenarios may have lists with the names of these keys.
 const SHADOWED_BY_LISTS: &[&str] = &[
+    "relies-on-clock",
     "init",
     "start",
     "start-timeout",

@@ -18,7 +18,7 @@ use super::{controls, exit_cause, maelstrom, provenance, snapshots, test_command
 use crate::registry::{AnyService, Outcome, ProtocolType, Setting};
 use crate::runtime::identity::SystemIdentity;
 use crate::runtime::provenance::{FileHash, Provenance};
-use crate::runtime::{Driver, Rerun, Runtime};
+use crate::runtime::{Completion, Driver, Rerun, Runtime};
 
 static EXECUTIONS: AtomicU64 = AtomicU64::new(0);
 
@@ -87,6 +87,10 @@ impl Runtime for Supervised {
 
     fn driver(&self) -> Driver {
         test_commands::driver(&self.0)
+    }
+
+    fn completion(&self, run: &Run<AnyService>) -> Completion {
+        self.0.tests.as_ref().map(|tests| tests.completion(run)).unwrap_or_default()
     }
 
     fn pin_choices(&self, args: &mut Args, seed: Seed) {

@@ -44,6 +44,13 @@ impl Driver {
     }
 }
 
+/// Whether the phases of a run have run to their end. A phase that the scenario lacks is `None`.
+#[derive(Default)]
+pub(crate) struct Completion {
+    pub(crate) workload: Option<bool>,
+    pub(crate) final_checks: Option<bool>,
+}
+
 /// The part of a descriptor that needs the host, which the simulator's crate cannot access. The
 /// defaults are those of [`InProcess`].
 pub(crate) trait Runtime: Any + Sync {
@@ -78,6 +85,11 @@ pub(crate) trait Runtime: Any + Sync {
 
     fn driver(&self) -> Driver {
         Driver::Clients
+    }
+
+    /// Returns how far the test commands of a passing run got.
+    fn completion(&self, _: &Run<AnyService>) -> Completion {
+        Completion::default()
     }
 
     /// Writes the choices of a seed that its script depends on into the protocol's table.

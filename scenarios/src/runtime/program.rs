@@ -150,6 +150,11 @@ pub(crate) static PARAMS: &[Param] = &[
     optional("corrupt-by-file", Shape::Flag, "give each file, instead of each sector, an equal share of corruption"),
     Param::span("writeback", "30s", "the age at which unsynced writes become durable"),
     Param::count("lost-disks", 0..=100, 0, "the number of nodes whose disk may be wiped or corrupted"),
+    optional(
+        "relies-on-clock",
+        Shape::Flag,
+        "a violation that needs a clock step, or drift above 1%, is not a failure",
+    ),
     Param::count("cpus", 1..=64, 2, "the number of processors that programs see"),
     Param::span("timer-slack", "500us", "timeouts expire at multiples of this"),
     optional(

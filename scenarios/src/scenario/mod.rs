@@ -172,8 +172,8 @@ pub(crate) struct Expect {
     pub(crate) reach: Vec<(&'static str, u64)>,
     /// Whether each planned fault must be injected in some seed.
     pub(crate) every_fault_strikes: bool,
-    /// Whether a missed property of a program fails the sweep.
-    pub(crate) requires_properties: bool,
+    /// Whether too little evidence, or a missed property of a program, fails the sweep.
+    pub(crate) requires_evidence: bool,
 }
 
 /// The verdict that a scenario expects.

@@ -2,12 +2,14 @@
 
 use std::borrow::Cow;
 
-use shaketable_sim::param::Args;
+use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::Plan;
+use shaketable_sim::plan::safeguards::EXTEND_TO;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::swarm::{FaultModel, Swarm, aimed, priorities};
 use shaketable_sim::time::Instant;
 
+use crate::scenario::load::RECOVERY;
 use crate::scenario::{Scenario, Strategy};
 
 /// Attempts to draw parameters, or faults, that are valid together. If all fail, the scenario keeps
@@ -54,6 +56,9 @@ impl Scenario {
     /// Returns the scenario of one seed: everything that a seed draws before its run is drawn, and
     /// part of the plan.
     pub(crate) fn drawn(&self, seed: Seed) -> Cow<'_, Scenario> {
+        if let Some(lenient) = self.with_time_to_recover() {
+            return Cow::Owned(lenient.drawn(seed).into_owned());
+        }
         let strategy = if self.is_scripted() { Strategy::File } else { self.strategy.for_seed(seed) };
         if strategy == Strategy::Auto && self.has_dense_faults() {
             return Cow::Owned(self.with_dense_faults(seed));
@@ -104,10 +109,21 @@ impl Scenario {
 
     /// Returns whether the file scripts who leads when and rules out everything else: its bound
     /// after the heal leaves no time for even a few elections. With further faults, the cluster
-    /// would be blamed for missing that bound.
+    /// would be blamed for missing that bound. Runs of programs are extended instead.
     pub(crate) fn is_scripted(&self) -> bool {
         let patience = self.fault_model().patience;
-        self.plan.heal.is_some_and(|heal| heal.within < patience.times(ELECTIONS))
+        !self.protocol.hosted && self.plan.heal.is_some_and(|heal| heal.within < patience.times(ELECTIONS))
+    }
+
+    /// Returns a scenario of programs with the default recovery bound, if its own is too short for
+    /// generated faults: a single TCP retransmission can exceed it.
+    fn with_time_to_recover(&self) -> Option<Scenario> {
+        let limit = self.plan.extend_to().filter(|_| self.strategy != Strategy::File)?;
+        (limit < self.fault_model().patience.times(ELECTIONS)).then(|| {
+            let mut lenient = self.clone();
+            lenient.plan.clients.mix.set(EXTEND_TO.stored, Value::Span(RECOVERY));
+            lenient
+        })
     }
 
     /// Extends the bound after the heal if the parameters differ from those of `own`, for which it

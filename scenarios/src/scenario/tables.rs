@@ -194,8 +194,8 @@ pub(crate) static EXPECT: &[Param] = &[
         name: "every-fault-strikes",
         shape: Shape::Flag,
         default: DefaultValue::Value(Literal::Flag(false)),
-        doc: "whether each `[[fault]]` must be injected in at least one seed; a fault that is never injected always \
-             causes a warning",
+        doc: "whether each `[[fault]]` must be injected in at least one seed; without this key, programs require that, \
+             and other protocols one effective fault",
     },
 ];
 

@@ -311,7 +311,7 @@ fn reproduce_command(written: Option<&Path>, scenario: &Path, strategy: Strategy
 /// Returns the scenario without its planted bug.
 fn without_bug(scenario: &Scenario) -> Scenario {
     let expect =
-        Expect { verdict: Expected::Pass, reach: Vec::new(), every_fault_strikes: false, requires_properties: false };
+        Expect { verdict: Expected::Pass, reach: Vec::new(), every_fault_strikes: false, requires_evidence: false };
     Scenario { bug: None, expect, ..scenario.clone() }
 }
 

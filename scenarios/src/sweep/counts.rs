@@ -8,14 +8,15 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use shaketable_reports::{
-    Check, Example, Found, Nondeterminism, Notice, Outcome, PropertyResult, Seeds, Side, Sought, Statistics, Tested,
-    Unmet,
+    Check, Evidence, Example, Found, Nondeterminism, Notice, Outcome, PropertyResult, Seeds, Side, Sought, Statistics,
+    Tested, Unmet,
 };
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::run::Coverage;
 use shaketable_sim::time::{Instant, Span};
 use shaketable_sim::world::RUNAWAY;
 
+use crate::execution::evidence::Requirements;
 use crate::execution::reproduce::Reproduction;
 use crate::execution::run_once::Subject;
 use crate::registry::Abort;
@@ -57,6 +58,9 @@ pub(crate) struct Terms {
     /// Whether a missed property of a program counts like a missed `reach`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     requires_properties: bool,
+    /// The evidence that a pass needs. Older shards have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    requirements: Option<Requirements>,
     /// The expected violation.
     sought: Option<ExpectedViolation>,
     /// The properties. Older shards have none.
@@ -200,7 +204,10 @@ impl Terms {
                 _ => Vec::new(),
             },
             must_strike: scenario.expect.every_fault_strikes.then_some(scenario.plan.faults.len() as u64),
-            requires_properties: scenario.expect.requires_properties && scenario.strategy == Strategy::File,
+            requires_properties: scenario.protocol.hosted
+                && scenario.expect.requires_evidence
+                && scenario.strategy == Strategy::File,
+            requirements: Requirements::of(scenario),
             sought,
             checks: scenario.checks(),
         }
@@ -307,7 +314,10 @@ fn add_later<T>(known: &mut Option<T>, later: Option<T>, add: impl FnOnce(&mut T
 
 impl Part {
     /// Judges the scenario. Cases that are not saved in a file yet are written with `cases`.
-    pub(crate) fn judge(self, cases: &mut Cases) -> Tested {
+    pub(crate) fn judge(mut self, cases: &mut Cases) -> Tested {
+        if let Some(requirements) = self.terms.requirements {
+            requirements.mark(self.terms.asked < self.terms.meant_for, &mut self.counts.coverage);
+        }
         let unmet = self.unmet();
         let outcome = self.outcome(&unmet);
         let Part { terms, counts } = self;
@@ -369,7 +379,7 @@ impl Part {
             Outcome::Unfinished
         } else if counts.inconclusive.is_some() || (expects && !caught) {
             Outcome::Inconclusive
-        } else if !unmet.is_empty() || nothing_done {
+        } else if !unmet.is_empty() || nothing_done || Evidence(&counts.coverage).is_insufficient() {
             Outcome::NothingTested
         } else if caught {
             Outcome::Caught

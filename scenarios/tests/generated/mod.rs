@@ -3,17 +3,20 @@
 //! - A correct protocol is never blamed, in scenarios generated from the tables of protocols,
 //!   workloads and faults.
 //! - A planted bug is still caught when a harmless fault of any type is added to its scenario.
+//! - Both hold for generated programs, in every mode of execution.
 //!
-//! By default both run a fixed sample. `make verdicts` runs them in full, through these variables:
+//! By default they run a fixed sample. `make verdicts` runs them in full, through these variables:
 //!
 //! | variable | meaning |
 //! |---|---|
 //! | `VERDICT_SCENARIOS` | number of scenarios to generate; also selects all harmless faults |
+//! | `VERDICT_PROGRAMS` | number of combinations of program, scenario and mode |
 //! | `VERDICT_SEED` | seed of the first scenario |
 //! | `VERDICT_PROTOCOLS` | the protocols to generate scenarios for, separated by commas |
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program on all cores.
 
 mod harmless;
+mod programs;
 mod scenario;
 mod values;
 

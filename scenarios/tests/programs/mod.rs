@@ -6,6 +6,7 @@ mod assertions;
 mod changed_files;
 mod compose;
 mod durability;
+mod evidence;
 mod harnesses;
 mod history;
 mod identity;

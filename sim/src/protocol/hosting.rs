@@ -32,6 +32,11 @@ pub struct Hosting {
     pub checks_liveness: bool,
     /// Whether the workload keeps each client at one node, even if its operations fail.
     pub pins_clients: bool,
+    /// Whether clients read all data back after a fault, and a run is extended until a write has
+    /// succeeded after the heal.
+    pub verifies_recovery: bool,
+    /// Whether a clock fault outside the fault model excuses a violation.
+    pub relies_on_clock: bool,
 }
 
 /// A milestone that every run must reach. If one does not, the scenario is wrong.

@@ -28,9 +28,11 @@ impl Core<'_> {
             self.resolve_without(&spared, fault, view, rng)
         };
         let limited = args.get("max-down") == Some(&Value::Choice("minority"));
+        // One or two programs have no minority, but their failure is what the scenario tests.
+        let is_unreplicated = self.traits.hosting.is_some() && self.plan.nodes <= 2;
         if limited
             && matches!(args.get("node"), Some(Value::Target(_)))
-            && (!self.kinds.is_empty() || self.has_non_voters())
+            && (is_unreplicated || !self.kinds.is_empty() || self.has_non_voters())
         {
             args = settle_node(&args, view, rng).ok_or(Obstacle::NoTarget)?;
             if !self.within_max_down(&nodes(&args), view) {

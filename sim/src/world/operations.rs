@@ -59,6 +59,8 @@ pub(super) trait Operations {
     /// Returns the next step of the test commands. If it is a start, that is the next operation.
     fn next_command(&mut self, view: &CommandView) -> CommandStep;
     fn has_final_reads(&self) -> bool;
+    /// Calls [`HostedWorkload::reads_back`].
+    fn reads_back(&self) -> bool;
     /// Returns the number of final reads that are missing, apart from those for nodes that do not
     /// run. If there is a `client`, its next operation is one of them.
     fn missing_reads(
@@ -208,6 +210,10 @@ impl<S: Spec> Operations for TypedOperations<'_, S> {
             self.final_read = Some((op, Some(machine)));
         }
         step
+    }
+
+    fn reads_back(&self) -> bool {
+        self.hosted.is_some_and(|hosted| hosted.reads_back())
     }
 
     fn has_final_reads(&self) -> bool {

@@ -4,6 +4,7 @@ use shaketable_sim::time::Instant;
 
 use super::{About, Examined, Property};
 use crate::results::checks::{CheckResult, Checklist};
+use crate::results::evidence::{Evidence, Gap};
 use crate::results::properties::PropertyResult;
 use crate::results::summary::{Found, Outcome, Side, Sought, Split, Tested};
 use crate::text::{counted, grouped};
@@ -170,6 +171,10 @@ fn reach(tested: &Tested, name: &str) -> Option<Status> {
 }
 
 fn something(tested: &Tested) -> Option<Status> {
+    let gaps: Vec<String> = Evidence(&tested.coverage).decisive_gaps().iter().map(Gap::text).collect();
+    if tested.outcome == Outcome::NothingTested && !gaps.is_empty() {
+        return Some(Status::Broken(without_run(format!("nothing tested: {}", gaps.join("; ")))));
+    }
     let nothing = tested.outcome == Outcome::NothingTested && tested.unmet.is_empty();
     nothing.then(|| {
         Status::Broken(without_run(

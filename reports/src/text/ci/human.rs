@@ -12,7 +12,7 @@ use crate::text::failure;
 use crate::text::regressions::regressions;
 use crate::text::report_block::Block;
 use crate::text::summary::{coverage, excused, gaps, overview, properties};
-use crate::text::{Style, Tint, counted, grouped};
+use crate::text::{Style, Tint, counted, evidence, grouped};
 
 /// The result of `ci` for a terminal.
 pub fn ci_human(ci: &Ci, style: Style) -> String {
@@ -51,6 +51,7 @@ fn part(head: &str, scenarios: &[Examined], exercised: String, style: Style) -> 
         overview(&tested, style),
         exercised,
         properties(&tested, style),
+        evidence::of_sweep(&tested, style),
         format!("{}\n", sentence(scenarios, style)),
     ]);
     let mut order: Vec<&Tested> = tested.iter().collect();

@@ -11,6 +11,7 @@ use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
 use crate::results::checks::Checklist;
 use crate::results::ci::{Ci, Examined, Failure, Property, Status};
+use crate::results::evidence::Evidence;
 use crate::results::exit::Exit;
 use crate::results::regressions::Case;
 use crate::text::grouped;
@@ -57,6 +58,13 @@ fn suite(examined: &Examined, what: &str, checklist: &Checklist) -> TestSuite {
         ("events", grouped(tested.coverage.events)),
     ] {
         suite.add_property((key, text.as_str()));
+    }
+    let evidence = Evidence(&tested.coverage);
+    if let Some(summary) = evidence.summary() {
+        suite.add_property(("tested", summary.as_str()));
+    }
+    for gap in evidence.gaps() {
+        suite.add_property(("not-tested", gap.text().as_str()));
     }
     suite.add_test_cases(examined.properties.iter().map(|property| test_case(examined, property, &name, checklist)));
     suite

@@ -101,6 +101,7 @@ pub(super) struct Program {
     pub(super) inputs: Tracker,
     pub(super) redaction: OnceLock<Redaction>,
     pub(super) mounts: Vec<(PathBuf, PathBuf)>,
+    pub(super) relies_on_clock: bool,
     pub(super) cpus: u32,
     pub(super) timer_slack: Span,
     pub(super) enosys: Vec<String>,

@@ -177,6 +177,7 @@ fn settings(args: &Args, paths: Paths) -> Program {
         inputs: Default::default(),
         redaction: OnceLock::new(),
         mounts: Vec::new(),
+        relies_on_clock: args.get("relies-on-clock") == Some(&Value::Flag(true)),
         cpus: args.count("cpus") as u32,
         timer_slack: args.span("timer-slack"),
         enosys: args.get("enosys").map_or_else(Vec::new, |_| args.names("enosys").to_vec()),

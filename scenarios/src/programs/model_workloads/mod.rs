@@ -103,6 +103,7 @@ struct Checker {
     rules: Rules,
     /// A script runs as it is written.
     is_scripted: bool,
+    is_replicated: bool,
 }
 
 impl Checker {
@@ -153,6 +154,12 @@ impl HostedWorkload<Modeled> for Checker {
         Some(missing.into_values().collect())
     }
 
+    /// With `reads = 0`, a replica may be stale until the final reads.
+    fn reads_back(&self) -> bool {
+        let has_final_reads = self.args.get(READS.name).is_some() && !self.is_scripted;
+        has_final_reads && (self.args.count(READS.name) > 0 || !self.is_replicated)
+    }
+
     fn judge(&self, history: &History<Modeled>) -> Option<Verdict> {
         let Kind { name, property, .. } = *self.kind;
         let allows_overdraft = self.args.get("overdraft").is_some() && self.args.flag("overdraft");
@@ -175,6 +182,7 @@ fn checker(setting: &Setting<'_>) -> Box<dyn HostedWorkload<Modeled>> {
         args: setting.plan.clients.mix.clone(),
         rules: Rules::of(setting.plan),
         is_scripted: setting.script.is_some(),
+        is_replicated: setting.plan.nodes > 1,
     })
 }
 

@@ -6,6 +6,7 @@
 //! The simulator's clients are slots for one command each. The first client's machine is the test
 //! machine.
 
+mod completion;
 mod jobs;
 mod operation;
 mod protocol;

@@ -37,8 +37,8 @@ impl Parser<'_> {
         };
         let every_fault_strikes = args.get("every-fault-strikes") == Some(&Value::Flag(true));
         // A saved case has one run, and an expected violation ends the sweep early.
-        let requires_properties = self.runs_programs() && !sections.is_saved_case && matches!(verdict, Expected::Pass);
-        Some((Expect { verdict, reach, every_fault_strikes, requires_properties }, seeds))
+        let requires_evidence = !sections.is_saved_case && matches!(verdict, Expected::Pass);
+        Some((Expect { verdict, reach, every_fault_strikes, requires_evidence }, seeds))
     }
 
     /// Returns whether the scenario's programs may report a property with this name.

@@ -8,7 +8,7 @@ use super::sections::Sections;
 use super::{Parser, span};
 
 /// The least time that the default heal allows for recovery. Maelstrom allows 10 s.
-const RECOVERY: Span = Span::secs(60);
+pub(crate) const RECOVERY: Span = Span::secs(60);
 
 /// Programs handle some thousands of events per CPU second, so their limits are low.
 const STORM_MESSAGES: u64 = 5_000;

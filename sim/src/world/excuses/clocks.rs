@@ -134,9 +134,16 @@ impl Core<'_> {
         let errors: Vec<&ClockError> = (self.evidence.clock_errors.iter().filter(exceeds))
             .filter(|error| error.since <= until && !self.is_tolerated(Excess::Clock(error.node), violation))
             .collect();
+        let remedies = errors.iter().map(|error| error.remedy(model.drift, Ppm::ONE)).collect();
+        // The fault model of programs is our assumption, not a statement of their authors.
+        if self.traits.hosting.is_some_and(|hosting| !hosting.relies_on_clock) {
+            let more = if errors.len() > 1 { format!(", and {} more", errors.len() - 1) } else { String::new() };
+            let why = self.with_node_names(&errors.first()?.describe()) + &more;
+            return Some(Excuse { why, remedies, only_explains: true });
+        }
         let jumps = if model.jumps { "" } else { " and no jumps" };
         let why = format!("{}; the fault model allows {} of drift{jumps}", errors.first()?.describe(), model.drift);
-        Some(Excuse { why, remedies: errors.iter().map(|error| error.remedy(model.drift, Ppm::ONE)).collect() })
+        Some(Excuse { why, remedies, only_explains: false })
     }
 
     /// The history must be correct without the reads that relied on clocks beyond the bound.
@@ -174,7 +181,7 @@ impl Core<'_> {
             }
         }
         let why = format!("{how}; the protocol assumes clock drift of at most {bound} and no clock jumps");
-        Some(Excuse { why, remedies })
+        Some(Excuse { why, remedies, only_explains: false })
     }
 
     /// Returns whether a clock beyond the bound can have invalidated a node's present lease.

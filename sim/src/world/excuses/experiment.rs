@@ -99,10 +99,14 @@ impl<S: Spec> Blueprint<'_, S> {
     fn test_excuse(&self, mut first: Attempt<S>, plan: &Plan) -> (Attempt<S>, Option<Plan>) {
         let Some(excuse) = first.excuse.take() else { return (first, None) };
         let mut plan = remedied(plan, &first.run.applied, &excuse.remedies);
+        if excuse.only_explains {
+            add_clock_cause(&mut first.run.verdict, &self.attempt(&plan, None).run.verdict, &excuse.why);
+            return (first, None);
+        }
         // Each round removes or limits at least one fault.
         let mut again = loop {
             let again = self.attempt(&plan, None);
-            match &again.excuse {
+            match again.excuse.as_ref().filter(|next| !next.only_explains) {
                 Some(next) => plan = remedied(&plan, &again.run.applied, &next.remedies),
                 None => break again,
             }
@@ -122,6 +126,14 @@ impl<S: Spec> Blueprint<'_, S> {
         };
         (first.panic, first.diagnosis) = (None, Diagnosis::default());
         (first, None)
+    }
+}
+
+/// Names the clock fault in a violation, if the control run without it passes.
+fn add_clock_cause(verdict: &mut Verdict, control: &Verdict, fault: &str) {
+    if let (Verdict::Violation(violation), Verdict::Pass) = (verdict, control) {
+        violation.story.push(format!("the same run passes without its clock faults: {fault}"));
+        violation.story.push("if the system needs a correct clock, set `relies-on-clock = true` in [program]".into());
     }
 }
 

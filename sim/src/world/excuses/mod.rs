@@ -39,6 +39,9 @@ pub(super) struct Excuse {
     why: String,
     /// The changes that bring the run within the fault model. Never empty.
     remedies: Vec<Remedy>,
+    /// Whether the violation stands even if the remedies remove it. The experiment then only shows
+    /// its cause.
+    only_explains: bool,
 }
 
 /// A change to the faults of a run. Indexes refer to injected faults.
@@ -53,7 +56,7 @@ enum Remedy {
 impl Excuse {
     fn removing(why: String, faults: impl IntoIterator<Item = usize>) -> Option<Excuse> {
         let remedies: Vec<Remedy> = faults.into_iter().map(Remedy::Remove).collect();
-        (!remedies.is_empty()).then_some(Excuse { why, remedies })
+        (!remedies.is_empty()).then_some(Excuse { why, remedies, only_explains: false })
     }
 }
 
@@ -85,7 +88,9 @@ impl Core<'_> {
             .or_else(|| self.degradation_excuse(&violation))
             .or_else(|| self.membership_excuse(&violation))
             .or_else(|| self.clock_excuse(verdict))?;
-        excuse.why += &format!(" ({})", violation.property);
+        if !excuse.only_explains {
+            excuse.why += &format!(" ({})", violation.property);
+        }
         Some(excuse)
     }
 

@@ -26,6 +26,7 @@ impl Core<'_> {
             let machine = &mut self.machines[node.index()];
             machine.stopped.extend(machine.up.then_some(fault));
         }
+        self.start_read_back();
         self.send_control(nodes, control.clone())
     }
 
@@ -48,6 +49,9 @@ impl Core<'_> {
         self.mark_with(13, node.index(), 1, &control);
         self.coverage.commands += u64::from(matches!(control, Control::Exec(_)));
         self.coverage.restarts += u64::from(control == Control::Restart);
+        if control == Control::Restart {
+            self.start_read_back();
+        }
         self.record("command", |line| line.text("node", node).debug("command", &control));
         self.handle(node, |nodes, core| nodes.on_input(core, node, Input::Control(&control)));
     }

@@ -13,6 +13,7 @@ use crate::time::{Instant, Span};
 mod commands;
 mod control;
 mod programs;
+mod read_back;
 mod storage;
 
 pub(super) use commands::TestCommands;
@@ -98,7 +99,11 @@ impl Core<'_> {
     #[cold]
     #[inline(never)]
     pub(super) fn prepare_final_read(&mut self, client: ClientId) -> Option<bool> {
-        let since = self.final_reads_start().filter(|&start| self.now >= start)?;
+        let since = self.final_reads_start()?;
+        if self.now < since {
+            self.prepare_read_back(client);
+            return None;
+        }
         let missing = self.missing_reads(since, Some(client))?;
         // A client whose last request has failed repeats a read, or it could never count as served.
         let is_unserved = self.clients[client.index()].unserved_since.is_some();

@@ -29,6 +29,8 @@ pub(in crate::world) struct Recovery {
     deadline: Instant,
     /// When hosted clients start their final reads.
     pub(in crate::world) reads_start: Instant,
+    /// The start of the read-back that is in progress.
+    pub(in crate::world) read_back_since: Option<Instant>,
     /// The verdict of the run, if it was needed to decide against an extension.
     pub(in crate::world) verdict: Option<Verdict>,
 }
@@ -46,7 +48,7 @@ impl Recovery {
     pub(in crate::world) fn new(plan: &Plan) -> Recovery {
         let (at, within) = plan.heal.map_or((Instant::ZERO, Span::ZERO), |heal| (heal.at, heal.within));
         let deadline = if is_lenient(plan) { Instant::ZERO + plan.duration } else { at + within };
-        Recovery { within, deadline, reads_start: final_reads_start(plan), verdict: None }
+        Recovery { within, deadline, reads_start: final_reads_start(plan), read_back_since: None, verdict: None }
     }
 }
 
@@ -129,8 +131,22 @@ impl Core<'_> {
                 self.check_final_reads().or_else(|| self.check_writes()).map(|_| Missing::Service)
             }
             Verdict::Pass if self.ends_early(healed.at) && !self.shows_recovery(healed.at) => Some(Missing::Service),
+            Verdict::Pass if self.awaits_write(healed.at) => Some(Missing::Service),
             _ => None,
         }
+    }
+
+    /// Returns whether a generated workload has writes, but none has succeeded since the heal. A
+    /// few failed writes show neither an outage nor a recovery.
+    fn awaits_write(&self, healed_at: Instant) -> bool {
+        let clients = &self.plan.clients;
+        let can_resume = self.test_commands.is_none() && clients.script.is_none() && clients.until().is_none();
+        let history = (0..self.operations.len()).map(|index| self.operations.get(index));
+        let mut writes = history.filter(|op| !op.is_read).peekable();
+        self.verifies_recovery()
+            && can_resume
+            && writes.peek().is_some()
+            && !writes.any(|op| op.returned && op.invoked >= healed_at)
     }
 
     /// Returns whether the heal phase of a generated workload is shorter than the default one,
@@ -180,8 +196,13 @@ impl Core<'_> {
         let reads_start = (self.now + self.now.since(healed_at)).min(last).max(earliest);
         self.operations.supersede_reads(final_reads_start(self.plan)..reads_start);
         self.end = reads_start + window;
-        self.recovery =
-            Recovery { within: reads_start.since(healed_at), deadline: self.end, reads_start, verdict: None };
+        self.recovery = Recovery {
+            within: reads_start.since(healed_at),
+            deadline: self.end,
+            reads_start,
+            read_back_since: self.recovery.read_back_since,
+            verdict: None,
+        };
         self.schedule_deadline();
         self.healed.iter_mut().for_each(|healed| healed.invariant_failed = false);
         *self.coverage.milestones.entry(EXTENSIONS.into()).or_default() += 1;

@@ -95,6 +95,7 @@ impl Core<'_> {
             service_blocked: false,
         });
         NodeId::all(self.plan.nodes).for_each(|node| self.announce_heal(node));
+        self.start_read_back();
     }
 
     /// Tells a hosted node that the faults have ended, if an enabled invariant needs that.

@@ -1,0 +1,21 @@
+//! The section on what was tested, and what was not.
+
+use shaketable_sim::run::Coverage;
+
+use crate::documents::format::{Cell, Part, Section, Table};
+use crate::results::evidence::Evidence;
+use crate::text::Tint;
+
+/// Returns a row for each scenario with passing runs, and one for each of its gaps.
+pub(super) fn section(scenarios: &[(String, &Coverage)]) -> Option<Section> {
+    let mut table = Table::new(["scenario", "status", "details"]);
+    for (name, coverage) in scenarios {
+        let evidence = Evidence(coverage);
+        let row = |status: Cell, details: String| vec![Cell::code(name), status, Cell::new(details)];
+        table.rows.extend(evidence.summary().map(|summary| row(Cell::new("tested"), summary)));
+        for gap in evidence.gaps() {
+            table.rows.push(row(Cell::new("not tested").tinted(Tint::Doubtful), gap.text()));
+        }
+    }
+    Section::of("Evidence", vec![Part::Table(table)])
+}

@@ -1,0 +1,203 @@
+//! Decides whether runs without a violation have earned a pass.
+//!
+//! The exit codes and all output formats of `run`, `merge`, `ci` and `hunt` take this from
+//! [`Evidence`], so they agree.
+
+use serde_json::{Value, json};
+use shaketable_sim::protocol::internal::{EvidenceCounter as Counter, TESTS_BEFORE_FAULTS, split_property};
+use shaketable_sim::run::{Coverage, Obstacle};
+
+use super::properties::PropertyResult;
+use crate::text::{counted, grouped};
+
+/// The evidence in the summed coverage of some runs. Older shards have none, and show no gaps.
+#[derive(Clone, Copy)]
+pub struct Evidence<'a>(pub &'a Coverage);
+
+/// Something that the passing runs did not test.
+pub(crate) struct Gap {
+    /// The name in JSON.
+    kind: &'static str,
+    pub(crate) reason: String,
+    pub(crate) remedy: &'static str,
+    pub(crate) prevents_pass: bool,
+}
+
+impl Gap {
+    pub(crate) fn text(&self) -> String {
+        format!("{}; {}", self.reason, self.remedy)
+    }
+}
+
+impl Evidence<'_> {
+    /// Returns whether the result is *nothing tested*, unless there is a violation.
+    pub fn is_insufficient(self) -> bool {
+        !self.decisive_gaps().is_empty()
+    }
+
+    /// Returns the gaps that prevent a pass.
+    pub(crate) fn decisive_gaps(self) -> Vec<Gap> {
+        self.gaps().into_iter().filter(|gap| gap.prevents_pass).collect()
+    }
+
+    pub(crate) fn gaps(self) -> Vec<Gap> {
+        if !self.has(Counter::Passed) {
+            return Vec::new();
+        }
+        let faults = self.uninjected_fault().or_else(|| self.no_effective_fault());
+        let all = [faults, self.workload(), self.early_end(), self.final_checks(), self.unevaluated_properties()];
+        all.into_iter().flatten().collect()
+    }
+
+    /// Describes what the passing runs have tested. `None` if there is no such run.
+    pub(crate) fn summary(self) -> Option<String> {
+        let mut parts = vec![format!("{} with effective faults", grouped(self.count(Counter::FaultActed)))];
+        if self.has(Counter::HasWorkload) {
+            parts.push(format!("{} with a completed workload", grouped(self.count(Counter::WorkloadCompleted))));
+        }
+        if self.has(Counter::HasFinalChecks) {
+            parts.push(format!("{} with final checks", grouped(self.count(Counter::FinalChecksCompleted))));
+        }
+        let mut text = format!("{}: {}", counted(self.count(Counter::Passed), "passing run"), parts.join(", "));
+        if let (evaluated, all @ 1..) = self.properties(|_| true) {
+            text += &format!("; {} of {} properties evaluated", grouped(evaluated), grouped(all));
+        }
+        self.has(Counter::Passed).then_some(text)
+    }
+
+    /// Adds the field `evidence` to the object of a scenario, if a run has passed.
+    pub(crate) fn add_json(self, object: &mut Value) {
+        if !self.has(Counter::Passed) {
+            return;
+        }
+        let gap = |gap: &Gap| json!({ "kind": gap.kind, "reason": gap.reason, "remedy": gap.remedy, "prevents-pass": gap.prevents_pass });
+        let (evaluated, properties) = self.properties(|_| true);
+        object["evidence"] = json!({
+            "passing-runs": self.count(Counter::Passed),
+            "with-effective-faults": self.count(Counter::FaultActed),
+            "with-completed-workload": self.count(Counter::WorkloadCompleted),
+            "with-final-checks": self.count(Counter::FinalChecksCompleted),
+            "properties": properties,
+            "evaluated-properties": evaluated,
+            "gaps": self.gaps().iter().map(gap).collect::<Vec<_>>(),
+        });
+    }
+
+    fn count(self, counter: Counter) -> u64 {
+        counter.get(self.0)
+    }
+
+    fn has(self, counter: Counter) -> bool {
+        self.count(counter) > 0
+    }
+
+    /// Counts the enabled properties of some checks: those with a result, and all.
+    fn properties(self, is_wanted: fn(&str) -> bool) -> (u64, u64) {
+        let mut rows = self.0.properties();
+        rows.retain(|row| !row.is_disabled && split_property(row.name).is_some_and(|(check, _)| is_wanted(check)));
+        let results = rows.iter().map(PropertyResult::of);
+        let evaluated = results.filter(|result| matches!(result, PropertyResult::Held | PropertyResult::Violated));
+        (evaluated.count() as u64, rows.len() as u64)
+    }
+
+    fn uninjected_fault(self) -> Option<Gap> {
+        let fault = self.0.never_struck.first().filter(|_| self.has(Counter::RequiresEveryFault))?;
+        Some(Gap {
+            kind: "uninjected-fault",
+            reason: format!("fault {} ({}) was never injected: {}", fault.number, fault.kind, fault.reason),
+            remedy: match fault.reason {
+                Obstacle::MaxDown => "add `max-down = \"any\"` to the fault",
+                _ => "correct the fault, or allow this with `every-fault-strikes = false` in [expect]",
+            },
+            prevents_pass: true,
+        })
+    }
+
+    fn no_effective_fault(self) -> Option<Gap> {
+        let prevents_pass = self.has(Counter::RequiresFault);
+        let (reason, remedy) = if self.0.faults > 0 {
+            (
+                "no fault had an effect in a passing run",
+                "add runs, or aim the faults at links and disks that are in use",
+            )
+        } else if prevents_pass || !self.0.never_struck.is_empty() {
+            (
+                "no fault was injected",
+                "check the faults' targets and times; generated ones need time before and after the heal",
+            )
+        } else {
+            ("no fault was injected", "add a [[fault]], or generate faults with `hunt`")
+        };
+        let gap = Gap { kind: "no-effective-fault", reason: reason.to_owned(), remedy, prevents_pass };
+        (!self.has(Counter::FaultActed)).then_some(gap)
+    }
+
+    fn workload(self) -> Option<Gap> {
+        if self.has(Counter::HasWorkload) {
+            return self.incomplete(
+                "incomplete-workload",
+                (Counter::WorkloadCompleted, Counter::HasWorkload),
+                "all reads, all writes or all driver commands failed to complete",
+                "check the responses in a trace, or raise `duration`",
+            );
+        }
+        self.0.properties().is_empty().then(|| Gap {
+            kind: "no-workload",
+            reason: "only exits and readiness were checked".to_owned(),
+            remedy: "add clients, test commands or assertions",
+            prevents_pass: false,
+        })
+    }
+
+    fn final_checks(self) -> Option<Gap> {
+        self.incomplete(
+            "incomplete-final-checks",
+            (Counter::FinalChecksCompleted, Counter::HasFinalChecks),
+            "the final checks did not run",
+            "exempt the workload's service from faults that stop it, or add an `eventually_` command",
+        )
+    }
+
+    /// Returns a gap if some runs did not complete a phase. It prevents a pass if none did.
+    fn incomplete(
+        self,
+        kind: &'static str,
+        (completed, planned): (Counter, Counter),
+        reason: &str,
+        remedy: &'static str,
+    ) -> Option<Gap> {
+        let missing = self.count(planned).saturating_sub(self.count(completed));
+        (missing > 0).then(|| Gap {
+            kind,
+            reason: format!("{reason} in {} of {}", grouped(missing), counted(self.count(planned), "passing run")),
+            remedy,
+            prevents_pass: self.has(Counter::RequiresCompletion) && !self.has(completed),
+        })
+    }
+
+    /// Tests that end before the first fault say nothing about it.
+    fn early_end(self) -> Option<Gap> {
+        let early = *self.0.milestones.get(TESTS_BEFORE_FAULTS)?;
+        let (monitors, _) = self.properties(|check| ["assertion", "log"].contains(&check));
+        let has_later_checks = monitors > 0 || self.has(Counter::FinalChecksCompleted);
+        (early > self.count(Counter::Passed) / 2).then(|| Gap {
+            kind: "tests-before-faults",
+            reason: format!("in {}, the tests ended before the first fault", counted(early, "run")),
+            remedy: "repeat them in a loop",
+            prevents_pass: self.has(Counter::RequiresFault)
+                && early >= self.count(Counter::FaultActed)
+                && !has_later_checks,
+        })
+    }
+
+    fn unevaluated_properties(self) -> Option<Gap> {
+        let (evaluated, all) = self.properties(|_| true);
+        let (evaluated_assertions, assertions) = self.properties(|check| check == "assertion");
+        (evaluated < all).then(|| Gap {
+            kind: "unevaluated-properties",
+            reason: format!("{} of {} properties have no result", grouped(all - evaluated), grouped(all)),
+            remedy: "add runs, faults or operations that reach them",
+            prevents_pass: self.has(Counter::RequiresCompletion) && assertions > 0 && evaluated_assertions == 0,
+        })
+    }
+}

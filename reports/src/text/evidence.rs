@@ -1,0 +1,39 @@
+//! The closing lines on what was tested, and what was not.
+
+use shaketable_sim::run::Coverage;
+
+use crate::program::line_width;
+use crate::results::evidence::Evidence;
+use crate::results::summary::Tested;
+use crate::text::brief::FEW;
+use crate::text::{Style, Tint, visible, wrapped};
+
+/// The width of the text, and of its labels with their padding.
+const WIDTH: usize = 110;
+const INDENT: usize = 13;
+
+/// Returns one line for the sum of all scenarios, and one for each gap. Of many scenarios, only the
+/// gaps that prevent a pass are shown.
+pub(crate) fn lines(scenarios: &[(&str, &Coverage)], style: Style) -> String {
+    let line = |tint: Tint, label: &str, text: &str| {
+        let text = wrapped(text.split(' ').map(str::to_owned), INDENT, line_width(WIDTH));
+        format!("{}{}{text}\n", style.paint(tint, label), " ".repeat(INDENT - label.len()))
+    };
+    let mut sum = Coverage::default();
+    scenarios.iter().for_each(|(_, coverage)| sum.add(coverage));
+    let Some(summary) = Evidence(&sum).summary() else { return String::new() };
+    let mut text = line(Tint::Faint, "tested", &summary);
+    for (name, coverage) in scenarios {
+        let place = if scenarios.len() > 1 { format!("in {}: ", visible(name)) } else { String::new() };
+        for gap in Evidence(coverage).gaps().iter().filter(|gap| gap.prevents_pass || scenarios.len() <= FEW) {
+            text += &line(Tint::Doubtful, "not tested", &format!("{place}{}", gap.text()));
+        }
+    }
+    text
+}
+
+/// Returns the [`lines`] of a sweep.
+pub(crate) fn of_sweep(scenarios: &[Tested], style: Style) -> String {
+    let named: Vec<_> = scenarios.iter().map(|tested| (tested.name.as_str(), &tested.coverage)).collect();
+    lines(&named, style)
+}

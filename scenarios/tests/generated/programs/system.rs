@@ -1,0 +1,165 @@
+//! Generates a program, correct or with a bug, and a scenario whose fault exposes that bug.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::{LazyLock, Mutex};
+
+use shaketable_sim::rng::{Seed, Stream};
+
+use crate::common::{ROOT, file, folder};
+
+pub(super) const CORRECT: &str = "NONE";
+
+const POWER_LOSS: &str = "crash = { disk = 'lose-unsynced', for = '100ms'";
+const KILL: &str = "kill = { for = '100ms'";
+const TERMINATE: &str = "terminate = { for = '100ms'";
+const CLOCK_STEP: &str = "clock-jump = { by = '-1h'";
+const STOPS: &[&str] = &[POWER_LOSS, KILL, TERMINATE];
+const ANY: &[&str] = &[POWER_LOSS, KILL, TERMINATE, CLOCK_STEP, "pause = { for = '200ms'"];
+
+/// The bugs of `counter.c`, each with the faults that expose it. Their number is coprime to that of
+/// the workloads, so consecutive seeds cover all pairs.
+pub(super) const BUGS: [(&str, &[&str]); 13] = [
+    (CORRECT, ANY),
+    ("FORGETS", STOPS),
+    ("REJECTS_WRITES", ANY),
+    (CORRECT, ANY),
+    ("NO_SYNC", &[POWER_LOSS]),
+    ("HANGS", STOPS),
+    (CORRECT, ANY),
+    ("CHILD_ABORTS", STOPS),
+    ("CRASH_LOOP", STOPS),
+    (CORRECT, ANY),
+    ("CLOCK_DELETES", &[CLOCK_STEP]),
+    ("ASSERTS", STOPS),
+    ("GIVES_UP", STOPS),
+];
+
+/// The program is in an image, and the other workloads run it from there too.
+const PROGRAM: &str = "./images/counter/counter";
+
+pub(super) struct System {
+    pub(super) directory: PathBuf,
+    pub(super) bug: &'static str,
+    duration_ms: u64,
+    rng: Stream,
+}
+
+impl System {
+    /// Writes the program, `s.toml` and the files that it needs.
+    pub(super) fn generate(seed: u64, directory: PathBuf) -> System {
+        let mut rng = Seed(seed).stream("system");
+        let (bug, faults) = BUGS[seed as usize % BUGS.len()];
+        let duration_ms = *rng.pick(&[1200, 2000, 2400, 4000]).expect("a choice");
+        let mut system = System { directory, bug, duration_ms, rng };
+        for path in ["images/counter/state", "images/counter/tmp", "templates/main"] {
+            fs::create_dir_all(system.directory.join(path)).expect("a directory");
+        }
+        let (target, tables) = match seed % 5 {
+            0 => ("n1", system.node() + &system.clients()),
+            1 => ("n1", system.node() + &system.tests()),
+            2 => ("n1", system.node() + &system.templates()),
+            3 => ("db", system.services()),
+            _ => ("db", system.compose()),
+        };
+        let at = duration_ms * system.rng.between(35, 48) / 100;
+        let fault = format!("[[fault]]\n{}, node = '{target}', at = '{at}ms' }}\n", system.pick(faults));
+        let head = format!("# {bug}\nprotocol = 'program'\nduration = '{duration_ms}ms'\nseeds = '0..3'\n");
+        let scenario = head + &tables + &fault + &system.heal();
+        file(&system.directory, "s.toml", &scenario);
+        system.install(bug, 0);
+        system
+    }
+
+    /// Replaces the program. Each variant is compiled once.
+    pub(super) fn install(&self, bug: &str, delay_ms: u64) {
+        static BUILDS: LazyLock<Mutex<PathBuf>> = LazyLock::new(|| Mutex::new(folder("program-builds")));
+        let builds = BUILDS.lock().expect("no build has failed");
+        let binary = builds.join(format!("{bug}-{delay_ms}"));
+        if !binary.exists() {
+            let mut compiler = Command::new("cc");
+            compiler.args(["-Wall", "-Wextra", "-Werror", "-static", "-s", "-o"]).arg(&binary);
+            compiler.args([format!("-DBUG={bug}"), format!("-DDELAY={delay_ms}")]);
+            compiler.arg(Path::new(ROOT).join("scenarios/tests/generated/programs/counter.c"));
+            assert!(compiler.status().expect("a C compiler").success());
+        }
+        // A file that this process writes could stay open in another thread's child, and not be executable.
+        let copied = Command::new("cp").arg(binary).arg(self.directory.join(PROGRAM)).status();
+        assert!(copied.expect("cp").success());
+    }
+
+    fn pick(&mut self, choices: &[&'static str]) -> &'static str {
+        self.rng.pick(choices).expect("a choice")
+    }
+
+    fn heal(&mut self) -> String {
+        let at = self.duration_ms * 6 / 10;
+        match self.rng.below(4) {
+            0 => format!("[heal]\nat = '{at}ms'\nwithin = '{}ms'\n", self.duration_ms - at),
+            1 => format!("[heal]\nat = '{at}ms'\nwithin = '450ms'\n"),
+            2 => format!("[heal]\nat = '{at}ms'\nwithin = '200ms'\nextend-to = '5s'\n"),
+            _ => String::new(),
+        }
+    }
+
+    fn node(&mut self) -> String {
+        let start = self.pick(&["", "start = 'ready'\n"]);
+        format!("nodes = 1\n[program]\ncommand = '{PROGRAM} serve {{data}}'\nlog.ready = 'listening'\n{start}")
+    }
+
+    fn clients(&mut self) -> String {
+        let load = self.pick(&["count = 1\nreads = 0", "count = 2\nreads = 25", "count = 2\nreads = 0\nloop = 'open'"]);
+        format!("[clients]\ncommand = '{PROGRAM} client'\nworkload = 'register'\nkeys = 1\npause = '150ms'\n{load}\n")
+    }
+
+    fn tests(&mut self) -> String {
+        let count = self.pick(&["2", "10", "20"]);
+        format!("[program.test]\nduring = '{PROGRAM} drive {count}'\nafter = '{PROGRAM} verify'\n")
+    }
+
+    fn templates(&mut self) -> String {
+        let driver = self.pick(&["serial_driver_add", "singleton_driver_add"]);
+        let check = self.pick(&["eventually_verify", "finally_verify"]);
+        for (name, role) in [(driver, "drive 8"), (check, "verify")] {
+            let script = format!("#!/bin/sh\nexec {PROGRAM} {role}\n");
+            let path = file(&self.directory.join("templates/main"), name, &script);
+            fs::set_permissions(path, fs::Permissions::from_mode(0o755)).expect("a mode");
+        }
+        "[program.test]\ntemplates = 'templates'\n".to_owned()
+    }
+
+    fn services(&mut self) -> String {
+        let restart = self.pick(&["no", "on-failure", "always"]);
+        format!(
+            "[program.groups.db]
+role = 'service'
+command = '{PROGRAM} serve {{data}}'
+restart = '{restart}'
+log.ready = 'listening'
+[program.groups.user]
+role = 'service'
+command = '{PROGRAM} monitor'
+faults = ['network']
+"
+        )
+    }
+
+    /// The data is in the image's root, in a volume, or in a volume that both services mount.
+    fn compose(&mut self) -> String {
+        let restart = self.pick(&["no", "on-failure", "always"]);
+        let mounts = self.rng.below(3);
+        let [db_volumes, user_volumes] = [1, 2].map(|least| if mounts >= least { "['state:/state']" } else { "[]" });
+        let compose = format!(
+            "services:
+  db: {{ image: counter, command: /counter serve /state, restart: '{restart}', volumes: {db_volumes} }}
+  user: {{ image: counter, command: /counter monitor, depends_on: [db], volumes: {user_volumes} }}
+volumes: {{ state: }}
+"
+        );
+        file(&self.directory, "compose.yaml", &compose);
+        "[program]\ncompose = 'compose.yaml'\ngroups.db.log.ready = 'listening'\ngroups.user.faults = ['network']\n"
+            .to_owned()
+    }
+}

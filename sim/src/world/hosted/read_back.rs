@@ -1,0 +1,35 @@
+//! Reads all data back after a fault, before the workload can overwrite the evidence of a loss.
+
+use crate::id::ClientId;
+use crate::world::Core;
+
+/// One in this many seeds has no read-backs, because some bugs need a write as the first request
+/// after a restart.
+const SKIPPED_SEEDS: u64 = 4;
+
+impl Core<'_> {
+    /// Suspends the workload until each key has been read again. Called when a node stops, so that
+    /// no write waits for its restart, and again when it starts and at the heal.
+    #[cold]
+    pub(in crate::world) fn start_read_back(&mut self) {
+        let is_skipped = self.seed.0 % SKIPPED_SEEDS == SKIPPED_SEEDS - 1;
+        // A scenario with a quiet period expects reads to be stale before its end.
+        let has_quiet_period = self.plan.clients.until().is_some();
+        let has_faults = !self.injector.injected().is_empty();
+        if self.verifies_recovery() && has_faults && !is_skipped && !has_quiet_period && self.operations.reads_back() {
+            self.recovery.read_back_since = Some(self.now);
+        }
+    }
+
+    /// Replaces the client's next operation by a missing read, or ends the read-back.
+    pub(super) fn prepare_read_back(&mut self, client: ClientId) {
+        let Some(since) = self.recovery.read_back_since else { return };
+        if self.missing_reads(since, Some(client)).unwrap_or(0) == 0 {
+            self.recovery.read_back_since = None;
+        }
+    }
+
+    pub(in crate::world) fn verifies_recovery(&self) -> bool {
+        self.traits.hosting.is_some_and(|hosting| hosting.verifies_recovery)
+    }
+}
