@@ -105,4 +105,4 @@ ci:
 	bash .ci/run
 
 scale-test: ## The recipes for clusters, run for real: a Slurm and a Dask of this machine alone. Needs packages; says which.
-	bash .ci/recipes/try.sh slurm dask
+	bash .ci/try-recipes slurm dask

@@ -10,7 +10,7 @@ use shaketable_reports::Exit;
 use crate::common::{self, ROOT, command, folder};
 
 fn recipe(name: &str) -> String {
-    std::fs::read_to_string(Path::new(ROOT).join(".ci/recipes").join(name)).expect("a recipe")
+    std::fs::read_to_string(Path::new(ROOT).join("docs/examples/recipes").join(name)).expect("a recipe")
 }
 
 fn yaml(name: &str) -> Json {
@@ -164,7 +164,7 @@ fn dask_tries_nothing_again_that_would_come_out_the_same() {
 
 #[test]
 fn every_recipe_opens_with_how_to_use_it() {
-    let mut names: Vec<_> = std::fs::read_dir(Path::new(ROOT).join(".ci/recipes"))
+    let mut names: Vec<_> = std::fs::read_dir(Path::new(ROOT).join("docs/examples/recipes"))
         .expect("a folder")
         .map(|entry| entry.expect("an entry").file_name().into_string().expect("text"))
         .collect();
@@ -202,7 +202,7 @@ fn with_programs(
         );
     }
     let mut bash = Command::new("bash");
-    bash.arg(Path::new(ROOT).join(".ci/recipes").join(name)).args(args).current_dir(&folder).env_clear();
+    bash.arg(Path::new(ROOT).join("docs/examples/recipes").join(name)).args(args).current_dir(&folder).env_clear();
     bash.env("PATH", format!("{}:{}", folder.display(), std::env::var("PATH").expect("a path")));
     let output = bash.envs(variables.iter().copied()).output().expect("bash runs");
     (output.status.code(), std::fs::read_to_string(folder.join("log")).expect("a log"))

@@ -1,6 +1,6 @@
 # A sweep as an Indexed Job of Kubernetes (1.33 or later), one pod a shard, on a volume that all of them share.
 #
-#   .ci/recipes/kubernetes.sh
+#   docs/examples/recipes/kubernetes.sh
 #
 # Kubernetes tells a pod its index, from 0 on, but not how many there are: whoever changes `completions` must change the count in the
 # command, too. A shard ends with 0 whatever it has found. A pod that is evicted is started again, and so is one that dies, three times;

@@ -1,6 +1,6 @@
 """A sweep in shards on a Dask cluster. The folder of the shards must be one that all workers share.
 
-    python .ci/recipes/dask-shards.py --scheduler tcp://head:8786 16 scenarios/raft --seeds 0..100000
+    python docs/examples/recipes/dask-shards.py --scheduler tcp://head:8786 16 scenarios/raft --seeds 0..100000
 
 Without `--scheduler` the cluster is this machine. A task runs again if its worker dies, and leaves the same bytes.
 What a shard has found is no failure of its task: the merge tells what it means, and this ends as the merge does.

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A sweep in shards by GNU parallel; where that is not installed, by xargs. The first word is how many shards.
 #
-#   .ci/recipes/parallel.sh 8 scenarios/raft --seeds 0..100000
+#   docs/examples/recipes/parallel.sh 8 scenarios/raft --seeds 0..100000
 #
 # One machine is served as well by `shaketable run --jobs`. For several, give parallel their names with `--sshlogin`, and let them share the
 # folder of the shards.

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs the two Jobs of a sweep on Kubernetes, prints the report, and fails if the merge does. Arguments go to kubectl.
 #
-#   .ci/recipes/kubernetes.sh --namespace tests
+#   docs/examples/recipes/kubernetes.sh --namespace tests
 #
 # Before the next sweep, empty the volume and run `kubectl delete job shaketable-shards shaketable-merge`.
 set -euo pipefail

@@ -6,7 +6,7 @@
 #SBATCH --output=slurm-%A_%a.log
 # A sweep as an array of Slurm jobs, one shard each. The folder of the shards must be one that all nodes share.
 #
-#   job=$(sbatch --parsable .ci/recipes/slurm.sh scenarios/raft --seeds 0..100000)
+#   job=$(sbatch --parsable docs/examples/recipes/slurm.sh scenarios/raft --seeds 0..100000)
 #   sbatch --dependency=afterany:$job --output=merge.log --wrap "shaketable merge $PWD/shaketable-out/shards"
 #
 # A shard ends with 0 whatever it has found, so a job that failed is one whose machine failed, or whose command line is wrong. The merge
