@@ -6,7 +6,7 @@ check: lint test doc api ## Everything that a commit must pass.
 
 lint:
 	cargo fmt --all --check
-	cargo clippy --workspace --all-targets --features benchmarks --quiet -- -D warnings
+	cargo clippy --workspace --all-targets --features benchmarks --quiet --keep-going -- -D warnings
 
 test:
 	cargo test --workspace
@@ -60,7 +60,7 @@ verdicts: ## 20,000 fresh scenarios for the correct protocols, every planted bug
 	SHAKETABLE_TESTED=$(CURDIR)/target/release/shaketable VERDICT_SCENARIOS=$(or $(COUNT),20000) VERDICT_PROGRAMS=$(or $(COUNT),3000) VERDICT_SEED=$(or $(SEED),$$(date +%s)) cargo test --workspace --test integration generated::$(ONLY) -- --nocapture
 
 build-times: ## CPU time of three first builds, beside the last release.
-	.ci/build-times 56de0d76
+	.ci/build-times 4a6fc866
 
 rebuilds: ## Regression cases of ten bugs in programs, after changes of timing and after their fixes. `SEED=1000` hunts other cases.
 	REBUILD_BUGS="$(or $(ONLY),all)" REBUILD_SEED=$(or $(SEED),0) cargo test -p shaketable --test integration rebuilds::matrix -- --nocapture
@@ -101,8 +101,8 @@ instructions: ## Instruction counts and code size, compared with the recorded fi
 fuzz: ## Every parser against what libFuzzer comes up with: `make fuzz`, or `make fuzz FOR=600 ONLY=histories`. Goes on where it was.
 	bash .ci/fuzz $(or $(FOR),60) $(ONLY)
 
-ci:
-	bash .ci/run
+ci: ## Every step of CI, including those that have passed with the same inputs.
+	bash .ci/run --force
 
 scale-test: ## The recipes for clusters, run for real: a Slurm and a Dask of this machine alone. Needs packages; says which.
 	bash .ci/try-recipes slurm dask

@@ -8,7 +8,7 @@ const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 /// Maximum number of lines of a source file. Longer files must be split.
 const LINES: usize = 450;
 
-fn files(folders: &[&str], ending: &str) -> Vec<PathBuf> {
+pub(crate) fn files(folders: &[&str], ending: &str) -> Vec<PathBuf> {
     fn walk(folder: &Path, ending: &str, found: &mut Vec<PathBuf>) {
         let mut entries: Vec<PathBuf> =
             std::fs::read_dir(folder).expect("a folder").map(|entry| entry.expect("an entry").path()).collect();

@@ -27,7 +27,7 @@ mod triage;
 mod workloads;
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Stdio;
 use std::thread;
 use std::time::Duration;
@@ -337,11 +337,12 @@ fn the_examples_obey_the_schema_of_programs() {
     let schema: Value = serde_json::from_str(&shaketable(&["schema", "--program"]).stdout).expect("JSON");
     let validator = jsonschema::validator_for(&schema).expect("a valid schema");
     let is_valid = |text: &str| validator.is_valid(&toml::from_str(text).expect("TOML"));
-    let examples = fs::read_dir(Path::new(common::ROOT).join("docs/examples/programs")).expect("examples");
-    let files = examples.flatten().filter_map(|example| fs::read_dir(example.path()).ok()).flatten().flatten();
-    let scenarios: Vec<PathBuf> =
-        files.map(|file| file.path()).filter(|path| path.extension().is_some_and(|end| end == "toml")).collect();
-    for path in scenarios.iter().filter(|path| !path.ends_with("Cargo.toml")) {
+    let mut scenarios: Vec<PathBuf> = crate::tidy::files(&["docs/examples/programs"], ".toml");
+    scenarios.retain(|path| !path.ends_with("Cargo.toml") && !path.ends_with("defects.toml"));
+    for nested in ["cases", "benchmark"] {
+        assert!(scenarios.iter().any(|path| path.iter().any(|part| part == nested)), "no scenario in {nested}");
+    }
+    for path in &scenarios {
         assert!(is_valid(&fs::read_to_string(path).expect("text")), "{}", path.display());
     }
     assert!(scenarios.len() > 5 && is_valid(STORE) && !is_valid(&STORE.replace("ports =", "prots =")));

@@ -1,0 +1,1 @@
+"""Runs the steps of CI, and skips those that have passed with the same inputs."""

@@ -1,0 +1,70 @@
+"""Runs the checks on a copy of the working tree, and ends with the time and result of each step."""
+
+import argparse
+import fcntl
+import os
+import signal
+import sys
+import time
+from pathlib import Path
+
+from . import checkout, runner
+from .step import Passes, Step
+from .steps import BINARY, STEPS
+
+ROOT = Path(__file__).resolve().parents[2]
+
+BUILD_SETTINGS = {
+    # Incremental builds are slower the first time, and fill the cache.
+    "CARGO_INCREMENTAL": "0",
+    # Line tables take time, and a panic names its line without them.
+    "CARGO_PROFILE_DEV_DEBUG": "none",
+    # Each further unit compiles the inlined functions again.
+    "CARGO_PROFILE_DEV_CODEGEN_UNITS": "2",
+}
+
+
+def with_dependencies(names: list[str]) -> list[Step]:
+    wanted = set(names)
+    for step in reversed(STEPS):
+        if step.name in wanted:
+            wanted.update(step.after)
+    return [step for step in STEPS if step.name in wanted]
+
+
+def main() -> int:
+    names = [step.name for step in STEPS]
+    default_cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "shaketable-ci")
+    parser = argparse.ArgumentParser(prog=".ci/run", description=__doc__)
+    parser.add_argument("--force", action="store_true", help="skip no step")
+    parser.add_argument("--only", nargs="+", choices=names, metavar="STEP", help=f"some of: {', '.join(names)}")
+    parser.add_argument("--cache", type=Path, default=default_cache, metavar="DIR", help="default: %(default)s")
+    args = parser.parse_args()
+
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, signal.default_int_handler)
+    cache = args.cache.resolve()
+    copy = cache / "tested-tree"
+    # In a Git hook, these would direct the commands for the copy at the user's repository.
+    for name in checkout.git(ROOT, "rev-parse", "--local-env-vars").decode().split():
+        os.environ.pop(name, None)
+    os.environ.pop("CARGO_TARGET_DIR", None)
+    os.environ.update(BUILD_SETTINGS, SHAKETABLE_TESTED=str(copy / BINARY))
+    os.environ["RUSTC_WORKSPACE_WRAPPER"] = str(copy / ".ci/rustc-wrapper")
+
+    cache.mkdir(parents=True, exist_ok=True)
+    with (cache / "lock").open("a") as lock:
+        print(f"==> using {cache}, after any other run that uses it", flush=True)
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        started = time.monotonic()
+        checkout.update(ROOT, copy)
+        # One more than the processors, because steps also wait for downloads and servers.
+        jobs = len(os.sched_getaffinity(0)) + 1
+        steps = with_dependencies(args.only or names)
+        results = runner.run(steps, Passes(cache / "passed", copy), jobs=jobs, force=args.force)
+    print(runner.table(results, time.monotonic() - started))
+    return 0 if all(result.is_good for result in results.values()) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,104 @@
+"""Runs small pipelines on a temporary repository."""
+
+import contextlib
+import io
+import os
+import shutil
+import signal
+import tempfile
+import unittest
+from dataclasses import replace
+from pathlib import Path
+from unittest import mock
+
+from . import checkout, runner
+from .runner import Status
+from .step import Passes, Step
+from .steps import STEPS, everything_except
+
+CHECK = Step("check", "test -e input", inputs=everything_except("*.md"))
+
+
+class PipelineTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.enterContext(contextlib.redirect_stdout(io.StringIO()))
+        self.enterContext(mock.patch("pipeline.step.TOOLCHAIN", ("cat ../version",)))
+        self.source = self.root / "source"
+        self.copy = self.root / "copy"
+        self.write("input", "1")
+        checkout.git(self.source, "init", "--quiet")
+
+    def write(self, name: str, text: str) -> None:
+        (self.source / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.source / name).write_text(text)
+
+    def statuses(self, *steps: Step, force: bool = False) -> list[Status]:
+        checkout.update(self.source, self.copy)
+        results = runner.run(list(steps), Passes(self.root / "passed", self.copy), jobs=2, force=force)
+        return [result.status for result in results.values()]
+
+    def assert_runs_once(self, step: Step = CHECK) -> None:
+        self.assertEqual(self.statuses(step) + self.statuses(step), [Status.PASSED, Status.SKIPPED])
+
+    def test_a_changed_input_reruns_its_step(self) -> None:
+        self.assert_runs_once()
+        self.write("input", "2")
+        self.assert_runs_once()
+        self.write("new/file", "")
+        self.assert_runs_once()
+        (self.source / "input").chmod(0o755)
+        self.assert_runs_once()
+        self.write("README.md", "not an input")
+        self.assertEqual(self.statuses(CHECK), [Status.SKIPPED])
+        (self.source / "input").unlink()
+        self.assertEqual(self.statuses(CHECK), [Status.FAILED])
+
+    def test_a_changed_script_toolchain_or_variable_reruns_the_step(self) -> None:
+        self.assert_runs_once()
+        self.assert_runs_once(replace(CHECK, script="true"))
+        (self.root / "version").write_text("2")
+        self.assert_runs_once()
+        with mock.patch.dict(os.environ, RUSTFLAGS="--cfg other"):
+            self.assert_runs_once()
+
+    def test_a_failure_is_not_recorded_and_withdraws_an_earlier_pass(self) -> None:
+        flaky = replace(CHECK, script="test ! -e ../broken; true")
+        self.assert_runs_once(flaky)
+        (self.root / "broken").touch()
+        self.assertEqual(self.statuses(flaky, force=True), [Status.FAILED])
+        others = (Step("dependent", "true", after=("check",)), Step("independent", "true"))
+        self.assertEqual(self.statuses(flaky, *others), [Status.FAILED, Status.NOT_RUN, Status.PASSED])
+
+    def test_an_interrupted_step_is_not_recorded_even_if_it_exits_with_0(self) -> None:
+        self.addCleanup(signal.signal, signal.SIGINT, signal.signal(signal.SIGINT, signal.default_int_handler))
+        script = "trap 'exit 0' TERM; until grep -q '^State:.S' /proc/$PPID/status; do :; done; kill -INT $PPID"
+        step = replace(CHECK, script=f"[ -e ../resumed ] && exit; {script}; while :; do :; done")
+        self.assertEqual(self.statuses(step), [Status.INTERRUPTED])
+        (self.root / "resumed").touch()
+        self.assert_runs_once(step)
+
+    def test_another_clone_keeps_builds_and_times_but_no_other_files(self) -> None:
+        build = replace(CHECK, script="touch target/built stray")
+        self.statuses(build)
+        written = (self.copy / "input").stat().st_mtime_ns
+        self.source = shutil.copytree(self.source, self.root / "clone", copy_function=shutil.copy)
+        self.assertEqual(self.statuses(build), [Status.SKIPPED])
+        self.assertEqual((self.copy / "input").stat().st_mtime_ns, written)
+        self.assertTrue((self.copy / "target/built").exists())
+        self.assertFalse((self.copy / "stray").exists())
+
+    def test_the_real_steps_run_when_they_must(self) -> None:
+        steps = [replace(step, script="true", tools=()) for step in STEPS]
+        names = {step.name for step in steps}
+        always = {"release", "test-build", "debug-tests", "tests", "lint", "lint-scripts"}
+        for changed, expected in {
+            ".ci/run": names,
+            "sim/src/lib.rs": names - {"viewer"},
+            "scenarios/guest/src/lib.rs": always | {"servers", "harnesses", "packages", "portability"},
+            "docs/guides/alerts.md": always | {"packages", "metrics"},
+            "scenarios/tests/cli.rs": always,
+        }.items():
+            self.write(changed, "")
+            results = zip(steps, self.statuses(*steps), strict=True)
+            self.assertEqual({step.name for step, status in results if status is Status.PASSED}, expected, changed)

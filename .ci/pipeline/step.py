@@ -1,0 +1,61 @@
+"""A step of CI, and the record of the inputs with which steps have passed."""
+
+import hashlib
+import os
+import subprocess
+from dataclasses import dataclass
+from pathlib import Path
+
+from .checkout import git
+
+# Commands that print the versions of the tools that every step depends on.
+TOOLCHAIN = ("rustc -vV", "cargo -V", "cc --version", "ldd --version", "python3 -V", "uname -srm", "id -u")
+
+# Prefixes of the environment variables that change builds or tests.
+VARIABLES = ("CARGO_", "RUST", "SHAKETABLE_", "CC", "CFLAGS", "CHROMIUM", "IMAGE_STORE", "SEEDS")
+
+
+@dataclass(frozen=True)
+class Step:
+    name: str
+    # A Bash script, which runs in the root of the checkout.
+    script: str
+    # The steps that must pass first.
+    after: tuple[str, ...] = ()
+    # Git pathspecs of the files that can change the result. A step without them always runs.
+    inputs: tuple[str, ...] = ()
+    # Commands that print the versions of further tools.
+    tools: tuple[str, ...] = ()
+    # Steps with timeouts must not be starved by those that only compute.
+    has_timeouts: bool = False
+
+
+@dataclass(frozen=True)
+class Passes:
+    """A directory with one empty file for each combination of step and inputs that has passed."""
+
+    directory: Path
+    checkout: Path
+
+    def contains(self, step: Step) -> bool:
+        return bool(step.inputs) and self._file(step).exists()
+
+    def add(self, step: Step) -> None:
+        if step.inputs:
+            self.directory.mkdir(parents=True, exist_ok=True)
+            self._file(step).touch()
+
+    def discard(self, step: Step) -> None:
+        if step.inputs:
+            self._file(step).unlink(missing_ok=True)
+
+    def _file(self, step: Step) -> Path:
+        """Asks for the versions each time, because a step may install its tools."""
+        files = git(self.checkout, "ls-files", "--stage", "-z", "--", *step.inputs)
+        if not files:
+            raise SystemExit(f"the inputs of the step {step.name} match no file")
+        query = "\n".join(TOOLCHAIN + step.tools)
+        versions = subprocess.run(["bash", "-c", query], cwd=self.checkout, capture_output=True, check=False).stdout
+        variables = sorted(item for item in os.environ.items() if item[0].startswith(VARIABLES))
+        digest = hashlib.sha256(repr((step, files, versions, variables)).encode())
+        return self.directory / f"{step.name}-{digest.hexdigest()}"
