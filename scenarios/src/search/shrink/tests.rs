@@ -156,8 +156,6 @@ fn after(failing: Failing, pass: impl FnOnce(&mut Shrinker<'_>)) -> Failing {
     let (threads, stop) = (NonZeroUsize::new(2).unwrap(), AtomicBool::new(false));
     let mut shrinker = Shrinker {
         provenance: None,
-        failure_rates: Vec::new(),
-        scenario_digest: None,
         signature: signature.clone(),
         budget: Budget { runs: u64::MAX, deadline: None, threads, stop: &stop },
         keep: &mut |_, _| {},
