@@ -8,6 +8,7 @@ use shaketable_sim::run::{Coverage, Run, Verdict};
 use shaketable_sim::spec::Spec;
 
 use crate::registry::AnyService;
+use crate::runtime::program::MAELSTROM;
 use crate::runtime::{Completion, Driver};
 use crate::scenario::{Expected, Scenario, Strategy};
 
@@ -55,15 +56,18 @@ pub(crate) struct Requirements {
 }
 
 impl Requirements {
-    /// Returns `None` for expected violations, for saved cases, and for the fresh seeds of `ci`, which only add to others.
+    /// Returns `None` for expected violations, for saved cases, and for the fresh seeds of `ci`,
+    /// which only add to others.
     pub(crate) fn of(scenario: &Scenario) -> Option<Requirements> {
         let expect = &scenario.expect;
         let is_waived = scenario.freedom.states("expect.every-fault-strikes") && !expect.every_fault_strikes;
         let states_faults = !scenario.plan.faults.is_empty() && !is_waived;
         let generates_faults = scenario.strategy != Strategy::File;
         let runs_programs = scenario.protocol.hosted;
+        // Maelstrom's challenges partition nodes that are meant to need no communication.
+        let is_maelstrom = runs_programs && scenario.config.get(MAELSTROM).is_some();
         expect.requires_evidence.then_some(Requirements {
-            fault: states_faults || generates_faults,
+            fault: (states_faults && !is_maelstrom) || generates_faults,
             every_fault: states_faults && !generates_faults && runs_programs,
             in_samples: runs_programs,
         })

@@ -217,7 +217,7 @@ fn what_a_file_wants_reached_is_asked_of_its_own_trouble_alone() {
     let mut swarmed = scenario("fake", "seeds = \"0..9\"\n[expect]\nreach = { crashes = 9_999 }\n");
     assert_eq!(folder.sweep(&[swarmed.clone()], &Choice::File, 2).scenarios[0].outcome, Outcome::NothingTested);
     swarmed.strategy = Strategy::Pct;
-    assert_eq!(folder.sweep(&[swarmed], &Choice::File, 2).scenarios[0].outcome, Outcome::Passed);
+    assert_eq!(folder.sweep(&[swarmed], &Choice::File, 2).scenarios[0].unmet, []);
 }
 
 #[test]

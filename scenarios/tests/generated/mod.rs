@@ -54,7 +54,8 @@ fn run(path: &str, out: &std::path::Path) -> (Option<i32>, String) {
     let violation = &result["violations"][0];
     let doubt = [&result["assumption-exceeded"]["why"], &result["inconclusive"]["why"]];
     let shown = [&result["outcome"], &violation["signature"], &violation["story"][0], &violation["story"][1]];
-    let shown: Vec<&str> = shown.into_iter().chain(doubt).filter_map(Value::as_str).collect();
+    let gap = &result["evidence"]["gaps"][0]["kind"];
+    let shown: Vec<&str> = shown.into_iter().chain(doubt).chain([gap]).filter_map(Value::as_str).collect();
     (output.code, format!("{path}: {}{}", shown.join(" | "), output.stderr))
 }
 
@@ -83,14 +84,19 @@ fn a_correct_protocol_is_never_blamed() {
     };
     let (undecided, blamed) =
         (with(&|code| matches!(code, Some(3 | 4))), with(&|code| !matches!(code, Some(0 | 3 | 4))));
+    // A sampled trigger may never fire. Such a run is complete, but earns no pass.
+    let (ineffective, undecided): (Vec<&str>, Vec<&str>) =
+        undecided.into_iter().partition(|shown| shown.contains("nothing-tested | no-effective-fault"));
     file(&folder, "undecided.txt", &undecided.join("\n"));
     println!(
-        "{count} scenarios from seed {first}: {} false alarms, {} without a verdict",
+        "{count} scenarios from seed {first}: {} false alarms, {} without a verdict, {} without an effective fault",
         blamed.len(),
-        undecided.len()
+        undecided.len(),
+        ineffective.len()
     );
     assert!(blamed.is_empty(), "\n{}", blamed.join("\n"));
     assert!(undecided.len() as u64 * 100 <= count * 3, "\n{}", undecided.join("\n"));
+    assert!(ineffective.len() as u64 * 4 <= count, "\n{}", ineffective.join("\n"));
     for kind in FAULTS {
         assert!(results.iter().any(|(.., kinds)| kinds.contains(&kind.name)), "no scenario has `{}`", kind.name);
     }

@@ -135,7 +135,7 @@ fn guidance_counts_as_a_state_if_its_values_differ_enough() {
         // These words fill the log template.
         let padded = |data| emit(&record(data)).replacen('{', &format!("{{\"note\":\"{}\",", "word ".repeat(12)), 1);
         let project = script("guidance", &values.map(padded).concat(), "[swarm]\nfaults = 'none'");
-        hunt(&project, &["--strategy=guided", "--runs=1"], 0)["scenarios"][0]["states"].as_u64().expect("states")
+        hunt(&project, &["--strategy=guided", "--runs=1"], 4)["scenarios"][0]["states"].as_u64().expect("states")
     };
     let numeric = |lefts: [u64; 2]| states("numeric", lefts.map(|left| json!({ "left": left, "right": 1000 })));
     assert_eq!(numeric([998, 999]), numeric([1, 2]) + 1);
@@ -216,8 +216,10 @@ fn a_cluster_that_serves_no_read_after_the_heal_violates_liveness() {
         );
         // Without a fault, the client may simply lack reads.
         project.run(&text, 3);
-        let text =
-            project.run(&(text + "[[fault]]\nkill = { node = 'n1', at = '1s', for = '1s', max-down = 'any' }"), 1);
+        let killed = text + "[[fault]]\nkill = { node = 'n1', at = '1s', for = '1s', max-down = 'any' }";
+        assert!(project.run(&killed, 1).starts_with("violated: liveness/service"));
+        // This seed has no read-back, so its writes continue and succeed.
+        let text = project.run(&killed.replace("0..1", "3..4"), 1);
         assert!(text.starts_with("violated: liveness/service") && text.contains(" reads since 6s"), "{text}");
     }
 }

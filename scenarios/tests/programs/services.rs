@@ -102,7 +102,8 @@ fn a_service_must_be_healthy_after_the_heal() {
     let project = project("health");
     let check = "healthcheck.command = 'ls /tmp/ok'";
     let crash = ["crash = { node = 'db', at = '1s', disk = 'keep-unsynced' }"];
-    project.run(&scenario(&[("db", "sleep 2; touch /tmp/ok; sleep 99", check)], &crash), 0);
+    let recovers = scenario(&[("db", "sleep 2; touch /tmp/ok; sleep 99", check)], &crash);
+    project.run(&recovers.replace("test.during = 'true'", ""), 0);
     let stale_lock = scenario(&[("db", "mkdir /data/lock && touch /tmp/ok; sleep 999", check)], &crash);
     assert_has(
         &project.run(&stale_lock, 1),
@@ -190,7 +191,8 @@ fn a_hunt_kills_and_terminates_services() {
         let text = scenario(&[("app", script, ""), ("mock", "mkdir /data/once && sleep 999", "faults = []")], &[]);
         let report = project.expect(&["hunt", &file(&project.0, "s.toml", &text), "--from=0", "--runs=8"], 1);
         assert_has(&report, &["no-unplanned-exit"]);
-        let spared = text.replacen("role =", "faults = ['crash', 'network']\nrole =", 1);
+        let spared =
+            text.replacen("role =", "faults = ['crash', 'network']\nrole =", 1).replace("test.during", "test.after");
         project.expect(&["hunt", &file(&project.0, "t.toml", &spared), "--from=0", "--runs=2"], 0);
     }
 }

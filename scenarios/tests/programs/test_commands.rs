@@ -241,12 +241,12 @@ fn inspection_includes_the_start_up_of_services() {
 }
 
 #[test]
-fn tests_that_meet_no_fault_get_a_warning() {
+fn tests_that_meet_no_fault_do_not_pass() {
     let project = project("early", &[]);
-    let faults = "[heal]\nat = '2s'\nwithin = '1s'\n[[fault]]\nisolate = { node = 'n1', at = '1s', for = '10ms' }";
-    for (command, warns) in [("true", true), ("sleep 4", false)] {
-        let report = project.run(&with_tests(&format!("during = '{command}'\n{faults}")), 0);
-        assert_eq!(report.contains("ended before the first fault"), warns, "{report}");
+    let faults = "[heal]\nat = '2s'\nwithin = '1s'\n[[fault]]\npause = { node = 'n1', at = '1s', for = '10ms' }";
+    for (command, code) in [("true", 4), ("sleep 4", 0)] {
+        let report = project.run(&with_tests(&format!("during = '{command}'\n{faults}")), code);
+        assert_eq!(report.contains("ended before the first fault"), code == 4, "{report}");
     }
 }
 

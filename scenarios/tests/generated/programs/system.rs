@@ -85,7 +85,7 @@ impl System {
             compiler.arg(Path::new(ROOT).join("scenarios/tests/generated/programs/counter.c"));
             assert!(compiler.status().expect("a C compiler").success());
         }
-        // A file that this process writes could stay open in another thread's child, and not be executable.
+        // A child of another thread could inherit our descriptor, and cause ETXTBSY.
         let copied = Command::new("cp").arg(binary).arg(self.directory.join(PROGRAM)).status();
         assert!(copied.expect("cp").success());
     }
