@@ -6,7 +6,6 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::evidence::EVIDENCE;
 use crate::id::NodeId;
 use crate::node::Milestone;
 use crate::sort::CompactSort;
@@ -17,6 +16,9 @@ const NO_REQUESTS: &str = "no requests at ";
 
 /// The prefix of the milestones that hold the counts of [properties](crate::properties).
 pub(crate) const PROPERTY: &str = "property\t";
+
+/// The prefix of the milestones that count the evidence for a pass.
+const EVIDENCE: &str = "evidence\t";
 
 /// Counts of the injected faults of one kind.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -97,7 +99,7 @@ impl Coverage {
         nodes
     }
 
-    /// Returns the milestones, without the counts of properties, evidence and nodes without requests.
+    /// Returns the milestones, without the other counts that are stored among them.
     #[doc(hidden)]
     pub fn protocol_milestones(&self) -> impl Iterator<Item = (&Cow<'static, str>, &u64)> {
         let is_reserved = |name: &str| [NO_REQUESTS, PROPERTY, EVIDENCE].iter().any(|prefix| name.starts_with(prefix));

@@ -7,9 +7,6 @@ use std::borrow::Cow;
 
 use crate::coverage::Coverage;
 
-/// The prefix of all keys of this module.
-pub(crate) const EVIDENCE: &str = "evidence\t";
-
 /// A count of passing runs, or a requirement on their sum.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum EvidenceCounter {

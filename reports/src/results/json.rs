@@ -29,9 +29,9 @@
 //! - `checks`: each property, with `name`, `result` (`held`, `violated` or `not-checked`) and `why`
 //!   - Those that programs report can also be `missed`, and have `kind`, `location`,
 //!     `satisfied-runs` and `violated-runs`.
-//! - `evidence`, if a run passed: `passing-runs`, `with-effective-faults`, `with-completed-workload`,
-//!   `with-final-checks`, `properties`, `evaluated-properties`, and `gaps`, each with `kind`,
-//!   `reason`, `remedy` and `prevents-pass`
+//! - `evidence`, if a run passed: `passing-runs`, `with-effective-faults`,
+//!   `with-completed-workload`, `with-final-checks`, `properties`, `evaluated-properties`, and
+//!   `gaps`, each with `kind`, `reason`, `remedy` and `prevents-pass`
 //! - `statistics`, for Maelstrom nodes: `operations`, `succeeded`, `failed`, `server-messages`,
 //!   `server-messages-per-op`, and `stable-latency` with `min`, `median`, `p95`, `p99` and `max`
 //!

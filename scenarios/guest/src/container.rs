@@ -31,7 +31,8 @@ pub struct Container {
     pub unlisted: PathFilter,
     /// Whether the machine has the bundled `/usr/lib/libvoidstar.so`.
     pub has_voidstar: bool,
-    /// Whether power losses and disk faults also affect the image's writable layer and shared volumes.
+    /// Whether power losses and disk faults also affect the image's writable layer and shared
+    /// volumes.
     pub models_all_storage: bool,
     /// Whether the machine has [`crate::STOP_FAULTS`], hides the library from programs that cannot
     /// load it, and stops if the library cannot write a record.

@@ -85,8 +85,8 @@ pub(crate) fn ci(scenarios: &[Scenario], options: &Options<'_>, cases: &mut Case
     let done = work.cut_short().is_none();
     let audit = Audit::new(right.iter());
     let fresh = options.fresh.filter(|_| done).map(|wanted| work.fresh(&right, wanted, &own, cases, &mut watch));
-    // A mismatch in one sweep also discredits the restored runs of the earlier ones. Without time to
-    // repeat them, the checks are cut short.
+    // A mismatch in one sweep also discredits the restored runs of the earlier ones. Without time
+    // to repeat them, the checks are cut short.
     let is_discredited = audit.has_failed();
     if is_discredited && work.cut_short().is_none() {
         return ci(scenarios, options, cases, watch);

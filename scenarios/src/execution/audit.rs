@@ -40,8 +40,8 @@ impl Audit {
         self.watched.as_ref().is_some_and(|scenario| !scenario.runtime.has_snapshots())
     }
 
-    /// Checks the last restored runs. Returns whether the counts are valid. Otherwise the caller must
-    /// repeat its runs, which then use no snapshots.
+    /// Checks the last restored runs. Returns whether the counts are valid. Otherwise the caller
+    /// must repeat its runs, which then use no snapshots.
     #[must_use]
     pub(crate) fn finish(self) -> bool {
         for (scenario, attempt) in self.latest.values().flatten().take_while(|_| !self.has_failed()) {

@@ -1,33 +1,11 @@
-//! Decides whether a run is confirmed: whether a repetition from the start has the same result.
+//! Repeats runs from the start, to confirm their results.
 
 use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::run::Verdict;
 
-use super::run_once::{Attempt, Subject, fails_by, is_panic};
+use super::run_once::{Attempt, Repetition, Subject, is_panic};
 use crate::output::terminal::tell;
 use crate::registry::{Abort, AnyService, Outcome};
-
-/// A second execution of a run, without snapshots.
-#[derive(Clone, Copy)]
-pub(crate) enum Repetition<'a> {
-    /// Of the same scenario and seed.
-    Seed(&'a Run<AnyService>),
-    /// Of the run's case. That lists the faults as they were injected, so its report may differ.
-    Case(&'a Run<AnyService>),
-}
-
-impl Repetition<'_> {
-    /// Returns whether it confirms a run. No other function decides this.
-    pub(crate) fn confirms(self, run: &Run<AnyService>) -> bool {
-        let (Repetition::Seed(again) | Repetition::Case(again)) = self;
-        let has_same_verdict = match (self, &run.verdict) {
-            (Repetition::Case(_), Verdict::Violation(violation)) => fails_by(again, &violation.signature()),
-            // `locate_panic` adds details to the verdict of one run only.
-            _ => is_panic(run) || again.verdict == run.verdict,
-        };
-        again.digest == run.digest && has_same_verdict
-    }
-}
 
 impl Attempt {
     /// A limit on real time may end such a run, so it need not repeat.
@@ -58,8 +36,8 @@ impl Subject<'_> {
         self.repeat(self.execute(seed).into())
     }
 
-    /// Repeats a run from the start. If it was restored and differs, the repetition replaces it, and
-    /// snapshots are disabled.
+    /// Repeats a run from the start. If it was restored and differs, the repetition replaces it,
+    /// and snapshots are disabled.
     pub(crate) fn repeat(self, mut first: Attempt) -> Attempt {
         if first.is_aborted() && !first.relies_on_snapshot {
             return first;

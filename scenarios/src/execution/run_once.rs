@@ -18,7 +18,6 @@ use crate::debug::panics::{self, Panic};
 use crate::execution::divergence::first_difference;
 use crate::execution::evidence;
 use crate::execution::isolation::Guard;
-use crate::execution::repetition::Repetition;
 use crate::output::streams::Muted;
 use crate::registry::{Abort, AnyService, Bug, Diagnosis, Outcome, RunCost, Setting};
 use crate::runtime::provenance::Provenance;
@@ -78,6 +77,28 @@ impl Attempt {
     pub(crate) fn is_runaway(&self) -> bool {
         self.abort == Some(Abort::OutOfMemory)
             || matches!(&self.run.verdict, Verdict::Violation(violation) if violation.check == RUNAWAY)
+    }
+}
+
+/// A second execution of a run, without snapshots.
+#[derive(Clone, Copy)]
+pub(crate) enum Repetition<'a> {
+    /// Of the same scenario and seed.
+    Seed(&'a Run<AnyService>),
+    /// Of the run's case. That lists the faults as they were injected, so its report may differ.
+    Case(&'a Run<AnyService>),
+}
+
+impl Repetition<'_> {
+    /// Returns whether it confirms a run. No other function decides this.
+    pub(crate) fn confirms(self, run: &Run<AnyService>) -> bool {
+        let (Repetition::Seed(again) | Repetition::Case(again)) = self;
+        let has_same_verdict = match (self, &run.verdict) {
+            (Repetition::Case(_), Verdict::Violation(violation)) => fails_by(again, &violation.signature()),
+            // `locate_panic` adds details to the verdict of one run only.
+            _ => is_panic(run) || again.verdict == run.verdict,
+        };
+        again.digest == run.digest && has_same_verdict
     }
 }
 

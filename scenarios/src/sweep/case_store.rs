@@ -261,7 +261,8 @@ impl Cases {
         self.save_with(scenario, run, signature, &|_, _| ())
     }
 
-    /// Like [`save`](Cases::save), but first passes the preferred file name and the text to `announce`.
+    /// Like [`save`](Cases::save), but first passes the preferred file name and the text to
+    /// `announce`.
     pub(crate) fn save_with(
         &self,
         scenario: &Scenario,

@@ -11,8 +11,7 @@ use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::trace::{Sink, json};
 
 use super::VERSION;
-use crate::execution::repetition::Repetition;
-use crate::execution::run_once::{Attempt, Subject, fails_by};
+use crate::execution::run_once::{Attempt, Repetition, Subject, fails_by};
 use crate::registry::{AnyService, Outcome, RunCost};
 use crate::scenario::load::load;
 use crate::scenario::render::{body, table};

@@ -5,7 +5,7 @@ use crate::time::{Instant, Span};
 
 /// An event of a program that the core acts on.
 pub enum ProgramEvent {
-    /// A service has exited with code 0. The text is the report, in case it should have kept running.
+    /// A service has exited with code 0. The text is the report if it should have kept running.
     Completed(String),
     /// A program requests a period without faults.
     StopFaults(Span),

@@ -43,7 +43,8 @@ struct Recording {
     steps: Vec<Step>,
     /// Each with the number of steps before it, in ascending order.
     snapshots: Vec<(usize, Snapshot, Reservation)>,
-    /// Whether a restore has failed or a guest could notice one, so that further snapshots would be wasted.
+    /// Whether a restore has failed or a guest could notice one, so that further snapshots would be
+    /// wasted.
     avoids_snapshots: bool,
     kernel: Option<Kernel>,
 }

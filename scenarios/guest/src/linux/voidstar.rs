@@ -81,7 +81,8 @@ fn append_line(file: &str) -> Vec<u8> {
     record.concat()
 }
 
-/// Returns the executable [`crate::STOP_FAULTS`]. A script would not run in an image without a shell.
+/// Returns the executable [`crate::STOP_FAULTS`]. A script would not run in an image without a
+/// shell.
 pub(super) fn stop_faults() -> Vec<u8> {
     const BASE: u64 = 0x40_0000;
     const HEADERS: u64 = 64 + 56;

@@ -21,7 +21,8 @@ impl Hunt<'_> {
         self.run_rounds(budget, &mut watch)
     }
 
-    /// Returns to the counts of an earlier state. The cases stay: runs from the start confirmed them.
+    /// Returns to the counts of an earlier state. The cases stay: runs from the start confirmed
+    /// them.
     fn rewind(&mut self, earlier: State) {
         let mut finds = std::mem::take(&mut self.state.finds);
         for find in &mut finds {

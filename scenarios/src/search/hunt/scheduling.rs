@@ -4,9 +4,12 @@
 //!   scenarios get the same amount of work done.
 //! - The order depends only on counts, so it is the same every time.
 
+use shaketable_sim::run::Coverage;
 use shaketable_sim::sort::CompactSort;
 
 use super::state::Lane;
+use crate::execution::evidence::Requirements;
+use crate::scenario::Scenario;
 
 /// Number of runs in a turn.
 pub(super) const TURN: u64 = 32;
@@ -38,6 +41,18 @@ pub(super) fn next(lanes: &[Lane]) -> Vec<usize> {
 pub(super) fn charge(events: u64, met_before: Option<u64>) -> u64 {
     let times = if met_before.is_some_and(|runs| runs >= KNOWN_AFTER) { KNOWN_COST_FACTOR } else { 1 };
     events.max(1) * times
+}
+
+impl Lane {
+    /// Returns the coverage, with the evidence that a pass requires. The budget may end during a
+    /// scenario's first turn, which is then only a sample, unless no other scenario has run.
+    pub(crate) fn judged_coverage(&self, scenario: &Scenario, all_runs: u64) -> Coverage {
+        let mut coverage = self.coverage.clone();
+        if let Some(requirements) = Requirements::of(scenario) {
+            requirements.mark(self.runs < TURN.min(all_runs), &mut coverage);
+        }
+        coverage
+    }
 }
 
 #[cfg(test)]

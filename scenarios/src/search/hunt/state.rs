@@ -6,8 +6,6 @@ use shaketable_reports as reports;
 use shaketable_sim::run::Coverage;
 
 use super::guide::{RunOrigin, SavedCorpus};
-use super::scheduling::TURN;
-use crate::execution::evidence::Requirements;
 use crate::runtime::identity::SystemIdentity;
 use crate::scenario::{Expected, Scenario};
 use crate::sweep::first_runs::FirstRuns;
@@ -179,18 +177,6 @@ impl From<reports::Split> for Split {
             reports::Split::Event { event, first, second } => Split::Event(event, first, second),
             reports::Split::Hidden { lines } => Split::Hidden(lines),
         }
-    }
-}
-
-impl Lane {
-    /// Returns the coverage, with the evidence that a pass requires. The budget may end during a
-    /// scenario's first turn, which is then only a sample, unless no other scenario has run.
-    pub(crate) fn judged_coverage(&self, scenario: &Scenario, all_runs: u64) -> Coverage {
-        let mut coverage = self.coverage.clone();
-        if let Some(requirements) = Requirements::of(scenario) {
-            requirements.mark(self.runs < TURN.min(all_runs), &mut coverage);
-        }
-        coverage
     }
 }
 

@@ -65,7 +65,8 @@ pub(crate) fn merge_systems(read: &[Read]) -> Result<Vec<SystemIdentity>, Refusa
         for (place, known) in merged.iter_mut().enumerate() {
             let own = system(&next.1, place);
             let conflict = |(path, sheet): &Read| Some((path.clone(), own.difference(&system(sheet, place))?));
-            // Only some shards may have read the input, so a comparison with the first is not enough.
+            // Only some shards may have read the input, so a comparison with the first is not
+            // enough.
             if let Some((path, inputs)) = own.difference(known).and_then(|_| read.iter().find_map(conflict)) {
                 let text = format!(
                     "error: {} and {} tested different systems: {inputs}\n  = help: run all shards with the same \

@@ -58,7 +58,8 @@ fn create(path: &Path, inode: &Inode) -> io::Result<()> {
 }
 
 impl Tree {
-    /// Finds the files below `root` whose names are in `listed`: an overlay's upper layer, or `root`.
+    /// Finds the files below `root` whose names are in `listed`: an overlay's upper layer, or
+    /// `root`.
     fn find(data: &DataDirectory, root: PathBuf, listed: &Path) -> io::Result<Tree> {
         let device = fs::metadata(&root)?.dev();
         let mut paths = BTreeMap::new();

@@ -65,8 +65,8 @@ impl OpenFiles {
         self.anonymous.contains_key(&file)
     }
 
-    /// Returns the path by which a restore reopens the file of a descriptor, or `None` if the frozen
-    /// process keeps it open. Refuses every kind of file for which neither is known to work.
+    /// Returns the path by which a restore reopens the file of a descriptor, or `None` if the
+    /// frozen process keeps it open. Refuses every kind of file for which neither is known to work.
     fn locate(
         &mut self,
         kernel: &Kernel,
@@ -80,8 +80,8 @@ impl OpenFiles {
         let is_plain = file.is_file() || file.is_dir();
         match name.strip_suffix(b" (deleted)") {
             Some(_) if !is_own && name.starts_with(b"/memfd:") => self.add_anonymous(link, file).map(|()| None),
-            // Placeholders, the host's read-only files and devices such as `/dev/null` have no content
-            // that a guest could change.
+            // Placeholders, the host's read-only files and devices such as `/dev/null` have no
+            // content that a guest could change.
             _ if !is_own && (is_simulated || is_plain || file.file_type().is_char_device()) => Ok(None),
             None if is_own && is_plain => Ok(Some(kernel.sandbox.host_path(&shown))),
             Some(_) if kernel.root.pseudo_file_system(file.dev()).is_some() => Ok(None),

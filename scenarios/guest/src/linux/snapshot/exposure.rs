@@ -54,7 +54,8 @@ impl Kernel {
                 libc::F_GETPIPE_SZ | libc::F_SETPIPE_SZ | libc::F_GET_SEALS => None,
                 libc::F_SETFL => (argument & libc::O_ASYNC != 0).then_some(SIGNALS),
                 libc::F_GETLK..=libc::F_SETLKW | libc::F_OFD_GETLK..=libc::F_OFD_SETLKW => if_kept(),
-                // The supervisor refuses the commands of newer kernels, such as RocksDB's write hints.
+                // The supervisor refuses the commands of newer kernels, such as RocksDB's write
+                // hints.
                 _ if command > libc::F_GET_SEALS || OWNER_COMMANDS.contains(&command) => None,
                 _ => Some("the seals, owners and leases of descriptors"),
             },
