@@ -205,6 +205,6 @@ fn binaries(scenarios: &[TriagedScenario]) -> Option<Section> {
             Cell::new(if scenarios.len() > 1 { users.join(", ") } else { String::new() }),
         ]
     }));
-    let lead = "One run of each scenario used these when the report was written. Shared libraries are omitted.";
+    let lead = "The runs used these files. Shared libraries are omitted.";
     introduced("Binaries", lead, table.without_empty_columns())
 }
