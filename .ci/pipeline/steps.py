@@ -37,7 +37,7 @@ STEPS = [
     Step("debug-tests", DEBUG_TESTS, after=("test-build",), has_timeouts=True),
     # Both sets of tests use the same temporary directories.
     Step("tests", "cargo test --workspace --no-fail-fast", after=("release", "debug-tests"), has_timeouts=True),
-    Step("outside", "bash .ci/outside", after=("release",), inputs=SIMULATOR),
+    Step("outside", "bash .ci/outside", after=("release",), inputs=SIMULATOR, has_timeouts=True),
     Step("lint-scripts", ".ci/lint-scripts; .ci/api --selftest"),
     Step(
         "servers",
