@@ -31,6 +31,8 @@ pub struct Container {
     pub unlisted: PathFilter,
     /// Whether the machine has the bundled `/usr/lib/libvoidstar.so`.
     pub has_voidstar: bool,
+    /// How the program and the jobs start.
+    pub process: ProcessOptions,
     /// Whether power losses and disk faults also affect the image's writable layer and shared
     /// volumes.
     pub models_all_storage: bool,
@@ -38,6 +40,26 @@ pub struct Container {
     /// load it, and stops if the library cannot write a record.
     pub supports_harness: bool,
 }
+
+/// The ways in which the processes of a container differ from those of a plain machine.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct ProcessOptions {
+    /// Whether the program is process 1.
+    pub is_init: bool,
+    /// Whether the program's standard input is `/dev/null`.
+    pub has_null_input: bool,
+    /// Whether `/.dockerenv` exists, and set-id bits and file capabilities grant privileges.
+    pub emulates_docker: bool,
+    /// The soft and hard limits that replace the defaults, by index in [`RESOURCES`].
+    pub limits: BTreeMap<usize, [u64; 2]>,
+}
+
+/// The names of the resource limits, in the order of their numbers.
+#[rustfmt::skip]
+pub const RESOURCES: [&str; 16] = [
+    "cpu", "fsize", "data", "stack", "core", "rss", "nproc", "nofile", "memlock", "as", "locks", "sigpending",
+    "msgqueue", "nice", "rtprio", "rttime",
+];
 
 /// Selects files by a path that the supervisor can open. The default selects none.
 #[derive(Clone, Copy, Debug, Default)]

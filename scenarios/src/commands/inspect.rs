@@ -27,7 +27,7 @@ use crate::output::streams::stdout;
 use crate::output::terminal::{stderr_style, tell, unless_closed};
 use crate::programs::boot::Ending;
 use crate::programs::observer::{Event, observe};
-use crate::programs::{Supervised, UNIX_EPOCH_AT_START, printable};
+use crate::programs::{StartDate, Supervised, printable};
 use crate::scenario::Scenario;
 use crate::scenario::files::read;
 use crate::scenario::tables::Tables;
@@ -135,7 +135,7 @@ fn replay(args: &Inspect, scenario: &Scenario, look: &Look) -> Result<Exit, Stri
     if differs {
         tell("warning: this is not the recorded run; `replay` says what differs\n");
     }
-    let mut inspector = Inspector::new(args, look.quiet)?;
+    let mut inspector = Inspector::new(args, look.quiet, StartDate::of(&scenario.config).unwrap_or_default())?;
     let (mut result, wanted) = (None, Observe { calls: args.syscalls.is_some(), ..Observe::default() });
     let mut watch = |event: Event| {
         let (Some(id), Some(time), None) = (event.line["id"].as_u64(), event.line["t"].as_u64(), &result) else {
@@ -194,6 +194,7 @@ fn boot(args: &Inspect, scenario: &Scenario, seed: Seed, quiet: bool) -> Result<
 struct Inspector<'a> {
     args: &'a Inspect,
     quiet: bool,
+    start: StartDate,
     syscalls: Box<dyn Write>,
     pcap: Box<dyn Write>,
     logs: BTreeMap<String, String>,
@@ -213,10 +214,10 @@ fn cannot_write(path: &Path, error: &io::Error) -> String {
 }
 
 impl Inspector<'_> {
-    fn new(args: &Inspect, quiet: bool) -> Result<Inspector<'_>, String> {
+    fn new(args: &Inspect, quiet: bool, start: StartDate) -> Result<Inspector<'_>, String> {
         let (syscalls, mut pcap) = (create(args.syscalls.as_deref())?, create(args.pcap.as_deref())?);
         pcap.write_all(&PCAP_HEADER.map(u32::to_le_bytes).concat()).map_err(|error| error.to_string())?;
-        Ok(Inspector { args, quiet, syscalls, pcap, logs: BTreeMap::new(), is_down: false })
+        Ok(Inspector { args, quiet, start, syscalls, pcap, logs: BTreeMap::new(), is_down: false })
     }
 
     fn record(&mut self, event: &Event, id: u64, time: u64) -> io::Result<()> {
@@ -234,7 +235,7 @@ impl Inspector<'_> {
                 }
                 Output::Packet(packet) if self.args.pcap.is_some() => {
                     let bytes = packet.to_ipv4();
-                    let header = [UNIX_EPOCH_AT_START + seconds, nanos, bytes.len() as u64, bytes.len() as u64];
+                    let header = [self.start.unix_seconds() + seconds, nanos, bytes.len() as u64, bytes.len() as u64];
                     self.pcap.write_all(&[header.map(|word| (word as u32).to_le_bytes()).concat(), bytes].concat())?;
                 }
                 _ => {}

@@ -54,6 +54,7 @@ mod revisions;
 mod runtime;
 mod service;
 mod snapshots;
+mod start_date;
 mod startup;
 mod template;
 mod test_commands;
@@ -61,9 +62,9 @@ mod trace_names;
 mod versions;
 
 pub(crate) use config::MAX_CLIENTS;
-pub(crate) use guest::UNIX_EPOCH_AT_START;
 pub(crate) use load::{Loaded, base_directory, load};
 pub(crate) use log::printable;
 pub(crate) use runtime::Supervised;
 pub(crate) use snapshots::Snapshots;
+pub(crate) use start_date::StartDate;
 pub(crate) use template::{escape, is_name, unescape};

@@ -59,7 +59,8 @@ impl Overtime {
         let last = self.failures.back().filter(|_| self.config.checks_restart_loops && !end.has_permanent_fault)?;
         let age = |failure: &Failure| end.now.since(failure.at);
         let unprovoked = self.failures.iter().filter(|failure| age(failure) < end.without_faults).count();
-        let probation = PROBATION + Span::nanos(last.uptime.as_nanos() / 2).times(3);
+        let delay = self.config.software(self.node).service.restart_delay.unwrap_or(Span::ZERO);
+        let probation = PROBATION + delay + Span::nanos(last.uptime.as_nanos() / 2).times(3);
         if unprovoked == 0 || age(last) >= probation {
             return None;
         } else if unprovoked < LOOP_FAILURES || age(last) >= end.past_bound {

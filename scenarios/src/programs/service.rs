@@ -2,6 +2,7 @@
 
 use std::net::Ipv4Addr;
 
+use shaketable_guest::container::ProcessOptions;
 use shaketable_sim::protocol::groups::GroupRules;
 use shaketable_sim::time::Span;
 
@@ -16,7 +17,23 @@ pub(super) struct Service {
     pub(super) depends_on: Vec<(usize, Condition)>,
     pub(super) health_check: Option<HealthCheck>,
     pub(super) restart: Restart,
+    /// `None` is unlimited.
+    pub(super) max_restarts: Option<u64>,
+    /// Replaces the backoff.
+    pub(super) restart_delay: Option<Span>,
+    /// The uptime after which earlier restarts no longer count.
+    pub(super) restart_window: Option<Span>,
     pub(super) post_start: Vec<CommandLine>,
+}
+
+/// How a program starts and stops.
+#[derive(Clone, Default, Debug)]
+pub(super) struct Process {
+    pub(super) options: ProcessOptions,
+    /// Replaces the image's.
+    pub(super) stop_signal: Option<i32>,
+    /// Without one, the program has until the end of the fault.
+    pub(super) stop_grace_period: Option<Span>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -40,9 +57,7 @@ pub(super) struct HealthCheck {
 pub(super) enum Restart {
     #[default]
     No,
-    OnFailure {
-        limit: u64,
-    },
+    OnFailure,
     Always,
 }
 

@@ -14,6 +14,9 @@ pub(crate) const FILE_SYSTEM: &str = "file-system";
 /// The key of `[program]` that lets a workload outlast the duration.
 pub(crate) const WAIT_FOR_WORKLOAD: &str = "wait-for-workload";
 
+/// The key of `[program]` with the earliest date on which runs begin.
+pub(crate) const START_DATE: &str = "start-date";
+
 /// The invariant that every program has.
 pub(crate) const NO_UNPLANNED_EXIT: &str = "no-unplanned-exit";
 pub(crate) const NO_UNPLANNED_EXIT_DOC: &str = "a program runs until a fault kills it";
@@ -155,6 +158,7 @@ pub(crate) static PARAMS: &[Param] = &[
         Shape::Flag,
         "a violation that needs a clock step, or drift above 1%, is not a failure",
     ),
+    optional(START_DATE, Shape::Text, "the date on which runs begin, as YYYY-MM-DD, unless an image is newer"),
     Param::count("cpus", 1..=64, 2, "the number of processors that programs see"),
     Param::span("timer-slack", "500us", "timeouts expire at multiples of this"),
     optional(
@@ -214,6 +218,15 @@ pub(crate) static HEALTHCHECK: &[Param] = &[
     optional("retries", Shape::Count(1, 1_000_000), "the consecutive failures that mean unhealthy; 3 by default"),
     optional("start-period", Shape::Span, "the time after a start in which failures do not count"),
     optional("start-interval", Shape::Span, "the time between checks in the start period; 5s by default"),
+];
+
+/// The keys of a group's `process`.
+static PROCESS: &[Param] = &[
+    optional("init", Shape::Flag, "process 1 is an idle init instead of the program; the default without an image"),
+    optional("stdin-open", Shape::Flag, "standard input stays open; the default without an image"),
+    optional("stop-signal", Shape::Text, "the signal of the fault `terminate`; by default the image's, or SIGTERM"),
+    optional("stop-grace-period", Shape::Span, "the time from that signal to SIGKILL; 10s by default with an image"),
+    optional("ulimits", OPEN, "resource limits by name, each as `SOFT[:HARD]`; -1 is unlimited"),
 ];
 
 pub(crate) static LIMITS: &[Param] = &[
@@ -317,7 +330,10 @@ pub(crate) static GROUP: &[Param] = &[
         ]),
         "the restart policy for a program that exits by itself",
     ),
-    optional("max-restarts", Shape::Count(1, 1_000_000), "the limit on restarts with `on-failure`"),
+    optional("max-restarts", Shape::Count(1, 1_000_000), "the limit on restarts"),
+    optional("restart-delay", Shape::Span, "the time before each restart; by default, it doubles from 100ms"),
+    optional("restart-window", Shape::Span, "the uptime after which earlier restarts no longer count"),
+    optional("process", Shape::Table(PROCESS), "how the program starts and stops"),
     optional("post-start", Shape::Names, "commands that run after the program has started"),
     optional(
         "faults",

@@ -278,7 +278,9 @@ fn any_user_of_an_image_can_report_assertions() {
 fn a_service_has_the_health_check_and_the_stop_signal_of_its_image() {
     let config = json!({ "Healthcheck": { "Test": ["CMD-SHELL", "echo not yet; exit 1"] }, "StopSignal": "SIGUSR1" });
     let project = Project::new("service", &config);
-    let text = format!("{HEADER}[program.groups.db]\nrole = 'service'\nimage = 'app:1'\ncommand = 'sleep 99'\n");
+    let text = format!(
+        "{HEADER}[program.groups.db]\nrole = 'service'\nprocess.init = true\nimage = 'app:1'\ncommand = 'sleep 99'\n"
+    );
     project.expect(&["inspect", "--boot", &file(&project.0, "s.toml", &text)], 3, &["become healthy", "not yet"]);
     let text = text + "healthcheck.command = ''\n[[fault]]\nterminate = { node = 'db', at = '1s' }\n";
     project.expect(&["trace", &file(&project.0, "s.toml", &text), "--seed=0", "--as=json"], 0, &["by signal 10"]);

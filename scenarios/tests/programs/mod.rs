@@ -5,6 +5,7 @@
 mod assertions;
 mod changed_files;
 mod compose;
+mod containers;
 mod durability;
 mod evidence;
 mod harnesses;

@@ -7,6 +7,7 @@
 mod dotenv;
 mod masking;
 mod mounts;
+mod process;
 mod project;
 mod reader;
 mod scalars;
@@ -22,6 +23,7 @@ use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+pub use process::{Process, RestartPolicy};
 pub use project::{override_file, read};
 pub use secrets::{SECRET_PREFIX, Secrets};
 
@@ -150,6 +152,8 @@ pub struct Service {
     pub healthcheck: Option<Spanned<Healthcheck>>,
     /// The restart policy.
     pub restart: Option<Spanned<Restart>>,
+    /// How its process starts, stops and restarts.
+    pub process: Process,
     /// The commands that run after the start.
     pub post_start: Vec<Command>,
     /// The volumes, bind mounts and tmpfs mounts, by target.

@@ -8,13 +8,14 @@ use super::{Command, Condition, Error, Exemption, Healthcheck, Restart, Service,
 
 const SERVICE: Keys = Keys {
     read: "annotations build command container_name depends_on deploy entrypoint env_file environment healthcheck \
-           hostname image labels networks post_start profiles restart scale tmpfs user volumes working_dir",
+           hostname image labels networks post_start profiles restart scale tmpfs user volumes working_dir \
+           init stdin_open stop_grace_period stop_signal tty ulimits",
     ignored: "attach develop expose logging ports pull_policy",
-    warned: "cpu_shares cpus cpuset group_add init=true mem_limit mem_reservation memswap_limit \
-             platform=linux/amd64 shm_size stdin_open=false stop_grace_period tty=false ulimits",
+    warned: "cpu_shares cpus cpuset group_add mem_limit mem_reservation memswap_limit \
+             platform=linux/amd64 shm_size",
 };
 const DEPLOY: Keys = Keys {
-    read: "replicas",
+    read: "replicas restart_policy",
     ignored: "labels placement rollback_config update_config",
     warned: "mode=replicated resources",
 };
@@ -57,6 +58,7 @@ impl Reader<'_> {
                 ("command", Value::Null) => service.command = None,
                 ("entrypoint", Value::Null) => service.entrypoint = None,
                 (_, Value::Null) => {}
+                ("init" | "stdin_open" | "stop_grace_period" | "stop_signal" | "tty" | "ulimits", _) => {}
                 ("build", _) => service.build = Some(key.with(format!("{project}-{}", service.name.value))),
                 (key, _) => {
                     let result = self.setting(draft, key, value);
@@ -64,7 +66,7 @@ impl Reader<'_> {
                 }
             }
         }
-        Ok(())
+        self.process(&mut draft.service.process, node)
     }
 
     fn setting(&mut self, draft: &mut Draft, key: &str, node: &Node) -> Result<(), Error> {
@@ -84,7 +86,8 @@ impl Reader<'_> {
             "networks" => self.networks(draft, node)?,
             "scale" => service.replicas = Some(self.count(node)?),
             "deploy" => {
-                for (_, replicas) in self.keys(node, &DEPLOY)? {
+                self.keys(node, &DEPLOY)?;
+                if let Some(replicas) = get(node, "replicas") {
                     service.replicas = Some(self.count(replicas)?);
                 }
             }

@@ -174,7 +174,7 @@ fn mistakes_are_reported_at_their_position() {
     for (keys, expected) in [
         ("privileged: true", "privileged: the Compose key `privileged` is not supported"),
         ("imgae: x", "imgae: the Compose key `imgae` is not supported here; did you mean `image`?"),
-        ("deploy: {restart_policy: }", "restart_policy: the Compose key"),
+        ("deploy: {restart_policy: {condition: often}}", "often: expected `none`"),
         ("user: a, user: b", "user: duplicate key"),
         ("user: '${EMPTY:?why}'", "'${EMPTY:?why}': the required variable `EMPTY` has no value: why"),
         ("user: '${A/b}'", "'${A/b}': invalid substitution"),
@@ -234,8 +234,8 @@ fn settings_that_are_not_simulated_are_warnings() {
     let warnings = |text: &str| project(&[("c.yaml", text)]).warnings;
     for (keys, expected) in [
         ("mem_limit: 1g", "2:16: `mem_limit` is ignored"),
-        ("ulimits: {nofile: 9}", "2:16: `ulimits`"),
-        ("tty: true, stdin_open: false, init: true, ports: [80], cpus: ", "2:16: `tty`"),
+        ("ulimits: {cpu: 9}", "2:26: the limit `cpu`"),
+        ("cpuset: 1, tty: true, init: true, ports: [80], cpus: ", "2:16: `cpuset`"),
         ("deploy: {resources: {limits: }}", "2:25: `resources`"),
         ("post_start: [{user: root, command: a}]", "2:30: `user`"),
         ("tmpfs: '/t:rw,ro'", "2:23: the tmpfs option `ro`"),
@@ -243,7 +243,7 @@ fn settings_that_are_not_simulated_are_warnings() {
         ("volumes: ['.:/t:z,rshared']", "2:26: the mount option `rshared`"),
         ("<<: &x {cpus: 1}}, b: {<<: *x", "2:24: `cpus`"),
         ("networks: [n]}, b: {", "2:27: `networks` do not isolate services: `a` can reach `b`"),
-        ("tty: true, networks: [n, m]}, b: {networks: [m]}, c: {scale: 0", "`tty`"),
+        ("cpus: 1, networks: [n, m]}, b: {networks: [m]}, c: {scale: 0", "`cpus`"),
     ] {
         let warnings = warnings(&with_keys(keys));
         assert!(warnings.len() == 1 && warnings[0].contains(expected), "{keys}: {warnings:?}");

@@ -78,6 +78,7 @@ struct DockerManifest {
 #[derive(Deserialize)]
 struct Configuration {
     os: String,
+    created: Option<String>,
     architecture: String,
     variant: Option<String>,
     config: Option<Config>,
@@ -177,17 +178,19 @@ impl Reader<'_> {
     }
 
     fn image(&mut self, file: &str, layers: Vec<String>, listing: Listing) -> Result<(), Error> {
-        let (Configuration { os, architecture, variant, config, rootfs }, digest) = self.document(file)?;
+        let (Configuration { os, created, architecture, variant, config, rootfs }, digest) = self.document(file)?;
         let (listed, expected) = (layers.len(), rootfs.diff_ids.len());
         Budget::LAYERS.check(listed as u64)?;
         if listed != expected {
             return Err(Error::new(format!("the manifest has {listed} layers, but the configuration has {expected}")));
         }
+        let mut config = config.unwrap_or_default();
+        config.created = created;
         self.images.push(Listing {
             digest,
             platform: format!("{os}/{architecture}"),
             variant: variant.unwrap_or_default(),
-            config: config.unwrap_or_default(),
+            config,
             layers: layers.into_iter().zip(rootfs.diff_ids).map(|(file, diff_id)| Layer { file, diff_id }).collect(),
             ..listing
         });

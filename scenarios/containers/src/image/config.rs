@@ -34,6 +34,8 @@ pub struct Config {
     /// `WORKDIR`.
     #[serde(deserialize_with = "nullable")]
     pub working_dir: String,
+    /// When the image was built, in the format of RFC 3339.
+    pub created: Option<String>,
     /// `HEALTHCHECK`.
     pub healthcheck: Option<Healthcheck>,
     #[serde(deserialize_with = "nullable")]

@@ -110,8 +110,8 @@ fn candidates(path: &Path, cache: &Cache) -> Result<Vec<Candidate>, Error> {
     if file.is_dir() && !is_layout(path) {
         return Ok(vec![candidate(None)]);
     }
-    // Listing a compressed archive reads all of it.
-    let version = platform::version(&file);
+    // Listing a compressed archive reads all of it. The number is that of the listings' format.
+    let version = format!("2 {}", platform::version(&file));
     let listings = if let Some(known) = cache.recall(path, &version) {
         known
     } else {

@@ -32,13 +32,17 @@ fn rule(entry: &Entry, argument: &str, test: Test) -> Result<SeccompRule, Backen
     SeccompRule::new(conditions)
 }
 
-/// Returns the instructions of the filter, as the kernel reads them.
-pub(super) fn program() -> Result<Vec<u8>, BackendError> {
+/// Returns the instructions of the filter, as the kernel reads them. Only process 1 needs
+/// `traps_ids`, but its descendants inherit the filter.
+pub(super) fn program(traps_ids: bool) -> Result<Vec<u8>, BackendError> {
     let mut rules: BTreeMap<i64, Vec<SeccompRule>> = BTreeMap::new();
     for entry in entries().filter(|entry| matches!(entry.action, Action::Native) || !entry.native_if.is_empty()) {
         // An empty list of rules always matches.
         let alternatives = entry.native_if.iter().map(|&(argument, test)| rule(entry, argument, test));
         rules.insert(entry.number.id().into(), alternatives.collect::<Result<_, _>>()?);
+    }
+    if !traps_ids {
+        rules.extend([Sysno::getpid, Sysno::gettid].map(|number| (number.id().into(), Vec::new())));
     }
     let filter = SeccompFilter::new(rules, SeccompAction::Trace(0), SeccompAction::Allow, TargetArch::x86_64)?;
     let encode = |one: &seccompiler::sock_filter| {

@@ -16,7 +16,7 @@ const USER_CS: u64 = 0x33;
 
 impl Kernel {
     /// Completes the `execve` in which the only thread of a process is stopped.
-    pub(super) fn prepare_image(&mut self, pid: Tid) -> Result<(), Error> {
+    pub(super) fn prepare_image(&mut self, pid: Tid, is_privileged: bool) -> Result<(), Error> {
         let (user, group) = (&self.credentials(pid).user, &self.credentials(pid).group);
         let ids = [user.real, user.effective, group.real, group.effective];
         let (random, tracee) = (self.entropy(pid, 16), &mut self.thread(pid).tracee);
@@ -26,8 +26,8 @@ impl Kernel {
             return Err(Error("32-bit programs are not supported".to_owned()));
         }
         map_clock_and_trap_instructions(tracee)?;
-        let auxv =
-            patch_auxiliary_vector(tracee, &random, ids).map_err(|_| Error("cannot read a new stack".to_owned()))?;
+        let auxv = patch_auxiliary_vector(tracee, &random, ids, is_privileged)
+            .map_err(|_| Error("cannot read a new stack".to_owned()))?;
         self.process(pid).auxv = auxv;
         Ok(())
     }
@@ -60,7 +60,12 @@ fn map_clock_and_trap_instructions(tracee: &mut Tracee) -> Result<(), Error> {
 }
 
 /// Points a new program at our vDSO, and replaces its random bytes and ids. Returns the vector.
-fn patch_auxiliary_vector(tracee: &Tracee, random: &[u8], ids: [u32; 4]) -> crate::model::abi::Result<Vec<u8>> {
+fn patch_auxiliary_vector(
+    tracee: &Tracee,
+    random: &[u8],
+    ids: [u32; 4],
+    is_privileged: bool,
+) -> crate::model::abi::Result<Vec<u8>> {
     let (memory, stack) = (tracee.memory(), tracee.regs.rsp);
     let [argc] = memory.read_words(stack)?;
     let mut at = stack + 8 * (argc + 2);
@@ -74,6 +79,7 @@ fn patch_auxiliary_vector(tracee: &Tracee, random: &[u8], ids: [u32; 4]) -> crat
             libc::AT_SYSINFO_EHDR => vdso::LIBRARY_ADDRESS,
             libc::AT_HWCAP => cpuid::BASE_FEATURES.into(),
             libc::AT_UID..=libc::AT_EGID => ids[(key - libc::AT_UID) as usize].into(),
+            libc::AT_SECURE if is_privileged => 1,
             libc::AT_HWCAP2 => 0,
             libc::AT_MINSIGSTKSZ => cpuid::SIGNAL_FRAME_SIZE,
             _ => value,

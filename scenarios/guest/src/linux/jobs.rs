@@ -4,6 +4,7 @@ use shaketable_sim::rng::Stream;
 
 use super::console::Console;
 use super::kernel::Kernel;
+use crate::container::ProcessOptions;
 use crate::model::duplicate::duplicate;
 use crate::model::scheduler::Tid;
 use crate::{Command, Error, ExitStatus, Job, Output};
@@ -31,7 +32,7 @@ impl RunningJob {
 
 impl Kernel {
     pub(super) fn start_job(&mut self, command: &Command, entropy: Option<Stream>) -> Result<Job, Error> {
-        let (pid, mut console) = self.start_program(command, entropy)?;
+        let (pid, mut console) = self.start_program(command, entropy, &ProcessOptions::default())?;
         // Dropping the original writer closes the job's standard input.
         console.stdin = Console::new().0.stdin;
         self.started_jobs += 1;

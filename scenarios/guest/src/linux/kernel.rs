@@ -37,6 +37,9 @@ use crate::{Command, Config, DATA, Error, Job, Machine, Output, Packet};
 /// The process id of `init`.
 pub(super) const INIT: Tid = 1;
 
+/// The id that guests see for a parent or a sender outside the machine.
+pub(super) const NO_PROCESS: Tid = 0;
+
 pub(crate) struct Kernel {
     pub(super) config: Config,
     pub(super) rng: Stream,
@@ -49,6 +52,8 @@ pub(crate) struct Kernel {
     pub(super) processes: BTreeMap<Tid, Process>,
     /// The process that was spawned last.
     pub(super) main: Tid,
+    /// The id that the host's kernel has for the guests' process 1.
+    pub(super) real_init: Tid,
     pub(super) timers: Vec<Weak<File>>,
     pub(super) signal_timers: SignalTimers,
     /// The running thread, and the time up to which it has been charged.
@@ -95,7 +100,8 @@ impl Kernel {
             network: new_network(&config, &mut rng),
             threads: BTreeMap::new(),
             processes: BTreeMap::new(),
-            main: INIT,
+            main: NO_PROCESS,
+            real_init: INIT,
             timers: Vec::new(),
             signal_timers: SignalTimers::default(),
             turn: None,
@@ -226,7 +232,7 @@ impl Machine for Kernel {
     }
 
     fn kill_all(&mut self) -> Result<(), Error> {
-        self.main = INIT;
+        self.main = NO_PROCESS;
         while let Some((&pid, _)) = self.processes.last_key_value() {
             self.kill_process(pid)?;
         }
@@ -251,7 +257,17 @@ impl Machine for Kernel {
     }
 
     fn spawn(&mut self, command: &Command) -> Result<(), Error> {
-        (self.main, self.console) = self.start_program(command, None)?;
+        let options = self.config.container.process.clone();
+        if options.is_init {
+            self.kill_process(INIT)?;
+            // Each start of a container has new PID and IPC namespaces.
+            if self.processes.is_empty() {
+                self.hide_host_process()?;
+                self.ipc = Ipc::default();
+                self.sandbox.reboot();
+            }
+        }
+        (self.main, self.console) = self.start_program(command, None, &options)?;
         Ok(())
     }
 
@@ -264,6 +280,7 @@ impl Machine for Kernel {
     }
 
     fn kill_job(&mut self, job: Job) -> Result<(), Error> {
+        self.disown(job);
         self.processes_of(job).into_iter().rev().try_for_each(|pid| self.kill_process(pid))
     }
 

@@ -10,9 +10,10 @@ use super::calls::process::limits;
 use super::calls::process::settings::Settings;
 use super::calls::process::tree::{Membership, Zombie};
 use super::console::Console;
-use super::kernel::{INIT, Kernel, Process, Thread};
+use super::kernel::{INIT, Kernel, NO_PROCESS, Process, Thread};
 use super::status::Status;
 use super::{filter, sys};
+use crate::container::ProcessOptions;
 use crate::model::scheduler::Tid;
 use crate::{Command, Error, ExitStatus};
 
@@ -21,18 +22,26 @@ impl Kernel {
         &mut self,
         command: &Command,
         entropy: Option<Stream>,
+        options: &ProcessOptions,
     ) -> Result<(Tid, Console), Error> {
-        let filter = filter::program().map_err(|error| Error(error.to_string()))?;
-        let tracee = self.sandbox.spawn(command, &self.config.working_directory, &filter)?;
-        let (pid, (console, files)) = (Status::of(tracee.tid)?.guest_id("NSpid"), Console::new());
+        let filter = filter::program(options.is_init).map_err(|error| Error(error.to_string()))?;
+        let tracee = self.sandbox.spawn(command, &self.config.working_directory, &filter, options.has_null_input)?;
+        let mut pid = Status::of(tracee.tid)?.guest_id("NSpid");
+        if options.is_init {
+            self.real_init = pid;
+            pid = INIT;
+        }
+        // As with `docker exec`, the program is not the parent of a job.
+        let parent = if self.config.container.process.is_init { NO_PROCESS } else { INIT };
+        let (console, files) = Console::new();
         self.processes.insert(
             pid,
             Process::new(
                 tracee.tid,
-                INIT,
+                parent,
                 Membership::led_by(pid),
-                (0..).zip(files).collect(),
-                limits::initial(&self.config.limits),
+                (0..).zip(files).skip(options.has_null_input.into()).collect(),
+                limits::of_program(&self.config),
             ),
         );
         self.threads.insert(pid, Thread::new(tracee, pid, Settings::of_program(&self.config), self.uptime()));
@@ -43,7 +52,8 @@ impl Kernel {
     /// Prepares a new program, whose only thread is stopped in `execve`.
     pub(super) fn after_exec(&mut self, pid: Tid) -> Result<(), Error> {
         self.data.forget_program(pid);
-        self.prepare_image(pid)?;
+        let is_privileged = self.grant_privileges(pid)?;
+        self.prepare_image(pid, is_privileged)?;
         self.note_executable(pid)?;
         self.forget_closed_files(pid);
         self.scheduler.wake(pid);
@@ -105,6 +115,10 @@ impl Kernel {
         self.network.note_change();
         self.scheduler.notify();
         self.wake_abandoned_futexes();
+        if pid == INIT {
+            self.real_init = INIT;
+            return self.end_container();
+        }
         let reaper = self.nearest_subreaper(parent);
         let mut signals = Vec::new();
         for (&orphan, process) in self.processes.iter_mut().filter(|(_, process)| process.parent == pid) {
@@ -125,6 +139,6 @@ impl Kernel {
         while let Some(process) = self.processes.get(&pid).filter(|process| !process.is_subreaper) {
             pid = process.parent;
         }
-        pid
+        if pid == NO_PROCESS { INIT } else { pid }
     }
 }

@@ -3,7 +3,7 @@
 //! - `sys` holds all `unsafe` code. `tracee` and `memory` control a stopped thread.
 //! - `sandbox` creates the namespaces, `root` the file system, and `procfs` its `/proc`.
 //! - `kernel` is the state of a machine; `run` schedules its threads; `lifecycle` and `signals`
-//!   start, interrupt and end them.
+//!   start, interrupt and end them. `init` lets a program be process 1.
 //! - `calls` lists the system calls in a table and implements them. `filter` traps them.
 //! - `vdso`, `instructions`, `cpuid` and `spin` handle what needs no system call: reading the
 //!   clock, `rdtsc` and `cpuid`, and spin loops. `patch` traps instructions that the host cannot.
@@ -27,6 +27,7 @@ mod elf;
 mod filter;
 mod identity;
 mod image;
+mod init;
 mod inspection;
 mod instructions;
 mod jobs;

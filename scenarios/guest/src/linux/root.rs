@@ -191,6 +191,9 @@ impl Sandbox {
             root.mounts.push(Mount { path: target.clone(), file_system: "ext4", device: None, is_read_only: true });
         }
         self.write_etc(config)?;
+        if config.container.process.emulates_docker {
+            self.write("/.dockerenv", b"")?;
+        }
         if config.container.has_voidstar {
             self.unlink(voidstar::PATH)?;
             self.write(voidstar::PATH, &voidstar::image())?;

@@ -168,6 +168,7 @@ impl Kernel {
                                 return Ok(());
                             }
                         }
+                        None if self.init_discards(tid, received)? => {}
                         None if self.dies_of(tid, received)? => return Ok(()),
                         None => signal = self.count_fault(tid).map(|()| received)?,
                     }

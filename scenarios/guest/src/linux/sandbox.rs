@@ -19,14 +19,14 @@ use nix::unistd::{Pid, getegid, geteuid};
 use syscalls::Sysno;
 
 use super::boot::{Boot, ProcessGuard};
-use super::calls::process::limits::{ENFORCED, initial, on_host};
+use super::calls::process::limits::{ENFORCED, UNLIMITED, of_program, on_host};
 use super::memory::to_bytes;
 use super::root::Handle;
 use super::status::Status;
 use super::sys;
 use super::tracee::{Stop, Tracee, wait_any};
 use super::tracer::{self, Tracer};
-use crate::{Command, Config, Error, Limits};
+use crate::{Command, Config, Error};
 
 /// `SECBIT_NOROOT` and its lock: `execve` drops all capabilities, even for user 0.
 const NO_ROOT: u64 = 0b11;
@@ -123,12 +123,13 @@ impl Sandbox {
         let (access, flags) = (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_PRIVATE | libc::MAP_ANONYMOUS);
         let scratch = init.inject(Sysno::mmap, &[0, SCRATCH_SIZE, access as u64, flags as u64, u64::MAX])?;
         let mut sandbox = Sandbox { init, boot: None, scratch, layer: None, guard, tracer: Some(tracer) };
-        sandbox.reset_inherited_state(&config.limits)?;
+        sandbox.reset_inherited_state(config)?;
         Ok(sandbox)
     }
 
-    fn reset_inherited_state(&mut self, limits: &Limits) -> Result<(), Error> {
+    fn reset_inherited_state(&mut self, config: &Config) -> Result<(), Error> {
         use Arg::{Data, Number};
+        let limits = &config.limits;
         self.call(Sysno::setsid, &[])?;
         self.call(Sysno::prctl, &[Number(libc::PR_SET_SECUREBITS as u64), Number(NO_ROOT)])?;
         self.call(Sysno::umask, &[Number(0o22)])?;
@@ -146,7 +147,10 @@ impl Sandbox {
         let _ = limit(libc::RLIMIT_NPROC as u64, 2 * limits.threads as u64);
         let _ = limit(libc::RLIMIT_MEMLOCK as u64, 64 << 10);
         for resource in ENFORCED.into_iter().chain([Resource::RLIMIT_CPU]) {
-            let value = on_host(resource, initial(limits)[resource as usize][0], limits)?;
+            // Real CPU time must not decide anything.
+            let soft =
+                if resource == Resource::RLIMIT_CPU { UNLIMITED } else { of_program(config)[resource as usize][0] };
+            let value = on_host(resource, soft, limits)?;
             self.call(Sysno::setrlimit, &[Number(resource as u64), Data(&value)])?;
         }
         Ok(())
@@ -210,7 +214,13 @@ impl Sandbox {
     }
 
     /// Starts a program under a seccomp filter. Returns it stopped in `execve`.
-    pub(super) fn spawn(&mut self, command: &Command, directory: &str, filter: &[u8]) -> Result<Tracee, Error> {
+    pub(super) fn spawn(
+        &mut self,
+        command: &Command,
+        directory: &str,
+        filter: &[u8],
+        has_null_input: bool,
+    ) -> Result<Tracee, Error> {
         let mut data = Scratch::new(self.scratch);
         let argv = data.add_list(std::iter::once(&command.program).chain(&command.args));
         let env = data.add_list(&command.env);
@@ -218,6 +228,7 @@ impl Sandbox {
         let [program, directory] = [path(&program), path(directory)].map(|text| data.add(text));
         let filter = [filter.len() as u64 / 8, data.add(Arg::Data(filter))];
         let [filter, pipe] = [to_bytes(&filter), vec![0; 8]].map(|bytes| data.add(Arg::Data(&bytes)));
+        let null = data.add(path("/dev/null"));
         let mut first = self.boot()?.first.clone();
         data.store(&first)?;
 
@@ -229,6 +240,10 @@ impl Sandbox {
             // Placeholders for the standard streams.
             child.inject(Sysno::pipe, &[pipe])?;
             child.inject(Sysno::dup, &[1])?;
+            if has_null_input {
+                child.inject(Sysno::close, &[0])?;
+                child.inject(Sysno::open, &[null, libc::O_RDWR as u64])?;
+            }
             child.inject(Sysno::prctl, &[libc::PR_SET_NO_NEW_PRIVS as u64, 1])?;
             let filtered = child.inject(Sysno::seccomp, &[libc::SECCOMP_SET_MODE_FILTER.into(), 0, filter]);
             filtered.map_err(|error| refusal("installing the filter", error))?;

@@ -9,7 +9,8 @@ use syscalls::Sysno;
 
 use super::call::{Call, OnSignal};
 use super::calls::futex::owned::is_lock;
-use super::kernel::Kernel;
+use super::init::FAILURES;
+use super::kernel::{INIT, Kernel, NO_PROCESS};
 use super::memory::time_bytes;
 use super::status::Status;
 use super::sys;
@@ -41,7 +42,10 @@ pub(super) fn pending(status: &Status) -> u64 {
 impl Kernel {
     /// Sends a signal on behalf of the simulated kernel, to a process or to one of its threads.
     pub(super) fn raise(&mut self, pid: Tid, thread: Option<Tid>, signal: i32) -> Result<(), Error> {
-        if !self.processes.contains_key(&pid) || !self.prepare_signal(pid, thread, signal)? {
+        if !self.processes.contains_key(&pid)
+            || self.init_ignores(thread.unwrap_or(pid), signal, NO_PROCESS)?
+            || !self.prepare_signal(pid, thread, signal)?
+        {
             return Ok(());
         }
         sys::send_signal(self.processes[&pid].host, thread.map(|tid| self.threads[&tid].tracee.tid), signal)?;
@@ -86,7 +90,8 @@ impl Kernel {
         }
         let status = Status::of(thread.tracee.tid)?;
         let blocked = call.and_then(|call| call.mask).unwrap_or_else(|| status.signals("SigBlk"));
-        let effective = status.signals("SigCgt") | !(status.signals("SigIgn") | IGNORED_BY_DEFAULT);
+        let ignored_by_default = if thread.process == INIT { !FAILURES } else { IGNORED_BY_DEFAULT };
+        let effective = status.signals("SigCgt") | !(status.signals("SigIgn") | ignored_by_default);
         thread.signalled = pending(&status) != 0;
         Ok(pending(&status) & (effective & !blocked | call.map_or(0, |call| call.awaited)) != 0)
     }

@@ -81,8 +81,8 @@ impl Kernel {
         copy! {
             deep [scheduler, network, threads, processes, timers, console, jobs, records, sockets, descriptors,
                 exclusive, files, data]
-            clone [rng, time, outside, main, signal_timers, turn, ipc, started_jobs, output_bytes, outputs,
-                busy_slices, ends_slice, procfs, processor, breakpoints]
+            clone [rng, time, outside, main, real_init, signal_timers, turn, ipc, started_jobs, output_bytes,
+                outputs, busy_slices, ends_slice, procfs, processor, breakpoints]
         }
     }
 
@@ -114,15 +114,15 @@ impl Kernel {
         // The saved models name host processes that no longer exist, so nothing may fail here.
         (saved.models)(self);
         for (frozen, mut guard) in saved.processes.iter().zip(thawed) {
-            self.process(frozen.threads[0].id).host = guard.0[0];
+            self.process(self.shown_id(frozen.threads[0].id)).host = guard.0[0];
             for (saved, host) in frozen.threads.iter().zip(guard.0.drain(..)) {
-                let thread = self.thread(saved.id);
+                let thread = self.thread(self.shown_id(saved.id));
                 thread.tracee.tid = host;
                 thread.call.iter_mut().for_each(|call| call.memory = Memory(host));
             }
         }
         for thread in saved.processes.iter().flat_map(|process| &process.threads) {
-            thread.release(&mut self.thread(thread.id).tracee)?;
+            thread.release(&mut self.thread(self.shown_id(thread.id)).tracee)?;
         }
         for &(id, ref path, is_writable) in &saved.mapped {
             self.data.mapped.insert(id, Mapped { file: File::open(path)?, is_writable });

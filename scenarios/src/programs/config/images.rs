@@ -46,6 +46,7 @@ impl Config {
             hardware.working_directory = workdir.unwrap_or_default().to_string_lossy().into_owned();
         }
         hardware.container.unlisted = self.program.own_files();
+        hardware.container.process.clone_from(&self.software(machine).process.options);
         hardware.container.models_all_storage = self.program.model >= 3;
         hardware.container.mounts.clone_from(&container.mounts);
         hardware.container.supports_harness = self.program.supports_harness();

@@ -33,7 +33,8 @@ use super::observer;
 use super::paths::Paths;
 use super::properties::{LogProperties, LogProperty};
 use super::redaction::Redaction;
-use super::service::Service;
+use super::service::{Process, Service};
+use super::start_date::StartDate;
 use super::template::expand;
 use super::test_commands::Tests;
 use crate::runtime::program::{FILE_SYSTEM, NO_UNPLANNED_EXIT, READY_AFTER_HEAL};
@@ -102,6 +103,7 @@ pub(super) struct Program {
     pub(super) redaction: OnceLock<Redaction>,
     pub(super) mounts: Vec<(PathBuf, PathBuf)>,
     pub(super) relies_on_clock: bool,
+    pub(super) start_date: StartDate,
     pub(super) cpus: u32,
     pub(super) timer_slack: Span,
     pub(super) enosys: Vec<String>,
@@ -127,6 +129,7 @@ pub(super) struct Software {
     pub(super) user: Option<u32>,
     pub(super) writable: Vec<String>,
     pub(super) container: Container,
+    pub(super) process: Process,
     pub(super) service: Service,
     pub(super) log_properties: LogProperties,
 }

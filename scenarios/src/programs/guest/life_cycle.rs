@@ -121,6 +121,7 @@ impl Guest {
         self.log.is_starting &= !self.is_stopped && !self.has_completed();
         self.jobs.retain(|(_, name, _)| *name != POST_START || self.starts.next_hook.is_none());
         self.tests.excuse();
+        self.kill_at = None;
         self.health = None;
         self.starts = Starts { next_hook: None, restart_at: None, failure: None, ..self.starts };
         self.host.machine.borrow_mut().kill_all()
@@ -145,6 +146,9 @@ impl Guest {
 
     pub(super) fn on_exit(&mut self, status: ExitStatus, io: &mut Io<'_>) -> Result<(), Error> {
         let has_failed = status != ExitStatus::Code(0);
+        if self.service().restart_window.is_some_and(|window| self.now.since(self.starts.latest) >= window) {
+            self.starts.restarts = 0;
+        }
         if !self.is_set_up() {
             if !has_failed {
                 return self.start();
@@ -220,9 +224,8 @@ impl Guest {
     fn may_restart(&self, status: ExitStatus) -> bool {
         match (self.service().restart, status) {
             _ if status.is_crash() => false,
-            (Restart::No, _) | (Restart::OnFailure { .. }, ExitStatus::Code(0)) => false,
-            (Restart::OnFailure { limit }, _) => self.starts.restarts < limit,
-            (Restart::Always, _) => true,
+            (Restart::No, _) | (Restart::OnFailure, ExitStatus::Code(0)) => false,
+            _ => self.service().max_restarts.is_none_or(|limit| self.starts.restarts < limit),
         }
     }
 
@@ -236,6 +239,7 @@ impl Guest {
         let previous = if self.now < self.starts.latest + STABLE { self.starts.backoff } else { Span::ZERO };
         let is_awaited = is_unready && self.checking == Checking::UntilHealthy;
         let backoff = previous.times(2).clamp(MIN_BACKOFF, if is_awaited { MAX_STARTUP_BACKOFF } else { MAX_BACKOFF });
+        let backoff = self.service().restart_delay.map_or(backoff, |delay| delay.max(MIN_BACKOFF));
         self.clean_up(&format!("{status}, and restarts in {backoff}"), io)?;
         let (restarts, restart_at) = (self.starts.restarts + 1, Some(self.now + backoff));
         self.starts = Starts { restarts, backoff, restart_at, failure, ..self.starts };

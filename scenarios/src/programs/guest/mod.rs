@@ -3,6 +3,7 @@
 mod health;
 mod life_cycle;
 mod records;
+mod stopping;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -30,13 +31,8 @@ use life_cycle::{POST_START, Starts};
 
 pub(super) use health::Checking;
 
-/// Runs begin on 2025-01-01.
-pub(crate) const UNIX_EPOCH_AT_START: u64 = 1_735_689_600;
-
-/// Added to the simulator's clocks, which start at one hour.
-const UNIX_EPOCH_OFFSET: Span = Span::secs(UNIX_EPOCH_AT_START - 3600);
-
-const SIGTERM: i32 = 15;
+/// The simulator's clocks start at this time.
+const CLOCK_START_SECONDS: u64 = 3600;
 
 /// What the machines of a run share.
 #[derive(Default)]
@@ -75,6 +71,8 @@ pub(super) struct Guest {
     pub(super) log: Log,
     /// Whether a fault has stopped the program, so that its exit is expected.
     is_stopped: bool,
+    /// When the grace period after the stop signal ends.
+    kill_at: Option<Instant>,
     /// The running jobs, with their names and logs.
     jobs: Vec<(Job, &'static str, Log)>,
     pub(super) tests: Jobs,
@@ -130,6 +128,7 @@ impl Guest {
             setup_input: Some(Vec::new()),
             log: Log::new(&software.patterns),
             is_stopped: false,
+            kill_at: None,
             jobs: Vec::new(),
             tests: Jobs::default(),
             starts: Starts::default(),
@@ -163,10 +162,8 @@ impl Guest {
     pub(super) fn set_time(&mut self, io: &Io<'_>) {
         let head_start = self.host.head_start.get();
         self.now = head_start.apply(io.monotonic);
-        self.host
-            .machine
-            .borrow_mut()
-            .set_time(self.now, UNIX_EPOCH_OFFSET + head_start.apply(io.wall).since(Instant::ZERO));
+        let offset = Span::secs(self.config.program.start_date.unix_seconds() - CLOCK_START_SECONDS);
+        self.host.machine.borrow_mut().set_time(self.now, offset + head_start.apply(io.wall).since(Instant::ZERO));
     }
 
     /// Appends a line to the program's standard input.
@@ -215,13 +212,7 @@ impl Guest {
         self.is_stopped = *control != Control::Restart;
         match control {
             _ if !self.is_set_up() => Ok(()),
-            Control::Terminate => {
-                let image = self.config.software(self.me).container.image.as_ref();
-                self.host
-                    .machine
-                    .borrow_mut()
-                    .signal(image.and_then(|image| image.config.stop_signal()).unwrap_or(SIGTERM))
-            }
+            Control::Terminate => self.terminate(),
             _ => self.kill().and_then(|()| self.start()),
         }
     }
@@ -273,7 +264,7 @@ impl Guest {
     /// Runs the machine. Returns the lines of standard output, if they are messages and not a log.
     pub(super) fn run(&mut self, io: &mut Io<'_>) -> Vec<String> {
         self.set_time(io);
-        let outputs = self.host.machine.borrow_mut().run();
+        let outputs = self.enforce_grace_period().and_then(|()| self.host.machine.borrow_mut().run());
         let speaks = self.config.program.maelstrom.is_some() || self.config.is_client(self.me);
         let mut lines = Vec::new();
         let outputs = outputs.inspect_err(|error| self.abort(&error.to_string(), io)).unwrap_or_default();
@@ -329,7 +320,7 @@ impl Guest {
         }
         let retry = self.tests.retry_postponed(&self.host, &self.config, self.now, io);
         let wakeups = [self.host.machine.borrow().next_wakeup(), self.starts.restart_at, self.next_check(), retry];
-        let wakeup = wakeups.into_iter().flatten().min();
+        let wakeup = wakeups.into_iter().flatten().chain(self.kill_at).min();
         io.actions.extend(wakeup.map(|at| Action::WakeAfter(at.max(self.now).since(self.now))));
         lines
     }

@@ -64,6 +64,8 @@ impl Program {
         let mut hashes = BTreeMap::new();
         hashes.insert("execution model".to_owned(), self.model.to_string());
         hashes.extend(images(self).into_iter().chain(copies(self)).map(|file| (file.path, file.sha256)));
+        let processes: Vec<_> = self.groups.iter().map(|group| &group.software.process).collect();
+        hashes.insert("process settings".to_owned(), hashes::text(&format!("{processes:?}")));
         // With another search path, the old executable may still exist unchanged.
         for (name, file) in &self.paths.searched {
             hashes.insert(format!("command {name}"), hashes::file(file).unwrap_or_default());

@@ -5,6 +5,7 @@ mod container;
 mod discovery;
 mod history;
 mod life_cycle;
+mod process;
 mod properties;
 mod services;
 mod test_commands;
@@ -94,6 +95,8 @@ pub(crate) fn load(root: &Raw, file: &Path, needs_client: bool) -> Result<Loaded
     reader.names(&args, raw);
     reader.groups(&args, raw, root);
     reader.containers(raw);
+    reader.processes(&args, raw);
+    reader.start_date(&mut args, raw);
     reader.services(&args, raw, root);
     reader.read_discovery(&args, raw);
     let earlier_errors = reader.errors.len();
@@ -178,6 +181,7 @@ fn settings(args: &Args, paths: Paths) -> Program {
         redaction: OnceLock::new(),
         mounts: Vec::new(),
         relies_on_clock: args.get("relies-on-clock") == Some(&Value::Flag(true)),
+        start_date: Default::default(),
         cpus: args.count("cpus") as u32,
         timer_slack: args.span("timer-slack"),
         enosys: args.get("enosys").map_or_else(Vec::new, |_| args.names("enosys").to_vec()),

@@ -88,7 +88,7 @@ impl Reader {
             service.health_check = self.health_check(&software, args, raw.get("healthcheck"));
         }
         service.rules.checked_after_heal = service.health_check.is_some().then_some(READY_AFTER_HEAL.name);
-        service.restart = self.restart_policy(args, raw);
+        self.restart_policy(&mut service, args, raw);
         service.post_start =
             items(raw.get("post-start")).iter().map(|command| self.command_in(&software, command)).collect();
         service.rules.exempt.fill(raw.get("faults").is_some());
@@ -173,17 +173,17 @@ impl Reader {
         Some(check)
     }
 
-    fn restart_policy(&mut self, args: &Args, raw: &Raw) -> Restart {
-        match (text(raw.get("restart")), raw.get("max-restarts")) {
-            (Some("on-failure"), limit) => {
-                Restart::OnFailure { limit: limit.map_or(u64::MAX, |_| args.count("max-restarts")) }
-            }
-            (Some("always"), None) => Restart::Always,
-            (_, limit) => {
-                self.errors
-                    .extend(limit.map(|place| place.error("`max-restarts` requires `restart = \"on-failure\"`")));
-                Restart::No
-            }
+    fn restart_policy(&mut self, service: &mut Service, args: &Args, raw: &Raw) {
+        service.restart = match text(raw.get("restart")) {
+            Some("on-failure") => Restart::OnFailure,
+            Some("always") => Restart::Always,
+            _ => Restart::No,
+        };
+        service.max_restarts = raw.get("max-restarts").map(|_| args.count("max-restarts"));
+        service.restart_delay = raw.get("restart-delay").map(|_| args.span("restart-delay"));
+        service.restart_window = raw.get("restart-window").map(|_| args.span("restart-window"));
+        if let Some(place) = raw.get("max-restarts").filter(|_| service.restart == Restart::No) {
+            self.errors.push(place.error("`max-restarts` requires `restart = \"on-failure\"` or `\"always\"`"));
         }
     }
 

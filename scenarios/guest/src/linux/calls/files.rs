@@ -10,6 +10,7 @@ mod listing;
 mod lookup;
 mod open;
 mod permissions;
+mod privileges;
 mod setattr;
 mod stat;
 mod tracking;

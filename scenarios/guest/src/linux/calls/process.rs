@@ -16,7 +16,7 @@ use syscalls::Sysno;
 use super::files::Target;
 use crate::Error;
 use crate::linux::call::{Call, Fd, Outcome, Pointer, Reply, fail};
-use crate::linux::kernel::{Kernel, Process, Thread};
+use crate::linux::kernel::{INIT, Kernel, Process, Thread};
 use crate::linux::memory::u64_at;
 use crate::linux::signals::LAST_SIGNAL;
 use crate::linux::status::Status;
@@ -87,6 +87,7 @@ impl Kernel {
         if has(NAMESPACES | libc::CLONE_UNTRACED) {
             return fail(EPERM);
         } else if has(libc::CLONE_FILES) != has(libc::CLONE_THREAD)
+            || (has(libc::CLONE_PARENT) && call.process == INIT)
             || (has(libc::CLONE_THREAD) && has(libc::CLONE_PIDFD | libc::CLONE_VFORK))
         {
             return fail(EINVAL);
@@ -244,6 +245,9 @@ impl Kernel {
 
     pub(super) fn set_tid_address(&mut self, call: &Call, address: Pointer) -> Reply {
         self.thread(call.tid).clear_tid = address;
+        if call.tid == INIT {
+            return self.forward(call).and_then(|_| self.gettid(call));
+        }
         Ok(Outcome::Pass)
     }
 }

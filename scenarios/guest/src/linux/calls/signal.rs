@@ -22,9 +22,11 @@ impl Kernel {
     /// Sends a signal to a process or to a process group.
     pub(super) fn kill(&mut self, call: &Call, target: Tid, signal: i32) -> Reply {
         let receivers = match target {
-            // `init` belongs to the supervisor. It acts as one without handlers.
-            INIT => return if (0..=LAST_SIGNAL).contains(&signal) { OK } else { fail(EINVAL) },
-            -1 => self.processes.keys().copied().filter(|&pid| pid != call.process).collect(),
+            // The supervisor's `init` acts as one without handlers.
+            INIT if !self.has_guest_init() => {
+                return if (0..=LAST_SIGNAL).contains(&signal) { OK } else { fail(EINVAL) };
+            }
+            -1 => self.processes.keys().copied().filter(|&pid| pid != call.process && pid != INIT).collect(),
             ..=0 => self.process_group(call, target.wrapping_neg()),
             _ => self.threads.get(&target).map(|thread| thread.process).into_iter().collect(),
         };
@@ -80,11 +82,16 @@ impl Kernel {
             return fail(EPERM);
         }
         for pid in receivers {
-            if signal != 0 && self.prepare_signal(pid, thread, signal)? {
+            if signal != 0
+                && !self.init_ignores(thread.unwrap_or(pid), signal, call.process)?
+                && self.prepare_signal(pid, thread, signal)?
+            {
                 let mut args = call.args;
                 if call.number == Sysno::kill {
                     args[0] = pid as u64;
                 }
+                let ids = if matches!(call.number, Sysno::tgkill | Sysno::rt_tgsigqueueinfo) { 2 } else { 1 };
+                args[..ids].iter_mut().for_each(|id| *id = self.real_id(*id as Tid) as u64);
                 self.execute(call, call.number, &args)?;
                 self.notice_signal(pid, thread)?;
             }

@@ -80,9 +80,9 @@ impl Kernel {
                 Some(Node::Task(Task { is_thread: true, ..task }))
             }
             // Containers write to `/proc/1/fd/1` to reach the output of their program.
-            Node::Descriptors(task) if task.pid == INIT => number
+            Node::Descriptors(task) if task.pid == INIT && !self.has_guest_init() => number
                 .filter(|fd| (0..=2).contains(fd))
-                .map(|fd| Node::Link(format!("/proc/{}/fd/{fd}", self.main).into())),
+                .map(|fd| Node::Link(format!("/proc/{}/fd/{fd}", self.main.max(INIT)).into())),
             Node::Descriptors(task) => {
                 let target = task.link(&format!("fd/{}", number?))?;
                 let has_name = target.is_absolute() && !target.as_os_str().as_bytes().ends_with(b" (deleted)");
@@ -109,7 +109,9 @@ impl Kernel {
             }
             Node::Task(_) => process::ENTRIES.iter().map(|entry| entry.0.to_owned()).collect(),
             Node::Threads(task) => self.threads_of(task.pid).iter().map(i32::to_string).collect(),
-            Node::Descriptors(task) if task.pid == INIT => ["0", "1", "2"].map(str::to_owned).into(),
+            Node::Descriptors(task) if task.pid == INIT && !self.has_guest_init() => {
+                ["0", "1", "2"].map(str::to_owned).into()
+            }
             Node::Descriptors(task) | Node::DescriptorInfos(task) => {
                 let entries = task.real("fd").and_then(|real| fs::read_dir(real).ok()).into_iter().flatten();
                 entries.filter_map(|entry| entry.ok()?.file_name().into_string().ok()).collect()

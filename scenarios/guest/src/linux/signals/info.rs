@@ -42,6 +42,7 @@ pub(super) fn sender(info: &[u8]) -> Option<Tid> {
 impl Kernel {
     pub(in crate::linux) fn correct_info(&mut self, tid: Tid, info: &mut [u8], layout: &Layout) -> Result<(), Error> {
         let [signal, mut code, mut sender] = [0, CODE, layout.pid].map(|offset| i32_at(info, offset));
+        sender = self.shown_id(sender);
         let mut put = |offset: usize, bytes: &[u8]| info[offset..][..bytes.len()].copy_from_slice(bytes);
         let (pid, is_sent) = (self.threads[&tid].process, [libc::SI_USER, libc::SI_TKILL].contains(&code));
         let change = self.process(pid).child_change.take_if(|_| signal == libc::SIGCHLD);

@@ -49,9 +49,12 @@ impl FrozenProcess {
         memory: &mut SharedMemory,
     ) -> Result<FrozenProcess, Error> {
         let Process { host, membership, .. } = kernel.processes[&pid];
+        let membership =
+            Membership { group: kernel.real_id(membership.group), session: kernel.real_id(membership.session) };
         let table = Table::new(kernel, &kernel.processes[&pid], files)?;
         let space = AddressSpace::new(kernel, host, files, memory)?;
-        let threads = kernel.threads_of(pid).into_iter().map(|tid| SavedThread::new(tid, kernel.thread(tid)));
+        let threads =
+            kernel.threads_of(pid).into_iter().map(|tid| SavedThread::new(kernel.real_id(tid), kernel.thread(tid)));
         let (threads, signals) = (threads.collect::<Result<_, _>>()?, sys::pending_signals(host, true)?);
         let link = format!("/proc/{host}/cwd");
         let own = fs::metadata(&link).ok().filter(|found| kernel.root.devices.contains(&found.dev()));

@@ -14,6 +14,7 @@ use crate::linux::tracee::Tracee;
 use crate::model::scheduler::Tid;
 
 pub(super) struct SavedThread {
+    /// Its real id in the PID namespace.
     pub(super) id: Tid,
     name: Vec<u8>,
     extended_state: Vec<u8>,

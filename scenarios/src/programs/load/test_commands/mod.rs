@@ -93,12 +93,13 @@ impl Reader {
             let help = suggest(name, groups.iter().map(|group| group.name));
             self.errors.push(place.error(format!("unknown group `{name}`")).help(help));
         }
-        let Software { env, user, writable, container, .. } = found.unwrap_or(&groups[0]).software.clone();
+        let Software { env, user, writable, container, process, .. } = found.unwrap_or(&groups[0]).software.clone();
         Software {
             env,
             user,
             writable,
             container,
+            process,
             log_properties: groups[0].software.log_properties.clone(),
             ..Software::default()
         }

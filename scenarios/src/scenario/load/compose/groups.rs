@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use shaketable_containers::compose::{
-    Command, Condition, Exemption, Healthcheck, Mount, MountSource, Restart, Service, Spanned,
+    Command, Condition, Exemption, Healthcheck, Mount, MountSource, Restart, RestartPolicy, Service, Spanned,
 };
 use shaketable_sim::faults::target::Target;
 use shaketable_sim::param::{Entry, ParamError, Raw, RawKind, suggest};
@@ -46,6 +46,11 @@ fn verbatim(value: &Spanned) -> Raw {
 /// Returns a number, unless it is 0.
 fn count(value: &Spanned<u64>) -> Option<Raw> {
     (value.value > 0).then(|| Raw { at: value.at.clone(), kind: RawKind::Int(value.value.into()) })
+}
+
+/// Returns a duration, unless it is 0.
+fn span(nanos: &Spanned<u64>) -> Option<Raw> {
+    (nanos.value > 0).then(|| text(nanos, format!("{}ns", nanos.value)))
 }
 
 /// Returns a list, unless it is empty.
@@ -133,7 +138,8 @@ fn group(service: &Service, directory: &Path) -> Raw {
     let Service { name, mounts, .. } = service;
     let env = service.environment.iter().map(|(name, value)| (name.as_str(), text(value, escape(&value.value))));
     let tmpfs = mounts.iter().filter(|(_, mount)| mount.value.source == MountSource::Tmpfs);
-    let (restart, max_restarts) = service.restart.as_ref().map(restart).unzip();
+    let policy = service.process.restart_policy.as_ref();
+    let (restart, max_restarts) = policy.map(restart_policy).or(service.restart.as_ref().map(restart)).unzip();
     let keys = [
         ("role", Some(text(name, "service"))),
         ("nodes", service.replicas.as_ref().and_then(count)),
@@ -151,6 +157,9 @@ fn group(service: &Service, directory: &Path) -> Raw {
         ("healthcheck", service.healthcheck.as_ref().map(healthcheck).filter(|check| !check.entries().is_empty())),
         ("restart", restart),
         ("max-restarts", max_restarts.flatten()),
+        ("restart-delay", policy.and_then(|policy| span(&policy.delay))),
+        ("restart-window", policy.and_then(|policy| span(&policy.window))),
+        ("process", Some(process(service)).filter(|process| !process.entries().is_empty())),
         ("post-start", list(service.post_start.iter().map(command))),
         ("faults", (!service.exemptions.is_empty()).then(|| faults(service))),
     ];
@@ -198,7 +207,6 @@ fn dependencies(service: &Service) -> Raw {
 
 fn healthcheck(check: &Spanned<Healthcheck>) -> Raw {
     let Healthcheck { test, interval, timeout, start_period, start_interval, retries } = &check.value;
-    let span = |nanos: &Spanned<u64>| (nanos.value > 0).then(|| text(nanos, format!("{}ns", nanos.value)));
     let keys = [
         ("command", test.as_ref().map(command)),
         ("interval", span(interval)),
@@ -217,6 +225,25 @@ fn restart(policy: &Spanned<Restart>) -> (Raw, Option<Raw>) {
         Restart::Always => (text(policy, "always"), None),
         Restart::OnFailure(limit) => (text(policy, "on-failure"), count(&policy.with(limit))),
     }
+}
+
+/// Returns the same keys as [`restart`].
+fn restart_policy(RestartPolicy { condition, max_attempts, .. }: &RestartPolicy) -> (Raw, Option<Raw>) {
+    (text(condition, condition.value), count(max_attempts).filter(|_| condition.value != "no"))
+}
+
+fn process(Service { name, process, .. }: &Service) -> Raw {
+    let flag = |flag: &Spanned<bool>| Raw { at: flag.at.clone(), kind: RawKind::Flag(flag.value) };
+    let limit = |limit: &Spanned<[i64; 2]>| text(limit, format!("{}:{}", limit.value[0], limit.value[1]));
+    let ulimits = process.ulimits.iter().map(|(resource, values)| (resource.as_str(), limit(values)));
+    let keys = [
+        ("init", process.init.as_ref().map(flag)),
+        ("stdin-open", process.stdin_open.iter().chain(&process.tty).find(|flag| flag.value).map(flag)),
+        ("stop-signal", process.stop_signal.as_ref().map(verbatim)),
+        ("stop-grace-period", process.stop_grace_period.as_ref().map(|nanos| span(nanos).unwrap_or(text(nanos, "0s")))),
+        ("ulimits", (!process.ulimits.is_empty()).then(|| table(name, ulimits))),
+    ];
+    table(name, keys.into_iter().filter_map(|(key, value)| Some((key, value?))))
 }
 
 fn faults(Service { name, exemptions, .. }: &Service) -> Raw {

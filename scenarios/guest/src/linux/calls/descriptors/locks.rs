@@ -76,7 +76,14 @@ impl Kernel {
     fn try_lock_range(&mut self, call: &Call, fd: Fd, command: i32, lock: Pointer) -> Result<(), Failure> {
         match self.shared_file(call, fd)? {
             Some(file) => self.lock_shared_range(call, fd, &file, command, lock),
-            None => self.execute(call, Sysno::fcntl, &[fd as u64, command as u64, lock]).map(drop),
+            None => {
+                self.execute(call, Sysno::fcntl, &[fd as u64, command as u64, lock])?;
+                if matches!(command, libc::F_GETLK | libc::F_OFD_GETLK) {
+                    let holder = lock + offset_of!(libc::flock, l_pid) as u64;
+                    call.memory.write(holder, &self.shown_id(call.memory.read_i32(holder)?).to_le_bytes())?;
+                }
+                Ok(())
+            }
         }
     }
 

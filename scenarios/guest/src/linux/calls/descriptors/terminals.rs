@@ -11,7 +11,7 @@ use syscalls::Sysno;
 
 use crate::Error;
 use crate::linux::call::{Call, Failure, Fd, Outcome, Reply, fail};
-use crate::linux::kernel::Kernel;
+use crate::linux::kernel::{INIT, Kernel};
 use crate::linux::memory::i32_at;
 use crate::linux::vdso::SCRATCH_ADDRESS;
 use crate::model::abi::{EINVAL, ENOTTY};
@@ -108,10 +108,17 @@ impl Kernel {
             | libc::TIOCGPTLCK
             | libc::TIOCEXCL
             | libc::TIOCNXCL
-            | libc::TIOCSCTTY
-            | libc::TIOCGSID
-            | libc::TIOCGPGRP
-            | libc::TIOCSPGRP => self.forward(call)?,
+            | libc::TIOCSCTTY => self.forward(call)?,
+            libc::TIOCGSID | libc::TIOCGPGRP => {
+                self.forward(call)?;
+                call.memory.write(argument, &self.shown_id(call.memory.read_i32(argument)?).to_le_bytes())?;
+                0
+            }
+            libc::TIOCSPGRP if call.memory.read_i32(argument) == Ok(INIT) => {
+                call.memory.write(SCRATCH_ADDRESS, &self.real_id(INIT).to_le_bytes())?;
+                self.execute(call, Sysno::ioctl, &[fd as u64, call.args[1], SCRATCH_ADDRESS])?
+            }
+            libc::TIOCSPGRP => self.forward(call)?,
             _ => return fail(ENOTTY),
         };
         Ok(Outcome::Return(result))

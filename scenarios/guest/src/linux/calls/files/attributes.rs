@@ -6,7 +6,9 @@ use std::os::unix::fs::MetadataExt;
 use nix::libc;
 
 use super::lookup::{Handle, Target};
+use super::privileges::CAPABILITIES;
 use crate::linux::call::{Call, Failure, OK, Pointer, Reply, count, fail};
+use crate::linux::calls::process::credentials::Capability;
 use crate::linux::kernel::Kernel;
 use crate::model::abi::{E2BIG, EACCES, EEXIST, EINVAL, ENAMETOOLONG, ENODATA, EOPNOTSUPP, EPERM, ERANGE, Errno};
 
@@ -35,6 +37,9 @@ impl Kernel {
     fn check_attribute(&self, call: &Call, file: &Handle, name: &[u8], writes: bool) -> Result<(), Errno> {
         let (denied, permission) = if writes { (EPERM, libc::S_IWUSR) } else { (ENODATA, libc::S_IRUSR) };
         match name.strip_prefix(b"user.") {
+            None if name == CAPABILITIES && self.config.container.process.emulates_docker => {
+                if writes && !self.credentials(call.tid).has(Capability::SetFcap) { Err(EPERM) } else { Ok(()) }
+            }
             None if name.starts_with(b"trusted.") || name.starts_with(b"security.") => Err(denied),
             None => Err(EOPNOTSUPP),
             Some(_) if !file.metadata.is_file() && !file.metadata.is_dir() => Err(denied),

@@ -107,7 +107,10 @@ impl Kernel {
         Ok(())
     }
 
-    pub(in crate::linux) fn get_robust_list(&self, call: &Call, tid: Tid) -> Reply {
+    pub(in crate::linux) fn get_robust_list(&mut self, call: &Call, tid: Tid) -> Reply {
+        if self.real_id(tid) != tid {
+            return self.execute(call, call.number, &[self.real_id(tid) as u64, call.args[1], call.args[2]]).and(OK);
+        }
         self.target_thread(call, tid).map_or(fail(ESRCH), |_| Ok(Outcome::Pass))
     }
 }

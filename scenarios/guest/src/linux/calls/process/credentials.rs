@@ -39,10 +39,11 @@ pub(in crate::linux) enum Capability {
     SetPcap = 8,
     SysNice = 23,
     SysResource = 24,
+    SetFcap = 31,
 }
 
 /// Root has those above, and `CHOWN`, `FOWNER`, `FSETID`, `NET_BIND_SERVICE` and `IPC_LOCK`. It has
-/// `DAC_OVERRIDE` only in an image.
+/// `DAC_OVERRIDE` and `SETFCAP` only in an image.
 const ROOT_CAPABILITIES: u64 = 0x180_45f9;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -119,6 +120,16 @@ pub(in crate::linux) struct Credentials {
     secure_bits: u64,
 }
 
+/// The set-id bits and the capabilities of an executable.
+#[derive(Default, PartialEq)]
+pub(in crate::linux) struct FilePrivileges {
+    pub(in crate::linux) user: Option<u32>,
+    pub(in crate::linux) group: Option<u32>,
+    pub(in crate::linux) permitted: u64,
+    pub(in crate::linux) inheritable: u64,
+    pub(in crate::linux) is_effective: bool,
+}
+
 impl Credentials {
     pub(in crate::linux) fn new(id: u32) -> Credentials {
         let (ids, capabilities) = (Ids::new(id, id, id), if id == 0 { ROOT_CAPABILITIES } else { 0 });
@@ -142,6 +153,7 @@ impl Credentials {
         (own.group, own.groups) = (Ids::new(group, group, group), container.groups.clone());
         own.groups.sort();
         own.bounding |= u64::from(container.image.is_some()) << Capability::DacOverride as u32;
+        own.bounding |= u64::from(container.process.emulates_docker) << Capability::SetFcap as u32;
         own.exec();
         own
     }
@@ -166,6 +178,24 @@ impl Credentials {
         for ids in [&mut self.user, &mut self.group] {
             *ids = Ids::new(ids.real, ids.effective, ids.effective);
         }
+    }
+
+    /// Adds the privileges of a file after [`Credentials::exec`]. Returns whether the program must
+    /// distrust its environment.
+    pub(in crate::linux) fn grant(&mut self, file: &FilePrivileges) -> bool {
+        if self.no_new_privileges || *file == FilePrivileges::default() {
+            return false;
+        }
+        self.user.effective = file.user.unwrap_or(self.user.effective);
+        self.group.effective = file.group.unwrap_or(self.group.effective);
+        self.ambient = 0;
+        self.exec();
+        self.permitted |= (file.permitted & self.bounding) | (file.inheritable & self.inheritable);
+        if file.is_effective {
+            self.effective = self.permitted;
+        }
+        [self.user, self.group].iter().any(|ids| ids.real != ids.effective)
+            || (self.user.real != 0 && self.permitted != 0)
     }
 
     fn ids(&self, kind: IdKind) -> Ids {

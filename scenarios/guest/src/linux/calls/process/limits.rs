@@ -12,7 +12,7 @@ use crate::linux::memory::to_bytes;
 use crate::linux::vdso::SCRATCH_ADDRESS;
 use crate::model::abi::{EBADF, EINVAL, EMFILE, EPERM, ESRCH, Errno};
 use crate::model::scheduler::Tid;
-use crate::{Error, Limits};
+use crate::{Config, Error, Limits};
 
 pub(in crate::linux) const UNLIMITED: u64 = u64::MAX;
 
@@ -44,6 +44,16 @@ pub(in crate::linux) fn initial(limits: &Limits) -> ResourceLimits {
         libc::RLIMIT_NICE | libc::RLIMIT_RTPRIO => [0; 2],
         _ => [UNLIMITED; 2],
     })
+}
+
+/// Returns the limits with which a machine starts a program or a job.
+pub(in crate::linux) fn of_program(config: &Config) -> ResourceLimits {
+    let mut limits = initial(&config.limits);
+    for (&resource, values) in &config.container.process.limits {
+        let most = if resource == Resource::RLIMIT_NOFILE as usize { MAX_OPEN } else { UNLIMITED };
+        limits[resource] = values.map(|value| value.min(most));
+    }
+    limits
 }
 
 /// Returns the `rlimit` with which the host's kernel enforces a soft limit.
@@ -93,7 +103,7 @@ impl Kernel {
             }
             if let Some(enforced) = enforced.filter(|_| soft != previous[0]) {
                 call.memory.write(SCRATCH_ADDRESS, &on_host(enforced, soft, &self.config.limits)?)?;
-                self.execute(call, Sysno::prlimit64, &[pid as u64, resource.into(), SCRATCH_ADDRESS])?;
+                self.execute(call, Sysno::prlimit64, &[self.real_id(pid) as u64, resource.into(), SCRATCH_ADDRESS])?;
             }
             self.process(pid).limits[resource as usize] = [soft, hard];
         }

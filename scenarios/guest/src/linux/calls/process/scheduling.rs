@@ -58,7 +58,7 @@ fn required(address: Pointer) -> Result<Pointer, Errno> {
 
 impl Kernel {
     fn scheduling(&self, call: &Call, tid: Tid) -> Result<Scheduling, Errno> {
-        if tid == INIT {
+        if tid == INIT && !self.has_guest_init() {
             return Ok(Scheduling::default());
         }
         Ok(self.threads[&self.target_thread(call, tid)?].settings.scheduling)

@@ -121,7 +121,7 @@ impl Kernel {
             return OK;
         }
         self.process(pid).membership = wanted;
-        let args = [0, wanted.group as u64];
+        let args = [0, self.real_id(wanted.group) as u64];
         if pid == call.process {
             self.thread(call.tid).tracee.execute(Sysno::setpgid, &args)?;
         } else if !self.thread(pid).frozen {

@@ -48,8 +48,8 @@ pub(super) const PROCESSES: &[Entry] = &[
         .partial("Supports only the FS and GS registers and `ARCH_GET_CPUID`."),
     call!(personality(new: i32) => personality(new)).trace("x").free()
         .partial("Values other than `PER_LINUX` and `ADDR_NO_RANDOMIZE` fail with `EINVAL`."),
-    native(getpid),
-    native(gettid),
+    call!(getpid() => getpid()).trace("").free(),
+    call!(gettid() => gettid()).trace("").free(),
     call!(getppid() => getppid()).trace("").free(),
     call!(getpgrp() => getpgid(0)).trace("").free(),
     call!(getpgid(pid: Tid) => getpgid(pid)).trace("n").free(),
