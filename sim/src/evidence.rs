@@ -58,3 +58,68 @@ impl EvidenceCounter {
         }
     }
 }
+
+/// The start of the key of a [`Remark`]. Its fields follow, separated by tabs.
+const REMARK: &str = "evidence\tremark\t";
+
+/// The heading under which reports list a [`Remark`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum RemarkClass {
+    /// The system fails without faults.
+    Setup,
+    /// A check that the scenario does not state.
+    Checked,
+    /// A part of the system that nothing checks.
+    Gap,
+    /// A weakness that is not a violation.
+    Advice,
+}
+
+impl RemarkClass {
+    /// Returns the name in reports and stored files.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Setup => "set-up",
+            Self::Checked => "checked",
+            Self::Gap => "not tested",
+            Self::Advice => "advice",
+        }
+    }
+}
+
+/// A statement that a report shows once, however many runs make it. It never changes a verdict.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Remark {
+    /// The heading.
+    pub class: RemarkClass,
+    /// The name in JSON.
+    pub kind: String,
+    /// The observation.
+    pub reason: String,
+    /// The suggested action, or nothing.
+    pub remedy: String,
+}
+
+impl Remark {
+    /// Creates a remark. The texts must not vary between runs, or each would be listed.
+    pub fn new(class: RemarkClass, kind: &str, reason: &str, remedy: &str) -> Remark {
+        let [kind, reason, remedy] = [kind, reason, remedy].map(|text| text.replace(char::is_control, " "));
+        Remark { class, kind, reason, remedy }
+    }
+
+    /// Adds it to a coverage, unless that has it.
+    pub fn add_to(&self, coverage: &mut Coverage) {
+        let Remark { class, kind, reason, remedy } = self;
+        let key = format!("{REMARK}{}\t{kind}\t{reason}\t{remedy}", class.name());
+        coverage.milestones.entry(Cow::Owned(key)).or_insert(1);
+    }
+
+    /// Returns the remarks of a class.
+    pub fn all(class: RemarkClass, coverage: &Coverage) -> Vec<Remark> {
+        let read = |key: &str| {
+            let mut fields = key.strip_prefix(REMARK)?.strip_prefix(class.name())?.split('\t').skip(1);
+            Some(Remark::new(class, fields.next()?, fields.next()?, fields.next()?))
+        };
+        coverage.milestones.keys().filter_map(|key| read(key)).collect()
+    }
+}

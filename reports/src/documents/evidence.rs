@@ -13,6 +13,7 @@ pub(super) fn section(scenarios: &[(String, &Coverage)]) -> Option<Section> {
         let evidence = Evidence(coverage);
         let row = |status: Cell, details: String| vec![Cell::code(name), status, Cell::new(details)];
         table.rows.extend(evidence.summary().map(|summary| row(Cell::new("tested"), summary)));
+        table.rows.extend(evidence.remark_rows().map(|(tint, label, text)| row(Cell::new(label).tinted(tint), text)));
         for gap in evidence.gaps() {
             table.rows.push(row(Cell::new("not tested").tinted(Tint::Doubtful), gap.text()));
         }

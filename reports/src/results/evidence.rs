@@ -4,11 +4,13 @@
 //! [`Evidence`], so they agree.
 
 use serde_json::{Value, json};
-use shaketable_sim::protocol::internal::{EvidenceCounter as Counter, TESTS_BEFORE_FAULTS, split_property};
+use shaketable_sim::protocol::internal::{
+    EvidenceCounter as Counter, Remark, RemarkClass, TESTS_BEFORE_FAULTS, split_property,
+};
 use shaketable_sim::run::{Coverage, Obstacle};
 
 use super::properties::PropertyResult;
-use crate::text::{counted, grouped};
+use crate::text::{Tint, counted, grouped};
 
 /// The evidence in the summed coverage of some runs. Older shards have none, and show no gaps.
 #[derive(Clone, Copy)]
@@ -17,9 +19,9 @@ pub struct Evidence<'a>(pub &'a Coverage);
 /// Something that the passing runs did not test.
 pub(crate) struct Gap {
     /// The name in JSON.
-    kind: &'static str,
+    kind: String,
     pub(crate) reason: String,
-    pub(crate) remedy: &'static str,
+    pub(crate) remedy: String,
     pub(crate) prevents_pass: bool,
 }
 
@@ -46,7 +48,23 @@ impl Evidence<'_> {
         }
         let faults = self.uninjected_fault().or_else(|| self.no_effective_fault());
         let all = [faults, self.workload(), self.early_end(), self.final_checks(), self.unevaluated_properties()];
-        all.into_iter().flatten().collect()
+        let gap = |Remark { kind, reason, remedy, .. }| Gap { kind, reason, remedy, prevents_pass: false };
+        all.into_iter().flatten().chain(Remark::all(RemarkClass::Gap, self.0).into_iter().map(gap)).collect()
+    }
+
+    /// Returns the remarks other than gaps. They also apply if no run has passed.
+    fn remarks(self) -> impl Iterator<Item = Remark> {
+        let classes = [RemarkClass::Checked, RemarkClass::Advice, RemarkClass::Setup];
+        classes.into_iter().flat_map(move |class| Remark::all(class, self.0))
+    }
+
+    /// Returns the tint, the label and the text of each such remark.
+    pub(crate) fn remark_rows(self) -> impl Iterator<Item = (Tint, &'static str, String)> {
+        self.remarks().map(|Remark { class, reason, remedy, .. }| {
+            let tint = if class == RemarkClass::Checked { Tint::Faint } else { Tint::Doubtful };
+            let text = if remedy.is_empty() { reason } else { format!("{reason}; {remedy}") };
+            (tint, class.name(), text)
+        })
     }
 
     /// Describes what the passing runs have tested. `None` if there is no such run.
@@ -65,8 +83,12 @@ impl Evidence<'_> {
         self.has(Counter::Passed).then_some(text)
     }
 
-    /// Adds the field `evidence` to the object of a scenario, if a run has passed.
+    /// Adds any `remarks` to the object of a scenario, and `evidence` if a run has passed.
     pub(crate) fn add_json(self, object: &mut Value) {
+        let remark = |Remark { class, kind, reason, remedy }| json!({ "class": class.name(), "kind": kind, "reason": reason, "remedy": remedy });
+        if self.remarks().next().is_some() {
+            object["remarks"] = self.remarks().map(remark).collect();
+        }
         if !self.has(Counter::Passed) {
             return;
         }
@@ -103,12 +125,13 @@ impl Evidence<'_> {
     fn uninjected_fault(self) -> Option<Gap> {
         let fault = self.0.never_struck.first().filter(|_| self.has(Counter::RequiresEveryFault))?;
         Some(Gap {
-            kind: "uninjected-fault",
+            kind: "uninjected-fault".to_owned(),
             reason: format!("fault {} ({}) was never injected: {}", fault.number, fault.kind, fault.reason),
             remedy: match fault.reason {
                 Obstacle::MaxDown => "add `max-down = \"any\"` to the fault",
                 _ => "correct the fault, or allow this with `every-fault-strikes = false` in [expect]",
-            },
+            }
+            .to_owned(),
             prevents_pass: true,
         })
     }
@@ -128,7 +151,12 @@ impl Evidence<'_> {
         } else {
             ("no fault was injected", "add a [[fault]], or generate faults with `hunt`")
         };
-        let gap = Gap { kind: "no-effective-fault", reason: reason.to_owned(), remedy, prevents_pass };
+        let gap = Gap {
+            kind: "no-effective-fault".to_owned(),
+            reason: reason.to_owned(),
+            remedy: remedy.to_owned(),
+            prevents_pass,
+        };
         (!self.has(Counter::FaultActed)).then_some(gap)
     }
 
@@ -142,9 +170,9 @@ impl Evidence<'_> {
             );
         }
         self.0.properties().is_empty().then(|| Gap {
-            kind: "no-workload",
+            kind: "no-workload".to_owned(),
             reason: "only exits and readiness were checked".to_owned(),
-            remedy: "add clients, test commands or assertions",
+            remedy: "add clients, test commands or assertions".to_owned(),
             prevents_pass: false,
         })
     }
@@ -168,9 +196,9 @@ impl Evidence<'_> {
     ) -> Option<Gap> {
         let missing = self.count(planned).saturating_sub(self.count(completed));
         (missing > 0).then(|| Gap {
-            kind,
+            kind: kind.to_owned(),
             reason: format!("{reason} in {} of {}", grouped(missing), counted(self.count(planned), "passing run")),
-            remedy,
+            remedy: remedy.to_owned(),
             prevents_pass: self.has(Counter::RequiresCompletion) && !self.has(completed),
         })
     }
@@ -181,9 +209,9 @@ impl Evidence<'_> {
         let (monitors, _) = self.properties(|check| ["assertion", "log"].contains(&check));
         let has_later_checks = monitors > 0 || self.has(Counter::FinalChecksCompleted);
         (early > self.count(Counter::Passed) / 2).then(|| Gap {
-            kind: "tests-before-faults",
+            kind: "tests-before-faults".to_owned(),
             reason: format!("in {}, the tests ended before the first fault", counted(early, "run")),
-            remedy: "repeat them in a loop",
+            remedy: "repeat them in a loop".to_owned(),
             prevents_pass: self.has(Counter::RequiresFault)
                 && early >= self.count(Counter::FaultActed)
                 && !has_later_checks,
@@ -194,9 +222,9 @@ impl Evidence<'_> {
         let (evaluated, all) = self.properties(|_| true);
         let (evaluated_assertions, assertions) = self.properties(|check| check == "assertion");
         (evaluated < all).then(|| Gap {
-            kind: "unevaluated-properties",
+            kind: "unevaluated-properties".to_owned(),
             reason: format!("{} of {} properties have no result", grouped(all - evaluated), grouped(all)),
-            remedy: "add runs, faults or operations that reach them",
+            remedy: "add runs, faults or operations that reach them".to_owned(),
             prevents_pass: self.has(Counter::RequiresCompletion) && assertions > 0 && evaluated_assertions == 0,
         })
     }

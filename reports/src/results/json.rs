@@ -32,6 +32,7 @@
 //! - `evidence`, if a run passed: `passing-runs`, `with-effective-faults`,
 //!   `with-completed-workload`, `with-final-checks`, `properties`, `evaluated-properties`, and
 //!   `gaps`, each with `kind`, `reason`, `remedy` and `prevents-pass`
+//! - `remarks`, if there are any: each with `class`, `kind`, `reason` and `remedy`
 //! - `statistics`, for Maelstrom nodes: `operations`, `succeeded`, `failed`, `server-messages`,
 //!   `server-messages-per-op`, and `stable-latency` with `min`, `median`, `p95`, `p99` and `max`
 //!

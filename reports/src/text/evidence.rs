@@ -21,10 +21,12 @@ pub(crate) fn lines(scenarios: &[(&str, &Coverage)], style: Style) -> String {
     };
     let mut sum = Coverage::default();
     scenarios.iter().for_each(|(_, coverage)| sum.add(coverage));
-    let Some(summary) = Evidence(&sum).summary() else { return String::new() };
-    let mut text = line(Tint::Faint, "tested", &summary);
+    let mut text = Evidence(&sum).summary().map_or_else(String::new, |summary| line(Tint::Faint, "tested", &summary));
     for (name, coverage) in scenarios {
         let place = if scenarios.len() > 1 { format!("in {}: ", visible(name)) } else { String::new() };
+        for (tint, label, remark) in Evidence(coverage).remark_rows() {
+            text += &line(tint, label, &format!("{place}{remark}"));
+        }
         for gap in Evidence(coverage).gaps().iter().filter(|gap| gap.prevents_pass || scenarios.len() <= FEW) {
             text += &line(Tint::Doubtful, "not tested", &format!("{place}{}", gap.text()));
         }

@@ -144,7 +144,7 @@ fn verdict(scenario: &Tested, style: Style) -> Option<Block> {
             let gaps = Evidence(&scenario.coverage).decisive_gaps();
             for gap in &gaps {
                 block.line("reason", &gap.reason);
-                block.line("remedy", gap.remedy);
+                block.line("remedy", &gap.remedy);
             }
             if scenario.unmet.is_empty() && gaps.is_empty() {
                 block.line("reason", "every seed exceeded the fault model, was inconclusive or completed no operation");

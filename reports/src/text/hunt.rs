@@ -132,7 +132,10 @@ fn canaries(canaries: &[Canary], style: Style) -> String {
 /// The result in one sentence.
 pub(crate) fn sentence(hunted: &Hunted) -> (Tint, String) {
     let unexpected = hunted.prey.iter().filter(|finding| !finding.expected).count() as u64;
+    let has_no_verdict =
+        |scenario: &HuntedScenario| scenario.inconclusive.as_ref().is_some_and(|notice| notice.seeds == scenario.runs);
     let (tint, found) = match unexpected {
+        0 if hunted.grounds.iter().any(has_no_verdict) => (Tint::Doubtful, "no verdict".to_owned()),
         0 if hunted.lacks_evidence() => (Tint::Doubtful, "nothing tested".to_owned()),
         0 if hunted.prey.is_empty() => (Tint::Good, "nothing found".to_owned()),
         0 => (Tint::Good, "nothing unexpected found".to_owned()),

@@ -10,12 +10,12 @@ pub use super::conditions::{Conditional, Restricted};
 pub use super::hosting::{Hosting, Requirement, final_reads_start, initial_clock};
 pub use super::node_names::NodeNames;
 pub use super::policy::{CaseMatching, DefaultSearch, Policy, RunCost, ShrinkOrder};
-pub use super::programs::{CleanExit, ProgramEvent, RunEnd, Unfinished};
+pub use super::programs::{CleanExit, Outages, ProgramEvent, RunEnd, Unfinished};
 pub use super::recipe::{Inputs, Recipe};
 pub use super::service::{AnyService, Op, Ret};
 pub use super::storage::{CrashPoint, DiskCounts, PowerLoss, Storage};
 pub use super::workload::{WorkloadType, shipped_workloads};
-pub use crate::evidence::EvidenceCounter;
+pub use crate::evidence::{EvidenceCounter, Remark, RemarkClass};
 pub use crate::faults::hosted::{Control, HOSTED_FAULTS, Preemption};
 pub use crate::hosted_workload::{
     CommandSchedule, CommandStep, CommandView, FinalRead, HostedWorkload, RUNS_WITHOUT_WORKLOAD, TESTS_BEFORE_FAULTS,

@@ -1,5 +1,6 @@
 //! What hosted nodes report about the life cycle of their programs.
 
+use crate::evidence::Remark;
 use crate::id::NodeId;
 use crate::time::{Instant, Span};
 
@@ -9,6 +10,21 @@ pub enum ProgramEvent {
     Completed(String),
     /// A program requests a period without faults.
     StopFaults(Span),
+    /// Something to tell the user once.
+    Remark(Box<Remark>),
+}
+
+/// The nodes and links that the faults in force affect.
+#[derive(Clone, Default)]
+pub struct Outages {
+    /// The nodes whose machine or program is down.
+    pub stopped: Vec<NodeId>,
+    /// The nodes that are paused or slowed.
+    pub stalled: Vec<NodeId>,
+    /// The nodes with a slow, full or failing disk.
+    pub disks: Vec<NodeId>,
+    /// The directed links between nodes.
+    pub links: Vec<(NodeId, NodeId)>,
 }
 
 /// A service that has exited with code 0 after a fault. Only a run without faults shows whether it

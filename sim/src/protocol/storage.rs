@@ -1,6 +1,6 @@
 //! Nodes that keep their data in files, instead of the simulator's journal.
 
-use super::programs::{RunEnd, Unfinished};
+use super::programs::{Outages, RunEnd, Unfinished};
 use crate::faults::hosted::Preemption;
 use crate::faults::{DiskAfterCrash, DiskTrouble};
 use crate::node::Milestone;
@@ -32,6 +32,9 @@ pub trait Storage {
     fn unfinished(&self, _: RunEnd) -> Option<Unfinished> {
         None
     }
+
+    /// Tells the programs of its cluster which faults are in force.
+    fn set_outages(&self, _: Outages) {}
 
     /// Sets the preemption of its machine. Returns the number of stalls since the last call.
     fn set_preemption(&self, _: Option<&Preemption>) -> u64 {
@@ -72,6 +75,8 @@ pub struct PowerLoss {
     pub torn: bool,
     /// How many of them an ignored sync had acknowledged.
     pub promised: usize,
+    /// How many of them the start-up had performed.
+    pub from_startup: usize,
     /// A changed file that the power loss could not affect, with the reason.
     pub unreached: Option<String>,
 }

@@ -63,6 +63,9 @@ fn suite(examined: &Examined, what: &str, checklist: &Checklist) -> TestSuite {
     if let Some(summary) = evidence.summary() {
         suite.add_property(("tested", summary.as_str()));
     }
+    for (_, label, text) in evidence.remark_rows() {
+        suite.add_property((label, text.as_str()));
+    }
     for gap in evidence.gaps() {
         suite.add_property(("not-tested", gap.text().as_str()));
     }

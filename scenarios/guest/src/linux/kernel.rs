@@ -253,6 +253,7 @@ impl Machine for Kernel {
     }
 
     fn reseed(&mut self, rng: Stream) {
+        self.data.disk.end_startup();
         self.rng = rng;
     }
 

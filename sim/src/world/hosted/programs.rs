@@ -4,8 +4,9 @@
 //! so only the programs can still change the verdict.
 
 use crate::check::invariant::InvariantViolation;
-use crate::id::NodeId;
-use crate::protocol::programs::{CleanExit, ProgramEvent, RunEnd, Unfinished};
+use crate::faults::Impact;
+use crate::id::{Endpoint, NodeId};
+use crate::protocol::programs::{CleanExit, Outages, ProgramEvent, RunEnd, Unfinished};
 use crate::run::Verdict;
 use crate::time::{Instant, Span};
 use crate::world::{Core, Event};
@@ -40,6 +41,7 @@ impl Core<'_> {
         match event {
             ProgramEvent::Completed(_) if self.injector.injected().is_empty() => {}
             ProgramEvent::Completed(story) => self.diagnosis.clean_exits.push(CleanExit { node, at: self.now, story }),
+            ProgramEvent::Remark(remark) => remark.add_to(&mut self.coverage),
             ProgramEvent::StopFaults(span) => {
                 self.programs.quiet_until = self.programs.quiet_until.max(self.now + span);
                 let temporary = self.injector.in_force().filter(|(_, fault, _)| !fault.permanent);
@@ -49,6 +51,30 @@ impl Core<'_> {
                 }
             }
         }
+    }
+
+    /// Tells the programs which faults are in force. Any running node passes that on to all.
+    #[cold]
+    #[inline(never)]
+    pub(in crate::world) fn announce_outages(&self) {
+        let Some(nodes) = self.nodes.as_ref().filter(|_| self.traits.hosting.is_some()) else { return };
+        let Some(storage) = NodeId::all(self.plan.nodes).find_map(|node| nodes.storage(node)) else { return };
+        let mut outages = Outages::default();
+        for (.., impact) in self.injector.in_force() {
+            match impact {
+                Impact::Crash { nodes, .. } | Impact::Stop { nodes, .. } => outages.stopped.extend(nodes),
+                Impact::Pause { nodes }
+                | Impact::PauseBetweenEffects { nodes, .. }
+                | Impact::Processor { nodes, .. } => outages.stalled.extend(nodes),
+                Impact::Disk { nodes, .. } => outages.disks.extend(nodes),
+                Impact::Links { links, .. } => outages.links.extend(links.iter().filter_map(|link| match *link {
+                    (Endpoint::Node(from), Endpoint::Node(to)) => Some((from, to)),
+                    _ => None,
+                })),
+                _ => {}
+            }
+        }
+        storage.set_outages(outages);
     }
 
     /// Handles the end of a run. Returns whether it continues.

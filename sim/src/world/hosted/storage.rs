@@ -5,7 +5,7 @@ use serde_json::json;
 use crate::faults::{DiskAfterCrash, DiskTrouble};
 use crate::id::NodeId;
 use crate::outcome::Abort;
-use crate::protocol::internal::PowerLoss;
+use crate::protocol::internal::{PowerLoss, Remark, RemarkClass};
 use crate::run::Violation;
 use crate::time::{Instant, Ppm};
 use crate::world::Core;
@@ -57,7 +57,14 @@ impl Core<'_> {
         self.update_storage(node);
         let now = self.machines[node.index()].clock.read_monotonic(self.now);
         let loses_power = !matches!(keep, DiskAfterCrash::Nothing | DiskAfterCrash::Share(Ppm::ONE, _));
-        let loss = match self.nodes().storage(node).filter(|_| loses_power).map(|disk| disk.lose_power(keep, now)) {
+        let result = self.nodes().storage(node).filter(|_| loses_power).map(|disk| disk.lose_power(keep, now));
+        if let Some(Ok(PowerLoss { unreached: Some(_), .. })) = &result {
+            let reason =
+                self.with_node_names(&format!("a power loss of {node} could not undo all its unsynced writes"));
+            let remedy = "the warning on stderr names the files";
+            Remark::new(RemarkClass::Gap, "unreached-files", &reason, remedy).add_to(&mut self.coverage);
+        }
+        let loss = match result {
             Some(Ok(loss)) if loss.count > 0 => loss,
             Some(Err(why)) => {
                 return self.abort(Abort::CannotSimulate, format!("{} {node}: {why}", Abort::CannotSimulate));
@@ -115,6 +122,9 @@ fn describe(node: &str, at: Instant, loss: &PowerLoss) -> Vec<String> {
     lines.extend(operations.iter().take(SHOWN_OPERATIONS).map(|operation| format!("  {operation}")));
     if let more @ 1.. = operations.len().saturating_sub(SHOWN_OPERATIONS) {
         lines.push(format!("  and {more} more, listed in the trace"));
+    }
+    if loss.from_startup > 0 {
+        lines.push("this includes writes of the start-up; `sync-startup = true` in [program] keeps those".to_owned());
     }
     lines
 }

@@ -86,6 +86,8 @@ pub(crate) struct Disk {
     unnamed_change: Sequence,
     /// The journal up to here was acknowledged by a sync that had no effect.
     promised: Sequence,
+    /// The last operation of the start-up, if there was one.
+    startup_end: Option<Sequence>,
     /// The time of the next operations.
     now: Nanos,
 }
@@ -109,6 +111,7 @@ impl Disk {
             flushed: 0,
             unnamed_change: 0,
             promised: 0,
+            startup_end: None,
             now: 0,
         }
     }

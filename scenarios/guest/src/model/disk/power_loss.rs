@@ -34,6 +34,11 @@ impl Record {
 }
 
 impl Disk {
+    /// Marks the operations so far as those of the start-up.
+    pub(crate) fn end_startup(&mut self) {
+        self.startup_end = self.startup_end.or(Some(self.sequence()));
+    }
+
     /// Loses power. Afterwards the cached content of each file is what the disk holds.
     pub(crate) fn lose_power(&mut self, keep: DiskAfterCrash, rng: &mut Stream) -> PowerLoss {
         let (share, unit) = match keep {
@@ -83,6 +88,7 @@ impl Disk {
             count: lost.len(),
             torn: lost.iter().any(|lost| lost.torn),
             promised: lost.iter().filter(|lost| lost.promised).count(),
+            from_startup: lost.iter().filter(|lost| Some(lost.sequence) <= self.startup_end).count(),
             operations: lost.chunk_by(Lost::is_like).map(describe).collect(),
             unreached: None,
         }
