@@ -46,6 +46,14 @@ impl EvidenceCounter {
         }
     }
 
+    /// Removes the counts of a run that turns out not to have passed.
+    pub fn withdraw(coverage: &mut Coverage) {
+        use EvidenceCounter::*;
+        for counter in [Passed, FaultActed, HasWorkload, WorkloadCompleted, HasFinalChecks, FinalChecksCompleted] {
+            coverage.milestones.remove(counter.key());
+        }
+    }
+
     /// Returns the count.
     pub fn get(self, coverage: &Coverage) -> u64 {
         coverage.milestones.get(self.key()).copied().unwrap_or(0)

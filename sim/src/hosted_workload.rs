@@ -54,6 +54,11 @@ pub const TESTS_BEFORE_FAULTS: &str = "tests-ended-before-faults";
 pub trait CommandSchedule<S: Spec> {
     /// Returns the next step, with the operation if it is a start.
     fn next(&self, view: &CommandView, history: &History<S>) -> (CommandStep, Option<S::Op>);
+
+    /// Returns whether a type of fault must skip the machines on which a command is running.
+    fn protects_from(&self, _fault: &str) -> bool {
+        false
+    }
 }
 
 /// The state of a run that a [`CommandSchedule`] depends on.

@@ -116,7 +116,9 @@ impl Evidence<'_> {
     /// Counts the enabled properties of some checks: those with a result, and all.
     fn properties(self, is_wanted: fn(&str) -> bool) -> (u64, u64) {
         let mut rows = self.0.properties();
-        rows.retain(|row| !row.is_disabled && split_property(row.name).is_some_and(|(check, _)| is_wanted(check)));
+        rows.retain(|row| {
+            super::properties::is_evidence(row) && split_property(row.name).is_some_and(|(check, _)| is_wanted(check))
+        });
         let results = rows.iter().map(PropertyResult::of);
         let evaluated = results.filter(|result| matches!(result, PropertyResult::Held | PropertyResult::Violated));
         (evaluated.count() as u64, rows.len() as u64)

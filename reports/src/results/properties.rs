@@ -28,12 +28,13 @@ impl PropertyResult {
         match (kind, property.satisfied > 0) {
             _ if property.is_disabled => Self::NotChecked("disabled in [check]"),
             _ if property.violated > 0 => Self::Violated,
-            (Sometimes | Reachable | Command | OptionalCommand, true) => Self::Held,
+            (Sometimes | OptionalSometimes | Reachable | Command | OptionalCommand, true) => Self::Held,
             // A run that ended early might still have violated or satisfied it.
             _ if property.passed == 0 => Self::NotChecked("no passing run"),
             (Always, true) | (AlwaysOrUnreachable | Unreachable | Never, _) => Self::Held,
             (Always | Reachable, false) => Self::Missed("never reached"),
             (Sometimes, false) => Self::Missed("never true"),
+            (OptionalSometimes, false) => Self::NotChecked("never true, and not required"),
             (Command, false) => Self::Missed("never completed"),
             (OptionalCommand, false) => Self::NotChecked("never completed"),
         }
@@ -62,9 +63,19 @@ impl PropertyResult {
     }
 }
 
-/// Returns the kind that reports show. Whether a command is optional affects only its result.
+/// Returns the kind that reports show. Whether a property is optional affects only its result.
 pub(crate) fn kind_name(property: &PropertySummary<'_>) -> Option<&'static str> {
-    property.kind.map(|kind| if kind == PropertyKind::OptionalCommand { PropertyKind::Command } else { kind }.name())
+    let shown = match property.kind? {
+        PropertyKind::OptionalCommand => PropertyKind::Command,
+        PropertyKind::OptionalSometimes => PropertyKind::Sometimes,
+        other => other,
+    };
+    Some(shown.name())
+}
+
+/// Returns whether a pass is weaker if this property has no result.
+pub(crate) fn is_evidence(property: &PropertySummary<'_>) -> bool {
+    !property.is_disabled && property.kind != Some(PropertyKind::OptionalSometimes)
 }
 
 /// Returns whether a coverage goal names a property that was missed.

@@ -331,6 +331,9 @@ pub trait Machine {
     /// `SUBDIRECTORY/FILE`.
     fn executables(&self, directory: &str) -> Vec<String>;
 
+    /// Returns whether a TCP or UDP socket waits for requests from other machines.
+    fn is_server(&self) -> bool;
+
     /// Leaves the processes stopped for a debugger. The machine cannot run afterwards.
     fn detach(&mut self) -> Result<Vec<Process>, Error>;
 

@@ -187,6 +187,13 @@ impl Plan {
         if let Some(Value::Names(names)) = self.clients.mix.get(DISABLE) { names } else { &[] }
     }
 
+    /// Adds to the [disabled properties](Plan::disabled_properties).
+    #[doc(hidden)]
+    pub fn disable_properties(&mut self, names: &[String]) {
+        let all = [self.disabled_properties(), names].concat();
+        self.clients.mix.set(DISABLE, Value::Names(all));
+    }
+
     /// Returns whether a client has a separate session at each node.
     #[doc(hidden)]
     pub fn has_node_sessions(&self) -> bool {

@@ -115,6 +115,11 @@ impl Coverage {
         disabled.iter().for_each(|name| *self.property_counter(name, Counter::Disabled) = 1);
     }
 
+    /// Makes the results of a property count, although its run has disabled it.
+    pub fn enable_property(&mut self, name: &str) {
+        self.milestones.remove(Counter::Disabled.key(name).as_str());
+    }
+
     /// Removes the results of a run's properties, because the run is not deterministic.
     pub fn withdraw_properties(&mut self) {
         let results = |name| [Counter::Satisfied, Counter::Violated, Counter::Passed].map(|counter| counter.key(name));

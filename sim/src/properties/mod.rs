@@ -44,10 +44,12 @@ pub enum PropertyKind {
     Command,
     /// A command that never fails. It is not checked unless it ends in some run.
     OptionalCommand,
+    /// A condition that may be true in some run. It is not checked otherwise.
+    OptionalSometimes,
 }
 
 impl PropertyKind {
-    const NAMES: [(PropertyKind, &str); 8] = [
+    const NAMES: [(PropertyKind, &str); 9] = [
         (PropertyKind::Always, "always"),
         (PropertyKind::AlwaysOrUnreachable, "always-or-unreachable"),
         (PropertyKind::Sometimes, "sometimes"),
@@ -56,6 +58,7 @@ impl PropertyKind {
         (PropertyKind::Never, "never"),
         (PropertyKind::Command, "command"),
         (PropertyKind::OptionalCommand, "optional-command"),
+        (PropertyKind::OptionalSometimes, "optional-sometimes"),
     ];
 
     /// Returns the name in reports and stored files.
@@ -109,7 +112,7 @@ impl PropertyEvent {
     }
 
     pub(crate) fn is_goal(&self) -> bool {
-        matches!(self.kind, PropertyKind::Sometimes | PropertyKind::Reachable)
+        matches!(self.kind, PropertyKind::Sometimes | PropertyKind::OptionalSometimes | PropertyKind::Reachable)
     }
 
     /// Returns whether this is a violation, or the success of an assertion that could have failed.

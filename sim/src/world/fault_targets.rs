@@ -53,11 +53,16 @@ impl Core<'_> {
         exempt.flat_map(|kind| kind.members.iter().copied())
     }
 
-    /// Returns the nodes that a fault does not select: exempt ones, and completed jobs.
+    /// Returns the nodes that a fault does not select: exempt or protected ones, and completed jobs.
     fn spared(&self, fault: &PlannedFault) -> Vec<NodeId> {
         let services = self.kinds.iter().filter(|kind| kind.rules.is_service).flat_map(|kind| &kind.members);
         let has_completed = |node: &NodeId| self.nodes().storage(*node).is_some_and(|host| host.has_completed());
-        services.copied().filter(has_completed).chain(self.exempt(fault)).collect()
+        services
+            .copied()
+            .filter(has_completed)
+            .chain(self.exempt(fault))
+            .chain(self.protected_nodes(fault.kind.name))
+            .collect()
     }
 
     /// Resolves the targets of a fault among the nodes that are not spared.

@@ -56,6 +56,7 @@ pub(super) trait Operations {
     /// Generates an operation and returns its index. The workload may choose another `target`.
     fn invoke(&mut self, id: OpId, at: Moment, target: &mut NodeId, rng: &mut Stream) -> usize;
     fn has_commands(&self) -> bool;
+    fn protects_commands_from(&self, fault: &str) -> bool;
     /// Returns the next step of the test commands. If it is a start, that is the next operation.
     fn next_command(&mut self, view: &CommandView) -> CommandStep;
     fn has_final_reads(&self) -> bool;
@@ -196,6 +197,11 @@ impl<S: Spec> Operations for TypedOperations<'_, S> {
             outcome: Outcome::Unknown,
         });
         index
+    }
+
+    #[cold]
+    fn protects_commands_from(&self, fault: &str) -> bool {
+        self.hosted.and_then(|hosted| hosted.commands()).is_some_and(|schedule| schedule.protects_from(fault))
     }
 
     fn has_commands(&self) -> bool {

@@ -227,6 +227,10 @@ impl Machine for Kernel {
         self.sandbox.executables(Path::new(directory))
     }
 
+    fn is_server(&self) -> bool {
+        self.network.is_server()
+    }
+
     fn detach(&mut self) -> Result<Vec<crate::Process>, Error> {
         self.detach_all()
     }

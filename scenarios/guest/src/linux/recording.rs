@@ -284,6 +284,10 @@ impl Machine for Recorded {
         query!(self, Request::Executables(directory.into()), Names).unwrap_or_default()
     }
 
+    fn is_server(&self) -> bool {
+        query!(self, Request::IsServer, Flag).unwrap_or_default()
+    }
+
     fn detach(&mut self) -> Result<Vec<Process>, Error> {
         self.with(|player| {
             player.is_cached = false;

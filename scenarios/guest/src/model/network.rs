@@ -67,6 +67,15 @@ impl Network {
         shared
     }
 
+    /// Returns whether a socket waits for requests from other machines.
+    pub(crate) fn is_server(&self) -> bool {
+        self.sockets.iter().any(|socket| {
+            let socket = socket.borrow();
+            let is_udp_server = matches!(socket.role, Role::Udp(_)) && socket.requested.port() != 0;
+            (socket.is_listening() || is_udp_server) && !socket.local.ip().to_canonical().is_loopback()
+        })
+    }
+
     fn next_number(&mut self) -> u32 {
         self.counter = self.counter.wrapping_add(1);
         self.counter

@@ -40,6 +40,15 @@ impl Core<'_> {
         machine.up && machine.paused.is_empty() && machine.stopped.is_empty()
     }
 
+    /// Returns the nodes that a type of fault skips, because their commands must complete.
+    pub(in crate::world) fn protected_nodes(&self, fault: &str) -> Vec<NodeId> {
+        if self.test_commands.is_none() || !self.operations.protects_commands_from(fault) {
+            return Vec::new();
+        }
+        let busy = self.clients.iter().filter(|slot| slot.waits_for().is_some());
+        busy.map(|slot| slot.target()).filter(|machine| machine.index() < self.plan.nodes).collect()
+    }
+
     /// Returns a slot whose command was lost in a crash.
     fn crashed_slot(&self) -> Option<ClientId> {
         let mut slots = self.clients.iter().zip(&self.test_commands.as_ref()?.incarnations);
