@@ -29,6 +29,7 @@ use shaketable_sim::time::{Instant, Ppm, Span};
 pub use exit_status::ExitStatus;
 pub use model::abi::signal_number;
 pub use model::packet::Packet;
+pub use model::probe::Probe;
 pub use shaketable_sim::protocol::internal::CrashPoint as Point;
 
 /// The version of the execution model. It increases whenever a change alters the runs of programs.

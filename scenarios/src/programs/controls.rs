@@ -6,7 +6,7 @@ use shaketable_sim::protocol::internal::RUNS_WITHOUT_WORKLOAD;
 use shaketable_sim::run::Verdict;
 
 use super::config::Program;
-use super::{early_exits, test_commands};
+use super::{early_exits, remarks, test_commands};
 use crate::registry::{Abort, AnyService, Outcome, ProtocolType, Setting};
 use crate::runtime::program::FILE_SYSTEM;
 
@@ -19,6 +19,9 @@ pub(super) fn apply(
     outcome: &mut Outcome<AnyService>,
 ) {
     early_exits::check(&program.control_runs, protocol, setting, outcome);
+    if outcome.run.verdict == Verdict::Pass {
+        remarks::add(program, &setting, &mut outcome.run.coverage);
+    }
     if test_commands::is_self_driven(program, &setting) && outcome.run.verdict == Verdict::Pass {
         outcome.run.coverage.milestones.insert(RUNS_WITHOUT_WORKLOAD.into(), 1);
     }

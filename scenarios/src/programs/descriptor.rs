@@ -112,7 +112,8 @@ pub(super) fn build<S: Service>(
 
 fn complete(mut protocol: ProtocolType, program: &Program, properties: &[Property]) -> ProtocolType {
     let has_readiness = has_pattern(program, READY.name) || program.services().any(|service| service.has_readiness());
-    let ready = has_readiness.then_some(READY_AFTER_HEAL);
+    let has_probes = !program.discovery.probes.is_empty() || !program.discovery.polls.is_empty();
+    let ready = (has_readiness || has_probes).then_some(READY_AFTER_HEAL);
     protocol.properties = [NO_UNPLANNED_EXIT].into_iter().chain(ready).chain(properties.iter().copied()).collect();
     protocol.policy = POLICY;
     protocol.node_names = node_names(program);

@@ -1,15 +1,17 @@
 //! A machine and its disk, which outlive the crashes of its node.
 
 use std::cell::{Cell, RefCell};
+use std::rc::Rc;
 use std::sync::{Mutex, PoisonError};
 
 use shaketable_guest::{Error, Machine};
 use shaketable_sim::faults::{DiskAfterCrash, DiskTrouble};
-use shaketable_sim::protocol::internal::{DiskCounts, PowerLoss, Preemption, RunEnd, Storage, Unfinished};
+use shaketable_sim::protocol::internal::{DiskCounts, Outages, PowerLoss, Preemption, RunEnd, Storage, Unfinished};
 use shaketable_sim::time::{Instant, Ppm};
 
 use super::log::printable;
 use super::overtime::Overtime;
+use super::peers::Peers;
 use crate::output::terminal::tell;
 
 /// The most files that a command warns about. Their names may differ in each run.
@@ -48,6 +50,7 @@ pub(super) struct Host {
     /// Whether the program is a service that has exited with code 0. It never runs again.
     pub(super) has_completed: Cell<bool>,
     pub(super) overtime: RefCell<Overtime>,
+    peers: Rc<RefCell<Peers>>,
     /// The damage that shows at the next boot.
     latent: RefCell<Vec<(Ppm, bool)>>,
     pub(super) is_corrupted: Cell<bool>,
@@ -61,10 +64,16 @@ pub(super) struct Host {
 }
 
 impl Host {
-    pub(super) fn new(machine: Box<dyn Machine>, head_start: HeadStart, overtime: Overtime) -> Host {
+    pub(super) fn new(
+        machine: Box<dyn Machine>,
+        head_start: HeadStart,
+        overtime: Overtime,
+        peers: Rc<RefCell<Peers>>,
+    ) -> Host {
         let (faults, is_set_up, latent, is_corrupted) = Default::default();
         Host {
             machine: RefCell::new(machine),
+            peers,
             faults,
             is_set_up,
             latent,
@@ -124,6 +133,10 @@ impl Storage for Host {
             .map_err(|error| error.to_string())?;
         loss.unreached.as_deref().into_iter().for_each(warn_unreached);
         Ok(PowerLoss { operations: loss.operations.iter().map(|line| printable(line)).collect(), ..loss })
+    }
+
+    fn set_outages(&self, outages: Outages) {
+        self.peers.borrow_mut().set_outages(outages);
     }
 
     fn has_completed(&self) -> bool {

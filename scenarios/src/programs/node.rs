@@ -273,7 +273,8 @@ impl<S: Spec> Invariants<ProgramNode<S>> for Health {
     }
 
     fn after_heal(&mut self, nodes: &[Option<&ProgramNode<S>>], _: &History<S>) -> Result<(), Box<InvariantViolation>> {
-        let unready = nodes.iter().find_map(|node| (*node)?.guest()?.unready());
+        let guests: Vec<&Guest> = nodes.iter().filter_map(|node| (*node)?.guest()).collect();
+        let unready = Guest::describe_unready(&guests);
         unready.map_or(Ok(()), |story| Err(InvariantViolation::new(READY_AFTER_HEAL.name, story)))
     }
 }

@@ -19,10 +19,12 @@ const PROBATION: Span = Span::secs(10);
 /// How long a control run waits for its suspect to exit.
 pub(super) const CONTROL_WAIT: Span = Span::secs(120);
 
-/// An exit with an error, which the restart policy has answered with a restart.
+/// An unexpected exit, which the restart policy has answered with a restart.
 pub(super) struct Failure {
     pub(super) at: Instant,
     pub(super) uptime: Span,
+    /// The time until the restart.
+    pub(super) delay: Span,
     pub(super) story: String,
 }
 
@@ -59,8 +61,7 @@ impl Overtime {
         let last = self.failures.back().filter(|_| self.config.checks_restart_loops && !end.has_permanent_fault)?;
         let age = |failure: &Failure| end.now.since(failure.at);
         let unprovoked = self.failures.iter().filter(|failure| age(failure) < end.without_faults).count();
-        let delay = self.config.software(self.node).service.restart_delay.unwrap_or(Span::ZERO);
-        let probation = PROBATION + delay + Span::nanos(last.uptime.as_nanos() / 2).times(3);
+        let probation = PROBATION + last.delay + Span::nanos(last.uptime.as_nanos() / 2).times(3);
         if unprovoked == 0 || age(last) >= probation {
             return None;
         } else if unprovoked < LOOP_FAILURES || age(last) >= end.past_bound {

@@ -12,6 +12,7 @@ const SHADOWED_BY_LISTS: &[&str] = &[
     "relies-on-clock",
     "init",
     "start",
+    "sync-startup",
     "start-date",
     "start-timeout",
     "seeds-per-startup",

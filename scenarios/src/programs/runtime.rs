@@ -5,10 +5,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use shaketable_reports::Statistics;
 use shaketable_reports::triage::Binary;
-use shaketable_sim::param::Args;
+use shaketable_sim::param::{Args, Value};
 use shaketable_sim::protocol::internal::PropertyState;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict, Violation};
+use shaketable_sim::time::Span;
 use shaketable_sim::trace::TextSink;
 use shaketable_sim::world::Watch;
 
@@ -17,8 +18,15 @@ use super::redaction::Redaction;
 use super::{controls, exit_cause, maelstrom, provenance, snapshots, test_commands, trace_names, versions};
 use crate::registry::{AnyService, Outcome, ProtocolType, Setting};
 use crate::runtime::identity::SystemIdentity;
+use crate::runtime::program::SYNC_STARTUP;
 use crate::runtime::provenance::{FileHash, Provenance};
-use crate::runtime::{Completion, Driver, Rerun, Runtime};
+use crate::runtime::{Completion, Driver, InProcess, Rerun, Runtime};
+
+/// Servers have timeouts of a minute, and a recovery may meet two of them.
+const SERVER_RECOVERY: Span = Span::secs(180);
+
+/// One in this many generated runs can lose the writes of its start-up.
+const UNSYNCED_INTERVAL: u64 = 4;
 
 static EXECUTIONS: AtomicU64 = AtomicU64::new(0);
 
@@ -95,6 +103,21 @@ impl Runtime for Supervised {
 
     fn pin_choices(&self, args: &mut Args, seed: Seed) {
         test_commands::pin_template(&self.0, args, seed);
+    }
+
+    /// Many servers do not sync their first start. That shallow defect would hide all others.
+    fn vary_config(&self, args: &Args, seed: Seed) -> Option<Args> {
+        let is_open =
+            self.0.model >= 3 && self.0.starts_ready && !self.0.has_services() && args.get(SYNC_STARTUP).is_none();
+        (is_open && !seed.0.is_multiple_of(UNSYNCED_INTERVAL)).then(|| {
+            let mut varied = args.clone();
+            varied.set(SYNC_STARTUP, Value::Flag(true));
+            varied
+        })
+    }
+
+    fn recovery_bound(&self) -> Span {
+        if self.0.model >= 3 && self.0.maelstrom.is_none() { SERVER_RECOVERY } else { InProcess.recovery_bound() }
     }
 
     fn images(&self) -> Vec<FileHash> {

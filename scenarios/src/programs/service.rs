@@ -16,7 +16,13 @@ pub(super) struct Service {
     /// The groups that start first, by index.
     pub(super) depends_on: Vec<(usize, Condition)>,
     pub(super) health_check: Option<HealthCheck>,
+    /// Whether its health check was dropped, because the image lacks the executable.
+    pub(super) lacks_health_command: bool,
+    /// Whether another group waits until it is healthy.
+    pub(super) gates_others: bool,
+    pub(super) published: Vec<u16>,
     pub(super) restart: Restart,
+    pub(super) restarts_after_outage: bool,
     /// `None` is unlimited.
     pub(super) max_restarts: Option<u64>,
     /// Replaces the backoff.
@@ -72,6 +78,6 @@ impl Service {
 
     /// Returns whether a node can be unready without a `ready` pattern.
     pub(super) fn has_readiness(&self) -> bool {
-        self.health_check.is_some() || self.restart != Restart::No
+        self.health_check.is_some() || self.restart != Restart::No || self.restarts_after_outage
     }
 }

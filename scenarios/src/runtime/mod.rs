@@ -12,6 +12,7 @@ use shaketable_reports::triage::Binary;
 use shaketable_sim::param::Args;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Violation};
+use shaketable_sim::time::Span;
 use shaketable_sim::trace::{Sink, TextSink};
 use shaketable_sim::world::Watch;
 
@@ -94,6 +95,16 @@ pub(crate) trait Runtime: Any + Sync {
 
     /// Writes the choices of a seed that its script depends on into the protocol's table.
     fn pin_choices(&self, _: &mut Args, _: Seed) {}
+
+    /// Returns the protocol's table for a generated run, if the seed varies it.
+    fn vary_config(&self, _: &Args, _: Seed) -> Option<Args> {
+        None
+    }
+
+    /// Returns the least time that the default heal allows for recovery. Maelstrom allows 10 s.
+    fn recovery_bound(&self) -> Span {
+        Span::secs(60)
+    }
 
     /// Returns the digests of the container images, as a [`Provenance`] lists them.
     fn images(&self) -> Vec<provenance::FileHash> {

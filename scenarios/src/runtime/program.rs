@@ -17,13 +17,16 @@ pub(crate) const WAIT_FOR_WORKLOAD: &str = "wait-for-workload";
 /// The key of `[program]` with the earliest date on which runs begin.
 pub(crate) const START_DATE: &str = "start-date";
 
+/// The key of `[program]` that makes the writes of the start-up durable.
+pub(crate) const SYNC_STARTUP: &str = "sync-startup";
+
 /// The invariant that every program has.
 pub(crate) const NO_UNPLANNED_EXIT: &str = "no-unplanned-exit";
 pub(crate) const NO_UNPLANNED_EXIT_DOC: &str = "a program runs until a fault kills it";
 
 /// The name and the description of the invariant of programs that report readiness.
 pub(crate) const READY_AFTER_HEAL: (&str, &str) =
-    ("ready-after-heal", "after the heal, each node is ready, according to its log and its health check");
+    ("ready-after-heal", "after the heal, each node is ready, according to its log, its health check and its ports");
 
 /// The value of `interface` for Maelstrom nodes, and the key of `[program]` with their settings.
 pub(crate) const MAELSTROM: &str = "maelstrom";
@@ -114,6 +117,7 @@ pub(crate) static PARAMS: &[Param] = &[
         "the moment from which clients, faults and the duration count",
     ),
     optional("start-timeout", Shape::Span, "the simulated time that the cluster has to become ready; 2min by default"),
+    optional(SYNC_STARTUP, Shape::Flag, "make the start-up's writes durable; the default with services"),
     optional(
         "seeds-per-startup",
         Shape::Count(1, 1_000_000),
@@ -191,6 +195,12 @@ static DISCOVERY: &[Param] = &[
     optional("setup", Shape::Text, "the node that writes `antithesis_setup`; the start-up waits for that record"),
     optional("commands", Shape::Names, "the test commands that entry points install, each as `NODE/TEMPLATE/FILE`"),
     optional("jobs", Shape::Names, "the nodes that are meant to exit with code 0"),
+    optional("setup-jobs", Shape::Names, "the jobs that the start-up waits for"),
+    optional("ready-after", Shape::Span, "the least duration of the start-up"),
+    optional("probes", Shape::Names, "the ports that must respond, each as `NODE:PORT`, or `NODE:PORT/PATH` for HTTP"),
+    optional("polls", Shape::Names, "the clients that must resume their requests, each as `CLIENT:SERVER`"),
+    optional("steady", Shape::Names, "the nodes for which exits with code 0 count towards a restart loop"),
+    optional("unhealthy", Shape::Names, "the nodes whose health check is not run, because it always fails"),
     optional("may-exit", Shape::Names, "the nodes that may exit with code 0 because of a fault"),
     optional("jobs-within", Shape::Span, "the longest time for which a run waits for these jobs"),
     optional("observe", Shape::Span, "the time without faults that the services need to reach their last check"),
@@ -334,6 +344,12 @@ pub(crate) static GROUP: &[Param] = &[
     optional("restart-delay", Shape::Span, "the time before each restart; by default, it doubles from 100ms"),
     optional("restart-window", Shape::Span, "the uptime after which earlier restarts no longer count"),
     optional("process", Shape::Table(PROCESS), "how the program starts and stops"),
+    optional(
+        "restart-after-outage",
+        Shape::Flag,
+        "restart a program that fails while its dependency is down; the default for a Compose service without `restart`",
+    ),
+    optional("publish", Shape::Names, "the TCP ports of a service that are probed"),
     optional("post-start", Shape::Names, "commands that run after the program has started"),
     optional(
         "faults",

@@ -9,7 +9,6 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::swarm::{FaultModel, Swarm, aimed, priorities};
 use shaketable_sim::time::Instant;
 
-use crate::scenario::load::RECOVERY;
 use crate::scenario::{Scenario, Strategy};
 
 /// Attempts to draw parameters, or faults, that are valid together. If all fail, the scenario keeps
@@ -58,6 +57,11 @@ impl Scenario {
     pub(crate) fn drawn(&self, seed: Seed) -> Cow<'_, Scenario> {
         if let Some(lenient) = self.with_time_to_recover() {
             return Cow::Owned(lenient.drawn(seed).into_owned());
+        }
+        if self.strategy != Strategy::File
+            && let Some(config) = self.runtime.vary_config(&self.config, seed)
+        {
+            return Cow::Owned(Scenario { config, ..self.clone() }.drawn(seed).into_owned());
         }
         let strategy = if self.is_scripted() { Strategy::File } else { self.strategy.for_seed(seed) };
         if strategy == Strategy::Auto && self.has_dense_faults() {
@@ -121,7 +125,7 @@ impl Scenario {
         let limit = self.plan.extend_to().filter(|_| self.strategy != Strategy::File)?;
         (limit < self.fault_model().patience.times(ELECTIONS)).then(|| {
             let mut lenient = self.clone();
-            lenient.plan.clients.mix.set(EXTEND_TO.stored, Value::Span(RECOVERY));
+            lenient.plan.clients.mix.set(EXTEND_TO.stored, Value::Span(self.runtime.recovery_bound()));
             lenient
         })
     }

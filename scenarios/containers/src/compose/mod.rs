@@ -7,6 +7,7 @@
 mod dotenv;
 mod masking;
 mod mounts;
+mod ports;
 mod process;
 mod project;
 mod reader;
@@ -150,6 +151,8 @@ pub struct Service {
     pub depends_on: BTreeMap<String, Spanned<Condition>>,
     /// Replaces parts of the image's `HEALTHCHECK`.
     pub healthcheck: Option<Spanned<Healthcheck>>,
+    /// The TCP ports of the container that are published.
+    pub ports: std::collections::BTreeSet<u16>,
     /// The restart policy.
     pub restart: Option<Spanned<Restart>>,
     /// How its process starts, stops and restarts.

@@ -8,9 +8,9 @@ use super::{Command, Condition, Error, Exemption, Healthcheck, Restart, Service,
 
 const SERVICE: Keys = Keys {
     read: "annotations build command container_name depends_on deploy entrypoint env_file environment healthcheck \
-           hostname image labels networks post_start profiles restart scale tmpfs user volumes working_dir \
+           hostname image labels networks ports post_start profiles restart scale tmpfs user volumes working_dir \
            init stdin_open stop_grace_period stop_signal tty ulimits",
-    ignored: "attach develop expose logging ports pull_policy",
+    ignored: "attach develop expose logging pull_policy",
     warned: "cpu_shares cpus cpuset group_add mem_limit mem_reservation memswap_limit \
              platform=linux/amd64 shm_size",
 };
@@ -84,6 +84,7 @@ impl Reader<'_> {
             "profiles" => draft.profiles.extend(self.texts(node)?),
             "depends_on" => self.dependencies(draft, node)?,
             "networks" => self.networks(draft, node)?,
+            "ports" => self.ports(service, node)?,
             "scale" => service.replicas = Some(self.count(node)?),
             "deploy" => {
                 self.keys(node, &DEPLOY)?;

@@ -16,6 +16,7 @@ pub(crate) mod network;
 pub(crate) mod options;
 pub(crate) mod packet;
 pub(crate) mod pipe;
+pub(crate) mod probe;
 pub(crate) mod scheduler;
 pub(crate) mod socket;
 mod tcp;

@@ -37,7 +37,7 @@ use super::service::{Process, Service};
 use super::start_date::StartDate;
 use super::template::expand;
 use super::test_commands::Tests;
-use crate::runtime::program::{FILE_SYSTEM, NO_UNPLANNED_EXIT, READY_AFTER_HEAL};
+use crate::runtime::program::{FILE_SYSTEM, NO_UNPLANNED_EXIT, READY_AFTER_HEAL, SYNC_STARTUP};
 
 pub(super) use super::template::CommandLine;
 
@@ -160,6 +160,7 @@ pub(super) struct Config {
     /// In a control run, the service whose exit is in question.
     pub(super) suspect: Option<NodeId>,
     pub(super) checks_restart_loops: bool,
+    pub(super) syncs_startup: bool,
     /// Whether nodes run their `upgrade` command.
     pub(super) upgraded: bool,
     pub(super) history: Rc<RefCell<RecordedHistory>>,
@@ -269,6 +270,13 @@ impl Config {
             checks_restart_loops: program.checks_life_cycle()
                 && plan.heal.is_some()
                 && plan.check.enables(READY_AFTER_HEAL.0),
+            syncs_startup: match args.get(SYNC_STARTUP) {
+                Some(&Value::Flag(stated)) => stated,
+                _ => {
+                    program.model >= 3
+                        && (program.has_services() || program.tests.as_ref().is_some_and(Tests::has_image_templates))
+                }
+            },
             workload: plan.clients.workload,
             client_timeout: plan.clients.timeout,
             seeds_per_startup: program.seeds_per_startup(args),

@@ -3,10 +3,32 @@
 use std::net::Ipv4Addr;
 use std::ops::Range;
 
-use super::{Group, Program};
-use crate::programs::service::Service;
+use shaketable_sim::id::NodeId;
+
+use super::{Config, Group, Program};
+use crate::programs::service::{Condition, Service};
+
+impl Config {
+    /// Returns the nodes that a node depends on, each with its condition.
+    pub(in crate::programs) fn dependencies(&self, node: NodeId) -> impl Iterator<Item = (NodeId, Condition)> {
+        let of_group = |&(group, condition): &(usize, Condition)| {
+            self.program.members(group).map(move |node| (NodeId::at(node), condition))
+        };
+        let is_node = !self.is_client(node);
+        self.software(node).service.depends_on.iter().filter(move |_| is_node).flat_map(of_group)
+    }
+}
 
 impl Program {
+    pub(in crate::programs) fn has_services(&self) -> bool {
+        self.services().any(|service| service.rules.is_service)
+    }
+
+    /// Returns whether the state of a service's dependencies affects its restarts and checks.
+    pub(in crate::programs) fn tracks_peers(&self) -> bool {
+        self.model >= 3 && self.has_services()
+    }
+
     pub(in crate::programs) fn services(&self) -> impl Iterator<Item = &Service> {
         self.groups.iter().filter(|group| group.nodes > 0).map(|group| &group.software.service)
     }

@@ -1,4 +1,4 @@
-//! Runs the health check of a service.
+//! Runs the health check and the port probes of a service.
 
 use shaketable_guest::{Error, ExitStatus, Job};
 use shaketable_sim::time::{Instant, Span};
@@ -17,7 +17,7 @@ const POLL: Span = Span::secs(1);
 pub(in crate::programs) enum Checking {
     /// In the start-up.
     UntilHealthy,
-    /// During the faults.
+    /// During the faults, unless the restart of another service may wait for the result.
     Never,
     /// After the heal.
     Periodically,
@@ -43,10 +43,12 @@ pub(super) struct Health {
     failures: u64,
     counts_from: Instant,
     last_failure: Option<String>,
+    /// When it started or last passed, if checks become rarer during a long failure.
+    backs_off_from: Option<Instant>,
 }
 
 impl Health {
-    pub(super) fn new(check: &HealthCheck, now: Instant) -> Health {
+    pub(super) fn new(check: &HealthCheck, now: Instant, backs_off: bool) -> Health {
         let mut health = Health {
             check: check.clone(),
             status: Status::Starting,
@@ -56,6 +58,7 @@ impl Health {
             failures: 0,
             counts_from: now + check.interval.max(check.start_period),
             last_failure: None,
+            backs_off_from: backs_off.then_some(now),
         };
         health.schedule(now);
         health
@@ -63,7 +66,15 @@ impl Health {
 
     /// Discards the result from before the faults.
     pub(super) fn reset(&mut self, now: Instant) {
-        (self.status, self.last_failure, self.due) = (Status::Starting, None, now);
+        (self.status, self.last_failure) = (Status::Starting, None);
+        self.backs_off_from = self.backs_off_from.and(Some(now));
+        // A check that is still running ends as a timeout: it may be blocked by an ended fault.
+        self.due = now;
+    }
+
+    /// Returns whether a check has failed, and the service has not been healthy since.
+    pub(super) fn is_failing(&self) -> bool {
+        self.status != Status::Healthy && self.last_failure.is_some()
     }
 
     pub(super) fn is_unhealthy(&self) -> bool {
@@ -103,26 +114,42 @@ impl Health {
                 io.actions.push(Action::Log("(the service is healthy)".to_owned()));
             }
             (self.status, self.failures, self.counts_from) = (Status::Healthy, 0, now);
+            self.backs_off_from = self.backs_off_from.and(Some(now));
         }
         self.schedule(now);
     }
 
     fn schedule(&mut self, now: Instant) {
+        let waited = now.since(self.backs_off_from.unwrap_or(now));
+        let poll = POLL.max(Span::nanos(waited.as_nanos() / 16));
         let wait = match self.status {
             Status::Healthy => self.check.interval,
-            Status::Starting if now < self.start_period_end => self.check.start_interval.min(POLL),
-            Status::Starting | Status::Unhealthy => self.check.interval.min(POLL),
+            Status::Starting if now < self.start_period_end => self.check.start_interval.min(poll),
+            Status::Starting | Status::Unhealthy => self.check.interval.min(poll),
         };
         self.due = now + wait;
     }
 }
 
 impl Guest {
+    fn gates_restarts(&self) -> bool {
+        self.service().gates_others && self.config.program.tracks_peers()
+    }
+
+    /// Delivers the packets of the probes. Returns when the machine must run for them.
+    pub(super) fn advance_probes(&mut self, io: &mut Io<'_>) -> Option<Instant> {
+        let packets = self.probes.advance(self.now, &mut |line| io.actions.push(Action::Log(line)));
+        let wakeup = if packets.is_empty() { self.probes.next_wakeup() } else { Some(self.now) };
+        packets.into_iter().for_each(|packet| self.host.machine.borrow_mut().receive(packet));
+        wakeup
+    }
+
     /// Returns when a health check starts or times out.
     pub(super) fn next_check(&self) -> Option<Instant> {
         let health = self.health.as_ref().filter(|_| !self.is_stopped)?;
         match self.checking {
             Checking::UntilHealthy if health.status != Status::Healthy => Some(health.due),
+            Checking::Never if health.status != Status::Healthy && self.gates_restarts() => Some(health.due),
             Checking::Periodically => Some(health.due),
             Checking::UntilHealthy | Checking::Never => None,
         }

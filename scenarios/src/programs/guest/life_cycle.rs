@@ -8,6 +8,7 @@ use shaketable_sim::protocol::internal::ProgramEvent;
 use shaketable_sim::time::{Instant, Span};
 
 use super::Guest;
+use super::dependencies::Activity;
 use super::health::{Checking, Health};
 use crate::programs::io::{Action, Io};
 use crate::programs::log::Log;
@@ -21,8 +22,8 @@ pub(super) const POST_START: &str = "post-start";
 const MIN_BACKOFF: Span = Span::millis(100);
 const MAX_BACKOFF: Span = Span::secs(2);
 
-/// The maximum in the start-up, where a broken program restarts until `start-timeout`.
-const MAX_STARTUP_BACKOFF: Span = Span::secs(20);
+/// The maximum while a broken program restarts until `start-timeout` or the recovery bound.
+const MAX_LOOP_BACKOFF: Span = Span::secs(20);
 
 /// A program that has run for this long has started, and its backoff is reset.
 const STABLE: Span = Span::secs(10);
@@ -38,7 +39,7 @@ pub(super) struct Starts {
     is_loading: bool,
     /// The index of the next `post-start` command, while the program runs.
     next_hook: Option<usize>,
-    restarts: u64,
+    pub(super) restarts: u64,
     backoff: Span,
     pub(super) restart_at: Option<Instant>,
     /// The failure that the pending restart follows.
@@ -46,7 +47,7 @@ pub(super) struct Starts {
 }
 
 impl Guest {
-    fn service(&self) -> &Service {
+    pub(super) fn service(&self) -> &Service {
         &self.config.software(self.me).service
     }
 
@@ -64,24 +65,25 @@ impl Guest {
         self.starts.failure.is_some()
     }
 
+    /// Returns the number of exits that a restart has followed, or will.
+    pub(in crate::programs) fn restarts(&self) -> u64 {
+        self.starts.restarts
+    }
+
     /// Returns whether the health check has used up its retries.
     pub(in crate::programs) fn is_unhealthy(&self) -> bool {
         self.health.as_ref().is_some_and(Health::is_unhealthy)
     }
 
     /// Describes the last failure of the program or its health check, unless it has recovered.
-    pub(in crate::programs) fn problem(&self) -> Option<&str> {
+    pub(in crate::programs) fn problem(&self) -> Option<String> {
         let health = self.health.as_ref().filter(|_| self.checking != Checking::Never);
-        self.starts.failure.as_deref().or_else(|| health?.problem())
+        let failure = self.starts.failure.as_deref().or_else(|| health?.problem());
+        failure.map(str::to_owned).or_else(|| self.missing_recovery())
     }
 
     pub(in crate::programs) fn is_ready(&self) -> bool {
         !self.log.is_starting && self.problem().is_none()
-    }
-
-    /// Describes why the node is not ready, unless it is.
-    pub(in crate::programs) fn unready(&self) -> Option<String> {
-        (!self.is_ready()).then(|| self.explain(&format!("{} has not become ready", self.config.name(self.me))))
     }
 
     /// Returns a description followed by the logs that may explain it.
@@ -98,17 +100,21 @@ impl Guest {
     pub(super) fn start(&mut self) -> Result<(), Error> {
         self.cluster.machines.borrow_mut().insert(self.me, Rc::downgrade(&self.host));
         self.host.finish_setup()?;
-        let (software, input) = (self.config.software(self.me), self.setup_input.take().unwrap_or_default());
+        let config = self.config.clone();
+        let software = config.software(self.me);
+        let input = self.setup_input.take().unwrap_or_default();
         let command = software.upgrade.as_ref().filter(|_| self.config.upgraded).unwrap_or(&software.command);
         self.log.is_starting &= !self.has_completed();
         // The test machine has no program.
-        if self.is_stopped || self.has_completed() || command.executable.is_empty() {
+        if self.is_stopped || self.has_completed() || command.executable.is_empty() || !self.admit_start() {
             return Ok(());
         }
         let is_loading = software.service.needs_startup();
         let (latest, next_hook) = (self.now, is_loading.then_some(0));
         self.starts = Starts { latest, is_loading, next_hook, restart_at: None, failure: None, ..self.starts };
-        self.health = software.service.health_check.as_ref().map(|check| Health::new(check, self.now));
+        let check =
+            software.service.health_check.as_ref().filter(|_| !config.program.discovery.unhealthy.contains(&self.me));
+        self.health = check.map(|check| Health::new(check, self.now, config.program.model >= 3));
         let mut machine = self.host.machine.borrow_mut();
         machine.spawn(&self.config.command(command, self.me))?;
         machine.write_stdin(&input);
@@ -123,6 +129,7 @@ impl Guest {
         self.tests.excuse();
         self.kill_at = None;
         self.health = None;
+        self.activity = Activity::Stopped;
         self.starts = Starts { next_hook: None, restart_at: None, failure: None, ..self.starts };
         self.host.machine.borrow_mut().kill_all()
     }
@@ -162,6 +169,8 @@ impl Guest {
             (self.log.observation.role, self.log.is_starting, self.health) = (Role::Faulty, false, None);
         } else if self.may_restart(status) {
             self.restart_later(status, io)?;
+        } else if let Some(dependency) = self.outage_behind(status).filter(|_| !self.has_bad_disk()) {
+            self.restart_after_outage(dependency, status, io)?;
         } else if !has_failed && self.service().rules.is_service {
             self.host.has_completed.set(true);
             self.report_completion(io);
@@ -229,17 +238,25 @@ impl Guest {
         }
     }
 
-    fn restart_later(&mut self, status: ExitStatus, io: &mut Io<'_>) -> Result<(), Error> {
-        let is_unready = status != ExitStatus::Code(0) || self.health.is_some();
+    pub(super) fn restart_later(&mut self, status: ExitStatus, io: &mut Io<'_>) -> Result<(), Error> {
+        let uptime = self.now.since(self.starts.latest);
+        let gives_up = uptime < STABLE && self.config.program.discovery.steady.contains(&self.me);
+        let has_failed = status != ExitStatus::Code(0) || gives_up;
+        let is_unready = has_failed || self.health.is_some();
         let failure = is_unready.then(|| self.describe_exit(status));
-        if let Some(story) = failure.clone().filter(|_| status != ExitStatus::Code(0)) {
-            let uptime = self.now.since(self.starts.latest);
-            self.host.overtime.borrow_mut().add_failure(Failure { at: self.now, uptime, story });
+        let previous = if uptime < STABLE { self.starts.backoff } else { Span::ZERO };
+        let longest = match self.healed_at.filter(|_| self.config.program.tracks_peers()) {
+            _ if !is_unready => MAX_BACKOFF,
+            Some(healed_at) => {
+                Span::nanos(self.now.since(healed_at).as_nanos() / 4).clamp(MAX_BACKOFF, MAX_LOOP_BACKOFF)
+            }
+            None if self.checking == Checking::UntilHealthy => MAX_LOOP_BACKOFF,
+            None => MAX_BACKOFF,
+        };
+        let backoff = self.service().restart_delay.unwrap_or(previous.times(2).min(longest)).max(MIN_BACKOFF);
+        if let Some(story) = failure.clone().filter(|_| has_failed) {
+            self.host.overtime.borrow_mut().add_failure(Failure { at: self.now, uptime, delay: backoff, story });
         }
-        let previous = if self.now < self.starts.latest + STABLE { self.starts.backoff } else { Span::ZERO };
-        let is_awaited = is_unready && self.checking == Checking::UntilHealthy;
-        let backoff = previous.times(2).clamp(MIN_BACKOFF, if is_awaited { MAX_STARTUP_BACKOFF } else { MAX_BACKOFF });
-        let backoff = self.service().restart_delay.map_or(backoff, |delay| delay.max(MIN_BACKOFF));
         self.clean_up(&format!("{status}, and restarts in {backoff}"), io)?;
         let (restarts, restart_at) = (self.starts.restarts + 1, Some(self.now + backoff));
         self.starts = Starts { restarts, backoff, restart_at, failure, ..self.starts };
@@ -247,7 +264,7 @@ impl Guest {
     }
 
     /// Logs how the program has ended, and kills the remaining processes.
-    fn clean_up(&mut self, ending: &str, io: &mut Io<'_>) -> Result<(), Error> {
+    pub(super) fn clean_up(&mut self, ending: &str, io: &mut Io<'_>) -> Result<(), Error> {
         io.actions.push(Action::Log(format!("(the program {ending})")));
         self.kill()?;
         // The second run transmits the packets that close the connections of child processes.

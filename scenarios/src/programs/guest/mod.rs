@@ -1,5 +1,6 @@
 //! A program on its machine, from one boot to the next crash.
 
+mod dependencies;
 mod health;
 mod life_cycle;
 mod records;
@@ -11,7 +12,7 @@ use std::rc::{Rc, Weak};
 use std::sync::Arc;
 
 use shaketable_guest::container::SharedVolumes;
-use shaketable_guest::{Error, ExitStatus, Job, Output, Packet};
+use shaketable_guest::{Error, ExitStatus, Job, Output, Packet, Probe};
 use shaketable_sim::id::NodeId;
 use shaketable_sim::node::Milestone;
 use shaketable_sim::protocol::internal::Control;
@@ -23,9 +24,12 @@ use super::host::{HeadStart, Host};
 use super::io::{Action, Io, Wire};
 use super::log::{Log, printable};
 use super::overtime::Overtime;
+use super::peers::Peers;
+use super::probes::Probes;
 use super::properties::is_sdk_banner;
 use super::test_commands::Jobs;
 use super::{observer, snapshots};
+use dependencies::Activity;
 use health::Health;
 use life_cycle::{POST_START, Starts};
 
@@ -40,6 +44,7 @@ pub(super) struct Cluster {
     /// The last state of a node keeps its machine, and so its data, until the node is wiped.
     machines: RefCell<BTreeMap<NodeId, Weak<Host>>>,
     elections: Cell<u64>,
+    pub(super) peers: Rc<RefCell<Peers>>,
     /// Each guest keeps the volumes of its run alive.
     volumes: RefCell<Weak<SharedVolumes>>,
     /// Empty unless a start-up precedes time 0.
@@ -52,6 +57,7 @@ impl Cluster {
     /// Forgets an earlier run.
     pub(super) fn reset(&self) {
         self.elections.set(0);
+        self.peers.take();
         self.volumes.take();
         self.setup_writer.take();
         self.head_starts.take();
@@ -77,6 +83,10 @@ pub(super) struct Guest {
     jobs: Vec<(Job, &'static str, Log)>,
     pub(super) tests: Jobs,
     starts: Starts,
+    activity: Activity,
+    pub(super) probes: Probes,
+    /// When this boot learned of the heal.
+    healed_at: Option<Instant>,
     /// `None` without a health check, and while the program does not run.
     health: Option<Health>,
     pub(super) checking: Checking,
@@ -113,18 +123,20 @@ impl Guest {
             None => {
                 let machine = snapshots::create_machine(|| volumes.create(config.hardware(me), rng.clone()))?;
                 let head_start = cluster.head_starts.borrow().get(&me).copied().unwrap_or_default();
-                Rc::new(Host::new(machine, head_start, Overtime::new(config, me)))
+                Rc::new(Host::new(machine, head_start, Overtime::new(config, me), Rc::clone(&cluster.peers)))
             }
         };
         cluster.machines.borrow_mut().remove(&me);
         observer::note_host(config.name(me), &host);
+        let now = host.head_start.get().apply(io.monotonic);
+        let address = config.program.address(me.index(), config.nodes);
         let mut guest = Guest {
             host: Rc::clone(&host),
             _volumes: volumes,
             me,
             config: config.clone(),
             cluster: Rc::clone(cluster),
-            now: Instant::ZERO,
+            now,
             setup_input: Some(Vec::new()),
             log: Log::new(&software.patterns),
             is_stopped: false,
@@ -132,6 +144,9 @@ impl Guest {
             jobs: Vec::new(),
             tests: Jobs::default(),
             starts: Starts::default(),
+            activity: Activity::Stopped,
+            probes: Probes::new(address, config.program.discovery.probes_of(me), false, now),
+            healed_at: None,
             health: None,
             checking: Checking::Never,
         };
@@ -177,6 +192,10 @@ impl Guest {
 
     pub(super) fn receive(&mut self, packet: Packet, io: &Io<'_>) {
         self.set_time(io);
+        if self.config.program.tracks_peers() {
+            let sender = self.config.machine_at(*packet.from.ip());
+            self.cluster.peers.borrow_mut().on_receive(self.me, sender, &packet, self.now);
+        }
         self.host.machine.borrow_mut().receive(packet);
     }
 
@@ -205,6 +224,11 @@ impl Guest {
         }
         if *control == Control::Healed {
             self.checking = Checking::Periodically;
+            self.healed_at = Some(self.now);
+            self.probes.reset(self.now);
+            if self.activity == Activity::AwaitsHeal {
+                self.starts.restart_at = Some(self.now);
+            }
             self.health.iter_mut().for_each(|health| health.reset(self.now));
             return Ok(());
         }
@@ -272,11 +296,15 @@ impl Guest {
         super::inputs::note(&self.config, self.me, &outputs);
         for output in outputs {
             match output {
+                Output::Packet(packet) if Probe::is_receiver(&packet) => self.probes.receive(&packet, self.now),
                 Output::Packet(packet) => {
                     let ports = [packet.to.port(), packet.from.port()];
                     let named = self.config.program.ports.iter().find(|(_, port)| ports.contains(port));
                     let (to, kind) =
                         (self.config.machine_at(*packet.to.ip()), named.map_or(OTHER_PORT, |(name, _)| name));
+                    if self.config.program.tracks_peers() {
+                        self.cluster.peers.borrow_mut().on_send(self.me, to, &packet);
+                    }
                     io.actions.push(Action::Send(to, Wire::Packet { kind, packet }));
                 }
                 Output::Stdout(line) if speaks && self.setup_input.is_none() && !is_sdk_banner(&line) => {
@@ -318,9 +346,13 @@ impl Guest {
         if !io.actions.iter().any(Action::ends_program) {
             self.supervise(io).unwrap_or_else(|error| self.abort(&error.to_string(), io));
         }
+        if self.config.program.tracks_peers() {
+            self.publish_phase();
+        }
+        let probe = self.advance_probes(io);
         let retry = self.tests.retry_postponed(&self.host, &self.config, self.now, io);
         let wakeups = [self.host.machine.borrow().next_wakeup(), self.starts.restart_at, self.next_check(), retry];
-        let wakeup = wakeups.into_iter().flatten().chain(self.kill_at).min();
+        let wakeup = wakeups.into_iter().flatten().chain(self.kill_at).chain(probe).min();
         io.actions.extend(wakeup.map(|at| Action::WakeAfter(at.max(self.now).since(self.now))));
         lines
     }

@@ -41,6 +41,7 @@ impl Guest {
     pub(super) fn on_record(&self, file: &str, line: &str, job: Option<Job>, io: &mut Io<'_>) {
         let supports_harness = self.config.program.supports_harness();
         if supports_harness && file == STOP_FAULTS_FILE {
+            self.cluster.peers.borrow_mut().has_quiet_periods = true;
             return io.actions.extend(stop_faults(line));
         }
         io.actions.extend(self.config.history.borrow_mut().record(self.me, job, file, line));

@@ -116,7 +116,7 @@ impl Reader {
     }
 
     /// Returns the name by which the machine starts a program, or a message and help.
-    fn executable(&mut self, software: &Software, name: &str) -> Result<String, (String, String)> {
+    pub(super) fn executable(&mut self, software: &Software, name: &str) -> Result<String, (String, String)> {
         let (container, paths) = (&software.container, &mut self.program.paths);
         if name.is_empty() {
             return Err(("the command is empty".to_owned(), "write a program and its arguments".to_owned()));

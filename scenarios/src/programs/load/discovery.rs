@@ -13,7 +13,8 @@ use super::{Reader, setting, text};
 use crate::programs::config::{Config, Program};
 use crate::programs::discovery::Discovery;
 use crate::programs::paths::is_executable;
-use crate::programs::startup;
+use crate::programs::probes::Target;
+use crate::programs::startup::{self, Scope};
 use crate::programs::test_commands::{IMAGE_TEMPLATES, Tests};
 use crate::runtime::program::WAIT_FOR_WORKLOAD;
 
@@ -47,6 +48,12 @@ fn complete(stated: &Args, found: &Discovery, names: &[String]) -> Args {
         ("setup", found.setup.as_ref().map(name).map(Value::Text)),
         ("commands", list(found.commands.iter().map(|(node, id)| format!("{}/{id}", name(node))).collect())),
         ("jobs", list(found.jobs.iter().map(name).collect())),
+        ("setup-jobs", list(found.setup_jobs.iter().map(name).collect())),
+        ("ready-after", found.ready_after.map(Value::Span)),
+        ("probes", list(found.probes.iter().map(|(node, target)| format!("{}:{target}", name(node))).collect())),
+        ("polls", list(found.polls.iter().map(|(from, to)| format!("{}:{}", name(from), name(to))).collect())),
+        ("steady", list(found.steady.iter().map(name).collect())),
+        ("unhealthy", list(found.unhealthy.iter().map(name).collect())),
         ("jobs-within", found.jobs_within.map(Value::Span)),
         ("observe", found.observe.map(Value::Span)),
     ] {
@@ -73,7 +80,16 @@ impl Reader {
         let list = |key| table.get(key).map_or(&[][..], |_| table.names(key)).iter();
         let span = |key| table.get(key).map(|_| table.span(key));
         let commands = list("commands").map(|command| command.split_once('/').unwrap_or((command, "")));
+        let pairs = |key| list(key).map(|pair| pair.split_once(':').unwrap_or((pair, "")));
         self.program.discovery = Discovery {
+            setup_jobs: list("setup-jobs").filter_map(|name| node("setup-jobs", name)).collect(),
+            ready_after: span("ready-after"),
+            probes: pairs("probes")
+                .filter_map(|(name, target)| node("probes", name).zip(Target::parse(target)))
+                .collect(),
+            polls: pairs("polls").filter_map(|(from, to)| node("polls", from).zip(node("polls", to))).collect(),
+            steady: list("steady").filter_map(|name| node("steady", name)).collect(),
+            unhealthy: list("unhealthy").filter_map(|name| node("unhealthy", name)).collect(),
             setup: table.get("setup").and_then(|_| node("setup", table.text("setup"))),
             commands: commands.filter_map(|(name, id)| Some((node("commands", name)?, id.to_owned()))).collect(),
             jobs: list("jobs").filter_map(|name| node("jobs", name)).collect(),
@@ -81,16 +97,22 @@ impl Reader {
             jobs_within: span("jobs-within"),
             observe: span("observe"),
         };
+        if pairs("probes").any(|(_, target)| Target::parse(target).is_none()) {
+            let error = place.get("probes").unwrap_or(place).error("expected `NODE:PORT` or `NODE:PORT/PATH`");
+            self.errors.push(error.help("for example, `probes = [\"db:5432\", \"web:80/orders\"]`"));
+        }
+        for key in ["probes", "polls"].into_iter().filter(|_| !self.program.tracks_peers()) {
+            self.errors.extend(
+                place.get(key).map(|place| place.error("this needs services, and version 3 of the execution model")),
+            );
+        }
     }
 
-    /// Returns whether the services contain the workload, if there is one.
     fn needs_discovery(&self, root: &Raw) -> bool {
         let program = &self.program;
         program.supports_harness()
-            && program.services().any(|service| service.rules.is_service)
-            && program.client.is_none()
+            && program.has_services()
             && node_count(program) <= MAX_NODES
-            && !configures_clients(root, program)
             && root.get("recorded").is_none()
     }
 
@@ -112,13 +134,20 @@ impl Reader {
             plan.clock = ClockPlan::from_args(&clock);
         }
         let limit = (args.get(WAIT_FOR_WORKLOAD) != Some(&Value::Flag(true))).then_some(duration);
-        // An installed `first_` command may start a workload, which only a second run shows.
-        for _ in 0..2 {
+        let scope = Scope {
+            limit,
+            is_driven: self.program.client.is_some() || configures_clients(root, &self.program),
+            awaits_jobs: root.get("fault").is_none() && stated.get("setup-jobs").is_none(),
+            checks_polls: root.get("heal").is_none(),
+        };
+        // Only a further run shows what follows an unhealthy service, or an installed `first_`.
+        for _ in 0..3 {
+            let known = (self.program.discovery.unhealthy.len(), self.program.discovery.commands.len());
             let program =
                 Arc::new(Program { mounts: self.program.paths.mounts(self.program.own_files()), ..self.program });
             let config = Config::new(&program, args, &plan);
             // The first real run reports why a machine cannot be simulated.
-            let mut found = startup::discover(&config, limit).unwrap_or_default();
+            let mut found = startup::discover(&config, scope).unwrap_or_default();
             found.commands.retain(|(node, id)| {
                 let in_image = config.software(*node).container.host_path(format!("{IMAGE_TEMPLATES}/{id}"));
                 kind_of(id).is_some() && !in_image.is_some_and(|path| is_executable(&path))
@@ -128,7 +157,10 @@ impl Reader {
             args.set(KEY, Value::Table(complete(&stated, &found, &names)));
             self.read_discovery(args, raw);
             self.test_commands(args, raw, root);
-            if found.commands.is_empty() || self.program.tests.as_ref().is_none_or(Tests::has_workload) {
+            let discovery = &self.program.discovery;
+            let has_first =
+                discovery.commands.len() > known.1 && !self.program.tests.as_ref().is_none_or(Tests::has_workload);
+            if discovery.unhealthy.len() == known.0 && !has_first {
                 break;
             }
         }

@@ -10,8 +10,13 @@ use super::{Reader, entries, is_built_in_milestone, setting, text};
 use crate::programs::config::{CommandLine, READY, Software};
 use crate::programs::params::is_list;
 use crate::programs::service::Service;
+use crate::runtime::program::SYNC_STARTUP;
 
 pub(super) const START_TIMEOUT: Span = Span::secs(120);
+
+/// The default grows with the time that health checks allow, by this margin and up to this limit.
+const START_MARGIN: Span = Span::secs(30);
+const MAX_START_TIMEOUT: Span = Span::secs(3600);
 
 /// Returns why a directory cannot be made writable.
 fn unwritable(directory: &str) -> Option<&'static str> {
@@ -64,6 +69,13 @@ impl Reader {
             start.map_or(init.is_some() || self.needs_startup(), |_| args.choice("start") == "ready");
         if setting(raw, "start-timeout").is_some() {
             self.program.start_timeout = args.span("start-timeout");
+        } else if self.program.model >= 3 {
+            self.program.start_timeout = (self.slowest_start() + START_MARGIN).clamp(START_TIMEOUT, MAX_START_TIMEOUT);
+        }
+        if let Some(place) = setting(raw, SYNC_STARTUP).filter(|_| !self.program.starts_ready) {
+            self.errors.push(
+                place.error("there is no start-up to sync").help("write `start = \"ready\"`, or remove this key"),
+            );
         }
         if let Some(place) = setting(raw, "seeds-per-startup").filter(|_| !self.program.starts_ready) {
             self.errors.push(
@@ -78,6 +90,20 @@ impl Reader {
             let command = self.operator_command(place);
             self.program.commands.push((name, command));
         }
+    }
+
+    /// Returns the longest time that a chain of dependencies may take before one is unhealthy.
+    fn slowest_start(&self) -> Span {
+        let groups = &self.program.groups;
+        let mut ends = vec![Span::ZERO; groups.len()];
+        // Each round settles one more link of each chain.
+        for (index, group) in groups.iter().flat_map(|_| groups.iter().enumerate()) {
+            let Service { depends_on, health_check, .. } = &group.software.service;
+            let start = depends_on.iter().map(|(other, _)| ends[*other]).max().unwrap_or(Span::ZERO);
+            let own = health_check.as_ref().map(|check| check.start_period + check.interval.times(check.retries));
+            ends[index] = start + own.unwrap_or(Span::ZERO).min(MAX_START_TIMEOUT);
+        }
+        ends.into_iter().max().unwrap_or(Span::ZERO)
     }
 
     /// Reads an operator command. It must exist on the machines of at least one group.

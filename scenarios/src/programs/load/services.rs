@@ -56,7 +56,10 @@ impl Reader {
         }
         for (index, &(_, value, place)) in (1..).zip(&groups) {
             if let Value::Table(table) = value {
-                self.program.groups[index].software.service = self.service(index, table, place);
+                let name = self.program.groups[index].name;
+                let mut conditions = groups.iter().filter_map(|(.., other)| text(other.get("depends-on")?.get(name)));
+                let gates_others = conditions.any(|condition| condition == "healthy");
+                self.program.groups[index].software.service = self.service(index, table, place, gates_others);
             }
         }
         for (index, &(.., place)) in (1..).zip(&groups) {
@@ -73,7 +76,7 @@ impl Reader {
         }
     }
 
-    fn service(&mut self, index: usize, args: &Args, raw: &Raw) -> Service {
+    fn service(&mut self, index: usize, args: &Args, raw: &Raw, gates_others: bool) -> Service {
         let (software, mut service) = (self.program.groups[index].software.clone(), Service::default());
         service.rules.is_service = args.choice("role") == "service";
         if self.program.maelstrom.is_some() {
@@ -84,10 +87,20 @@ impl Reader {
         }
         service.hostnames = self.hostnames(raw.get("hostnames"));
         service.address = raw.get("address").and_then(|address| self.address(index, address));
-        if service.rules.is_service || raw.get("healthcheck").is_some() {
+        service.gates_others = gates_others;
+        let is_container = service.rules.is_service && self.program.model >= 3;
+        // Docker marks such a container as unhealthy, and runs it.
+        service.lacks_health_command = is_container && !gates_others && self.lacks_health_command(&software, raw);
+        if !service.lacks_health_command && (service.rules.is_service || raw.get("healthcheck").is_some()) {
             service.health_check = self.health_check(&software, args, raw.get("healthcheck"));
         }
-        service.rules.checked_after_heal = service.health_check.is_some().then_some(READY_AFTER_HEAL.name);
+        service.rules.checked_after_heal =
+            (is_container || service.health_check.is_some()).then_some(READY_AFTER_HEAL.name);
+        service.restarts_after_outage = is_container && args.get("restart-after-outage") == Some(&Value::Flag(true));
+        service.published = self.published_ports(raw.get("publish"));
+        for key in ["publish", "restart-after-outage"].into_iter().filter(|_| !service.rules.is_service) {
+            self.errors.extend(raw.get(key).map(|place| place.error(format!("`{key}` needs `role = \"service\"`"))));
+        }
         self.restart_policy(&mut service, args, raw);
         service.post_start =
             items(raw.get("post-start")).iter().map(|command| self.command_in(&software, command)).collect();
@@ -136,6 +149,27 @@ impl Reader {
         };
         self.errors.push(raw.error(message));
         None
+    }
+
+    fn published_ports(&mut self, list: Option<&Raw>) -> Vec<u16> {
+        let mut ports = Vec::new();
+        for (port, place) in texts(list) {
+            match port.parse() {
+                Ok(port @ 1..) => ports.push(port),
+                _ => self.errors.push(place.error("expected a port from 1 to 65535")),
+            }
+        }
+        ports
+    }
+
+    /// Returns whether the executable of a group's health check is missing from its image.
+    fn lacks_health_command(&mut self, software: &Software, group: &Raw) -> bool {
+        let Some(image) = &software.container.image else { return false };
+        let words = match text(group.get("healthcheck").and_then(|check| check.get("command"))) {
+            Some(line) => shlex::split(line),
+            None => image.config.healthcheck.as_ref().and_then(|check| check.command()),
+        };
+        words.iter().flatten().next().is_some_and(|name| self.executable(software, name).is_err())
     }
 
     /// Reads a health check. Each key defaults to the image's value, and then to Docker's.

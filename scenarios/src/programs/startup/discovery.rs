@@ -14,9 +14,10 @@ use shaketable_sim::time::Span;
 
 use super::Startup;
 use crate::programs::config::Config;
-use crate::programs::discovery::Discovery;
+use crate::programs::discovery::{Discovery, POLLING_INTERVAL};
 use crate::programs::io::Action;
-use crate::programs::test_commands::{IMAGE_TEMPLATES, Tests};
+use crate::programs::service::Restart;
+use crate::programs::test_commands::IMAGE_TEMPLATES;
 
 /// How long the services are observed after the start-up.
 #[derive(Clone, Copy)]
@@ -45,25 +46,45 @@ const JOB_MARGIN: Span = Span::secs(60);
 /// The time that other seeds get for a late check, in addition to 1.25 times the observed one.
 const CHECK_MARGIN: Span = Span::secs(2);
 
+/// The start-up waits for jobs and restarts that end within this time.
+const SETTLING: Span = Span::secs(30);
+
+/// A service that fails within this time has not started.
+const FALSE_START: Span = Span::secs(2);
+
+/// What a scenario leaves for the discovery to decide.
+#[derive(Clone, Copy)]
+pub(in crate::programs) struct Scope {
+    /// The duration, unless runs may wait for their workload.
+    pub(in crate::programs) limit: Option<Span>,
+    /// Whether clients or local tests are the workload. They do not run here.
+    pub(in crate::programs) is_driven: bool,
+    /// Whether jobs may move into the start-up. A stated fault may be meant for them.
+    pub(in crate::programs) awaits_jobs: bool,
+    /// Whether the recovery bound is the default, which is long enough for any polling client.
+    pub(in crate::programs) checks_polls: bool,
+}
+
 /// The times are those since the boot.
 #[derive(Default)]
 struct Observations {
     /// The end of the start-up, which is time 0 of later runs.
     origin: Span,
-    has_assertions: bool,
     /// The properties that were checked, each with its result.
     checked: BTreeSet<(String, bool)>,
-    /// The services that have failed and were restarted.
-    restarted: BTreeSet<NodeId>,
     /// When a check or a failure last occurred for the first time.
     last_novelty: Span,
     completions: BTreeMap<NodeId, Span>,
+    /// When each service last waited for its restart after a failure.
+    failures: BTreeMap<NodeId, Span>,
+    /// The nodes that have written assertions.
+    asserting: BTreeSet<NodeId>,
 }
 
 impl Observations {
-    fn note(&mut self, now: Span, action: &Action) {
+    fn note(&mut self, now: Span, node: NodeId, action: &Action) {
         let is_new = match action {
-            Action::Property(event) => self.note_property(event),
+            Action::Property(event) => self.note_property(node, event),
             other => matches!(other, Action::Exited(_)),
         };
         if is_new {
@@ -71,13 +92,15 @@ impl Observations {
         }
     }
 
-    fn note_property(&mut self, event: &PropertyEvent) -> bool {
-        self.has_assertions |= matches!(split_property(event.name()), Some(("assertion", _)));
+    fn note_property(&mut self, node: NodeId, event: &PropertyEvent) -> bool {
+        if let Some(("assertion", _)) = split_property(event.name()) {
+            self.asserting.insert(node);
+        }
         event.is_check() && self.checked.insert((event.name().to_owned(), event.violation().is_some()))
     }
 
     fn window(&self, has_setup: bool) -> Window {
-        match has_setup || self.has_assertions {
+        match has_setup || !self.asserting.is_empty() {
             false => APPLICATION,
             true if self.checked.is_empty() => UNCHECKED_HARNESS,
             true => HARNESS,
@@ -90,34 +113,106 @@ impl Observations {
     }
 }
 
-/// Runs the services. `limit` is the duration, unless runs may wait for their workload. The
-/// commands of the result are all executables in the templates' directories.
-pub(in crate::programs) fn discover(config: &Config, limit: Option<Span>) -> Result<Discovery, Error> {
+/// Runs the services. The commands of the result are all executables in the templates' directories.
+pub(in crate::programs) fn discover(config: &Config, scope: Scope) -> Result<Discovery, Error> {
+    // A request may change the state that a workload checks.
+    let tries_http = !scope.is_driven && config.program.tests.is_none();
+    let has_ports = config.program.services().any(|service| !service.published.is_empty());
+    let (found, exits) = explore(config, scope, tries_http)?;
+    if !tries_http || !has_ports || exits == Exits::default() {
+        return Ok(found);
+    }
+    // A server with another protocol may not survive the request.
+    let (undisturbed, own_exits) = explore(config, scope, false)?;
+    Ok(if own_exits < exits { undisturbed } else { found })
+}
+
+#[derive(PartialEq, Eq, PartialOrd, Ord, Default)]
+struct Exits {
+    has_failed: bool,
+    /// The number of services with published ports that have exited.
+    servers: usize,
+}
+
+fn explore(config: &Config, scope: Scope, tries_http: bool) -> Result<(Discovery, Exits), Error> {
     let cluster = Rc::default();
     // This run does not know which properties the scenario disables.
     let mut startup = Startup { checks_properties: false, ..Startup::new(config, &cluster, Seed(0))? };
+    startup.first = startup.first.filter(|_| !scope.is_driven);
+    startup.explore_ports(tries_http);
     let mut seen = Observations::default();
-    seen.origin = startup.run(&mut |now, _, action| seen.note(now, &action))?;
-    // Drivers are not scheduled here, and services may behave differently without them.
-    if startup.ready_at.is_some() && !config.program.tests.as_ref().is_some_and(Tests::has_workload) {
-        startup.observe(&mut seen, limit)?;
+    seen.origin = startup.run(&mut |now, node, action| seen.note(now, node, &action))?;
+    // Drivers are not scheduled here, and a harness may behave differently without them.
+    let has_drivers =
+        config.program.tests.as_ref().is_some_and(|tests| tests.has_image_templates() && tests.has_workload());
+    if startup.ready_at.is_some() && !has_drivers {
+        startup.observe(
+            &mut seen,
+            if scope.is_driven { Some(SETTLING) } else { scope.limit.map(|limit| limit.max(SETTLING)) },
+        )?;
     }
     let mut found = Discovery { setup: cluster.setup_writer.get(), ..Discovery::default() };
+    let mut exits = Exits { has_failed: startup.has_failed, servers: 0 };
+    let is_observed = startup.now >= seen.origin + SETTLING;
     for (node, member) in NodeId::all(config.nodes).zip(&startup.members) {
         let files = member.guest.host.machine.borrow().executables(IMAGE_TEMPLATES);
-        found.commands.extend(files.into_iter().map(|file| (node, file)));
+        found.commands.extend(files.into_iter().filter(|_| !scope.is_driven).map(|file| (node, file)));
+        let service = &config.software(node).service;
+        let has_exited = member.guest.restarts() > 0 || member.guest.has_completed();
+        exits.servers += usize::from(has_exited && !service.published.is_empty());
+        found.steady.extend((is_observed && !has_exited && service.restart == Restart::Always).then_some(node));
     }
     found.jobs.extend(seen.completions.keys());
-    if limit.is_none() {
+    found.unhealthy = config.program.discovery.unhealthy.clone();
+    if startup.ready_at.is_none() {
+        found.unhealthy.extend(startup.unhealthy_leaves());
+        return Ok((found, exits));
+    }
+    let has_workload =
+        scope.is_driven || config.program.tests.is_some() || found.setup.is_some() || !seen.asserting.is_empty();
+    let ports = startup.working_ports(seen.origin, !has_workload);
+    if found.setup.is_none() {
+        startup.settle(&mut seen, scope, ports.iter().map(|(.., at)| *at).max(), &mut found);
+    }
+    found.probes = ports.into_iter().map(|(node, target, _)| (node, target)).collect();
+    if scope.checks_polls && !has_workload {
+        found.polls = startup.polls(seen.origin);
+    }
+    if scope.limit.is_none() {
         let slowest = seen.completions.values().max().and_then(|at| seen.seconds_until(*at));
         found.jobs_within = slowest.map(|seconds| Span::secs(2 * seconds) + JOB_MARGIN);
         let latest = seen.seconds_until(seen.last_novelty);
         found.observe = latest.map(|seconds| Span::secs(seconds + seconds / 4) + CHECK_MARGIN);
     }
-    Ok(found)
+    Ok((found, exits))
 }
 
 impl Startup<'_> {
+    /// Adds what the start-up of later runs waits for, and moves the origin to its end.
+    fn settle(&self, seen: &mut Observations, scope: Scope, last_port: Option<Span>, found: &mut Discovery) {
+        let mut events: Vec<Span> = last_port.into_iter().collect();
+        let is_early = |at: Span| at <= seen.origin + SETTLING;
+        // If all services are jobs, nothing would remain for the faults.
+        if scope.awaits_jobs && seen.completions.len() < self.config.nodes {
+            for (&node, &at) in seen.completions.iter().filter(|(_, at)| is_early(**at)) {
+                let is_declared = self.config.software(node).service.rules.is_setup_job;
+                if !is_declared && !seen.asserting.contains(&node) && self.is_brief_client(node) {
+                    found.setup_jobs.insert(node);
+                    events.push(at);
+                }
+            }
+        }
+        let has_recovered = |at: &Span| is_early(*at) && *at + POLLING_INTERVAL < self.now;
+        events.extend(seen.failures.values().copied().filter(has_recovered).map(|at| at + FALSE_START));
+        let has_false_start = scope.awaits_jobs && self.has_failed && self.now < seen.origin + FALSE_START;
+        events.extend(has_false_start.then_some(self.now + FALSE_START));
+        // Rounding keeps the times of runs the same after small changes to the programs.
+        let step = Span::millis(100);
+        let last = events.into_iter().max().filter(|last| *last > seen.origin);
+        found.ready_after = last.map(|last| step.times(last.as_nanos().div_ceil(step.as_nanos())));
+        seen.origin = found.ready_after.unwrap_or(seen.origin);
+    }
+
     fn observe(&mut self, seen: &mut Observations, limit: Option<Span>) -> Result<(), Error> {
         let mut extra_steps = 0;
         let mut early_steps: u64 = 0;
@@ -125,7 +220,8 @@ impl Startup<'_> {
             let had_setup = self.cluster.setup_writer.get().is_some();
             let window = seen.window(had_setup);
             let end = seen.origin + limit.unwrap_or(window.longest);
-            if !self.step(end, &mut |now, _, action| seen.note(now, &action))? {
+            if !self.step(end, &mut |now, node, action| seen.note(now, node, &action))? {
+                self.now = end;
                 break;
             }
             if self.now > seen.origin + window.shortest {
@@ -139,7 +235,7 @@ impl Startup<'_> {
             for (node, member) in NodeId::all(self.config.nodes).zip(&self.members) {
                 if member.guest.has_completed() {
                     seen.completions.entry(node).or_insert(self.now);
-                } else if member.guest.is_restarting() && seen.restarted.insert(node) {
+                } else if member.guest.is_restarting() && seen.failures.insert(node, self.now).is_none() {
                     seen.last_novelty = self.now;
                 }
             }

@@ -3,7 +3,9 @@
 //! This phase precedes time 0, so that the times in plans, saved cases and reports do not depend on
 //! its duration. Afterwards, the clocks of all machines stay ahead by that duration.
 
+mod baseline;
 mod discovery;
+mod readiness;
 mod sharing;
 
 use std::collections::BTreeMap;
@@ -18,10 +20,10 @@ use shaketable_sim::time::{Instant, Span};
 use super::config::{Config, READY};
 use super::guest::{Checking, Cluster, Guest};
 use super::io::{Action, Io, Wire};
-use super::service::{Condition, Service};
+use super::service::Service;
 use super::test_commands::{self, Launch};
 
-pub(super) use discovery::discover;
+pub(super) use discovery::{Scope, discover};
 
 /// How long a cluster runs if neither a pattern nor an `init` command shows when it is ready.
 const UNOBSERVED: Span = Span::secs(10);
@@ -134,7 +136,8 @@ impl<'a> Startup<'a> {
     /// the time that has passed.
     pub(super) fn run(&mut self, report: Report<'_>) -> Result<Span, Error> {
         let (is_observed, timeout) = (self.can_tell_readiness(), self.config.program.start_timeout);
-        let end = if is_observed { timeout } else { timeout.min(UNOBSERVED) };
+        let ready_after = self.config.program.discovery.ready_after.unwrap_or(Span::ZERO);
+        let end = if is_observed { timeout + ready_after } else { timeout.min(UNOBSERVED) };
         while !self.has_failed {
             self.release()?;
             self.start_init()?;
@@ -147,10 +150,14 @@ impl<'a> Startup<'a> {
                 self.ready_at = Some(self.now);
                 self.add_clients()?;
             } else if self.are_clients_loaded(end) && self.awaited().is_none() {
-                self.sync_setup()?;
                 self.branch();
                 self.run_first_command(end, report)?;
+                self.sync_writes()?;
                 break;
+            } else if self.now < ready_after {
+                if !self.step(ready_after, report)? {
+                    self.now = ready_after;
+                }
             } else if !self.step(end, report)? {
                 self.now = end;
                 if let Some((node, what)) = self.awaited() {
@@ -165,12 +172,11 @@ impl<'a> Startup<'a> {
         Ok(self.now)
     }
 
-    /// A harness relies on a setup that it has declared complete, so no power loss may undo it.
-    fn sync_setup(&self) -> Result<(), Error> {
-        if !self.config.program.supports_harness() || self.expected_setup_writer().is_none() {
-            return Ok(());
-        }
-        self.members.iter().try_for_each(|member| member.guest.host.machine.borrow_mut().sync())
+    /// Images do not sync their first start, because it takes a power loss within seconds to
+    /// matter. A harness also relies on a setup that it has declared complete.
+    fn sync_writes(&self) -> Result<(), Error> {
+        let mut members = self.members.iter().filter(|_| self.config.syncs_startup && !self.has_failed);
+        members.try_for_each(|member| member.guest.host.machine.borrow_mut().sync())
     }
 
     fn run_first_command(&mut self, end: Span, report: Report<'_>) -> Result<(), Error> {
@@ -210,111 +216,6 @@ the start-up took {end}; {LIMIT}"
             guest.checking = Checking::Never;
         }
         self.members.into_iter().map(|member| member.guest).collect()
-    }
-
-    /// Returns the nodes that a node depends on, each with its condition.
-    fn dependencies(&self, node: NodeId) -> impl Iterator<Item = (NodeId, Condition)> {
-        let of_group = |&(group, condition): &(usize, Condition)| {
-            self.config.program.members(group).map(move |node| (NodeId::at(node), condition))
-        };
-        let is_node = !self.config.is_client(node);
-        self.config.software(node).service.depends_on.iter().filter(move |_| is_node).flat_map(of_group)
-    }
-
-    fn satisfies(&self, (node, condition): (NodeId, Condition)) -> bool {
-        let Member { guest, is_down, .. } = &self.members[node.index()];
-        match condition {
-            Condition::Started => guest.has_started(),
-            Condition::Healthy => !is_down && guest.has_started() && guest.is_ready() && !guest.has_completed(),
-            Condition::Completed => guest.has_completed(),
-        }
-    }
-
-    fn held(&self) -> impl Iterator<Item = NodeId> {
-        NodeId::all(self.members.len()).filter(|node| self.members[node.index()].is_held)
-    }
-
-    /// Starts the programs whose dependencies are satisfied.
-    fn release(&mut self) -> Result<(), Error> {
-        loop {
-            let next = self.held().find(|&node| self.dependencies(node).all(|dependency| self.satisfies(dependency)));
-            let Some(member) = next.map(|node| &mut self.members[node.index()]) else { return Ok(()) };
-            (member.is_held, member.wakeup) = (false, Some(self.now));
-            member.guest.launch(&io(member.clock + self.now, &mut self.rng))?;
-        }
-    }
-
-    /// Returns a node that another waits for, and why it will not become healthy.
-    fn failed_dependency(&self) -> Option<(NodeId, String)> {
-        self.held().find_map(|dependent| {
-            self.dependencies(dependent).find_map(|(node, condition)| {
-                let guest = &self.members[node.index()].guest;
-                let state = match condition {
-                    Condition::Healthy if guest.has_completed() => "has exited with code 0",
-                    Condition::Healthy if guest.is_unhealthy() => {
-                        "is unhealthy; raise `retries` or `start-period` if it needs more time"
-                    }
-                    _ => return None,
-                };
-                Some((
-                    node,
-                    guest.explain(&format!("{} depends on this service, which {state}", self.config.name(dependent))),
-                ))
-            })
-        })
-    }
-
-    /// Returns a running node that is not ready, or not ready for `init`, and its unmet condition.
-    fn unready(&self) -> Option<(NodeId, &'static str)> {
-        let needs_init = self.initialized < self.config.program.inits.len();
-        let missing = |node: NodeId| {
-            let (Member { guest, is_down, is_held, .. }, software) =
-                (&self.members[node.index()], self.config.software(node));
-            let job = guest.oldest_job().map(|(name, _)| name);
-            let checks = [
-                (!guest.is_set_up(), "the setup command did not end"),
-                (*is_down || guest.is_restarting(), "the program did not stay up"),
-                (job == Some(INIT), "the command `init` did not end"),
-                (job.is_some(), "a `post-start` command did not end"),
-                (!guest.has_started(), "the program did not finish starting"),
-                (
-                    needs_init && !guest.log.is_up() && !guest.has_completed(),
-                    "`init` waits for the pattern `up`, or else `ready`, which matched no log line",
-                ),
-                (!needs_init && guest.log.is_starting, "the pattern `ready` matched no log line"),
-                (
-                    guest.problem().is_some() && !(needs_init && software.has_pattern("up")),
-                    "the service did not become healthy",
-                ),
-            ];
-            checks.into_iter().find(|(applies, _)| *applies && !is_held).map(|(_, what)| (node, what))
-        };
-        NodeId::all(self.config.nodes).find_map(missing)
-    }
-
-    /// Returns a node that the start-up waits for, and its unmet condition.
-    fn awaited(&self) -> Option<(NodeId, &'static str)> {
-        self.unready().or_else(|| self.unmet_dependency()).or_else(|| {
-            let node = self.expected_setup_writer().filter(|_| self.cluster.setup_writer.get().is_none())?;
-            Some((node, "no program wrote the record `antithesis_setup`"))
-        })
-    }
-
-    fn expected_setup_writer(&self) -> Option<NodeId> {
-        self.config.program.discovery.setup.or_else(|| {
-            let tests = self.config.program.tests.as_ref().filter(|tests| tests.has_image_templates())?;
-            // The service with the test commands usually writes the record.
-            let mut places = tests.commands.iter().flat_map(|test| &test.places).map(|(node, _)| *node);
-            places.find(|node| !self.config.is_client(*node))
-        })
-    }
-
-    fn unmet_dependency(&self) -> Option<(NodeId, &'static str)> {
-        let mut dependencies = self.held().flat_map(|node| self.dependencies(node));
-        match dependencies.find(|&unmet| !self.satisfies(unmet) && !self.members[unmet.0.index()].is_held)? {
-            (node, Condition::Completed) => Some((node, "the job did not complete")),
-            (node, Condition::Started | Condition::Healthy) => Some((node, "the service did not become healthy")),
-        }
     }
 
     /// Starts the next `init` command, if its node has started and all running nodes are up.

@@ -41,7 +41,6 @@ mod variables;
 
 pub(crate) use diagnostics::Diagnostics;
 pub(crate) use implied::is_compose;
-pub(crate) use safeguards::RECOVERY;
 pub(crate) use seeds::parse_seeds;
 
 /// Prints the notes about a file once, although a command may load it several times.

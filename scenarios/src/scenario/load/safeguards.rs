@@ -2,13 +2,9 @@
 
 use shaketable_sim::param::{Args, Raw, Value};
 use shaketable_sim::plan::safeguards::{ASSIGNMENT, EXTEND_TO, Key, RANDOM, ROUND_ROBIN, STORM};
-use shaketable_sim::time::Span;
 
 use super::sections::Sections;
 use super::{Parser, span};
-
-/// The least time that the default heal allows for recovery. Maelstrom allows 10 s.
-pub(crate) const RECOVERY: Span = Span::secs(60);
 
 /// Programs handle some thousands of events per CPU second, so their limits are low.
 const STORM_MESSAGES: u64 = 5_000;
@@ -40,7 +36,8 @@ impl<'a> Parser<'a> {
             if let Some(heal) = &mut sections.heal
                 && let (Some(within), Some(duration)) = (span(heal, "within"), span(&sections.top, "duration"))
             {
-                let limit = if self.root.get("heal").is_some() { within } else { RECOVERY.max(duration) };
+                let limit =
+                    if self.root.get("heal").is_some() { within } else { self.runtime.recovery_bound().max(duration) };
                 set_default(heal, EXTEND_TO, Value::Span(limit));
             }
         }

@@ -21,6 +21,7 @@
 //! - `state` is the progress of the hunt, and `store` the folder in which it is saved.
 
 mod branch;
+mod calm_run;
 mod canary;
 mod examples;
 mod finds;
@@ -166,6 +167,7 @@ impl<'a> Hunt<'a> {
     fn run_rounds(&mut self, budget: &Budget<'_>, mut watch: impl FnMut(&State)) -> std::io::Result<()> {
         self.store.keep(&self.state)?;
         let Some(corpora) = self.rebuild_corpora(budget) else { return Ok(()) };
+        self.run_without_faults(budget);
         self.corpora = corpora;
         let mut kept = Instant::now();
         loop {

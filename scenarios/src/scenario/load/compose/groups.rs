@@ -106,12 +106,15 @@ pub(super) fn add(program: &mut Raw, services: &[Service], directory: &Path, err
 fn remove_replaced(group: &mut Raw, overrides: &Raw, common_image: Option<&Raw>) {
     let has = |key| overrides.get(key).is_some();
     let is_local = overrides.get("image").or(common_image).is_some_and(|image| image.kind == RawKind::Text("".into()));
+    let has_other_role = overrides.get("role").is_some_and(|role| role.kind != RawKind::Text("service".into()));
     let replaced = [
         ("image", common_image.is_some()),
         ("entrypoint", is_local && has("command")),
         ("workdir", is_local),
         ("run-as", is_local || has("user")),
         ("max-restarts", has("restart")),
+        ("restart-after-outage", has("restart") || has_other_role),
+        ("publish", has_other_role),
     ];
     for (key, _) in replaced.into_iter().filter(|(_, is_replaced)| *is_replaced) {
         take(group, key);
@@ -155,6 +158,8 @@ fn group(service: &Service, directory: &Path) -> Raw {
         ("address", service.address.as_ref().map(verbatim)),
         ("depends-on", (!service.depends_on.is_empty()).then(|| dependencies(service))),
         ("healthcheck", service.healthcheck.as_ref().map(healthcheck).filter(|check| !check.entries().is_empty())),
+        ("publish", list(service.ports.iter().map(|port| text(name, port.to_string())))),
+        ("restart-after-outage", restart.is_none().then(|| Raw { at: name.at.clone(), kind: RawKind::Flag(true) })),
         ("restart", restart),
         ("max-restarts", max_restarts.flatten()),
         ("restart-delay", policy.and_then(|policy| span(&policy.delay))),

@@ -1,0 +1,143 @@
+//! Tracks which nodes of a run are up, and which are clients of which.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use shaketable_guest::Packet;
+use shaketable_sim::id::NodeId;
+use shaketable_sim::protocol::internal::Outages;
+use shaketable_sim::time::{Instant, Span};
+
+/// The state of a node's program.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
+pub(super) enum Phase {
+    #[default]
+    Down,
+    /// It is busy with its start, or has failed its health check since.
+    Starting,
+    Up,
+    /// It has passed its health check, if it has one.
+    Healthy,
+    Completed,
+}
+
+/// The traffic of a client with one server. The times are on the client's clock.
+#[derive(Default)]
+pub(super) struct Contact {
+    awaits_response: bool,
+    /// Whether the client has met an outage, and has had no regular response since.
+    is_disrupted: bool,
+    /// The first and the last regular response.
+    pub(super) responses: Option<(Instant, Instant)>,
+    /// The longest time between two of them.
+    pub(super) longest_gap: Span,
+}
+
+#[derive(Default)]
+pub(super) struct Peers {
+    outages: Outages,
+    phases: BTreeMap<NodeId, Phase>,
+    /// By client and server. The client has opened a connection.
+    contacts: BTreeMap<(NodeId, NodeId), Contact>,
+    /// Whether a program has asked for a period without faults.
+    pub(super) has_quiet_periods: bool,
+}
+
+impl Peers {
+    pub(super) fn set_outages(&mut self, outages: Outages) {
+        self.phases.retain(|node, phase| *phase == Phase::Completed || !outages.stopped.contains(node));
+        self.outages = outages;
+        let pairs = self.contacts.keys().filter(|&&(client, server)| self.is_unavailable(client, server));
+        for pair in pairs.copied().collect::<Vec<_>>() {
+            self.contacts.entry(pair).and_modify(|contact| contact.is_disrupted |= contact.awaits_response);
+        }
+    }
+
+    pub(super) fn has_outage(&self) -> bool {
+        let Outages { stopped, stalled, disks, links } = &self.outages;
+        stopped.len() + stalled.len() + disks.len() + links.len() > 0
+    }
+
+    pub(super) fn phase(&self, node: NodeId) -> Phase {
+        self.phases.get(&node).copied().unwrap_or_default()
+    }
+
+    pub(super) fn set_phase(&mut self, node: NodeId, phase: Phase) {
+        self.phases.insert(node, phase);
+    }
+
+    /// Forgets what an earlier process of this node has met.
+    pub(super) fn on_start(&mut self, node: NodeId) {
+        for (_, contact) in self.contacts.iter_mut().filter(|((client, _), _)| *client == node) {
+            contact.is_disrupted = false;
+            contact.awaits_response = false;
+        }
+    }
+
+    pub(super) fn on_send(&mut self, client: NodeId, server: NodeId, packet: &Packet) {
+        let is_request = !packet.payload().is_empty() && self.contacts.contains_key(&(client, server));
+        if is_request || packet.is_connection_request() {
+            let is_unavailable = self.is_unavailable(client, server);
+            let contact = self.contacts.entry((client, server)).or_default();
+            contact.awaits_response = true;
+            contact.is_disrupted |= is_unavailable;
+        }
+    }
+
+    pub(super) fn on_receive(&mut self, client: NodeId, server: NodeId, packet: &Packet, now: Instant) {
+        if packet.is_acknowledgment() || !self.contacts.contains_key(&(client, server)) {
+            return;
+        }
+        let is_unavailable = self.is_unavailable(client, server);
+        let contact = self.contacts.entry((client, server)).or_default();
+        // Some servers close with a reset after their response.
+        contact.is_disrupted |= is_unavailable || (packet.is_reset() && contact.awaits_response);
+        if !packet.payload().is_empty() {
+            let (first, last) = contact.responses.unwrap_or((now, now));
+            contact.longest_gap = contact.longest_gap.max(now.since(last));
+            contact.responses = Some((first, now));
+            contact.awaits_response = false;
+            contact.is_disrupted = is_unavailable;
+        }
+    }
+
+    /// Returns the nodes that a node connects to, unless they also connect to it. The members of a
+    /// cluster must tolerate each other's outages, so they are not dependencies.
+    pub(super) fn servers(&self, node: NodeId) -> impl Iterator<Item = (NodeId, &Contact)> {
+        let own = self.contacts.range((node, NodeId::at(0))..).take_while(move |((client, _), _)| *client == node);
+        let all = own.map(|((_, server), contact)| (*server, contact));
+        all.filter(move |(server, _)| !self.contacts.contains_key(&(*server, node)))
+    }
+
+    pub(super) fn has_clients(&self, node: NodeId) -> bool {
+        self.contacts.keys().any(|(_, server)| *server == node)
+    }
+
+    /// Returns a dependency that is down, or that was when the node last used it.
+    pub(super) fn failed_dependency(&self, node: NodeId, declared: &[NodeId]) -> Option<NodeId> {
+        let disrupted = self.servers(node).find(|(_, contact)| contact.is_disrupted);
+        let is_down = |server: &NodeId| !self.contacts.contains_key(&(*server, node)) && self.is_down(node, *server);
+        disrupted.map(|(server, _)| server).or_else(|| declared.iter().copied().find(is_down))
+    }
+
+    /// Returns whether a server is down, or one that it uses.
+    fn is_unavailable(&self, client: NodeId, server: NodeId) -> bool {
+        let mut visited = BTreeSet::from([client]);
+        let mut pending = vec![(client, server)];
+        while let Some((from, to)) = pending.pop() {
+            if to != client && self.is_down(from, to) {
+                return true;
+            } else if visited.insert(to) {
+                pending.extend(self.servers(to).map(|(next, _)| (to, next)));
+            }
+        }
+        false
+    }
+
+    fn is_down(&self, client: NodeId, server: NodeId) -> bool {
+        let Outages { stopped, stalled, disks, links } = &self.outages;
+        let has_fault = [stopped, stalled, disks].iter().any(|nodes| nodes.contains(&server));
+        let is_cut = links.contains(&(client, server)) || links.contains(&(server, client));
+        let phase = self.phase(server);
+        phase != Phase::Completed && (phase < Phase::Up || has_fault || is_cut)
+    }
+}

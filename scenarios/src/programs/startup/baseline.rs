@@ -1,0 +1,109 @@
+//! Derives the end of the start-up, and the checks of recovery, from a run without faults.
+
+use std::collections::BTreeSet;
+
+use shaketable_sim::id::NodeId;
+use shaketable_sim::time::Span;
+
+use super::Startup;
+use crate::programs::discovery::POLLING_INTERVAL;
+use crate::programs::probes::{Probes, Target};
+
+/// A port that opens later than this after the start-up is not waited for.
+const LATEST_PORT: Span = Span::secs(60);
+
+/// A job whose requests span this time is a workload, which must meet the faults.
+const SUSTAINED: Span = Span::secs(2);
+
+impl Startup<'_> {
+    /// Probes all published ports, with TCP and perhaps with HTTP.
+    pub(super) fn explore_ports(&mut self, tries_http: bool) {
+        for (node, member) in NodeId::all(self.config.nodes).zip(&mut self.members) {
+            let ports = self.config.software(node).service.published.iter();
+            let tcp = ports.clone().map(|&port| Target { port, path: None });
+            let http = ports.filter(|_| tries_http).map(|&port| Target { port, path: Some("/".to_owned()) });
+            let address = self.config.program.address(node.index(), self.config.nodes);
+            member.guest.probes = Probes::new(address, tcp.chain(http).collect(), true, member.clock);
+        }
+    }
+
+    /// Returns the nodes that may take over this node's role, itself included.
+    fn twins(&self, node: NodeId) -> impl Iterator<Item = NodeId> {
+        let identity = |node: NodeId| {
+            let software = self.config.software(node);
+            (&software.container.reference, &software.command.executable, &software.service.published)
+        };
+        NodeId::all(self.config.nodes).filter(move |other| identity(*other) == identity(node))
+    }
+
+    /// Returns the best probe of each port, with the time since which it has worked.
+    pub(super) fn working_ports(&self, origin: Span, allows_http: bool) -> Vec<(NodeId, Target, Span)> {
+        let working = |node: NodeId, port: u16, is_http: bool| {
+            let member = &self.members[node.index()];
+            let mut all =
+                member.guest.probes.working().map(|(target, at)| (node, target.clone(), at.since(member.clock)));
+            all.find(|(_, target, at)| {
+                target.port == port && target.path.is_some() == is_http && *at <= origin + LATEST_PORT
+            })
+        };
+        let mut found = Vec::new();
+        for node in NodeId::all(self.config.nodes) {
+            for &port in &self.config.software(node).service.published {
+                // If only a leader responds, a failover would look like a failure.
+                let is_common = |is_http: &bool| self.twins(node).all(|twin| working(twin, port, *is_http).is_some());
+                let is_http = [allows_http, false].into_iter().find(is_common);
+                found.extend(is_http.and_then(|is_http| working(node, port, is_http)));
+            }
+        }
+        found
+    }
+
+    /// Returns the clients that have had regular responses until now, each with its server.
+    pub(super) fn polls(&self, origin: Span) -> Vec<(NodeId, NodeId)> {
+        let peers = self.cluster.peers.borrow();
+        // A failover may move the traffic to another node that runs the same software.
+        let is_replicated = |node: NodeId| self.config.program.group_of(node.index(), self.config.nodes).nodes > 1;
+        let has_alternative = |server: NodeId, client: NodeId| {
+            let image = |node| &self.config.software(node).container.reference;
+            let mut others = NodeId::all(self.config.nodes).filter(|node| ![client, server].contains(node));
+            others.any(|node| image(node) == image(server))
+        };
+        let mut found = Vec::new();
+        for (client, member) in NodeId::all(self.config.nodes).zip(&self.members) {
+            for (server, contact) in peers.servers(client) {
+                let Some((first, last)) = contact.responses else { continue };
+                let gaps =
+                    [first.since(member.clock + origin), contact.longest_gap, (member.clock + self.now).since(last)];
+                let is_regular =
+                    gaps.iter().all(|gap| *gap <= POLLING_INTERVAL) && last.since(first) >= POLLING_INTERVAL.times(2);
+                if is_regular
+                    && !member.guest.has_completed()
+                    && !is_replicated(client)
+                    && !has_alternative(server, client)
+                {
+                    found.push((client, server));
+                }
+            }
+        }
+        found
+    }
+
+    /// Returns whether a job has only made a few requests, as one that creates a schema does.
+    pub(super) fn is_brief_client(&self, node: NodeId) -> bool {
+        let peers = self.cluster.peers.borrow();
+        let responses = || peers.servers(node).filter_map(|(_, contact)| contact.responses);
+        let span = responses().map(|(first, _)| first).min().zip(responses().map(|(_, last)| last).max());
+        !peers.has_clients(node) && span.is_none_or(|(first, last)| last.since(first) < SUSTAINED)
+    }
+
+    /// After a timeout, returns the unhealthy services that Docker would leave running. There are
+    /// none if nothing else would remain to be tested.
+    pub(super) fn unhealthy_leaves(&self) -> BTreeSet<NodeId> {
+        let running = NodeId::all(self.config.nodes).filter(|node| !self.members[node.index()].guest.has_completed());
+        let (leaves, others): (BTreeSet<NodeId>, _) = running.partition(|&node| {
+            let service = &self.config.software(node).service;
+            service.rules.is_service && !service.gates_others && self.members[node.index()].guest.is_unhealthy()
+        });
+        if others.is_empty() { others } else { leaves }
+    }
+}
