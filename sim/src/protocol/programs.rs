@@ -10,6 +10,8 @@ pub enum ProgramEvent {
     Completed(String),
     /// A program requests a period without faults.
     StopFaults(Span),
+    /// Another machine has input that has bypassed the network, such as that of a Unix socket.
+    Wake(NodeId),
     /// Something to tell the user once.
     Remark(Box<Remark>),
 }

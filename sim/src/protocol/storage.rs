@@ -3,6 +3,7 @@
 use super::programs::{Outages, RunEnd, Unfinished};
 use crate::faults::hosted::Preemption;
 use crate::faults::{DiskAfterCrash, DiskTrouble};
+use crate::id::NodeId;
 use crate::node::Milestone;
 use crate::time::{Instant, Ppm};
 
@@ -19,6 +20,14 @@ pub trait Storage {
     /// # Errors
     /// If the run cannot continue.
     fn lose_power(&self, keep: DiskAfterCrash, now: Instant) -> Result<PowerLoss, String>;
+
+    /// Closes the connections that bypass the network, at a crash. Returns the nodes to wake.
+    ///
+    /// # Errors
+    /// If the run cannot continue.
+    fn disconnect(&self) -> Result<Vec<NodeId>, String> {
+        Ok(Vec::new())
+    }
 
     /// Damages the data at this place, from the next boot on.
     fn corrupt(&self, place: Ppm, misdirected: bool);

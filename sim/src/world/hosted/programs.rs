@@ -42,6 +42,7 @@ impl Core<'_> {
             ProgramEvent::Completed(_) if self.injector.injected().is_empty() => {}
             ProgramEvent::Completed(story) => self.diagnosis.clean_exits.push(CleanExit { node, at: self.now, story }),
             ProgramEvent::Remark(remark) => remark.add_to(&mut self.coverage),
+            ProgramEvent::Wake(other) => self.wake_programs(other),
             ProgramEvent::StopFaults(span) => {
                 self.programs.quiet_until = self.programs.quiet_until.max(self.now + span);
                 let temporary = self.injector.in_force().filter(|(_, fault, _)| !fault.permanent);
@@ -75,6 +76,18 @@ impl Core<'_> {
             }
         }
         storage.set_outages(outages);
+    }
+
+    /// Makes the only timer of a hosted node expire now.
+    #[cold]
+    #[inline(never)]
+    pub(in crate::world) fn wake_programs(&mut self, node: NodeId) {
+        let machine = &mut self.machines[node.index()];
+        // The remaining effects would set the timer again.
+        machine.awaits_wake = machine.interrupted;
+        if machine.up && !machine.interrupted && !machine.timers.is_empty() {
+            self.set_timer(node, 0, Span::ZERO);
+        }
     }
 
     /// Handles the end of a run. Returns whether it continues.

@@ -55,6 +55,10 @@ impl Core<'_> {
     #[inline(never)]
     pub(in crate::world) fn crash_storage(&mut self, node: NodeId, keep: DiskAfterCrash) {
         self.update_storage(node);
+        match self.nodes().storage(node).map_or(Ok(Vec::new()), |storage| storage.disconnect()) {
+            Ok(others) => others.into_iter().for_each(|other| self.wake_programs(other)),
+            Err(why) => return self.abort(Abort::CannotSimulate, format!("{} {node}: {why}", Abort::CannotSimulate)),
+        }
         let now = self.machines[node.index()].clock.read_monotonic(self.now);
         let loses_power = !matches!(keep, DiskAfterCrash::Nothing | DiskAfterCrash::Share(Ppm::ONE, _));
         let result = self.nodes().storage(node).filter(|_| loses_power).map(|disk| disk.lose_power(keep, now));
