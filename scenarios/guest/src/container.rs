@@ -168,6 +168,8 @@ pub struct Volume {
     pub is_read_only: bool,
     /// The initial content.
     pub content: Content,
+    /// The directory in it that this mount shows, without `..`. It is created if it is missing.
+    pub subpath: PathBuf,
 }
 
 /// The initial content of a [`Volume`].
@@ -178,6 +180,8 @@ pub enum Content {
     Image,
     /// A copy of a file or directory of the host.
     Host(PathBuf),
+    /// A single file.
+    File(Arc<[u8]>, Attributes),
     /// Nothing.
     Empty,
 }

@@ -65,7 +65,7 @@ fn volume(content: Content) -> Source {
 }
 
 fn shared(is_read_only: bool) -> Source {
-    Source::Volume(Volume { name: Some("common".into()), is_shared: true, is_read_only, content: Content::Image })
+    Source::Volume(Volume { name: Some("common".into()), is_shared: true, is_read_only, ..Volume::default() })
 }
 
 struct Node<M: ?Sized = dyn Machine> {

@@ -37,6 +37,8 @@ use crate::trace::active_faults::faults_within;
 pub(crate) struct Blame {
     /// Saved case or scenario
     #[arg(value_name = "FILE")]
+    #[arg(default_value_if("compose_files", clap::builder::ArgPredicate::IsPresent, "."))]
+    #[arg(required = false, required_unless_present = "compose_files")]
     pub(crate) path: PathBuf,
 
     #[command(flatten)]
@@ -63,6 +65,9 @@ pub(crate) struct Blame {
     /// Output format
     #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
     pub(crate) format: Format,
+
+    #[command(flatten)]
+    pub(crate) compose: crate::cli::Compose,
 }
 
 /// Finds the events that made the failure likely, and prints them.

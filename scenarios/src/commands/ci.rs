@@ -31,6 +31,7 @@ use crate::sweep::parallel::threads;
 pub(crate) struct CiArgs {
     /// Scenario files and regression cases, or directories that contain them
     #[arg(default_value = "scenarios", value_name = "FILE|DIR")]
+    #[arg(default_value_if("compose_files", clap::builder::ArgPredicate::IsPresent, "."))]
     pub(crate) paths: Vec<PathBuf>,
 
     /// Stop after this time, such as `10min`
@@ -82,6 +83,9 @@ pub(crate) struct CiArgs {
 
     #[command(flatten)]
     pub(crate) report: Report,
+
+    #[command(flatten)]
+    pub(crate) compose: crate::cli::Compose,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Debug)]

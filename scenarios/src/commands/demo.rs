@@ -75,8 +75,15 @@ pub(super) fn demo(args: &Demo, look: &Look, tables: &Tables) -> io::Result<Exit
         Ok(smallest) => {
             let which = Which { seed: None, strategy: Strategy::File };
             let page = args.out.join("demo.html");
-            let args =
-                Replay { path: smallest, which, trace: None, page: Some(page.clone()), history: None, break_at: None };
+            let args = Replay {
+                path: smallest,
+                which,
+                trace: None,
+                page: Some(page.clone()),
+                history: None,
+                break_at: None,
+                compose: Default::default(),
+            };
             replay::replay(&args, look, tables)?;
             print(&next_steps(&args.path, &page))?;
             Ok(Exit::Pass)

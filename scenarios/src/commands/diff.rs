@@ -15,9 +15,9 @@ use crate::cli::number::number;
 use crate::cli::{Look, Which};
 use crate::execution::run_once::Subject;
 use crate::guard::interrupt;
+use crate::input::selection::Selection;
 use crate::output::atomic_file::write_atomic;
 use crate::output::progress::Progress;
-use crate::output::shell::quoted;
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
 use crate::scenario::files::read;
 use crate::scenario::tables::Tables;
@@ -28,6 +28,8 @@ use crate::trace::traced_run::{TracedRun, is_trace, record, recorded};
 pub(crate) struct Diff {
     /// First run: a trace, a saved case or a scenario
     #[arg(value_name = "A")]
+    #[arg(default_value_if("compose_files", clap::builder::ArgPredicate::IsPresent, "."))]
+    #[arg(required = false, required_unless_present = "compose_files")]
     pub(crate) one: PathBuf,
 
     /// Second run [default: the first file again]
@@ -60,6 +62,9 @@ pub(crate) struct Diff {
     /// Write an HTML page that shows both runs side by side to this file
     #[arg(long, value_name = "FILE")]
     pub(crate) page: Option<PathBuf>,
+
+    #[command(flatten)]
+    pub(crate) compose: crate::cli::Compose,
 }
 
 /// The runs that are compared.
@@ -174,7 +179,7 @@ fn failing_and_passing(args: &Diff, look: &Look, tables: &Tables) -> Result<Pair
     };
     let mut other = record(Subject { scenario: &nearest.scenario, side: Side::Own }, run.seed, tables);
     let seed = args.which.seed.map_or(String::new(), |seed| format!(" --seed {seed}{}", args.which.strategy.option()));
-    other.reproduce = command(&format!("diff {}{seed} --nearest", quoted(&args.one)));
+    other.reproduce = command(&format!("diff {}{seed} --nearest", Selection::of(&args.one).arguments()));
     let mut notes = vec![format!("B is {}", nearest.how)];
     notes.extend(nearest.until.map(|until| format!("B also fails if it continues, so it is stopped at {until}")));
     notes.extend(searched.cut_short.then(|| format!("{why}: a closer passing run may exist")));
@@ -193,7 +198,7 @@ fn both(args: &Diff, look: &Look, tables: &Tables) -> Result<Pair, Refusal> {
     if args.reference {
         // No other command runs only the reference.
         let seed = seed.map_or(String::new(), |seed| format!(" --seed {seed}{}", args.which.strategy.option()));
-        other.reproduce = command(&format!("diff {}{seed} --reference", quoted(&args.one)));
+        other.reproduce = command(&format!("diff {}{seed} --reference", Selection::of(&args.one).arguments()));
     }
     Ok(Pair { one, other, left: None, notes: Vec::new(), exit: Exit::Pass })
 }

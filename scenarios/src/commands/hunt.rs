@@ -21,9 +21,9 @@ use crate::cli::{Format, Look, Search};
 use crate::execution::reproduce::from_seed;
 use crate::execution::run_once::Subject;
 use crate::guard::{self, interrupt};
+use crate::input::selection::Selection;
 use crate::output::progress::Progress;
 use crate::output::report_file::Report;
-use crate::output::shell::quoted;
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
 use crate::registry::DefaultSearch;
 use crate::scenario::files::read_all;
@@ -40,6 +40,7 @@ pub(crate) struct HuntArgs {
     /// Scenario files, or directories that contain them
     #[arg(default_value = "scenarios", value_name = "FILE|DIR")]
     #[cfg_attr(feature = "programs", arg(default_value_if("bin", clap::builder::ArgPredicate::IsPresent, None)))]
+    #[arg(default_value_if("compose_files", clap::builder::ArgPredicate::IsPresent, "."))]
     pub(crate) paths: Vec<PathBuf>,
 
     /// Stop after this time, such as `8h`
@@ -89,6 +90,9 @@ pub(crate) struct HuntArgs {
     #[cfg(feature = "programs")]
     #[command(flatten)]
     pub(crate) maelstrom: crate::cli::maelstrom::MaelstromTest,
+
+    #[command(flatten)]
+    pub(crate) compose: crate::cli::Compose,
 }
 
 impl HuntArgs {
@@ -99,8 +103,8 @@ impl HuntArgs {
     /// Returns the usage error for a missing budget. Compose files need none.
     pub(super) fn missing_budget(&self) -> Option<String> {
         const BUDGET: &str = "<--for <TIME>|--runs <N>>";
-        let has_default =
-            !self.paths.is_empty() && self.paths.iter().all(|path| is_compose(path, "") && !path.is_dir());
+        let has_default = !self.paths.is_empty()
+            && self.paths.iter().all(|path| is_compose(&Selection::of(path).file, "") && !path.is_dir());
         (!self.has_budget() && !has_default).then(|| {
             format!(
                 "error: the following required arguments were not provided:\n  {BUDGET}\n\n\
@@ -351,7 +355,7 @@ fn prey(find: &hunt::Find, folder: &Path, strategy: Strategy, page: Option<Strin
             (PathBuf::from(scenario), format!(" --seed {}{}", find.kept.seed, strategy.option()))
         }
     };
-    let command = |name: &str| command(&format!("{name} {}{seed}", quoted(&file)));
+    let command = |name: &str| command(&format!("{name} {}{seed}", Selection::of(&file).arguments()));
     HuntFinding {
         protocol: find.protocol.clone(),
         signature: find.signature.clone(),

@@ -37,6 +37,8 @@ use crate::scenario::tables::Tables;
 pub(crate) struct Inspect {
     /// Saved case or scenario
     #[arg(value_name = "FILE")]
+    #[arg(default_value_if("compose_files", clap::builder::ArgPredicate::IsPresent, "."))]
+    #[arg(required = false, required_unless_present = "compose_files")]
     pub(crate) path: PathBuf,
 
     #[command(flatten)]
@@ -77,6 +79,9 @@ pub(crate) struct Inspect {
     /// Additional arguments for gdb
     #[arg(last = true, requires = "gdb", value_name = "GDB ARGUMENTS")]
     pub(crate) gdb_args: Vec<String>,
+
+    #[command(flatten)]
+    pub(crate) compose: crate::cli::Compose,
 }
 
 /// The header of a capture file with nanosecond timestamps, whose packets start with an IP header.

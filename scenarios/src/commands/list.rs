@@ -22,11 +22,21 @@ pub(crate) struct List {
 
     /// With `scenarios`: the scenario files, or directories that contain them
     #[arg(default_value = "scenarios", value_name = "FILE|DIR")]
+    #[arg(default_value_if("compose_files", clap::builder::ArgPredicate::IsPresent, "."))]
     pub(crate) paths: Vec<PathBuf>,
 
     /// Output format
     #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
     pub(crate) format: Format,
+
+    #[command(flatten)]
+    pub(crate) compose: crate::cli::Compose,
+}
+
+impl List {
+    pub(super) fn lists_scenarios(&self) -> bool {
+        matches!(self.what, Listed::Scenarios)
+    }
 }
 
 /// Kinds of things that can be listed.

@@ -26,6 +26,8 @@ use crate::trace::traced_run::recorded;
 pub(crate) struct MetricsArgs {
     /// Trace, saved case or scenario; `-` reads a trace from stdin
     #[arg(value_name = "FILE")]
+    #[arg(default_value_if("compose_files", clap::builder::ArgPredicate::IsPresent, "."))]
+    #[arg(required = false, required_unless_present = "compose_files")]
     pub(crate) path: PathBuf,
 
     #[command(flatten)]
@@ -77,6 +79,9 @@ pub(crate) struct MetricsArgs {
     /// Set a label on all series, such as `job=db`; can be repeated
     #[arg(long, value_parser = parse_pair, value_name = "NAME=VALUE")]
     pub(crate) label: Vec<(String, String)>,
+
+    #[command(flatten)]
+    pub(crate) compose: crate::cli::Compose,
 }
 
 /// Output formats of `metrics`.

@@ -37,6 +37,8 @@ use crate::trace::traced_run::{Keep, record_with};
 pub(crate) struct Replay {
     /// Saved case or scenario
     #[arg(value_name = "FILE")]
+    #[arg(default_value_if("compose_files", clap::builder::ArgPredicate::IsPresent, "."))]
+    #[arg(required = false, required_unless_present = "compose_files")]
     pub(crate) path: PathBuf,
 
     #[command(flatten)]
@@ -63,6 +65,9 @@ pub(crate) struct Replay {
     /// Start the program under gdb or lldb. The seed runs once, and only its verdict is printed.
     #[arg(long, conflicts_with_all = ["trace", "page", "history"], value_parser = number_in::<u64>(1..=u64::MAX), value_name = "N")]
     pub(crate) break_at: Option<u64>,
+
+    #[command(flatten)]
+    pub(crate) compose: crate::cli::Compose,
 }
 
 /// Replays the run in `args`, and prints the result.

@@ -26,6 +26,8 @@ pub(crate) struct Trace {
     ///
     /// Use `-` to read a trace from stdin. Traces may be gzip-compressed.
     #[arg(value_name = "FILE")]
+    #[arg(default_value_if("compose_files", clap::builder::ArgPredicate::IsPresent, "."))]
+    #[arg(required = false, required_unless_present = "compose_files")]
     pub(crate) path: PathBuf,
 
     #[command(flatten)]
@@ -49,6 +51,9 @@ pub(crate) struct Trace {
 
     #[command(flatten)]
     pub(crate) filter: Wanted,
+
+    #[command(flatten)]
+    pub(crate) compose: crate::cli::Compose,
 }
 
 /// Filters: which events to show.

@@ -5,7 +5,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 use shaketable_reports::{Side, command};
 
-use crate::output::shell::quoted;
+use crate::input::selection::Selection;
 use crate::scenario::Strategy;
 
 /// How to reproduce a run.
@@ -26,5 +26,5 @@ pub(crate) fn from_seed(scenario: &Path, strategy: Strategy, side: Side, seed: u
         Side::Own => "replay",
         Side::Reference => "run",
     };
-    command(&format!("{what} {} --seed {seed}{}", quoted(scenario), strategy.option()))
+    command(&format!("{what} {} --seed {seed}{}", Selection::of(scenario).arguments(), strategy.option()))
 }

@@ -8,13 +8,16 @@ use std::sync::{Mutex, PoisonError};
 use shaketable_histories::input::stream;
 
 use crate::guard::journal;
+use selection::Selection;
 
 pub(crate) mod alert_rules;
+pub(crate) mod selection;
 
 pub(crate) use shaketable_histories::input::{Text, UNDECODED, decode, is_stdin, pasted, whole};
 
 /// Returns the name of an input without its folder and its extension, to name other files by.
 pub(crate) fn stem(path: &Path) -> String {
+    let path = &Selection::of(path).file;
     if is_stdin(path) {
         "stdin".to_owned()
     } else {
@@ -35,6 +38,7 @@ pub(crate) fn forbid_restart_if_piped(path: &Path) {
 /// If it cannot be opened or read.
 pub(crate) fn open(path: &Path) -> io::Result<Box<dyn Read>> {
     static PIPES: Mutex<Vec<(PathBuf, &[u8])>> = Mutex::new(Vec::new());
+    let path = &Selection::of(path).file;
     if !is_stdin(path) && fs::metadata(path)?.is_file() {
         return stream(path);
     }

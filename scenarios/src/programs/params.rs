@@ -3,7 +3,9 @@
 use shaketable_sim::param::{Param, Raw, RawKind, Shape};
 
 use super::config::intern;
-use crate::runtime::program::{CONDITION, GROUP, LIST, LOG_PROPERTIES, is_open_table, optional};
+use crate::runtime::program::{
+    CONDITION, GROUP, LIST, LOG_PROPERTIES, MOUNTED_FILE, MOUNTED_FILES, is_open_table, optional,
+};
 
 pub(super) use crate::runtime::program::{DOC, LIMITS, PARAMS};
 
@@ -68,6 +70,7 @@ fn open_table(name: &str, table: &Raw) -> Shape {
     let shape = |key: &str, value: &Raw| match name {
         "ports" => Shape::Count(1, u16::MAX.into()),
         "groups" => closed_table(GROUP, value),
+        MOUNTED_FILES => Shape::Table(MOUNTED_FILE),
         "depends-on" => CONDITION,
         "log" if LOG_PROPERTIES.contains(&key) && matches!(value.kind, RawKind::Table(_)) => open_table(key, value),
         _ => Shape::Text,

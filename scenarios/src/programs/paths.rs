@@ -7,6 +7,8 @@ use std::{env, fs};
 use shaketable_guest::container::PathFilter;
 use shaketable_guest::{PRIVATE, SCENARIO};
 
+use crate::input::selection::Selection;
+
 /// A directory with more entries is shown as a whole.
 const MAX_ENTRIES: usize = 500;
 
@@ -65,7 +67,11 @@ impl Paths {
     pub(super) fn base(file: &Path, origin: Option<&str>, directory: Option<&str>) -> PathBuf {
         let own = canonical(file.parent().unwrap_or(Path::new("")));
         let candidates: Vec<PathBuf> = match origin {
-            Some(origin) => own.ancestors().chain([Path::new(".")]).map(|root| root.join(origin)).collect(),
+            Some(origin) => own
+                .ancestors()
+                .chain([Path::new(".")])
+                .map(|root| root.join(Selection::of(origin.as_ref()).file))
+                .collect(),
             None => Vec::new(),
         };
         let found = candidates.iter().find(|file| file.is_file()).and_then(|file| file.parent());

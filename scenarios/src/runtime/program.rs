@@ -220,6 +220,17 @@ pub(crate) static TEST: &[Param] = &[
     optional("level", Shape::Text, "the consistency level of that history, as in `check --level`"),
 ];
 
+/// The key of a group that holds the secrets and configs of a Compose service.
+pub(crate) const MOUNTED_FILES: &str = "mounted-files";
+
+/// The keys of each of those files.
+pub(crate) static MOUNTED_FILE: &[Param] = &[
+    required("content", Shape::Text, "the text of the file"),
+    optional("uid", Shape::Count(0, u32::MAX as u64), "the id of the owner; 0 by default"),
+    optional("gid", Shape::Count(0, u32::MAX as u64), "the id of the group; 0 by default"),
+    optional("mode", Shape::Count(0, 0o7777), "the permissions; 0o444 by default"),
+];
+
 /// The keys of a group's `healthcheck`.
 pub(crate) static HEALTHCHECK: &[Param] = &[
     optional("command", Shape::Text, "a command that exits with code 0 if the service is healthy"),
@@ -326,6 +337,7 @@ pub(crate) static GROUP: &[Param] = &[
     TMPFS,
     ENV,
     FILES,
+    optional(MOUNTED_FILES, OPEN, "files by absolute path, each with `content`, `uid`, `gid` and `mode`"),
     LOG,
     optional("hostnames", Shape::Names, "further host names; the first is the machine's own"),
     optional("address", Shape::Text, "a fixed IPv4 address"),

@@ -11,6 +11,7 @@ use shaketable_sim::sort::CompactSort;
 use toml::de::DeTable;
 
 use crate::input;
+use crate::input::selection::Selection;
 use crate::scenario::Scenario;
 use crate::scenario::load::{included_files, is_compose, load};
 use crate::scenario::tables::Tables;
@@ -56,8 +57,8 @@ pub(crate) fn read(path: &Path, tables: &Tables, color: bool) -> Result<Scenario
 /// Returns scenario files together with the Compose files and environment files that they read.
 pub(crate) fn with_included(mut files: Vec<PathBuf>, tables: &Tables) -> Vec<PathBuf> {
     let included = |path: &PathBuf| read_text(path).map(|text| included_files(path, &text, tables)).unwrap_or_default();
-    files.extend(files.iter().filter(|path| path.is_file()).flat_map(included).collect::<Vec<_>>());
-    files
+    files.extend(files.iter().filter(|path| Selection::of(path).file.is_file()).flat_map(included).collect::<Vec<_>>());
+    files.iter().map(|path| Selection::of(path).file).collect()
 }
 
 /// Reads a scenario file to its end. Parsing takes many times its size in memory.
@@ -75,7 +76,7 @@ fn within_limit(file: impl Read) -> io::Result<Vec<u8>> {
 pub(crate) fn read_text(path: &Path) -> io::Result<String> {
     let bytes = within_limit(input::open(path)?)?;
     let decoded = input::decode(&bytes)?;
-    if is_compose(path, &decoded) {
+    if is_compose(&Selection::of(path).file, &decoded) {
         return Ok(decoded);
     }
     if let Some(plain) = input::pasted::straightened(&decoded).filter(|_| DeTable::parse(&decoded).is_err()) {
@@ -99,7 +100,7 @@ fn embedded(path: &Path, tables: &Tables) -> Vec<PathBuf> {
 }
 
 fn cannot_read(path: &Path, error: &io::Error) -> String {
-    format!("error: cannot read {}: {error}\n", path.display())
+    format!("error: cannot read {}: {error}\n", Selection::of(path).file.display())
 }
 
 /// Returns scenario files in the order of the paths, each once, with those of a folder sorted; and
@@ -113,7 +114,9 @@ pub(crate) fn find(paths: &[PathBuf], tables: &Tables) -> Result<(Vec<PathBuf>, 
     let mut empty = Vec::new();
     for path in paths {
         let mut below = Vec::new();
-        let is_folder = if input::is_stdin(path) { Ok(false) } else { fs::metadata(path).map(|about| about.is_dir()) };
+        let file = Selection::of(path).file;
+        let is_folder =
+            if input::is_stdin(&file) { Ok(false) } else { fs::metadata(&file).map(|about| about.is_dir()) };
         let found = match is_folder {
             Ok(true) => walk(path, &is_scenario, &mut below),
             Ok(false) => {

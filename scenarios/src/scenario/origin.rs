@@ -9,6 +9,7 @@ use super::Scenario;
 use super::files::read_text;
 use super::load::source_digest;
 use super::tables::Tables;
+use crate::input::selection::Selection;
 use crate::output::terminal::tell;
 use crate::registry::CaseMatching;
 
@@ -44,7 +45,8 @@ impl Scenario {
     fn find_origin(&self) -> Option<PathBuf> {
         let case = fs::canonicalize(&self.path).unwrap_or_default();
         let roots = case.ancestors().skip(1).chain([Path::new(".")]);
-        roots.map(|root| root.join(self.origin())).find(|path| path.is_file() && *path != case)
+        let mut origins = roots.map(|root| Selection::of(self.origin().as_ref()).below(root));
+        origins.find(|origin| origin.file.is_file() && origin.file != case).map(|origin| origin.name())
     }
 
     pub(crate) fn warn_of_changed_origin(&self, tables: &Tables) {

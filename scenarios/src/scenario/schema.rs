@@ -79,6 +79,7 @@ fn program_table(params: &[Param]) -> Json {
             property["additionalProperties"] = match param.name {
                 "ports" => shape(&Shape::Count(1, u16::MAX.into())),
                 "groups" => program_table(program::GROUP),
+                program::MOUNTED_FILES => table(&[program::MOUNTED_FILE]),
                 "depends-on" => shape(&program::CONDITION),
                 _ => text.clone(),
             };

@@ -13,7 +13,7 @@ const LOCAL: &str =
 
 const IDLE: &str = "services:\n  app:\n    command: sleep 99\n    environment:\n      WORD: ${COMPOSE_WORD}\n";
 
-fn project(name: &str, files: &[(&str, &str)]) -> Project {
+pub(super) fn project(name: &str, files: &[(&str, &str)]) -> Project {
     let project = Project(folder(&format!("programs-compose-{name}")));
     for (name, text) in [("s.toml", LOCAL)].iter().chain(files) {
         fs::create_dir_all(project.0.join(name).parent().expect("a parent")).expect("a directory");
@@ -22,18 +22,18 @@ fn project(name: &str, files: &[(&str, &str)]) -> Project {
     project
 }
 
-fn expanded(project: &Project) -> String {
+pub(super) fn expanded(project: &Project) -> String {
     project.expect(&["run", "s.toml", "--explain-seed=0"], 0)
 }
 
 #[track_caller]
-fn assert_contains(text: &str, parts: &[&str]) {
+pub(super) fn assert_contains(text: &str, parts: &[&str]) {
     for part in parts {
         assert!(text.contains(part), "`{part}` is missing in:\n{text}");
     }
 }
 
-fn saved_case(directory: &Path) -> Option<PathBuf> {
+pub(super) fn saved_case(directory: &Path) -> Option<PathBuf> {
     let mut paths = fs::read_dir(directory).ok()?.flatten().map(|entry| entry.path());
     paths
         .find_map(|path| if path.extension().is_some_and(|end| end == "toml") { Some(path) } else { saved_case(&path) })
@@ -142,11 +142,11 @@ fn an_override_file_is_merged_unless_the_files_are_listed() {
 
 #[test]
 fn errors_point_into_their_file() {
-    let compose = "services:\n  app:\n    privileged: true\n    env_file: app.env\n";
+    let compose = "services:\n  app:\n    superuser: true\n    env_file: app.env\n";
     let project = project("errors", &[("compose.yaml", compose), ("app.env", "A=1\n B\u{1b}=2")]);
     for path in ["s.toml", "compose.yaml"] {
         let errors = project.expect(&["run", path], 2);
-        assert_contains(&errors, &["`privileged` is not supported", "compose.yaml:3:5", "app.env:2:2"]);
+        assert_contains(&errors, &["`superuser` is not supported", "compose.yaml:3:5", "app.env:2:2"]);
         assert!(!errors.contains('\u{1b}'));
     }
     assert_contains(&project.run(&LOCAL.replace(".yaml", ".yml"), 2), &["cannot read", "s.toml:5:11"]);

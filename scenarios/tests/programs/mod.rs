@@ -5,6 +5,8 @@
 mod assertions;
 mod changed_files;
 mod compose;
+mod compose_files;
+mod compose_options;
 mod containers;
 mod durability;
 mod evidence;

@@ -6,6 +6,7 @@
 use std::path::Path;
 
 use super::reader::Reader;
+use super::scope::DOTENV;
 use super::secrets::{Origin, Reference, SECRET_PREFIX, SPLIT, looks_secret};
 use super::yaml::Node;
 use super::{Error, Spanned, scalars};
@@ -24,11 +25,28 @@ impl Reader<'_> {
         looks_secret(name, value) || (self.derived.contains(name) && !value.is_empty())
     }
 
+    /// Makes a variable secret whatever its name, with those that are built from it.
+    pub(super) fn declare_secret(&mut self, name: String) {
+        let mut pending = vec![name];
+        while let Some(name) = pending.pop() {
+            if self.derived.insert(name.clone()) {
+                let users = self.ingredients.iter().filter(|(_, used)| used.contains(&name));
+                pending.extend(users.map(|(user, _)| user.clone()));
+            }
+        }
+    }
+
     fn reference(&self, name: &str, file: Option<&Path>, is_raw: bool) -> Option<String> {
         let base = &self.secrets.as_ref().filter(|_| self.is_masking)?.base;
         let directory = self.directory.strip_prefix(base).unwrap_or(&self.directory).to_owned();
         let file = file.map(|file| file.strip_prefix(&self.directory).unwrap_or(file).to_owned());
-        Some(Reference { name: name.to_owned(), origin: Origin { directory, file, is_raw } }.to_string())
+        let mut env_files = self.scope.env_files.clone();
+        env_files.retain(|files| !files.is_empty());
+        env_files.dedup();
+        if env_files == [[Path::new(DOTENV)]] {
+            env_files.clear();
+        }
+        Some(Reference { name: name.to_owned(), origin: Origin { directory, env_files, file, is_raw } }.to_string())
     }
 
     /// Returns the text to insert for a variable of the host or `.env`.
@@ -47,9 +65,12 @@ impl Reader<'_> {
     /// Returns the text to insert for an entry of an environment file.
     pub(super) fn entry(&mut self, name: &str, value: String, file: &Path, is_raw: bool) -> String {
         let reference = self.reference(name, Some(file), is_raw);
+        let is_secret = self.is_secret(name, &value);
         let Some((reference, secrets)) = reference.zip(self.secrets.as_mut()) else {
             // In `.env`, a variable that contains a secret is one too.
-            if self.stored.take().iter().any(|(used, value)| self.is_secret(used, value)) {
+            let used = self.stored.take();
+            self.ingredients.entry(name.to_owned()).or_default().extend(used.iter().map(|(used, _)| used.clone()));
+            if used.iter().any(|(used, value)| self.is_secret(used, value)) {
                 self.derived.insert(name.to_owned());
             }
             return value;
@@ -58,8 +79,7 @@ impl Reader<'_> {
             return value;
         }
         // The file alone gives another value if the entry uses the service's other variables.
-        let is_reproducible =
-            looks_secret(name, &value) && secrets.reveal(&reference).ok() == secrets.reveal(&value).ok();
+        let is_reproducible = is_secret && secrets.reveal(&reference).ok() == secrets.reveal(&value).ok();
         if is_reproducible { reference } else { self.store(name, value) }
     }
 

@@ -1,17 +1,23 @@
 //! Reads Compose files without Docker.
 //!
 //! `yaml` builds a tree, and `reader` takes typed values from it, with `variables` substituted.
-//! `project` applies each file to the services of the previous ones, through `service` and
-//! `mounts`. Every value keeps its position, so that later stages can report errors there.
+//! `scope` selects the files, and `layers` orders their definitions. `project` applies them through
+//! `service`, `mounts` and `resources`.
+//!
+//! Every value keeps its position, so that later stages can report errors there.
 
 mod dotenv;
+mod host_mounts;
+mod layers;
 mod masking;
 mod mounts;
 mod ports;
 mod process;
 mod project;
 mod reader;
+mod resources;
 mod scalars;
+mod scope;
 mod secrets;
 mod service;
 #[cfg(test)]
@@ -25,7 +31,9 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 pub use process::{Process, RestartPolicy};
-pub use project::{override_file, read};
+pub use project::read;
+pub use resources::SECRETS_DIRECTORY;
+pub use scope::{default_file, listed_files};
 pub use secrets::{SECRET_PREFIX, Secrets};
 
 /// The limit on the size of a Compose file or an environment file.
@@ -45,11 +53,46 @@ pub trait Host {
     /// Returns the value of an environment variable.
     fn variable(&self, name: &str) -> Option<String>;
 
+    /// Returns the canonical form of a path, and the kind of its file.
+    fn locate(&self, path: &Path) -> (PathBuf, FileKind) {
+        match path.canonicalize() {
+            Ok(real) if real.is_file() || real.is_dir() => (real, FileKind::Ordinary),
+            Ok(real) => (real, FileKind::Special),
+            Err(_) => (path.to_owned(), FileKind::Missing),
+        }
+    }
+
     /// Returns the directory from which [`Secrets`] will resolve references. Without one, the
     /// services contain the secrets themselves.
     fn secrets_base(&self) -> Option<&Path> {
         None
     }
+}
+
+/// The kind of a file on the host.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum FileKind {
+    /// There is no such file.
+    Missing,
+    /// A regular file or a directory.
+    Ordinary,
+    /// A socket, a device or a FIFO.
+    Special,
+}
+
+/// The project to read, as the arguments of `docker compose` would select it.
+#[derive(Default, Debug)]
+pub struct Request {
+    /// The Compose files.
+    pub files: Vec<Spanned<PathBuf>>,
+    /// Whether to ignore `COMPOSE_FILE` and the override file, as with `-f`.
+    pub is_exact: bool,
+    /// These replace `.env`.
+    pub env_files: Vec<PathBuf>,
+    /// These replace `COMPOSE_PROFILES`.
+    pub profiles: Vec<String>,
+    /// The services to omit.
+    pub omitted: Vec<String>,
 }
 
 /// The result of reading a project.
@@ -63,6 +106,8 @@ pub struct Project {
     pub errors: Vec<Error>,
     /// Probable mistakes and ignored settings, each with its file, line and column.
     pub warnings: Vec<String>,
+    /// Remarks on the files that were read without being named.
+    pub notes: Vec<String>,
     /// The names and values that were inserted from the environment and from environment files.
     pub stored: BTreeSet<(String, String)>,
 }
@@ -205,7 +250,7 @@ pub enum Restart {
 }
 
 /// A mount in a container.
-#[derive(PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Mount {
     /// The storage.
     pub source: MountSource,
@@ -213,10 +258,31 @@ pub struct Mount {
     pub read_only: bool,
     /// Whether a volume starts empty instead of with the image's files.
     pub no_copy: bool,
+    /// The directory of the volume that is mounted instead of its root.
+    pub subpath: Option<String>,
+}
+
+impl Mount {
+    fn of(source: MountSource) -> Mount {
+        Mount { source, read_only: false, no_copy: false, subpath: None }
+    }
+}
+
+/// A file that the Compose file defines.
+#[derive(Clone, Default, PartialEq, Eq, Debug)]
+pub struct FileContent {
+    /// The text, with references to secrets.
+    pub text: String,
+    /// The id of the owner.
+    pub uid: Option<u32>,
+    /// The id of the group.
+    pub gid: Option<u32>,
+    /// The permissions.
+    pub mode: Option<u32>,
 }
 
 /// The storage behind a mount.
-#[derive(PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub enum MountSource {
     /// A volume of this container alone.
     Anonymous,
@@ -226,6 +292,8 @@ pub enum MountSource {
     Bind(PathBuf),
     /// Memory.
     Tmpfs,
+    /// A secret or a config that is not a file of the host.
+    File(FileContent),
 }
 
 /// A class of faults, as Antithesis names it.

@@ -3,29 +3,40 @@
 use std::path::{Path, PathBuf};
 
 use super::reader::{Keys, Reader, get, require};
+use super::scope::clean;
 use super::yaml::{Node, Value};
 use super::{Error, Mount, MountSource, Spanned};
 
-const LONG: Keys = Keys { read: "type source target read_only bind volume tmpfs", ignored: "consistency", warned: "" };
+const LONG: Keys =
+    Keys { read: "type source target read_only bind volume tmpfs", ignored: "consistency image", warned: "" };
 
 /// The options of each type.
 const OPTIONS: [(&str, Keys); 3] = [
-    ("bind", Keys { read: "", ignored: "selinux", warned: "create_host_path=true propagation=rprivate" }),
-    ("volume", Keys { read: "nocopy", ignored: "labels", warned: "" }),
+    (
+        "bind",
+        Keys { read: "", ignored: "selinux", warned: "create_host_path=true propagation=rprivate recursive=enabled" },
+    ),
+    ("volume", Keys { read: "nocopy subpath", ignored: "labels", warned: "" }),
     ("tmpfs", Keys { read: "", ignored: "", warned: "size mode" }),
 ];
 
-const MODES: &str = "ro rw nocopy z Z cached delegated consistent shared slave private rshared rslave rprivate";
+const MODES: &str = "ro rw nocopy z Z U O cached delegated consistent shared slave private rshared rslave rprivate";
 
 impl Reader<'_> {
-    /// Returns the target and the mount.
-    pub(super) fn mount(&mut self, node: &Node) -> Result<(String, Spanned<Mount>), Error> {
+    /// Returns the target and the mount, unless its type is not simulated.
+    pub(super) fn mount(&mut self, node: &Node) -> Result<Option<(String, Spanned<Mount>)>, Error> {
+        if let Some(kind) = get(node, "type").map(|kind| self.text(kind)).transpose()?
+            && ["cluster", "image", "npipe"].contains(&&*kind.value)
+        {
+            self.warn_ignored(&kind.at, &format!("a mount of the type `{}`", kind.value));
+            return Ok(None);
+        }
         let (target, mount) =
             if let Value::Map(_) = node.value { self.long_mount(node)? } else { self.short_mount(node)? };
         if !target.starts_with('/') {
             return Err(Error::new(&node.at, format!("the mount target `{target}` is not an absolute path")));
         }
-        Ok((format!("/{}", target.trim_matches('/')), node.with(mount)))
+        Ok(Some((clean(target.as_ref()).to_string_lossy().into_owned(), node.with(mount))))
     }
 
     fn short_mount(&mut self, node: &Node) -> Result<(String, Mount), Error> {
@@ -48,7 +59,7 @@ impl Reader<'_> {
             Some(_) => MountSource::Volume(source.to_owned()),
         };
         let has = |wanted| modes.split(',').any(|mode| mode == wanted);
-        Ok((target.to_owned(), Mount { source, read_only: has("ro"), no_copy: has("nocopy") }))
+        Ok((target.to_owned(), Mount { source, read_only: has("ro"), no_copy: has("nocopy"), subpath: None }))
     }
 
     fn long_mount(&mut self, node: &Node) -> Result<(String, Mount), Error> {
@@ -67,12 +78,16 @@ impl Reader<'_> {
             ("bind", Some(path)) => MountSource::Bind(self.host_path(&path.value)),
             ("bind", None) => return Err(Error::new(&kind.at, "a bind mount needs a `source`")),
             ("tmpfs", Some(source)) => return Err(Error::new(&source.at, "a tmpfs mount has no `source`")),
-            (_, None) if read_only => return Err(Error::new(&node.at, "`read_only` needs a `source`")),
             ("volume", None) => MountSource::Anonymous,
             ("tmpfs", None) => MountSource::Tmpfs,
             (other, _) => return Err(Error::new(&kind.at, format!("the mount type `{other}` is not supported"))),
         };
-        Ok((self.text(require(node, "target")?)?.value, Mount { source, read_only, no_copy }))
+        if read_only && source == MountSource::Tmpfs {
+            self.warn_ignored(&node.at, "the tmpfs option `ro`");
+        }
+        let subpath = get(node, "volume").and_then(|options| get(options, "subpath"));
+        let subpath = subpath.map_or(Ok(None), |path| self.optional_text(path))?.map(|path| path.value);
+        Ok((self.text(require(node, "target")?)?.value, Mount { source, read_only, no_copy, subpath }))
     }
 
     /// Reads `TARGET[:OPTIONS]`. Returns the target and the mount.
@@ -81,14 +96,14 @@ impl Reader<'_> {
         for option in options.split(',').filter(|option| !["", "rw", "exec", "mode=1777"].contains(option)) {
             self.warn_ignored(&text.at, &format!("the tmpfs option `{option}`"));
         }
-        (target.to_owned(), text.with(Mount { source: MountSource::Tmpfs, read_only: false, no_copy: false }))
+        (target.to_owned(), text.with(Mount::of(MountSource::Tmpfs)))
     }
 
-    /// Expands a leading `~`.
+    /// Expands a leading `~`, or makes a path relative to the first Compose file.
     pub(super) fn host_path(&self, path: &str) -> PathBuf {
         match (Path::new(path).strip_prefix("~"), self.variable("HOME")) {
             (Ok(rest), Some(home)) => Path::new(&home).join(rest),
-            _ => path.into(),
+            _ => self.scope.directory.join(path),
         }
     }
 }

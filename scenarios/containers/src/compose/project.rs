@@ -1,39 +1,29 @@
 //! Merges the files of a project, and checks the references between its parts.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::rc::Rc;
 
-use super::reader::{Keys, Reader, entries, get, suggest};
+use super::layers::{Definition, Layer, Sections};
+use super::reader::{Keys, Reader, get, suggest};
 use super::service::Draft;
-use super::yaml::{self, Node};
-use super::{Error, Host, MountSource, Project, Secrets, Source, Spanned};
+use super::yaml::Node;
+use super::{Error, Host, Project, Request, Secrets, Source, Spanned};
 
-const TOP: Keys = Keys { read: "name services volumes networks", ignored: "version", warned: "" };
-const VOLUME: Keys = Keys { read: "name", ignored: "labels", warned: "driver=local" };
 const NETWORK: Keys = Keys {
     read: "",
     ignored: "attachable internal ipam labels name",
     warned: "driver=bridge driver_opts enable_ipv4=true enable_ipv6=false external=false",
 };
 
-const MAX_SERVICES: usize = 100;
 const PROJECT_NAME: &str = "COMPOSE_PROJECT_NAME";
 
-/// Returns the override file that `docker compose up` would merge into this file.
-pub fn override_file(file: &Path) -> Option<PathBuf> {
-    let names = |infix: &str| {
-        ["compose", "docker-compose"].map(|stem| ["yml", "yaml"].map(|end| format!("{stem}{infix}.{end}")))
-    };
-    names("").as_flattened().iter().find(|name| file.ends_with(name))?;
-    names(".override").as_flattened().iter().map(|name| file.with_file_name(name)).find(|path| path.exists())
-}
-
 /// Reads and merges Compose files. The first one gets the position `start`.
-pub fn read(files: &[Spanned<PathBuf>], start: usize, host: &dyn Host) -> Project {
-    let Some(first) = files.first() else { return Project::default() };
+pub fn read(request: &Request, start: usize, host: &dyn Host) -> Project {
+    let Some(first) = request.files.first() else { return Project::default() };
     let mut reader = Reader::new(host, first.value.parent().unwrap_or(Path::new("")), start);
     reader.secrets = host.secrets_base().map(|base| Secrets::new(host, base));
-    let result = reader.files(first, files);
+    let result = reader.files(request);
     reader.project.stored = reader.stored.take();
     reader.report(result);
     if reader.project.errors.is_empty() && reader.project.services.is_empty() {
@@ -58,32 +48,48 @@ fn invisible_cause(sources: &[Source], position: usize) -> Option<String> {
 #[derive(Default)]
 struct Definitions {
     services: Vec<Draft>,
-    /// The names of the volumes, by key.
-    volumes: BTreeMap<String, String>,
     networks: BTreeSet<String>,
 }
 
-fn undefined<'a>(kind: &str, name: &Spanned<&String>, known: impl Iterator<Item = &'a String>) -> Error {
+pub(super) fn undefined<'a>(kind: &str, name: &Spanned<&String>, known: impl Iterator<Item = &'a String>) -> Error {
     let error = Error::new(&name.at, format!("undefined {kind} `{}`", name.value));
     suggest(error.help(format!("define it in the top-level `{kind}s`")), name.value, known.map(String::as_str))
 }
 
 impl Reader<'_> {
-    fn files(&mut self, first: &Spanned<PathBuf>, files: &[Spanned<PathBuf>]) -> Result<(), Error> {
+    fn files(&mut self, request: &Request) -> Result<(), Error> {
+        let files = self.select_files(request)?;
+        let mut sections = Sections::default();
         let mut documents = Vec::new();
-        for file in files {
-            if let Some(source) = self.open(file, true)? {
-                documents.extend(yaml::parse(&source.text, source.start)?);
+        for file in &files {
+            documents.extend_from_slice(&self.documents(file, &mut sections)?);
+        }
+        let name = self.project_name(&documents)?;
+        Rc::make_mut(&mut self.scope.defaults).insert(PROJECT_NAME.to_owned(), files[0].with(name.clone()));
+        for file in &files {
+            self.collect(file, &mut sections)?;
+        }
+        self.declare_resources(&sections)?;
+        let mut definitions = Definitions::default();
+        for Definition { name, layers } in sections.get("networks") {
+            for layer in layers {
+                self.keys(&layer.node, &NETWORK)?;
+            }
+            definitions.networks.insert(name.value.clone());
+        }
+        let mut profiles = BTreeSet::from(["*".to_owned()]);
+        for definition in sections.get("services") {
+            definitions.services.push(self.draft(definition, request, &name, &mut profiles)?);
+        }
+        let services = sections.get("services").iter().map(|service| service.name.value.clone()).collect();
+        for (kind, given, known) in [("service", &request.omitted, services), ("profile", &request.profiles, profiles)]
+        {
+            if let Some(name) = given.iter().find(|name| !known.contains(*name)) {
+                let error = Error::new(&files[0].at, format!("the command line names the undefined {kind} `{name}`"));
+                return Err(suggest(error, name, known.iter().map(String::as_str)));
             }
         }
-        self.read_defaults(&first.at)?;
-        let name = self.project_name(&documents)?;
-        self.defaults.insert(PROJECT_NAME.to_owned(), first.with(name.clone()));
-        let mut definitions = Definitions::default();
-        for document in &documents {
-            self.document(document, &name, &mut definitions)?;
-        }
-        self.resolve(definitions);
+        self.resolve(definitions, &sections);
         Ok(())
     }
 
@@ -91,7 +97,8 @@ impl Reader<'_> {
         let written = documents.iter().rev().find_map(|document| get(document, "name"));
         let written = written.map_or(Ok(None), |name| self.optional_text(name))?.map(|name| name.value);
         let name = self.variable(PROJECT_NAME).filter(|name| !name.is_empty()).or(written).unwrap_or_else(|| {
-            let directory = self.directory.join(".").canonicalize().unwrap_or_else(|_| self.directory.clone());
+            let directory = self.directory.join(&self.scope.directory);
+            let directory = directory.join(".").canonicalize().unwrap_or(directory);
             directory.file_name().unwrap_or_default().to_string_lossy().into_owned()
         });
         let name =
@@ -99,39 +106,47 @@ impl Reader<'_> {
         Ok(name.trim_start_matches(['-', '_']).to_owned())
     }
 
-    fn document(&mut self, document: &Node, project: &str, definitions: &mut Definitions) -> Result<(), Error> {
-        self.keys(document, &TOP)?;
-        let section = |key| get(document, key).map_or(Ok(&[][..]), entries);
-        for (key, node) in section("networks")? {
-            self.keys(node, &NETWORK)?;
-            definitions.networks.insert(key.value.to_string());
+    /// Applies the layers of a service, if it is enabled. Adds its profiles to `known`.
+    fn draft(
+        &mut self,
+        definition: &Definition,
+        request: &Request,
+        project: &str,
+        known: &mut BTreeSet<String>,
+    ) -> Result<Draft, Error> {
+        let Definition { name, layers } = definition;
+        let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "._-".contains(letter);
+        if name.value.is_empty() || !name.value.chars().all(is_allowed) {
+            let error = Error::new(&name.at, format!("invalid service name `{}`", name.value));
+            return Err(error.help("use letters, digits, `.`, `_` and `-`"));
         }
-        for (key, node) in section("volumes")? {
-            let name = definitions.volumes.entry(key.value.to_string()).or_insert_with(|| key.value.to_string());
-            for (_, written) in self.keys(node, &VOLUME)? {
-                if let Some(written) = self.optional_text(written)? {
-                    *name = written.value;
-                }
+        let mut profiles = Vec::new();
+        for (node, scope) in layers.iter().filter_map(|layer| Some((get(&layer.node, "profiles")?, &layer.scope))) {
+            profiles.extend(self.within(scope, |reader| reader.texts(node))?.into_iter().map(|profile| profile.value));
+        }
+        known.extend(profiles.clone());
+        let enabled = match &request.profiles[..] {
+            [] => self.variable("COMPOSE_PROFILES").unwrap_or_default(),
+            given => given.join(","),
+        };
+        let selects = |enabled: &str| enabled == "*" || profiles.iter().any(|profile| profile == enabled);
+        let mut draft = Draft::default();
+        draft.service.name = name.clone();
+        draft.scope = layers[0].scope.clone();
+        if request.omitted.contains(&name.value) {
+            draft.service.replicas = Some(name.with(0));
+        } else if !profiles.is_empty() && !enabled.split(',').map(str::trim).any(selects) {
+            draft.is_inactive = true;
+        } else if layers.iter().any(|layer| get(&layer.node, "provider").is_some()) {
+            self.warn(&name.at, &format!("the service `{}` is omitted, because it has a `provider`", name.value));
+            draft.service.replicas = Some(name.with(0));
+        } else {
+            for Layer { node, scope } in layers {
+                let result = self.within(scope, |reader| reader.service(&mut draft, node, project));
+                self.report(result);
             }
         }
-        let drafts = &mut definitions.services;
-        for (key, node) in section("services")? {
-            let name = &*key.value;
-            if name.is_empty() || !name.chars().all(|letter| letter.is_ascii_alphanumeric() || "._-".contains(letter)) {
-                let error = Error::new(&key.at, format!("invalid service name `{name}`"));
-                return Err(error.help("use letters, digits, `.`, `_` and `-`"));
-            }
-            let index = drafts.iter().position(|draft| draft.service.name.value == name).unwrap_or(drafts.len());
-            if index == MAX_SERVICES {
-                return Err(Error::new(&key.at, format!("a project is limited to {MAX_SERVICES} services")));
-            } else if index == drafts.len() {
-                drafts.push(Draft::default());
-                drafts[index].service.name = key.with(name.to_owned());
-            }
-            let result = self.service(&mut drafts[index], node, project);
-            self.report(result);
-        }
-        Ok(())
+        Ok(draft)
     }
 
     /// Warns of the first two services that have no network in common.
@@ -149,25 +164,29 @@ impl Reader<'_> {
     }
 
     /// Adds the enabled services to the project.
-    fn resolve(&mut self, Definitions { mut services, volumes, networks }: Definitions) {
-        let profiles = self.variable("COMPOSE_PROFILES").unwrap_or_default();
-        let profiles: BTreeSet<&str> = profiles.split(',').map(str::trim).collect();
-        let is_active = |profile: &Spanned| profiles.contains("*") || profiles.contains(&*profile.value);
+    fn resolve(&mut self, Definitions { mut services, networks }: Definitions, sections: &Sections) {
         let names = |keep: &dyn Fn(&Draft) -> bool| -> BTreeSet<String> {
             services.iter().filter(|draft| keep(draft)).map(|draft| draft.service.name.value.clone()).collect()
         };
         let all = names(&|_| true);
-        let active = names(&|draft| draft.profiles.is_empty() || draft.profiles.iter().any(is_active));
+        let active = names(&|draft| !draft.is_inactive);
         let enabled = &active - &names(&|draft| draft.service.replicas.as_ref().is_some_and(|count| count.value == 0));
         services.retain(|draft| enabled.contains(&draft.service.name.value));
         self.warn_of_isolation(&services);
+        for draft in &mut services {
+            let result = self.mount_resources(draft, sections);
+            self.report(result);
+            self.omit_host_mounts(&mut draft.service);
+        }
+        let result = self.inherit_volumes(&mut services);
+        self.report(result);
         for mut draft in services {
             for (name, condition) in &draft.service.depends_on {
                 if !all.contains(name) {
                     self.report(Err(undefined("service", &condition.with(name), all.iter())));
                 } else if !active.contains(name) && !draft.optional.contains(name) {
                     let error = Error::new(&condition.at, format!("the service `{name}` is in no active profile"));
-                    self.report(Err(error.help("add its profile to `COMPOSE_PROFILES`")));
+                    self.report(Err(error.help("enable its profile with `--profile` or `COMPOSE_PROFILES`")));
                 }
             }
             draft.service.depends_on.retain(|name, _| enabled.contains(name));
@@ -176,18 +195,8 @@ impl Reader<'_> {
             {
                 self.report(Err(undefined("network", &name.with(&name.value), networks.iter())));
             }
-            for mount in draft.service.mounts.values_mut() {
-                let MountSource::Volume(key) = &mount.value.source else { continue };
-                let Some(name) = volumes.get(key) else {
-                    self.report(Err(undefined("volume", &mount.with(key), volumes.keys())));
-                    break;
-                };
-                if let Err(error) = self.count_bytes(&mount.at, name.len()) {
-                    return self.report(Err(error));
-                }
-                mount.value.source = MountSource::Volume(name.clone());
-            }
-            let result = self.finish(draft).map(|service| self.project.services.push(service));
+            let finished = self.within(&draft.scope.clone(), |reader| reader.finish(draft));
+            let result = finished.map(|service| self.project.services.push(service));
             self.report(result);
         }
     }

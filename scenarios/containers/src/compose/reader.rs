@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
+use super::scope::Scope;
 use super::variables::Substitution;
 use super::yaml::{Entry, MAX_ENTRIES, Node, Value};
 use super::{Command, Error, Host, MAX_FILE_BYTES, Position, Project, Secrets, Source, Spanned, dotenv, scalars};
@@ -26,16 +27,17 @@ pub(super) struct Keys {
 }
 
 pub(super) struct Reader<'a> {
-    host: &'a dyn Host,
+    pub(super) host: &'a dyn Host,
     /// The directory of the first Compose file.
     pub(super) directory: PathBuf,
-    /// The variables of `.env`.
-    pub(super) defaults: Variables,
+    pub(super) scope: Scope,
     pub(super) project: Project,
     /// `None` if secrets are inserted like other values.
     pub(super) secrets: Option<Secrets<'a>>,
     pub(super) is_masking: bool,
-    /// The variables of `.env` that contain a secret one.
+    /// The variables that each variable of `.env` is built from.
+    pub(super) ingredients: BTreeMap<String, BTreeSet<String>>,
+    /// The variables of `secrets`, and those of `.env` that contain a secret one.
     pub(super) derived: BTreeSet<String>,
     /// Becomes [`Project::stored`].
     pub(super) stored: RefCell<BTreeSet<(String, String)>>,
@@ -52,6 +54,7 @@ pub(super) fn mismatch(node: &Node, expected: &str) -> Error {
         Value::Text { .. } => "a single value",
         Value::List(_) => "a list",
         Value::Map(_) => "a mapping",
+        Value::Reset | Value::Override(_) => "a tag",
         Value::Tagged(tag) => return Error::new(&node.at, format!("the tag `{tag}` is not supported")),
     };
     Error::new(&node.at, format!("expected {expected}, found {found}"))
@@ -98,17 +101,18 @@ pub(super) fn items(node: &Node) -> Result<&[Node], Error> {
 
 impl<'a> Reader<'a> {
     pub(super) fn new(host: &'a dyn Host, directory: &Path, start: usize) -> Reader<'a> {
-        let (defaults, project, warned) = Default::default();
+        let (scope, project, warned) = Default::default();
         Reader {
             host,
             directory: directory.to_owned(),
-            defaults,
+            scope,
             project,
             next: start,
             bytes: 0,
             warned,
             secrets: None,
             is_masking: false,
+            ingredients: BTreeMap::new(),
             derived: BTreeSet::new(),
             stored: RefCell::default(),
         }
@@ -126,11 +130,16 @@ impl<'a> Reader<'a> {
         self.warn_once(Some(at.start), at, message);
     }
 
+    /// Warns once for each subject, however many services have it.
     pub(super) fn warn_ignored(&mut self, at: &Position, subject: &str) {
-        self.warn(at, &format!("{subject} is ignored, so services may behave differently than under Docker"));
+        self.warn_once(
+            None,
+            at,
+            &format!("{subject} is ignored, so services may behave differently than under Docker"),
+        );
     }
 
-    fn warn_once(&mut self, scope: Option<usize>, at: &Position, message: &str) {
+    pub(super) fn warn_once(&mut self, scope: Option<usize>, at: &Position, message: &str) {
         if self.warned.len() <= MAX_WARNINGS
             && self.warned.insert((scope, message.to_owned()))
             && let Some(source) = self.project.sources.iter().rfind(|source| source.start <= at.start)
@@ -175,15 +184,6 @@ impl<'a> Reader<'a> {
         Ok(self.project.sources.iter().find(|source| source.path == file.value))
     }
 
-    /// Reads `.env`.
-    pub(super) fn read_defaults(&mut self, at: &Position) -> Result<(), Error> {
-        let file = Spanned { at: at.clone(), value: self.directory.join(".env") };
-        let mut defaults = Variables::new();
-        self.env_file(&file, false, false, &Variables::new(), &mut defaults)?;
-        self.defaults = defaults;
-        Ok(())
-    }
-
     /// Adds the variables of an environment file. Its values can also refer to those in `outer`.
     pub(super) fn env_file(
         &mut self,
@@ -226,7 +226,7 @@ impl<'a> Reader<'a> {
     }
 
     pub(super) fn variable(&self, name: &str) -> Option<String> {
-        self.host.variable(name).or_else(|| Some(self.defaults.get(name)?.value.clone()))
+        self.host.variable(name).or_else(|| Some(self.scope.defaults.get(name)?.value.clone()))
     }
 
     fn substitute(&mut self, at: &Position, text: &str, scopes: &[&Variables]) -> Result<Spanned, Error> {

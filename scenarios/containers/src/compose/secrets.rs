@@ -6,6 +6,7 @@ use std::fmt::{self, Write};
 use std::path::{Path, PathBuf};
 
 use super::reader::{MAX_TOTAL_BYTES, Reader, Variables};
+use super::scope::DOTENV;
 use super::{Error, Host, Spanned, scalars};
 
 /// Begins a reference to a secret.
@@ -39,6 +40,8 @@ pub(super) fn looks_secret(name: &str, value: &str) -> bool {
 pub(super) struct Origin {
     /// The directory of `.env`, relative to the scenario.
     pub(super) directory: PathBuf,
+    /// The files that replace `.env`, as in a scope. `or:` begins a list, and `env:` continues it.
+    pub(super) env_files: Vec<Vec<PathBuf>>,
     /// The `env_file`, relative to that directory.
     pub(super) file: Option<PathBuf>,
     pub(super) is_raw: bool,
@@ -70,10 +73,15 @@ fn decode(text: &str) -> Option<String> {
 
 impl fmt::Display for Reference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Origin { directory, file, is_raw } = &self.origin;
+        let Origin { directory, env_files, file, is_raw } = &self.origin;
         encode(f, SECRET_PREFIX, &self.name)?;
         if !directory.as_os_str().is_empty() {
             encode(f, ",dir:", &directory.to_string_lossy())?;
+        }
+        for (list, files) in env_files.iter().enumerate() {
+            for (index, file) in files.iter().enumerate() {
+                encode(f, if list > 0 && index == 0 { ",or:" } else { ",env:" }, &file.to_string_lossy())?;
+            }
         }
         if let Some(file) = file {
             encode(f, ",file:", &file.to_string_lossy())?;
@@ -92,6 +100,10 @@ impl Reference {
         for field in fields {
             match field.split_once(':') {
                 Some(("dir", path)) => origin.directory = decode(path)?.into(),
+                Some(("env", path)) if !origin.env_files.is_empty() => {
+                    origin.env_files.last_mut()?.push(decode(path)?.into())
+                }
+                Some(("env" | "or", path)) => origin.env_files.push(vec![decode(path)?.into()]),
                 Some(("file", path)) => origin.file = Some(decode(path)?.into()),
                 None if field == "raw" => origin.is_raw = true,
                 _ => return None,
@@ -163,7 +175,8 @@ impl<'a> Secrets<'a> {
     }
 
     fn value(&mut self, Reference { name, origin }: &Reference) -> Result<String, Error> {
-        let path = self.base.join(&origin.directory).join(origin.file.as_deref().unwrap_or(Path::new(".env")));
+        let file = origin.file.as_ref().or(origin.env_files.iter().flatten().last());
+        let path = self.base.join(&origin.directory).join(file.map_or(Path::new(DOTENV), PathBuf::as_path));
         if !self.files.contains_key(origin) {
             let unreadable =
                 |cause: Error| error(format!("cannot read `{name}` from {}: {}", path.display(), cause.message));
@@ -183,14 +196,17 @@ impl<'a> Secrets<'a> {
 
     fn read(&mut self, origin: &Origin) -> Result<Variables, Error> {
         let mut reader = Reader::new(self.host, &self.base.join(&origin.directory), 0);
-        reader.read_defaults(&(0..0))?;
+        let default = origin.env_files.is_empty().then(|| vec![DOTENV.into()]);
+        for files in origin.env_files.iter().cloned().chain(default) {
+            reader.add_defaults(&(0..0), files, false)?;
+        }
         let mut variables = Variables::new();
         match &origin.file {
             Some(file) => {
                 let file = Spanned { at: 0..0, value: reader.directory.join(file) };
                 reader.env_file(&file, false, origin.is_raw, &Variables::new(), &mut variables)?;
             }
-            None => variables = reader.defaults,
+            None => variables.clone_from(&reader.scope.defaults),
         }
         self.paths.extend(reader.project.sources.into_iter().map(|source| source.path));
         Ok(variables)

@@ -3,27 +3,34 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::reader::{Keys, Reader, get, items, require};
+use super::resources::Grant;
+use super::scope::Scope;
 use super::yaml::{Node, Value};
 use super::{Command, Condition, Error, Exemption, Healthcheck, Restart, Service, Spanned};
 
 const SERVICE: Keys = Keys {
-    read: "annotations build command container_name depends_on deploy entrypoint env_file environment healthcheck \
+    read: "configs label_file provider secrets volumes_from \
+           annotations build command container_name depends_on deploy entrypoint env_file environment healthcheck \
            hostname image labels networks ports post_start profiles restart scale tmpfs user volumes working_dir \
            init stdin_open stop_grace_period stop_signal tty ulimits",
-    ignored: "attach develop expose logging pull_policy",
-    warned: "cpu_shares cpus cpuset group_add mem_limit mem_reservation memswap_limit \
+    ignored: "extends pull_refresh_after attach develop expose logging pull_policy",
+    warned: "blkio_config cap_add cap_drop cgroup cgroup_parent cpu_count cpu_percent cpu_period cpu_quota \
+             cpu_rt_period cpu_rt_runtime credential_spec device_cgroup_rules devices gpus ipc=private isolation \
+             mem_swappiness models oom_kill_disable oom_score_adj pid pids_limit pre_start pre_stop privileged=false \
+             read_only=false runtime=runc security_opt storage_opt sysctls use_api_socket=false userns_mode uts \
+             cpu_shares cpus cpuset group_add mem_limit mem_reservation memswap_limit \
              platform=linux/amd64 shm_size",
 };
 const DEPLOY: Keys = Keys {
     read: "replicas restart_policy",
-    ignored: "labels placement rollback_config update_config",
+    ignored: "endpoint_mode labels placement rollback_config update_config",
     warned: "mode=replicated resources",
 };
 const DEPENDENCY: Keys = Keys { read: "condition required", ignored: "restart", warned: "" };
 const ENV_FILE: Keys = Keys { read: "path required format", ignored: "", warned: "" };
 const HEALTHCHECK: Keys =
     Keys { read: "test disable interval timeout retries start_period start_interval", ignored: "", warned: "" };
-const HOOK: Keys = Keys { read: "command", ignored: "", warned: "user privileged=false" };
+const HOOK: Keys = Keys { read: "command", ignored: "", warned: "environment user privileged=false working_dir" };
 const NETWORK: Keys = Keys { read: "aliases ipv4_address", ignored: "", warned: "priority gw_priority" };
 
 const EXEMPTION_KEYS: [&str; 2] = ["com.antithesis.exclude_from_faults", "com.antithesis.exclude.faults"];
@@ -32,13 +39,20 @@ const EXEMPTION_KEYS: [&str; 2] = ["com.antithesis.exclude_from_faults", "com.an
 #[derive(Default)]
 pub(super) struct Draft {
     pub(super) service: Service,
-    pub(super) profiles: Vec<Spanned>,
+    /// Whether none of its profiles is enabled.
+    pub(super) is_inactive: bool,
     /// The dependencies with `required: false`.
     pub(super) optional: BTreeSet<String>,
     pub(super) networks: Vec<Spanned>,
     /// The fixed addresses, by network.
     addresses: BTreeMap<String, Spanned>,
-    env_files: Vec<Node>,
+    /// The secrets and configs, by target.
+    pub(super) grants: BTreeMap<String, Grant>,
+    /// The services whose volumes it mounts, each with whether they are read-only.
+    pub(super) volumes_from: BTreeMap<String, bool>,
+    /// The scope of its first definition.
+    pub(super) scope: Scope,
+    env_files: Vec<(Node, Scope)>,
     environment: Vec<(Spanned, Option<Spanned>)>,
     /// The labels and annotations.
     labels: BTreeMap<String, Option<Spanned>>,
@@ -80,8 +94,13 @@ impl Reader<'_> {
             "command" => service.command = Some(self.command(node)?),
             "entrypoint" => service.entrypoint = Some(self.command(node)?),
             "environment" => draft.environment.extend(self.environment(node)?),
-            "env_file" => draft.env_files.extend_from_slice(items(node)?),
-            "profiles" => draft.profiles.extend(self.texts(node)?),
+            "env_file" => draft.env_files.extend(items(node)?.iter().map(|item| (item.clone(), self.scope.clone()))),
+            // These decide whether the other keys are read at all.
+            "profiles" | "provider" => {}
+            "secrets" => self.grants(draft, "secret", node)?,
+            "configs" => self.grants(draft, "config", node)?,
+            "volumes_from" => self.volume_sources(draft, node)?,
+            "label_file" => self.label_files(draft, node)?,
             "depends_on" => self.dependencies(draft, node)?,
             "networks" => self.networks(draft, node)?,
             "ports" => self.ports(service, node)?,
@@ -108,7 +127,7 @@ impl Reader<'_> {
             }
             "volumes" => {
                 for item in items(node)? {
-                    service.mounts.extend([self.mount(item)?]);
+                    service.mounts.extend(self.mount(item)?);
                 }
             }
             "tmpfs" => {
@@ -120,6 +139,19 @@ impl Reader<'_> {
                 draft.labels.extend(self.assignments(node)?.into_iter().map(|(name, value)| (name.value, value)));
             }
             _ => unreachable!("`{key}` is declared but not read"),
+        }
+        Ok(())
+    }
+
+    fn label_files(&mut self, draft: &mut Draft, node: &Node) -> Result<(), Error> {
+        let mut labels = BTreeMap::new();
+        for item in items(node)? {
+            let path = self.path(item)?;
+            let file = item.with(self.directory.join(path));
+            self.masked(|reader| reader.env_file(&file, true, false, &BTreeMap::new(), &mut labels))?;
+        }
+        for (name, value) in labels {
+            draft.labels.entry(name).or_insert(Some(value));
         }
         Ok(())
     }
@@ -159,6 +191,8 @@ impl Reader<'_> {
     fn healthcheck(&mut self, check: &mut Healthcheck, node: &Node) -> Result<(), Error> {
         for (key, value) in self.keys(node, &HEALTHCHECK)? {
             match &*key.value {
+                // An empty list selects the test of the image.
+                "test" if items(value)?.is_empty() => check.test = None,
                 "test" => check.test = Some(self.health_test(value)?),
                 "interval" => check.interval = self.duration(value)?,
                 "timeout" => check.timeout = self.duration(value)?,
@@ -193,11 +227,10 @@ impl Reader<'_> {
         let mut service = draft.service;
         let own =
             draft.environment.iter().filter_map(|(name, value)| Some((name.value.clone(), value.clone()?))).collect();
-        for node in &draft.env_files {
-            let is_long = matches!(node.value, Value::Map(_));
-            let path = if is_long { self.keys(node, &ENV_FILE).and(require(node, "path"))? } else { node };
-            let path = self.text(path)?;
-            let file = path.with(self.directory.join(self.host_path(&path.value)));
+        for (node, scope) in &draft.env_files {
+            let written = self.short_form(node, &ENV_FILE, "path")?;
+            let path = self.within(scope, |reader| reader.text(written).map(|path| reader.host_path(&path.value)))?;
+            let file = written.with(self.directory.join(path));
             let raw =
                 get(node, "format").map(|format| self.parsed(format, "`raw`", |text| (text == "raw").then_some(())));
             let is_required = self.flag(node, "required", true)?;

@@ -19,7 +19,7 @@ impl Host for Memory<'_> {
 fn project(files: &[(&str, &str)]) -> Project {
     let names = files.iter().filter(|(name, _)| name.ends_with(".yaml"));
     let paths: Vec<_> = names.map(|(name, _)| Spanned { at: 0..0, value: Path::new("_My App").join(name) }).collect();
-    read(&paths, 0, &Memory(files))
+    read(&Request { files: paths, ..Request::default() }, 0, &Memory(files))
 }
 
 fn services(files: &[(&str, &str)]) -> Vec<Service> {
@@ -114,7 +114,7 @@ fn yaml_is_as_lenient_as_in_compose() {
     assert_eq!(value(service("command: [a, -, -]").command), ["a", "-", "-"]);
     let text = "services:\n  a:\n    command: 'a\n    é\nc'\n";
     assert_eq!(value(services(&[("c.yaml", text)]).remove(0).command), ["a", "é", "c"]);
-    assert!(error(&[("c.yaml", &format!("{text}    pid: host"))]).starts_with("pid: "));
+    assert!(error(&[("c.yaml", &format!("{text}    pod: host"))]).starts_with("pod: "));
 }
 
 #[test]
@@ -172,7 +172,7 @@ fn disabled_services_are_left_out() {
 #[test]
 fn mistakes_are_reported_at_their_position() {
     for (keys, expected) in [
-        ("privileged: true", "privileged: the Compose key `privileged` is not supported"),
+        ("superuser: true", "superuser: the Compose key `superuser` is not supported"),
         ("imgae: x", "imgae: the Compose key `imgae` is not supported here; did you mean `image`?"),
         ("deploy: {restart_policy: {condition: often}}", "often: expected `none`"),
         ("user: a, user: b", "user: duplicate key"),
@@ -181,7 +181,7 @@ fn mistakes_are_reported_at_their_position() {
         ("user: '${A'", "'${A': `${` is not closed"),
         ("user: \"\\0\"", "\"\\0\": the value contains a null character"),
         ("user: “a”", "“a”: the value has curly quotes"),
-        ("user: !reset x", "x: the tag `!reset` is not supported"),
+        ("user: !other x", "x: the tag `!other` is not supported"),
         ("user: [a]", "[: expected a string, found a list"),
         ("user: &a [*a]", "*a: the alias contains itself"),
         ("user: a: b", ": invalid YAML"),
@@ -198,7 +198,7 @@ fn mistakes_are_reported_at_their_position() {
         ("volumes: [dat:/d]", "dat:/d: undefined volume `dat`; did you mean `data`?"),
         ("volumes: [data:/d:r]", "data:/d:r: the mount option `r`"),
         ("volumes: [data]", "data: the mount target"),
-        ("volumes: [{type: image}]", "image: the mount type"),
+        ("volumes: [{type: tape}]", "tape: the mount type"),
         ("env_file: none", "none: cannot read"),
         ("labels: {com.antithesis.exclude_from_faults: net}", "net: unknown fault class"),
         ("scale: 0", ": the Compose file has no enabled `services`"),
@@ -248,6 +248,9 @@ fn settings_that_are_not_simulated_are_warnings() {
         let warnings = warnings(&with_keys(keys));
         assert!(warnings.len() == 1 && warnings[0].contains(expected), "{keys}: {warnings:?}");
     }
-    let many = warnings(&with_keys(&format!("tmpfs: [{}]", "'/t:ro', ".repeat(200))));
+    let many = warnings(&with_keys(&format!(
+        "tmpfs: [{}]",
+        (0..200).map(|size| format!("'/t:size={size}', ")).collect::<String>()
+    )));
     assert!(many.len() == 101 && many[100].ends_with("further warnings are omitted"), "{many:?}");
 }

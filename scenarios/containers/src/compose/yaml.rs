@@ -32,6 +32,21 @@ pub(super) enum Value {
     Map(Rc<[Entry]>),
     /// A value with a custom tag, which is an error only where the value is needed.
     Tagged(Rc<str>),
+    /// `!reset`, which removes the value of earlier files.
+    Reset,
+    /// `!override`, which replaces it instead of merging.
+    Override(Rc<Value>),
+}
+
+impl Node {
+    /// Returns the number of values in it.
+    pub(super) fn size(&self) -> usize {
+        1 + match &self.value {
+            Value::List(items) => items.iter().map(Node::size).sum(),
+            Value::Map(entries) => entries.iter().map(|(_, value)| value.size()).sum(),
+            _ => 0,
+        }
+    }
 }
 
 /// A collection whose end has not been read.
@@ -88,7 +103,7 @@ pub(super) fn parse(text: &str, start: usize) -> Result<Vec<Node>, Error> {
                     "~" | "null" | "Null" | "NULL" if is_plain => Value::Null,
                     text => Value::Text { text: text.into(), is_plain },
                 };
-                (Node { at: at.clone(), value: tagged(tag.as_deref()).unwrap_or(value) }, anchor, 1)
+                (Node { at: at.clone(), value: with_tag(tagged(tag.as_deref()), value) }, anchor, 1)
             }
             Event::Alias(anchor) => {
                 let (node, size) = anchors.get(&anchor).ok_or_else(|| Error::new(&at, "the alias contains itself"))?;
@@ -132,6 +147,14 @@ fn tagged(tag: Option<&Tag>) -> Option<Value> {
     }
 }
 
+fn with_tag(tagged: Option<Value>, value: Value) -> Value {
+    match tagged {
+        Some(Value::Tagged(tag)) if &*tag == "!reset" => Value::Reset,
+        Some(Value::Tagged(tag)) if &*tag == "!override" => Value::Override(Rc::new(value)),
+        other => other.unwrap_or(value),
+    }
+}
+
 impl Open {
     fn finish(self, is_mapping: bool) -> Result<Node, Error> {
         let (length, value) = if is_mapping {
@@ -143,7 +166,7 @@ impl Open {
         if length > MAX_ENTRIES {
             return Err(Error::new(&self.at, format!("a list or mapping is limited to {MAX_ENTRIES} entries")));
         }
-        Ok(Node { at: self.at, value: self.tagged.unwrap_or(value) })
+        Ok(Node { at: self.at, value: with_tag(self.tagged, value) })
     }
 }
 

@@ -20,6 +20,7 @@ use super::inspect;
 #[cfg(feature = "protocols")]
 use super::{demo, placements};
 
+mod compose;
 mod groups;
 #[cfg(feature = "programs")]
 mod maelstrom;
@@ -152,7 +153,11 @@ pub(crate) enum Command {
 }
 
 /// Runs the command that the arguments name.
-pub(crate) fn dispatch(cli: Cli, tables: Tables) -> Exit {
+pub(crate) fn dispatch(mut cli: Cli, tables: Tables) -> Exit {
+    if let Err(error) = compose::select(&mut cli, &tables) {
+        tell(&error);
+        return Exit::Usage;
+    }
     if let Command::Hunt(args) = &cli.command
         && let Some(error) = args.missing_budget()
     {

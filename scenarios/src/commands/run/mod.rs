@@ -39,6 +39,7 @@ pub(crate) struct Run {
     /// Scenario files, or directories that contain them
     #[arg(default_value = "scenarios", value_name = "FILE|DIR")]
     #[cfg_attr(feature = "programs", arg(default_value_if("bin", clap::builder::ArgPredicate::IsPresent, None)))]
+    #[arg(default_value_if("compose_files", clap::builder::ArgPredicate::IsPresent, "."))]
     pub(crate) paths: Vec<PathBuf>,
 
     /// Override the files' seeds with a range, `0..1000` (end excluded), or with random seeds,
@@ -104,6 +105,9 @@ pub(crate) struct Run {
     #[cfg(feature = "programs")]
     #[command(flatten)]
     pub(crate) maelstrom: crate::cli::maelstrom::MaelstromTest,
+
+    #[command(flatten)]
+    pub(crate) compose: crate::cli::Compose,
 }
 
 /// Value of `--seeds`.

@@ -39,7 +39,9 @@ mod table;
 #[derive(Args, Debug)]
 pub(crate) struct Shrink {
     /// Saved case or scenario; with `--table`, any number of files or directories
-    #[arg(required = true, value_name = "FILE")]
+    #[arg(value_name = "FILE")]
+    #[arg(default_value_if("compose_files", clap::builder::ArgPredicate::IsPresent, "."))]
+    #[arg(required = false, required_unless_present = "compose_files")]
     pub(crate) paths: Vec<PathBuf>,
 
     /// Shrink the failures of several scenarios and print their sizes as a Markdown table
@@ -76,6 +78,9 @@ pub(crate) struct Shrink {
     /// Output format
     #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
     pub(crate) format: Format,
+
+    #[command(flatten)]
+    pub(crate) compose: crate::cli::Compose,
 }
 
 /// Time between two lines about the progress.

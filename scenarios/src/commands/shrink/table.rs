@@ -17,6 +17,7 @@ use crate::cli::{Format, Look};
 use crate::commands::refuse;
 use crate::execution::run_once::{Subject, fails_by};
 use crate::guard::interrupt;
+use crate::input::selection::Selection;
 use crate::output::destination::require_regular;
 use crate::output::progress::Show;
 use crate::output::terminal::{print, stderr_style, tell};
@@ -117,7 +118,7 @@ fn row(
     stop: &AtomicBool,
 ) -> Result<ShrinkRow, String> {
     let protocol = Subject { scenario: &scenario, side: Side::Own }.protocol();
-    let to = folder.join(scenario.path.file_name().unwrap_or_default());
+    let to = folder.join(Selection::of(&scenario.path).file.file_name().unwrap_or_default());
     require_regular(&to)?;
     let began = Instant::now();
     let wanted = Wanted { seed: Some(seed), to: Some(to.clone()), budget: budget(args, stop) };

@@ -20,6 +20,7 @@ fn is_known_later(software: &Software, path: &Path) -> bool {
     let Some(path) = software.container.resolve(path) else { return false };
     match software.container.mount_of(&path).map(|mount| &mount.source) {
         Some(Source::Host(_)) => false,
+        Some(Source::Volume(volume)) if matches!(volume.content, Content::File(..)) => true,
         Some(Source::Volume(volume)) if volume.is_shared && !matches!(volume.content, Content::Host(_)) => true,
         _ => software.setup.is_some() || path.starts_with(SCENARIO) || path.starts_with(DATA),
     }

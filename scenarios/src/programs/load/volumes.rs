@@ -1,4 +1,4 @@
-//! Reads `volumes` and `tmpfs`.
+//! Reads `volumes`, `tmpfs` and `mounted-files`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Component, Path, PathBuf};
@@ -6,15 +6,19 @@ use std::{env, io, slice};
 
 use shaketable_containers::image::resolve;
 use shaketable_guest::SCENARIO;
-use shaketable_guest::container::{Content, Mount, Source, Volume};
-use shaketable_sim::param::{ParamError, Raw, RawKind};
+use shaketable_guest::container::{Attributes, Content, Mount, Source, Volume};
+use shaketable_sim::param::{Entry, ParamError, Raw, RawKind};
 
 use super::container::Tables;
 use super::{Reader, setting, text};
 use crate::programs::container::Container;
+use crate::programs::template::unescape;
+use crate::runtime::program::MOUNTED_FILES;
 
 /// Options for SELinux, for file sharing on macOS and for mount propagation, which machines lack.
 const HOST_OPTIONS: [&str; 7] = ["z", "Z", "cached", "delegated", "consistent", "private", "rprivate"];
+
+const SUBPATH: &str = "subpath=";
 
 /// The options that every tmpfs has.
 const TMPFS_OPTIONS: [&str; 3] = ["rw", "exec", "mode=1777"];
@@ -51,10 +55,32 @@ fn tmpfs(place: &Raw) -> Result<(&str, Source), ParamError> {
     }
 }
 
+fn mounted_file(Entry { key, value: file, .. }: &Entry) -> Result<(&str, Source), ParamError> {
+    let number = |key, default| match file.get(key) {
+        Some(&Raw { kind: RawKind::Int(number), .. }) => u32::try_from(number).unwrap_or(default),
+        _ => default,
+    };
+    let content = unescape(text(file.get("content")).unwrap_or_default())
+        .ok_or_else(|| file.error("a mounted file cannot have placeholders").help("write `{{name}}` for `{name}`"))?;
+    let attributes = Attributes { user: number("uid", 0), group: number("gid", 0), mode: number("mode", 0o444) };
+    Ok((
+        key,
+        Source::Volume(Volume { content: Content::File(content.as_bytes().into(), attributes), ..Volume::default() }),
+    ))
+}
+
+fn subpath(path: &str, place: &Raw) -> Result<PathBuf, ParamError> {
+    let parts = Path::new(path).components().filter(|part| *part != Component::CurDir);
+    if parts.clone().all(|part| matches!(part, Component::Normal(_))) {
+        return Ok(parts.collect());
+    }
+    Err(place.error(format!("the subpath `{path}` leaves its volume")).help("write a relative path without `..`"))
+}
+
 /// Returns the canonical source of a bind mount, and its content. As in Docker, a missing source
 /// is an empty directory.
-fn bind_source(source: &str, base: &Path) -> io::Result<(PathBuf, Content)> {
-    let path = match Path::new(source).strip_prefix("~") {
+fn bind_source(source: &Path, base: &Path) -> io::Result<(PathBuf, Content)> {
+    let path = match source.strip_prefix("~") {
         Ok(rest) => env::home_dir().ok_or_else(|| io::Error::other("there is no home directory"))?.join(rest),
         Err(_) => base.join(source),
     };
@@ -76,7 +102,7 @@ fn volume<'a>(place: &'a Raw, base: &Path, binds: &mut Vec<PathBuf>) -> Result<(
     let item = text(Some(place)).unwrap_or_default();
     let (source, target, options) = match item.split(':').collect::<Vec<_>>()[..] {
         [target] => (None, target, ""),
-        [target, options @ ("ro" | "rw" | "nocopy")] => (None, target, options),
+        [target, options @ ("ro" | "rw" | "nocopy" | "ro,nocopy")] => (None, target, options),
         [source, target] => (Some(source), target, ""),
         [source, target, options] => (Some(source), target, options),
         _ => return Err(place.error(format!("`{item}` has too many colons")).help("write `[SOURCE:]TARGET[:ro]`")),
@@ -86,17 +112,19 @@ fn volume<'a>(place: &'a Raw, base: &Path, binds: &mut Vec<PathBuf>) -> Result<(
         match option {
             "ro" | "rw" => volume.is_read_only = option == "ro",
             "nocopy" => volume.content = Content::Empty,
+            _ if option.starts_with(SUBPATH) => volume.subpath = subpath(&option[SUBPATH.len()..], place)?,
             _ => {
                 return Err(place
                     .error(format!("unsupported volume option `{option}`"))
-                    .help("write `ro`, `rw` or `nocopy`"));
+                    .help("write `ro`, `rw`, `nocopy` or `subpath=DIRECTORY`"));
             }
         }
     }
     match source {
         Some(source) if source.starts_with(['.', '/', '~']) => {
+            let inner: PathBuf = Path::new(source).iter().chain(&std::mem::take(&mut volume.subpath)).collect();
             let (path, content) =
-                bind_source(source, base).map_err(|error| place.error(format!("cannot mount `{source}`: {error}")))?;
+                bind_source(&inner, base).map_err(|error| place.error(format!("cannot mount `{source}`: {error}")))?;
             let index = binds.iter().position(|known| *known == path).unwrap_or(binds.len());
             binds.push(path);
             (volume.name, volume.content) = (Some(format!(".bind-{index}")), content);
@@ -122,6 +150,8 @@ impl Reader {
         for table in tables.iter().rev() {
             let (base, mut own) = (&self.program.paths.base, BTreeMap::new());
             let volumes = items(table, "volumes").iter().map(|place| (place, volume(place, base, binds)));
+            let files = setting(table, MOUNTED_FILES).map_or(&[][..], Raw::entries);
+            let volumes = volumes.chain(files.iter().map(|file| (&file.value, mounted_file(file))));
             for (place, mount) in volumes.chain(items(table, "tmpfs").iter().map(|place| (place, tmpfs(place)))) {
                 let added = mount.and_then(|(target, source)| {
                     let point = mount_point(container, target)

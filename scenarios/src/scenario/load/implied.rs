@@ -11,6 +11,7 @@ use super::compose;
 use super::program::runs_programs;
 use super::raw;
 use super::variables::Variables;
+use crate::input::selection::{ComposeOptions, Selection};
 use crate::runtime::program::PROGRAM;
 use crate::scenario::tables::Tables;
 
@@ -39,22 +40,48 @@ pub(crate) fn is_compose(path: &Path, text: &str) -> bool {
     (is_yaml || (!is_toml && has_services())) && !DeTable::parse(text).is_ok_and(|table| !table.get_ref().is_empty())
 }
 
+/// Returns whether an input is a Compose file, or a scenario that names one.
+pub(crate) fn uses_compose(path: &Path, text: &str) -> bool {
+    let names_one = |root: Raw| root.get(PROGRAM).is_some_and(|program| program.get("compose").is_some());
+    cfg!(feature = "programs") && (is_compose(path, text) || raw::read(text).ok().is_none_or(names_one))
+}
+
+/// Returns whether a TOML file is a scenario, unlike saved cases and an application's settings.
+pub(crate) fn is_scenario(path: &Path, text: &str) -> bool {
+    let is_written = |root: Raw| root.get("protocol").is_some() && root.get("recorded").is_none();
+    let is_output = path.iter().any(|part| part == "shaketable-out" || part == "inconclusive");
+    !is_output && raw::read(text).map_or_else(|_| text.lines().any(|line| line.starts_with("protocol")), is_written)
+}
+
+/// Returns the application that `docker compose up` would start in a directory.
+#[cfg_attr(not(feature = "programs"), expect(unused_variables, reason = "such a build reads no Compose files"))]
+pub(crate) fn application_in(directory: &Path, options: &ComposeOptions) -> Option<Selection> {
+    #[cfg(feature = "programs")]
+    return compose::application_in(directory, options);
+    #[cfg(not(feature = "programs"))]
+    None
+}
+
 /// Parses a scenario or a Compose file, and adds the implied keys.
 ///
 /// # Errors
 /// If it has a syntax error in TOML, or is a Compose file that this build cannot run.
 pub(super) fn read(path: &Path, text: &str, tables: &Tables) -> Result<(Raw, Included), ParamError> {
+    let selection = Selection::of(path);
+    let path = &selection.file;
     let (mut root, included) = if is_compose(path, text) {
         #[cfg(not(feature = "programs"))]
         return Err(ParamError::new(0..0, "Compose files need the feature `programs` of the crate `shaketable`"));
         #[cfg(feature = "programs")]
-        compose::scenario(path, text)
+        compose::scenario(&selection, text)
     } else {
         (raw::read(text)?, Included::default())
     };
     #[cfg(feature = "programs")]
-    let mut included =
-        runs_programs(&root, tables).then(|| compose::expand(&mut root, path, text)).flatten().unwrap_or(included);
+    let mut included = runs_programs(&root, tables)
+        .then(|| compose::expand(&mut root, &selection, text))
+        .flatten()
+        .unwrap_or(included);
     #[cfg(feature = "programs")]
     if runs_programs(&root, tables) {
         compose::secrets::reveal(&mut root, path, &mut included);

@@ -14,6 +14,7 @@ use shaketable_sim::swarm::Which;
 use shaketable_sim::time::Span;
 
 use crate::guard::HostLimits;
+use crate::input::selection::Selection;
 use crate::output::terminal::tell;
 use crate::runtime::program::PROGRAM;
 use crate::runtime::{InProcess, Runtime};
@@ -40,7 +41,7 @@ mod validate;
 mod variables;
 
 pub(crate) use diagnostics::Diagnostics;
-pub(crate) use implied::is_compose;
+pub(crate) use implied::{application_in, is_compose, is_scenario, uses_compose};
 pub(crate) use seeds::parse_seeds;
 
 /// Prints the notes about a file once, although a command may load it several times.
@@ -56,8 +57,9 @@ fn tell_once(notes: String) {
 /// # Errors
 /// If the file is invalid: all mistakes, in the order of the file.
 pub(crate) fn load(path: &Path, text: &str, tables: &Tables) -> Result<Scenario, Diagnostics> {
+    let file = &Selection::of(path).file;
     let (root, implied::Included { files, errors, hints, notes, variables }) =
-        implied::read(path, text, tables).map_err(|error| Diagnostics::new(path, text, vec![error]))?;
+        implied::read(path, text, tables).map_err(|error| Diagnostics::new(file, text, vec![error]))?;
     tell_once(notes);
     let mut parser = Parser { tables, root: &root, errors, program: None, runtime: &InProcess };
     if parser.errors.is_empty()
@@ -77,7 +79,7 @@ pub(crate) fn load(path: &Path, text: &str, tables: &Tables) -> Result<Scenario,
             error.help = Some(error.help.as_ref().map_or_else(|| hint.clone(), |help| format!("{hint}\n{help}")));
         }
     }
-    Err(Diagnostics::new(path, text, parser.errors).including(files))
+    Err(Diagnostics::new(file, text, parser.errors).including(files))
 }
 
 /// Returns the Compose files and environment files that a scenario reads.
@@ -112,8 +114,11 @@ struct Parser<'a> {
 impl Parser<'_> {
     /// Reads the scenario. Returns `None` only if a mistake was reported.
     fn scenario(&mut self, path: &Path, text: &str) -> Option<Scenario> {
-        let what =
-            if self.runs_programs() { self.program(path).map(|protocol| (protocol, None)) } else { self.protocol() };
+        let what = if self.runs_programs() {
+            self.program(&Selection::of(path).file).map(|protocol| (protocol, None))
+        } else {
+            self.protocol()
+        };
         let workload = self.workload(what.map(|(protocol, _)| protocol));
         let mut sections = self.sections(what.map(|(protocol, _)| protocol), workload);
         self.complete(&mut sections);

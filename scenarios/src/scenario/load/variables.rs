@@ -15,7 +15,7 @@ use crate::scenario::Scenario;
 pub(super) struct Variables {
     /// `[program]` with its references, if it has any.
     pub(super) masked: Option<Raw>,
-    /// The values of those references.
+    /// The values of those references, and the contents of mounted secrets.
     pub(super) secrets: Vec<String>,
     /// The files that define them.
     pub(super) files: Vec<PathBuf>,
@@ -26,7 +26,7 @@ pub(super) struct Variables {
 impl Variables {
     /// Puts the references back into a scenario that was read from `revealed`, its `[program]`.
     pub(super) fn apply(self, scenario: &mut Scenario, revealed: Option<&Raw>) {
-        if self.masked.is_none() && self.stored.is_empty() {
+        if self.secrets.is_empty() && self.stored.is_empty() {
             return;
         }
         if let Some((masked, revealed)) = self.masked.as_ref().zip(revealed) {

@@ -9,9 +9,9 @@ use std::path::{Path, PathBuf};
 
 use super::paths::set_mode;
 use super::{Handle, sorted_entries};
-use crate::container::{Container, Content, Image, Volume};
+use crate::container::{Attributes, Container, Content, Image, Volume};
 use crate::linux::data_directory::{Members, open_in_root};
-use crate::model::metadata::{Inode, Key, checkout_mode};
+use crate::model::metadata::{FIXED_TIME, Inode, Key, Owner, accessible_mode, checkout_mode};
 
 /// A file system with one directory for each volume.
 pub(in crate::linux) struct Store {
@@ -43,16 +43,44 @@ impl Store {
         let hidden =
             |file: &Path| container.hidden.iter().any(|path| file.ends_with(path)) || container.unlisted.matches(file);
         let entry = known.map_or_else(|| self.create(volume, target, &hidden), Ok)?;
+        let entry = self.descend(entry, &volume.subpath)?;
         let to = self.root.path().join(&entry);
         // As under Docker, any image fills a volume that is still empty.
         if let (Content::Image, Some(image)) = (&volume.content, &container.image)
             && let Ok(directory) = open_in_root(image.root(), target)
             && directory.metadata()?.is_dir()
+            && to.is_dir()
             && fs::read_dir(&to)?.next().is_none()
         {
             self.copy(format!("/proc/self/fd/{}/.", directory.as_raw_fd()).into(), to, Some(image), &|_| false)?;
         }
         Ok(entry)
+    }
+
+    /// Finds or creates a path in a volume. A symbolic link could lead to the host's files.
+    fn descend(&self, mut entry: PathBuf, subpath: &Path) -> io::Result<PathBuf> {
+        for name in subpath {
+            entry.push(name);
+            let path = self.root.path().join(&entry);
+            if path.is_symlink() {
+                return Err(io::Error::other("its subpath contains a symbolic link"));
+            } else if !path.exists() {
+                fs::create_dir(&path)?;
+                set_mode(&path, 0o755)?;
+            }
+        }
+        Ok(entry)
+    }
+
+    fn write_file(&mut self, path: &Path, bytes: &[u8], attributes: Attributes) -> io::Result<()> {
+        let Attributes { user, group, mode } = attributes;
+        let real_mode = accessible_mode(mode & 0o777, false);
+        fs::write(path, bytes)?;
+        set_mode(path, real_mode)?;
+        let inode =
+            Inode { mode: (mode != real_mode).then_some(mode), ..Inode::new(FIXED_TIME, Owner { user, group }) };
+        self.inodes.insert((self.root.device, fs::metadata(path)?.ino()), inode);
+        Ok(())
     }
 
     fn create(&mut self, volume: &Volume, target: &Path, hidden: &dyn Fn(&Path) -> bool) -> io::Result<PathBuf> {
@@ -67,6 +95,11 @@ impl Store {
                 shown.pop();
             }
             self.copy(source, self.root.path().join(&entry), None, hidden)?;
+        }
+        if let Content::File(bytes, attributes) = &volume.content {
+            entry.push(target.file_name().unwrap_or_default());
+            shown.pop();
+            self.write_file(&self.root.path().join(&entry), bytes, *attributes)?;
         }
         self.directories.push((shown, directory));
         self.named.extend(volume.name.clone().map(|name| (name, entry.clone())));

@@ -10,11 +10,12 @@ use shaketable_sim::faults::target::Target;
 use shaketable_sim::param::{Entry, ParamError, Raw, RawKind, suggest};
 
 use crate::programs::{escape, is_name};
+use crate::runtime::program::MOUNTED_FILES;
 use crate::scenario::load::implied::set_default;
 
 /// Each fault class, with the exemptions that together exclude it. Disk faults need a crash, and a
 /// service with all four exemptions is meant to have no faults.
-const CLASSES: [(&str, &[Exemption]); 7] = [
+pub(super) const CLASSES: [(&str, &[Exemption]); 7] = [
     ("network", &[Exemption::Network]),
     ("crash", &[Exemption::Kill]),
     ("kill", &[Exemption::Kill]),
@@ -65,7 +66,7 @@ fn command(words: &Command) -> Raw {
 }
 
 /// Returns the name of a service's group. Some service names have another meaning in scenarios.
-fn group_name(service: &str) -> String {
+pub(super) fn group_name(service: &str) -> String {
     if is_name(service) && service.parse::<Target>().is_err() {
         service.to_owned()
     } else {
@@ -153,6 +154,7 @@ fn group(service: &Service, directory: &Path) -> Raw {
         ("workdir", service.working_dir.as_ref().map(verbatim)),
         ("env", (!service.environment.is_empty()).then(|| table(name, env))),
         ("volumes", list(mounts.iter().filter_map(|(target, mount)| volume(target, mount, directory)))),
+        (MOUNTED_FILES, mounted_files(service)),
         ("tmpfs", list(tmpfs.map(|(target, mount)| text(mount, target)))),
         ("hostnames", hostnames(service)),
         ("address", service.address.as_ref().map(verbatim)),
@@ -173,20 +175,30 @@ fn group(service: &Service, directory: &Path) -> Raw {
 
 fn volume(target: &str, mount: &Spanned<Mount>, directory: &Path) -> Option<Raw> {
     let source = match &mount.value.source {
-        MountSource::Tmpfs => return None,
+        MountSource::Tmpfs | MountSource::File(_) => return None,
         MountSource::Anonymous => String::new(),
         MountSource::Volume(name) => format!("{name}:"),
         MountSource::Bind(path) => {
             format!("{}:", Path::new(".").join(directory).join(path).components().collect::<PathBuf>().display())
         }
     };
-    let options = match (mount.value.read_only, mount.value.no_copy) {
-        (false, false) => "",
-        (true, false) => ":ro",
-        (false, true) => ":nocopy",
-        (true, true) => ":ro,nocopy",
-    };
-    Some(text(mount, format!("{source}{target}{options}")))
+    let Mount { read_only, no_copy, subpath, .. } = &mount.value;
+    let subpath = subpath.as_ref().filter(|_| !source.is_empty()).map(|path| format!("subpath={path}"));
+    let options = [read_only.then_some("ro"), no_copy.then_some("nocopy"), subpath.as_deref()];
+    let options = options.into_iter().flatten().collect::<Vec<_>>().join(",");
+    let separator = if options.is_empty() { "" } else { ":" };
+    Some(text(mount, format!("{source}{target}{separator}{options}")))
+}
+
+fn mounted_files(service: &Service) -> Option<Raw> {
+    let files = service.mounts.iter().filter_map(|(target, mount)| {
+        let MountSource::File(file) = &mount.value.source else { return None };
+        let numbers = [("uid", file.uid), ("gid", file.gid), ("mode", file.mode)].into_iter();
+        let numbers = numbers
+            .filter_map(|(key, number)| Some((key, Raw { at: mount.at.clone(), kind: RawKind::Int(number?.into()) })));
+        Some((target.as_str(), table(mount, numbers.chain([("content", text(mount, escape(&file.text)))]))))
+    });
+    Some(table(&service.name, files)).filter(|files| !files.entries().is_empty())
 }
 
 /// Returns the host names, with the machine's own first, unless the group's name is the only one.

@@ -20,6 +20,9 @@ impl Host for Files<'_> {
         if let Some((_, text)) = self.already_read.filter(|(known, _)| *known == path) {
             return Ok(text.to_owned());
         }
+        if path == Path::new("/dev/null") {
+            return Ok(String::new());
+        }
         let metadata = fs::metadata(path)?;
         if metadata.is_dir() {
             return Err(ErrorKind::IsADirectory.into());

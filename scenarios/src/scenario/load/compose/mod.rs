@@ -4,16 +4,18 @@
 
 mod groups;
 mod host;
+mod options;
 pub(super) mod secrets;
 
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::slice;
 
-use shaketable_containers::compose::{self, Project, Spanned};
+use shaketable_containers::compose::{self, Project, Request, Spanned};
 use shaketable_sim::param::{ParamError, Raw, RawKind};
 
 use super::implied::{Included, set_default};
+use crate::input::selection::{ComposeOptions, Selection};
 use crate::output::shell;
 use crate::programs::printable;
 use crate::runtime::program::{PROGRAM, WAIT_FOR_WORKLOAD};
@@ -27,23 +29,43 @@ const DURATION: &str = "30s";
 const SEEDS: &str = "0..10";
 
 /// Returns the scenario that a Compose file implies.
-pub(super) fn scenario(path: &Path, content: &str) -> (Raw, Included) {
+pub(super) fn scenario(Selection { file: path, options }: &Selection, content: &str) -> (Raw, Included) {
     let file = Spanned { at: 0..0, value: path.to_owned() };
     let mut root = table(&file, [("protocol", text(&file, PROGRAM)), ("seeds", text(&file, SEEDS))]);
-    let (program, mut included) = (table(&file, []), Included::default());
-    let mut files = vec![file];
-    add_override(&mut files, &mut included);
-    let project = compose::read(
-        &files,
-        content.len() + 1,
-        &Files { already_read: Some((path, content)), base: Some(parent(path)) },
-    );
-    apply(&mut root, program, project, (&files, Path::new("")), &mut included);
+    let mut included = Included::default();
+    let files = [path].into_iter().chain(options.files.iter().skip(1)).map(|path| file.with(path.clone()));
+    let request = request(files.collect(), !options.files.is_empty(), options);
+    let host = Files { already_read: Some((path, content)), base: Some(parent(path)) };
+    let project = compose::read(&request, content.len() + 1, &host);
+    apply(&mut root, table(&file, []), project, (&request.files, Path::new("")), options, &mut included);
     (root, included)
 }
 
+pub(super) fn application_in(directory: &Path, options: &ComposeOptions) -> Option<Selection> {
+    if !directory.is_dir() {
+        return None;
+    }
+    let directory = directory.strip_prefix(".").unwrap_or(directory);
+    let mut options = options.clone();
+    if let Some(file) = compose::default_file(directory) {
+        return Some(Selection { file, options });
+    }
+    options.files = compose::listed_files(directory, &options.env_files, &Files { already_read: None, base: None });
+    let file = options.files.first().filter(|file| file.is_file())?.clone();
+    if options.env_files.is_empty() && parent(&file) != directory {
+        let candidates = [parent(&file), directory].map(|directory| directory.join(".env"));
+        options.env_files.extend(candidates.into_iter().filter(|file| file.is_file()));
+    }
+    Some(Selection { file, options })
+}
+
+fn request(files: Vec<Spanned<PathBuf>>, is_exact: bool, options: &ComposeOptions) -> Request {
+    let ComposeOptions { env_files, profiles, omitted, .. } = options.clone();
+    Request { files, is_exact, env_files, profiles, omitted }
+}
+
 /// Expands the Compose files that a scenario names. Their positions follow those of its text.
-pub(super) fn expand(root: &mut Raw, path: &Path, content: &str) -> Option<Included> {
+pub(super) fn expand(root: &mut Raw, Selection { file: path, options }: &Selection, content: &str) -> Option<Included> {
     let mut included = Included::default();
     let mut program = root.get(PROGRAM)?.clone();
     // Released scenarios may have a list with this name.
@@ -55,13 +77,11 @@ pub(super) fn expand(root: &mut Raw, path: &Path, content: &str) -> Option<Inclu
         return Some(included);
     };
     let base = parent(path).join(program.get("directory").and_then(as_path).unwrap_or(Path::new("")));
-    let mut files: Vec<_> =
+    let files: Vec<_> =
         items.iter().zip(&names).map(|(item, name)| Spanned { at: item.at.clone(), value: base.join(name) }).collect();
-    if !matches!(value.kind, RawKind::List(_)) {
-        add_override(&mut files, &mut included);
-    }
-    let project = compose::read(&files, content.len() + 1, &Files { already_read: None, base: Some(&base) });
-    apply(root, program, project, (&files, parent(names[0])), &mut included);
+    let request = request(files, matches!(value.kind, RawKind::List(_)), options);
+    let project = compose::read(&request, content.len() + 1, &Files { already_read: None, base: Some(&base) });
+    apply(root, program, project, (&request.files, parent(names[0])), options, &mut included);
     Some(included)
 }
 
@@ -73,14 +93,6 @@ fn parent(path: &Path) -> &Path {
     path.parent().unwrap_or(Path::new(""))
 }
 
-fn add_override(files: &mut Vec<Spanned<PathBuf>>, included: &mut Included) {
-    if let Some(path) = compose::override_file(&files[0].value) {
-        included.notes +=
-            &format!("note: merging {}, as `docker compose up` does\n", printable(&path.to_string_lossy()));
-        files.push(files[0].with(path));
-    }
-}
-
 /// Sets `[program]` to `program` with the services of the project. `directory` is that of the
 /// project, as the scenario would refer to it.
 fn apply(
@@ -88,11 +100,13 @@ fn apply(
     mut program: Raw,
     project: Project,
     (files, directory): (&[Spanned<PathBuf>], &Path),
+    options: &ComposeOptions,
     included: &mut Included,
 ) {
-    let Project { services, sources, errors, warnings, stored } = project;
+    let Project { services, sources, errors, warnings, notes, stored } = project;
     included.variables.stored = stored;
     included.files = sources.into_iter().map(|source| (source.path, source.text)).collect();
+    included.notes.extend(notes.iter().map(|note| format!("note: {}\n", printable(note))));
     included.notes.extend(warnings.iter().map(|warning| format!("warning: {}\n", printable(warning))));
     included.errors.extend(errors.into_iter().map(|compose::Error { at, message, help }| ParamError {
         at,
@@ -101,12 +115,20 @@ fn apply(
     }));
     if included.errors.is_empty() {
         included.hints = services.iter().filter_map(|service| build_hint(service, files)).collect();
+        options::omit(&mut program, &options.omitted);
         groups::add(&mut program, &services, directory, &mut included.errors);
+        for exemption in &options.exemptions {
+            included.errors.extend(options::exempt(&mut program, &files[0].with(exemption)).err());
+        }
         if root.get("duration").is_none() {
             set_default(&mut program, WAIT_FOR_WORKLOAD, Raw { at: files[0].at.clone(), kind: RawKind::Flag(true) });
         }
         take(root, PROGRAM);
         set_default(root, PROGRAM, program);
+        if let Some(duration) = options.duration {
+            take(root, "duration");
+            set_default(root, "duration", text(&files[0], duration.to_string()));
+        }
         set_default(root, "duration", text(&files[0], DURATION));
     }
 }

@@ -2,18 +2,18 @@
 
 use std::path::Path;
 
-use shaketable_containers::compose::{self, SECRET_PREFIX, Secrets};
+use shaketable_containers::compose::{self, Host, SECRET_PREFIX, SECRETS_DIRECTORY, Secrets};
 use shaketable_sim::param::{ParamError, Raw, RawKind};
 
 use super::host::Files;
 use crate::programs::{base_directory, escape, printable, unescape};
-use crate::runtime::program::PROGRAM;
+use crate::runtime::program::{MOUNTED_FILES, PROGRAM};
 use crate::scenario::load::implied::Included;
 
 /// The keys of a group whose texts are commands.
 const COMMANDS: [&str; 4] = ["command", "entrypoint", "healthcheck", "post-start"];
 
-fn children(raw: &mut Raw) -> Vec<(&str, &mut Raw)> {
+pub(super) fn children(raw: &mut Raw) -> Vec<(&str, &mut Raw)> {
     match &mut raw.kind {
         RawKind::Table(entries) => entries.iter_mut().map(|entry| (entry.key.as_str(), &mut entry.value)).collect(),
         RawKind::List(items) => items.iter_mut().map(|item| ("", item)).collect(),
@@ -21,7 +21,7 @@ fn children(raw: &mut Raw) -> Vec<(&str, &mut Raw)> {
     }
 }
 
-fn child<'a>(raw: &'a mut Raw, key: &str) -> Option<&'a mut Raw> {
+pub(super) fn child<'a>(raw: &'a mut Raw, key: &str) -> Option<&'a mut Raw> {
     children(raw).into_iter().find(|(name, _)| *name == key).map(|(_, value)| value)
 }
 
@@ -29,16 +29,32 @@ fn child<'a>(raw: &'a mut Raw, key: &str) -> Option<&'a mut Raw> {
 pub(in crate::scenario::load) fn reveal(root: &mut Raw, file: &Path, included: &mut Included) {
     let masked = root.get(PROGRAM).cloned();
     let host = Files { already_read: None, base: None };
-    let mut secrets = Secrets::new(&host, &base_directory(root, file));
+    let base = base_directory(root, file);
+    let mut secrets = Secrets::new(&host, &base);
     let Some(groups) = child(root, PROGRAM).and_then(|program| child(program, "groups")) else { return };
     for (key, value) in children(groups).into_iter().flat_map(|(_, group)| children(group)) {
-        if key == "env" || COMMANDS.contains(&key) {
-            reveal_all(value, key != "env", &mut secrets, &mut included.errors);
+        if key == "env" || key == MOUNTED_FILES || COMMANDS.contains(&key) {
+            reveal_all(value, COMMANDS.contains(&key), &mut secrets, &mut included.errors);
+        } else if key == "volumes" {
+            let contents = secret_files(value).into_iter().filter_map(|file| host.read(&base.join(file)).ok());
+            included.variables.secrets.extend(contents.map(|content| content.trim().to_owned()));
         }
     }
     included.variables.masked = masked.filter(|_| !secrets.values.is_empty());
-    included.variables.secrets = secrets.values.into_iter().collect();
+    included.variables.secrets.extend(secrets.values);
     included.variables.files = secrets.paths;
+}
+
+/// Returns the host's files that are mounted as secrets. Logs must not bring them into a case.
+fn secret_files(volumes: &Raw) -> Vec<&str> {
+    match &volumes.kind {
+        RawKind::List(items) => items.iter().flat_map(secret_files).collect(),
+        RawKind::Text(item) => {
+            let secret = item.split_once(':').filter(|(_, target)| Path::new(target).starts_with(SECRETS_DIRECTORY));
+            secret.map(|(source, _)| source).into_iter().collect()
+        }
+        _ => Vec::new(),
+    }
 }
 
 fn reveal_all(raw: &mut Raw, is_command: bool, secrets: &mut Secrets<'_>, errors: &mut Vec<ParamError>) {

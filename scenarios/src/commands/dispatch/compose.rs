@@ -1,0 +1,153 @@
+//! Finds the Compose file of a directory, and joins the Compose options to a command's inputs.
+
+use std::path::{Path, PathBuf};
+use std::slice;
+
+use super::{Cli, Command};
+use crate::cli::Compose;
+use crate::input::selection::{ComposeOptions, Selection};
+use crate::output::shell::quoted;
+use crate::output::terminal::tell;
+use crate::scenario::files::{self, SCENARIOS};
+use crate::scenario::load::{application_in, is_compose, is_scenario, uses_compose};
+use crate::scenario::tables::Tables;
+
+/// Replaces the inputs of a command by the names of [selections](Selection).
+///
+/// # Errors
+/// If the options apply to no input.
+pub(super) fn select(cli: &mut Cli, tables: &Tables) -> Result<(), String> {
+    let selector = Selector { tables, quiet: cli.look.quiet };
+    match &mut cli.command {
+        // With `--bin`, the arguments belong to that program.
+        #[cfg(feature = "programs")]
+        Command::Run(super::run::Run { maelstrom, compose, .. })
+        | Command::Hunt(super::hunt::HuntArgs { maelstrom, compose, .. })
+            if maelstrom.bin.is_some() =>
+        {
+            selector.each(Vec::new(), compose)
+        }
+        Command::Run(args) => selector.several(&mut args.paths, &args.compose),
+        Command::Hunt(args) => selector.several(&mut args.paths, &args.compose),
+        Command::Ci(args) => selector.several(&mut args.paths, &args.compose),
+        Command::Shrink(args) => selector.several(&mut args.paths, &args.compose),
+        Command::List(args) if args.lists_scenarios() => selector.several(&mut args.paths, &args.compose),
+        Command::Replay(args) => selector.single(&mut args.path, &args.compose),
+        Command::Trace(args) => selector.single(&mut args.path, &args.compose),
+        #[cfg(feature = "programs")]
+        Command::Inspect(args) => selector.single(&mut args.path, &args.compose),
+        Command::Metrics(args) => selector.single(&mut args.path, &args.compose),
+        Command::Blame(args) => selector.single(&mut args.path, &args.compose),
+        Command::Diff(args) => {
+            selector.each([&mut args.one].into_iter().chain(&mut args.other).collect(), &args.compose)
+        }
+        _ => Ok(()),
+    }
+}
+
+struct Selector<'a> {
+    tables: &'a Tables,
+    quiet: bool,
+}
+
+/// Returns the text of an input. The command itself reports one that cannot be read.
+fn text(path: &Path) -> String {
+    files::read_text(path).unwrap_or_default()
+}
+
+impl Selector<'_> {
+    fn note(&self, text: &str) {
+        if !self.quiet {
+            tell(&format!("note: {text}\n"));
+        }
+    }
+
+    fn scenarios_in(&self, directory: &PathBuf) -> Vec<PathBuf> {
+        files::find(slice::from_ref(directory), self.tables).map(|(found, _)| found).unwrap_or_default()
+    }
+
+    /// For commands that search directories. A directory's scenarios precede its Compose file.
+    fn several(&self, paths: &mut Vec<PathBuf>, compose: &Compose) -> Result<(), String> {
+        let is_built_in = *paths == [Path::new(SCENARIOS)] && !paths[0].exists();
+        if is_built_in && compose.is_given() {
+            *paths = vec![".".into()];
+        } else if is_built_in && let Some(found) = application_in(Path::new("."), &compose.options) {
+            self.note(&format!("this command does not test {}; to do so, add the argument `.`", quoted(&found.file)));
+        }
+        if !compose.options.files.is_empty() {
+            return self.each(paths.iter_mut().collect(), compose);
+        }
+        let mut inputs = Vec::new();
+        for path in paths.drain(..) {
+            let application = application_in(&path, &compose.options);
+            if !path.is_dir() || (application.is_none() && !compose.is_given()) {
+                inputs.push(path);
+                continue;
+            }
+            let scenarios = self.scenarios_in(&path);
+            match application {
+                Some(found) if !scenarios.iter().any(|file| is_scenario(file, &text(file))) => {
+                    inputs.push(found.name());
+                    continue;
+                }
+                Some(found) => {
+                    self.note(&format!("using the scenarios in {}, not {}", quoted(&path), quoted(&found.file)))
+                }
+                None if scenarios.is_empty() => inputs.push(path),
+                None => {}
+            }
+            inputs.extend(scenarios);
+        }
+        *paths = inputs;
+        self.each(paths.iter_mut().collect(), compose)
+    }
+
+    fn single(&self, path: &mut PathBuf, compose: &Compose) -> Result<(), String> {
+        self.each(vec![path], compose)
+    }
+
+    fn each(&self, paths: Vec<&mut PathBuf>, compose: &Compose) -> Result<(), String> {
+        let options = &compose.options;
+        if paths.len() > 1 && !options.files.is_empty() {
+            return Err("error: `-f` merges files into one application\n  help: write `-f` before each file\n".into());
+        }
+        let mut is_used = false;
+        for path in paths {
+            let selection = if !options.files.is_empty() {
+                merged(path, options)?
+            } else if let Some(found) = application_in(path, options) {
+                found
+            } else if Selection::of(path).file != *path {
+                Selection::of(path)
+            } else if compose.is_given()
+                && !path.is_dir()
+                && files::read_text(path).ok().is_none_or(|text| uses_compose(path, &text))
+            {
+                Selection { file: path.clone(), options: options.clone() }
+            } else {
+                continue;
+            };
+            is_used = true;
+            *path = selection.name();
+        }
+        if compose.is_given() && !is_used {
+            return Err("error: the Compose options need a Compose file, or a scenario with `compose`\n  \
+                        help: a saved case already contains their effect\n"
+                .into());
+        }
+        Ok(())
+    }
+}
+
+/// Returns the files of `-f`, after the one that the argument names. Its default is `.`.
+fn merged(argument: &Path, options: &ComposeOptions) -> Result<Selection, String> {
+    let mut options = options.clone();
+    if argument != Path::new(".") {
+        options.files.insert(0, argument.to_owned());
+    }
+    let file = options.files[0].clone();
+    if file.exists() && !is_compose(&file, &text(&file)) {
+        return Err(format!("error: `-f` merges Compose files, and {} is not one\n", file.display()));
+    }
+    Ok(Selection { file, options })
+}
