@@ -27,6 +27,7 @@ fn main() -> Result<ExitCode, Box<dyn error::Error>> {
         name: "n1".to_owned(),
         address,
         hosts: vec![("n1".to_owned(), address)],
+        network: Default::default(),
         clients: Vec::new(),
         mounts: vec![(env::current_dir()?, SCENARIO.into())],
         working_directory: DATA.to_owned(),

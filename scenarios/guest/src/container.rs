@@ -192,6 +192,8 @@ pub enum Content {
 pub struct SharedVolumes {
     #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
     disk: std::cell::RefCell<Option<crate::linux::SharedDisk>>,
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    sockets: std::rc::Rc<crate::linux::SharedSockets>,
 }
 
 impl SharedVolumes {
@@ -204,12 +206,17 @@ impl SharedVolumes {
         #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
         {
             let is_shared = |mount: &Mount| matches!(mount.source, Source::Volume(Volume { is_shared: true, .. }));
-            if !config.container.mounts.iter().any(is_shared) {
+            let shares_network = config.network.namespace_owner.is_some();
+            if !shares_network && !config.container.mounts.iter().any(is_shared) {
                 return Ok(Box::new(crate::linux::Recorded::new(config, rng)?));
+            } else if crate::cache::is_enabled() && shares_network {
+                crate::cache::note("snapshots do not cover a network namespace that several machines share");
             } else if crate::cache::is_enabled() {
                 crate::cache::note("snapshots do not cover volumes that several machines share");
             }
-            Ok(Box::new(crate::linux::Kernel::new(config, rng, &mut self.disk.borrow_mut())?))
+            let mut kernel = crate::linux::Kernel::new(config, rng, &mut self.disk.borrow_mut())?;
+            kernel.share_sockets(&self.sockets);
+            Ok(Box::new(kernel))
         }
         #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
         return Ok(crate::create(config, rng)?);

@@ -16,6 +16,8 @@ mod exit_status;
 mod linux;
 #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code, unused_imports))]
 mod model;
+pub mod network;
+mod observe;
 
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
@@ -30,6 +32,7 @@ pub use exit_status::ExitStatus;
 pub use model::abi::signal_number;
 pub use model::packet::Packet;
 pub use model::probe::Probe;
+pub use observe::{Access, AccessKind, FailedCall, FailureCause, Observe};
 pub use shaketable_sim::protocol::internal::CrashPoint as Point;
 
 /// The version of the execution model. It increases whenever a change alters the runs of programs.
@@ -69,6 +72,8 @@ pub struct Config {
     /// The machines that it can resolve and reach, itself included. Names and addresses may repeat;
     /// a reverse lookup returns the first name of an address.
     pub hosts: Vec<(String, Ipv4Addr)>,
+    /// The resolver, and the sockets that it shares with other machines.
+    pub network: network::NetworkOptions,
     /// The machines to which a write counts as a response.
     pub clients: Vec<Ipv4Addr>,
     /// Host files and directories, each with the path at which guests see it, read-only.
@@ -123,66 +128,6 @@ impl FileSystem {
             FileSystem::Posix => "posix",
         }
     }
-}
-
-/// Selects the optional outputs of a machine. They do not change a run.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Observe {
-    /// [`Output::Call`].
-    pub calls: bool,
-    /// [`Output::HostFile`].
-    pub files: bool,
-    /// [`Output::Failed`].
-    pub failures: bool,
-}
-
-impl Observe {
-    /// Returns whether the supervisor must see the result of calls that the host executes.
-    pub fn needs_results(self) -> bool {
-        self.calls || self.failures
-    }
-}
-
-/// An access to a file of the host.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct Access {
-    /// What the process has learned.
-    pub kind: AccessKind,
-    /// The path that guests see.
-    pub path: PathBuf,
-}
-
-/// What an [`Access`] reveals.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum AccessKind {
-    /// The content of a file that is opened or executed. The path has no symbolic links.
-    Content,
-    /// The names in a directory.
-    Listing,
-    /// Whether a path exists, and where it leads.
-    Status,
-}
-
-/// A system call whose failure may explain why a program does not start.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct FailedCall {
-    /// The name of the process.
-    pub process: String,
-    /// Why the call failed.
-    pub cause: FailureCause,
-    /// The path, or the call and its error.
-    pub subject: String,
-}
-
-/// The cause of a [`FailedCall`].
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum FailureCause {
-    /// The machine lacks a feature, or the process a privilege.
-    Refused,
-    /// The path is not writable or not accessible.
-    Denied,
-    /// The path does not exist.
-    Missing,
 }
 
 /// A process of a machine.
@@ -368,6 +313,27 @@ pub trait Machine {
 
     /// Delivers a packet from another machine.
     fn receive(&mut self, packet: Packet);
+
+    /// Returns whether it communicates with other machines without packets, through a shared
+    /// network namespace or a Unix socket in a shared volume. Such machines are *neighbors*.
+    fn has_neighbors(&self) -> bool {
+        false
+    }
+
+    /// Returns the numbers of the neighbors that it has connected to, or through.
+    fn local_servers(&self) -> Vec<usize> {
+        Vec::new()
+    }
+
+    /// Notices what its neighbors have done. Returns whether it must therefore run now.
+    fn poll_neighbors(&mut self) -> Result<bool, Error> {
+        Ok(false)
+    }
+
+    /// Closes the sockets that other machines can reach without packets. Only a reboot can follow.
+    fn leave_neighbors(&mut self) -> Result<(), Error> {
+        Ok(())
+    }
 
     /// Appends to the standard input of the program.
     fn write_stdin(&mut self, bytes: &[u8]);

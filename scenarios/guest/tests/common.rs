@@ -29,6 +29,7 @@ pub(crate) fn config(directory: &Path) -> Config {
         name: "n1".to_owned(),
         address,
         hosts: vec![("n1".to_owned(), address)],
+        network: Default::default(),
         clients: Vec::new(),
         mounts: vec![(directory.to_owned(), "/scenario".into())],
         working_directory: DATA.to_owned(),

@@ -1,11 +1,13 @@
 //! A machine and its disk, which outlive the crashes of its node.
 
 use std::cell::{Cell, RefCell};
-use std::rc::Rc;
+use std::collections::BTreeMap;
+use std::rc::{Rc, Weak};
 use std::sync::{Mutex, PoisonError};
 
 use shaketable_guest::{Error, Machine};
 use shaketable_sim::faults::{DiskAfterCrash, DiskTrouble};
+use shaketable_sim::id::NodeId;
 use shaketable_sim::protocol::internal::{DiskCounts, Outages, PowerLoss, Preemption, RunEnd, Storage, Unfinished};
 use shaketable_sim::time::{Instant, Ppm};
 
@@ -42,7 +44,11 @@ impl HeadStart {
     }
 }
 
+/// The machines of a run.
+pub(super) type Hosts = Rc<RefCell<BTreeMap<NodeId, Weak<Host>>>>;
+
 pub(super) struct Host {
+    others: RefCell<Hosts>,
     pub(super) machine: RefCell<Box<dyn Machine>>,
     faults: RefCell<Vec<DiskTrouble>>,
     /// Whether the data directory is set up. Until then, the disk has no faults.
@@ -72,6 +78,7 @@ impl Host {
     ) -> Host {
         let (faults, is_set_up, latent, is_corrupted) = Default::default();
         Host {
+            others: RefCell::default(),
             machine: RefCell::new(machine),
             peers,
             faults,
@@ -85,6 +92,27 @@ impl Host {
             has_completed: Cell::new(false),
             overtime: RefCell::new(overtime),
         }
+    }
+
+    pub(super) fn register(self: &Rc<Host>, node: NodeId, hosts: &Hosts) {
+        hosts.borrow_mut().insert(node, Rc::downgrade(self));
+        self.others.replace(Rc::clone(hosts));
+    }
+
+    /// Returns the nodes that must run because of the sockets that this one shares with them.
+    pub(super) fn neighbors_to_wake(&self) -> Result<Vec<NodeId>, Error> {
+        let mut nodes = Vec::new();
+        if !self.machine.borrow().has_neighbors() {
+            return Ok(nodes);
+        }
+        for (node, other) in self.others.borrow().borrow().iter() {
+            let Some(other) = other.upgrade().filter(|other| !std::ptr::eq(&**other, self)) else { continue };
+            let mut machine = other.machine.borrow_mut();
+            if machine.has_neighbors() && machine.poll_neighbors()? {
+                nodes.push(*node);
+            }
+        }
+        Ok(nodes)
     }
 
     /// Ends the setup, if this is the first call: its files become durable.
@@ -137,6 +165,11 @@ impl Storage for Host {
 
     fn set_outages(&self, outages: Outages) {
         self.peers.borrow_mut().set_outages(outages);
+    }
+
+    fn disconnect(&self) -> Result<Vec<NodeId>, String> {
+        let left = self.machine.borrow_mut().leave_neighbors();
+        left.and_then(|()| self.neighbors_to_wake()).map_err(|error| error.to_string())
     }
 
     fn has_completed(&self) -> bool {

@@ -72,6 +72,7 @@ fn open_table(name: &str, table: &Raw) -> Shape {
         "groups" => closed_table(GROUP, value),
         MOUNTED_FILES => Shape::Table(MOUNTED_FILE),
         "depends-on" => CONDITION,
+        "networks" => Shape::Names,
         "log" if LOG_PROPERTIES.contains(&key) && matches!(value.kind, RawKind::Table(_)) => open_table(key, value),
         _ => Shape::Text,
     };

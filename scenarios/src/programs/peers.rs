@@ -38,6 +38,9 @@ pub(super) struct Peers {
     phases: BTreeMap<NodeId, Phase>,
     /// By client and server. The client has opened a connection.
     contacts: BTreeMap<(NodeId, NodeId), Contact>,
+    /// The clients and servers that share sockets, and whether the server has stopped since the
+    /// client started. Their traffic is not visible.
+    local: BTreeMap<(NodeId, NodeId), bool>,
     /// Whether a program has asked for a period without faults.
     pub(super) has_quiet_periods: bool,
 }
@@ -45,6 +48,7 @@ pub(super) struct Peers {
 impl Peers {
     pub(super) fn set_outages(&mut self, outages: Outages) {
         self.phases.retain(|node, phase| *phase == Phase::Completed || !outages.stopped.contains(node));
+        self.local.iter_mut().for_each(|((_, server), has_stopped)| *has_stopped |= outages.stopped.contains(server));
         self.outages = outages;
         let pairs = self.contacts.keys().filter(|&&(client, server)| self.is_unavailable(client, server));
         for pair in pairs.copied().collect::<Vec<_>>() {
@@ -67,10 +71,19 @@ impl Peers {
 
     /// Forgets what an earlier process of this node has met.
     pub(super) fn on_start(&mut self, node: NodeId) {
+        self.local.iter_mut().for_each(|((client, _), has_stopped)| *has_stopped &= *client != node);
         for (_, contact) in self.contacts.iter_mut().filter(|((client, _), _)| *client == node) {
             contact.is_disrupted = false;
             contact.awaits_response = false;
         }
+    }
+
+    pub(super) fn on_local_connection(&mut self, client: NodeId, server: NodeId) {
+        self.local.entry((client, server)).or_default();
+    }
+
+    fn local_servers(&self, node: NodeId) -> impl Iterator<Item = NodeId> {
+        self.local.keys().filter(move |(client, _)| *client == node).map(|(_, server)| *server)
     }
 
     pub(super) fn on_send(&mut self, client: NodeId, server: NodeId, packet: &Packet) {
@@ -109,14 +122,23 @@ impl Peers {
     }
 
     pub(super) fn has_clients(&self, node: NodeId) -> bool {
-        self.contacts.keys().any(|(_, server)| *server == node)
+        self.contacts.keys().chain(self.local.keys()).any(|(_, server)| *server == node)
     }
 
     /// Returns a dependency that is down, or that was when the node last used it.
     pub(super) fn failed_dependency(&self, node: NodeId, declared: &[NodeId]) -> Option<NodeId> {
         let disrupted = self.servers(node).find(|(_, contact)| contact.is_disrupted);
         let is_down = |server: &NodeId| !self.contacts.contains_key(&(*server, node)) && self.is_down(node, *server);
-        disrupted.map(|(server, _)| server).or_else(|| declared.iter().copied().find(is_down))
+        // The connections of a machine without an interface count as those of its owner.
+        let has_failed = |&server: &NodeId| {
+            self.local[&(node, server)]
+                || self.is_unavailable(node, server)
+                || self.servers(server).any(|(_, contact)| contact.is_disrupted)
+        };
+        disrupted
+            .map(|(server, _)| server)
+            .or_else(|| declared.iter().copied().find(is_down))
+            .or_else(|| self.local_servers(node).find(has_failed))
     }
 
     /// Returns whether a server is down, or one that it uses.
@@ -127,6 +149,7 @@ impl Peers {
             if to != client && self.is_down(from, to) {
                 return true;
             } else if visited.insert(to) {
+                pending.extend(self.local_servers(to).map(|next| (to, next)));
                 pending.extend(self.servers(to).map(|(next, _)| (to, next)));
             }
         }
@@ -137,6 +160,7 @@ impl Peers {
         let Outages { stopped, stalled, disks, links } = &self.outages;
         let has_fault = [stopped, stalled, disks].iter().any(|nodes| nodes.contains(&server));
         let is_cut = links.contains(&(client, server)) || links.contains(&(server, client));
+        let is_cut = is_cut && !self.local.contains_key(&(client, server));
         let phase = self.phase(server);
         phase != Phase::Completed && (phase < Phase::Up || has_fault || is_cut)
     }

@@ -1,6 +1,6 @@
 //! The names, start order and restart policy of a group.
 
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr};
 
 use shaketable_guest::container::ProcessOptions;
 use shaketable_sim::protocol::groups::GroupRules;
@@ -13,6 +13,7 @@ pub(super) struct Service {
     pub(super) rules: GroupRules,
     pub(super) hostnames: Vec<String>,
     pub(super) address: Option<Ipv4Addr>,
+    pub(super) network: Networking,
     /// The groups that start first, by index.
     pub(super) depends_on: Vec<(usize, Condition)>,
     pub(super) health_check: Option<HealthCheck>,
@@ -40,6 +41,35 @@ pub(super) struct Process {
     pub(super) stop_signal: Option<i32>,
     /// Without one, the program has until the end of the fault.
     pub(super) stop_grace_period: Option<Span>,
+}
+
+/// The networks of a group, and its settings for name resolution.
+#[derive(Clone, Default)]
+pub(super) struct Networking {
+    pub(super) mode: NetworkMode,
+    /// Each network with the group's aliases on it. A group without any reaches all others.
+    pub(super) networks: Vec<(String, Vec<String>)>,
+    /// `{index}` stands for the node's number in the group.
+    pub(super) container_name: Option<String>,
+    /// The aliases by which only this group knows other groups.
+    pub(super) links: Vec<(String, usize)>,
+    /// `None` stands for the address of the host.
+    pub(super) extra_hosts: Vec<(String, Option<IpAddr>)>,
+    pub(super) name_servers: Vec<IpAddr>,
+    /// Further lines of `/etc/resolv.conf`.
+    pub(super) resolver: String,
+    pub(super) domain: Option<String>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+pub(super) enum NetworkMode {
+    #[default]
+    Own,
+    None,
+    /// One namespace for all groups with this mode.
+    Host,
+    /// The namespace of the first node of this group.
+    Of(usize),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -368,6 +368,15 @@ pub(crate) static GROUP: &[Param] = &[
         Shape::Names,
         "the allowed fault classes: network, crash, kill, terminate, pause, clock and disk; all by default",
     ),
+    optional("networks", OPEN, "the group's networks, each with a list of aliases; by default it reaches all groups"),
+    optional("network-mode", Shape::Text, "`service:GROUP` or `host` to share a network namespace, or `none`"),
+    optional("container-name", Shape::Text, "the name that reverse lookups return; it may contain {index}"),
+    optional("links", Shape::Names, "names by which only this group knows others: GROUP:ALIAS"),
+    optional("extra-hosts", Shape::Names, "further entries of /etc/hosts: NAME=ADDRESS or NAME=host-gateway"),
+    optional("dns", Shape::Names, "the addresses of name servers; the first that is a node resolves unknown names"),
+    optional("dns-search", Shape::Names, "the search domains in /etc/resolv.conf"),
+    optional("dns-options", Shape::Names, "the options in /etc/resolv.conf"),
+    optional("domainname", Shape::Text, "the domain of the machine's own name"),
 ];
 
 /// The keys of a list: any other table in `[program]` that has the key `each`.

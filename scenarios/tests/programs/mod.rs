@@ -15,6 +15,7 @@ mod history;
 mod identity;
 mod images;
 mod life_cycle;
+mod networks;
 mod preemption;
 mod project;
 mod rebuilds;

@@ -45,7 +45,7 @@ fn affected(trace: &[Value], fault: &str) -> String {
 #[test]
 fn services_have_names_and_addresses() {
     let own = "echo {name} {index} $(uname -n) {ip}";
-    let lookup = "for name in pg.local my_db n1 server server-2; do echo $name is $(getent hosts $name | cut -c-8); done; \
+    let lookup = "for name in pg.local my_db n1 server server-2; do echo $name is $(getent hosts $name | cut -c-8 | sort -r); done; \
                   bash -c \\\": </dev/tcp/n1/1; : </dev/tcp/server-1/1\\\"; true";
     let db = "hostnames = ['n1', 'pg.local']\naddress = '10.0.0.1'";
     let services = [

@@ -11,6 +11,7 @@ mod host_mounts;
 mod layers;
 mod masking;
 mod mounts;
+mod network;
 mod ports;
 mod process;
 mod project;
@@ -30,6 +31,7 @@ use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+pub use network::Networking;
 pub use process::{Process, RestartPolicy};
 pub use project::read;
 pub use resources::SECRETS_DIRECTORY;
@@ -188,6 +190,8 @@ pub struct Service {
     pub container_name: Option<Spanned>,
     /// The aliases on all networks.
     pub aliases: Vec<Spanned>,
+    /// The networks, and the settings for name resolution.
+    pub network: Networking,
     /// The fixed IPv4 address.
     pub address: Option<Spanned>,
     /// The number of containers, at least 1.

@@ -5,16 +5,10 @@ use std::path::Path;
 use std::rc::Rc;
 
 use super::layers::{Definition, Layer, Sections};
-use super::reader::{Keys, Reader, get, suggest};
+use super::reader::{Reader, get, suggest};
 use super::service::Draft;
 use super::yaml::Node;
 use super::{Error, Host, Project, Request, Secrets, Source, Spanned};
-
-const NETWORK: Keys = Keys {
-    read: "",
-    ignored: "attachable internal ipam labels name",
-    warned: "driver=bridge driver_opts enable_ipv4=true enable_ipv6=false external=false",
-};
 
 const PROJECT_NAME: &str = "COMPOSE_PROJECT_NAME";
 
@@ -45,12 +39,6 @@ fn invisible_cause(sources: &[Source], position: usize) -> Option<String> {
     Some(format!("line {number} has a no-break space (U+00A0); replace it with a plain space"))
 }
 
-#[derive(Default)]
-struct Definitions {
-    services: Vec<Draft>,
-    networks: BTreeSet<String>,
-}
-
 pub(super) fn undefined<'a>(kind: &str, name: &Spanned<&String>, known: impl Iterator<Item = &'a String>) -> Error {
     let error = Error::new(&name.at, format!("undefined {kind} `{}`", name.value));
     suggest(error.help(format!("define it in the top-level `{kind}s`")), name.value, known.map(String::as_str))
@@ -70,16 +58,10 @@ impl Reader<'_> {
             self.collect(file, &mut sections)?;
         }
         self.declare_resources(&sections)?;
-        let mut definitions = Definitions::default();
-        for Definition { name, layers } in sections.get("networks") {
-            for layer in layers {
-                self.keys(&layer.node, &NETWORK)?;
-            }
-            definitions.networks.insert(name.value.clone());
-        }
+        let mut drafts = Vec::new();
         let mut profiles = BTreeSet::from(["*".to_owned()]);
         for definition in sections.get("services") {
-            definitions.services.push(self.draft(definition, request, &name, &mut profiles)?);
+            drafts.push(self.draft(definition, request, &name, &mut profiles)?);
         }
         let services = sections.get("services").iter().map(|service| service.name.value.clone()).collect();
         for (kind, given, known) in [("service", &request.omitted, services), ("profile", &request.profiles, profiles)]
@@ -89,7 +71,7 @@ impl Reader<'_> {
                 return Err(suggest(error, name, known.iter().map(String::as_str)));
             }
         }
-        self.resolve(definitions, &sections);
+        self.resolve(drafts, &name, &sections);
         Ok(())
     }
 
@@ -149,22 +131,8 @@ impl Reader<'_> {
         Ok(draft)
     }
 
-    /// Warns of the first two services that have no network in common.
-    fn warn_of_isolation(&mut self, services: &[Draft]) {
-        let networks: Vec<BTreeSet<&str>> = services.iter().map(Draft::network_names).collect();
-        for (draft, own) in services.iter().zip(&networks) {
-            if let Some(place) = draft.networks.first()
-                && let Some(other) = networks.iter().position(|other| other.is_disjoint(own))
-            {
-                let (one, other) = (&draft.service.name.value, &services[other].service.name.value);
-                let message = format!("`networks` do not isolate services: `{one}` can reach `{other}`");
-                return self.warn(&place.at, &message);
-            }
-        }
-    }
-
     /// Adds the enabled services to the project.
-    fn resolve(&mut self, Definitions { mut services, networks }: Definitions, sections: &Sections) {
+    fn resolve(&mut self, mut services: Vec<Draft>, project: &str, sections: &Sections) {
         let names = |keep: &dyn Fn(&Draft) -> bool| -> BTreeSet<String> {
             services.iter().filter(|draft| keep(draft)).map(|draft| draft.service.name.value.clone()).collect()
         };
@@ -172,7 +140,12 @@ impl Reader<'_> {
         let active = names(&|draft| !draft.is_inactive);
         let enabled = &active - &names(&|draft| draft.service.replicas.as_ref().is_some_and(|count| count.value == 0));
         services.retain(|draft| enabled.contains(&draft.service.name.value));
-        self.warn_of_isolation(&services);
+        let result = self.connect(
+            services.iter_mut().map(|draft| &mut draft.service).collect(),
+            sections.get("networks"),
+            project,
+        );
+        self.report(result);
         for draft in &mut services {
             let result = self.mount_resources(draft, sections);
             self.report(result);
@@ -190,11 +163,6 @@ impl Reader<'_> {
                 }
             }
             draft.service.depends_on.retain(|name, _| enabled.contains(name));
-            if let Some(name) =
-                draft.networks.iter().find(|name| name.value != "default" && !networks.contains(&name.value))
-            {
-                self.report(Err(undefined("network", &name.with(&name.value), networks.iter())));
-            }
             let finished = self.within(&draft.scope.clone(), |reader| reader.finish(draft));
             let result = finished.map(|service| self.project.services.push(service));
             self.report(result);

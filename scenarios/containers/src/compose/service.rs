@@ -11,10 +11,12 @@ use super::{Command, Condition, Error, Exemption, Healthcheck, Restart, Service,
 const SERVICE: Keys = Keys {
     read: "configs label_file provider secrets volumes_from \
            annotations build command container_name depends_on deploy entrypoint env_file environment healthcheck \
+           dns dns_opt dns_search domainname extra_hosts links network_mode \
            hostname image labels networks ports post_start profiles restart scale tmpfs user volumes working_dir \
            init stdin_open stop_grace_period stop_signal tty ulimits",
     ignored: "extends pull_refresh_after attach develop expose logging pull_policy",
-    warned: "blkio_config cap_add cap_drop cgroup cgroup_parent cpu_count cpu_percent cpu_period cpu_quota \
+    warned: "external_links mac_address \
+             blkio_config cap_add cap_drop cgroup cgroup_parent cpu_count cpu_percent cpu_period cpu_quota \
              cpu_rt_period cpu_rt_runtime credential_spec device_cgroup_rules devices gpus ipc=private isolation \
              mem_swappiness models oom_kill_disable oom_score_adj pid pids_limit pre_start pre_stop privileged=false \
              read_only=false runtime=runc security_opt storage_opt sysctls use_api_socket=false userns_mode uts \
@@ -31,7 +33,6 @@ const ENV_FILE: Keys = Keys { read: "path required format", ignored: "", warned:
 const HEALTHCHECK: Keys =
     Keys { read: "test disable interval timeout retries start_period start_interval", ignored: "", warned: "" };
 const HOOK: Keys = Keys { read: "command", ignored: "", warned: "environment user privileged=false working_dir" };
-const NETWORK: Keys = Keys { read: "aliases ipv4_address", ignored: "", warned: "priority gw_priority" };
 
 const EXEMPTION_KEYS: [&str; 2] = ["com.antithesis.exclude_from_faults", "com.antithesis.exclude.faults"];
 
@@ -43,9 +44,6 @@ pub(super) struct Draft {
     pub(super) is_inactive: bool,
     /// The dependencies with `required: false`.
     pub(super) optional: BTreeSet<String>,
-    pub(super) networks: Vec<Spanned>,
-    /// The fixed addresses, by network.
-    addresses: BTreeMap<String, Spanned>,
     /// The secrets and configs, by target.
     pub(super) grants: BTreeMap<String, Grant>,
     /// The services whose volumes it mounts, each with whether they are read-only.
@@ -56,12 +54,6 @@ pub(super) struct Draft {
     environment: Vec<(Spanned, Option<Spanned>)>,
     /// The labels and annotations.
     labels: BTreeMap<String, Option<Spanned>>,
-}
-
-impl Draft {
-    pub(super) fn network_names(&self) -> BTreeSet<&str> {
-        self.networks.iter().map(|name| &*name.value).chain(self.networks.is_empty().then_some("default")).collect()
-    }
 }
 
 impl Reader<'_> {
@@ -102,7 +94,9 @@ impl Reader<'_> {
             "volumes_from" => self.volume_sources(draft, node)?,
             "label_file" => self.label_files(draft, node)?,
             "depends_on" => self.dependencies(draft, node)?,
-            "networks" => self.networks(draft, node)?,
+            "dns" | "dns_opt" | "dns_search" | "domainname" | "extra_hosts" | "links" | "network_mode" | "networks" => {
+                self.network_setting(service, key, node)?
+            }
             "ports" => self.ports(service, node)?,
             "scale" => service.replicas = Some(self.count(node)?),
             "deploy" => {
@@ -174,20 +168,6 @@ impl Reader<'_> {
         Ok(())
     }
 
-    fn networks(&mut self, draft: &mut Draft, node: &Node) -> Result<(), Error> {
-        for (name, options) in self.named(node)? {
-            self.keys(&options, &NETWORK)?;
-            if let Some(aliases) = get(&options, "aliases") {
-                draft.service.aliases.extend(self.texts(aliases)?);
-            }
-            if let Some(address) = get(&options, "ipv4_address") {
-                draft.addresses.extend(self.optional_text(address)?.map(|address| (name.value.clone(), address)));
-            }
-            draft.networks.push(name);
-        }
-        Ok(())
-    }
-
     fn healthcheck(&mut self, check: &mut Healthcheck, node: &Node) -> Result<(), Error> {
         for (key, value) in self.keys(node, &HEALTHCHECK)? {
             match &*key.value {
@@ -239,12 +219,6 @@ impl Reader<'_> {
         }
         for (name, value) in draft.environment {
             self.masked(|reader| reader.assign(&mut service.environment, name, value))?;
-        }
-        let mut addresses = draft.addresses.into_values();
-        service.address = addresses.next();
-        if let Some(second) = addresses.next() {
-            let error = Error::new(&second.at, "a service can have only one `ipv4_address`");
-            return Err(error.help("all services share one simulated network"));
         }
         for list in EXEMPTION_KEYS.iter().filter_map(|key| draft.labels.get(*key)?.as_ref()) {
             for name in list.value.split([',', ' ', '\n']).filter(|name| !name.is_empty()) {

@@ -194,7 +194,7 @@ fn mistakes_are_reported_at_their_position() {
         ("healthcheck: {test: [curl]}", "[: expected `NONE`"),
         ("depends_on: [b]", "b: undefined service"),
         ("networks: [other]", "other: undefined network"),
-        ("networks: {m: {ipv4_address: x}, n: {ipv4_address: y}}", "y: a service can have only one"),
+        ("networks: [m], network_mode: none", "none: a service cannot have both"),
         ("volumes: [dat:/d]", "dat:/d: undefined volume `dat`; did you mean `data`?"),
         ("volumes: [data:/d:r]", "data:/d:r: the mount option `r`"),
         ("volumes: [data]", "data: the mount target"),
@@ -242,7 +242,7 @@ fn settings_that_are_not_simulated_are_warnings() {
         ("volumes: [{tmpfs: {size: 1}, type: tmpfs, target: /t}]", "2:35: `size`"),
         ("volumes: ['.:/t:z,rshared']", "2:26: the mount option `rshared`"),
         ("<<: &x {cpus: 1}}, b: {<<: *x", "2:24: `cpus`"),
-        ("networks: [n]}, b: {", "2:27: `networks` do not isolate services: `a` can reach `b`"),
+        ("networks: {m: {ipv4_address: x}, n: {ipv4_address: y}}", "a second `ipv4_address`"),
         ("cpus: 1, networks: [n, m]}, b: {networks: [m]}, c: {scale: 0", "`cpus`"),
     ] {
         let warnings = warnings(&with_keys(keys));

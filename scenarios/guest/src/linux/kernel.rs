@@ -83,7 +83,7 @@ pub(crate) struct Kernel {
 }
 
 fn new_network(config: &Config, rng: &mut Stream) -> Network {
-    Network::in_cluster(config.address, config.hosts.clone(), rng.next() as u32)
+    Network::in_cluster(config.address, config.hosts.clone(), config.network.clone(), rng.next() as u32)
 }
 
 impl Kernel {
@@ -245,12 +245,15 @@ impl Machine for Kernel {
 
     fn reboot(&mut self, rng: Stream) -> Result<(), Error> {
         self.kill_all()?;
+        self.close_shared_sockets()?;
+        let shared = self.sockets.shared.take();
         self.rng = rng;
         self.network = new_network(&self.config, &mut self.rng);
         self.time.reboot();
         (self.output_bytes, self.data.has_failed) = (0, false);
         self.hide_host_process()?;
         (self.sockets, self.procfs, self.ipc) = Default::default();
+        shared.iter().for_each(|shared| self.share_sockets(shared));
         self.outputs.clear();
         self.sandbox.reboot();
         self.root.empty_temporary_directories()
@@ -309,6 +312,22 @@ impl Machine for Kernel {
 
     fn receive(&mut self, packet: Packet) {
         self.network.receive(packet, self.time.now);
+    }
+
+    fn has_neighbors(&self) -> bool {
+        self.uses_shared_sockets()
+    }
+
+    fn local_servers(&self) -> Vec<usize> {
+        self.servers_of_shared_sockets()
+    }
+
+    fn poll_neighbors(&mut self) -> Result<bool, Error> {
+        self.poll_shared_sockets()
+    }
+
+    fn leave_neighbors(&mut self) -> Result<(), Error> {
+        self.close_shared_sockets()
     }
 
     fn write_stdin(&mut self, bytes: &[u8]) {

@@ -56,6 +56,7 @@ mod vdso;
 mod voidstar;
 
 pub(crate) use breakpoints::function_coverage;
+pub(crate) use calls::socket::neighbors::SharedSockets;
 pub(crate) use cpuid::describe as processor;
 pub(crate) use kernel::Kernel;
 pub(crate) use recording::Recorded;

@@ -2,12 +2,15 @@
 
 pub(crate) mod activity;
 mod dns;
+mod icmp;
 pub(crate) mod interface;
+pub(crate) mod namespace;
+mod resolver;
 mod routing;
 mod udp;
 
 use std::cell::RefCell;
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::rc::Rc;
 
@@ -22,6 +25,7 @@ use super::packet::{Body, ConnectionId, Flag, Packet, Segment};
 use super::socket::message::Outgoing;
 use super::socket::{Listener, Role, Shared, Socket, Stream};
 use super::tcp::{Connection, State};
+use crate::network::NetworkOptions;
 
 /// The address of the built-in name server. It leaves 127.0.0.1 to a guest's own.
 pub(crate) const NAME_SERVER: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 11);
@@ -31,6 +35,10 @@ pub(crate) struct Network {
     address: Ipv4Addr,
     /// The machines that it can reach.
     hosts: Vec<(String, Ipv4Addr)>,
+    options: NetworkOptions,
+    /// The clients of the queries that have been forwarded, by port.
+    forwarded: BTreeMap<u16, SocketAddr>,
+    membership: Option<namespace::Membership>,
     sockets: Vec<Shared>,
     /// The source of ephemeral ports and connection ids.
     counter: u32,
@@ -38,7 +46,7 @@ pub(crate) struct Network {
     pub(crate) activity: Activity,
 }
 
-duplicate!(Network: deep [sockets] clone [address, hosts, counter, outgoing, activity]);
+duplicate!(Network: deep [sockets] clone [address, hosts, options, forwarded, counter, outgoing, activity] reset [membership]);
 
 fn interface_of(ip: IpAddr) -> u32 {
     if ip.is_loopback() { LOOPBACK } else { ETHERNET }
@@ -46,10 +54,18 @@ fn interface_of(ip: IpAddr) -> u32 {
 
 impl Network {
     /// `nonce` must differ between boots, so that old connections are not taken for new ones.
-    pub(crate) fn in_cluster(address: Ipv4Addr, hosts: Vec<(String, Ipv4Addr)>, nonce: u32) -> Network {
+    pub(crate) fn in_cluster(
+        address: Ipv4Addr,
+        hosts: Vec<(String, Ipv4Addr)>,
+        options: NetworkOptions,
+        nonce: u32,
+    ) -> Network {
         Network {
             address,
             hosts,
+            options,
+            forwarded: BTreeMap::new(),
+            membership: None,
             sockets: Vec::new(),
             counter: nonce,
             outgoing: VecDeque::new(),
@@ -64,6 +80,7 @@ impl Network {
     fn add(&mut self, socket: Socket) -> Shared {
         let shared = Rc::new(RefCell::new(socket));
         self.sockets.push(Rc::clone(&shared));
+        self.publish(&shared);
         shared
     }
 
@@ -83,7 +100,7 @@ impl Network {
 
     pub(crate) fn listen(&mut self, socket: &Shared, backlog: usize) -> Result<()> {
         self.ensure_bound(socket)?;
-        let taken = self.find(|other| other.is_listening() && compete(&socket.borrow(), other));
+        let taken = self.find_in_namespace(|other| other.is_listening() && compete(&socket.borrow(), other));
         let socket = &mut *socket.borrow_mut();
         match &mut socket.role {
             Role::Idle if taken.is_some() => return Err(EADDRINUSE),
@@ -153,12 +170,20 @@ impl Network {
         self.sockets.iter().find(|socket| matches(&socket.borrow())).cloned()
     }
 
-    pub(crate) fn receive(&mut self, Packet { from, to, source, destination, body }: Packet, now: Nanos) {
+    pub(crate) fn receive(&mut self, packet: Packet, now: Nanos) {
+        if let Some(packet) = self.distribute(packet) {
+            self.answer_echo(&packet);
+            self.deliver(packet, now);
+        }
+    }
+
+    fn deliver(&mut self, Packet { from, to, source, destination, body }: Packet, now: Nanos) {
         self.note_change();
         let (from, to) = (SocketAddr::new(source, from.port()), SocketAddr::new(destination, to.port()));
         match body {
             Body::Tcp(segment) => self.receive_segment(from, to, segment, now),
             Body::Udp(header, data) => self.receive_datagram(from, to, header, data, now),
+            Body::Icmp(header, data) => self.receive_icmp(source, header, &data, now),
             Body::PortUnreachable => self.receive_port_unreachable(from, to),
         }
     }
@@ -196,6 +221,7 @@ impl Network {
     /// Handles closed sockets and expired timers, and delivers local packets. Passes those for
     /// other machines to `send`.
     pub(crate) fn transmit(&mut self, now: Nanos, send: &mut dyn FnMut(Packet)) {
+        self.read_inbox(now);
         if !self.needs_scan(now) {
             return;
         }
@@ -207,7 +233,7 @@ impl Network {
                 if self.is_local((*packet.to.ip()).into()) {
                     self.receive(packet, now);
                     changed = true;
-                } else {
+                } else if let Some(packet) = self.pass_to_owner(packet) {
                     send(packet);
                 }
             }

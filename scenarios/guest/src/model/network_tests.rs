@@ -28,7 +28,12 @@ struct Pair {
 }
 
 fn machine(index: usize, nonce: u32) -> Network {
-    Network::in_cluster(ADDRESSES[index], ADDRESSES.map(|address| (String::new(), address)).into(), nonce)
+    Network::in_cluster(
+        ADDRESSES[index],
+        ADDRESSES.map(|address| (String::new(), address)).into(),
+        Default::default(),
+        nonce,
+    )
 }
 
 impl Pair {

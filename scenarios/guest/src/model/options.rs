@@ -42,6 +42,8 @@ pub(crate) struct Options {
     pub(crate) groups: Vec<(IpAddr, u32)>,
     /// The address that was given to `IP_MULTICAST_IF`.
     pub(crate) multicast_address: Option<Ipv4Addr>,
+    /// One bit for each ICMP type that a raw socket does not receive.
+    pub(crate) icmp_filter: [u8; 32],
     pub(crate) ipv6_only: bool,
     pub(crate) ipv4: IpOptions,
     pub(crate) ipv6: IpOptions,

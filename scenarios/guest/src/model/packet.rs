@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr, SocketAddrV4};
 use super::network::interface::machine_of;
 use super::socket::message::Header;
 
-/// A TCP segment, a UDP datagram, or the notice that a UDP port is closed.
+/// A TCP segment, a UDP datagram, or an ICMP message.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Packet {
     /// The sender's port, with the IPv4 address of its machine.
@@ -24,6 +24,7 @@ pub(super) enum Body {
     Tcp(Segment),
     Udp(Header, Vec<u8>),
     PortUnreachable,
+    Icmp(Header, Vec<u8>),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -64,7 +65,7 @@ pub(super) struct Segment {
 impl Packet {
     pub(crate) fn payload_len(&self) -> u64 {
         match &self.body {
-            Body::Tcp(Segment { data, .. }) | Body::Udp(_, data) => data.len() as u64,
+            Body::Tcp(Segment { data, .. }) | Body::Udp(_, data) | Body::Icmp(_, data) => data.len() as u64,
             Body::PortUnreachable => 0,
         }
     }
@@ -79,7 +80,7 @@ impl Packet {
     pub fn payload(&self) -> &[u8] {
         match &self.body {
             Body::Tcp(Segment { data, .. }) | Body::Udp(_, data) => data,
-            Body::PortUnreachable => &[],
+            Body::PortUnreachable | Body::Icmp(..) => &[],
         }
     }
 
@@ -94,6 +95,7 @@ impl fmt::Display for Packet {
         let (from, to, len) = (self.from.port(), self.to.port(), self.payload().len());
         let version = if self.source.is_ipv6() { "6" } else { "" };
         match &self.body {
+            Body::Icmp(_, data) => write!(f, "icmp{version} type {} len {}", data.first().unwrap_or(&0), data.len()),
             Body::Udp(..) => write!(f, "udp{version} {from}>{to} len {len}"),
             Body::PortUnreachable => write!(f, "udp{version} {from}>{to} unreachable"),
             Body::Tcp(Segment { flag, seq, ack, .. }) => {

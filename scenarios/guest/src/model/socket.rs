@@ -1,4 +1,4 @@
-//! TCP and UDP sockets. [`Network`](super::network::Network) binds them and moves their packets.
+//! IP sockets. [`Network`](super::network::Network) binds them and moves their packets.
 //!
 //! The models store an IPv4-mapped address as the IPv4 address that it stands for.
 
@@ -28,8 +28,19 @@ pub(crate) const PRI: Events = 0x2;
 /// Linux charges each datagram for its buffer as well.
 pub(super) const DATAGRAM_OVERHEAD: usize = 768;
 
+/// The kinds of ICMP sockets.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Icmp {
+    /// It sends only echo requests, with its port as their identifier, and receives their replies.
+    Echo,
+    /// It receives every message.
+    Raw,
+}
+
 #[derive(Debug)]
 pub(crate) struct Socket {
+    /// An ICMP socket queues datagrams, and so has the role of a UDP socket.
+    pub(crate) icmp: Option<Icmp>,
     pub(crate) ipv6: bool,
     pub(super) local: SocketAddr,
     /// The argument of `bind`. What the stack has chosen beyond it ends with the association.
@@ -42,7 +53,7 @@ pub(crate) struct Socket {
     copies: u32,
 }
 
-duplicate!(Socket: deep [role] clone [ipv6, local, requested, peer, options, notifications, copies]);
+duplicate!(Socket: deep [role] clone [icmp, ipv6, local, requested, peer, options, notifications, copies]);
 
 #[derive(Debug)]
 pub(super) enum Role {
@@ -118,7 +129,7 @@ impl Socket {
     pub(super) fn new(ipv6: bool, role: Role) -> Socket {
         let local = SocketAddr::new(if ipv6 { Ipv6Addr::UNSPECIFIED.into() } else { Ipv4Addr::UNSPECIFIED.into() }, 0);
         let (options, notifications) = (Options::new(), VecDeque::new());
-        Socket { ipv6, local, requested: local, peer: None, options, role, notifications, copies: 0 }
+        Socket { icmp: None, ipv6, local, requested: local, peer: None, options, role, notifications, copies: 0 }
     }
 
     pub(super) fn connection(&self) -> Option<&Connection> {
@@ -269,7 +280,7 @@ impl Socket {
             _ => self.available(),
         };
         let peer = self.peer.map(|peer| self.shown(peer));
-        let is_listed = if udp { self.local.port() != 0 } else { state != CLOSE };
+        let is_listed = if udp { self.local.port() != 0 && self.icmp.is_none() } else { state != CLOSE };
         is_listed.then(|| Summary::Inet { udp, local: self.name(), peer, state, unsent, unread })
     }
 

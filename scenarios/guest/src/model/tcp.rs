@@ -140,6 +140,11 @@ impl Connection {
         }
     }
 
+    /// Resets the connection, even if it has already been closed in the ordinary way.
+    pub(super) fn abort(&mut self) {
+        self.must_reset = true;
+    }
+
     fn fail(&mut self, error: Errno) {
         (self.state, self.error) = (State::Closed, Some(error));
         self.edges.wake_all();

@@ -17,7 +17,7 @@ const MAX_DATAGRAM: usize = 65_507;
 const WINDOW_SCALE: u8 = 2;
 
 /// The Internet checksum (RFC 1071).
-fn checksum(bytes: &[u8]) -> [u8; 2] {
+pub(super) fn checksum(bytes: &[u8]) -> [u8; 2] {
     let word = |pair: &[u8]| u32::from(pair[0]) << 8 | u32::from(pair.get(1).copied().unwrap_or(0));
     let sum = bytes.chunks(2).map(word).fold(0, |sum, word| (sum + word) % 0x1_0000 + (sum + word) / 0x1_0000);
     (!(sum as u16)).to_be_bytes()
@@ -43,6 +43,19 @@ fn ip(from: SocketAddrV4, to: SocketAddrV4, protocol: u8, mut payload: Vec<u8>) 
 fn udp(from: SocketAddrV4, to: SocketAddrV4, data: &[u8]) -> Vec<u8> {
     let header = [from.port(), to.port(), data.len() as u16 + 8, 0].map(u16::to_be_bytes).concat();
     ip(from, to, UDP, [&header, data].concat())
+}
+
+fn icmp(from: SocketAddrV4, to: SocketAddrV4, data: &[u8]) -> Vec<u8> {
+    let mut message = data.to_vec();
+    message.resize(data.len().clamp(8, MAX_DATAGRAM + 8), 0);
+    // The echo request and reply of ICMPv6 become those of ICMP.
+    message[0] = match message[0] {
+        128 => 8,
+        129 => 0,
+        other => other,
+    };
+    message[2..4].fill(0);
+    ip(from, to, ICMP, message)
 }
 
 fn tcp(from: SocketAddrV4, to: SocketAddrV4, segment: &Segment) -> Vec<u8> {
@@ -75,6 +88,7 @@ impl Packet {
         match &self.body {
             Body::Tcp(segment) => tcp(from, to, segment),
             Body::Udp(_, data) => udp(from, to, &data[..data.len().min(MAX_DATAGRAM)]),
+            Body::Icmp(_, data) => icmp(from, to, data),
             Body::PortUnreachable => ip(from, to, ICMP, [vec![3, 3, 0, 0, 0, 0, 0, 0], udp(to, from, &[])].concat()),
         }
     }

@@ -16,7 +16,7 @@ impl Config {
     pub(super) fn image_env(&self, machine: NodeId) -> Option<Vec<(&str, String)>> {
         let container = &self.software(machine).container;
         let user = container.user.as_ref().filter(|_| container.image.is_some())?;
-        let (host, mut env) = (self.hardware(machine).name, Vec::new());
+        let (host, mut env) = (self.hostname(machine.index()), Vec::new());
         for (name, value) in [("PATH", DEFAULT_PATH), ("HOSTNAME", &host), ("HOME", &user.home)] {
             env.push((name, escape(value)));
         }

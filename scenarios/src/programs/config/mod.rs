@@ -1,6 +1,7 @@
 //! A scenario's programs, and what follows from them for each machine.
 
 mod images;
+mod names;
 mod topology;
 
 use std::cell::RefCell;
@@ -350,17 +351,14 @@ impl Config {
 
     pub(super) fn hardware(&self, machine: NodeId) -> shaketable_guest::Config {
         let (program, nodes, me) = (&self.program, self.nodes, machine.index());
-        // Clients have no links to each other, and Maelstrom nodes have no network.
-        let reaches = |other: &usize| *other == me || (program.maelstrom.is_none() && me.min(*other) < nodes);
-        let hosts = (0..nodes + self.clients).filter(reaches).flat_map(|other| {
-            program.hostnames(other, nodes).into_iter().map(move |name| (name, program.address(other, nodes)))
-        });
+        let hosts = self.dns_records(me);
         let mut observe = observer::wanted();
         observe.files |= program.inputs.is_started();
         let hardware = shaketable_guest::Config {
-            name: program.hostnames(me, nodes).swap_remove(0),
+            name: self.hostname(me),
             address: program.address(me, nodes),
-            hosts: hosts.collect(),
+            network: self.network_options(me, &hosts),
+            hosts,
             clients: (nodes..nodes + self.clients)
                 .filter(|_| me < nodes)
                 .map(|client| program.address(client, nodes))

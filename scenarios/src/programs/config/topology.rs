@@ -6,7 +6,7 @@ use std::ops::Range;
 use shaketable_sim::id::NodeId;
 
 use super::{Config, Group, Program};
-use crate::programs::service::{Condition, Service};
+use crate::programs::service::{Condition, NetworkMode, Service};
 
 impl Config {
     /// Returns the nodes that a node depends on, each with its condition.
@@ -70,9 +70,42 @@ impl Program {
         names
     }
 
+    /// Returns whether machines have networks, ICMP, rotating DNS answers and shared sockets.
+    pub(in crate::programs) fn has_docker_networks(&self) -> bool {
+        self.model >= 3 && self.maelstrom.is_none()
+    }
+
+    /// Returns the group whose network namespace a group uses, or `None` for a cycle.
+    pub(in crate::programs) fn owning_group(&self, mut group: usize) -> Option<usize> {
+        for _ in &self.groups {
+            match self.groups[group].software.service.network.mode {
+                NetworkMode::Own | NetworkMode::None => return Some(group),
+                NetworkMode::Host => return self.host_group(),
+                NetworkMode::Of(other) => group = other,
+            }
+        }
+        None
+    }
+
+    /// Returns the group that stands for the host.
+    pub(super) fn host_group(&self) -> Option<usize> {
+        self.groups.iter().position(|group| group.software.service.network.mode == NetworkMode::Host)
+    }
+
+    /// Returns the machine whose network interface a machine uses.
+    pub(in crate::programs) fn network_owner(&self, machine: usize, nodes: usize) -> usize {
+        let group = match self.group_of(machine, nodes).software.service.network.mode {
+            NetworkMode::Own | NetworkMode::None => None,
+            NetworkMode::Host => self.host_group(),
+            NetworkMode::Of(other) => self.owning_group(other),
+        };
+        group.filter(|_| machine < nodes).map_or(machine, |group| self.members(group).start)
+    }
+
     /// Returns the address of a machine. Unless it is fixed, the third byte is even for a node and
     /// odd for a client, and as low as the fixed addresses allow.
     pub(in crate::programs) fn address(&self, machine: usize, nodes: usize) -> Ipv4Addr {
+        let machine = self.network_owner(machine, nodes);
         if let Some(fixed) = self.group_of(machine, nodes).software.service.address.filter(|_| machine < nodes) {
             return fixed;
         }

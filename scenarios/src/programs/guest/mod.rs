@@ -3,6 +3,7 @@
 mod dependencies;
 mod health;
 mod life_cycle;
+mod neighbors;
 mod records;
 mod stopping;
 
@@ -20,7 +21,7 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::time::{Instant, Span};
 
 use super::config::{CommandLine, Config, OTHER_PORT};
-use super::host::{HeadStart, Host};
+use super::host::{HeadStart, Host, Hosts};
 use super::io::{Action, Io, Wire};
 use super::log::{Log, printable};
 use super::overtime::Overtime;
@@ -43,6 +44,7 @@ const CLOCK_START_SECONDS: u64 = 3600;
 pub(super) struct Cluster {
     /// The last state of a node keeps its machine, and so its data, until the node is wiped.
     machines: RefCell<BTreeMap<NodeId, Weak<Host>>>,
+    hosts: Hosts,
     elections: Cell<u64>,
     pub(super) peers: Rc<RefCell<Peers>>,
     /// Each guest keeps the volumes of its run alive.
@@ -58,6 +60,7 @@ impl Cluster {
     pub(super) fn reset(&self) {
         self.elections.set(0);
         self.peers.take();
+        self.hosts.take();
         self.volumes.take();
         self.setup_writer.take();
         self.head_starts.take();
@@ -127,6 +130,7 @@ impl Guest {
             }
         };
         cluster.machines.borrow_mut().remove(&me);
+        host.register(me, &cluster.hosts);
         observer::note_host(config.name(me), &host);
         let now = host.head_start.get().apply(io.monotonic);
         let address = config.program.address(me.index(), config.nodes);
@@ -294,6 +298,7 @@ impl Guest {
         let outputs = outputs.inspect_err(|error| self.abort(&error.to_string(), io)).unwrap_or_default();
         observer::note_outputs(|| self.config.name(self.me), &outputs);
         super::inputs::note(&self.config, self.me, &outputs);
+        self.note_local_servers();
         for output in outputs {
             match output {
                 Output::Packet(packet) if Probe::is_receiver(&packet) => self.probes.receive(&packet, self.now),
@@ -351,6 +356,7 @@ impl Guest {
         }
         let probe = self.advance_probes(io);
         let retry = self.tests.retry_postponed(&self.host, &self.config, self.now, io);
+        self.wake_neighbors(io);
         let wakeups = [self.host.machine.borrow().next_wakeup(), self.starts.restart_at, self.next_check(), retry];
         let wakeup = wakeups.into_iter().flatten().chain(self.kill_at).chain(probe).min();
         io.actions.extend(wakeup.map(|at| Action::WakeAfter(at.max(self.now).since(self.now))));

@@ -66,7 +66,8 @@ impl Program {
         hashes.extend(images(self).into_iter().chain(copies(self)).map(|file| (file.path, file.sha256)));
         let processes: Vec<_> = self.groups.iter().map(|group| &group.software.process).collect();
         hashes.insert("process settings".to_owned(), hashes::text(&format!("{processes:?}")));
-        let checks: Vec<_> = self.services().map(|service| (&service.published, service.restarts_after_outage)).collect();
+        let checks: Vec<_> =
+            self.services().map(|service| (&service.published, service.restarts_after_outage)).collect();
         hashes.insert("ports and restart policies".to_owned(), hashes::text(&format!("{checks:?}")));
         // With another search path, the old executable may still exist unchanged.
         for (name, file) in &self.paths.searched {

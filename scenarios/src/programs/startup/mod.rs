@@ -13,7 +13,7 @@ use std::rc::Rc;
 
 use shaketable_guest::{Error, Packet};
 use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::CrashPoint;
+use shaketable_sim::protocol::internal::{CrashPoint, ProgramEvent};
 use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::time::{Instant, Span};
 
@@ -284,6 +284,9 @@ the start-up took {end}; {LIMIT}"
                 *arrival = (self.now + self.config.network_delay.sample(&mut self.rng)).max(*arrival);
                 self.packets.insert((*arrival, self.sent), (to, packet));
                 self.sent += 1;
+            }
+            (Action::Program(ProgramEvent::Wake(other)), _) => {
+                self.members.get_mut(other.index()).filter(|other| !other.is_down)?.wakeup = Some(self.now);
             }
             (Action::Exited(_), Some(delay)) => {
                 (member.is_down, member.wakeup) = (true, Some(self.now + self.rng.span(delay)));

@@ -5,6 +5,7 @@
 mod control;
 mod ioctl;
 mod names;
+pub(in crate::linux) mod neighbors;
 mod rights;
 pub(super) mod transfer;
 mod wait;
@@ -28,6 +29,7 @@ use crate::model::epoll::Pollable;
 use crate::model::file::{File, Kind};
 use crate::model::netlink::Netlink;
 use crate::model::scheduler::Tid;
+use crate::model::socket::Icmp;
 use crate::model::socket::message::{Address, Credentials};
 use crate::model::unix::{Framing, UnixSocket};
 
@@ -44,12 +46,14 @@ pub(super) enum End {
 #[derive(Default)]
 pub(in crate::linux) struct Sockets {
     names: names::Names,
+    /// Machines that have this take no snapshots.
+    pub(in crate::linux) shared: Option<Rc<neighbors::SharedSockets>>,
     in_flight: rights::InFlight,
     /// When the timeout of a thread's `recvmmsg` ends.
     batch_ends: BTreeMap<Tid, Nanos>,
 }
 
-duplicate!(Sockets: deep [names, in_flight] clone [batch_ends]);
+duplicate!(Sockets: deep [names, in_flight] clone [batch_ends] reset [shared]);
 
 impl Kernel {
     /// Returns the socket of a descriptor.
@@ -61,7 +65,12 @@ impl Kernel {
     /// Returns the identity that the peer of a connection sees.
     fn socket_credentials(&self, call: &Call) -> Credentials {
         let own = self.credentials(call.tid);
-        Credentials { process: call.process as u32, user: own.user.effective, group: own.group.effective }
+        Credentials {
+            process: call.process as u32,
+            user: own.user.effective,
+            group: own.group.effective,
+            machine: self.config.network.machine,
+        }
     }
 
     fn socket_placeholder(&mut self, call: &Call, flags: i32) -> Result<i64, Failure> {
@@ -87,6 +96,13 @@ impl Kernel {
             (AF_NETLINK, kind @ (SOCK_DGRAM | SOCK_RAW), libc::NETLINK_ROUTE | libc::NETLINK_SOCK_DIAG) => {
                 let socket = Netlink::new(self.config.address, kind, protocol, call.process as u32);
                 Ok(Kind::Netlink(Box::new(RefCell::new(socket))))
+            }
+            (AF_INET, kind @ (SOCK_DGRAM | SOCK_RAW), libc::IPPROTO_ICMP)
+            | (AF_INET6, kind @ (SOCK_DGRAM | SOCK_RAW), libc::IPPROTO_ICMPV6)
+                if self.config.network.has_icmp && (kind == SOCK_DGRAM || self.socket_credentials(call).user == 0) =>
+            {
+                let icmp = if kind == SOCK_RAW { Icmp::Raw } else { Icmp::Echo };
+                Ok(Kind::Inet(self.network.icmp_socket(icmp, family == AF_INET6)))
             }
             (AF_INET | AF_INET6, SOCK_RAW, _) => Err(EPERM),
             (AF_INET | AF_INET6 | AF_UNIX | AF_NETLINK, _, 0) => Err(ESOCKTNOSUPPORT),

@@ -1,5 +1,6 @@
 //! Socket options. The host sees none of them, so its version and its settings have no influence.
 
+mod icmp;
 mod integers;
 mod multicast;
 
@@ -15,6 +16,7 @@ use crate::model::abi::{
 use crate::model::file::{File, Kind};
 use crate::model::network::interface::interfaces;
 use crate::model::options::BUFFER_SIZE;
+use crate::model::socket::Icmp;
 use crate::model::socket::message::Credentials;
 
 /// No supported option has a longer value.
@@ -31,7 +33,13 @@ fn identity(file: &File) -> [i32; 3] {
     match &file.kind {
         Kind::Inet(socket) => {
             let family = if socket.borrow().ipv6 { libc::AF_INET6 } else { libc::AF_INET };
-            if file.is_stream() { [family, libc::SOCK_STREAM, SOL_TCP] } else { [family, libc::SOCK_DGRAM, SOL_UDP] }
+            let icmp = if socket.borrow().ipv6 { libc::IPPROTO_ICMPV6 } else { libc::IPPROTO_ICMP };
+            match socket.borrow().icmp {
+                Some(Icmp::Raw) => [family, libc::SOCK_RAW, icmp],
+                Some(Icmp::Echo) => [family, libc::SOCK_DGRAM, icmp],
+                None if file.is_stream() => [family, libc::SOCK_STREAM, SOL_TCP],
+                None => [family, libc::SOCK_DGRAM, SOL_UDP],
+            }
         }
         Kind::Unix(socket) => [libc::AF_UNIX, socket.framing() as i32, 0],
         Kind::Netlink(socket) => [libc::AF_NETLINK, socket.borrow().kind, socket.borrow().protocol],
@@ -40,10 +48,11 @@ fn identity(file: &File) -> [i32; 3] {
 }
 
 fn check_level(file: &File, level: i32, reads: bool) -> Result<()> {
-    let [family, _, protocol] = identity(file);
+    let [family, kind, protocol] = identity(file);
     match (family, level) {
         (_, SOL_SOCKET) | (libc::AF_INET6, SOL_IPV6) | (libc::AF_NETLINK, SOL_NETLINK) => Ok(()),
         (libc::AF_INET | libc::AF_INET6, _) if level == SOL_IP || level == protocol => Ok(()),
+        (libc::AF_INET | libc::AF_INET6, libc::SOL_RAW) if kind == libc::SOCK_RAW => Ok(()),
         (libc::AF_UNIX, _) => Err(EOPNOTSUPP),
         (libc::AF_INET, _) if reads => Err(EOPNOTSUPP),
         _ => Err(ENOPROTOOPT),
@@ -92,6 +101,9 @@ impl Kernel {
     }
 
     fn set_socket_option(&self, file: &File, level: i32, name: i32, bytes: &[u8]) -> Result<()> {
+        if let Some(option) = icmp::Setting::find(identity(file), level, name) {
+            return option.set(&mut *file.options()?, bytes);
+        }
         let (options, all) = (&mut *file.options()?, interfaces(self.config.address));
         let value = match field(bytes, 0) {
             Err(_) if level == SOL_IP => Ok(bytes.first().map_or(0, |&byte| byte.into())),
@@ -150,6 +162,9 @@ impl Kernel {
     }
 
     fn socket_option(&self, file: &File, level: i32, name: i32) -> Result<Vec<u8>> {
+        if let Some(option) = icmp::Setting::find(identity(file), level, name) {
+            return Ok(option.get(&*file.options()?));
+        }
         Ok(match (level, name, &file.kind) {
             (SOL_SOCKET, libc::SO_RCVTIMEO, _) => time_bytes(file.receive_timeout.get().unwrap_or(0), MICROSECOND),
             (SOL_SOCKET, libc::SO_SNDTIMEO, _) => time_bytes(file.send_timeout.get().unwrap_or(0), MICROSECOND),
@@ -158,7 +173,8 @@ impl Kernel {
             }
             (SOL_SOCKET, libc::SO_PEERCRED, kind) => {
                 let peer = if let Kind::Unix(socket) = kind { socket.peer_credentials() } else { None };
-                peer.unwrap_or(Credentials { process: 0, user: u32::MAX, group: u32::MAX }).encode()
+                peer.unwrap_or(Credentials { process: 0, user: u32::MAX, group: u32::MAX, machine: None })
+                    .encode(self.config.network.machine)
             }
             (SOL_SOCKET, libc::SO_BINDTODEVICE, _) => {
                 let device = file.options()?.device;

@@ -22,7 +22,7 @@ impl Kernel {
     }
 
     pub(super) fn uname(&self, call: &Call, names: Pointer) -> Reply {
-        let fields = ["Linux", &self.config.name, KERNEL_RELEASE, "#1", "x86_64", "(none)"];
+        let fields = ["Linux", &self.config.name, KERNEL_RELEASE, "#1", "x86_64", self.config.network.domain_name()];
         call.memory.write(names, fields.map(|field| format!("{field:\0<65}")).concat().as_bytes())?;
         OK
     }

@@ -55,6 +55,9 @@ pub(super) fn entries(config: &Config) -> Entries {
     ];
     let mut entries = Entries::from(tables.map(|(name, node)| (format!("/proc/net/{name}"), node)));
     entries.extend(SETTINGS.iter().map(|(name, value)| (format!("/proc/sys/net/{name}"), Node::line(value))));
+    if config.network.has_icmp {
+        entries.insert("/proc/sys/net/ipv4/ping_group_range".to_owned(), Node::line("0\t2147483647"));
+    }
     for one in all {
         let mut add = |name: &str, node| entries.insert(format!("/sys/class/net/{}/{name}", one.name), node);
         add("address", Node::line(one.mac.map(|byte| format!("{byte:02x}")).join(":")));

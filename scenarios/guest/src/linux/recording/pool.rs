@@ -62,7 +62,7 @@ pub(super) fn put(mut recording: Recording) {
         }
         kernel => *kernel = None,
     }
-    let slot = |one: &Recording| (one.config.name.clone(), one.snapshots.is_empty());
+    let slot = |one: &Recording| (one.config.name.clone(), one.config.address, one.snapshots.is_empty());
     POOL.with_borrow_mut(|pool| {
         let rivals: Vec<usize> = (0..pool.len()).filter(|&index| slot(&pool[index].0) == slot(&recording)).collect();
         if rivals.len() >= if recording.snapshots.is_empty() { 1 } else { STARTUPS } {

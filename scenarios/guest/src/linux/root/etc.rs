@@ -27,12 +27,15 @@ fn accounts(user: u32) -> (String, String) {
 impl Sandbox {
     pub(super) fn write_etc(&self, config: &Config) -> io::Result<()> {
         let mut hosts = "127.0.0.1 localhost\n::1 ip6-localhost ip6-loopback\n".to_owned();
-        config.hosts.iter().for_each(|(name, address)| _ = writeln!(hosts, "{address} {name}"));
+        match &config.network.hosts_file {
+            Some(lines) => lines.iter().for_each(|(names, address)| _ = writeln!(hosts, "{address} {names}")),
+            None => config.hosts.iter().for_each(|(name, address)| _ = writeln!(hosts, "{address} {name}")),
+        }
 
         for (path, content) in [
             ("/etc/hosts", hosts),
             ("/etc/hostname", format!("{}\n", config.name)),
-            ("/etc/resolv.conf", format!("nameserver {NAME_SERVER}\n")),
+            ("/etc/resolv.conf", format!("nameserver {NAME_SERVER}\n{}", config.network.resolver)),
             ("/etc/host.conf", "multi on\n".to_owned()),
         ] {
             self.unlink(path)?;

@@ -38,13 +38,17 @@ fn question(body: &[u8]) -> Option<&[u8]> {
 
 /// Returns the type and data of each record of a name. An address has only its first name.
 fn records(wanted: &[u8], hosts: &[(String, Ipv4Addr)]) -> Vec<(u16, Vec<u8>)> {
-    let is = |name: &str| encode(name).eq_ignore_ascii_case(wanted);
+    let is = |name: &str| name.len() + 2 == wanted.len() && encode(name).eq_ignore_ascii_case(wanted);
     let hosts = hosts.iter().map(|(name, ip)| (name.as_str(), *ip));
-    let all = hosts.chain([("localhost", Ipv4Addr::LOCALHOST)]).filter_map(|(name, ip)| {
+    let is_reverse = wanted.to_ascii_lowercase().ends_with(&encode("arpa"));
+    let is_address = |ip: Ipv4Addr| {
         let reversed = Ipv4Addr::from_bits(ip.to_bits().swap_bytes());
         let nibbles: String =
             format!("{:032x}", ipv6_of(ip).to_bits()).chars().rev().flat_map(|one| [one, '.']).collect();
-        if is(&format!("{reversed}.in-addr.arpa")) || is(&format!("{nibbles}ip6.arpa")) {
+        is(&format!("{reversed}.in-addr.arpa")) || is(&format!("{nibbles}ip6.arpa"))
+    };
+    let all = hosts.chain([("localhost", Ipv4Addr::LOCALHOST)]).filter_map(|(name, ip)| {
+        if is_reverse && is_address(ip) {
             return Some((PTR, encode(name)));
         }
         is(name).then(|| (A, ip.octets().to_vec()))
@@ -53,8 +57,12 @@ fn records(wanted: &[u8], hosts: &[(String, Ipv4Addr)]) -> Vec<(u16, Vec<u8>)> {
     all.filter(|(kind, data)| seen.insert((*kind == A).then(|| data.clone()))).collect()
 }
 
-/// Returns the response to a datagram, if that is a query.
-pub(super) fn respond(query: &[u8], hosts: &[(String, Ipv4Addr)]) -> Option<Vec<u8>> {
+pub(super) fn is_name_error(response: &[u8]) -> bool {
+    response[3] & 0xf == NAME_ERROR
+}
+
+/// Returns the response to a datagram, if that is a query. `rotation` selects the first record.
+pub(super) fn respond(query: &[u8], hosts: &[(String, Ipv4Addr)], rotation: usize) -> Option<Vec<u8>> {
     let (header, body) = query.split_first_chunk::<HEADER_LEN>().filter(|(header, _)| header[2] & 0x80 == 0)?;
     let response = |code: u8, question: &[u8], answers: &[Vec<u8>]| {
         // An authoritative response, with the query's opcode and RD bit, and recursion available.
@@ -74,7 +82,9 @@ pub(super) fn respond(query: &[u8], hosts: &[(String, Ipv4Addr)]) -> Option<Vec<
         let start = [0xc000 | HEADER_LEN as u16, *kind, INTERNET].map(u16::to_be_bytes).concat();
         [&start[..], &TTL_SECONDS.to_be_bytes(), &(data.len() as u16).to_be_bytes(), data].concat()
     };
-    let (records, room) = (records(name, hosts), (MAX_RESPONSE - HEADER_LEN - question.len()) / A_RECORD_LEN);
+    let (mut records, room) = (records(name, hosts), (MAX_RESPONSE - HEADER_LEN - question.len()) / A_RECORD_LEN);
+    let first = rotation.checked_rem(records.len()).unwrap_or(0);
+    records.rotate_left(first);
     let wanted = records.iter().filter(|(kind, _)| [*kind, ANY].contains(&u16::from_be_bytes([high, low])));
     let answers: Vec<_> = wanted.take(room).map(answer).collect();
     response(if records.is_empty() { NAME_ERROR } else { 0 }, question, &answers)
@@ -87,11 +97,11 @@ mod tests {
     #[test]
     fn truncated_queries_get_an_error_and_responses_get_nothing() {
         let query = b"id\x01\0\0\x01\0\0\0\0\0\0\x09LocalHost\0\0\x01\0\x01";
-        let response = respond(query, &[]).unwrap();
+        let response = respond(query, &[], 0).unwrap();
         assert!(response.ends_with(&[0, 4, 127, 0, 0, 1]));
-        assert_eq!(respond(&response, &[]), None);
+        assert_eq!(respond(&response, &[], 0), None);
         for len in 0..query.len() {
-            let code = respond(&query[..len], &[]).map(|response| response[3] & 0xf);
+            let code = respond(&query[..len], &[], 0).map(|response| response[3] & 0xf);
             assert_eq!(code, (len >= HEADER_LEN).then_some(FORMAT_ERROR));
         }
     }

@@ -9,14 +9,14 @@ use super::interface::{ETHERNET, LOOPBACK, interfaces, machine_of};
 use super::{Network, interface_of};
 use crate::model::abi::{EACCES, EADDRINUSE, EADDRNOTAVAIL, EAFNOSUPPORT, EINVAL, ENETUNREACH, ENODEV, Result};
 use crate::model::socket::message::Outgoing;
-use crate::model::socket::{Shared, Socket};
+use crate::model::socket::{Icmp, Shared, Socket};
 
 const FIRST_EPHEMERAL_PORT: u16 = 32_768;
 const EPHEMERAL_PORTS: u32 = 28_232;
 
 /// Returns whether two sockets compete for the same packets, and have not agreed to share them.
 pub(super) fn compete(one: &Socket, other: &Socket) -> bool {
-    (one.local.port(), one.is_udp()) == (other.local.port(), other.is_udp())
+    (one.local.port(), one.is_udp(), one.icmp) == (other.local.port(), other.is_udp(), other.icmp)
         && !std::ptr::eq(one, other)
         && (one.covers(other.local.ip()) || other.covers(one.local.ip()))
         && one.options.device.zip(other.options.device).is_none_or(|(one, other)| one == other)
@@ -44,13 +44,17 @@ impl Network {
         let (ip, socket) = (address.ip(), shared.borrow());
         if !self.is_local(ip) && !self.is_group(ip) && !socket.options.free_bind {
             return Err(EADDRNOTAVAIL);
+        } else if socket.icmp == Some(Icmp::Raw) {
+            drop(socket);
+            shared.borrow_mut().local.set_ip(ip);
+            return Ok(());
         } else if socket.local.port() != 0 || (ip.is_ipv4() && socket.options.ipv6_only) {
             return Err(EINVAL);
         }
         drop(socket);
         let port = if address.port() == 0 { self.ephemeral_port()? } else { address.port() };
         let before = std::mem::replace(&mut shared.borrow_mut().local, SocketAddr::new(ip, port));
-        let rival = self.find(|other| {
+        let rival = self.find_in_namespace(|other| {
             let socket = shared.borrow();
             compete(&socket, other)
                 && !(socket.options.reuse_address && other.options.reuse_address && !other.is_listening())
@@ -68,7 +72,7 @@ impl Network {
     fn ephemeral_port(&mut self) -> Result<u16> {
         for _ in 0..EPHEMERAL_PORTS {
             let port = FIRST_EPHEMERAL_PORT + (self.next_number() % EPHEMERAL_PORTS) as u16;
-            if self.sockets.iter().all(|socket| socket.borrow().local.port() != port) {
+            if self.find_in_namespace(|socket| socket.local.port() == port).is_none() {
                 return Ok(port);
             }
         }
@@ -129,6 +133,7 @@ impl Network {
         let matches = |socket: &Socket| {
             socket.local.port() == to.port()
                 && (if udp { socket.is_udp() } else { socket.is_listening() })
+                && socket.icmp.is_none()
                 && socket.covers(to.ip())
                 && socket.peer.is_none_or(|peer| peer == from)
                 && socket.options.device.is_none_or(|device| device == interface)

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use super::interface::{ETHERNET, interfaces};
-use super::{NAME_SERVER, Network, dns, interface_of};
+use super::{NAME_SERVER, Network, dns};
 use crate::model::abi::{ECONNREFUSED, EDESTADDRREQ, EINVAL, EMSGSIZE, ENETUNREACH, EPIPE, Nanos, Result};
 use crate::model::packet::{Body, Packet};
 use crate::model::socket::message::{Address, Header, Incoming, Notification, Outgoing};
@@ -17,7 +17,7 @@ const MAX_SEGMENTS: usize = 64;
 const ALL_HOSTS: [IpAddr; 2] =
     [IpAddr::V4(Ipv4Addr::new(224, 0, 0, 1)), IpAddr::V6(Ipv6Addr::new(0xff02, 0, 0, 0, 0, 0, 0, 1))];
 
-fn enqueue(socket: &mut Socket, from: SocketAddr, header: Header, bytes: Vec<u8>, now: Nanos) {
+pub(super) fn enqueue(socket: &mut Socket, from: SocketAddr, header: Header, bytes: Vec<u8>, now: Nanos) {
     let from = Some(Address::Inet(socket.shown(from)));
     let Role::Udp(udp) = &mut socket.role else { return };
     if udp.used <= socket.options.receive_buffer {
@@ -29,6 +29,9 @@ fn enqueue(socket: &mut Socket, from: SocketAddr, header: Header, bytes: Vec<u8>
 
 impl Network {
     pub(super) fn send_datagram(&mut self, shared: &Shared, bytes: &[u8], outgoing: &Outgoing) -> Result<()> {
+        if shared.borrow().icmp.is_some() {
+            return self.send_icmp(shared, bytes, outgoing);
+        }
         let (data, first) = {
             let Socket { role: Role::Udp(udp), peer, .. } = &mut *shared.borrow_mut() else { return Err(EPIPE) };
             udp.error.take().or(udp.write_shut.then_some(EPIPE)).map_or(Ok(()), Err)?;
@@ -111,15 +114,14 @@ impl Network {
             }
             return;
         }
+        if let Some(client) = self.forwarded_client(from, to) {
+            return self.answer_query(client, data);
+        }
         // Only a socket with exactly the name server's address replaces it.
         let is_query = to == SocketAddr::new(NAME_SERVER.into(), dns::PORT);
         match self.receiver(true, from, to).filter(|socket| !is_query || socket.borrow().local == to) {
             Some(socket) => enqueue(&mut socket.borrow_mut(), from, header, data, now),
-            None if is_query => {
-                let header = Header { to: from.ip(), interface: interface_of(from.ip()), hops: 64, class: 0 };
-                let response = dns::respond(&data, &self.hosts);
-                self.outgoing.extend(response.map(|response| Packet::new(to, from, Body::Udp(header, response))));
-            }
+            None if is_query => self.resolve(from, data),
             None => self.reject(from, to, Body::PortUnreachable),
         }
     }

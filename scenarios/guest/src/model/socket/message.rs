@@ -20,6 +20,8 @@ pub(crate) struct Credentials {
     pub(crate) process: u32,
     pub(crate) user: u32,
     pub(crate) group: u32,
+    /// The number of the machine on which the process id is valid.
+    pub(crate) machine: Option<usize>,
 }
 
 /// The descriptors of one message. The models only keep them alive.

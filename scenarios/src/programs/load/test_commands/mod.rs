@@ -9,6 +9,7 @@ use shaketable_sim::time::Span;
 
 use super::{Reader, entries, setting, text};
 use crate::programs::config::{Program, Software};
+use crate::programs::service::Service;
 use crate::programs::test_commands::{Kind, Start, TestCommand, Tests};
 
 const CONCURRENCY: u64 = 4;
@@ -93,13 +94,16 @@ impl Reader {
             let help = suggest(name, groups.iter().map(|group| group.name));
             self.errors.push(place.error(format!("unknown group `{name}`")).help(help));
         }
-        let Software { env, user, writable, container, process, .. } = found.unwrap_or(&groups[0]).software.clone();
+        let Software { env, user, writable, container, process, service, .. } =
+            found.unwrap_or(&groups[0]).software.clone();
         Software {
             env,
             user,
             writable,
             container,
             process,
+            // The environment may refer to links and extra hosts.
+            service: Service { network: service.network, ..Service::default() },
             log_properties: groups[0].software.log_properties.clone(),
             ..Software::default()
         }

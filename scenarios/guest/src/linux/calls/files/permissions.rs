@@ -66,6 +66,12 @@ impl Kernel {
         self.check_access_as(call, self.caller(call), file, wanted)
     }
 
+    /// Checks the write permission of a path, if it exists.
+    pub(in crate::linux::calls) fn check_writable(&mut self, call: &Call, path: &[u8]) -> Result<(), Errno> {
+        let file = self.locate(call, libc::AT_FDCWD, as_path(path), true);
+        file.map_or(Ok(()), |file| self.check_access(call, &file.metadata, W_OK))
+    }
+
     fn check_access_as(&mut self, call: &Call, caller: Owner, file: &Metadata, wanted: i32) -> Result<(), Errno> {
         if caller.user == 0 || !self.simulates_permissions(file) {
             return Ok(());

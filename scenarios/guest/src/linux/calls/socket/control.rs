@@ -23,11 +23,13 @@ pub(super) const HEADER_LEN: usize = 16;
 const MAX_LEN: u64 = 20_480;
 
 /// What a receiver gets if a message has no credentials.
-const NOBODY: Credentials = Credentials { process: 0, user: 65_534, group: 65_534 };
+const NOBODY: Credentials = Credentials { process: 0, user: 65_534, group: 65_534, machine: None };
 
 impl Credentials {
-    pub(in crate::linux::calls) fn encode(self) -> Vec<u8> {
-        [self.process, self.user, self.group].map(u32::to_le_bytes).concat()
+    /// Encodes a `ucred` for a machine. A process in another PID namespace has the id 0.
+    pub(in crate::linux::calls) fn encode(self, machine: Option<usize>) -> Vec<u8> {
+        let process = if self.machine == machine { self.process } else { 0 };
+        [process, self.user, self.group].map(u32::to_le_bytes).concat()
     }
 }
 
@@ -130,7 +132,7 @@ impl Kernel {
             .iter()
             .all(|(ids, id)| [ids.real, ids.effective, ids.saved].contains(id));
         let is_allowed = process == call.process as u32 && (has_ids || own.user.effective == 0);
-        is_allowed.then_some(Credentials { process, user, group }).ok_or(EPERM)
+        is_allowed.then_some(Credentials { process, user, group, machine: self.config.network.machine }).ok_or(EPERM)
     }
 
     /// Adds the control messages of a send to `outgoing`.
@@ -193,11 +195,11 @@ impl Kernel {
         }
         let credentials = match file.kind {
             Kind::Unix(_) => Some(incoming.credentials.unwrap_or(NOBODY)),
-            Kind::Netlink(_) => Some(Credentials { process: 0, user: 0, group: 0 }),
+            Kind::Netlink(_) => Some(Credentials { process: 0, user: 0, group: 0, machine: None }),
             _ => None,
         };
         if let Some(credentials) = credentials.filter(|_| options.pass_credentials) {
-            control.put(SOL_SOCKET, libc::SCM_CREDENTIALS, &credentials.encode());
+            control.put(SOL_SOCKET, libc::SCM_CREDENTIALS, &credentials.encode(self.config.network.machine));
         }
         drop(options);
         if let (Some(notification), Kind::Inet(socket)) = (incoming.notification, &file.kind) {

@@ -5,21 +5,14 @@ use std::collections::BTreeMap;
 use nix::libc;
 use syscalls::Sysno;
 
+use super::neighbors::Key;
 use crate::linux::call::{Call, Failure};
 use crate::linux::identity::file_id;
 use crate::linux::kernel::Kernel;
 use crate::linux::vdso::SCRATCH_ADDRESS;
 use crate::model::abi::{EACCES, EADDRINUSE, ECONNREFUSED, EEXIST, EINVAL};
 use crate::model::duplicate::duplicate;
-use crate::model::unix::{Endpoint, Framing, UnixSocket};
-
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-enum Key {
-    /// Each type of socket has its own abstract names.
-    Abstract(Framing, Vec<u8>),
-    /// The host's device and inode.
-    Path(u64, u64),
-}
+use crate::model::unix::{Endpoint, UnixSocket};
 
 #[derive(Default)]
 pub(super) struct Names {
@@ -31,11 +24,22 @@ duplicate!(Names: deep [bound] clone [autobinds]);
 
 impl Names {
     /// Returns `false` if the name is taken.
-    fn claim(&mut self, key: Key, socket: &UnixSocket, name: Vec<u8>) -> bool {
+    fn claim(&mut self, key: Key, endpoint: Endpoint) -> bool {
         self.bound.retain(|_, endpoint| endpoint.is_open());
         let is_free = !self.bound.contains_key(&key);
+        self.bound.entry(key).or_insert(endpoint);
+        is_free
+    }
+}
+
+impl Kernel {
+    /// Returns `false` if the name is taken.
+    fn claim_name(&mut self, key: Key, socket: &UnixSocket, name: Vec<u8>) -> bool {
+        let is_free = match self.shared_names(&key) {
+            Some((shared, machine)) => shared.claim(key, machine, socket.endpoint()),
+            None => self.sockets.names.claim(key, socket.endpoint()),
+        };
         if is_free {
-            self.bound.insert(key, socket.endpoint());
             socket.set_name(name);
         }
         is_free
@@ -43,18 +47,21 @@ impl Names {
 
     fn autobind(&mut self, socket: &UnixSocket) {
         while socket.name().is_empty() {
-            self.autobinds = self.autobinds.wrapping_add(1);
-            let name = format!("\0{:05x}", self.autobinds).into_bytes();
-            self.claim(Key::Abstract(socket.framing(), name.clone()), socket, name);
+            let names = &mut self.sockets.names;
+            names.autobinds = names.autobinds.wrapping_add(1);
+            let name = format!("\0{:05x}", names.autobinds).into_bytes();
+            self.claim_name(self.abstract_key(socket, &name), socket, name);
         }
     }
-}
 
-impl Kernel {
+    fn abstract_key(&self, socket: &UnixSocket, name: &[u8]) -> Key {
+        Key::Abstract(self.config.network.namespace_owner, socket.framing(), name.to_vec())
+    }
+
     /// Returns the key of a name, and whether the user may connect to it.
     fn unix_key(&mut self, call: &Call, socket: &UnixSocket, name: &[u8]) -> Result<(Key, bool), Failure> {
         if *name.first().ok_or(EINVAL)? == 0 {
-            return Ok((Key::Abstract(socket.framing(), name.to_vec()), true));
+            return Ok((self.abstract_key(socket, name), true));
         }
         call.memory.write(SCRATCH_ADDRESS, &[name, &[0]].concat())?;
         self.execute(call, Sysno::stat, &[SCRATCH_ADDRESS, SCRATCH_ADDRESS])?;
@@ -68,7 +75,7 @@ impl Kernel {
 
     pub(super) fn bind_unix(&mut self, call: &Call, socket: &UnixSocket, name: Vec<u8>) -> Result<(), Failure> {
         if name.is_empty() {
-            self.sockets.names.autobind(socket);
+            self.autobind(socket);
             return Ok(());
         } else if !socket.name().is_empty() {
             return Err(EINVAL.into());
@@ -82,15 +89,22 @@ impl Kernel {
             self.note_created(call, &name);
         }
         let (key, _) = self.unix_key(call, socket, &name)?;
-        if self.sockets.names.claim(key, socket, name) { Ok(()) } else { Err(EADDRINUSE.into()) }
+        if self.claim_name(key, socket, name) { Ok(()) } else { Err(EADDRINUSE.into()) }
     }
 
     /// Looks up the destination of a socket, which `SO_PASSCRED` makes take a name of its own.
     pub(super) fn find_unix(&mut self, call: &Call, socket: &UnixSocket, name: &[u8]) -> Result<Endpoint, Failure> {
         if socket.options().pass_credentials {
-            self.sockets.names.autobind(socket);
+            self.autobind(socket);
         }
         let (key, true) = self.unix_key(call, socket, name)? else { return Err(EACCES.into()) };
-        Ok(self.sockets.names.bound.get(&key).filter(|endpoint| endpoint.is_open()).cloned().ok_or(ECONNREFUSED)?)
+        if matches!(key, Key::Path(..)) && self.shared_names(&key).is_some() {
+            self.check_writable(call, name)?;
+        }
+        let endpoint = match self.shared_names(&key) {
+            Some((shared, machine)) => shared.find(&key, machine),
+            None => self.sockets.names.bound.get(&key).cloned(),
+        };
+        Ok(endpoint.filter(Endpoint::is_open).ok_or(ECONNREFUSED)?)
     }
 }

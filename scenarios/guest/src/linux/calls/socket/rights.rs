@@ -94,6 +94,10 @@ impl Kernel {
         max: usize,
         flags: i32,
     ) -> Result<(Vec<u8>, bool), Failure> {
+        // A simulated file depends on the clock, the disk and the IP stack of its machine.
+        if !self.sockets.in_flight.0.iter().any(|own| std::ptr::addr_eq(own.as_ptr(), Rc::as_ptr(rights))) {
+            return Err(Failure::Unsupported(" with descriptors from another machine"));
+        }
         let bundle = rights.downcast_ref::<Bundle>().ok_or(EINVAL)?.borrow();
         // Any socket's placeholder will do. The call's own descriptor may have been closed.
         let carrier = self.processes[&call.process].files.iter().find(|(_, file)| file.is_socket());

@@ -295,8 +295,12 @@ impl Kernel {
         transfer: &Transfer,
     ) -> Result<(Outgoing, Option<Endpoint>), Failure> {
         let (more, urgent, own) = (transfer.has(libc::MSG_MORE), transfer.has(MSG_OOB), self.credentials(call.tid));
-        let credentials =
-            Some(Credentials { process: call.process as u32, user: own.user.real, group: own.group.real });
+        let credentials = Some(Credentials {
+            process: call.process as u32,
+            user: own.user.real,
+            group: own.group.real,
+            machine: self.config.network.machine,
+        });
         let (mut outgoing, mut target) =
             (Outgoing { more, urgent, credentials, time: self.time.now, ..Outgoing::default() }, None);
         let is_tcp = file.is_stream() && matches!(file.kind, Kind::Inet(_));

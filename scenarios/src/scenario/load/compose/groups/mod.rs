@@ -1,5 +1,7 @@
 //! Translates services into the keys of groups, and applies the scenario's overrides.
 
+mod network;
+
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
@@ -170,7 +172,7 @@ fn group(service: &Service, directory: &Path) -> Raw {
         ("post-start", list(service.post_start.iter().map(command))),
         ("faults", (!service.exemptions.is_empty()).then(|| faults(service))),
     ];
-    table(name, keys.into_iter().filter_map(|(key, value)| Some((key, value?))))
+    table(name, keys.into_iter().chain(network::keys(service)).filter_map(|(key, value)| Some((key, value?))))
 }
 
 fn volume(target: &str, mount: &Spanned<Mount>, directory: &Path) -> Option<Raw> {

@@ -1,5 +1,7 @@
 //! Reads the keys of services.
 
+mod network;
+
 use std::net::Ipv4Addr;
 
 use shaketable_sim::id::NodeId;
@@ -11,7 +13,7 @@ use super::{Reader, entries, text};
 use crate::programs::config::{CommandLine, READY, Software};
 use crate::programs::log::printable;
 use crate::programs::node::READY_AFTER_HEAL;
-use crate::programs::service::{Condition, HealthCheck, Restart, Service};
+use crate::programs::service::{Condition, HealthCheck, NetworkMode, Restart, Service};
 
 /// A cluster has at most this many nodes.
 const MAX_GROUPS: usize = 100;
@@ -41,10 +43,7 @@ fn is_hostname(name: &str, longest: usize) -> bool {
         (1..=MAX_LABEL).contains(&label.len())
             && label.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte))
     };
-    name.len() <= longest
-        && name.split('.').all(is_label)
-        && name.parse::<Ipv4Addr>().is_err()
-        && !name.eq_ignore_ascii_case("localhost")
+    name.len() <= longest && name.split('.').all(is_label)
 }
 
 impl Reader {
@@ -64,9 +63,13 @@ impl Reader {
         }
         for (index, &(.., place)) in (1..).zip(&groups) {
             self.check_names(index, place);
+            self.networking(index, place);
             for dependency in place.get("depends-on").map_or(&[][..], Raw::entries) {
                 self.depend(index, &dependency.key, &dependency.value);
             }
+        }
+        for (index, &(.., place)) in (1..).zip(&groups) {
+            self.check_namespace(index, place);
         }
         // A saved case may come from a search, whose faults skip exempt nodes when they are due.
         for fault in items(root.get("fault")).iter().flat_map(Raw::entries).filter(|_| root.get("recorded").is_none()) {
@@ -131,9 +134,7 @@ impl Reader {
 
     fn check_hostname(&mut self, name: &str, longest: usize, place: &Raw) {
         if !is_hostname(name, longest) {
-            let help = format!(
-                "write at most {longest} letters, digits, `-`, `_` and `.`; neither an address nor `localhost`"
-            );
+            let help = format!("write at most {longest} letters, digits, `-`, `_` and `.`");
             self.errors.push(place.error(format!("`{}` is not a valid host name", printable(name))).help(help));
         }
     }
@@ -304,7 +305,10 @@ impl Reader {
         };
         let Some(group) = self.group_named(name).map(|index| &self.program.groups[index]) else { return };
         let (name, rules) = (group.name, group.software.service.rules);
-        if let Some(class) = rules.exemption(fault) {
+        if rules.exemption(fault) == Some("network") && group.software.service.network.mode != NetworkMode::Own {
+            let error = place.error(format!("`{name}` has no network interface of its own for the fault `{fault}`"));
+            self.errors.push(error.help("name the service whose network it shares"));
+        } else if let Some(class) = rules.exemption(fault) {
             let help = format!("add \"{class}\" to `faults` in [program.groups.{name}]");
             self.errors.push(place.error(format!("`{name}` is exempt from the fault `{fault}`")).help(help));
         } else if rules.is_setup_job {

@@ -1,0 +1,225 @@
+//! Reads the networks of services, their links, and their settings for name resolution.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::layers::{Definition, Layer};
+use super::reader::{Keys, Reader, get, suggest};
+use super::yaml::{Node, Value};
+use super::{Condition, Error, Service, Spanned};
+
+const DEFINITION: Keys = Keys {
+    read: "name external",
+    ignored: "attachable internal ipam labels",
+    warned: "driver=bridge driver_opts enable_ipv4=true enable_ipv6=false",
+};
+const ATTACHMENT: Keys = Keys {
+    read: "aliases ipv4_address",
+    ignored: "",
+    warned: "driver_opts gw_priority interface_name=eth0 ipv6_address link_local_ips mac_address priority",
+};
+const DEFAULT: &str = "default";
+
+/// The network settings of a service.
+#[derive(Default, Debug)]
+pub struct Networking {
+    /// The aliases on each network, by Docker's name for it. Empty if there is a mode.
+    pub networks: BTreeMap<String, Vec<Spanned>>,
+    /// `host`, `none` or `service:NAME`.
+    pub mode: Option<Spanned>,
+    /// `PROJECT-SERVICE`. A container's default name appends its number.
+    pub name_prefix: String,
+    /// The linked services, by alias.
+    pub links: BTreeMap<String, Spanned>,
+    /// Further entries of `/etc/hosts`, as `NAME=ADDRESS`.
+    pub extra_hosts: Vec<Spanned>,
+    /// The name servers.
+    pub dns: Vec<Spanned>,
+    /// The search domains.
+    pub dns_search: Vec<Spanned>,
+    /// The options of the resolver.
+    pub dns_options: Vec<Spanned>,
+    /// The domain of the host name.
+    pub domain: Option<Spanned>,
+    /// The keys of its networks, each with the aliases from one file.
+    attachments: Vec<(Spanned, Vec<Spanned>)>,
+    /// The fixed addresses, by the key of the network.
+    addresses: BTreeMap<String, Spanned>,
+}
+
+/// Appends the values that are neither empty nor present.
+fn add(list: &mut Vec<Spanned>, values: impl IntoIterator<Item = Spanned>) {
+    for value in values {
+        if !value.value.is_empty() && list.iter().all(|known| known.value != value.value) {
+            list.push(value);
+        }
+    }
+}
+
+impl Networking {
+    /// Returns the service whose network namespace it uses.
+    pub fn owner(&self) -> Option<Spanned> {
+        let mode = self.mode.as_ref()?;
+        Some(mode.with(mode.value.strip_prefix("service:")?.to_owned()))
+    }
+}
+
+impl Reader<'_> {
+    pub(super) fn network_setting(&mut self, service: &mut Service, key: &str, node: &Node) -> Result<(), Error> {
+        let network = &mut service.network;
+        match key {
+            "networks" => self.attachments(service, node)?,
+            "network_mode" => network.mode = self.optional_text(node)?,
+            "domainname" => network.domain = self.optional_text(node)?,
+            "dns" => add(&mut network.dns, self.texts(node)?),
+            "dns_search" => add(&mut network.dns_search, self.texts(node)?),
+            "dns_opt" => add(&mut network.dns_options, self.texts(node)?),
+            "extra_hosts" => add(&mut network.extra_hosts, self.extra_hosts(node)?),
+            "links" => {
+                for link in self.texts(node)? {
+                    let (name, alias) = link.value.split_once(':').unwrap_or((&link.value, &link.value));
+                    network.links.insert(alias.to_owned(), link.with(name.to_owned()));
+                }
+            }
+            _ => unreachable!("`{key}` is declared but not read"),
+        }
+        Ok(())
+    }
+
+    fn attachments(&mut self, service: &mut Service, node: &Node) -> Result<(), Error> {
+        for (key, options) in self.named(node)? {
+            self.keys(&options, &ATTACHMENT)?;
+            let mut aliases = Vec::new();
+            add(&mut aliases, get(&options, "aliases").map_or(Ok(Vec::new()), |aliases| self.texts(aliases))?);
+            let address = get(&options, "ipv4_address").map_or(Ok(None), |address| self.optional_text(address))?;
+            service.aliases.extend_from_slice(&aliases);
+            service.network.addresses.extend(address.map(|address| (key.value.clone(), address)));
+            service.network.attachments.push((key, aliases));
+        }
+        Ok(())
+    }
+
+    fn extra_hosts(&mut self, node: &Node) -> Result<Vec<Spanned>, Error> {
+        let mut entries = Vec::new();
+        for (entry, value) in self.named(node)? {
+            if let Value::Null = value.value {
+                let parts = entry.value.split_once('=').or(entry.value.split_once(':'));
+                let (name, list) =
+                    parts.ok_or_else(|| Error::new(&entry.at, "expected `NAME=ADDRESS` or `NAME:ADDRESS`"))?;
+                entries.extend(list.split(',').map(|address| entry.with(format!("{name}={}", address.trim()))));
+            }
+            entries.extend(
+                self.texts(&value)?.iter().map(|address| address.with(format!("{}={}", entry.value, address.value))),
+            );
+        }
+        // These come from unset variables, which Compose accepts.
+        for entry in entries.extract_if(.., |entry| entry.value.starts_with('=') || entry.value.ends_with('=')) {
+            self.warn_ignored(&entry.at, "an extra host without a name or an address");
+        }
+        Ok(entries)
+    }
+
+    /// Returns Docker's name for a network.
+    fn network_name(&mut self, definition: &Definition, project: &str) -> Result<String, Error> {
+        let mut name = None;
+        let mut is_external = false;
+        for Layer { node, scope } in &definition.layers {
+            self.keys(node, &DEFINITION)?;
+            let legacy = get(node, "external").filter(|external| matches!(external.value, Value::Map(_)));
+            is_external =
+                legacy.is_some() || self.within(scope, |reader| reader.flag(node, "external", is_external))?;
+            if let Some(written) = get(node, "name").or_else(|| get(legacy?, "name")) {
+                name = self.within(scope, |reader| reader.optional_text(written))?.map(|name| name.value);
+            }
+        }
+        let key = &definition.name.value;
+        if is_external {
+            self.warn(&definition.name.at, &format!("the external network `{key}` has only this project's services"));
+        }
+        Ok(name.unwrap_or_else(|| if is_external { key.clone() } else { format!("{project}_{key}") }))
+    }
+
+    /// Resolves the networks, links and modes of the enabled services.
+    pub(super) fn connect(
+        &mut self,
+        mut services: Vec<&mut Service>,
+        definitions: &[Definition],
+        project: &str,
+    ) -> Result<(), Error> {
+        let mut names = BTreeMap::from([(DEFAULT.to_owned(), format!("{project}_{DEFAULT}"))]);
+        for definition in definitions {
+            names.insert(definition.name.value.clone(), self.network_name(definition, project)?);
+        }
+        let mut containers = BTreeMap::new();
+        for Service { name, container_name, network, .. } in services.iter_mut().map(|service| &mut **service) {
+            network.name_prefix = format!("{project}-{}", name.value);
+            let container =
+                container_name.as_ref().map_or(format!("{}-1", network.name_prefix), |name| name.value.clone());
+            containers.insert(container, name.value.clone());
+        }
+        let enabled: BTreeSet<String> = services.iter().map(|service| service.name.value.clone()).collect();
+        for service in services {
+            let result = self.resolve_mode(&mut service.network, &containers);
+            self.report(result);
+            let network = &mut service.network;
+            for other in network.links.values().cloned().chain(network.owner()) {
+                service.depends_on.entry(other.value.clone()).or_insert(other.with(Condition::Started));
+            }
+            network.links.retain(|alias, other| enabled.contains(&other.value) && *alias != other.value);
+            if let Some(owner) = network.owner().filter(|owner| !enabled.contains(&owner.value)) {
+                self.warn_ignored(&owner.at, "the `network_mode` of a service that does not run");
+                network.mode = None;
+            }
+            let result = self.attach(service, &names);
+            self.report(result);
+        }
+        Ok(())
+    }
+
+    /// Replaces the name of a container by its service, and any other name by that network.
+    fn resolve_mode(&mut self, network: &mut Networking, containers: &BTreeMap<String, String>) -> Result<(), Error> {
+        let Some(mode) = network.mode.take() else { return Ok(()) };
+        if !network.attachments.is_empty() {
+            return Err(Error::new(&mode.at, "a service cannot have both `network_mode` and `networks`"));
+        }
+        match (&*mode.value, mode.value.split_once(':')) {
+            (_, Some(("container", name))) => match containers.get(name) {
+                Some(service) => network.mode = Some(mode.with(format!("service:{service}"))),
+                None => self.warn_ignored(&mode.at, "the network of a container outside the project"),
+            },
+            ("host", _) => {
+                let message = "the services with `network_mode: host` share one `localhost`, \
+                               which has neither the host's ports nor those that other services publish";
+                self.warn(&mode.at, message);
+                network.mode = Some(mode);
+            }
+            ("none", _) | (_, Some(("service", _))) => network.mode = Some(mode),
+            (DEFAULT, _) => _ = network.networks.insert("bridge".to_owned(), Vec::new()),
+            (name, _) => _ = network.networks.insert(name.to_owned(), Vec::new()),
+        }
+        Ok(())
+    }
+
+    fn attach(&mut self, service: &mut Service, names: &BTreeMap<String, String>) -> Result<(), Error> {
+        let network = &mut service.network;
+        if network.mode.is_none() && network.networks.is_empty() && network.attachments.is_empty() {
+            network.attachments.push((service.name.with(DEFAULT.to_owned()), Vec::new()));
+        }
+        for (key, aliases) in network.attachments.drain(..) {
+            let name = names.get(&key.value).ok_or_else(|| {
+                let error = Error::new(&key.at, format!("undefined network `{}`", key.value));
+                suggest(
+                    error.help("define it in the top-level `networks`"),
+                    &key.value,
+                    names.keys().map(String::as_str),
+                )
+            })?;
+            self.count_bytes(&key.at, name.len())?;
+            add(network.networks.entry(name.clone()).or_default(), aliases);
+        }
+        service.address = network.addresses.values().next().cloned();
+        for further in network.addresses.values().skip(1) {
+            self.warn_ignored(&further.at, "a second `ipv4_address`");
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,104 @@
+//! The sockets that the machines of a run share.
+//!
+//! Only one machine runs at a time, so both ends of a connection can be in the same model. A
+//! machine only has to learn that it must run.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+use crate::linux::kernel::Kernel;
+use crate::model::network::namespace::Namespace;
+use crate::model::unix::{Endpoint, Framing};
+use crate::{Error, Machine};
+
+/// The name of a Unix socket.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Key {
+    /// Each network namespace has its own abstract names for each type of socket.
+    Abstract(Option<usize>, Framing, Vec<u8>),
+    /// The host's device and inode.
+    Path(u64, u64),
+}
+
+#[derive(Default)]
+pub(crate) struct SharedSockets {
+    /// The bound Unix sockets, each with the number of its machine.
+    names: RefCell<BTreeMap<Key, (usize, Endpoint)>>,
+    /// The clients and servers of lookups. Other machines with shared volumes need no polling.
+    connected: RefCell<BTreeSet<[usize; 2]>>,
+    /// The network namespaces, by owner.
+    namespaces: RefCell<BTreeMap<usize, Namespace>>,
+}
+
+impl SharedSockets {
+    /// Returns `false` if the name is taken.
+    pub(super) fn claim(&self, key: Key, machine: usize, endpoint: Endpoint) -> bool {
+        let mut names = self.names.borrow_mut();
+        names.retain(|_, (_, endpoint)| endpoint.is_open());
+        let is_free = !names.contains_key(&key);
+        names.entry(key).or_insert((machine, endpoint));
+        is_free
+    }
+
+    pub(super) fn find(&self, key: &Key, client: usize) -> Option<Endpoint> {
+        let (server, endpoint) = self.names.borrow().get(key)?.clone();
+        if server != client {
+            self.connected.borrow_mut().insert([client, server]);
+        }
+        Some(endpoint)
+    }
+}
+
+impl Kernel {
+    pub(crate) fn share_sockets(&mut self, shared: &Rc<SharedSockets>) {
+        let Some(machine) = self.config.network.machine else { return };
+        self.sockets.shared = Some(Rc::clone(shared));
+        if let Some(owner) = self.config.network.namespace_owner {
+            self.network.join(shared.namespaces.borrow_mut().entry(owner).or_default(), machine, owner);
+        }
+    }
+
+    /// Returns the table that has a name, and this machine's number, unless the name is private.
+    pub(super) fn shared_names(&self, key: &Key) -> Option<(&SharedSockets, usize)> {
+        let is_shared = match key {
+            Key::Abstract(owner, ..) => owner.is_some(),
+            Key::Path(device, _) => self.root.is_shared(*device),
+        };
+        self.sockets.shared.as_deref().zip(self.config.network.machine).filter(|_| is_shared)
+    }
+
+    pub(in crate::linux) fn uses_shared_sockets(&self) -> bool {
+        let Some((shared, machine)) = self.sockets.shared.as_ref().zip(self.config.network.machine) else {
+            return false;
+        };
+        self.config.network.namespace_owner.is_some()
+            || shared.connected.borrow().iter().any(|pair| pair.contains(&machine))
+    }
+
+    pub(in crate::linux) fn servers_of_shared_sockets(&self) -> Vec<usize> {
+        let Some(shared) = &self.sockets.shared else { return Vec::new() };
+        let pairs = shared.connected.borrow();
+        let own = pairs.iter().filter(|[client, _]| Some(*client) == self.config.network.machine);
+        own.map(|[_, server]| *server).chain(self.network.local_servers()).collect()
+    }
+
+    /// Reports only changes. Two busy machines would otherwise wake each other, and stop the time.
+    pub(in crate::linux) fn poll_shared_sockets(&mut self) -> Result<bool, Error> {
+        let wakeup = self.scheduler.next_wakeup(self.time);
+        let outputs = self.outputs.len();
+        self.signal_descriptors()?;
+        self.distribute_exclusive_events();
+        self.scheduler.poll(self.time);
+        let has_packets = self.network.take_arrival();
+        Ok(has_packets || self.scheduler.next_wakeup(self.time) != wakeup || self.outputs.len() > outputs)
+    }
+
+    pub(in crate::linux) fn close_shared_sockets(&mut self) -> Result<(), Error> {
+        if self.sockets.shared.is_some() {
+            self.kill_all()?;
+            self.network.leave(self.time.now);
+        }
+        Ok(())
+    }
+}

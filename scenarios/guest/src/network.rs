@@ -1,0 +1,31 @@
+//! The network settings of a machine.
+
+use std::net::{IpAddr, Ipv4Addr};
+
+/// The network settings of a machine. The default is version 2 of the execution model.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct NetworkOptions {
+    /// Whether programs can open ICMP sockets.
+    pub has_icmp: bool,
+    /// Whether the name server varies the order of a name's addresses.
+    pub rotates_answers: bool,
+    /// The lines of `/etc/hosts`, if they differ from the records of the name server.
+    pub hosts_file: Option<Vec<(String, IpAddr)>>,
+    /// Further lines of `/etc/resolv.conf`.
+    pub resolver: String,
+    /// The machine that answers the queries for unknown names.
+    pub forwarder: Option<Ipv4Addr>,
+    /// The NIS domain name.
+    pub domain: Option<String>,
+    /// Its number in the run. Without one, other machines cannot reach its Unix sockets.
+    pub machine: Option<usize>,
+    /// If it shares a network namespace: the number of the machine that has the interface.
+    pub namespace_owner: Option<usize>,
+}
+
+impl NetworkOptions {
+    /// Returns the domain name that the kernel reports.
+    pub fn domain_name(&self) -> &str {
+        self.domain.as_deref().unwrap_or("(none)")
+    }
+}

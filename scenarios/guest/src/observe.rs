@@ -1,0 +1,63 @@
+//! The optional outputs of a machine.
+
+use std::path::PathBuf;
+
+/// Selects the optional outputs of a machine. They do not change a run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Observe {
+    /// [`Output::Call`](crate::Output::Call).
+    pub calls: bool,
+    /// [`Output::HostFile`](crate::Output::HostFile).
+    pub files: bool,
+    /// [`Output::Failed`](crate::Output::Failed).
+    pub failures: bool,
+}
+
+impl Observe {
+    /// Returns whether the supervisor must see the result of calls that the host executes.
+    pub fn needs_results(self) -> bool {
+        self.calls || self.failures
+    }
+}
+
+/// An access to a file of the host.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Access {
+    /// What the process has learned.
+    pub kind: AccessKind,
+    /// The path that guests see.
+    pub path: PathBuf,
+}
+
+/// What an [`Access`] reveals.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum AccessKind {
+    /// The content of a file that is opened or executed. The path has no symbolic links.
+    Content,
+    /// The names in a directory.
+    Listing,
+    /// Whether a path exists, and where it leads.
+    Status,
+}
+
+/// A system call whose failure may explain why a program does not start.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct FailedCall {
+    /// The name of the process.
+    pub process: String,
+    /// Why the call failed.
+    pub cause: FailureCause,
+    /// The path, or the call and its error.
+    pub subject: String,
+}
+
+/// The cause of a [`FailedCall`].
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum FailureCause {
+    /// The machine lacks a feature, or the process a privilege.
+    Refused,
+    /// The path is not writable or not accessible.
+    Denied,
+    /// The path does not exist.
+    Missing,
+}

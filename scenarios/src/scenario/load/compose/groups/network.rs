@@ -1,0 +1,26 @@
+//! Translates the network settings of a service into the keys of a group.
+
+use shaketable_containers::compose::{Service, Spanned};
+use shaketable_sim::param::{Raw, RawKind};
+
+use super::{group_name, list, table, text, verbatim};
+
+pub(super) fn keys(Service { name, container_name, network, .. }: &Service) -> [(&'static str, Option<Raw>); 9] {
+    let texts = |values: &[Spanned]| list(values.iter().map(verbatim));
+    let empty = || Raw { at: name.at.clone(), kind: RawKind::List(Vec::new()) };
+    let networks = network.networks.iter().map(|(name, aliases)| (name.as_str(), texts(aliases).unwrap_or_else(empty)));
+    let shared = network.owner().map(|owner| text(&owner, format!("service:{}", group_name(&owner.value))));
+    let numbered = text(name, format!("{}-{{index}}", network.name_prefix));
+    let links = network.links.iter().map(|(alias, other)| text(other, format!("{}:{alias}", group_name(&other.value))));
+    [
+        ("networks", network.mode.is_none().then(|| table(name, networks))),
+        ("network-mode", shared.or(network.mode.as_ref().map(verbatim))),
+        ("container-name", Some(container_name.as_ref().map_or(numbered, verbatim))),
+        ("links", list(links)),
+        ("extra-hosts", texts(&network.extra_hosts)),
+        ("dns", texts(&network.dns)),
+        ("dns-search", texts(&network.dns_search)),
+        ("dns-options", texts(&network.dns_options)),
+        ("domainname", network.domain.as_ref().map(verbatim)),
+    ]
+}
