@@ -8,6 +8,7 @@ use std::sync::Arc;
 use shaketable_sim::rng::Stream;
 
 use crate::model::metadata::ImageFile;
+pub use crate::model::metadata::checkout_mode;
 use crate::{Config, Error, Machine};
 
 /// The path from which the Antithesis SDKs load their library.
@@ -24,6 +25,8 @@ pub struct Container {
     pub groups: Vec<u32>,
     /// The mounts, in any order. Of several with the same target, the last one applies.
     pub mounts: Vec<Mount>,
+    /// The volumes that are too large to copy. All machines of a run have the same list.
+    pub layers: Vec<Layer>,
     /// The canonical paths that a copy of a host's directory omits.
     /// A bare name applies at any depth.
     pub hidden: Vec<PathBuf>,
@@ -39,6 +42,24 @@ pub struct Container {
     /// Whether the machine has [`crate::STOP_FAULTS`], hides the library from programs that cannot
     /// load it, and stops if the library cannot write a record.
     pub supports_harness: bool,
+}
+
+/// The initial content of a named volume, as a lower layer of an overlay.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Layer {
+    /// The name of the volume, and of the only entry of `root`.
+    pub name: String,
+    /// A directory that never changes. Its files belong to the current user and group.
+    pub root: PathBuf,
+    /// As [`Volume::is_shared`].
+    pub is_shared: bool,
+}
+
+impl Layer {
+    /// Returns whether it is the content of a mount.
+    pub fn provides(&self, source: &Source) -> bool {
+        matches!(source, Source::Volume(volume) if volume.name.as_ref() == Some(&self.name))
+    }
 }
 
 /// The ways in which the processes of a container differ from those of a plain machine.

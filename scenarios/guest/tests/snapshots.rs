@@ -55,9 +55,15 @@ impl Progress {
 /// Takes about `count` snapshots of a probe. After each, it runs ahead, sometimes into a power
 /// loss, and returns. Returns the causes for which snapshots were refused.
 fn survives_snapshots(name: &str, count: usize) -> BTreeSet<String> {
-    let directory = common::directory(&format!("snapshot-{name}"));
+    survives_snapshots_as(name, count, false)
+}
+
+fn survives_snapshots_as(name: &str, count: usize, is_init: bool) -> BTreeSet<String> {
+    let directory = common::directory(&format!("snapshot-{name}-{is_init}"));
     common::compile(&Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/probes/{name}.c")), &directory, &[]);
-    let create = || shaketable_guest::create(common::config(&directory), Seed(1).stream("machine")).expect("a machine");
+    let mut config = common::config(&directory);
+    config.container.process.is_init = is_init;
+    let create = || shaketable_guest::create(config.clone(), Seed(1).stream("machine")).expect("a machine");
     let (mut plain, mut machine) = (create(), create());
     let expected = Progress::start(&mut *plain).advance(&mut *plain, 100_000);
     assert!(expected.has_exited && expected.lines.len() > 5);
@@ -130,4 +136,11 @@ fn a_loop_that_cannot_be_parked_is_rolled_back_and_postponed() {
     };
     assert!(run("5000").unwrap().contains(&Output::Stdout("0".to_owned())));
     assert!(run("900000").unwrap_err().to_string().contains("computed for 100ms"));
+}
+
+#[test]
+fn process_1_survives_snapshots() {
+    for name in ["snapshot", "futex", "timer"] {
+        survives_snapshots_as(name, 10, true);
+    }
 }

@@ -1,7 +1,9 @@
 //! Writes results to stdout and everything else to stderr, with the terminal's colours and width.
 
+use std::collections::BTreeSet;
 use std::env;
 use std::io::{self, ErrorKind, IsTerminal, Write};
+use std::sync::{Mutex, PoisonError};
 
 use clap::ValueEnum;
 use shaketable_reports::Style;
@@ -74,5 +76,13 @@ pub(crate) fn unless_closed(result: io::Result<()>) -> io::Result<()> {
     match result {
         Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(()),
         other => other,
+    }
+}
+
+/// Prints the notes about a file once, although a command may load it several times.
+pub(crate) fn tell_once(notes: String) {
+    static PRINTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    if !notes.is_empty() && PRINTED.lock().unwrap_or_else(PoisonError::into_inner).insert(notes.clone()) {
+        tell(&notes);
     }
 }

@@ -94,8 +94,9 @@ impl App {
     /// Checks that runs pass from a snapshot.
     #[track_caller]
     pub(super) fn passes_from_snapshots(&self) {
-        let report = self.expect(&["run", "s.toml", "--seeds=0..4", "--jobs=1", "--details"], 0, "");
-        assert!(!report.contains("snapshots do not"), "{report}");
+        let report =
+            self.expect(&["run", "s.toml", "--seeds=0..4", "--jobs=1", "--snapshot-memory=1GiB"], 0, "note: restored");
+        assert!(!report.contains("snapshots do not") && !report.contains("restored 0"), "{report}");
     }
 }
 

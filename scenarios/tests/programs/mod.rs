@@ -3,6 +3,7 @@
 #![allow(clippy::disallowed_methods)] // It compiles and starts programs.
 
 mod assertions;
+mod binds;
 mod changed_files;
 mod compose;
 mod compose_files;

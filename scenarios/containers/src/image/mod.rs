@@ -3,6 +3,7 @@
 //! `lookup` selects an image from the `catalog` of a `store`. Its layers are merged in a `tree`,
 //! which is then written to the `cache`.
 
+mod bind;
 mod cache;
 mod catalog;
 mod config;
@@ -22,6 +23,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::{error, fmt, fs, io};
 
+pub use bind::BindSource;
 pub use cache::Cache;
 pub use config::{Config, Healthcheck};
 pub use lookup::{has_images, load};

@@ -21,8 +21,8 @@ use nix::libc;
 use nix::unistd::{Pid, symlinkat};
 use syscalls::Sysno;
 
-pub(super) use self::overlay::image_inode;
 pub(crate) use self::overlay::index_image;
+pub(super) use self::overlay::{Overlay, image_inode};
 use self::paths::set_mode;
 pub(crate) use self::shared::SharedDisk;
 use self::volumes::Store;
@@ -82,6 +82,10 @@ pub(super) struct Root {
     /// The inodes of `disk` that are mounted or are mount points, and so cannot be replaced.
     pub(super) mounted_inodes: BTreeSet<u64>,
     pub(super) shared: Option<Rc<RefCell<Store>>>,
+    /// The volumes that start as layers, unless they are shared.
+    pub(super) layered: Option<Store>,
+    /// Those of the image, `layered` and `shared` that exist and are overlays.
+    pub(super) overlays: Vec<Rc<Overlay>>,
     /// The targets of the container's read-only binds.
     pub(super) binds: Vec<PathBuf>,
 }
@@ -96,8 +100,9 @@ pub(super) struct Mount {
 }
 
 /// An open directory of the machine. Later mounts and a guest's symbolic links cannot redirect it.
+#[derive(Clone)]
 pub(super) struct Handle {
-    directory: File,
+    directory: Rc<File>,
     pub(super) device: u64,
 }
 
@@ -168,7 +173,7 @@ impl Sandbox {
     fn build_root(&mut self, config: &Config, shared: Option<Rc<RefCell<Store>>>) -> Result<Root, Error> {
         self.leave_host_root().map_err(|error| refusal("mounting", error))?;
         let image = config.container.image.as_deref();
-        image.map_or(Ok(()), |image| self.enter_image(image, config.limits.disk))?;
+        let overlays = Vec::from_iter(image.map(|image| self.enter_image(image, config.limits.disk)).transpose()?);
         self.create_devices()?;
         self.restrict(HOST, libc::MOUNT_ATTR_NODEV)?;
         let locate = |path: &str| if image.is_some() { path.into() } else { resolve(path) };
@@ -185,7 +190,7 @@ impl Sandbox {
             self.show_host(&missing.collect::<Vec<_>>(), &mut read_only)?;
             self.link_commands(config)?;
         }
-        let mut root = Root { shared, ..self.mount_private(config, temporary)? };
+        let mut root = Root { shared, overlays, ..self.mount_private(config, temporary)? };
         for (source, target) in config.mounts.iter().filter(|(source, _)| source.exists()) {
             self.show(source, target)?;
             root.mounts.push(Mount { path: target.clone(), file_system: "ext4", device: None, is_read_only: true });
@@ -274,6 +279,8 @@ impl Sandbox {
             mounted_inodes,
             shared,
             binds,
+            layered: None,
+            overlays: Vec::new(),
         })
     }
 
@@ -335,7 +342,7 @@ impl Sandbox {
 
     fn handle(&self, directory: impl AsRef<Path>) -> io::Result<Handle> {
         let directory = File::open(self.host_path(directory))?;
-        Ok(Handle { device: directory.metadata()?.dev(), directory })
+        Ok(Handle { device: directory.metadata()?.dev(), directory: Rc::new(directory) })
     }
 
     /// Mounts the host's `/proc/PID` of a guest at [`HOST_PROCESS`], in place of the previous one.

@@ -21,7 +21,6 @@ use syscalls::Sysno;
 use super::boot::{Boot, ProcessGuard};
 use super::calls::process::limits::{ENFORCED, UNLIMITED, of_program, on_host};
 use super::memory::to_bytes;
-use super::root::Handle;
 use super::status::Status;
 use super::sys;
 use super::tracee::{Stop, Tracee, wait_any};
@@ -51,8 +50,6 @@ pub(super) struct Sandbox {
     /// `None` until the first program starts after a reboot.
     boot: Option<Rc<Boot>>,
     scratch: u64,
-    /// The writable layer of the image.
-    pub(super) layer: Option<Handle>,
     /// The end of `init` ends the whole PID namespace.
     guard: Rc<ProcessGuard>,
     /// `None` while the machine waits in a cache.
@@ -122,7 +119,7 @@ impl Sandbox {
             .map_err(|error| refusal("closing files", error))?;
         let (access, flags) = (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_PRIVATE | libc::MAP_ANONYMOUS);
         let scratch = init.inject(Sysno::mmap, &[0, SCRATCH_SIZE, access as u64, flags as u64, u64::MAX])?;
-        let mut sandbox = Sandbox { init, boot: None, scratch, layer: None, guard, tracer: Some(tracer) };
+        let mut sandbox = Sandbox { init, boot: None, scratch, guard, tracer: Some(tracer) };
         sandbox.reset_inherited_state(config)?;
         Ok(sandbox)
     }

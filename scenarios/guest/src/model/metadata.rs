@@ -71,7 +71,7 @@ pub(crate) fn accessible_mode(mode: u32, is_directory: bool) -> u32 {
 
 /// Returns the permissions that guests see for a file of the scenario. A checkout preserves only
 /// whether a file is executable. Servers check that their keys are private, so that is kept too.
-pub(crate) fn checkout_mode(mode: u32) -> u32 {
+pub fn checkout_mode(mode: u32) -> u32 {
     let mask = if mode & 0o077 == 0 { 0o700 } else { 0o777 };
     mask & if mode & 0o100 == 0 { 0o644 } else { 0o755 }
 }

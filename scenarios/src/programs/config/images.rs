@@ -47,6 +47,7 @@ impl Config {
         }
         hardware.container.unlisted = self.program.own_files();
         hardware.container.process.clone_from(&self.software(machine).process.options);
+        hardware.container.layers = self.program.layers.iter().map(|(layer, _)| layer.clone()).collect();
         hardware.container.models_all_storage = self.program.model >= 3;
         hardware.container.mounts.clone_from(&container.mounts);
         hardware.container.supports_harness = self.program.supports_harness();

@@ -12,6 +12,8 @@ use std::rc::Rc;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use regex_lite::Regex;
+use shaketable_containers::image::Image;
+use shaketable_guest::container::Layer;
 use shaketable_guest::{Command, DATA, FileSystem, Limits, OUTPUT, STOP_FAULTS};
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::id::{ClientId, NodeId};
@@ -104,6 +106,8 @@ pub(super) struct Program {
     pub(super) redaction: OnceLock<Redaction>,
     pub(super) mounts: Vec<(PathBuf, PathBuf)>,
     pub(super) relies_on_clock: bool,
+    /// The large bind mounts, each with its copy in the cache.
+    pub(super) layers: Vec<(Layer, Image)>,
     pub(super) start_date: StartDate,
     pub(super) cpus: u32,
     pub(super) timer_slack: Span,

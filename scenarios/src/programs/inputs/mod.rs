@@ -15,7 +15,7 @@ use shaketable_guest::container::{PathFilter, Source};
 use shaketable_sim::id::NodeId;
 
 use super::config::{Config, Program};
-use super::container::host_source;
+use super::container::{Container, host_source};
 use super::log::printable;
 use super::observer;
 use crate::output::own_files;
@@ -49,6 +49,11 @@ impl Program {
     /// Selects Shaketable's own output, which programs must not find among their files.
     pub(super) fn own_files(&self) -> PathFilter {
         PathFilter((self.model >= 3).then_some(own_files::is_own))
+    }
+
+    /// Returns whether the copies of a container's bind mounts omit a file.
+    pub(super) fn hides(&self, container: &Container, file: &Path) -> bool {
+        container.hidden.iter().any(|path| file.ends_with(path)) || self.own_files().matches(file)
     }
 
     pub(super) fn track_inputs(&self) {
@@ -116,11 +121,12 @@ pub(super) fn copies(program: &Program) -> Vec<FileHash> {
     let mut copies = Vec::new();
     for group in &program.groups {
         let container = &group.software.container;
-        let is_hidden =
-            |file: &Path| container.hidden.iter().any(|path| file.ends_with(path)) || program.own_files().matches(file);
+        let is_hidden = |file: &Path| program.hides(container, file);
         for mount in container.mounts.iter().filter(|mount| matches!(mount.source, Source::Volume(_))) {
             let path = printable(&format!("{}:{}", group.name, mount.target.display()));
-            copies.extend(host_source(mount).map(|source| FileHash { sha256: hashes::tree(source, &is_hidden), path }));
+            let layer = program.layers.iter().find(|(layer, _)| layer.provides(&mount.source));
+            let hash = |source| layer.map_or_else(|| hashes::tree(source, &is_hidden), |(_, copy)| copy.digest.clone());
+            copies.extend(host_source(mount).map(|source| FileHash { sha256: hash(source), path }));
         }
     }
     copies

@@ -1,5 +1,6 @@
 //! Reads `[program]`, and checks that its programs can run on this host.
 
+mod binds;
 mod command;
 mod container;
 mod discovery;
@@ -95,6 +96,7 @@ pub(crate) fn load(root: &Raw, file: &Path, needs_client: bool) -> Result<Loaded
     reader.names(&args, raw);
     reader.groups(&args, raw, root);
     reader.containers(raw);
+    reader.binds(raw);
     reader.processes(&args, raw);
     reader.start_date(&mut args, raw);
     reader.services(&args, raw, root);
@@ -181,6 +183,7 @@ fn settings(args: &Args, paths: Paths) -> Program {
         redaction: OnceLock::new(),
         mounts: Vec::new(),
         relies_on_clock: args.get("relies-on-clock") == Some(&Value::Flag(true)),
+        layers: Vec::new(),
         start_date: Default::default(),
         cpus: args.count("cpus") as u32,
         timer_slack: args.span("timer-slack"),

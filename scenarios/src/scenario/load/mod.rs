@@ -5,9 +5,8 @@
 //!
 //! No step stops at the first mistake. Only checks that need an unreadable value are skipped.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
 
 use shaketable_sim::param::{Args, Param, ParamError, Raw, Value, parse_table_naming};
 use shaketable_sim::swarm::Which;
@@ -15,7 +14,7 @@ use shaketable_sim::time::Span;
 
 use crate::guard::HostLimits;
 use crate::input::selection::Selection;
-use crate::output::terminal::tell;
+use crate::output::terminal::tell_once;
 use crate::runtime::program::PROGRAM;
 use crate::runtime::{InProcess, Runtime};
 use crate::scenario::auto::Freedom;
@@ -43,14 +42,6 @@ mod variables;
 pub(crate) use diagnostics::Diagnostics;
 pub(crate) use implied::{application_in, is_compose, is_scenario, uses_compose};
 pub(crate) use seeds::parse_seeds;
-
-/// Prints the notes about a file once, although a command may load it several times.
-fn tell_once(notes: String) {
-    static PRINTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
-    if !notes.is_empty() && PRINTED.lock().unwrap_or_else(PoisonError::into_inner).insert(notes.clone()) {
-        tell(&notes);
-    }
-}
 
 /// Reads a scenario, or a Compose file as a scenario.
 ///

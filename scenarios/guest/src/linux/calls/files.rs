@@ -154,9 +154,9 @@ impl Kernel {
         self.swap_shared_inodes();
     }
 
-    /// Returns whether a file is part of the image, or has been created or used by a guest.
+    /// Returns whether a file is part of a layer, or has been created or used by a guest.
     pub(super) fn has_metadata(&self, file: Key) -> bool {
-        self.files.inodes.contains_key(&file) || self.image_file(file).is_some()
+        self.files.inodes.contains_key(&file) || self.is_from_layer(file)
     }
 
     /// Takes the metadata of the shared volumes, or gives it back.

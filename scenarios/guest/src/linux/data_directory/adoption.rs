@@ -1,4 +1,4 @@
-//! Extends the durability model to an image's root and to shared volumes.
+//! Extends the durability model to an image's root, to large bind mounts and to shared volumes.
 //!
 //! An image is too large to copy, and other machines change a shared volume. The model therefore
 //! adopts such a file just before this machine changes it. A file that it lacks is durable.
@@ -42,13 +42,13 @@ impl Adoption {
         if !config.container.models_all_storage {
             return Adoption::default();
         }
-        let layer = config.container.image.as_ref().map(|_| root.devices[0]);
+        let overlays = root.overlays.iter().map(|overlay| overlay.merged.device);
         let peers = root.shared.as_ref().map(|shared| {
             let shared = shared.borrow();
             Peers::join(&shared.members, shared.root.device)
         });
         Adoption {
-            devices: layer.into_iter().chain(peers.as_ref().map(|peers| peers.device)).collect(),
+            devices: overlays.chain(peers.as_ref().map(|peers| peers.device)).collect(),
             unmodelled_device: Some(root.dev_device),
             peers,
             ..Adoption::default()

@@ -157,10 +157,15 @@ impl Tree {
 impl Kernel {
     fn adopted_trees(&self) -> io::Result<Vec<Tree>> {
         let mut trees = Vec::new();
-        if let Some(upper) = self.sandbox.layer.as_ref().filter(|_| self.data.adopts(self.root.devices[0])) {
-            trees.push(Tree::find(&self.data, self.sandbox.host_path("/"), &upper.path())?);
+        for overlay in self.root.overlays.iter().filter(|overlay| self.data.adopts(overlay.merged.device)) {
+            trees.push(Tree::find(&self.data, overlay.merged.path(), &overlay.upper.path())?);
         }
-        if let Some(shared) = self.root.shared.as_ref().filter(|_| self.data.shared_device().is_some()) {
+        if let Some(shared) = self
+            .root
+            .shared
+            .as_ref()
+            .filter(|_| self.data.shared_device().is_some_and(|device| !self.is_overlay(device)))
+        {
             let root = shared.borrow().root.path();
             trees.push(Tree::find(&self.data, root.clone(), &root)?);
         }
@@ -204,7 +209,9 @@ impl Kernel {
     /// Returns the name in reports for a path of a [`Tree`].
     fn guest_path(&self, path: &Path) -> PathBuf {
         let volumes = self.root.shared.iter().flat_map(|shared| shared.borrow().directories.clone());
-        let mut roots = volumes.chain([("/".into(), self.sandbox.host_path("/"))]);
+        let layered = self.root.layered.iter().flat_map(|store| store.directories.clone());
+        let image = self.root.overlays.first().map(|image| ("/".into(), image.merged.path()));
+        let mut roots = volumes.chain(layered).chain(image);
         roots.find_map(|(guest, host)| Some(guest.join(path.strip_prefix(host).ok()?))).unwrap_or_default()
     }
 }

@@ -11,7 +11,7 @@ use nix::libc;
 use super::paths::set_mode;
 use super::volumes::host_source;
 use super::{DISK, HOST, Handle, Mount, Root};
-use crate::container::{Source, Volume};
+use crate::container::{Layer, Source, Volume};
 use crate::linux::sandbox::Sandbox;
 use crate::linux::vdso;
 use crate::{Config, DATA, Error, OUTPUT};
@@ -19,12 +19,15 @@ use crate::{Config, DATA, Error, OUTPUT};
 /// Where the shared volumes are during the set-up.
 const SHARED: &str = "/.shared";
 
+/// Where the other volumes with a layer are during the set-up.
+const LAYERED: &str = "/.layered";
+
 /// The most mounts of a container. Each may take a descriptor of the supervisor.
 const MAX_MOUNTS: usize = 1000;
 
 fn is_reserved(target: &Path) -> bool {
     Path::new("/dev").starts_with(target)
-        || ["/proc", "/sys", OUTPUT, HOST, DISK, SHARED, vdso::PATH].iter().any(|own| target.starts_with(own))
+        || ["/proc", "/sys", OUTPUT, HOST, DISK, SHARED, LAYERED, vdso::PATH].iter().any(|own| target.starts_with(own))
 }
 
 fn failure(target: &Path, error: &io::Error) -> Error {
@@ -59,6 +62,15 @@ impl Sandbox {
             self.unlink(SHARED)?;
             self.attach_inherited_mount(&self.make_directory(SHARED)?)?;
             root.devices.push(shared.borrow().root.device);
+            root.overlays.extend(shared.borrow().overlay.clone());
+        }
+        let is_mounted = |layer: &Layer| config.container.mounts.iter().any(|mount| layer.provides(&mount.source));
+        let layers: Vec<_> =
+            config.container.layers.iter().filter(|layer| !layer.is_shared && is_mounted(layer)).collect();
+        if !layers.is_empty() {
+            let store = root.layered.insert(self.mount_layers(&layers, LAYERED, config.limits.disk)?);
+            root.devices.push(store.root.device);
+            root.overlays.extend(store.overlay.clone());
         }
         let first = root.mounts.len();
         for (target, source) in self.plan_mounts(config, writable)? {
@@ -73,7 +85,9 @@ impl Sandbox {
         if let Some(index) = root.mounts.iter().position(|mount| mount.path == Path::new(DATA)) {
             root.mounts[1..=index].rotate_right(1);
         }
-        for directory in [DISK].into_iter().chain(root.shared.as_ref().map(|_| SHARED)) {
+        for directory in
+            [DISK].into_iter().chain(root.shared.as_ref().map(|_| SHARED)).chain(root.layered.as_ref().map(|_| LAYERED))
+        {
             self.unmount(directory)?;
             fs::remove_dir(self.host_path(directory))?;
         }
@@ -95,9 +109,14 @@ impl Sandbox {
             }
             Source::Volume(volume) => {
                 let container = &config.container;
-                let from = match root.shared.as_ref().filter(|_| volume.is_shared) {
-                    Some(shared) => Path::new(SHARED).join(shared.borrow_mut().provide(volume, &target, container)?),
-                    None => Path::new(DISK).join(root.disk.provide(volume, &target, container)?),
+                let layered =
+                    root.layered.as_mut().filter(|_| container.layers.iter().any(|layer| layer.provides(source)));
+                let from = match (root.shared.as_ref().filter(|_| volume.is_shared), layered) {
+                    (Some(shared), _) => {
+                        Path::new(SHARED).join(shared.borrow_mut().provide(volume, &target, container)?)
+                    }
+                    (None, Some(store)) => Path::new(LAYERED).join(store.provide(volume, &target, container)?),
+                    (None, None) => Path::new(DISK).join(root.disk.provide(volume, &target, container)?),
                 };
                 (Some(from), volume.is_read_only)
             }

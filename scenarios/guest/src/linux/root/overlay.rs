@@ -1,23 +1,37 @@
-//! An image as the root: overlayfs with a writable layer in memory.
+//! Images and large bind mounts: overlayfs with a writable layer in memory.
 
 use std::collections::BTreeMap;
 use std::fs::{self, Metadata};
 use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 
 use nix::libc;
 use nix::unistd::{getegid, geteuid};
 use syscalls::Sysno;
 
-use super::HOST;
+use super::volumes::Store;
+use super::{HOST, Handle};
 use crate::Error;
-use crate::container::{Attributes, Image};
+use crate::container::{Attributes, Image, Layer};
 use crate::linux::sandbox::Arg::Number;
 use crate::linux::sandbox::{Sandbox, path};
 use crate::model::metadata::{FIXED_TIME, ImageFile, Owner, Timestamp};
 
-/// With `xino`, overlayfs marks the inode numbers of the image's files in these bits.
+/// Where the layers of an overlay are while it is being mounted.
+const PARTS: &str = "/.overlay";
+
+/// A mounted overlay.
+pub(in crate::linux) struct Overlay {
+    pub(in crate::linux) merged: Handle,
+    /// The writable layer.
+    pub(in crate::linux) upper: Handle,
+    /// The host's directories. They are on one file system, and have no path in common.
+    pub(in crate::linux) lowers: Vec<PathBuf>,
+}
+
+/// With `xino`, overlayfs marks the inode numbers of the lower layers' files in these bits.
 const LAYER_BITS: u64 = 0b11 << 62;
 
 /// Returns the host's inode number for one of the overlay, unless a machine has created the file.
@@ -62,19 +76,39 @@ pub(crate) fn index_image(root: &Path, listed: &BTreeMap<PathBuf, Attributes>) -
 }
 
 impl Sandbox {
-    /// Makes an image the root. The host's root stays at [`HOST`].
-    pub(super) fn enter_image(&mut self, image: &Image, size: u64) -> Result<(), Error> {
-        // The options then need no escapes for the host's path.
-        self.show(image.root(), Path::new("/image"))?;
-        self.make_directory("/layer")?;
-        self.mount_tmpfs(Path::new("/layer"), size)?;
-        ["/layer/upper", "/layer/work", "/new"].into_iter().try_for_each(|name| self.make_directory(name).map(drop))?;
-        self.layer = Some(self.handle("/layer/upper")?);
-        let options = "lowerdir=/image,upperdir=/layer/upper,workdir=/layer/work,userxattr,xino=on,index=off";
+    /// Mounts directories of the host at `target`, below a writable layer of `size` bytes.
+    fn mount_overlay(&mut self, lowers: Vec<PathBuf>, target: &str, size: u64) -> Result<Overlay, Error> {
+        // The options then need no escapes for the host's paths.
+        self.unlink(PARTS)?;
+        self.mount_tmpfs(&self.make_directory(PARTS)?, 1 << 20)?;
+        let names: Vec<String> = (0..lowers.len()).map(|index| format!("{PARTS}/{index}")).collect();
+        lowers.iter().zip(&names).try_for_each(|(lower, name)| self.show(lower, Path::new(name)))?;
+        let [writable, upper, work] = ["", "upper", "work"].map(|name| format!("{PARTS}/writable/{name}"));
+        self.mount_tmpfs(&self.make_directory(writable)?, size)?;
+        self.unlink(target)?;
+        [&upper, &work, target].into_iter().try_for_each(|name| self.make_directory(name).map(drop))?;
+        let options =
+            format!("lowerdir={},upperdir={upper},workdir={work},userxattr,xino=on,index=off", names.join(":"));
         let flags = Number(libc::MS_NODEV | libc::MS_NOSUID);
-        self.call(Sysno::mount, &[path("overlay"), path("/new"), path("overlay"), flags, path(options)]).map_err(
-            |error| Error(format!("cannot mount the image {} with overlayfs: {error}", image.root().display())),
-        )?;
+        self.call(Sysno::mount, &[path("overlay"), path(target), path("overlay"), flags, path(&options)])
+            .map_err(|error| Error(format!("cannot mount {} with overlayfs: {error}", lowers[0].display())))?;
+        let overlay = Overlay { merged: self.handle(target)?, upper: self.handle(upper)?, lowers };
+        self.unmount(PARTS)?;
+        fs::remove_dir(self.host_path(PARTS))?;
+        Ok(overlay)
+    }
+
+    /// Mounts a store that starts with the volumes of these layers.
+    pub(super) fn mount_layers(&mut self, layers: &[&Layer], target: &str, size: u64) -> Result<Store, Error> {
+        let overlay = self.mount_overlay(layers.iter().map(|layer| layer.root.clone()).collect(), target, size)?;
+        let mut store = Store::new(overlay.merged.clone());
+        store.overlay = Some(Rc::new(overlay));
+        Ok(store)
+    }
+
+    /// Makes an image the root. The host's root stays at [`HOST`].
+    pub(super) fn enter_image(&mut self, image: &Image, size: u64) -> Result<Rc<Overlay>, Error> {
+        let overlay = self.mount_overlay(vec![image.root().to_owned()], "/new", size)?;
         for directory in [HOST, "/proc", "/sys", "/dev"] {
             self.unlink(format!("/new{directory}"))?;
             self.make_directory(format!("/new{directory}"))?;
@@ -86,6 +120,7 @@ impl Sandbox {
         self.call(Sysno::pivot_root, &[path("."), path(".")])?;
         self.unmount(".")?;
         self.call(Sysno::chdir, &[path("/proc")])?;
-        self.mount_tmpfs(Path::new("/dev"), 64 << 20)
+        self.mount_tmpfs(Path::new("/dev"), 64 << 20)?;
+        Ok(Rc::new(overlay))
     }
 }

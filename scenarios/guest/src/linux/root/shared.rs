@@ -5,7 +5,6 @@ use std::os::fd::OwnedFd;
 use std::path::Path;
 use std::rc::Rc;
 
-use nix::libc;
 use syscalls::Sysno;
 
 use super::volumes::Store;
@@ -16,7 +15,7 @@ use crate::{Config, Error};
 const OPEN_TREE_CLONE: u64 = 1;
 const MOVE_MOUNT_F_EMPTY_PATH: u64 = 4;
 
-/// A tmpfs in namespaces of its own, so that it outlives any machine.
+/// A file system in namespaces of its own, so that it outlives any machine.
 pub(crate) struct SharedDisk {
     pub(super) store: Rc<RefCell<Store>>,
     holder: Sandbox,
@@ -25,9 +24,14 @@ pub(crate) struct SharedDisk {
 impl SharedDisk {
     pub(super) fn new(config: &Config) -> Result<SharedDisk, Error> {
         let mut holder = Sandbox::new(config, None)?;
-        holder.call(Sysno::mount, &[Number(0), path("/"), Number(0), Number(libc::MS_REC | libc::MS_PRIVATE)])?;
-        holder.mount_tmpfs(Path::new("/tmp"), config.limits.disk)?;
-        let store = Store::new(holder.handle(holder.resolve("/tmp")?)?);
+        holder.leave_host_root()?;
+        let layers: Vec<_> = config.container.layers.iter().filter(|layer| layer.is_shared).collect();
+        let store = if layers.is_empty() {
+            holder.mount_tmpfs(&holder.make_directory("/tmp")?, config.limits.disk)?;
+            Store::new(holder.handle("/tmp")?)
+        } else {
+            holder.mount_layers(&layers, "/tmp", config.limits.disk)?
+        };
         Ok(SharedDisk { store: Rc::new(RefCell::new(store)), holder })
     }
 

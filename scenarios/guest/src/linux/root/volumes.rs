@@ -6,9 +6,10 @@ use std::io;
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::{MetadataExt, symlink};
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 
 use super::paths::set_mode;
-use super::{Handle, sorted_entries};
+use super::{Handle, Overlay, sorted_entries};
 use crate::container::{Attributes, Container, Content, Image, Volume};
 use crate::linux::data_directory::{Members, open_in_root};
 use crate::model::metadata::{FIXED_TIME, Inode, Key, Owner, accessible_mode, checkout_mode};
@@ -22,6 +23,8 @@ pub(in crate::linux) struct Store {
     pub(in crate::linux) directories: Vec<(PathBuf, PathBuf)>,
     /// The file or directory of each named volume, relative to `root`.
     named: BTreeMap<String, PathBuf>,
+    /// `None` if it is a plain tmpfs.
+    pub(super) overlay: Option<Rc<Overlay>>,
     /// The machines that share it.
     pub(in crate::linux) members: Members,
 }
@@ -33,8 +36,13 @@ impl Store {
             inodes: BTreeMap::new(),
             directories: Vec::new(),
             named: BTreeMap::new(),
+            overlay: None,
             members: Members::default(),
         }
+    }
+
+    fn has_layer(&self, name: &str) -> bool {
+        self.overlay.iter().flat_map(|overlay| &overlay.lowers).any(|lower| lower.join(name).is_dir())
     }
 
     /// Finds or creates a volume. Returns its file or directory, relative to the store.
@@ -84,6 +92,11 @@ impl Store {
     }
 
     fn create(&mut self, volume: &Volume, target: &Path, hidden: &dyn Fn(&Path) -> bool) -> io::Result<PathBuf> {
+        if let Some(name) = volume.name.as_ref().filter(|name| self.has_layer(name)) {
+            self.directories.push((target.to_owned(), self.root.path().join(name)));
+            self.named.insert(name.clone(), name.into());
+            return Ok(name.into());
+        }
         let (mut entry, mut shown) = (PathBuf::from(self.directories.len().to_string()), target.to_owned());
         let directory = self.root.path().join(&entry);
         fs::create_dir(&directory)?;

@@ -117,9 +117,11 @@ fn len(mapping: &Mapping) -> u64 {
 /// The frozen process would keep any other file busy, and lose its own pages if a run truncated it.
 fn check_private(kernel: &Kernel, mapping: &Mapping) -> Result<(), Error> {
     let Some(name) = mapping.name.strip_prefix('/') else { return Ok(()) };
-    let is_constant = |file: fs::Metadata| match &kernel.sandbox.layer {
-        Some(upper) if file.dev() == kernel.root.devices[0] => upper.path().join(name).symlink_metadata().is_err(),
-        _ => !kernel.root.devices.contains(&file.dev()),
+    let is_constant = |file: fs::Metadata| match kernel.root.overlays.first() {
+        Some(image) if [file.dev(), image.merged.device] == [kernel.root.devices[0]; 2] => {
+            image.upper.path().join(name).symlink_metadata().is_err()
+        }
+        _ => !kernel.root.devices.contains(&file.dev()) || kernel.is_unchanged((file.dev(), file.ino())),
     };
     let is_bundled = mapping.name == vdso::PATH || Path::new(name).file_name() == Path::new(voidstar::PATH).file_name();
     if is_bundled || fs::metadata(kernel.sandbox.host_path(&mapping.name)).is_ok_and(is_constant) {

@@ -5,6 +5,7 @@ use std::fs::{self, File, Metadata, Permissions};
 use std::io;
 use std::os::unix::fs::{FileExt, MetadataExt, PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 
 use nix::fcntl::{FallocateFlags, fallocate};
 use nix::libc;
@@ -15,7 +16,7 @@ use crate::Error;
 use crate::linux::data_directory::{each_page, open, with_access};
 use crate::linux::identity::{self, Identity};
 use crate::linux::kernel::Kernel;
-use crate::linux::root::image_inode;
+use crate::linux::root::{Overlay, image_inode};
 use crate::linux::vdso;
 use crate::model::disk::{Id, PAGE};
 use crate::model::metadata::Key;
@@ -124,16 +125,11 @@ impl Entry {
     }
 }
 
-/// The two layers of an image. Only the entries of the upper one are saved.
-struct Layers {
-    lower: PathBuf,
-    upper: PathBuf,
-}
-
 pub(super) struct Tree {
     root: PathBuf,
     pub(super) device: u64,
-    layers: Option<Layers>,
+    /// Only the entries of the upper layer are saved.
+    layers: Option<Rc<Overlay>>,
     /// By relative path. `None` stands for a file of the image that has been deleted.
     entries: BTreeMap<PathBuf, Option<Entry>>,
 }
@@ -141,22 +137,23 @@ pub(super) struct Tree {
 impl Tree {
     /// Saves the file systems of a machine, beginning with its disk.
     pub(super) fn save_all(kernel: &Kernel) -> io::Result<Vec<Tree>> {
-        let image = kernel.config.container.image.as_ref().zip(kernel.sandbox.layer.as_ref());
-        let layers = image.map(|(image, upper)| Layers { lower: image.root().to_owned(), upper: upper.path() });
-        let devices = image.map(|_| kernel.sandbox.host_path("/dev"));
-        let plain = kernel.root.private_roots().chain(devices).map(|root| (root, None));
-        let save = |(root, layers): (PathBuf, Option<Layers>)| {
+        let rest = kernel.sandbox.host_path(if kernel.config.container.image.is_some() { "/dev" } else { "/" });
+        let plain = kernel.root.private_roots().chain([rest]).map(|root| (root, None));
+        let overlays = kernel.root.overlays.iter().map(|overlay| (overlay.merged.path(), Some(Rc::clone(overlay))));
+        let save = |(root, layers): (PathBuf, Option<Rc<Overlay>>)| {
             let top = fs::metadata(&root)?;
             let mut tree = Tree { root, device: top.dev(), layers, entries: BTreeMap::new() };
             tree.add(Path::new(""), Some(top)).map(|()| tree)
         };
-        plain.chain([(kernel.sandbox.host_path("/"), layers)]).map(save).collect()
+        plain.chain(overlays).map(save).collect()
     }
 
     /// Lists a directory, without mount points and the clock page.
     fn children(&self, directory: &Path) -> io::Result<Vec<(PathBuf, Option<Metadata>)>> {
         let mut children = Vec::new();
-        for entry in fs::read_dir(self.layers.as_ref().map_or(&self.root, |layers| &layers.upper).join(directory))? {
+        for entry in fs::read_dir(
+            self.layers.as_ref().map_or_else(|| self.root.clone(), |layers| layers.upper.path()).join(directory),
+        )? {
             let entry = entry?;
             let name = directory.join(entry.file_name());
             let file = match self.layers {
@@ -204,8 +201,11 @@ impl Tree {
         let saved_id = saved.map(|entry| entry.as_ref().map(|entry| entry.id));
         let mut stays = may_stay && saved_id == Some(file.as_ref().map(Identity::id));
         if !stays
-            && let Some(original) =
-                self.layers.as_ref().and_then(|layers| layers.lower.join(name).symlink_metadata().ok())
+            && let Some(original) = self
+                .layers
+                .iter()
+                .flat_map(|layers| &layers.lowers)
+                .find_map(|lower| lower.join(name).symlink_metadata().ok())
         {
             // A directory is copied up whenever one of its entries changes.
             stays = file.as_ref().is_some_and(|file| {

@@ -25,18 +25,28 @@ use crate::model::metadata::{ImageFile, Key};
 const SPARE_DESCRIPTORS: u64 = 256;
 
 impl Kernel {
-    /// Returns whether a device is an image with its writable layer.
-    pub(super) fn is_overlay(&self, device: u64) -> bool {
-        self.config.container.image.is_some() && device == self.root.devices[0]
+    /// Returns whether a device is an image, or holds large bind mounts.
+    pub(in crate::linux) fn is_overlay(&self, device: u64) -> bool {
+        self.root.overlays.iter().any(|overlay| overlay.merged.device == device)
     }
 
     pub(super) fn image_file(&self, (device, number): Key) -> Option<&ImageFile> {
-        let image = self.config.container.image.as_ref().filter(|_| self.is_overlay(device))?;
+        let image = self.config.container.image.as_ref().filter(|_| device == self.root.devices[0])?;
         image.files.get(&image_inode(number)?)
     }
 
+    /// Returns whether a file comes from a lower layer of an overlay.
+    pub(super) fn is_from_layer(&self, (device, number): Key) -> bool {
+        self.is_overlay(device) && image_inode(number).is_some()
+    }
+
+    /// Returns whether a regular file is only in a lower layer.
+    pub(in crate::linux) fn is_unchanged(&self, file: Key) -> bool {
+        self.is_from_layer(file) && !self.files.pinned.contains_key(&file)
+    }
+
     fn may_change_identity(&self, file: &Metadata) -> bool {
-        !file.is_dir() && self.image_file(key(file)).is_some()
+        !file.is_dir() && self.is_from_layer(key(file))
     }
 
     fn pin(&mut self, file: &Handle) -> Result<(), Failure> {
@@ -67,9 +77,9 @@ impl Kernel {
         Ok(())
     }
 
-    /// Finds the file at a path if it comes from the image.
+    /// Finds the file at a path if it comes from a lower layer.
     fn locate_in_image(&mut self, call: &Call, (directory, path): PathAt, follows: bool) -> Option<Handle> {
-        self.config.container.image.as_ref()?;
+        self.root.overlays.first()?;
         let flags = if follows { 0 } else { libc::AT_SYMLINK_NOFOLLOW };
         let path = self.prepare_target(call, Target::At(directory, path, flags)).ok()?;
         self.locate(call, directory, as_path(&path), follows).filter(|file| self.may_change_identity(&file.metadata))

@@ -126,7 +126,7 @@ impl Kernel {
     fn open_real(&mut self, call: &mut Call, directory: Fd, path: &[u8], flags: i32, exists: bool) -> Reply {
         let is_temporary = has(flags, libc::O_TMPFILE);
         // A probe for loops can interrupt a passed call, and so the copy of an image's file.
-        let may_copy_up = flags & libc::O_ACCMODE != 0 && self.config.container.image.is_some();
+        let may_copy_up = flags & libc::O_ACCMODE != 0 && !self.root.overlays.is_empty();
         let outcome = if flags & STORAGE_FLAGS != 0 {
             self.open_to_write(call, directory, path, flags, exists)?
         } else if is_temporary || may_copy_up || self.files.wants(libc::IN_OPEN | libc::IN_CLOSE) {

@@ -21,12 +21,13 @@ use crate::model::metadata::{Owner, accessible_mode};
 impl Kernel {
     /// Returns whether any file has simulated permissions.
     fn has_permissions(&self) -> bool {
-        self.config.container.image.is_some() || self.root.shared.is_some()
+        !self.root.overlays.is_empty() || self.root.shared.is_some()
     }
 
     fn simulates_permissions(&self, file: &Metadata) -> bool {
         let is_in_container = self.config.container.image.is_some() && self.is_writable_device(file.dev());
-        !file.is_symlink() && (is_in_container || self.files.inodes.is_shared(file.dev()))
+        !file.is_symlink()
+            && (is_in_container || self.is_overlay(file.dev()) || self.files.inodes.is_shared(file.dev()))
     }
 
     /// Returns the mode that guests see, without the file's type.
