@@ -3,7 +3,6 @@
 use clap::builder::FalseyValueParser;
 use clap::{ArgAction, Args, ValueEnum};
 
-use crate::input::selection::ComposeOptions;
 use crate::output::progress::Show;
 use crate::output::terminal::When;
 use crate::scenario::Strategy;
@@ -31,19 +30,6 @@ pub(crate) struct Look {
     /// Print only errors on stderr, without progress or status messages
     #[arg(short, long, global = true, action = ArgAction::SetTrue, value_parser = FalseyValueParser::new(), env = "SHAKETABLE_QUIET")]
     pub(crate) quiet: bool,
-}
-
-/// The options of the commands that take a Compose file.
-#[derive(Args, Default, Debug)]
-pub(crate) struct Compose {
-    #[command(flatten)]
-    pub(crate) options: ComposeOptions,
-}
-
-impl Compose {
-    pub(crate) fn is_given(&self) -> bool {
-        self.options != ComposeOptions::default()
-    }
 }
 
 /// Level of detail in text for people.

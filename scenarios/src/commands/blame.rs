@@ -22,6 +22,7 @@ use crate::cli::number::{number, number_in};
 use crate::cli::{Format, Look, Which};
 use crate::execution::run_once::{Attempt, Subject};
 use crate::guard::{self, interrupt};
+use crate::input::selection::ComposeOptions;
 use crate::output::progress::{PAUSE, Show};
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
 use crate::registry::AnyService;
@@ -67,7 +68,7 @@ pub(crate) struct Blame {
     pub(crate) format: Format,
 
     #[command(flatten)]
-    pub(crate) compose: crate::cli::Compose,
+    pub(crate) compose: ComposeOptions,
 }
 
 /// Finds the events that made the failure likely, and prints them.

@@ -16,6 +16,7 @@ use crate::ci::{FreshSeeds, Options, ci as examine};
 use crate::cli::Look;
 use crate::cli::number::{number, number_in};
 use crate::guard::{self, interrupt};
+use crate::input::selection::ComposeOptions;
 use crate::output::atomic_file::{can_write, write_atomic};
 use crate::output::destination;
 use crate::output::progress::Progress;
@@ -85,7 +86,7 @@ pub(crate) struct CiArgs {
     pub(crate) report: Report,
 
     #[command(flatten)]
-    pub(crate) compose: crate::cli::Compose,
+    pub(crate) compose: ComposeOptions,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Debug)]

@@ -15,7 +15,7 @@ use crate::cli::number::number;
 use crate::cli::{Look, Which};
 use crate::execution::run_once::Subject;
 use crate::guard::interrupt;
-use crate::input::selection::Selection;
+use crate::input::selection::{ComposeOptions, Selection};
 use crate::output::atomic_file::write_atomic;
 use crate::output::progress::Progress;
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
@@ -64,7 +64,7 @@ pub(crate) struct Diff {
     pub(crate) page: Option<PathBuf>,
 
     #[command(flatten)]
-    pub(crate) compose: crate::cli::Compose,
+    pub(crate) compose: ComposeOptions,
 }
 
 /// The runs that are compared.

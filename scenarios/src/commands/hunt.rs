@@ -21,7 +21,7 @@ use crate::cli::{Format, Look, Search};
 use crate::execution::reproduce::from_seed;
 use crate::execution::run_once::Subject;
 use crate::guard::{self, interrupt};
-use crate::input::selection::Selection;
+use crate::input::selection::{ComposeOptions, Selection};
 use crate::output::progress::Progress;
 use crate::output::report_file::Report;
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
@@ -92,7 +92,7 @@ pub(crate) struct HuntArgs {
     pub(crate) maelstrom: crate::cli::maelstrom::MaelstromTest,
 
     #[command(flatten)]
-    pub(crate) compose: crate::cli::Compose,
+    pub(crate) compose: ComposeOptions,
 }
 
 impl HuntArgs {

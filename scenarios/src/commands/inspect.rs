@@ -21,6 +21,7 @@ use shaketable_sim::time::Span;
 use crate::cli::number::number;
 use crate::cli::{Look, Which};
 use crate::execution::run_once::Subject;
+use crate::input::selection::ComposeOptions;
 use crate::output::destination;
 use crate::output::own_files;
 use crate::output::streams::stdout;
@@ -81,7 +82,7 @@ pub(crate) struct Inspect {
     pub(crate) gdb_args: Vec<String>,
 
     #[command(flatten)]
-    pub(crate) compose: crate::cli::Compose,
+    pub(crate) compose: ComposeOptions,
 }
 
 /// The header of a capture file with nanosecond timestamps, whose packets start with an IP header.

@@ -9,6 +9,7 @@ use shaketable_reports::{Exit, Style};
 
 use super::refuse;
 use crate::cli::{Format, Look};
+use crate::input::selection::ComposeOptions;
 use crate::output::terminal::{print, stderr_style};
 use crate::scenario::describe::{self, What};
 use crate::scenario::files::read_all;
@@ -30,7 +31,7 @@ pub(crate) struct List {
     pub(crate) format: Format,
 
     #[command(flatten)]
-    pub(crate) compose: crate::cli::Compose,
+    pub(crate) compose: ComposeOptions,
 }
 
 impl List {

@@ -16,6 +16,7 @@ use crate::cli::number::number;
 use crate::cli::{Look, Which};
 use crate::input;
 use crate::input::alert_rules::alert_names;
+use crate::input::selection::ComposeOptions;
 use crate::output::atomic_file::{can_write, write_atomic};
 use crate::output::destination::is_stream;
 use crate::output::terminal::{print, stderr_style, tell};
@@ -81,7 +82,7 @@ pub(crate) struct MetricsArgs {
     pub(crate) label: Vec<(String, String)>,
 
     #[command(flatten)]
-    pub(crate) compose: crate::cli::Compose,
+    pub(crate) compose: ComposeOptions,
 }
 
 /// Output formats of `metrics`.

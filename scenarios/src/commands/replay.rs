@@ -21,6 +21,7 @@ use crate::cli::number::number_in;
 use crate::cli::{Look, Which};
 use crate::debug::breakpoint::break_at;
 use crate::execution::run_once::Subject;
+use crate::input::selection::ComposeOptions;
 use crate::output::atomic_file::write_atomic;
 use crate::output::shell::quoted;
 use crate::output::terminal::{columns, print, stderr_style, stdout_style, tell, unless_closed};
@@ -67,7 +68,7 @@ pub(crate) struct Replay {
     pub(crate) break_at: Option<u64>,
 
     #[command(flatten)]
-    pub(crate) compose: crate::cli::Compose,
+    pub(crate) compose: ComposeOptions,
 }
 
 /// Replays the run in `args`, and prints the result.

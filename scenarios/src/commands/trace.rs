@@ -14,6 +14,7 @@ use shaketable_sim::time::{Instant, Span};
 use crate::cli::number::{number, number_in};
 use crate::cli::{Look, Which};
 use crate::execution::run_once::Subject;
+use crate::input::selection::ComposeOptions;
 use crate::output::atomic_file::{AtomicFile, write_atomic};
 use crate::output::destination::is_stream;
 use crate::output::terminal::{NARROWEST, WIDEST, columns, print, stderr_style, stdout_style, tell};
@@ -53,7 +54,7 @@ pub(crate) struct Trace {
     pub(crate) filter: Wanted,
 
     #[command(flatten)]
-    pub(crate) compose: crate::cli::Compose,
+    pub(crate) compose: ComposeOptions,
 }
 
 /// Filters: which events to show.

@@ -38,6 +38,16 @@ pub(crate) struct ComposeOptions {
     /// Simulated time of a run, such as `2min` [default: 30s]
     #[arg(long, value_name = "TIME")]
     pub(crate) duration: Option<Span>,
+
+    /// First build the services' images, and pull the missing ones, with Docker or Podman
+    #[arg(long)]
+    pub(crate) build: bool,
+}
+
+impl ComposeOptions {
+    pub(crate) fn is_given(&self) -> bool {
+        *self != ComposeOptions::default()
+    }
 }
 
 /// A scenario or a Compose file, with its options.
@@ -81,12 +91,13 @@ impl Selection {
     }
 
     pub(crate) fn name(&self) -> PathBuf {
-        if self.options == ComposeOptions::default() { self.file.clone() } else { self.arguments().into() }
+        let selecting = ComposeOptions { build: false, ..self.options.clone() };
+        if selecting.is_given() { self.arguments().into() } else { self.file.clone() }
     }
 
     /// Returns the arguments that select it, quoted for a shell.
     pub(crate) fn arguments(&self) -> String {
-        let ComposeOptions { files, profiles, env_files, omitted, exemptions, duration } = &self.options;
+        let ComposeOptions { files, profiles, env_files, omitted, exemptions, duration, build: _ } = &self.options;
         let path = |file: &PathBuf| if file == Path::new("-") { "-".to_owned() } else { quoted(file) };
         let mut words: Vec<String> = files.iter().map(|file| format!("-f {}", path(file))).collect();
         if words.is_empty() {

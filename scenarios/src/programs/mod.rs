@@ -65,6 +65,7 @@ mod trace_names;
 mod versions;
 
 pub(crate) use config::MAX_CLIENTS;
+pub(crate) use load::container::{DEFAULT_IMAGES, engines};
 pub(crate) use load::{Loaded, base_directory, load};
 pub(crate) use log::printable;
 pub(crate) use runtime::Supervised;

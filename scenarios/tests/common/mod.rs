@@ -21,6 +21,8 @@ pub(crate) fn command(args: &[&str]) -> Command {
     let mut command = Command::new(std::env::var("SHAKETABLE_TESTED").unwrap_or(built));
     command.args(args).arg("--progress=none").current_dir(ROOT).stdin(Stdio::null()).env_remove("COLUMNS");
     command.env("SHAKETABLE_CACHE", concat!(env!("CARGO_TARGET_TMPDIR"), "/image-cache"));
+    // A test may use only a container engine that it has set up.
+    command.env("SHAKETABLE_ENGINE", "none");
     command
 }
 

@@ -47,7 +47,7 @@ fn a_compose_file_runs_alone_and_its_case_replays_elsewhere() {
     let files = [("compose.yaml", compose), (".env", "COMPOSE_WORD=file"), ("root/app.c", source)];
     let project = project("alone", &files);
     let missing = project.expect(&["hunt", "compose.yaml"], 2);
-    assert_contains(&missing, &["compose.yaml:4:5", "docker compose -f compose.yaml build", "docker save", "shop-app"]);
+    assert_contains(&missing, &["compose.yaml:4:5", "`--build` builds", "docker save", "shop-app"]);
 
     let build = "cc -static -o root/app root/app.c && mkdir images && mv root images/shop-app";
     assert!(Command::new("sh").args(["-c", build]).current_dir(&project.0).status().expect("sh").success());

@@ -18,7 +18,7 @@ services:
 ";
 
 /// Returns a project without scenarios, whose image fails if it gets an argument.
-pub(super) fn application(name: &str, files: &[(&str, &str)]) -> Project {
+fn application(name: &str, files: &[(&str, &str)]) -> Project {
     let project = project(name, &[&[("compose.yaml", COMPOSE), ("root/app.c", SOURCE)], files].concat());
     fs::remove_file(project.0.join("s.toml")).expect("the scenario");
     let mut compiler = Command::new("cc");

@@ -10,6 +10,7 @@ mod compose_files;
 mod compose_options;
 mod containers;
 mod durability;
+mod engines;
 mod evidence;
 mod harnesses;
 mod history;

@@ -6,6 +6,7 @@
 //!
 //! Every value keeps its position, so that later stages can report errors there.
 
+mod build;
 mod dotenv;
 mod host_mounts;
 mod layers;
@@ -95,6 +96,8 @@ pub struct Request {
     pub profiles: Vec<String>,
     /// The services to omit.
     pub omitted: Vec<String>,
+    /// Whether to read the contents of `build`.
+    pub builds: bool,
 }
 
 /// The result of reading a project.
@@ -102,6 +105,8 @@ pub struct Request {
 pub struct Project {
     /// The enabled services, in the order of the files. Incomplete if there are errors.
     pub services: Vec<Service>,
+    /// The images to build, in order, if the request asks for them.
+    pub builds: Vec<crate::image::Build>,
     /// The files that were read.
     pub sources: Vec<Source>,
     /// The reasons why the project is invalid.

@@ -20,7 +20,8 @@ const OPTIONS: [(&str, Keys); 3] = [
     ("tmpfs", Keys { read: "", ignored: "", warned: "size mode" }),
 ];
 
-const MODES: &str = "ro rw nocopy z Z U O cached delegated consistent shared slave private rshared rslave rprivate";
+/// The options that are simulated, or concern only the host.
+const MODES: &str = "ro rw nocopy z Z U O cached delegated consistent private rprivate";
 
 impl Reader<'_> {
     /// Returns the target and the mount, unless its type is not simulated.
@@ -47,10 +48,8 @@ impl Reader<'_> {
             [source, target, modes] if !source.is_empty() => (source, target, modes),
             _ => return Err(Error::new(&node.at, format!("expected `[SOURCE:]TARGET[:MODE]`, found `{text}`"))),
         };
-        if let Some(mode) = modes.split(',').find(|mode| MODES.split(' ').all(|known| known != *mode)) {
-            return Err(Error::new(&node.at, format!("the mount option `{mode}` is not supported")));
-        }
-        for mode in modes.split(',').filter(|mode| ["shared", "slave", "rshared", "rslave"].contains(mode)) {
+        // Compose skips an option that it does not know.
+        for mode in modes.split_terminator(',').filter(|mode| MODES.split(' ').all(|known| known != *mode)) {
             self.warn_ignored(&node.at, &format!("the mount option `{mode}`"));
         }
         let source = match source.chars().next() {

@@ -72,7 +72,7 @@ impl Reader<'_> {
             }
         }
         self.resolve(drafts, &name, &sections);
-        Ok(())
+        if request.builds { self.builds(&sections) } else { Ok(()) }
     }
 
     fn project_name(&mut self, documents: &[Node]) -> Result<String, Error> {

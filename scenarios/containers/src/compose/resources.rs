@@ -16,7 +16,7 @@ const FILE: Keys = Keys {
     ignored: "name labels",
     warned: "driver driver_opts template_driver",
 };
-const GRANT: Keys = Keys { read: "source target uid gid mode", ignored: "", warned: "" };
+pub(super) const GRANT: Keys = Keys { read: "source target uid gid mode", ignored: "", warned: "" };
 
 /// The directory in which a container finds its secrets by default.
 pub const SECRETS_DIRECTORY: &str = "/run/secrets";
@@ -32,12 +32,15 @@ pub(super) struct Grant {
 }
 
 /// Returns the last of these keys that a definition has.
-fn last<'a>(definition: &'a Definition, keys: &[&'static str]) -> Option<(&'static str, &'a Node, &'a Layer)> {
+pub(super) fn last<'a>(
+    definition: &'a Definition,
+    keys: &[&'static str],
+) -> Option<(&'static str, &'a Node, &'a Layer)> {
     let found = |layer: &'a Layer| keys.iter().find_map(|key| Some((*key, get(&layer.node, key)?, layer)));
     definition.layers.iter().rev().find_map(found)
 }
 
-fn find<'a>(sections: &'a Sections, kind: &str, name: &Spanned<&String>) -> Result<&'a Definition, Error> {
+pub(super) fn find<'a>(sections: &'a Sections, kind: &str, name: &Spanned<&String>) -> Result<&'a Definition, Error> {
     let known = sections.get(&format!("{kind}s"));
     let found = known.iter().find(|known| known.name.value == *name.value);
     found.ok_or_else(|| undefined(kind, name, known.iter().map(|known| &known.name.value)))

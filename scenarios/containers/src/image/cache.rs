@@ -1,7 +1,8 @@
 //! The per-user cache of unpacked images.
 //!
-//! Writers hold one lock, work in a staging directory, and publish with a rename. Readers need no
-//! lock, because a published entry never changes.
+//! Writers hold one lock, work in a staging directory, and publish with a rename. A published entry
+//! never changes, and readers protect it from [`eviction`]. The files of a layer are hard links to
+//! one copy.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -11,14 +12,17 @@ use std::{env, io};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use super::eviction::{self, LAYERS, USAGE};
 use super::stream::sha256;
 use super::tree::Tree;
 use super::{Attributes, Config, Context, Error, Image, platform};
 
 /// The number changes with the format of the cache, and with the result of unpacking.
-const DIRECTORY: &str = "images-1";
+const DIRECTORY: &str = "images-2";
 const ROOT: &str = "root";
 const ATTRIBUTES: &str = "attributes";
+const LIMIT_VARIABLE: &str = "SHAKETABLE_CACHE_MIB";
+const DEFAULT_LIMIT_MIB: u64 = 20 << 10;
 const HELP: &str = "set SHAKETABLE_CACHE to a writable directory";
 
 /// A directory for unpacked images. It is created when it is first written.
@@ -66,6 +70,14 @@ fn decode(bytes: &[u8]) -> Option<BTreeMap<PathBuf, Attributes>> {
         Some((platform::path_from_bytes(fields.next()?), attributes))
     };
     bytes.split_inclusive(|byte| *byte == 0).map(record).collect()
+}
+
+/// Returns the size in bytes above which unused images are removed.
+fn limit() -> Result<u64, Error> {
+    let text = env::var(LIMIT_VARIABLE).unwrap_or_default();
+    let mib = if text.is_empty() { Ok(DEFAULT_LIMIT_MIB) } else { text.trim().parse() };
+    let mib = mib.map_err(|_| Error::new(format!("{LIMIT_VARIABLE} is `{text}`, which is not a number of MiB")))?;
+    Ok(mib.saturating_mul(1 << 20))
 }
 
 impl Cache {
@@ -130,6 +142,7 @@ impl Cache {
 
     pub(super) fn get(&self, digest: &str, config: &Config) -> Option<Image> {
         let entry = self.0.join(digest);
+        eviction::hold(&entry).ok()?;
         let (root, attributes) = (entry.join(ROOT).canonicalize().ok()?, fs::read(entry.join(ATTRIBUTES)).ok()?);
         Some(Image { digest: digest.to_owned(), root, config: config.clone(), attributes: decode(&attributes)? })
     }
@@ -142,18 +155,23 @@ impl Cache {
         fill: &dyn Fn(&mut Tree) -> Result<String, Error>,
     ) -> Result<Image, Error> {
         let staging = self.staging()?;
-        let mut tree = Tree::new(&staging.path);
+        let limit = limit()?;
+        let mut tree = Tree::new(&staging.path, self.0.join(LAYERS));
         let digest = fill(&mut tree)?;
         if let Some(image) = self.get(&digest, config) {
             return Ok(image);
         }
         let (draft, entry) = (staging.path.join("image"), self.0.join(&digest));
         create_private(&draft)?;
+        write_private(&draft.join(USAGE), &serde_json::to_vec(&tree.usage).map_err(io::Error::from)?)?;
+        tree.usage.shared.keys().try_for_each(|layer| create_private(&self.0.join(LAYERS).join(layer)))?;
         write_private(&draft.join(ATTRIBUTES), &encode(&tree.write(&draft.join(ROOT))?))?;
         if entry.exists() {
             fs::rename(&entry, staging.path.join("damaged"))?;
         }
         fs::rename(draft, &entry)?;
-        self.get(&digest, config).ok_or_else(|| Error::new(format!("cannot read {}", entry.display())).help(HELP))
+        let image = self.get(&digest, config);
+        eviction::evict(&self.0, limit, &staging.path).at("cannot remove old images from the cache")?;
+        image.ok_or_else(|| Error::new(format!("cannot read {}", entry.display())).help(HELP))
     }
 }

@@ -95,7 +95,7 @@ fn is_hash(text: &str) -> bool {
     text.len() == 64 && text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'))
 }
 
-fn hash_of(digest: &str) -> Result<&str, Error> {
+pub(super) fn hash_of(digest: &str) -> Result<&str, Error> {
     let hash = digest.strip_prefix("sha256:").filter(|hash| is_hash(hash));
     hash.ok_or_else(|| Error::new(format!("`{digest:.80}` is not a SHA-256 digest")))
 }

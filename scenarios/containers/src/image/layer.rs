@@ -7,12 +7,12 @@ use std::path::{Component, Path, PathBuf};
 use sha2::{Digest, Sha256};
 use tar::{Archive, Entry, EntryType};
 
-use super::catalog::{Layer, verify};
+use super::catalog::{Layer, Listing, hash_of, verify};
 use super::platform::path_from_bytes;
 use super::store::Store;
 use super::stream::{Hashed, Limited, decompress, hex};
 use super::tree::{Census, Kind, Node, Tree};
-use super::{Attributes, Budget, Context, Error};
+use super::{Attributes, Budget, Cache, Context, Error, Image};
 
 const WHITEOUT: &[u8] = b".wh.";
 
@@ -22,9 +22,21 @@ const OPAQUE: &[u8] = b".wh..opq";
 /// Some tools omit the padding of the last file, and the end-of-archive marker.
 const PADDING: &[u8] = &[0; 1024];
 
-pub(super) fn apply_all(store: &Store, layers: &[Layer], tree: &mut Tree) -> Result<(), Error> {
+pub(super) fn unpack(store: &Store, listing: &Listing, cache: &Cache) -> Result<Image, Error> {
+    let Listing { digest, config, layers, .. } = listing;
+    cache.add(config, &|tree| {
+        // Another process may have unpacked it while this one waited for the lock.
+        if cache.get(digest, config).is_none() {
+            apply_all(store, layers, tree)?;
+        }
+        Ok(digest.clone())
+    })
+}
+
+fn apply_all(store: &Store, layers: &[Layer], tree: &mut Tree) -> Result<(), Error> {
     let (bytes, mut census) = (RefCell::new(Budget::BYTES), Census::new());
     let mut apply_one = |layer: &Layer| {
+        tree.begin_layer(hash_of(&layer.diff_id)?);
         let mut hash = Sha256::new();
         let mut input = Hashed(Limited(decompress(store.read(&layer.file)?)?.0, &bytes), &mut hash);
         apply(&mut input.by_ref().chain(PADDING), tree, &mut census)?;

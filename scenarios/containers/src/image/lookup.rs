@@ -7,9 +7,8 @@ use std::{env, fs};
 use super::catalog::{self, DOCKER_MANIFEST, Listing, OCI_INDEX};
 use super::reference::{self, Reference};
 use super::store::Store;
-use super::{Cache, Context, Error, Image, directory, layer, platform};
+use super::{Cache, Context, Engine, Error, Image, PLATFORM, directory, engine, layer, platform};
 
-const PLATFORM: &str = "linux/amd64";
 const EXTENSIONS: [&str; 6] = [".oci.tar", ".tar", ".tar.gz", ".tgz", ".tar.zst", ".oci"];
 
 /// The maximum number of names in a message.
@@ -23,23 +22,27 @@ struct Candidate {
 }
 
 /// Returns the unpacked image. `image` is either `PATH[:NAME]`, relative to `base`, or the name of
-/// an image in the directory `images`.
+/// an image in the directory `images` or else in an engine.
 ///
 /// # Errors
 /// If the image is missing, ambiguous, damaged or past a limit, or the cache is not writable.
-pub fn load(image: &str, base: &Path, images: &Path, cache: &Cache) -> Result<Image, Error> {
-    let (path, name) = match image.split_once(':') {
-        Some((path, name)) if !base.join(image).exists() => (base.join(path), Some(name)),
-        _ => (base.join(image), None),
-    };
-    let is_path = image.starts_with(['.', '/']) || is_layout(&path) || archive_stem(&path).is_some();
+pub fn load(image: &str, base: &Path, images: &Path, cache: &Cache, engines: &[Engine]) -> Result<Image, Error> {
+    let (path, name, is_path) = as_path(image, base);
     let mut found =
         if is_path { by_path(&path, name, cache).at(shown(&path))? } else { by_name(images, image, cache)? };
     if found.is_empty() {
-        let mut help = format!("run `{}`", save_command(images, image));
+        let mut refusals = Vec::new();
+        if let Some(image) = engine::load(image, engines, cache, &mut refusals)? {
+            return Ok(image);
+        }
+        let mut help = format!(
+            "pull or build it with Docker or Podman; or, on a host that has it, run `{}`",
+            save_command(images, image)
+        );
         if base.join(image).is_dir() {
             help += &format!(", or write `./{image}` if that directory is a root file system");
         }
+        help.extend(refusals.iter().map(|refusal| format!("; {refusal}")));
         let others = names(sources(images).iter().flat_map(|path| candidates(path, cache)).flatten());
         let others = if others.is_empty() { others } else { format!(", which has {others}") };
         return Err(Error::new(format!("the image `{image}` is not in {}{others}", shown(images))).help(help));
@@ -57,6 +60,25 @@ pub fn load(image: &str, base: &Path, images: &Path, cache: &Cache) -> Result<Im
             Err(Error::new(format!("{one} and {other} have different images named `{image}`")).help("remove one"))
         }
     }
+}
+
+/// Splits `PATH[:NAME]`, and returns whether the value has that form.
+fn as_path<'a>(image: &'a str, base: &Path) -> (PathBuf, Option<&'a str>, bool) {
+    let (path, name) = match image.split_once(':') {
+        Some((path, name)) if !base.join(image).exists() => (base.join(path), Some(name)),
+        _ => (base.join(image), None),
+    };
+    let is_path = image.starts_with(['.', '/']) || is_layout(&path) || archive_stem(&path).is_some();
+    (path, name, is_path)
+}
+
+/// Returns the file or directory that [`load`] would read instead of asking an engine.
+///
+/// # Errors
+/// If the name is invalid, or an archive that may have the image is unreadable.
+pub fn on_disk(image: &str, base: &Path, images: &Path, cache: &Cache) -> Result<Option<PathBuf>, Error> {
+    let (path, _, is_path) = as_path(image, base);
+    Ok(if is_path { Some(path) } else { by_name(images, image, cache)?.pop().map(|found| found.path) })
 }
 
 /// Returns whether a directory contains an archive, a layout or a root file system.
@@ -144,9 +166,7 @@ fn by_path(path: &Path, name: Option<&str>, cache: &Cache) -> Result<Vec<Candida
 
 /// Returns the images that have this name, or else those in a file with this name.
 fn by_name(images: &Path, name: &str, cache: &Cache) -> Result<Vec<Candidate>, Error> {
-    if !reference::is_valid(name) {
-        return Err(Error::new(format!("`{name}` is not a valid image name")).help("start a path with `./`"));
-    }
+    reference::check(name)?;
     let (wanted, mut all, mut failure) = (Reference::parse(name), Vec::new(), None);
     for path in sources(images) {
         match candidates(&path, cache).at(shown(&path)) {
@@ -203,19 +223,12 @@ impl Candidate {
     }
 
     fn unpack(&self, cache: &Cache) -> Result<Image, Error> {
-        let Some(Listing { digest, config, layers, .. }) = &self.listing else {
+        let Some(listing @ Listing { digest, config, .. }) = &self.listing else {
             return directory::load(&self.path, cache);
         };
         if let Some(image) = cache.get(digest, config) {
             return Ok(image);
         }
-        let store = Store::open(&self.path, cache)?;
-        cache.add(config, &|tree| {
-            // Another process may have unpacked it while this one waited for the lock.
-            if cache.get(digest, config).is_none() {
-                layer::apply_all(&store, layers, tree)?;
-            }
-            Ok(digest.clone())
-        })
+        layer::unpack(&Store::open(&self.path, cache)?, listing, cache)
     }
 }

@@ -1,4 +1,4 @@
-//! Finds container images on disk, and unpacks them into a cache.
+//! Finds container images on disk or in an `engine`, and unpacks them into a cache.
 //!
 //! `lookup` selects an image from the `catalog` of a `store`. Its layers are merged in a `tree`,
 //! which is then written to the `cache`.
@@ -8,6 +8,8 @@ mod cache;
 mod catalog;
 mod config;
 mod directory;
+mod engine;
+mod eviction;
 mod layer;
 mod lookup;
 mod platform;
@@ -26,12 +28,15 @@ use std::{error, fmt, fs, io};
 pub use bind::BindSource;
 pub use cache::Cache;
 pub use config::{Config, Healthcheck};
-pub use lookup::{has_images, load};
+pub use engine::{Build, Engine};
+pub use lookup::{has_images, load, on_disk};
 pub use tree::resolve;
 pub use user::{Accounts, User};
 
+const PLATFORM: &str = "linux/amd64";
+
 /// An unpacked image.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Image {
     /// The SHA-256 hash of its configuration, which is Docker's image ID, in hexadecimal. For a
     /// root directory, it is a hash of the content.

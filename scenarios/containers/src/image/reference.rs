@@ -1,5 +1,7 @@
 //! Image references, such as `postgres:15`.
 
+use super::Error;
+
 /// What Docker and Podman prepend to short names, in order.
 const IMPLIED_PREFIXES: [&str; 4] = ["localhost/", "index.docker.io/", "docker.io/", "library/"];
 const DEFAULT_TAG: &str = "latest";
@@ -16,6 +18,13 @@ pub(super) struct Reference<'a> {
 pub(super) fn is_valid(text: &str) -> bool {
     text.starts_with(|letter: char| letter.is_ascii_alphanumeric())
         && text.chars().all(|letter| letter.is_ascii_alphanumeric() || "._-/:@".contains(letter))
+}
+
+pub(super) fn check(name: &str) -> Result<(), Error> {
+    if is_valid(name) {
+        return Ok(());
+    }
+    Err(Error::new(format!("`{name}` is not a valid image name")).help("start a path with `./`"))
 }
 
 /// Returns whether two names differ only in their separators.

@@ -61,6 +61,10 @@ impl Store {
         if is_compressed {
             io::copy(&mut Limited(data, &RefCell::new(Budget::BYTES)), &mut file)?;
         }
+        Store::archive(file)
+    }
+
+    pub(super) fn archive(file: File) -> Result<Store, Error> {
         members(&file).map(|members| Store::Archive(file, members))
     }
 

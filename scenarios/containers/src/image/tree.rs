@@ -11,6 +11,7 @@ use std::ops::Bound;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
+use super::eviction::Usage;
 use super::{Attributes, Budget, Context, Error, below, platform};
 
 /// The limit of Linux on the symbolic links in one lookup.
@@ -18,6 +19,9 @@ const MAX_LINKS: usize = 40;
 
 /// The latest modification time that every file system can store.
 const MAX_MTIME: u64 = i32::MAX as u64;
+
+/// The unit in which file systems usually allocate space.
+const BLOCK: u64 = 4096;
 
 const IMPLIED_DIRECTORY: Node =
     Node { kind: Kind::Directory, attributes: Attributes { uid: 0, gid: 0, mode: 0o755 }, mtime: 0 };
@@ -98,27 +102,71 @@ pub(super) struct Tree {
     /// Each key is absolute and normalized, and its parent is a directory in this map.
     nodes: BTreeMap<PathBuf, Node>,
     contents: PathBuf,
+    /// The directory with the files of each layer, which are numbered in its order.
+    pool: PathBuf,
+    /// The hash of each layer, by the number of its first content.
+    layers: BTreeMap<u64, String>,
+    pub(super) usage: Usage,
     files: u64,
     bytes: Budget,
     census: Census,
 }
 
 impl Tree {
-    /// Creates an empty tree, which keeps the contents of its files in this directory.
-    pub(super) fn new(contents: &Path) -> Tree {
-        let nodes = BTreeMap::from([("/".into(), IMPLIED_DIRECTORY)]);
-        Tree { nodes, contents: contents.to_owned(), files: 0, bytes: Budget::BYTES, census: Census::new() }
+    /// Creates an empty tree, which keeps the contents of its files in `contents`.
+    pub(super) fn new(contents: &Path, pool: PathBuf) -> Tree {
+        Tree {
+            nodes: BTreeMap::from([("/".into(), IMPLIED_DIRECTORY)]),
+            contents: contents.to_owned(),
+            pool,
+            layers: BTreeMap::new(),
+            files: 0,
+            bytes: Budget::BYTES,
+            census: Census::new(),
+            usage: Usage::default(),
+        }
     }
 
-    /// Stores the content of a file.
+    /// Shares the following files with other images. The caller must verify the layer's hash.
+    pub(super) fn begin_layer(&mut self, hash: &str) {
+        self.layers.insert(self.files + 1, hash.to_owned());
+        self.usage.shared.insert(hash.to_owned(), 0);
+    }
+
+    /// Returns the place of a content in the pool, if it comes from a layer.
+    fn pooled(&self, number: u64) -> Option<PathBuf> {
+        let (first, hash) = self.layers.range(..=number).next_back()?;
+        Some(self.pool.join(hash).join((number - first).to_string()))
+    }
+
+    /// Stores the content of a file, unless the pool has it.
     pub(super) fn store(&mut self, content: &mut dyn Read, size: u64) -> Result<Kind, Error> {
         self.bytes.spend(size)?;
         self.files += 1;
-        let mut file = File::create_new(self.contents.join(self.files.to_string()))?;
-        if io::copy(&mut content.take(size), &mut file)? < size {
+        let layer = self.layers.last_key_value().and_then(|(_, hash)| self.usage.shared.get_mut(hash));
+        *layer.unwrap_or(&mut self.usage.own) += size.next_multiple_of(BLOCK);
+        let copied = if self.pooled(self.files).is_some_and(|file| file.exists()) {
+            io::copy(&mut content.take(size), &mut io::sink())?
+        } else {
+            io::copy(&mut content.take(size), &mut File::create_new(self.contents.join(self.files.to_string()))?)?
+        };
+        if copied < size {
             return Err(Error::new("the file is truncated"));
         }
         Ok(Kind::File(self.files))
+    }
+
+    /// Gives a content its first name. The pool keeps its own link even for a single image, because
+    /// overlayfs treats a file with one link differently, and that must not change during a run.
+    fn place(&self, number: u64, place: &Path) -> io::Result<()> {
+        let content = self.contents.join(number.to_string());
+        let Some(pooled) = self.pooled(number) else {
+            return fs::hard_link(&content, place).and_then(|()| fs::remove_file(content));
+        };
+        if !pooled.exists() {
+            fs::rename(content, &pooled)?;
+        }
+        fs::hard_link(pooled, place)
     }
 
     /// Resolves the symbolic links in the parent of a path.
@@ -152,7 +200,9 @@ impl Tree {
             }
             self.nodes.insert(parent.to_owned(), IMPLIED_DIRECTORY);
         }
-        if node.kind != Kind::Directory {
+        if node.kind == Kind::Directory {
+            self.usage.own += BLOCK;
+        } else {
             path.parent().ok_or_else(|| Error::new("the root is not a directory"))?;
             self.clear(&path);
         }
@@ -184,10 +234,7 @@ impl Tree {
                 // Unlike a rename, a link fails if the host folds two names into one.
                 Kind::File(number) => match moved.insert(*number, path) {
                     Some(earlier) => fs::hard_link(below(root, earlier), &place),
-                    None => {
-                        let content = self.contents.join(number.to_string());
-                        fs::hard_link(&content, &place).and_then(|()| fs::remove_file(content))
-                    }
+                    None => self.place(*number, &place),
                 },
                 Kind::Symlink(target) => platform::symlink(target, &place),
                 Kind::Link(_) | Kind::Special => Ok(()),

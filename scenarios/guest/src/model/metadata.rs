@@ -82,6 +82,8 @@ pub(crate) struct ImageFile {
     /// As [`Inode::mode`].
     pub(crate) mode: Option<u32>,
     pub(crate) modified: Timestamp,
+    /// The number of its names in this image. The host also counts those in other images.
+    pub(crate) links: u64,
 }
 
 impl ImageFile {

@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 use std::slice;
 
 use super::{Cli, Command};
-use crate::cli::Compose;
 use crate::input::selection::{ComposeOptions, Selection};
 use crate::output::shell::quoted;
 use crate::output::terminal::tell;
@@ -15,7 +14,7 @@ use crate::scenario::tables::Tables;
 /// Replaces the inputs of a command by the names of [selections](Selection).
 ///
 /// # Errors
-/// If the options apply to no input.
+/// If the options apply to no input, or `--build` fails.
 pub(super) fn select(cli: &mut Cli, tables: &Tables) -> Result<(), String> {
     let selector = Selector { tables, quiet: cli.look.quiet };
     match &mut cli.command {
@@ -67,27 +66,27 @@ impl Selector<'_> {
     }
 
     /// For commands that search directories. A directory's scenarios precede its Compose file.
-    fn several(&self, paths: &mut Vec<PathBuf>, compose: &Compose) -> Result<(), String> {
+    fn several(&self, paths: &mut Vec<PathBuf>, options: &ComposeOptions) -> Result<(), String> {
         let is_built_in = *paths == [Path::new(SCENARIOS)] && !paths[0].exists();
-        if is_built_in && compose.is_given() {
+        if is_built_in && options.is_given() {
             *paths = vec![".".into()];
-        } else if is_built_in && let Some(found) = application_in(Path::new("."), &compose.options) {
+        } else if is_built_in && let Some(found) = application_in(Path::new("."), options) {
             self.note(&format!("this command does not test {}; to do so, add the argument `.`", quoted(&found.file)));
         }
-        if !compose.options.files.is_empty() {
-            return self.each(paths.iter_mut().collect(), compose);
+        if !options.files.is_empty() {
+            return self.each(paths.iter_mut().collect(), options);
         }
         let mut inputs = Vec::new();
         for path in paths.drain(..) {
-            let application = application_in(&path, &compose.options);
-            if !path.is_dir() || (application.is_none() && !compose.is_given()) {
+            let application = application_in(&path, options);
+            if !path.is_dir() || (application.is_none() && !options.is_given()) {
                 inputs.push(path);
                 continue;
             }
             let scenarios = self.scenarios_in(&path);
             match application {
-                Some(found) if !scenarios.iter().any(|file| is_scenario(file, &text(file))) => {
-                    inputs.push(found.name());
+                Some(_) if !scenarios.iter().any(|file| is_scenario(file, &text(file))) => {
+                    inputs.push(path);
                     continue;
                 }
                 Some(found) => {
@@ -99,15 +98,14 @@ impl Selector<'_> {
             inputs.extend(scenarios);
         }
         *paths = inputs;
-        self.each(paths.iter_mut().collect(), compose)
+        self.each(paths.iter_mut().collect(), options)
     }
 
-    fn single(&self, path: &mut PathBuf, compose: &Compose) -> Result<(), String> {
-        self.each(vec![path], compose)
+    fn single(&self, path: &mut PathBuf, options: &ComposeOptions) -> Result<(), String> {
+        self.each(vec![path], options)
     }
 
-    fn each(&self, paths: Vec<&mut PathBuf>, compose: &Compose) -> Result<(), String> {
-        let options = &compose.options;
+    fn each(&self, paths: Vec<&mut PathBuf>, options: &ComposeOptions) -> Result<(), String> {
         if paths.len() > 1 && !options.files.is_empty() {
             return Err("error: `-f` merges files into one application\n  help: write `-f` before each file\n".into());
         }
@@ -117,9 +115,7 @@ impl Selector<'_> {
                 merged(path, options)?
             } else if let Some(found) = application_in(path, options) {
                 found
-            } else if Selection::of(path).file != *path {
-                Selection::of(path)
-            } else if compose.is_given()
+            } else if options.is_given()
                 && !path.is_dir()
                 && files::read_text(path).ok().is_none_or(|text| uses_compose(path, &text))
             {
@@ -127,10 +123,16 @@ impl Selector<'_> {
             } else {
                 continue;
             };
+            #[cfg(feature = "programs")]
+            if options.build
+                && let Ok(text) = files::read_text(&selection.file)
+            {
+                crate::scenario::load::build_images(&selection, &text)?;
+            }
             is_used = true;
             *path = selection.name();
         }
-        if compose.is_given() && !is_used {
+        if options.is_given() && !is_used {
             return Err("error: the Compose options need a Compose file, or a scenario with `compose`\n  \
                         help: a saved case already contains their effect\n"
                 .into());

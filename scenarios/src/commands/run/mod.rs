@@ -17,6 +17,7 @@ use crate::cases::case_format;
 use crate::cli::number::{number, number_in};
 use crate::cli::{Details, Format, Look};
 use crate::guard::interrupt;
+use crate::input::selection::ComposeOptions;
 use crate::output::atomic_file::{can_write, write_atomic};
 use crate::output::progress::Progress;
 use crate::output::report_file::{Report, can_save_into};
@@ -107,7 +108,7 @@ pub(crate) struct Run {
     pub(crate) maelstrom: crate::cli::maelstrom::MaelstromTest,
 
     #[command(flatten)]
-    pub(crate) compose: crate::cli::Compose,
+    pub(crate) compose: ComposeOptions,
 }
 
 /// Value of `--seeds`.

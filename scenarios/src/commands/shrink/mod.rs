@@ -19,6 +19,7 @@ use crate::cli::{Format, Look, Which};
 use crate::execution::run_once::{Attempt, Subject, is_confirmed_by_provenance};
 use crate::guard::{self, interrupt};
 use crate::input;
+use crate::input::selection::ComposeOptions;
 use crate::output::atomic_file::{can_write, write_atomic};
 use crate::output::destination::{is_stdout, is_stream};
 use crate::output::progress::Show;
@@ -80,7 +81,7 @@ pub(crate) struct Shrink {
     pub(crate) format: Format,
 
     #[command(flatten)]
-    pub(crate) compose: crate::cli::Compose,
+    pub(crate) compose: ComposeOptions,
 }
 
 /// Time between two lines about the progress.

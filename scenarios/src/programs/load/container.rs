@@ -6,15 +6,16 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use shaketable_containers::image::{self, Accounts, Cache, Image};
+use shaketable_containers::image::{self, Accounts, Cache, Engine, Image};
 use shaketable_guest::container as guest;
 use shaketable_sim::param::{ParamError, Raw, RawKind};
 
 use super::{Reader, setting, text};
+use crate::output::terminal::tell;
 use crate::programs::container::Container;
 use crate::programs::printable;
 
-const DEFAULT_IMAGES: &str = "images";
+pub(crate) const DEFAULT_IMAGES: &str = "images";
 
 /// The maximum number of bytes that are read from `/etc/passwd` and `/etc/group`.
 const MAX_ACCOUNTS: u64 = 16 << 20;
@@ -46,9 +47,14 @@ fn error_at(place: &Raw, error: &image::Error) -> ParamError {
     ParamError { help: error.help.as_deref().map(printable), ..place.error(printable(&error.message)) }
 }
 
+/// Returns the user's container engines. Unit tests must not reach them.
+pub(crate) fn engines() -> Result<Vec<Engine>, image::Error> {
+    if cfg!(test) { Ok(Vec::new()) } else { Engine::installed(|text| tell(&format!("note: {}\n", printable(text)))) }
+}
+
 /// Returns a container with only this image.
 fn open(reference: &str, base: &Path, images: &Path) -> Result<Container, image::Error> {
-    let image = image::load(reference, base, images, &Cache::of_user()?)?;
+    let image = image::load(reference, base, images, &Cache::of_user()?, &engines()?)?;
     let failure = |message| image::Error { message, help: None };
     let Image { config, attributes, .. } = &image;
     if [&config.entrypoint, &config.cmd, &config.env].into_iter().flatten().any(|word| word.contains('\0')) {

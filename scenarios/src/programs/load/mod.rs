@@ -2,7 +2,7 @@
 
 mod binds;
 mod command;
-mod container;
+pub(super) mod container;
 mod discovery;
 mod history;
 mod life_cycle;

@@ -23,6 +23,8 @@ pub(super) struct Included {
     pub(super) errors: Vec<ParamError>,
     /// Further help for any error at these positions.
     pub(super) hints: Vec<(Range<usize>, String)>,
+    #[cfg(feature = "programs")]
+    pub(super) builds: Vec<shaketable_containers::image::Build>,
     /// Lines for stderr.
     pub(super) notes: String,
     pub(super) variables: Variables,

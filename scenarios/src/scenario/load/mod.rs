@@ -39,6 +39,8 @@ mod swarm;
 mod validate;
 mod variables;
 
+#[cfg(feature = "programs")]
+pub(crate) use compose::build::build_images;
 pub(crate) use diagnostics::Diagnostics;
 pub(crate) use implied::{application_in, is_compose, is_scenario, uses_compose};
 pub(crate) use seeds::parse_seeds;
@@ -49,7 +51,7 @@ pub(crate) use seeds::parse_seeds;
 /// If the file is invalid: all mistakes, in the order of the file.
 pub(crate) fn load(path: &Path, text: &str, tables: &Tables) -> Result<Scenario, Diagnostics> {
     let file = &Selection::of(path).file;
-    let (root, implied::Included { files, errors, hints, notes, variables }) =
+    let (root, implied::Included { files, errors, hints, notes, variables, .. }) =
         implied::read(path, text, tables).map_err(|error| Diagnostics::new(file, text, vec![error]))?;
     tell_once(notes);
     let mut parser = Parser { tables, root: &root, errors, program: None, runtime: &InProcess };

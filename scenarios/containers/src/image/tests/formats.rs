@@ -89,7 +89,8 @@ fn names_are_normalized_and_tags_precede_file_names() {
         [("docker.io/library/db:1", &[layer("a=db")]), ("localhost/web:latest", &[layer("a=web")])];
     project.write("images/all.tar", archive(&images));
     project.write("web/Dockerfile", "");
-    assert_refused(project.load("team/db:2"), "which has `db:1`, `web:latest`; run `docker save -o ");
+    assert_refused(project.load("team/db:2"), "which has `db:1`, `web:latest`; pull or build it");
+    assert_refused(project.load("team/db:2"), "run `docker save -o ");
     assert_refused(project.load("team/db:2"), "images/team_db_2.tar team/db:2`");
     for path in ["images/team_db_2.tar", "images/web.tar"] {
         project.write(path, archive(&[("", &[layer("a=untagged")])]));

@@ -52,7 +52,8 @@ fn owners_and_modes_are_recorded_and_files_stay_readable() {
         expected.map(|(path, mode)| (path.into(), Attributes { uid: 70, gid: 71, mode })).into()
     );
     let [directory, link] = ["d", "link"].map(|path| image.root.join(path).metadata().unwrap());
-    assert_eq!((directory.mode() & 0o7777, link.mode() & 0o7777, link.nlink(), link.mtime()), (0o700, 0o711, 2, 1234));
+    // The third link is the layer's shared copy.
+    assert_eq!((directory.mode() & 0o7777, link.mode() & 0o7777, link.nlink(), link.mtime()), (0o700, 0o711, 3, 1234));
 }
 
 #[test]
@@ -100,7 +101,7 @@ fn invalid_and_oversized_layers_are_refused() {
         assert_refused(project.unpack(&[content]), expected);
     }
     assert_refused(project.unpack(&vec![Vec::new(); 257]), "256 layers");
-    assert!(fs::read_dir(project.0.join("cache/images-1")).unwrap().all(|entry| entry.unwrap().path().is_file()));
+    assert!(fs::read_dir(project.0.join("cache/images-2")).unwrap().all(|entry| entry.unwrap().path().is_file()));
 }
 
 #[test]
@@ -108,7 +109,7 @@ fn concurrent_loads_share_one_complete_entry() {
     let project = Project::new("concurrent");
     let content = (100..200).map(|number| format!("{number}=x")).collect::<Vec<_>>().join(", ");
     project.write("one.tar", archive(&[("", &[layer(&content)])]));
-    project.write("cache/images-1/staging/1", "left by a killed process");
+    project.write("cache/images-2/staging/1", "left by a killed process");
     let load = || project.load("one.tar").map(|image| (files(&image), image.root.metadata().unwrap().ino())).unwrap();
     let results = thread::scope(|scope| [(); 4].map(|()| scope.spawn(load)).map(|thread| thread.join().unwrap()));
     assert!(results.iter().all(|result| *result == (content.clone(), results[0].1)));

@@ -123,7 +123,7 @@ impl Project {
     }
 
     fn load(&self, image: &str) -> Result<Image, Error> {
-        load(image, &self.0, &self.0.join("images"), &Cache::new(&self.0.join("cache")))
+        load(image, &self.0, &self.0.join("images"), &Cache::new(&self.0.join("cache")), &[])
     }
 
     fn files(&self, image: &str) -> String {

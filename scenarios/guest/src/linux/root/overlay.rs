@@ -46,6 +46,7 @@ fn describe(file: &Metadata, listed: Option<&Attributes>) -> ImageFile {
         owner: Owner { user, group },
         mode: Some(mode & 0o7777).filter(|&mode| mode != real && !file.is_symlink()),
         modified: if file.is_file() { Timestamp::new(file.mtime(), 0) } else { FIXED_TIME },
+        links: 0,
     }
 }
 
@@ -62,8 +63,10 @@ pub(crate) fn index_image(root: &Path, listed: &BTreeMap<PathBuf, Attributes>) -
         }
         // Only one name of a file with hard links may be listed.
         let attributes = listed.get(&guest);
-        if attributes.is_some() || !files.contains_key(&file.ino()) {
-            files.insert(file.ino(), describe(&file, attributes));
+        let known = files.entry(file.ino()).or_insert_with(|| describe(&file, None));
+        known.links += 1;
+        if attributes.is_some() {
+            *known = ImageFile { links: known.links, ..describe(&file, attributes) };
         }
         if file.is_dir() {
             for entry in fs::read_dir(host)? {

@@ -2,6 +2,7 @@
 //!
 //! Nothing later depends on the Compose files, nor on variables of the host other than `secrets`.
 
+pub(super) mod build;
 mod groups;
 mod host;
 mod options;
@@ -16,7 +17,6 @@ use shaketable_sim::param::{ParamError, Raw, RawKind};
 
 use super::implied::{Included, set_default};
 use crate::input::selection::{ComposeOptions, Selection};
-use crate::output::shell;
 use crate::programs::printable;
 use crate::runtime::program::{PROGRAM, WAIT_FOR_WORKLOAD};
 use groups::{table, take, text};
@@ -61,7 +61,7 @@ pub(super) fn application_in(directory: &Path, options: &ComposeOptions) -> Opti
 
 fn request(files: Vec<Spanned<PathBuf>>, is_exact: bool, options: &ComposeOptions) -> Request {
     let ComposeOptions { env_files, profiles, omitted, .. } = options.clone();
-    Request { files, is_exact, env_files, profiles, omitted }
+    Request { files, is_exact, env_files, profiles, omitted, builds: options.build }
 }
 
 /// Expands the Compose files that a scenario names. Their positions follow those of its text.
@@ -103,7 +103,8 @@ fn apply(
     options: &ComposeOptions,
     included: &mut Included,
 ) {
-    let Project { services, sources, errors, warnings, notes, stored } = project;
+    let Project { services, builds, sources, errors, warnings, notes, stored } = project;
+    included.builds = builds;
     included.variables.stored = stored;
     included.files = sources.into_iter().map(|source| (source.path, source.text)).collect();
     included.notes.extend(notes.iter().map(|note| format!("note: {}\n", printable(note))));
@@ -114,7 +115,7 @@ fn apply(
         help,
     }));
     if included.errors.is_empty() {
-        included.hints = services.iter().filter_map(|service| build_hint(service, files)).collect();
+        included.hints = services.iter().filter_map(build_hint).collect();
         options::omit(&mut program, &options.omitted);
         groups::add(&mut program, &services, directory, &mut included.errors);
         for exemption in &options.exemptions {
@@ -133,9 +134,9 @@ fn apply(
     }
 }
 
-/// Returns the help for a missing image that Compose can build.
-fn build_hint(service: &compose::Service, files: &[Spanned<PathBuf>]) -> Option<(Range<usize>, String)> {
-    let image = service.image.as_ref().unwrap_or(service.build.as_ref()?);
-    let files: Vec<_> = files.iter().map(|file| shell::quoted(&file.value)).collect();
-    Some((image.at.clone(), format!("build the image first: `docker compose -f {} build`", files.join(" -f "))))
+/// Returns the help for a missing image.
+fn build_hint(service: &compose::Service) -> Option<(Range<usize>, String)> {
+    let image = service.image.as_ref().or(service.build.as_ref())?;
+    let action = if service.build.is_some() { "builds the image" } else { "pulls a missing image" };
+    Some((image.at.clone(), format!("`--build` {action}")))
 }

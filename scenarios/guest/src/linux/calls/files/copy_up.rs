@@ -16,6 +16,7 @@ use super::lookup::{Handle, Target, as_path};
 use crate::Error;
 use crate::linux::call::{Call, Failure, Outcome, Reply};
 use crate::linux::calls::directories::PathAt;
+use crate::linux::identity;
 use crate::linux::kernel::Kernel;
 use crate::linux::root::image_inode;
 use crate::model::abi::{EIO, Errno};
@@ -49,6 +50,12 @@ impl Kernel {
         !file.is_dir() && self.is_from_layer(key(file))
     }
 
+    /// Corrects the host's link count of a file, given its device and its real inode number.
+    pub(super) fn link_count(&self, file: Key, on_host: u64) -> u64 {
+        let original = self.image_file(file).filter(|_| !self.files.pinned.contains_key(&file));
+        original.map_or(on_host, |original| original.links.min(on_host))
+    }
+
     fn pin(&mut self, file: &Handle) -> Result<(), Failure> {
         let (_, most) = getrlimit(Resource::RLIMIT_NOFILE)?;
         setrlimit(Resource::RLIMIT_NOFILE, most, most)?;
@@ -69,10 +76,16 @@ impl Kernel {
             return self.pin(file);
         }
         // The copy of a file with hard links is a new file at once. Setting the mode creates it.
-        let inode = self.file_inode(file.key()).clone();
+        let original = file.key();
+        let inode = self.file_inode(original).clone();
         fs::set_permissions(file.host_path(), file.metadata.permissions())
             .map_err(|error| error.raw_os_error().map_or(EIO, Errno))?;
         file.metadata = file.file.metadata()?;
+        if self.image_file(original).is_some_and(|original| original.links == 1) {
+            // Its other links are only in the image cache, so for guests it stays the same file.
+            identity::assign(&file.metadata, original.1);
+            return self.pin(file);
+        }
         self.files.inodes.insert(file.key(), inode);
         Ok(())
     }

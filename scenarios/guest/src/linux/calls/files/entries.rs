@@ -179,7 +179,7 @@ impl Kernel {
     fn record_unlink(&mut self, entry: &Entry, before: &Metadata) {
         let file = key(before);
         self.files.move_descriptors(file, &entry.place, None);
-        if !before.is_dir() && before.nlink() > 1 {
+        if !before.is_dir() && self.link_count((before.dev(), before.ino()), before.nlink()) > 1 {
             return;
         }
         if self.files.is_watched(file) && self.open_inodes().contains(&file) {

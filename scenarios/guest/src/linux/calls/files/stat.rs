@@ -122,7 +122,7 @@ impl Kernel {
             // The blocks, and the links of a directory, depend on the host's file system.
             status.sectors = status.sectors.max(sectors(self.file_inode(file).reserved));
             if kind != libc::S_IFDIR {
-                status.links = field!(st_nlink);
+                status.links = self.link_count((device, field!(st_ino)), field!(st_nlink));
             }
         } else if self.is_writable_device(device) || (kind == libc::S_IFREG && status.links == 0) {
             let reserved = self.file_inode(file).reserved;

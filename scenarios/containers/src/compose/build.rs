@@ -1,0 +1,150 @@
+//! Translates `build` into the arguments of `docker build`. Unlike `docker compose build`, that
+//! needs no plugin, and gives the image the same name with every engine.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use super::layers::{Definition, Sections};
+use super::reader::{Keys, Reader, get, items};
+use super::resources::{GRANT, find, last};
+use super::yaml::{Node, Value};
+use super::{Error, Service};
+use crate::image::Build;
+
+const BUILD: Keys = Keys {
+    read: "additional_contexts args cache_from context dockerfile dockerfile_inline extra_hosts labels network \
+           no_cache pull secrets shm_size ssh tags target",
+    ignored: "cache_to platforms provenance sbom",
+    warned: "entitlements isolation no_cache_filter privileged=false ulimits",
+};
+
+#[derive(Default)]
+struct Draft {
+    build: Build,
+    dockerfile: Option<String>,
+    /// The services whose images it may start from.
+    after: Vec<String>,
+}
+
+fn is_remote(context: &str) -> bool {
+    context.contains("://") || context.starts_with("git@")
+}
+
+impl Reader<'_> {
+    /// Adds the builds of the enabled services to the project, each after those that it needs.
+    pub(super) fn builds(&mut self, sections: &Sections) -> Result<(), Error> {
+        let mut pending = BTreeMap::new();
+        for definition in sections.get("services") {
+            let Some(service) = self.enabled(&definition.name.value) else { continue };
+            let Some(default) = &service.build else { continue };
+            let mut draft = Draft { after: service.depends_on.keys().cloned().collect(), ..Draft::default() };
+            draft.build.image.clone_from(&service.image.as_ref().unwrap_or(default).value);
+            self.build(&mut draft, definition, sections)?;
+            pending.insert(definition.name.value.clone(), draft);
+        }
+        loop {
+            let ready = pending.iter().find(|(_, draft)| draft.after.iter().all(|name| !pending.contains_key(name)));
+            // In a cycle, any order will do: the engine reports a missing image.
+            let Some(name) = ready.or(pending.first_key_value()).map(|(name, _)| name.clone()) else { return Ok(()) };
+            self.project.builds.extend(pending.remove(&name).map(|draft| draft.build));
+        }
+    }
+
+    fn enabled(&self, name: &str) -> Option<&Service> {
+        self.project.services.iter().find(|service| service.name.value == name)
+    }
+
+    fn build(&mut self, draft: &mut Draft, definition: &Definition, sections: &Sections) -> Result<(), Error> {
+        for layer in &definition.layers {
+            let Some(node) = get(&layer.node, "build") else { continue };
+            self.within(&layer.scope, |reader| {
+                if draft.build.context.as_os_str().is_empty() {
+                    draft.build.context = reader.context(".");
+                }
+                if !matches!(node.value, Value::Map(_)) {
+                    return reader.build_setting(draft, "context", node, sections);
+                }
+                let mut settings =
+                    reader.keys(node, &BUILD)?.into_iter().filter(|(_, value)| !matches!(value.value, Value::Null));
+                settings.try_for_each(|(key, value)| reader.build_setting(draft, &key.value, value, sections))
+            })?;
+        }
+        let Build { context, options, input, .. } = &mut draft.build;
+        match &draft.dockerfile {
+            _ if !input.is_empty() => options.push("--file=-".to_owned()),
+            Some(file) if is_remote(&context.to_string_lossy()) => options.push(format!("--file={file}")),
+            Some(file) => options.push(format!("--file={}", context.join(file).display())),
+            None => {}
+        }
+        Ok(())
+    }
+
+    fn context(&self, text: &str) -> PathBuf {
+        if is_remote(text) {
+            return text.into();
+        }
+        let path = self.directory.join(self.host_path(text)).join(".");
+        std::path::absolute(&path).unwrap_or(path).components().collect()
+    }
+
+    fn build_setting(&mut self, draft: &mut Draft, key: &str, node: &Node, sections: &Sections) -> Result<(), Error> {
+        let Build { context, options, input, .. } = &mut draft.build;
+        let option = match key {
+            "args" => "build-arg".to_owned(),
+            "extra_hosts" => "add-host".to_owned(),
+            _ => key.trim_end_matches('s').replace('_', "-"),
+        };
+        match key {
+            "context" => *context = self.text(node).map(|text| self.context(&text.value))?,
+            "dockerfile" => draft.dockerfile = self.optional_text(node)?.map(|file| file.value),
+            "dockerfile_inline" => *input = self.text(node)?.value,
+            "secrets" => {
+                items(node)?.iter().try_for_each(|item| self.build_secret(&mut draft.build, item, sections))?
+            }
+            "args" | "labels" | "ssh" | "extra_hosts" => {
+                let separator = if key == "extra_hosts" { ':' } else { '=' };
+                for (name, value) in self.assignments(node)? {
+                    let value = value.map(|value| value.value).or(self.variable(&name.value).filter(|_| key == "args"));
+                    let value = value.map(|value| format!("{separator}{value}")).unwrap_or_default();
+                    options.push(format!("--{option}={}{value}", name.value));
+                }
+            }
+            "additional_contexts" => {
+                for (name, value) in self.assignments(node)? {
+                    let mut value = value.unwrap_or_default().value;
+                    if let Some(service) = value.strip_prefix("service:") {
+                        draft.after.push(service.to_owned());
+                        let image =
+                            self.enabled(service).and_then(|found| found.image.as_ref().or(found.build.as_ref()));
+                        let disabled = || Error::new(&name.at, format!("the service `{service}` is not enabled"));
+                        value = format!("docker-image://{}", image.ok_or_else(disabled)?.value);
+                    }
+                    options.push(format!("--build-context={}={}", name.value, self.context(&value).display()));
+                }
+            }
+            _ => options.extend(self.texts(node)?.iter().map(|value| format!("--{option}={}", value.value))),
+        }
+        Ok(())
+    }
+
+    fn build_secret(&mut self, build: &mut Build, item: &Node, sections: &Sections) -> Result<(), Error> {
+        let source = self.short_form(item, &GRANT, "source")?;
+        let id = self.text(get(item, "target").unwrap_or(source))?.value;
+        let name = self.text(source)?;
+        let found = last(find(sections, "secret", &name.with(&name.value))?, &["file", "environment"]);
+        let (key, node, layer) =
+            found.ok_or_else(|| Error::new(&name.at, "a build secret needs a `file` or `environment`"))?;
+        self.within(&layer.scope, |reader| {
+            let value = reader.text(node)?.value;
+            if key == "file" {
+                build.options.push(format!("--secret=id={id},src={}", reader.context(&value).display()));
+            } else {
+                // The file's own name for it could reconfigure the engine.
+                let variable = format!("BUILD_SECRET_{}", build.environment.len());
+                build.options.push(format!("--secret=id={id},env={variable}"));
+                build.environment.push((variable, reader.variable(&value).unwrap_or_default()));
+            }
+            Ok(())
+        })
+    }
+}

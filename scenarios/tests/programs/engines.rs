@@ -1,0 +1,204 @@
+//! Images from a container engine, and the image cache. Each test sets up its own engine.
+
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+
+use serde_json::json;
+
+use super::compose::{assert_contains, project, saved_case};
+use crate::common::{self, file};
+
+/// Changes a file of the base layer, and prints its link count and whether it kept its identity.
+const APP: &str = r#"#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+int main(void) {
+    struct stat before, after, twin;
+    char version[9] = "";
+    stat("/note", &before);
+    write(open("/note", O_WRONLY | O_APPEND), "x", 1);
+    rename("/note", "/moved");
+    stat("/moved", &after);
+    stat("/twin", &twin);
+    read(open("/version", O_RDONLY), version, 8);
+    sleep(1);
+    printf("version %s, links %lu %lu %lu, same %d, size %ld\n", version, before.st_nlink, after.st_nlink,
+           twin.st_nlink, before.st_ino == after.st_ino, after.st_size);
+    return 1;
+}"#;
+const UNSHARED: &str = "links 1 1 2, same 1, size 1";
+
+/// An engine with at most one image. It logs its commands.
+const FAKE: &str = r#"#!/bin/sh
+PATH=/usr/bin:/bin
+echo "$*" >> calls
+case $1 in
+image) test -e image.tar && sha256sum config.json | cut -c-64 || { echo "No such image" >&2; exit 1; } ;;
+save) cat image.tar ;;
+build | pull) cat >> calls; echo progress; test ! -e broken ;;
+esac
+"#;
+
+struct Host(PathBuf);
+
+impl Host {
+    fn new(name: &str, compose: &str) -> Host {
+        let stopped = "#!/bin/sh\necho not running >&2; exit 1";
+        let files = [
+            ("compose.yaml", compose),
+            ("app.c", APP),
+            ("base/note", ""),
+            ("bin/podman", FAKE),
+            ("bin/docker", stopped),
+        ];
+        let host = Host(project(&format!("engine-{name}"), &files).0);
+        host.shell("rm s.toml; chmod +x bin/*; cc -w -static -s -o base/app app.c; ln base/app base/twin; tar -cf base.tar -C base .");
+        host
+    }
+
+    fn shell(&self, script: &str) -> String {
+        let output = Command::new("sh").args(["-ec", script]).current_dir(&self.0).output().expect("a shell");
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stdout).expect("text")
+    }
+
+    /// Gives the fake engine an image with a new top layer of 1 MiB.
+    fn rebuild(&self, version: u32) {
+        let hashes = self.shell(&format!(
+            "printf {version} > version; truncate -s 1M version; tar --mtime=@0 -cf top.tar version; sha256sum base.tar top.tar"
+        ));
+        let layers: Vec<_> = hashes.lines().map(|line| format!("sha256:{line:.64}")).collect();
+        let config = json!({ "os": "linux", "architecture": "amd64", "config": { "Cmd": ["/app"] }, "rootfs": { "diff_ids": layers } });
+        file(&self.0, "config.json", &config.to_string());
+        file(&self.0, "manifest.json", r#"[{"Config":"config.json","Layers":["base.tar","top.tar"]}]"#);
+        self.shell("tar -cf image.tar manifest.json config.json base.tar top.tar");
+    }
+
+    /// Only the fake engines are on its `PATH`.
+    fn command(&self, line: &str) -> Command {
+        let mut command = common::command(&line.split(' ').collect::<Vec<_>>());
+        command
+            .current_dir(&self.0)
+            .env("PATH", self.0.join("bin"))
+            .env("SHAKETABLE_CACHE", "cache")
+            .env_remove("SHAKETABLE_ENGINE");
+        command
+    }
+
+    #[track_caller]
+    fn expect(&self, line: &str, variables: &[(&str, &str)], code: i32) -> String {
+        let output = self.command(line).envs(variables.iter().copied()).output().expect("it runs");
+        assert!(!output.stdout.starts_with(b"progress"));
+        let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        assert_eq!(output.status.code(), Some(code), "{text}");
+        text
+    }
+
+    fn cached_versions(&self) -> String {
+        self.shell("for file in cache/*/*/root/version; do head -c1 $file; echo; done | sort | tr -d '\n'")
+    }
+}
+
+const PLAIN: &str = "services: {app: {image: 'app:1'}}";
+const RUN: &str = "run . --seed 0";
+
+#[test]
+fn an_image_is_copied_once_for_each_build_and_shares_its_layers() {
+    let host = Host::new("rebuilds", PLAIN);
+    assert_contains(&host.expect(RUN, &[], 2), &["not running", "No such image", "`--build` pulls"]);
+    host.rebuild(1);
+    host.expect(RUN, &[("SHAKETABLE_ENGINE", "none")], 2);
+    assert_contains(&host.expect(RUN, &[], 1), &["copying the image `app:1`", "version 1", UNSHARED]);
+    let case = saved_case(&host.0.join("shaketable-out")).expect("a case");
+    let replay = format!("replay {}", case.strip_prefix(&host.0).expect("inside").display());
+    assert!(!host.expect(&replay, &[], 1).contains("copying"));
+    host.rebuild(2);
+    assert_contains(&host.expect("replay . --seed 0", &[], 1), &["copying", "version 2", UNSHARED]);
+    let copies = host.shell("ls cache/*/*/root/app");
+    let inodes: Vec<_> = copies.lines().map(|path| host.0.join(path).metadata().expect("a file").ino()).collect();
+    assert_eq!(inodes, [inodes[0]; 2]);
+    host.rebuild(1);
+    assert_contains(&host.expect(&replay, &[], 1), &["exactly as recorded"]);
+    assert_eq!(host.shell("cut -d' ' -f1 calls | sort -u"), "image\nsave\n");
+    host.rebuild(3);
+    host.shell("truncate -s 9000 image.tar");
+    assert_contains(&host.expect(RUN, &[], 2), &["cannot take `app:1` from `podman`", "truncated"]);
+}
+
+#[test]
+fn the_cache_evicts_the_oldest_images_that_no_process_uses() {
+    let host = Host::new("eviction", PLAIN);
+    let load = |version, mib| {
+        host.rebuild(version);
+        host.expect("list scenarios .", &[("SHAKETABLE_CACHE_MIB", mib)], 0);
+        host.cached_versions()
+    };
+    assert_eq!([1, 2, 1, 3].map(|version| load(version, "3")), ["1", "12", "12", "13"]);
+    // This process loads version 3, and then waits for its second input.
+    host.shell("mkfifo pipe");
+    let mut user = host.command("list scenarios compose.yaml pipe").stderr(Stdio::piped()).spawn().expect("it runs");
+    let pipe = fs::File::create(host.0.join("pipe")).expect("a reader");
+    assert_eq!(load(4, "0"), "34");
+    drop(pipe);
+    user.wait().expect("it ends");
+    assert_eq!(load(5, "0"), "5");
+    assert_eq!(host.shell("ls cache/*/layers").lines().count(), 2);
+    host.rebuild(6);
+    assert_contains(&host.expect(RUN, &[("SHAKETABLE_CACHE_MIB", "much")], 2), &["not a number of MiB"]);
+}
+
+#[test]
+fn build_passes_the_settings_of_enabled_services_to_the_engine() {
+    let compose = "
+name: shop
+services:
+  api:
+    build: {context: base, dockerfile: Other, target: t, args: [A], secrets: [s], additional_contexts: {b: 'service:web'}}
+  web: {image: front, build: {dockerfile_inline: 'FROM scratch'}}
+  db: {image: 'db:1'}
+  tool: {build: ., profiles: [tools]}
+secrets: {s: {environment: A}}
+";
+    let host = Host::new("build", compose);
+    file(&host.0, ".env", "A=1");
+    host.expect("run --build", &[], 2);
+    let calls = host.shell("grep -v '^image' calls | sed \"s|$(pwd -P)|.|g\"");
+    let expected = "version\nbuild --tag front --file=- -- .\nFROM scratchbuild --tag shop-api --target=t --build-arg=A=1 \
+                    --secret=id=s,env=BUILD_SECRET_0 --build-context=b=docker-image://front --file=./base/Other -- ./base\n\
+                    pull --platform linux/amd64 db:1\n";
+    assert_eq!(calls, expected);
+    assert_contains(
+        &host.expect("run --build", &[("SHAKETABLE_ENGINE", "docker")], 2),
+        &["no container engine", "not running"],
+    );
+    file(&host.0, "broken", "");
+    assert_contains(&host.expect("run --build", &[], 2), &["cannot build `front`"]);
+    host.shell("mkdir -p images/front");
+    assert_contains(&host.expect("run --build", &[], 2), &["would hide the new image"]);
+}
+
+#[test]
+#[ignore = "needs Podman"]
+fn podman_builds_and_rebuilds_an_image() {
+    let host = Host::new("podman", "services: {app: {build: {context: base, args: {FILE: $FILE}}}}");
+    file(&host.0, "base/Dockerfile", "FROM scratch\nCOPY . /\nARG FILE\nCOPY $FILE /version\nCMD [\"/app\"]\n");
+    host.shell("printf 1 > base/one; printf 2 > base/two");
+    // Podman limits the length of this path.
+    let state = std::env::temp_dir().join(format!("shaketable-podman-{}", std::process::id()));
+    let engine = format!(
+        "podman --remote=false --root {0}/root --runroot {0}/run --tmpdir {0}/tmp --storage-driver vfs \
+         --events-backend none --cgroup-manager cgroupfs",
+        state.display()
+    );
+    for (options, name, version) in [(" --build", "one", 1), ("", "two", 1), (" --build", "two", 2)] {
+        let variables = [("PATH", "/usr/bin:/bin:/usr/sbin"), ("SHAKETABLE_ENGINE", &engine), ("FILE", name)];
+        assert_contains(
+            &host.expect(&format!("{RUN}{options}"), &variables, 1),
+            &[&format!("version {version}"), UNSHARED],
+        );
+    }
+    let _ = fs::remove_dir_all(state);
+}
