@@ -2,6 +2,9 @@
 
 .PHONY: check dist dist-test portability test lint doc api viewer programs snapshots defects harnesses suites check-ext4 demo hunt verdicts build-times rebuilds shrink-table bench growth detection mechanisms clean-hunts peers instructions fuzz ci scale-test
 
+# No check may reach the container engine of the host.
+export SHAKETABLE_ENGINE = none
+
 check: lint test doc api ## Everything that a commit must pass.
 
 lint:

@@ -49,7 +49,7 @@ def main() -> int:
     for name in checkout.git(ROOT, "rev-parse", "--local-env-vars").decode().split():
         os.environ.pop(name, None)
     os.environ.pop("CARGO_TARGET_DIR", None)
-    os.environ.update(BUILD_SETTINGS, SHAKETABLE_TESTED=str(copy / BINARY))
+    os.environ.update(BUILD_SETTINGS, SHAKETABLE_ENGINE="none", SHAKETABLE_TESTED=str(copy / BINARY))
     os.environ["RUSTC_WORKSPACE_WRAPPER"] = str(copy / ".ci/rustc-wrapper")
 
     cache.mkdir(parents=True, exist_ok=True)
