@@ -71,7 +71,7 @@ services:
 
 #[test]
 fn invalid_references_are_refused() {
-    let project = project("references", &[]);
+    let project = project("references", &[("empty.yaml", "")]);
     for (compose, message) in [
         ("services: {a: {extends: b}, b: {extends: a}}", "`extends` forms a cycle"),
         ("services: {a: {extends: {service: b}}}", "undefined service `b`"),
@@ -85,6 +85,7 @@ fn invalid_references_are_refused() {
             "services: {a: {volumes: [{type: volume, source: v, target: /t, volume: {subpath: ..}}]}}\nvolumes: {v: }",
             "leaves its volume",
         ),
+        ("include: [empty.yaml]", "empty.yaml is empty"),
         ("apiVersion: v1\nkind: Pod", "Kubernetes manifest"),
     ] {
         file(&project.0, "compose.yaml", compose);

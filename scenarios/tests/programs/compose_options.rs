@@ -12,7 +12,7 @@ const SOURCE: &str = "#include <stdio.h>\n#include <unistd.h>\n\
 const COMPOSE: &str = "
 x-app: &app {image: ./root, entrypoint: /app}
 services:
-  api: {<<: *app, depends_on: [db], environment: ['WORD=${WORD-none}']}
+  api: {<<: *app, depends_on: [db], links: [db], environment: ['WORD=${WORD-none}']}
   db: *app
   tool: {<<: *app, profiles: [tools], command: 'said-${API_TOKEN-}'}
 ";
@@ -139,4 +139,7 @@ fn cases_commands_hunts_and_shards_keep_the_options() {
     assert_contains(&expect(&project, "merge", 2), &["different sweeps"]);
     expect(&project, "run . --seeds 0..2 --shard 2/2 --duration 2s", 0);
     assert_contains(&project.command(&["merge"]).stdout, &["compose.yaml --duration 2s"]);
+
+    fs::copy(&case, project.0.join("kept.toml")).expect("a copy");
+    assert_contains(&expect(&project, "list scenarios .", 0), &["kept", "compose"]);
 }

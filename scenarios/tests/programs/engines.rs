@@ -1,4 +1,5 @@
-//! Images from a container engine, and the image cache. Each test sets up its own engine.
+//! Images from a container engine, and the image cache. Each test sets up its own engine;
+//! `.ci/podman` tests a real one.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
@@ -98,7 +99,7 @@ impl Host {
     }
 
     fn cached_versions(&self) -> String {
-        self.shell("for file in cache/*/*/root/version; do head -c1 $file; echo; done | sort | tr -d '\n'")
+        self.shell("for file in cache/*/*/*/version; do head -c1 $file; echo; done | sort | tr -d '\n'")
     }
 }
 
@@ -117,7 +118,7 @@ fn an_image_is_copied_once_for_each_build_and_shares_its_layers() {
     assert!(!host.expect(&replay, &[], 1).contains("copying"));
     host.rebuild(2);
     assert_contains(&host.expect("replay . --seed 0", &[], 1), &["copying", "version 2", UNSHARED]);
-    let copies = host.shell("ls cache/*/*/root/app");
+    let copies = host.shell("ls cache/*/*/*/app");
     let inodes: Vec<_> = copies.lines().map(|path| host.0.join(path).metadata().expect("a file").ino()).collect();
     assert_eq!(inodes, [inodes[0]; 2]);
     host.rebuild(1);
@@ -178,27 +179,4 @@ secrets: {s: {environment: A}}
     assert_contains(&host.expect("run --build", &[], 2), &["cannot build `front`"]);
     host.shell("mkdir -p images/front");
     assert_contains(&host.expect("run --build", &[], 2), &["would hide the new image"]);
-}
-
-#[test]
-#[ignore = "needs Podman"]
-fn podman_builds_and_rebuilds_an_image() {
-    let host = Host::new("podman", "services: {app: {build: {context: base, args: {FILE: $FILE}}}}");
-    file(&host.0, "base/Dockerfile", "FROM scratch\nCOPY . /\nARG FILE\nCOPY $FILE /version\nCMD [\"/app\"]\n");
-    host.shell("printf 1 > base/one; printf 2 > base/two");
-    // Podman limits the length of this path.
-    let state = std::env::temp_dir().join(format!("shaketable-podman-{}", std::process::id()));
-    let engine = format!(
-        "podman --remote=false --root {0}/root --runroot {0}/run --tmpdir {0}/tmp --storage-driver vfs \
-         --events-backend none --cgroup-manager cgroupfs",
-        state.display()
-    );
-    for (options, name, version) in [(" --build", "one", 1), ("", "two", 1), (" --build", "two", 2)] {
-        let variables = [("PATH", "/usr/bin:/bin:/usr/sbin"), ("SHAKETABLE_ENGINE", &engine), ("FILE", name)];
-        assert_contains(
-            &host.expect(&format!("{RUN}{options}"), &variables, 1),
-            &[&format!("version {version}"), UNSHARED],
-        );
-    }
-    let _ = fs::remove_dir_all(state);
 }

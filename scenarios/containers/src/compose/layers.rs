@@ -107,7 +107,11 @@ impl Reader<'_> {
     /// Adds the definitions of a file, and of those that it includes.
     pub(super) fn collect(&mut self, file: &Spanned<PathBuf>, sections: &mut Sections) -> Result<(), Error> {
         sections.including.push(clean(&file.value));
-        for document in self.documents(file, sections)?.iter() {
+        let documents = self.documents(file, sections)?;
+        if documents.is_empty() && sections.including.len() > 1 {
+            self.warn(&file.at, &format!("the included file {} is empty", file.value.display()));
+        }
+        for document in documents.iter() {
             if let Some(version) = get(document, "apiVersion") {
                 return Err(Error::new(&version.at, "this is a Kubernetes manifest, not a Compose file"));
             }

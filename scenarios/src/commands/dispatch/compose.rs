@@ -5,10 +5,11 @@ use std::slice;
 
 use super::{Cli, Command};
 use crate::input::selection::{ComposeOptions, Selection};
+use crate::output::own_files::{HUNT_LEDGER, HUNT_LOCK};
 use crate::output::shell::quoted;
 use crate::output::terminal::tell;
 use crate::scenario::files::{self, SCENARIOS};
-use crate::scenario::load::{application_in, is_compose, is_scenario, uses_compose};
+use crate::scenario::load::{application_in, is_compose, is_saved_case, is_scenario, uses_compose};
 use crate::scenario::tables::Tables;
 
 /// Replaces the inputs of a command by the names of [selections](Selection).
@@ -16,7 +17,8 @@ use crate::scenario::tables::Tables;
 /// # Errors
 /// If the options apply to no input, or `--build` fails.
 pub(super) fn select(cli: &mut Cli, tables: &Tables) -> Result<(), String> {
-    let selector = Selector { tables, quiet: cli.look.quiet };
+    let takes_cases = !matches!(cli.command, Command::Hunt(_) | Command::Shrink(_));
+    let selector = Selector { tables, takes_cases, quiet: cli.look.quiet };
     match &mut cli.command {
         // With `--bin`, the arguments belong to that program.
         #[cfg(feature = "programs")]
@@ -46,12 +48,21 @@ pub(super) fn select(cli: &mut Cli, tables: &Tables) -> Result<(), String> {
 
 struct Selector<'a> {
     tables: &'a Tables,
+    /// Whether a directory's regression cases accompany its Compose file.
+    takes_cases: bool,
     quiet: bool,
 }
 
 /// Returns the text of an input. The command itself reports one that cannot be read.
 fn text(path: &Path) -> String {
     files::read_text(path).unwrap_or_default()
+}
+
+fn is_output(file: &Path) -> bool {
+    file.ancestors().skip(1).any(|directory| {
+        directory.ends_with("shaketable-out")
+            || [HUNT_LEDGER, HUNT_LOCK].iter().any(|name| directory.join(name).exists())
+    })
 }
 
 impl Selector<'_> {
@@ -84,8 +95,10 @@ impl Selector<'_> {
                 continue;
             }
             let scenarios = self.scenarios_in(&path);
+            let kept = || scenarios.iter().filter(|file| !is_output(file));
             match application {
-                Some(_) if !scenarios.iter().any(|file| is_scenario(file, &text(file))) => {
+                Some(_) if !kept().any(|file| is_scenario(&text(file))) => {
+                    inputs.extend(kept().filter(|file| self.takes_cases && is_saved_case(&text(file))).cloned());
                     inputs.push(path);
                     continue;
                 }

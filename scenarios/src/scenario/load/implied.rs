@@ -49,10 +49,13 @@ pub(crate) fn uses_compose(path: &Path, text: &str) -> bool {
 }
 
 /// Returns whether a TOML file is a scenario, unlike saved cases and an application's settings.
-pub(crate) fn is_scenario(path: &Path, text: &str) -> bool {
+pub(crate) fn is_scenario(text: &str) -> bool {
     let is_written = |root: Raw| root.get("protocol").is_some() && root.get("recorded").is_none();
-    let is_output = path.iter().any(|part| part == "shaketable-out" || part == "inconclusive");
-    !is_output && raw::read(text).map_or_else(|_| text.lines().any(|line| line.starts_with("protocol")), is_written)
+    raw::read(text).map_or_else(|_| text.lines().any(|line| line.starts_with("protocol")), is_written)
+}
+
+pub(crate) fn is_saved_case(text: &str) -> bool {
+    raw::read(text).is_ok_and(|root| root.get("protocol").and(root.get("recorded")).is_some())
 }
 
 /// Returns the application that `docker compose up` would start in a directory.

@@ -42,7 +42,7 @@ mod variables;
 #[cfg(feature = "programs")]
 pub(crate) use compose::build::build_images;
 pub(crate) use diagnostics::Diagnostics;
-pub(crate) use implied::{application_in, is_compose, is_scenario, uses_compose};
+pub(crate) use implied::{application_in, is_compose, is_saved_case, is_scenario, uses_compose};
 pub(crate) use seeds::parse_seeds;
 
 /// Reads a scenario, or a Compose file as a scenario.
