@@ -177,7 +177,20 @@ fn a_case_with_shared_sockets_replays() {
     let report = project.run(&format!("{LOCAL}{fault}"), 1);
     let case = report.split_whitespace().find(|word| word.contains("shaketable-out") && word.ends_with(".toml"));
     fs::remove_file(project.0.join("compose.yaml")).expect("it exists");
-    assert_has(&project.expect(&["replay", case.expect(&report)], 1), &["log/closed"]);
+    assert_has(&project.expect(&["replay", case.expect(&report)], 1), &["exactly as recorded: log/closed"]);
+}
+
+#[test]
+fn a_hunt_restarts_when_the_networks_change() {
+    let project = project("identity", "");
+    for (network, has_changed) in [("front", false), ("back", false), ("default", true)] {
+        set_services(
+            &project,
+            &format!("\n  db: {{command: sleep 999}}\n  app: {{command: sleep 999, networks: [{network}]}}"),
+        );
+        let said = project.command(&["hunt", "s.toml", "--runs=1", "--from=0"]).stderr;
+        assert_eq!(said.contains("has changed (networks)"), has_changed, "{said}");
+    }
 }
 
 #[test]

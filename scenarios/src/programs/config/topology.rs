@@ -1,5 +1,6 @@
 //! The members of groups, and their host names and addresses.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::ops::Range;
 
@@ -73,6 +74,18 @@ impl Program {
     /// Returns whether machines have networks, ICMP, rotating DNS answers and shared sockets.
     pub(in crate::programs) fn has_docker_networks(&self) -> bool {
         self.model >= 3 && self.maelstrom.is_none()
+    }
+
+    /// Describes the members and aliases of each network. It omits the networks' names, which
+    /// depend on the location of a Compose project.
+    pub(in crate::programs) fn describe_networks(&self) -> String {
+        let mut members: BTreeMap<&str, String> = BTreeMap::new();
+        for group in &self.groups {
+            for (network, aliases) in &group.software.service.network.networks {
+                *members.entry(network).or_default() += &format!("{} {aliases:?};", group.name);
+            }
+        }
+        format!("{:?}", members.into_values().collect::<BTreeSet<_>>())
     }
 
     /// Returns the group whose network namespace a group uses, or `None` for a cycle.

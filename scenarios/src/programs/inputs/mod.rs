@@ -74,6 +74,7 @@ impl Program {
         let checks: Vec<_> =
             self.services().map(|service| (&service.published, service.restarts_after_outage)).collect();
         hashes.insert("ports and restart policies".to_owned(), hashes::text(&format!("{checks:?}")));
+        hashes.insert("networks".to_owned(), hashes::text(&self.describe_networks()));
         // With another search path, the old executable may still exist unchanged.
         for (name, file) in &self.paths.searched {
             hashes.insert(format!("command {name}"), hashes::file(file).unwrap_or_default());
