@@ -17,6 +17,10 @@ pub(super) const POLLING_INTERVAL: Span = Span::secs(10);
 pub(super) struct Discovery {
     /// The node that writes the record `antithesis_setup`.
     pub(super) setup: Option<NodeId>,
+    /// The nodes that hold the workload. Their groups get only network faults.
+    pub(super) workload: BTreeSet<NodeId>,
+    /// Whether most runs stop a node only between its commands, so that `finally_` can run.
+    pub(super) protects_commands: bool,
     /// The test commands that entry points install, as `TEMPLATE/FILE`.
     pub(super) commands: Vec<(NodeId, String)>,
     /// The services that are meant to exit with code 0.

@@ -39,6 +39,8 @@ impl Supervised {
         for property in self.0.log_properties() {
             run.coverage.declare_property(&property.event(PropertyState::Declared));
         }
+        self.0.catalog.declare(&mut run.coverage);
+        test_commands::add_remarks(&self.0, setting, run);
         let has_verdict = matches!(run.verdict, Verdict::Pass | Verdict::Violation(_));
         let disabled = setting.plan.disabled_properties();
         run.coverage.conclude_properties(run.verdict == Verdict::Pass, has_verdict, disabled);
@@ -99,6 +101,16 @@ impl Runtime for Supervised {
 
     fn completion(&self, run: &Run<AnyService>) -> Completion {
         self.0.tests.as_ref().map(|tests| tests.completion(run)).unwrap_or_default()
+    }
+
+    fn can_continue_past(&self, signature: &str) -> bool {
+        self.0.supports_harness()
+            && match shaketable_sim::protocol::internal::split_property(signature) {
+                Some(("assertion" | "log", _)) => true,
+                // A failed set-up makes the rest meaningless, and little follows a final check.
+                Some(("command", name)) => self.0.tests.as_ref().is_some_and(|tests| tests.is_workload(name)),
+                _ => false,
+            }
     }
 
     fn pin_choices(&self, args: &mut Args, seed: Seed) {

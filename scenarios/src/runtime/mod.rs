@@ -93,6 +93,11 @@ pub(crate) trait Runtime: Any + Sync {
         Completion::default()
     }
 
+    /// Returns whether a run can disable this violation, and still test something after it.
+    fn can_continue_past(&self, _signature: &str) -> bool {
+        false
+    }
+
     /// Writes the choices of a seed that its script depends on into the protocol's table.
     fn pin_choices(&self, _: &mut Args, _: Seed) {}
 

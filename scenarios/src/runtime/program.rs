@@ -193,6 +193,12 @@ pub(crate) static PARAMS: &[Param] = &[
 static DISCOVERY: &[Param] = &[
     Param::flag("enabled", true, "run the services once, to fill in the keys that this table omits"),
     optional("setup", Shape::Text, "the node that writes `antithesis_setup`; the start-up waits for that record"),
+    optional("workload", Shape::Names, "the nodes that hold the workload, and get only network faults"),
+    optional(
+        "protect-commands",
+        Shape::Flag,
+        "stop a node only between its commands in most runs, so that `finally_` can run",
+    ),
     optional("commands", Shape::Names, "the test commands that entry points install, each as `NODE/TEMPLATE/FILE`"),
     optional("jobs", Shape::Names, "the nodes that are meant to exit with code 0"),
     optional("setup-jobs", Shape::Names, "the jobs that the start-up waits for"),

@@ -17,36 +17,36 @@ cp --parents -L $(ldd images/tiny/bin/* | grep -o '/[^ ]*\.so[^ ]*' | sort -u) i
 echo 'void fuzz_json_data(void) {}' | cc -shared -fPIC -xc - -o stub.so
 cp stub.so images/tiny/usr/lib/libvoidstar.so";
 
-const SCENARIO: &str = "protocol = 'program'\nseeds = '0..1'\n[program]\ncompose = 'compose.yaml'\n";
+pub(super) const SCENARIO: &str = "protocol = 'program'\nseeds = '0..1'\n[program]\ncompose = 'compose.yaml'\n";
 const OLD_MODEL: &str = "execution-model = 2\n";
-const KILL: &str = "[[fault]]\nkill = { node = 'app', at = '2s', for = '1s' }\n";
-const TEMPLATES: &str = "volumes: ['./staged:/opt/antithesis/test/v1:ro']";
-const FAILED: &str = "violated: assertion/balance";
+pub(super) const KILL: &str = "[[fault]]\nkill = { node = 'app', at = '2s', for = '1s' }\n";
+pub(super) const TEMPLATES: &str = "volumes: ['./staged:/opt/antithesis/test/v1:ro']";
+pub(super) const FAILED: &str = "violated: assertion/balance";
 
-struct Harness(Project);
+pub(super) struct Harness(pub(super) Project);
 
 impl Harness {
-    fn new(name: &str) -> Harness {
+    pub(super) fn new(name: &str) -> Harness {
         let project = Project::new("reporter", name);
         assert!(Command::new("sh").args(["-ec", IMAGE]).current_dir(&project.0).status().expect("sh").success());
         Harness(project)
     }
 
     /// Writes a Compose file whose service has this script and these further keys.
-    fn app(&self, script: &str, keys: &str) -> &Harness {
+    pub(super) fn app(&self, script: &str, keys: &str) -> &Harness {
         let command = json!(["sh", "-c", script.replace('$', "$$")]);
         file(&self.0.0, "compose.yaml", &format!("services:\n  app: {{image: tiny, command: {command}, {keys}}}\n"));
         self
     }
 
-    fn command(&self, name: &str, script: &str) {
+    pub(super) fn command(&self, name: &str, script: &str) {
         let path = file(&self.0.0, &format!("staged/main/{name}"), &format!("#!/bin/sh\n{script}\n"));
         fs::set_permissions(path, fs::Permissions::from_mode(0o755)).expect("a new file");
     }
 
     /// Runs the Compose file with further lines of a scenario. A saved case must fail again.
     #[track_caller]
-    fn expect(&self, lines: &str, code: i32, part: &str) -> &Harness {
+    pub(super) fn expect(&self, lines: &str, code: i32, part: &str) -> &Harness {
         let report = self.0.run(&format!("{SCENARIO}{lines}"), code);
         assert!(report.split_whitespace().collect::<Vec<_>>().join(" ").contains(part), "no `{part}` in:\n{report}");
         if code == 1 {

@@ -12,6 +12,7 @@ mod containers;
 mod durability;
 mod engines;
 mod evidence;
+mod harness_defaults;
 mod harnesses;
 mod history;
 mod identity;

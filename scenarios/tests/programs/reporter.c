@@ -1,5 +1,6 @@
 // Reports assertions as the Antithesis SDKs do: through libvoidstar.so if it exists, or to a file.
 #include <dlfcn.h>
+#include <netinet/in.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,6 +18,7 @@
 #endif
 
 static const char *mode;
+static const char *id = "balance";
 static void *library;
 static FILE *file;
 
@@ -36,9 +38,9 @@ static void emit(const char *record) {
 static void *always(void *condition) {
     char record[200];
     sprintf(record,
-            "{\"antithesis_assert\":{\"id\":\"balance\",\"assert_type\":\"always\",\"must_hit\":true,"
+            "{\"antithesis_assert\":{\"id\":\"%s\",\"assert_type\":\"always\",\"must_hit\":true,"
             "\"hit\":true,\"condition\":%s}}",
-            (char *)condition);
+            id, (char *)condition);
     emit(record);
     return NULL;
 }
@@ -72,7 +74,11 @@ int main(int count, char **words) {
     } else if (IS("abort")) {
         fputs("fatal: broken index\n", stderr);
         abort();
+    } else if (IS("listen")) {
+        listen(socket(AF_INET, SOCK_STREAM, 0), 1);
+        pause();
     } else {
+        if (count > 2) id = words[2];
         always(words[1]);
     }
 }

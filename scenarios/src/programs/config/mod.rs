@@ -88,6 +88,7 @@ pub(super) struct Program {
     pub(super) groups: Vec<Group>,
     pub(super) client: Option<Software>,
     pub(super) tests: Option<Tests>,
+    pub(super) catalog: super::properties::Catalog,
     pub(super) discovery: Discovery,
     pub(super) control_runs: ControlRuns,
     /// The check of the history that the tests record.

@@ -9,6 +9,7 @@ use shaketable_sim::time::Span;
 
 use super::test_commands::configures_clients;
 use super::test_commands::templates::kind_of;
+use super::workload::PROTECT_COMMANDS;
 use super::{Reader, setting, text};
 use crate::programs::config::{Config, Program};
 use crate::programs::discovery::Discovery;
@@ -46,6 +47,7 @@ fn complete(stated: &Args, found: &Discovery, names: &[String]) -> Args {
     table.set("enabled", Value::Flag(false));
     for (key, value) in [
         ("setup", found.setup.as_ref().map(name).map(Value::Text)),
+        ("workload", list(found.workload.iter().map(name).collect())),
         ("commands", list(found.commands.iter().map(|(node, id)| format!("{}/{id}", name(node))).collect())),
         ("jobs", list(found.jobs.iter().map(name).collect())),
         ("setup-jobs", list(found.setup_jobs.iter().map(name).collect())),
@@ -93,6 +95,8 @@ impl Reader {
             setup: table.get("setup").and_then(|_| node("setup", table.text("setup"))),
             commands: commands.filter_map(|(name, id)| Some((node("commands", name)?, id.to_owned()))).collect(),
             jobs: list("jobs").filter_map(|name| node("jobs", name)).collect(),
+            workload: list("workload").filter_map(|name| node("workload", name)).collect(),
+            protects_commands: table.get(PROTECT_COMMANDS) == Some(&Value::Flag(true)),
             may_exit: list("may-exit").filter_map(|name| node("may-exit", name)).collect(),
             jobs_within: span("jobs-within"),
             observe: span("observe"),
@@ -154,6 +158,7 @@ impl Reader {
             });
             drop(config);
             self = Reader { program: Arc::into_inner(program).expect("the run has ended"), errors: Vec::new() };
+            self.keep_stated_faults(&mut found, raw, root);
             args.set(KEY, Value::Table(complete(&stated, &found, &names)));
             self.read_discovery(args, raw);
             self.test_commands(args, raw, root);
@@ -164,6 +169,9 @@ impl Reader {
                 break;
             }
         }
+        let mut completed = args.table(KEY).clone();
+        self.protect_commands(&mut completed, root);
+        args.set(KEY, Value::Table(completed));
         self
     }
 }

@@ -11,6 +11,7 @@ mod properties;
 mod services;
 mod test_commands;
 mod volumes;
+mod workload;
 
 use std::path::{Component, Path, PathBuf};
 use std::sync::{Arc, OnceLock};
@@ -115,6 +116,8 @@ pub(crate) fn load(root: &Raw, file: &Path, needs_client: bool) -> Result<Loaded
     if !reader.errors.is_empty() {
         return Err(reader.errors);
     }
+    reader.exempt_workload();
+    reader.scan_catalog();
     let program =
         Arc::new(Program { mounts: reader.program.paths.mounts(reader.program.own_files()), ..reader.program });
     check_host(&program, &args).map_err(|why| vec![name.error(why)])?;
@@ -169,6 +172,7 @@ fn settings(args: &Args, paths: Paths) -> Program {
         groups: vec![Group { name: SERVER, nodes: 0, duty: Duty::CatchUp, software: Software::default() }],
         client: None,
         tests: None,
+        catalog: Default::default(),
         discovery: Default::default(),
         control_runs: Default::default(),
         history: None,

@@ -1,4 +1,4 @@
-//! Reads `never` and `sometimes` in `[program.log]`.
+//! Reads `never` and `sometimes` in `[program.log]`, and the assertion catalog.
 
 use regex_lite::Regex;
 use shaketable_sim::param::{Args, Raw, RawKind, Value, suggest};
@@ -6,10 +6,10 @@ use shaketable_sim::protocol::internal::{PropertyKind, split_property};
 
 use super::{Reader, entries, text};
 use crate::programs::config::Software;
-use crate::programs::properties::{LOG, LogProperty};
+use crate::programs::properties::{Catalog, LOG, LogProperty};
 
 /// Returns the items of a list, or else the value itself.
-fn items(raw: Option<&Raw>) -> &[Raw] {
+pub(super) fn items(raw: Option<&Raw>) -> &[Raw] {
     match raw {
         Some(Raw { kind: RawKind::List(items), .. }) => items,
         Some(raw) => std::slice::from_ref(raw),
@@ -18,6 +18,13 @@ fn items(raw: Option<&Raw>) -> &[Raw] {
 }
 
 impl Reader {
+    pub(super) fn scan_catalog(&mut self) {
+        if self.program.supports_harness() {
+            let groups = self.program.groups.iter().filter(|group| group.nodes > 0);
+            self.program.catalog = Catalog::scan(groups.map(|group| &group.software.container));
+        }
+    }
+
     /// Reads the log properties of `[program]` or of a group.
     pub(super) fn log_properties(&mut self, software: &mut Software, args: &Args, raw: &Raw) {
         let (Some(Value::Table(log)), Some(raw)) = (args.get(LOG), raw.get(LOG)) else { return };

@@ -1,6 +1,8 @@
-//! The sources of properties: the `records` of the Antithesis SDKs, and log patterns.
+//! The sources of properties: the `records` and the `catalog` of assertions, and log patterns.
 
+mod catalog;
 mod guidance;
+mod python;
 mod records;
 
 use regex_lite::Regex;
@@ -9,6 +11,7 @@ use shaketable_sim::protocol::internal::{PropertyEvent, PropertyKind, PropertySt
 use super::io::Action;
 use super::log::{printable, without_colours};
 
+pub(super) use catalog::Catalog;
 pub(super) use records::{is_sdk_banner, read_record};
 
 /// The first part of the names of log properties.

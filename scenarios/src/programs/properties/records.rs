@@ -33,9 +33,13 @@ struct Record {
 }
 
 #[derive(Deserialize)]
-#[serde(expecting = "an object")]
-struct Setup {
-    status: String,
+#[serde(untagged, expecting = "expected an object with a `status`")]
+enum Setup {
+    Object {
+        status: String,
+    },
+    /// The form of the JavaScript SDK.
+    Status(String),
 }
 
 #[derive(Deserialize)]
@@ -66,7 +70,13 @@ pub(in crate::programs) fn is_sdk_banner(line: &str) -> bool {
 
 /// Handles a line that a machine has written to a file in the output directory. Returns whether it
 /// reports that the setup is complete.
-pub(in crate::programs) fn read_record(machine: &str, file: &str, line: &str, actions: &mut Vec<Action>) -> bool {
+pub(in crate::programs) fn read_record(
+    model: u64,
+    machine: &str,
+    file: &str,
+    line: &str,
+    actions: &mut Vec<Action>,
+) -> bool {
     let log = || Action::Log(printable(&format!("[{file}] {line}")));
     if line.trim().is_empty() {
         return false;
@@ -78,13 +88,14 @@ pub(in crate::programs) fn read_record(machine: &str, file: &str, line: &str, ac
         Ok(Record { antithesis_assert, antithesis_setup }) => {
             match antithesis_assert {
                 Some(assertion) if assertion.id == CGO_ASSERTION => {}
-                Some(assertion) => assertion.report(machine, line, actions),
+                Some(assertion) => assertion.report(model, machine, line, actions),
                 None => {
                     actions.push(log());
                     actions.extend(parse(line).ok().as_ref().and_then(guidance::read).map(Action::Property));
                 }
             }
-            return antithesis_setup.is_some_and(|setup| setup.status == "complete");
+            return antithesis_setup
+                .is_some_and(|(Setup::Object { status } | Setup::Status(status))| status == "complete");
         }
         // The line might have been a failed assertion, so the run must not pass.
         Err(error) if file == SDK_FILE || line.contains(ASSERT) => actions.push(Action::Abort(format!(
@@ -97,10 +108,10 @@ pub(in crate::programs) fn read_record(machine: &str, file: &str, line: &str, ac
     false
 }
 
-/// Parses JSON. Python also writes `NaN` and `Infinity`, which are read as strings.
+/// Parses JSON. Python's `NaN` and `Infinity`, and C++'s `nan` and `inf`, are read as strings.
 fn parse<T: for<'a> Deserialize<'a>>(line: &str) -> serde_json::Result<T> {
     static TOKEN: LazyLock<Regex> =
-        LazyLock::new(|| Regex::new(r#""(?:[^"\\]|\\.)*"|(NaN|-?Infinity)"#).expect("a valid pattern"));
+        LazyLock::new(|| Regex::new(r#""(?:[^"\\]|\\.)*"|(NaN|-?(?:Infinity|nan|inf))"#).expect("a valid pattern"));
     let quote = |token: &Captures<'_>| match token.get(1) {
         Some(number) => format!("\"{}\"", number.as_str()),
         None => token[0].to_owned(),
@@ -117,10 +128,11 @@ fn details(line: &str) -> Option<String> {
 }
 
 impl Assertion {
-    fn kind(&self) -> PropertyKind {
+    fn kind(&self, model: u64) -> PropertyKind {
         match (self.assert_type, self.must_hit) {
             (AssertType::Always, true) => PropertyKind::Always,
             (AssertType::Always, false) => PropertyKind::AlwaysOrUnreachable,
+            (AssertType::Sometimes, false) if model >= 3 => PropertyKind::OptionalSometimes,
             (AssertType::Sometimes, _) => PropertyKind::Sometimes,
             (AssertType::Reachability, true) => PropertyKind::Reachable,
             (AssertType::Reachability, false) => PropertyKind::Unreachable,
@@ -137,8 +149,8 @@ impl Assertion {
         file.as_deref().into_iter().chain(text("function")).collect::<Vec<_>>().join(" in ")
     }
 
-    fn report(&self, machine: &str, line: &str, actions: &mut Vec<Action>) {
-        let (kind, location) = (self.kind(), self.location());
+    fn report(&self, model: u64, machine: &str, line: &str, actions: &mut Vec<Action>) {
+        let (kind, location) = (self.kind(model), self.location());
         let event = |state| Action::Property(PropertyEvent::new("assertion", &self.id, kind, &location, state));
         if !self.hit {
             return actions.push(event(PropertyState::Declared));
@@ -154,7 +166,7 @@ impl Assertion {
         actions.push(Action::Log(printable(&format!("({summary}{suffix})"))));
         actions.push(event(match (holds, kind) {
             (true, _) => PropertyState::Satisfied,
-            (false, PropertyKind::Sometimes) => PropertyState::Declared,
+            (false, PropertyKind::Sometimes | PropertyKind::OptionalSometimes) => PropertyState::Declared,
             (false, _) => {
                 let mut story = vec![format!("{summary} on {machine}")];
                 story.extend((!location.is_empty()).then(|| format!("location: {}", printable(&location))));

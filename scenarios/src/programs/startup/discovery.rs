@@ -184,6 +184,12 @@ fn explore(config: &Config, scope: Scope, tries_http: bool) -> Result<(Discovery
         let latest = seen.seconds_until(seen.last_novelty);
         found.observe = latest.map(|seconds| Span::secs(seconds + seconds / 4) + CHECK_MARGIN);
     }
+    // Outside a harness, a job may be a part of the application.
+    let is_harness = found.setup.is_some() || !seen.asserting.is_empty();
+    let late_jobs = seen.completions.iter().filter(|(_, at)| is_harness && **at > seen.origin);
+    if !scope.is_driven || has_drivers {
+        found.workload = startup.workload(&found, &late_jobs.map(|(node, _)| *node).collect::<Vec<_>>())?;
+    }
     Ok((found, exits))
 }
 

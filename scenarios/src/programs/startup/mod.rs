@@ -7,6 +7,7 @@ mod baseline;
 mod discovery;
 mod readiness;
 mod sharing;
+mod workload;
 
 use std::collections::BTreeMap;
 use std::rc::Rc;

@@ -1,9 +1,13 @@
 //! Finds out whether the test commands of a passing run have run to their end.
 
-use shaketable_sim::run::Run;
+use shaketable_sim::history::Outcome;
+use shaketable_sim::protocol::Setting;
+use shaketable_sim::protocol::internal::{Remark, RemarkClass};
+use shaketable_sim::run::{Run, Verdict};
 
-use super::operation::Commands;
+use super::operation::{Commands, Ending};
 use super::{Kind, TestCommand, Tests};
+use crate::programs::config::Program;
 use crate::registry::AnyService;
 use crate::runtime::Completion;
 
@@ -12,7 +16,7 @@ impl Tests {
         let starts = run.history.iter().filter_map(|operation| operation.op.typed::<Commands>());
         let template = starts.filter_map(|start| self.command(&start.command)).find_map(TestCommand::template);
         let has_succeeded = |command: &&TestCommand| {
-            run.coverage.property(&format!("command/{}", command.name())).is_some_and(|row| row.satisfied > 0)
+            run.coverage.property(&format!("command/{}", command.property_id())).is_some_and(|row| row.satisfied > 0)
         };
         let completed = |wanted: fn(Kind) -> bool| {
             let commands = self.select(template, wanted);
@@ -22,5 +26,29 @@ impl Tests {
         let workload = completed(|kind| kind.is_workload() || matches!(kind, Kind::During | Kind::Eventually));
         let final_checks = completed(Kind::is_final).or_else(|| completed(|kind| kind == Kind::After));
         Completion { workload, final_checks }
+    }
+}
+
+/// Says what the defaults for the workload have left untested in a passing run.
+pub(in crate::programs) fn add_remarks(program: &Program, setting: &Setting<'_>, run: &mut Run<AnyService>) {
+    if run.verdict != Verdict::Pass {
+        return;
+    }
+    let spared = program.discovery.workload.iter().map(|node| program.name(node.index(), setting.plan.nodes));
+    let spared: Vec<String> = spared.collect();
+    if !spared.is_empty() && !setting.plan.faults.is_empty() {
+        let reason = format!("the workload gets only network faults: {}", spared.join(", "));
+        let remedy = "if it is part of the system, write `workload = []` in [program.discovery]";
+        Remark::new(RemarkClass::Gap, "spared-workload", &reason, remedy).add_to(&mut run.coverage);
+    }
+    for operation in &run.history {
+        if let Some(start) = operation.op.typed::<Commands>()
+            && let Outcome::Ok { ret, .. } = &operation.outcome
+            && let Some(Ending::Unfinished(_)) = ret.typed::<Commands>()
+        {
+            let reason = format!("the command `{}` was killed at its time limit in some runs", start.command);
+            let remedy = "with `within` in [program.test], you choose the limit, and exceeding it is a violation";
+            Remark::new(RemarkClass::Gap, "unfinished-command", &reason, remedy).add_to(&mut run.coverage);
+        }
     }
 }

@@ -238,7 +238,11 @@ impl Jobs {
             _ if !is_late => running.end("was killed for an `eventually_` command", None, io),
             Some(within) => running.end(&format!("did not end within {within} of the heal"), Some(Ending::Failed), io),
             None => {
-                let what = format!("did not end within {DEFAULT_WITHIN} of the heal; set `within` in [program.test]");
+                let limit = match tests(&running.config).is_patient {
+                    true => "the default time limit".to_owned(),
+                    false => format!("{DEFAULT_WITHIN} of the heal"),
+                };
+                let what = format!("did not end within {limit}; set `within` in [program.test]");
                 let ending = Ending::Unfinished(running.story(&what));
                 running.end(&what, Some(ending), io);
             }

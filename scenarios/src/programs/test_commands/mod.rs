@@ -23,6 +23,7 @@ use super::config::{CommandLine, Config, Program, intern};
 use super::io::Action;
 use crate::runtime::Driver;
 
+pub(super) use completion::add_remarks;
 pub(super) use jobs::Jobs;
 pub(super) use operation::Start;
 pub(super) use protocol::{protocol, workload};
@@ -30,6 +31,13 @@ pub(super) use protocol::{protocol, workload};
 /// The directory of the templates in a container.
 pub(super) const IMAGE_TEMPLATES: &str = "/opt/antithesis/test/v1";
 
+/// The faults that kill the commands on a machine.
+pub(super) const STOPS: [&str; 4] = ["crash", "wipe", "kill", "terminate"];
+
+/// The default time limit for a command that may need long.
+const LONG_WITHIN: Span = Span::secs(600);
+
+/// The default time limit for other commands.
 const DEFAULT_WITHIN: Span = Span::secs(120);
 
 /// The seeds of commands are below this, so that scripts are readable.
@@ -81,6 +89,8 @@ pub(super) struct TestCommand {
     /// `during`, `after`, or `TEMPLATE/FILE`.
     pub(super) id: String,
     pub(super) kind: Kind,
+    /// Whether its property includes the template, because another has a file of the same name.
+    pub(super) is_qualified: bool,
     /// The machines that have the command. There is at least one.
     pub(super) places: Vec<(NodeId, CommandLine)>,
 }
@@ -90,7 +100,11 @@ impl TestCommand {
         self.id.split_once('/').map(|(template, _)| template)
     }
 
-    fn name(&self) -> &str {
+    fn property_id(&self) -> &str {
+        if self.is_qualified { &self.id } else { self.name() }
+    }
+
+    pub(super) fn name(&self) -> &str {
         self.id.split_once('/').map_or(&self.id, |(_, file)| file)
     }
 
@@ -107,7 +121,7 @@ impl TestCommand {
         // A few seeds cannot be expected to run every command of every template.
         let kind = if self.template().is_some() { PropertyKind::OptionalCommand } else { PropertyKind::Command };
         let location = super::printable(&self.places[0].1.template);
-        Action::Property(PropertyEvent::new("command", self.name(), kind, &location, state))
+        Action::Property(PropertyEvent::new("command", self.property_id(), kind, &location, state))
     }
 }
 
@@ -128,6 +142,9 @@ pub(super) struct Tests {
     pub(super) concurrency: usize,
     /// The time limit after the heal, if the scenario has chosen one.
     pub(super) within: Option<Span>,
+    /// Whether each command has a default limit of its own, and a run can pass without a driver
+    /// that exceeds it.
+    pub(super) is_patient: bool,
     pub(super) env: Vec<(&'static str, String)>,
     pub(super) from_images: bool,
 }
@@ -140,6 +157,17 @@ impl Tests {
     /// Returns whether a template has drivers or `anytime_` commands.
     pub(super) fn has_workload(&self) -> bool {
         self.commands.iter().any(|command| command.kind.is_workload())
+    }
+
+    /// Returns whether this is the property of a driver or an `anytime_` command.
+    pub(super) fn is_workload(&self, property: &str) -> bool {
+        self.commands.iter().any(|command| command.kind.is_workload() && command.property_id() == property)
+    }
+
+    /// Returns whether a template has no final check left once one of its commands is killed.
+    pub(super) fn relies_on_finally(&self, template: Option<&str>) -> bool {
+        let checks = self.select(template, Kind::is_final);
+        !checks.is_empty() && checks.iter().all(|check| check.kind == Kind::Finally)
     }
 
     /// Returns the sorted names of the templates.

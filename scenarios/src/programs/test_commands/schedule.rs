@@ -10,7 +10,7 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::time::{Instant, Ppm, Span};
 
 use super::operation::{Commands, Ending, Start};
-use super::{DEFAULT_WITHIN, Kind, Launch, Tests, stated_template};
+use super::{DEFAULT_WITHIN, Kind, LONG_WITHIN, Launch, STOPS, Tests, stated_template};
 use crate::programs::config::Program;
 
 /// The range of the mean number of pauses between starts before the heal.
@@ -22,6 +22,13 @@ const BURSTS: u32 = 35;
 
 /// A command that cannot start for this long is replaced by another one.
 const PATIENCE: Span = Span::secs(1);
+
+/// The time between the heal and the final command of a service's template. Many such commands make
+/// only one attempt, which a server that the heal has just restarted would refuse.
+const GRACE: Span = Span::secs(5);
+
+/// One in this many seeds lets faults kill commands, even if that costs it the final check.
+const UNPROTECTED_INTERVAL: u64 = 4;
 
 type Step = (CommandStep, Option<Start>);
 
@@ -39,6 +46,8 @@ pub(super) struct Schedule {
     /// Whether the run's only driver is a singleton.
     is_singleton: bool,
     has_drivers: bool,
+    /// Whether faults stop a machine only while it runs no command.
+    protects_commands: bool,
 }
 
 impl Schedule {
@@ -63,11 +72,18 @@ impl Schedule {
             longest_pause: Span::nanos(heal.as_nanos() / rng.between(PAUSES.0, PAUSES.1) * 2).min(LONGEST_PAUSE),
             is_singleton: driver == Some(Kind::Singleton),
             has_drivers: driver.is_some(),
+            protects_commands: program.discovery.protects_commands
+                && tests.relies_on_finally(template)
+                && seed.0 % UNPROTECTED_INTERVAL != UNPROTECTED_INTERVAL - 1,
         })
     }
 }
 
 impl CommandSchedule<Commands> for Schedule {
+    fn protects_from(&self, fault: &str) -> bool {
+        self.protects_commands && STOPS.contains(&fault)
+    }
+
     fn next(&self, view: &CommandView, history: &History<Commands>) -> Step {
         let tests = self.program.tests.as_ref().expect("only tests have a schedule");
         let state = State { schedule: self, tests, view, history };
@@ -82,7 +98,12 @@ impl CommandSchedule<Commands> for Schedule {
 }
 
 fn has_ended(operation: &Operation<Commands>) -> bool {
-    matches!(operation.outcome, Outcome::Ok { .. })
+    matches!(operation.outcome, Outcome::Ok { ret: Ending::Passed | Ending::Failed, .. })
+}
+
+/// Returns the report on a command that has exceeded a default time limit.
+fn expiry(operation: &Operation<Commands>) -> Option<&String> {
+    if let Outcome::Ok { ret: Ending::Unfinished(story), .. } = &operation.outcome { Some(story) } else { None }
 }
 
 struct State<'a> {
@@ -146,8 +167,18 @@ impl<'a> State<'a> {
         })
     }
 
+    /// Protected commands leave half of the time to the faults that would otherwise be skipped.
+    fn is_resting(&self) -> bool {
+        let window = self.schedule.heal.as_nanos();
+        let start = self.schedule.seed.stream("rest of commands").between(window / 12, window / 3);
+        (start..start + window / 2).contains(&self.view.now.as_nanos())
+    }
+
     fn sampled(&self) -> Option<Step> {
         let Schedule { seed, template, longest_pause, is_singleton, has_drivers, .. } = *self.schedule;
+        if self.schedule.protects_commands && self.is_resting() {
+            return None;
+        }
         let slot = self.view.running[..self.tests.concurrency].iter().position(Option::is_none)?;
         let waited = self.view.now.since(self.history.last().map_or(Instant::ZERO, |last| last.invoked.at));
         // The choice stays the same for a while, so that parallel drivers end for a serial one.
@@ -189,13 +220,50 @@ impl<'a> State<'a> {
         self.view.available[operation.node.index()].then_some((step, None))
     }
 
-    fn after_heal(&self) -> Step {
-        for operation in self.history {
-            if let Outcome::Ok { ret: Ending::Unfinished(story), .. } = &operation.outcome {
-                return (CommandStep::Inconclusive(story.clone()), None);
-            }
+    /// Returns all starts of an operation's command.
+    fn starts_like(&self, operation: &Operation<Commands>) -> impl Iterator<Item = &Operation<Commands>> {
+        self.history.iter().filter(move |other| other.op.command == operation.op.command)
+    }
+
+    /// Returns whether a running command has used up its time.
+    fn is_overdue(&self, operation: &Operation<Commands>) -> bool {
+        if !self.tests.is_patient {
+            return self.view.now >= self.schedule.heal + self.tests.within.unwrap_or(DEFAULT_WITHIN);
         }
-        let within = self.tests.within.unwrap_or(DEFAULT_WITHIN);
+        let waited = self.view.now.since(operation.invoked.at.max(self.schedule.heal));
+        // Waiting costs CPU time, and a command that ends in other starts is probably stuck.
+        let is_expendable =
+            || self.starts_like(operation).any(has_ended) && !self.tests.relies_on_finally(self.schedule.template);
+        waited >= LONG_WITHIN || (waited >= DEFAULT_WITHIN && is_expendable())
+    }
+
+    /// Returns whether an operation started so late that no fault explains why it is stuck.
+    fn is_retry(&self, operation: &Operation<Commands>) -> bool {
+        operation.invoked.at >= self.schedule.heal + DEFAULT_WITHIN
+    }
+
+    /// Handles the commands that were killed at a default limit. A driver may have waited on a
+    /// connection to a crashed machine, or on a deadlocked server. A second start tells which.
+    fn after_expiry(&self) -> Option<Step> {
+        self.history.iter().find_map(|operation| {
+            let story = expiry(operation)?;
+            if !self.tests.is_patient || !self.is(operation, Kind::is_workload) || self.is_retry(operation) {
+                return Some((CommandStep::Inconclusive(story.clone()), None));
+            }
+            let needs_retry = self.starts_like(operation).any(has_ended)
+                && !self.starts_like(operation).any(|other| self.is_retry(other))
+                && self.final_command().is_none();
+            self.start(operation.id.client.index(), self.tests.launch(&operation.op).filter(|_| needs_retry)?)
+        })
+    }
+
+    fn after_heal(&self) -> Step {
+        if let Some(step) = self.after_expiry() {
+            return step;
+        }
+        // A check may have to wait for a driver, its retry, and another check.
+        let default = if self.tests.is_patient { LONG_WITHIN.times(4) } else { DEFAULT_WITHIN };
+        let within = self.tests.within.unwrap_or(default);
         let is_late = self.view.now >= self.schedule.heal + within;
         let undecided = |command: &str, what: &str| {
             let why = format!(
@@ -206,6 +274,10 @@ impl<'a> State<'a> {
         // A final command that was killed with its service starts again.
         let is_missing = |launch: &Launch<'_>| !self.started(|kind| kind == launch.command.kind).any(has_ended);
         let next = self.final_command().into_iter().chain(self.choose(Kind::After)).find(is_missing);
+        let has_grace = self.tests.is_patient && self.tests.from_images && next.is_some();
+        if has_grace && self.view.now < self.schedule.heal + GRACE {
+            return WAIT;
+        }
         let kills = next.is_some_and(|launch| launch.command.kind == Kind::Eventually);
         let mut victims = self.running(|kind| kills && kind.is_workload());
         if let Some(step) = victims.find_map(|victim| self.signal(victim, Control::Cancel)) {
@@ -219,11 +291,12 @@ impl<'a> State<'a> {
         }
         // Without a check after the heal, the programs run for the whole duration.
         let is_over = has_checked || self.view.now >= self.schedule.end;
+        if let Some(late) = self.running(|_| true).find(|operation| self.is_overdue(operation)) {
+            let stalled = || if is_late { undecided(&late.op.command, "was not resumed") } else { WAIT };
+            return self.signal(late, Control::Expire).unwrap_or_else(stalled);
+        }
         let running = self.running(|_| true).next();
         match (running, next) {
-            (Some(late), _) if is_late => {
-                self.signal(late, Control::Expire).unwrap_or_else(|| undecided(&late.op.command, "was not resumed"))
-            }
             (None, Some(next)) if is_late => undecided(&next.command.id, "could not run"),
             (None, Some(next)) => self.start(self.tests.concurrency, next).unwrap_or(WAIT),
             (None, None) if is_over => (CommandStep::Finish, None),

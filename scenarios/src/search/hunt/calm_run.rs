@@ -39,7 +39,7 @@ impl Hunt<'_> {
         let has_services = scenario.protocol.group_rules().any(|rules| rules.is_service);
         let seed = Seed(self.store.base);
         let guided = Some(Arc::new(Guided { scenario, seed, made: RunOrigin::Anew, planned: Vec::new() }));
-        let one = PreparedRun { lane, place: 0, seed, repeat: false, bug: None, guided };
+        let one = PreparedRun { lane, place: 0, seed, repeat: false, bug: None, guided, continued: None };
         let mut finished = one.attempt(self.scenarios);
         let Verdict::Violation(violation) = finished.attempt.run.verdict.clone() else { return };
         let summary = violation.story.first().map_or("", String::as_str);

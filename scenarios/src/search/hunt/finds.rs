@@ -187,7 +187,7 @@ fn remove_case(folder: &Path, old: &Kept, new: &Kept) {
     }
 }
 
-fn expects(scenario: &Scenario, signature: &str) -> bool {
+pub(super) fn expects(scenario: &Scenario, signature: &str) -> bool {
     match &scenario.expect.verdict {
         Expected::Pass => false,
         Expected::Violation { signature: sought, within_seeds } => {

@@ -33,7 +33,7 @@ impl Hunt<'_> {
     /// Returns the command that replays a run. A mutated run needs a scenario file of its own.
     fn replay_command(&self, one: &PreparedRun) -> Option<String> {
         let scenario = one.subject(self.scenarios).scenario;
-        if one.guided.is_none() {
+        if one.guided.is_none() && one.continued.is_none() {
             return Some(from_seed(&scenario.path, scenario.strategy, Side::Own, one.seed.0));
         }
         let text = render_planned(&scenario.drawn(one.seed), scenario.bug, one.seed);

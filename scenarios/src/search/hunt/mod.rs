@@ -11,7 +11,7 @@
 //! The modules:
 //!
 //! - `scheduling` divides the budget among scenarios; `finds` keeps the cheapest case of each
-//!   signature.
+//!   signature, and `known_failures` lets later runs continue past it.
 //! - `canary` plants bugs into some of the runs: a hunt that finds none of them would find nothing
 //!   else either.
 //! - `guide` keeps the runs that reached new states, and `mutate` changes them. For programs,
@@ -26,6 +26,7 @@ mod canary;
 mod examples;
 mod finds;
 mod guide;
+mod known_failures;
 mod ledger;
 mod limits;
 mod mutate;
@@ -124,6 +125,8 @@ struct PreparedRun {
     bug: Option<&'static Bug>,
     /// The mutated run, if the search is guided.
     guided: Option<Arc<Guided>>,
+    /// The run with its known failures disabled, if there are any.
+    continued: Option<Scenario>,
 }
 
 /// The result of a [`PreparedRun`].
@@ -241,6 +244,7 @@ impl<'a> Hunt<'a> {
             |item, Finished { mut attempt, pairs, events, busy }| {
                 taken += 1;
                 let one = &tries[item.place as usize];
+                let known = self.known_failures(one.lane, one.place);
                 match one.bug {
                     Some(bug) => self.take_canary(one, bug, &attempt),
                     None => {
@@ -252,7 +256,9 @@ impl<'a> Hunt<'a> {
                 }
                 watch(&self.state);
                 halt.store(budget.is_spent() || self.is_hopeless() || self.audit.has_failed(), Ordering::Relaxed);
-                ControlFlow::Continue(())
+                // The remaining runs were prepared without a failure that has just become known.
+                let is_current = known == self.known_failures(one.lane, one.place);
+                if is_current { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
             },
         );
         taken
@@ -283,7 +289,9 @@ impl<'a> Hunt<'a> {
         let guided = made.map(|made| Arc::new(self.corpora[lane].make(place, made)));
         let seed = guided.as_ref().map_or(Seed(self.store.base.saturating_add(place)), |guided| guided.seed);
         let bug = canary::planted_bug(&self.scenarios[lane], due);
+        let scenario = guided.as_ref().map_or(&self.scenarios[lane], |guided| &guided.scenario);
         PreparedRun {
+            continued: self.past_known_failures(scenario, lane, place),
             lane,
             place,
             seed,
@@ -295,7 +303,12 @@ impl<'a> Hunt<'a> {
 
     /// Counts a run.
     fn take(&mut self, one: &PreparedRun, attempt: &Attempt, events: &[RareEvent], busy: Duration) {
+        if let Some((next, finished)) = self.save_and_continue(one, attempt) {
+            return self.take(&next, &finished.attempt, &finished.events, busy + finished.busy);
+        }
         let Attempt { run, deterministic, .. } = attempt;
+        let counted = self.count_known_failures(one, run);
+        let counted = counted.as_ref().unwrap_or(run);
         let clock = &mut self.clocks[one.lane];
         (clock.runs, clock.busy) = (clock.runs + 1, clock.busy + busy);
         let scenario = &self.scenarios[one.lane];
@@ -307,11 +320,11 @@ impl<'a> Hunt<'a> {
         lane.runs += 1;
         lane.system.add(scenario.runtime.identity());
         lane.simulated = lane.simulated.saturating_add(run.end.as_nanos());
-        lane.coverage.add(&run.coverage);
+        lane.coverage.add(&counted.coverage);
         let seed = run.seed.0;
         let mut met_before = None;
         if *deterministic {
-            lane.add_example(one, run);
+            lane.add_example(one, counted);
             match &run.verdict {
                 Verdict::Pass => lane.completed += run.coverage.completed_ops,
                 Verdict::Violation(violation) => met_before = Some(self.count_violation(one, run, violation)),
@@ -348,7 +361,7 @@ impl Budget<'_> {
 impl PreparedRun {
     fn subject<'a>(&'a self, scenarios: &'a [Scenario]) -> Subject<'a> {
         let scenario = self.guided.as_ref().map_or(&scenarios[self.lane], |guided| &guided.scenario);
-        Subject { scenario, side: Side::Own }
+        Subject { scenario: self.continued.as_ref().unwrap_or(scenario), side: Side::Own }
     }
 
     /// Does the run.

@@ -223,7 +223,7 @@ impl Reader {
     }
 
     /// Returns the index of the group that has this name, or a node with it.
-    fn group_named(&self, name: &str) -> Option<usize> {
+    pub(super) fn group_named(&self, name: &str) -> Option<usize> {
         let groups = &self.program.groups;
         let numbered = name.rsplit_once('-').and_then(|(group, number)| Some((group, number.parse::<usize>().ok()?)));
         (0..groups.len())

@@ -32,7 +32,13 @@ impl Reader {
             return self.errors.extend(error.map(|error| error.help("use a separate scenario for each")));
         }
         let (no_args, empty) = (Args::default(), Raw { at: raw.at.clone(), kind: RawKind::Table(Vec::new()) });
-        let tests = self.read_tests(table.map_or(&no_args, |_| args.table("test")), table.unwrap_or(&empty));
+        let mut tests = self.read_tests(table.map_or(&no_args, |_| args.table("test")), table.unwrap_or(&empty));
+        // Disabling the name of a file disables it in all templates.
+        let disabled = super::properties::items(root.get("check").and_then(|check| check.get("disable")));
+        for command in &mut tests.commands {
+            let short = format!("command/{}", command.name());
+            command.is_qualified &= disabled.iter().all(|name| text(Some(name)) != Some(&short));
+        }
         if !tests.commands.is_empty() {
             clients.into_iter().for_each(|clients| self.check_script(&tests, clients));
             self.program.tests = Some(tests);
@@ -50,6 +56,7 @@ impl Reader {
     fn read_tests(&mut self, args: &Args, raw: &Raw) -> Tests {
         let machine = NodeId::at(self.program.groups.iter().map(|group| group.nodes).sum());
         let mut tests = Tests { within: raw.get("within").map(|_| args.span("within")), ..Tests::default() };
+        tests.is_patient = tests.within.is_none() && self.program.supports_harness();
         if let Some(place) = raw.get("within").filter(|_| tests.within == Some(Span::ZERO)) {
             self.errors.push(place.error("`within` must be longer than 0"));
         }
@@ -66,7 +73,7 @@ impl Reader {
         for (key, kind) in [("during", Kind::During), ("after", Kind::After)] {
             if let Some(command) = raw.get(key) {
                 let places = vec![(machine, self.command_in(&software, command))];
-                tests.commands.push(TestCommand { id: key.to_owned(), kind, places });
+                tests.commands.push(TestCommand { id: key.to_owned(), kind, is_qualified: false, places });
             }
         }
         self.test_templates(&mut tests, raw, machine);

@@ -43,7 +43,7 @@ fn add(tests: &mut Tests, id: String, kind: Kind, machine: NodeId, path: String)
     } else if let Some(known) = tests.commands.iter_mut().find(|known| known.id == id) {
         known.places.push(place);
     } else if tests.commands.len() < MAX_COMMANDS {
-        tests.commands.push(TestCommand { id, kind, places: vec![place] });
+        tests.commands.push(TestCommand { id, kind, is_qualified: false, places: vec![place] });
     } else {
         return Err(format!("there are more than {MAX_COMMANDS} test commands"));
     }
@@ -58,10 +58,8 @@ fn select(tests: &mut Tests, raw: &Raw, test_machine: NodeId) -> Result<(), Para
         }
         tests.commands.retain(|command| command.template().is_none_or(|template| template == name));
     }
-    // In a service, a `first_` command can release a workload that is the main process.
-    let drives = |command: &TestCommand| {
-        command.kind.is_workload() || (command.kind == Kind::First && command.places[0].0 != test_machine)
-    };
+    // A template in a service may only release or check a workload that is a main process.
+    let drives = |command: &TestCommand| command.kind.is_workload() || command.places[0].0 != test_machine;
     for name in tests.templates() {
         if !tests.commands.iter().any(|command| command.template() == Some(name) && drives(command)) {
             let error = raw.get("templates").unwrap_or(raw).error(format!("the template `{name}` has no driver"));
@@ -80,8 +78,17 @@ impl Reader {
             .image_templates(tests, machine.index())
             .map_err(|why| raw.error(why))
             .and_then(|()| raw.get("templates").map_or(Ok(()), |place| self.local_templates(tests, place, machine)))
+            .map(|()| self.qualify_names(tests))
             .and_then(|()| select(tests, raw, machine));
         self.errors.extend(result.err());
+    }
+
+    /// This precedes the selection of a template, so that a shrunk case keeps its signature.
+    fn qualify_names(&self, tests: &mut Tests) {
+        let names: Vec<String> = tests.commands.iter().map(|command| command.name().to_owned()).collect();
+        for command in tests.commands.iter_mut().filter(|_| self.program.supports_harness()) {
+            command.is_qualified = names.iter().filter(|name| *name == command.name()).count() > 1;
+        }
     }
 
     /// Unlike a local template, one in an image may have any other files: it is not easy to change.

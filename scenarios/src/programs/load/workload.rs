@@ -1,0 +1,74 @@
+//! Keeps faults away from the workload, unless the scenario asks for them.
+
+use shaketable_sim::id::NodeId;
+use shaketable_sim::param::{Args, Raw, Value};
+use shaketable_sim::protocol::groups::{FAULT_CLASSES, GroupRules};
+
+use super::properties::items;
+use super::{Reader, text};
+use crate::programs::discovery::Discovery;
+use crate::programs::test_commands::{STOPS, TestCommand};
+
+pub(super) const PROTECT_COMMANDS: &str = "protect-commands";
+
+/// Leaves only network faults, as for the test machine.
+fn exempt(rules: &mut GroupRules) {
+    for ((class, _), is_exempt) in FAULT_CLASSES.iter().zip(&mut rules.exempt) {
+        *is_exempt |= *class != "network";
+    }
+}
+
+/// Returns the type and the table of each `[[fault]]`.
+fn stated_faults(root: &Raw) -> impl Iterator<Item = (&str, &Raw)> {
+    items(root.get("fault")).iter().flat_map(Raw::entries).map(|fault| (fault.key.as_str(), &fault.value))
+}
+
+impl Reader {
+    /// Removes the groups whose faults the scenario has chosen from a discovered workload.
+    pub(super) fn keep_stated_faults(&self, found: &mut Discovery, raw: &Raw, root: &Raw) {
+        let mut rules = GroupRules::default();
+        exempt(&mut rules);
+        let faults = stated_faults(root).filter(|(kind, _)| rules.exemption(kind).is_some());
+        let targets = faults.flat_map(|(_, fault)| items(fault.get("node"))).filter_map(|target| text(Some(target)));
+        let words = targets.filter(|target| !target.starts_with("not(")).flat_map(|target| target.split(['(', ')']));
+        let named: Vec<usize> = words.filter_map(|word| self.group_named(word.trim())).collect();
+        for (index, group) in self.program.groups.iter().enumerate() {
+            let classes = raw.get("groups").and_then(|groups| groups.get(group.name)?.get("faults"));
+            if named.contains(&index) || classes.is_some() {
+                found.workload.retain(|node| !self.program.members(index).contains(&node.index()));
+            }
+        }
+    }
+
+    /// Adds `protect-commands` to `table` if generated faults would prevent most final checks.
+    pub(super) fn protect_commands(&mut self, table: &mut Args, root: &Raw) {
+        let program = &self.program;
+        let Some(tests) = &program.tests else { return };
+        let nodes: usize = program.groups.iter().map(|group| group.nodes).sum();
+        let can_stop = |node: NodeId| {
+            let is_allowed =
+                |stop: &&str| program.group_of(node.index(), nodes).software.service.rules.exemption(stop).is_none();
+            node.index() < nodes && !program.discovery.workload.contains(&node) && STOPS.iter().any(is_allowed)
+        };
+        let is_at_risk = |command: &TestCommand| {
+            command.kind.is_workload()
+                && tests.relies_on_finally(command.template())
+                && command.places.iter().any(|(node, _)| can_stop(*node))
+        };
+        let is_stated =
+            table.get(PROTECT_COMMANDS).is_some() || stated_faults(root).any(|(kind, _)| STOPS.contains(&kind));
+        if !is_stated && tests.commands.iter().any(is_at_risk) {
+            table.set(PROTECT_COMMANDS, Value::Flag(true));
+            self.program.discovery.protects_commands = true;
+        }
+    }
+
+    pub(super) fn exempt_workload(&mut self) {
+        for index in 0..self.program.groups.len() {
+            let members = self.program.members(index);
+            if self.program.discovery.workload.iter().any(|node| members.contains(&node.index())) {
+                exempt(&mut self.program.groups[index].software.service.rules);
+            }
+        }
+    }
+}

@@ -1,0 +1,115 @@
+//! Continues the runs of programs past the failures that have a case, so that a shallow bug does
+//! not hide the others.
+//!
+//! A run disables the properties that an earlier run of its scenario has violated. If it violates
+//! another, it is saved, and repeated without that one too. Each case states the disabled
+//! properties in `[check]`, and therefore replays by itself.
+
+use shaketable_sim::protocol::internal::{EvidenceCounter, split_property};
+use shaketable_sim::run::{Run, Verdict, Violation};
+use shaketable_sim::sort::CompactSort;
+
+use super::state::{Evidence, Find};
+use super::{Finished, Hunt, PreparedRun};
+use crate::execution::run_once::Attempt;
+use crate::registry::AnyService;
+use crate::scenario::Scenario;
+
+/// Bounds the size of cases if programs put values into the ids of their assertions.
+const MAX_KNOWN: usize = 100;
+
+/// The most repetitions of one run. The budget is not checked between them.
+const MAX_REPETITIONS: usize = 4;
+
+fn can_continue(scenario: &Scenario, signature: &str) -> bool {
+    scenario.runtime.can_continue_past(signature) && !super::finds::expects(scenario, signature)
+}
+
+fn has_violated(run: &Run<AnyService>, name: &str) -> bool {
+    run.coverage.property(name).is_some_and(|property| property.violated > 0)
+}
+
+impl Hunt<'_> {
+    /// Returns the properties that the run at this index disables, in the order of their discovery.
+    pub(super) fn known_failures(&self, lane: usize, place: u64) -> Vec<String> {
+        let scenario = &self.scenarios[lane];
+        let is_known = |find: &&Find| {
+            can_continue(scenario, &find.signature)
+                && !find.expected
+                && matches!(find.kept.evidence, Evidence::Case(_))
+                && !scenario.plan.disabled_properties().contains(&find.signature)
+        };
+        let violated = &self.state.lanes[lane].first_runs.violated;
+        let finds = self.state.finds.iter().filter(is_known);
+        let mut known: Vec<_> = finds.filter_map(|find| violated.get_key_value(&find.signature)).collect();
+        known.retain(|(_, first)| **first <= place);
+        known.compact_sort_by_key(|(_, first)| **first);
+        known.into_iter().take(MAX_KNOWN).map(|(name, _)| name.clone()).collect()
+    }
+
+    /// Returns the scenario of the run at this index, if it must disable properties.
+    pub(super) fn past_known_failures(&self, scenario: &Scenario, lane: usize, place: u64) -> Option<Scenario> {
+        let known = self.known_failures(lane, place);
+        (!known.is_empty()).then(|| {
+            let mut continued = scenario.clone();
+            continued.plan.disable_properties(&known);
+            continued
+        })
+    }
+
+    /// Saves a failure without counting it, and repeats its run past it. Returns that repetition if
+    /// it has a verdict, and so can be counted instead.
+    pub(super) fn save_and_continue(
+        &mut self,
+        one: &PreparedRun,
+        attempt: &Attempt,
+    ) -> Option<(PreparedRun, Finished)> {
+        let Verdict::Violation(violation) = &attempt.run.verdict else { return None };
+        let signature = violation.signature();
+        let scenario = one.subject(self.scenarios).scenario;
+        if !attempt.deterministic || !can_continue(scenario, &signature) {
+            return None;
+        }
+        let known = self.known_failures(one.lane, one.place).len();
+        let stated = self.scenarios[one.lane].plan.disabled_properties().len();
+        if scenario.plan.disabled_properties().len() >= stated + MAX_KNOWN.min(known + MAX_REPETITIONS) {
+            return None;
+        }
+        self.count_violation(one, &attempt.run, violation);
+        self.find_of(&signature)?.runs -= 1;
+        self.state.lanes[one.lane].finding -= 1;
+
+        let mut continued = scenario.clone();
+        continued.plan.disable_properties(std::slice::from_ref(&signature));
+        let next = PreparedRun { continued: Some(continued), guided: one.guided.clone(), repeat: false, ..*one };
+        let mut finished = next.attempt(self.scenarios);
+        self.confirm(&next, &mut finished.attempt);
+        finished.attempt = self.audit.take(one.lane, next.subject(self.scenarios).scenario, finished.attempt);
+        has_violated(&finished.attempt.run, &signature).then_some((next, finished))
+    }
+
+    fn find_of(&mut self, signature: &str) -> Option<&mut Find> {
+        self.state.finds.iter_mut().find(|find| find.signature == signature && !find.expected)
+    }
+
+    /// Counts the known failures in a run. Returns the run as the statistics must see it, if it has
+    /// disabled any: with those properties enabled, and without a pass if one has failed.
+    pub(super) fn count_known_failures(&mut self, one: &PreparedRun, run: &Run<AnyService>) -> Option<Run<AnyService>> {
+        let stated = self.scenarios[one.lane].plan.disabled_properties().len();
+        let known = &one.continued.as_ref()?.plan.disabled_properties()[stated..];
+        let mut counted = run.clone();
+        for name in known {
+            counted.coverage.enable_property(name);
+            let Some((check, id)) = split_property(name).filter(|_| has_violated(run, name)) else { continue };
+            if let Some(find) = self.find_of(name) {
+                find.runs += 1;
+            }
+            if counted.verdict == Verdict::Pass {
+                self.state.lanes[one.lane].finding += 1;
+                EvidenceCounter::withdraw(&mut counted.coverage);
+                counted.verdict = Verdict::Violation(Violation::new(check, id, run.end, Vec::new()));
+            }
+        }
+        Some(counted)
+    }
+}
