@@ -53,7 +53,7 @@ impl Core<'_> {
         exempt.flat_map(|kind| kind.members.iter().copied())
     }
 
-    /// Returns the nodes that a fault does not select: exempt or protected ones, and completed jobs.
+    /// Returns the nodes that a fault skips: exempt or protected ones, and completed jobs.
     fn spared(&self, fault: &PlannedFault) -> Vec<NodeId> {
         let services = self.kinds.iter().filter(|kind| kind.rules.is_service).flat_map(|kind| &kind.members);
         let has_completed = |node: &NodeId| self.nodes().storage(*node).is_some_and(|host| host.has_completed());
