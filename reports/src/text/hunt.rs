@@ -63,7 +63,7 @@ pub(crate) fn unusable_runs(scenario: &HuntedScenario, style: Style) -> Vec<Bloc
         block.title(Tint::Doubtful, title, &scenario.name);
         block.line("seeds", &format!("{}, the first is {}", grouped(notice.seeds), notice.first));
         let (why, reproduce) = notice.reason_and_command();
-        block.line("reason", why);
+        block.lines("reason", &why.lines().map(str::to_owned).collect::<Vec<_>>());
         reproduce.into_iter().for_each(|command| block.reproduce(command));
         block
     };

@@ -129,7 +129,12 @@ impl Runtime for Supervised {
     }
 
     fn recovery_bound(&self) -> Span {
-        if self.0.model >= 3 && self.0.maelstrom.is_none() { SERVER_RECOVERY } else { InProcess.recovery_bound() }
+        if self.0.model < 3 || self.0.maelstrom.is_some() {
+            return InProcess.recovery_bound();
+        }
+        // A service may need as long for a restart as for its first start.
+        let start_periods = self.0.services().filter_map(|service| Some(service.health_check.as_ref()?.start_period));
+        SERVER_RECOVERY + start_periods.max().unwrap_or(Span::ZERO)
     }
 
     fn images(&self) -> Vec<FileHash> {

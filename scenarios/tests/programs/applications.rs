@@ -154,7 +154,7 @@ fn a_failure_without_faults_is_a_problem_of_the_set_up() {
 #[test]
 fn slow_and_unhealthy_services_leave_a_verdict() {
     let app = Application::new("health");
-    app.with(&[("db", "sleep 130; exec web db", "healthcheck: {test: web query, start_period: 5m}")]).run("", 0, &[]);
+    app.with(&[("db", "sleep 250; exec web db", "healthcheck: {test: web query, start_period: 5m}")]).run(KILL, 0, &[]);
     for test in ["curl localhost", "[CMD, curl, localhost]"] {
         app.with(&[DB, ("ui", "exec sleep 999", &format!("healthcheck: {{test: {test}}}"))]);
         app.run(KILL, 0, &["health checks that fail even without faults: ui"]);
