@@ -61,6 +61,13 @@ STEPS = [
         tools=("node --version", '"${CHROMIUM:-/usr/bin/chromium}" --version'),
         has_timeouts=True,
     ),
+    Step(
+        "podman",
+        "dpkg-query -s podman busybox-static >&2 || .ci/install podman busybox-static; .ci/podman",
+        after=("release",),
+        inputs=CODE,
+        tools=("podman --version",),
+    ),
     Step("packages", ".ci/dist/build; .ci/dist/test", after=("release",), inputs=everything_except(*TESTS)),
     Step(
         "instructions",

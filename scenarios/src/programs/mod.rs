@@ -10,6 +10,8 @@
 //!   `maelstrom` those for its protocol. Both run a `guest` on a `host`, which an `observer` can
 //!   watch.
 //! - `startup` boots a cluster before time 0, for the `launcher` of a run or for `boot` alone.
+//! - `discovery` holds what services do without faults. `probes` and `peers` show whether they
+//!   do it again after the heal, and `remarks` lists the services that nothing checks.
 //! - `operations` holds the JSON form of the workloads, and their final reads. `revisions` and
 //!   `model_workloads` are only for programs; `checking` has what such workloads share.
 //! - `runtime` is the interface to sweeps and searches. It uses `controls` to confirm violations,

@@ -183,7 +183,7 @@ fn a_store_needs_its_sync_in_the_root_and_in_a_shared_volume() {
     let project = Project::new("unsynced", &json!({}));
     let run = |path: &str, sync: &str, code, parts: &[&str]| {
         let store = script(&format!(
-            "if [ ! -e /data/acknowledged ]; then echo x >{path}; {sync} {path}; : >/data/acknowledged; sync /data; fi; \
+            "if [ ! -e /data/acknowledged ]; then sleep 0.1; echo x >{path}; {sync} {path}; : >/data/acknowledged; sync /data; fi; \
              [ -s {path} ] || echo LOST; sleep 99"
         ));
         let text = format!(

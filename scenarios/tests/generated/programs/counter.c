@@ -4,9 +4,13 @@
 //   counter drive COUNT      increments the counter, and fails if it does not grow
 //   counter verify           the same, until one increment succeeds
 //   counter monitor          the same without end, as an assertion
+//   counter gateway          the same, with the result as the status of HTTP responses
+//   counter burst            `drive 8`, for the first line of a script
+//   counter idle             reports a complete setup, and waits
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -123,14 +127,39 @@ static int increment(int asserts) {
     return 1;
 }
 
+static void gateway(void) {
+    struct pollfd listener = {.fd = socket(AF_INET, SOCK_STREAM, 0), .events = POLLIN};
+    if (bind(listener.fd, address("0.0.0.0"), sizeof(struct sockaddr_in)) || listen(listener.fd, 64)) exit(14);
+    int has_shrunk = 0;
+    for (long last = 0;;) {
+        // Once the result is certain, further increments would only cost time.
+        int has_request = poll(&listener, 1, has_shrunk ? -1 : 150) > 0;
+        long result = request("+");
+        has_shrunk |= result >= 0 && result <= last;
+        if (result > last) last = result;
+        if (!has_request) continue;
+        char text[512];
+        int connection = accept(listener.fd, NULL, NULL);
+        int status = result < 0 || has_shrunk ? 500 : 200;
+        if (read(connection, text, sizeof text) > 0) dprintf(connection, "HTTP/1.0 %d \r\n\r\n", status);
+        close(connection);
+    }
+}
+
 int main(int argc, char **argv) {
     const char *role = argv[1];
     setvbuf(stdout, NULL, _IOLBF, 0);
     signal(SIGPIPE, SIG_IGN);
     if (!strcmp(role, "serve")) serve(argv[argc - 1]);
     if (!strcmp(role, "client")) client();
-    if (!strcmp(role, "drive")) {
-        for (int left = atoi(argv[2]); left > 0; left--, sleep_ms(150)) increment(0);
+    if (!strcmp(role, "gateway")) gateway();
+    if (!strcmp(role, "idle")) {
+        int fd = open(getenv("ANTITHESIS_SDK_LOCAL_OUTPUT"), O_WRONLY | O_CREAT | O_APPEND, 0600);
+        dprintf(fd, "{\"antithesis_setup\":{\"status\":\"complete\"}}\n");
+        pause();
+    }
+    if (!strcmp(role, "drive") || !strcmp(role, "burst")) {
+        for (int left = strcmp(role, "burst") ? atoi(argv[2]) : 8; left > 0; left--, sleep_ms(150)) increment(0);
     }
     if (!strcmp(role, "verify")) {
         for (int left = 10; !increment(0); left--, sleep_ms(500)) {

@@ -37,6 +37,8 @@ pub(super) const BUGS: [(&str, &[&str]); 13] = [
     ("GIVES_UP", STOPS),
 ];
 
+const SHAPES: u64 = 7;
+
 /// The program is in an image, and the other workloads run it from there too.
 const PROGRAM: &str = "./images/counter/counter";
 
@@ -57,17 +59,21 @@ impl System {
         for path in ["images/counter/state", "images/counter/tmp", "templates/main"] {
             fs::create_dir_all(system.directory.join(path)).expect("a directory");
         }
-        let (target, tables) = match seed % 5 {
+        let (target, tables) = match seed % SHAPES {
             0 => ("n1", system.node() + &system.clients()),
             1 => ("n1", system.node() + &system.tests()),
             2 => ("n1", system.node() + &system.templates()),
             3 => ("db", system.services()),
-            _ => ("db", system.compose()),
+            4 => ("db", system.compose()),
+            5 => ("db", system.harness()),
+            _ => ("db", system.application()),
         };
         let at = duration_ms * system.rng.between(35, 48) / 100;
         let fault = format!("[[fault]]\n{}, node = '{target}', at = '{at}ms' }}\n", system.pick(faults));
         let head = format!("# {bug}\nprotocol = 'program'\nduration = '{duration_ms}ms'\nseeds = '0..3'\n");
-        let scenario = head + &tables + &fault + &system.heal();
+        // Confirming an HTTP response can take longer than the short bounds allow.
+        let heal = if seed % SHAPES == SHAPES - 1 { String::new() } else { system.heal() };
+        let scenario = head + &tables + &fault + &heal;
         file(&system.directory, "s.toml", &scenario);
         system.install(bug, 0);
         system
@@ -119,14 +125,18 @@ impl System {
         format!("[program.test]\nduring = '{PROGRAM} drive {count}'\nafter = '{PROGRAM} verify'\n")
     }
 
-    fn templates(&mut self) -> String {
+    fn write_templates(&mut self, interpreter: &str) {
         let driver = self.pick(&["serial_driver_add", "singleton_driver_add"]);
         let check = self.pick(&["eventually_verify", "finally_verify"]);
-        for (name, role) in [(driver, "drive 8"), (check, "verify")] {
-            let script = format!("#!/bin/sh\nexec {PROGRAM} {role}\n");
+        for (name, role) in [(driver, "burst"), (check, "verify")] {
+            let script = format!("#!{interpreter} {role}\n");
             let path = file(&self.directory.join("templates/main"), name, &script);
             fs::set_permissions(path, fs::Permissions::from_mode(0o755)).expect("a mode");
         }
+    }
+
+    fn templates(&mut self) -> String {
+        self.write_templates(&format!("/bin/sh\nexec {PROGRAM}"));
         "[program.test]\ntemplates = 'templates'\n".to_owned()
     }
 
@@ -144,6 +154,40 @@ command = '{PROGRAM} monitor'
 faults = ['network']
 "
         )
+    }
+
+    /// A service holds the templates, and no setting exempts it from faults.
+    fn harness(&mut self) -> String {
+        self.write_templates("/counter");
+        let init = self.pick(&["true", "false"]);
+        let compose = format!(
+            "services:
+  db: {{ image: counter, command: /counter serve /state, init: {init}, ports: [7000], stop_signal: SIGINT }}
+  user: {{ image: counter, command: /counter idle, links: [db], volumes: ['./templates:/opt/antithesis/test/v1:ro'] }}
+"
+        );
+        file(&self.directory, "compose.yaml", &compose);
+        "[program]\ncompose = 'compose.yaml'\n".to_owned()
+    }
+
+    /// There are no tests or assertions, so only the probe of a port shows lost data.
+    fn application(&mut self) -> String {
+        let restart = self.pick(&["", "restart: always", "deploy: { restart_policy: { condition: on-failure } }"]);
+        let compose = format!(
+            "services:
+  db: {{ image: counter, command: /counter serve /state, networks: [back], {restart} }}
+  init: {{ image: counter, command: /counter verify, networks: [back], depends_on: [db] }}
+  web:
+    image: counter
+    command: /counter gateway
+    ports: ['80:7000']
+    networks: [default, back]
+    depends_on: {{ init: {{ condition: service_completed_successfully }} }}
+networks: {{ back: }}
+"
+        );
+        file(&self.directory, "compose.yaml", &compose);
+        "[program]\ncompose = 'compose.yaml'\ngroups.web.faults = ['network']\n".to_owned()
     }
 
     /// The data is in the image's root, in a volume, or in a volume that both services mount.
