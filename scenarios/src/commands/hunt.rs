@@ -248,7 +248,9 @@ pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<E
 fn resume(earlier: Earlier, scenarios: &[Scenario], look: &Look) -> State {
     let reason = match earlier {
         Earlier::Nothing => return State::new(scenarios),
-        Earlier::OtherBuild => "this hunt was started by a different build, so it".to_owned(),
+        Earlier::OtherBuild => {
+            "this hunt was started by a different build of the simulator or the tested system, so it".to_owned()
+        }
         Earlier::So(state) => match state.changes(scenarios) {
             Some(changes) => format!("the tested system has changed ({changes}), so the hunt"),
             None => return state.of(scenarios),

@@ -19,6 +19,15 @@ pub(super) fn apply(
     outcome: &mut Outcome<AnyService>,
 ) {
     early_exits::check(&program.control_runs, protocol, setting, outcome);
+    let without_faults = || {
+        let plan = Plan { faults: Vec::new(), ..setting.plan.clone() };
+        protocol.execute(&Setting { plan: &plan, ..setting }, None, None)
+    };
+    if let Some(tests) = program.tests.as_ref().filter(|_| outcome.run.verdict == Verdict::Pass)
+        && let Some(story) = tests.stuck_driver(&outcome.run, &|| without_faults().run)
+    {
+        outcome.run.verdict = Verdict::Inconclusive(story);
+    }
     if outcome.run.verdict == Verdict::Pass {
         remarks::add(program, &setting, &mut outcome.run.coverage);
     }
@@ -27,8 +36,7 @@ pub(super) fn apply(
     }
     let Verdict::Violation(violation) = &mut outcome.run.verdict else { return };
     if outcome.diagnosis.missed_requirement {
-        let plan = Plan { faults: Vec::new(), ..setting.plan.clone() };
-        let calm = protocol.execute(&Setting { plan: &plan, ..setting }, None, None);
+        let calm = without_faults();
         if calm.diagnosis.abort == Some(Abort::CannotSimulate) {
             (outcome.run.verdict, outcome.diagnosis) = (calm.run.verdict, calm.diagnosis);
             return;

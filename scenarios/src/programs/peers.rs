@@ -36,6 +36,8 @@ pub(super) struct Contact {
 pub(super) struct Peers {
     outages: Outages,
     phases: BTreeMap<NodeId, Phase>,
+    /// Whether each program was restarted a few seconds ago.
+    restarting: BTreeMap<NodeId, bool>,
     /// By client and server. The client has opened a connection.
     contacts: BTreeMap<(NodeId, NodeId), Contact>,
     /// The clients and servers that share sockets, and whether the server has stopped since the
@@ -65,7 +67,8 @@ impl Peers {
         self.phases.get(&node).copied().unwrap_or_default()
     }
 
-    pub(super) fn set_phase(&mut self, node: NodeId, phase: Phase) {
+    pub(super) fn set_phase(&mut self, node: NodeId, phase: Phase, is_restarting: bool) {
+        self.restarting.insert(node, is_restarting);
         self.phases.insert(node, phase);
     }
 
@@ -100,7 +103,9 @@ impl Peers {
         if packet.is_acknowledgment() || !self.contacts.contains_key(&(client, server)) {
             return;
         }
-        let is_unavailable = self.is_unavailable(client, server);
+        // If both restart together, the response may only say that the server is not ready.
+        let are_racing = [client, server].iter().all(|node| self.restarting.get(node) == Some(&true));
+        let is_unavailable = are_racing || self.is_unavailable(client, server);
         let contact = self.contacts.entry((client, server)).or_default();
         // Some servers close with a reset after their response.
         contact.is_disrupted |= is_unavailable || (packet.is_reset() && contact.awaits_response);

@@ -178,6 +178,8 @@ fn a_published_port_must_respond_after_the_heal() {
     app.run(&KILL.replace("for = '2s'", "permanent = true"), 0, &[]);
     app.run("discovery.probes = 'web:http'", 2, &["expected `NODE:PORT` or `NODE:PORT/PATH`"]);
     app.with(&[DB, ("web", "exec web http ignore", WEB)]).hunt(1, &["`GET /app` on port 80", "HTTP status 503"]);
+    app.with(&[DB, ("web", "STATUS=404 exec web http ignore", WEB)]).run(KILL, 1, &["HTTP status 404"]);
+    app.with(&[DB, ("web", "STANDBY=1 STATUS=401 exec web http reconnect", WEB)]).run(KILL, 0, &["web:80/app 4xx"]);
 }
 
 #[test]
@@ -200,6 +202,9 @@ fn a_worker_must_resume_polling() {
     let app = Application::new("polling");
     app.with(&[DB, ("worker", "exec web poll reconnect", STARTED)]).hunt(0, &["resume after the heal: worker to db"]);
     app.with(&[DB, ("worker", "exec web poll ignore", STARTED)]).hunt(1, &["no more responses from db"]);
+    // The response to its last request arrives after the heal.
+    let partition = "[[fault]]\nisolate = { node = 'db', at = '2s' }";
+    app.with(&[DB, ("worker", "exec web poll hang", STARTED)]).run(partition, 1, &["no more responses from db"]);
 }
 
 #[test]

@@ -225,6 +225,14 @@ fn a_long_command_passes_and_an_endless_one_does_not() {
 }
 
 #[test]
+fn a_driver_that_hangs_only_after_a_fault_prevents_a_pass() {
+    let harness = Harness::new("deadlock");
+    harness.command("singleton_driver_a", "at=$(date +%s); sleep 3; [ $(date +%s) -lt $((at + 5)) ] || sleep infinity");
+    let pause = "[[fault]]\npause = { node = 'app', at = '1s', for = '8s' }";
+    harness.app(IDLE, TEMPLATES).expect(pause, 3, "without faults, the command ends");
+}
+
+#[test]
 fn a_stuck_driver_must_succeed_at_its_second_attempt() {
     let harness = Harness::new("stuck");
     harness.command("serial_driver_a", "mkdir /data/first || ! mkdir /data/second || sleep infinity");

@@ -136,7 +136,7 @@ fn the_final_reads_find_a_loss_that_no_other_read_sees() {
 #[test]
 fn a_cluster_that_does_not_recover_fails_by_default() {
     let project = Project::new("store", "recovery");
-    let hangs = "sh -c 'test -e {data}/started && exec sleep 100; exec ./store serve {name} {data}'";
+    let hangs = "sh -c 'test -e {data}/started && exec sleep 999; exec ./store serve {name} {data}'";
     let crash = |node| {
         STORE.replace("./store serve {name} {data}", hangs)
             + &format!("[[fault]]\ncrash = {{ node = \"{node}\", at = \"1s\" }}")
@@ -145,7 +145,7 @@ fn a_cluster_that_does_not_recover_fails_by_default() {
     assert!(project.run(&crash("n2"), 1).contains("violated: invariant/ready-after-heal"));
     // A node that a fault keeps from ever being ready is no sign of a wrong pattern.
     let second_boot =
-        "sh -c 'test -e {data}/old && exec sleep 100; touch {data}/old; sleep 2; exec ./store serve {name} {data}'";
+        "sh -c 'test -e {data}/old && exec sleep 999; touch {data}/old; sleep 2; exec ./store serve {name} {data}'";
     let never = crash("all")
         .replace(hangs, second_boot)
         .replace(", at = ", ", max-down = \"any\", disk = \"keep-unsynced\", at = ");

@@ -3,7 +3,7 @@
 //   web query         fails unless the database answers once
 //   web poll POLICY   queries it twice a second
 //   web http POLICY   queries it for each request to /app on port 80; / redirects there
-// After a failed query, POLICY is `reconnect`, `exit`, or `ignore`.
+// After a failed query, POLICY is `reconnect`, `exit`, `hang` or `ignore`.
 #include <arpa/inet.h>
 #include <signal.h>
 #include <stdio.h>
@@ -52,6 +52,7 @@ static int query(const char *policy) {
     if (write(fd, &byte, 1) == 1 && read(fd, &byte, 1) == 1) return 1;
     puts("the query failed");
     if (!strcmp(policy, "exit")) exit(1);
+    if (!strcmp(policy, "hang")) pause();
     if (!strcmp(policy, "reconnect")) {
         close(fd);
         fd = -1;
@@ -60,12 +61,13 @@ static int query(const char *policy) {
 }
 
 static void serve_http(const char *policy) {
+    int failure = getenv("STATUS") ? atoi(getenv("STATUS")) : 503;
     for (int listener = listen_on(80);;) {
         int fd = accept(listener, NULL, NULL);
         char request[512] = "";
         if (read(fd, request, sizeof request - 1) > 0) {
             if (strncmp(request, "GET /app ", 9)) dprintf(fd, "HTTP/1.1 302 Found\r\nLocation: /app\r\n\r\n");
-            else dprintf(fd, "HTTP/1.1 %d \r\n\r\n", getenv("STANDBY") || !query(policy) ? 503 : 200);
+            else dprintf(fd, "HTTP/1.1 %d \r\n\r\n", !query(policy) || getenv("STANDBY") ? failure : 200);
         }
         close(fd);
     }

@@ -19,6 +19,9 @@ const POLL: Span = Span::millis(100);
 const QUIET: Span = Span::millis(20);
 const SETTLING_LIMIT: Span = Span::secs(10);
 
+/// A response that arrives this soon after the heal may be for a client that has given up.
+const RETRANSMISSIONS: Span = Span::secs(3);
+
 /// These take 25 s. A dependency that is still refusing connections by then is misconfigured.
 const STARTUP_RETRIES: u64 = 8;
 
@@ -53,6 +56,7 @@ impl Guest {
             Some((node, _)) => self.activity = Activity::Awaits(node),
             None => {
                 peers.on_start(self.me);
+                self.restarted_at = is_restart.then_some(self.now);
                 self.activity = Activity::StartingSince(self.now);
                 return true;
             }
@@ -68,6 +72,7 @@ impl Guest {
                 self.activity = Activity::Running;
             }
         }
+        let is_restarting = self.restarted_at.is_some_and(|at| self.now < at + SETTLING_LIMIT);
         let health = self.health.as_ref();
         let phase = match self.activity {
             _ if self.has_completed() => Phase::Completed,
@@ -79,7 +84,7 @@ impl Guest {
             Activity::Running if health.is_some() => Phase::Up,
             Activity::Running => Phase::Healthy,
         };
-        self.cluster.peers.borrow_mut().set_phase(self.me, phase);
+        self.cluster.peers.borrow_mut().set_phase(self.me, phase, is_restarting);
     }
 
     /// Returns the dependency whose outage explains an exit, if the service is restarted for that.
@@ -136,7 +141,8 @@ impl Guest {
         if let Activity::Awaits(node) = self.activity {
             return Some(format!("its restart waits for {}", self.config.name(node)));
         }
-        let is_recent = |last: Instant| last > healed_at && self.now.since(last) <= POLLING_INTERVAL.times(3);
+        let is_recent =
+            |last: Instant| last > healed_at + RETRANSMISSIONS && self.now.since(last) <= POLLING_INTERVAL.times(3);
         let is_silent = |polled: &NodeId| {
             let mut own = peers.servers(self.me).filter(|(server, _)| server == polled);
             let is_polled = own.any(|(_, contact)| contact.responses.is_some_and(|(_, last)| is_recent(last)));

@@ -90,6 +90,8 @@ pub(super) struct Guest {
     pub(super) probes: Probes,
     /// When this boot learned of the heal.
     healed_at: Option<Instant>,
+    /// The last start of the program after time 0.
+    restarted_at: Option<Instant>,
     /// `None` without a health check, and while the program does not run.
     health: Option<Health>,
     pub(super) checking: Checking,
@@ -151,6 +153,7 @@ impl Guest {
             activity: Activity::Stopped,
             probes: Probes::new(address, config.program.discovery.probes_of(me), false, now),
             healed_at: None,
+            restarted_at: None,
             health: None,
             checking: Checking::Never,
         };

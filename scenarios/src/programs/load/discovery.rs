@@ -142,7 +142,7 @@ impl Reader {
             limit,
             is_driven: self.program.client.is_some() || configures_clients(root, &self.program),
             awaits_jobs: root.get("fault").is_none() && stated.get("setup-jobs").is_none(),
-            checks_polls: root.get("heal").is_none(),
+            checks_polls: root.get("heal").is_none() && stated.get("probes").is_none(),
         };
         // Only a further run shows what follows an unhealthy service, or an installed `first_`.
         for _ in 0..3 {

@@ -14,7 +14,7 @@ use http::Response;
 
 const TIMEOUT: Span = Span::secs(5);
 
-/// The time between the probes of a port that works.
+/// The least time between the probes of a port that works.
 const INTERVAL: Span = Span::secs(1);
 
 /// The least time until a failed probe is repeated. It grows to an eighth of the outage.
@@ -26,20 +26,30 @@ const CONFIRMATIONS: u32 = 5;
 /// The redirects, and the requests without an HTTP response, that an exploration tries.
 const EXPLORATORY_REQUESTS: u32 = 3;
 
+/// The suffix of a target that allows rejections.
+const REJECTION: &str = " 4xx";
+
+/// The probes themselves may cause this status.
+const TOO_MANY_REQUESTS: u16 = 429;
+
 /// A port, with the path of a `GET` request if it speaks HTTP.
 #[derive(Clone, PartialEq, Eq)]
 pub(super) struct Target {
     pub(super) port: u16,
     pub(super) path: Option<String>,
+    /// Whether a status from 400 to 499 is normal, as for an API without a root page.
+    pub(super) allows_rejection: bool,
 }
 
 impl Target {
-    /// Reads `PORT` or `PORT/PATH`.
+    /// Reads `PORT`, `PORT/PATH` or `PORT/PATH 4xx`.
     pub(super) fn parse(text: &str) -> Option<Target> {
+        let allows_rejection = text.ends_with(REJECTION);
+        let text = text.strip_suffix(REJECTION).unwrap_or(text);
         let (port, path) = text.split_at(text.find('/').unwrap_or(text.len()));
         let port = port.parse().ok().filter(|port| *port > 0)?;
         let path = Some(path).filter(|path| !path.is_empty());
-        path.is_none_or(http::is_path).then(|| Target { port, path: path.map(str::to_owned) })
+        path.is_none_or(http::is_path).then(|| Target { port, path: path.map(str::to_owned), allows_rejection })
     }
 
     fn describe(&self) -> String {
@@ -52,7 +62,8 @@ impl Target {
 
 impl fmt::Display for Target {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}{}", self.port, self.path.as_deref().unwrap_or_default())
+        let suffix = if self.allows_rejection { REJECTION } else { "" };
+        write!(f, "{}{}{suffix}", self.port, self.path.as_deref().unwrap_or_default())
     }
 }
 
@@ -103,6 +114,9 @@ impl Port {
         Some(match http::parse(self.target.port, probe.response()) {
             _ if probe.is_connected() && self.target.path.is_none() => Ok(None),
             Response::Status(status @ 500.., _) => Err(Failure::Status(status)),
+            Response::Status(status @ 400.., _) if status != TOO_MANY_REQUESTS && !self.target.allows_rejection => {
+                Err(Failure::Status(status))
+            }
             Response::Status(_, redirect) => Ok(redirect),
             Response::OtherProtocol => Err(Failure::OtherProtocol),
             Response::Incomplete if probe.has_ended() && probe.is_connected() => Err(Failure::Closed),
@@ -120,6 +134,7 @@ impl Port {
                 *left -= 1;
                 self.target.path = Some(path);
             }
+            (Err(Failure::Status(400..500)), Some(_)) => self.target.allows_rejection = true,
             (Ok(_), _) => {
                 self.successes += 1;
                 let is_confirmed = self.target.path.is_none() || self.successes >= CONFIRMATIONS;
@@ -140,7 +155,7 @@ impl Port {
             + match self.failure {
                 Some(_) if self.successes > 0 => Span::millis(20),
                 Some(_) => backoff.clamp(RETRY, TIMEOUT),
-                None => backoff.max(INTERVAL),
+                None => backoff.clamp(INTERVAL, TIMEOUT),
             };
     }
 }
@@ -194,6 +209,12 @@ impl Probes {
         self.ports.iter().filter(|port| port.failure.is_none()).map(|port| (&port.target, port.since))
     }
 
+    /// Returns the HTTP targets whose requests reach the program.
+    pub(super) fn requests(&self) -> impl Iterator<Item = &Target> {
+        let open = self.ports.iter().filter(|port| port.failure != Some(Failure::Refused));
+        open.map(|port| &port.target).filter(|target| target.path.is_some())
+    }
+
     pub(super) fn receive(&mut self, packet: &Packet, now: Instant) {
         let mut probes = self.ports.iter_mut().filter_map(|port| port.probe.as_mut());
         if !probes.any(|probe| probe.receive(packet, now)) {
@@ -218,7 +239,7 @@ impl Probes {
                     old.close(now);
                     old.transmit(now, &mut packets);
                 }
-                let Target { port: number, path } = &port.target;
+                let Target { port: number, path, .. } = &port.target;
                 let request = path.as_ref().map(|path| http::request(*number, path)).unwrap_or_default();
                 self.started += 1;
                 port.probe = Some(Probe::new(SocketAddrV4::new(self.address, *number), self.started, request.into()));

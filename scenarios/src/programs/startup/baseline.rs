@@ -20,8 +20,12 @@ impl Startup<'_> {
     pub(super) fn explore_ports(&mut self, tries_http: bool) {
         for (node, member) in NodeId::all(self.config.nodes).zip(&mut self.members) {
             let ports = self.config.software(node).service.published.iter();
-            let tcp = ports.clone().map(|&port| Target { port, path: None });
-            let http = ports.filter(|_| tries_http).map(|&port| Target { port, path: Some("/".to_owned()) });
+            let tcp = ports.clone().map(|&port| Target { port, path: None, allows_rejection: false });
+            let http = ports.filter(|_| tries_http).map(|&port| Target {
+                port,
+                path: Some("/".to_owned()),
+                allows_rejection: false,
+            });
             let address = self.config.program.address(node.index(), self.config.nodes);
             member.guest.probes = Probes::new(address, tcp.chain(http).collect(), true, member.clock);
         }
@@ -58,18 +62,36 @@ impl Startup<'_> {
         found
     }
 
+    /// Returns the nodes whose traffic may come from requests that later runs do not send.
+    fn reached_by_other_requests(&self, kept: &[(NodeId, Target)]) -> BTreeSet<NodeId> {
+        let has_other = |node: &NodeId| {
+            self.members[node.index()].guest.probes.requests().any(|target| !kept.contains(&(*node, target.clone())))
+        };
+        let mut pending: Vec<NodeId> = NodeId::all(self.config.nodes).filter(has_other).collect();
+        let mut reached = BTreeSet::new();
+        while let Some(node) = pending.pop() {
+            if reached.insert(node) {
+                pending.extend(self.cluster.peers.borrow().servers(node).map(|(server, _)| server));
+            }
+        }
+        reached
+    }
+
     /// Returns the clients that have had regular responses until now, each with its server.
-    pub(super) fn polls(&self, origin: Span) -> Vec<(NodeId, NodeId)> {
+    pub(super) fn polls(&self, origin: Span, probes: &[(NodeId, Target)]) -> Vec<(NodeId, NodeId)> {
         let peers = self.cluster.peers.borrow();
         // A failover may move the traffic to another node that runs the same software.
         let is_replicated = |node: NodeId| self.config.program.group_of(node.index(), self.config.nodes).nodes > 1;
         let has_alternative = |server: NodeId, client: NodeId| {
             let image = |node| &self.config.software(node).container.reference;
             let mut others = NodeId::all(self.config.nodes).filter(|node| ![client, server].contains(node));
-            others.any(|node| image(node) == image(server))
+            let listens = |node: NodeId| self.members[node.index()].guest.host.machine.borrow().is_server();
+            others.any(|node| image(node) == image(server) && listens(node))
         };
+        let prompted = self.reached_by_other_requests(probes);
         let mut found = Vec::new();
-        for (client, member) in NodeId::all(self.config.nodes).zip(&self.members) {
+        for client in NodeId::all(self.config.nodes).filter(|client| !prompted.contains(client)) {
+            let member = &self.members[client.index()];
             for (server, contact) in peers.servers(client) {
                 let Some((first, last)) = contact.responses else { continue };
                 let gaps =

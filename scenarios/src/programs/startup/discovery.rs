@@ -61,7 +61,7 @@ pub(in crate::programs) struct Scope {
     pub(in crate::programs) is_driven: bool,
     /// Whether jobs may move into the start-up. A stated fault may be meant for them.
     pub(in crate::programs) awaits_jobs: bool,
-    /// Whether the recovery bound is the default, which is long enough for any polling client.
+    /// Whether runs have the same probes as this one, and enough time for any polling client.
     pub(in crate::programs) checks_polls: bool,
 }
 
@@ -176,7 +176,7 @@ fn explore(config: &Config, scope: Scope, tries_http: bool) -> Result<(Discovery
     }
     found.probes = ports.into_iter().map(|(node, target, _)| (node, target)).collect();
     if scope.checks_polls && !has_workload {
-        found.polls = startup.polls(seen.origin);
+        found.polls = startup.polls(seen.origin, &found.probes);
     }
     if scope.limit.is_none() {
         let slowest = seen.completions.values().max().and_then(|at| seen.seconds_until(*at));

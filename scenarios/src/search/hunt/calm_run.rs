@@ -1,24 +1,41 @@
 //! Runs programs once without faults, so that a broken set-up is not taken for the effect of one.
 
-use std::sync::Arc;
-
 use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Verdict;
 use shaketable_sim::time::Instant;
 
-use super::guide::{Guided, RunOrigin};
 use super::{Budget, Hunt, PreparedRun, count_doubt};
 use crate::registry::Abort;
 use crate::runtime::program::{MAELSTROM, NO_UNPLANNED_EXIT};
 use crate::scenario::{Expected, Scenario, Strategy};
+
+/// An exit in this many different start-ups is not a race, which would deserve a case.
+const STARTUPS: u64 = 3;
 
 fn needs_calm_run(scenario: &Scenario) -> bool {
     let expects_pass = matches!(scenario.expect.verdict, Expected::Pass);
     scenario.runtime.execution_model() >= Some(3) && scenario.config.get(MAELSTROM).is_none() && expects_pass
 }
 
+fn exits_in_startup(verdict: &Verdict) -> bool {
+    matches!(verdict, Verdict::Violation(violation) if violation.at == Instant::ZERO && violation.property == NO_UNPLANNED_EXIT)
+}
+
 impl Hunt<'_> {
+    /// Returns the first run of a scenario, if that was the one without faults.
+    pub(super) fn failed_calm_run(&self, lane: usize) -> Option<PreparedRun> {
+        let has_failed = !Remark::all(RemarkClass::Setup, &self.state.lanes[lane].coverage).is_empty();
+        has_failed.then(|| self.calm_run(lane))
+    }
+
+    fn calm_run(&self, lane: usize) -> PreparedRun {
+        let mut scenario = Scenario { strategy: Strategy::File, swarm: None, ..self.scenarios[lane].clone() };
+        scenario.plan.faults.clear();
+        let seed = Seed(self.store.base);
+        PreparedRun { lane, place: 0, seed, repeat: false, bug: None, guided: None, continued: Some(scenario) }
+    }
+
     /// Checks the scenarios that have no runs yet. A run that fails takes the place of the first.
     pub(super) fn run_without_faults(&mut self, budget: &Budget<'_>) {
         for (lane, hunted) in self.scenarios.iter().enumerate() {
@@ -34,18 +51,21 @@ impl Hunt<'_> {
     }
 
     fn check_setup(&mut self, lane: usize) {
-        let mut scenario = Scenario { strategy: Strategy::File, swarm: None, ..self.scenarios[lane].clone() };
-        scenario.plan.faults.clear();
-        let has_services = scenario.protocol.group_rules().any(|rules| rules.is_service);
+        let hunted = &self.scenarios[lane];
+        let has_services = hunted.protocol.group_rules().any(|rules| rules.is_service);
         let seed = Seed(self.store.base);
-        let guided = Some(Arc::new(Guided { scenario, seed, made: RunOrigin::Anew, planned: Vec::new() }));
-        let one = PreparedRun { lane, place: 0, seed, repeat: false, bug: None, guided, continued: None };
+        let one = self.calm_run(lane);
         let mut finished = one.attempt(self.scenarios);
         let Verdict::Violation(violation) = finished.attempt.run.verdict.clone() else { return };
         let summary = violation.story.first().map_or("", String::as_str);
         let reason = format!("a run without faults fails with {}: {summary}", violation.signature());
+        let fails_again = |group: u64| {
+            let other = Seed(seed.0 + group * hunted.runtime.seeds_per_startup(&hunted.config));
+            exits_in_startup(&one.subject(self.scenarios).run(other, None).verdict)
+        };
         let state = &mut self.state.lanes[lane];
-        let cannot_start = has_services && violation.at == Instant::ZERO && violation.property == NO_UNPLANNED_EXIT;
+        let cannot_start =
+            has_services && exits_in_startup(&finished.attempt.run.verdict) && (1..STARTUPS).all(fails_again);
         let remedy = match cannot_start {
             true => "correct its configuration, or omit the service; `inspect --boot` shows the whole start-up",
             false => "check the set-up first, because this failure is not the effect of a fault",

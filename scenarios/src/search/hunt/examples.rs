@@ -34,6 +34,7 @@ impl Hunt<'_> {
             let made = self.corpora.get(lane).map(|_| origin);
             let run =
                 (made.is_some() || !self.guided).then(|| self.prepare(&DueRun { lane, place: index, bug: None, made }));
+            let run = self.failed_calm_run(lane).filter(|_| index == 0).or(run);
             (index, run.map(|run| (run.subject(self.scenarios).scenario.clone(), run.seed)))
         };
         let lanes = self.state.lanes.iter().enumerate();

@@ -125,7 +125,7 @@ struct PreparedRun {
     bug: Option<&'static Bug>,
     /// The mutated run, if the search is guided.
     guided: Option<Arc<Guided>>,
-    /// The run with its known failures disabled, if there are any.
+    /// The run with its known failures disabled, if there are any, or the run without faults.
     continued: Option<Scenario>,
 }
 

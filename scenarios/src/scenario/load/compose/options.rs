@@ -26,7 +26,7 @@ pub(super) fn exempt(program: &mut Raw, option: &Spanned<&String>) -> Result<(),
         |kind, name| ParamError::new(option.at.clone(), format!("`--exempt` names the unknown {kind} `{name}`"));
     let classes = CLASSES.map(|(class, _)| class);
     if class != "all" && !classes.contains(&class) {
-        return Err(unknown("fault class", class).help(suggest(class, classes.into_iter())));
+        return Err(unknown("fault class", class).help(suggest(class, classes)));
     }
     let help = suggest(service, groups.entries().iter().map(|group| group.key.as_str()));
     let group = child(groups, &group_name(service)).ok_or_else(|| unknown("service", service).help(help))?;
