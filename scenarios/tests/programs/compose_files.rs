@@ -16,12 +16,12 @@ services:
     command: sh /tmp/show
     user: '0'
     environment: [COPY=$BUILT]
-    secrets: [disk, {source: variable, target: renamed, uid: '7', gid: '8', mode: 0440}]
+    secrets: [{source: disk, target: /tmp/disk}, {source: variable, target: renamed, uid: '7', gid: '8', mode: 0440}]
     configs: [{source: script, target: /tmp/show}, {source: inline, target: /tmp/inline, mode: '0555'}]
 secrets: {disk: {file: ./password}, variable: {environment: PLAIN}}
 configs: {script: {file: show.sh}, inline: {content: 'word={name}-$PLAIN'}}
 "#;
-    let script = "cd /run/secrets; sleep 1; echo fatal $(cat disk renamed) $(cat /tmp/inline) \
+    let script = "cd /run/secrets; sleep 1; echo fatal $(cat /tmp/disk renamed) $(cat /tmp/inline) \
                   $(stat -c %u:%g:%a:%s renamed /tmp/inline); exit 1";
     let files = [
         ("compose.yaml", compose),

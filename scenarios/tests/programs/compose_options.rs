@@ -105,6 +105,9 @@ fn the_variable_compose_file_selects_the_application() {
             common::command(&["run", ".", "--explain-seed=0"]).current_dir(&project.0).env(name, value).output();
         assert_contains(&String::from_utf8_lossy(&output.expect("it runs").stdout), &[&format!("WORD = \"{word}\"")]);
     }
+    let mut other = common::command(&["run", "deploy"]);
+    let output = other.current_dir(&project.0).env("COMPOSE_FILE", project.0.join("compose.yaml")).output();
+    assert_contains(&String::from_utf8_lossy(&output.expect("it runs").stderr), &["no scenario"]);
     fs::remove_file(project.0.join("compose.yaml")).expect("the file");
     assert_contains(&explain("."), &["outer-inner-deploy"]);
 }

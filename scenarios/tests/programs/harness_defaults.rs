@@ -194,6 +194,8 @@ fn only_a_workload_is_spared() {
     for lines in ["discovery.workload = []", "groups.app.faults = ['kill']", OLD_MODEL] {
         assert!(!harness.spares_app(lines), "{lines}");
     }
+    let exempt = harness.0.expect(&["run", "compose.yaml", "--exempt=app:network", "--explain-seed=0"], 0);
+    assert!(exempt.contains("workload = \"app\""), "an exemption must not add faults: {exempt}");
 }
 
 #[test]

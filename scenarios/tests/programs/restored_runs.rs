@@ -92,7 +92,8 @@ fn a_wrong_last_restored_run_has_all_runs_repeated() {
     // The case of a failure from before the restart is kept.
     let first = fails.windows(2).position(|pair| pair == [true, false]).unwrap();
     let last = (first + 1..16).find(|&seed| fails[seed]).unwrap();
-    write_scenario(&project, "remap 3", &format!("{first}..{}", last + 1));
+    // A hunt would continue past a log line, and so notice the wrong restore at once.
+    write_scenario(&project, "remap 3 exit", &format!("{first}..{}", last + 1));
     let hunt = format!("hunt --jobs=1 --strategy=file --from={first} --runs={}", last + 1 - first);
     for (command, pointer) in [("run --jobs=1", ""), (&hunt, "/found")] {
         assert!(compare(&project, command, pointer, 1).contains(RESTART));

@@ -30,7 +30,7 @@ const DOTENV: &str = "DB_PASSWORD=\"hush'{ip} \\\"x\"\nSPLIT_SECRET=\"hush-a 'hu
 /// Fails only if every value has arrived intact.
 const APP: &str = r#"
 printf '%s\n' "$@" "$CLOUD_KEY" "$URL" "$BROKER" "$HEADER" "$SIGNING" "$RAW_TOKEN" | cmp - expected || exec sleep 99
-sleep 1; echo "fatal: cannot reach $URL with $SIGNING"; exit 1
+sleep 2; echo "fatal: cannot reach $URL with $SIGNING"; exit 1
 "#;
 
 const EXPECTED: &str = "--token=hush-argument\nhush-a\nhush b\nhush-environment\ndb://app:hush'{ip} \"x@db/{hush-argument}\n\

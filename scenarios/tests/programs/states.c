@@ -88,7 +88,10 @@ int main(int argc, char **argv) {
     /* No snapshot can cover this: `mremap` needs one mapping, and the supervisor does not see it. */
     KIND("remap") {
         memory = adjacent_pages();
-        if (one_in(atoi(argv[2])) && mremap(memory, 2 * PAGE, 4 * PAGE, MREMAP_MAYMOVE) != MAP_FAILED) fputs("LOST\n", stderr);
+        if (one_in(atoi(argv[2])) && mremap(memory, 2 * PAGE, 4 * PAGE, MREMAP_MAYMOVE) != MAP_FAILED) {
+            if (argv[3]) exit(1);
+            fputs("LOST\n", stderr);
+        }
     }
     KIND("maps") { adjacent_pages(); fputs(fgets(text, sizeof text, fopen("/proc/self/maps", "r")), stderr); }
     KIND("seal") { fd = memfd_create("a", MFD_ALLOW_SEALING); ready(); SHOW(fcntl(fd, F_ADD_SEALS, F_SEAL_SEAL)); }

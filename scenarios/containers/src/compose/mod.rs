@@ -267,13 +267,15 @@ pub struct Mount {
     pub read_only: bool,
     /// Whether a volume starts empty instead of with the image's files.
     pub no_copy: bool,
+    /// Whether reports must mask the content of its file.
+    pub is_secret: bool,
     /// The directory of the volume that is mounted instead of its root.
     pub subpath: Option<String>,
 }
 
 impl Mount {
     fn of(source: MountSource) -> Mount {
-        Mount { source, read_only: false, no_copy: false, subpath: None }
+        Mount { source, read_only: false, no_copy: false, is_secret: false, subpath: None }
     }
 }
 

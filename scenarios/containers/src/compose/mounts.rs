@@ -37,7 +37,7 @@ impl Reader<'_> {
         if !target.starts_with('/') {
             return Err(Error::new(&node.at, format!("the mount target `{target}` is not an absolute path")));
         }
-        Ok(Some((clean(target.as_ref()).to_string_lossy().into_owned(), node.with(mount))))
+        Ok(Some((clean(target.as_ref()).to_string_lossy().replace(std::path::MAIN_SEPARATOR, "/"), node.with(mount))))
     }
 
     fn short_mount(&mut self, node: &Node) -> Result<(String, Mount), Error> {
@@ -58,7 +58,7 @@ impl Reader<'_> {
             Some(_) => MountSource::Volume(source.to_owned()),
         };
         let has = |wanted| modes.split(',').any(|mode| mode == wanted);
-        Ok((target.to_owned(), Mount { source, read_only: has("ro"), no_copy: has("nocopy"), subpath: None }))
+        Ok((target.to_owned(), Mount { read_only: has("ro"), no_copy: has("nocopy"), ..Mount::of(source) }))
     }
 
     fn long_mount(&mut self, node: &Node) -> Result<(String, Mount), Error> {
@@ -86,7 +86,7 @@ impl Reader<'_> {
         }
         let subpath = get(node, "volume").and_then(|options| get(options, "subpath"));
         let subpath = subpath.map_or(Ok(None), |path| self.optional_text(path))?.map(|path| path.value);
-        Ok((self.text(require(node, "target")?)?.value, Mount { source, read_only, no_copy, subpath }))
+        Ok((self.text(require(node, "target")?)?.value, Mount { read_only, no_copy, subpath, ..Mount::of(source) }))
     }
 
     /// Reads `TARGET[:OPTIONS]`. Returns the target and the mount.

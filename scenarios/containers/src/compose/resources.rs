@@ -108,7 +108,7 @@ impl Reader<'_> {
                 continue;
             };
             if let Some(source) = self.within(&layer.scope, |reader| reader.file_source(grant, key, node))? {
-                let mount = Mount { read_only: key == "file", ..Mount::of(source) };
+                let mount = Mount { read_only: key == "file", is_secret: grant.kind == "secret", ..Mount::of(source) };
                 draft.service.mounts.insert(target.clone(), grant.source.with(mount));
             }
         }
@@ -167,8 +167,10 @@ impl Reader<'_> {
                 && self.within(&layer.scope, |reader| reader.text(flags))?.value.split(',').any(|flag| flag == "bind")
             {
                 let path = self.within(&layer.scope, |reader| reader.path(device))?;
-                // Otherwise the image fills the volume, as it would an empty directory.
-                if self.host.locate(&self.directory.join(&path)).1 != FileKind::Missing {
+                let (real, kind) = self.host.locate(&self.directory.join(&path));
+                let is_empty = real.read_dir().is_ok_and(|mut entries| entries.next().is_none());
+                // Otherwise the image fills the volume.
+                if kind != FileKind::Missing && !is_empty {
                     return Ok(MountSource::Bind(path));
                 }
             }
@@ -208,6 +210,8 @@ impl Reader<'_> {
             for index in 0..drafts.len() {
                 for (name, read_only) in drafts[index].volumes_from.clone() {
                     let Some(source) = drafts.iter_mut().find(|draft| draft.service.name.value == name) else {
+                        let message = format!("the volumes of `{name}` are not mounted, because it does not run");
+                        self.warn(&drafts[index].service.name.at, &message);
                         continue;
                     };
                     for (target, mut mount) in shared_mounts(source) {

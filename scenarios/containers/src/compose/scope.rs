@@ -64,6 +64,11 @@ fn relative(file: &Path, directory: &Path) -> PathBuf {
     if file.is_absolute() { to } else { up.chain(to.iter().skip(shared)).collect() }
 }
 
+fn paths_in(list: Option<String>, separator: &str) -> Vec<PathBuf> {
+    let list = list.unwrap_or_default();
+    list.split(separator).filter(|path| !path.is_empty()).map(|path| clean(path.as_ref())).collect()
+}
+
 impl Reader<'_> {
     pub(super) fn within<T>(&mut self, scope: &Scope, read: impl FnOnce(&mut Self) -> T) -> T {
         let outer = std::mem::replace(&mut self.scope, scope.clone());
@@ -93,7 +98,8 @@ impl Reader<'_> {
     fn read_defaults(&mut self, at: &Position, given: &[PathBuf]) -> Result<bool, Error> {
         let mut files: Vec<PathBuf> = given.iter().map(|file| relative(file, &self.directory)).collect();
         if files.is_empty() {
-            files = self.paths_in("COMPOSE_ENV_FILES", ",");
+            let exported = paths_in(self.variable("COMPOSE_ENV_FILES"), ",");
+            files = exported.iter().map(|file| relative(file, &self.directory)).collect();
         }
         let is_disabled = self
             .variable("COMPOSE_DISABLE_ENV_FILE")
@@ -106,14 +112,15 @@ impl Reader<'_> {
         Ok(uses_dotenv)
     }
 
-    fn paths_in(&self, variable: &str, separator: &str) -> Vec<PathBuf> {
-        let list = self.variable(variable).unwrap_or_default();
-        list.split(separator).filter(|path| !path.is_empty()).map(|path| clean(path.as_ref())).collect()
-    }
-
     fn listed_files(&self) -> Vec<PathBuf> {
         let separator = self.variable("COMPOSE_PATH_SEPARATOR").filter(|separator| !separator.is_empty());
-        self.paths_in("COMPOSE_FILE", separator.as_deref().unwrap_or(":"))
+        // An exported value describes the working directory, and not one that an argument names.
+        let real = |directory: &Path| self.host.locate(&Path::new(".").join(directory)).0;
+        let list = match real(&self.directory) == real(Path::new("")) {
+            true => self.variable("COMPOSE_FILE"),
+            false => self.scope.defaults.get("COMPOSE_FILE").map(|list| list.value.clone()),
+        };
+        paths_in(list, separator.as_deref().unwrap_or(":"))
     }
 
     /// Sets the scope of the project, and returns its files.

@@ -1,11 +1,13 @@
 //! Examines the sources of bind mounts: unreadable files are omitted, and large directories become
 //! layers.
 
-use std::collections::BTreeSet;
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 
-use shaketable_containers::image::{self, BindSource, Cache};
+use shaketable_containers::image::{self, BindSource, Cache, Image};
 use shaketable_guest::container::{Content, Layer, Mount, Source, Volume, checkout_mode};
 use shaketable_sim::param::Raw;
 
@@ -61,7 +63,7 @@ impl Reader {
             ));
         }
         if files.is_large() {
-            let image = files.load(name, checkout_mode, &Cache::of_user()?)?;
+            let image = layer_of(&files, source, name)?;
             let layer = Layer { name: name.clone(), root: image.root.clone(), is_shared: *is_shared };
             self.program.layers.push((layer, image));
         }
@@ -77,6 +79,16 @@ impl Reader {
         }
         Ok(())
     }
+}
+
+/// A hunt loads each case that it saves, and must keep its files if the user edits them meanwhile.
+fn layer_of(files: &BindSource, source: &Path, name: &str) -> Result<Image, image::Error> {
+    static LOADED: Mutex<BTreeMap<(PathBuf, String), Image>> = Mutex::new(BTreeMap::new());
+    let mut loaded = LOADED.lock().unwrap_or_else(PoisonError::into_inner);
+    Ok(match loaded.entry((source.to_owned(), name.to_owned())) {
+        Entry::Occupied(known) => known.get().clone(),
+        Entry::Vacant(new) => new.insert(files.load(name, checkout_mode, &Cache::of_user()?)?).clone(),
+    })
 }
 
 fn warn(message: &str) {

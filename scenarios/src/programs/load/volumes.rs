@@ -111,6 +111,8 @@ fn volume<'a>(place: &'a Raw, base: &Path, binds: &mut Vec<PathBuf>) -> Result<(
     for option in options.split_terminator(',').filter(|option| !HOST_OPTIONS.contains(option)) {
         match option {
             "ro" | "rw" => volume.is_read_only = option == "ro",
+            // The scenario's loader has read the file, to mask its content.
+            "secret" => {}
             "nocopy" => volume.content = Content::Empty,
             _ if option.starts_with(SUBPATH) => volume.subpath = subpath(&option[SUBPATH.len()..], place)?,
             _ => {

@@ -33,7 +33,10 @@ impl Reader {
         let words = targets.filter(|target| !target.starts_with("not(")).flat_map(|target| target.split(['(', ')']));
         let named: Vec<usize> = words.filter_map(|word| self.group_named(word.trim())).collect();
         for (index, group) in self.program.groups.iter().enumerate() {
-            let classes = raw.get("groups").and_then(|groups| groups.get(group.name)?.get("faults"));
+            // A list that a label or an option implies has the position of its group. Such an
+            // exemption must not add faults.
+            let table = raw.get("groups").and_then(|groups| groups.get(group.name));
+            let classes = table.and_then(|table| table.get("faults").filter(|list| list.at != table.at));
             if named.contains(&index) || classes.is_some() {
                 found.workload.retain(|node| !self.program.members(index).contains(&node.index()));
             }

@@ -50,7 +50,10 @@ const CHECK_MARGIN: Span = Span::secs(2);
 const SETTLING: Span = Span::secs(30);
 
 /// A service that fails within this time has not started.
-const FALSE_START: Span = Span::secs(2);
+const FALSE_START: Span = Span::millis(500);
+
+/// The time that other seeds get for an early failure or restart.
+const RESTART_MARGIN: Span = Span::secs(2);
 
 /// What a scenario leaves for the discovery to decide.
 #[derive(Clone, Copy)]
@@ -209,9 +212,9 @@ impl Startup<'_> {
             }
         }
         let has_recovered = |at: &Span| is_early(*at) && *at + POLLING_INTERVAL < self.now;
-        events.extend(seen.failures.values().copied().filter(has_recovered).map(|at| at + FALSE_START));
+        events.extend(seen.failures.values().copied().filter(has_recovered).map(|at| at + RESTART_MARGIN));
         let has_false_start = scope.awaits_jobs && self.has_failed && self.now < seen.origin + FALSE_START;
-        events.extend(has_false_start.then_some(self.now + FALSE_START));
+        events.extend(has_false_start.then_some(self.now + RESTART_MARGIN));
         // Rounding keeps the times of runs the same after small changes to the programs.
         let step = Span::millis(100);
         let last = events.into_iter().max().filter(|last| *last > seen.origin);

@@ -30,12 +30,13 @@ pub(super) fn exempt(program: &mut Raw, option: &Spanned<&String>) -> Result<(),
     }
     let help = suggest(service, groups.entries().iter().map(|group| group.key.as_str()));
     let group = child(groups, &group_name(service)).ok_or_else(|| unknown("service", service).help(help))?;
+    let at = group.get("faults").unwrap_or(group).at.clone();
     let mut allowed = match take(group, "faults") {
         Some(Raw { kind: RawKind::List(items), .. }) => items,
         Some(single) => vec![single],
         None => classes.map(|class| text(option, class)).to_vec(),
     };
     allowed.retain(|item| class != "all" && item.kind != RawKind::Text(class.to_owned()));
-    set_default(group, "faults", Raw { at: option.at.clone(), kind: RawKind::List(allowed) });
+    set_default(group, "faults", Raw { at, kind: RawKind::List(allowed) });
     Ok(())
 }

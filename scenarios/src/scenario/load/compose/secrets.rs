@@ -1,6 +1,6 @@
 //! Substitutes the references to secrets in groups, whether Compose files or a case define them.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use shaketable_containers::compose::{self, Host, SECRET_PREFIX, SECRETS_DIRECTORY, Secrets};
 use shaketable_sim::param::{ParamError, Raw, RawKind};
@@ -36,7 +36,8 @@ pub(in crate::scenario::load) fn reveal(root: &mut Raw, file: &Path, included: &
         if key == "env" || key == MOUNTED_FILES || COMMANDS.contains(&key) {
             reveal_all(value, COMMANDS.contains(&key), &mut secrets, &mut included.errors);
         } else if key == "volumes" {
-            let contents = secret_files(value).into_iter().filter_map(|file| host.read(&base.join(file)).ok());
+            let files = secret_files(value).into_iter().flat_map(|source| files_at(base.join(source)));
+            let contents = files.filter_map(|file| host.read(&file).ok());
             included.variables.secrets.extend(contents.map(|content| content.trim().to_owned()));
         }
     }
@@ -45,13 +46,24 @@ pub(in crate::scenario::load) fn reveal(root: &mut Raw, file: &Path, included: &
     included.variables.files = secrets.paths;
 }
 
+/// Returns the entries of a directory, or else the path itself.
+fn files_at(path: PathBuf) -> Vec<PathBuf> {
+    let Ok(entries) = path.read_dir() else { return vec![path] };
+    let mut files: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
+    files.sort_unstable();
+    files
+}
+
 /// Returns the host's files that are mounted as secrets. Logs must not bring them into a case.
 fn secret_files(volumes: &Raw) -> Vec<&str> {
     match &volumes.kind {
         RawKind::List(items) => items.iter().flat_map(secret_files).collect(),
         RawKind::Text(item) => {
-            let secret = item.split_once(':').filter(|(_, target)| Path::new(target).starts_with(SECRETS_DIRECTORY));
-            secret.map(|(source, _)| source).into_iter().collect()
+            let mut parts = item.split(':');
+            let source = parts.next();
+            let has_usual_target = parts.next().is_some_and(|target| Path::new(target).starts_with(SECRETS_DIRECTORY));
+            let is_marked = parts.flat_map(|options| options.split(',')).any(|option| option == "secret");
+            source.filter(|_| has_usual_target || is_marked).into_iter().collect()
         }
         _ => Vec::new(),
     }

@@ -184,9 +184,10 @@ fn volume(target: &str, mount: &Spanned<Mount>, directory: &Path) -> Option<Raw>
             format!("{}:", Path::new(".").join(directory).join(path).components().collect::<PathBuf>().display())
         }
     };
-    let Mount { read_only, no_copy, subpath, .. } = &mount.value;
+    let Mount { read_only, no_copy, is_secret, subpath, .. } = &mount.value;
     let subpath = subpath.as_ref().filter(|_| !source.is_empty()).map(|path| format!("subpath={path}"));
-    let options = [read_only.then_some("ro"), no_copy.then_some("nocopy"), subpath.as_deref()];
+    let options =
+        [read_only.then_some("ro"), no_copy.then_some("nocopy"), is_secret.then_some("secret"), subpath.as_deref()];
     let options = options.into_iter().flatten().collect::<Vec<_>>().join(",");
     let separator = if options.is_empty() { "" } else { ":" };
     Some(text(mount, format!("{source}{target}{separator}{options}")))
