@@ -1,4 +1,5 @@
-//! The modules of the command-line crate form layers, and import only from lower ones.
+//! The modules of the command-line crate and of the supervisor form layers, and import only from
+//! lower ones.
 #![allow(clippy::disallowed_methods)] // It reads the sources.
 
 use std::fs;
@@ -32,6 +33,34 @@ const LAYERS: &[&str] = &[
     "registry",
 ];
 
+/// The subsystems of the supervisor, from top to bottom. Its `mod.rs` describes them.
+const SUBSYSTEMS: &[&str] = &[
+    "recording",
+    "snapshot",
+    "machine",
+    "scheduling",
+    "debugging",
+    "calls",
+    "kernel",
+    "state",
+    "breakpoints",
+    "data_directory",
+    "sandbox",
+    "x86_64",
+    "tracing",
+];
+
+/// A directory whose modules form layers.
+struct Layers {
+    directory: &'static str,
+    /// The start of an absolute path to one of its modules.
+    prefix: &'static str,
+    order: &'static [&'static str],
+}
+
+const PROGRAM: Layers = Layers { directory: "src", prefix: "crate::", order: LAYERS };
+const SUPERVISOR: Layers = Layers { directory: "guest/src/linux", prefix: "crate::linux::", order: SUBSYSTEMS };
+
 /// Returns the path at the start of a text, with its group in braces if it has one.
 fn leading_path(text: &str) -> &str {
     let mut depth = 0;
@@ -50,15 +79,16 @@ fn leading_path(text: &str) -> &str {
 }
 
 /// Returns the higher layers that a file names outside its comments and its inline tests.
-fn upward_imports(file: &Path, text: &str) -> Vec<String> {
+fn upward_imports(layers: &Layers, file: &Path, text: &str) -> Vec<String> {
     let file = file.with_extension("");
     let module: Vec<_> = file.iter().filter(|part| *part != "mod").collect();
-    let layer = LAYERS.iter().position(|layer| module[0] == *layer);
-    let allowed = &LAYERS[layer.unwrap_or_else(|| panic!("add the module of {} to LAYERS", file.display()))..];
+    let layer = layers.order.iter().position(|layer| module[0] == *layer);
+    let allowed =
+        &layers.order[layer.unwrap_or_else(|| panic!("add the module of {} to its layers", file.display()))..];
     let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
     let code: Vec<&str> = code.lines().filter(|line| !line.trim_start().starts_with("//")).collect();
     let (code, mut paths) = (code.join("\n"), Vec::new());
-    for root in ["crate::".to_owned(), "super::".repeat(module.len())] {
+    for root in [layers.prefix.to_owned(), "super::".repeat(module.len())] {
         code.split(&root).skip(1).for_each(|rest| names(&[], leading_path(rest), &mut paths));
     }
     paths.into_iter().filter_map(|path| path.into_iter().next()).filter(|top| !allowed.contains(&&**top)).collect()
@@ -70,19 +100,35 @@ fn test_modules(file: &Path, text: &str) -> Vec<PathBuf> {
     names.map(|name| file.with_file_name(name)).collect()
 }
 
-#[test]
-fn no_import_points_upwards() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+/// Returns the files in the layers with their content, except those that only tests compile.
+fn files_of(layers: &Layers) -> Vec<(PathBuf, String)> {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join(layers.directory);
     let read = |file: PathBuf| {
         (file.strip_prefix(&root).expect("a source").to_owned(), fs::read_to_string(file).expect("text"))
     };
     let mut files: Vec<(PathBuf, String)> = sources(&root).into_iter().map(read).collect();
     let tests: Vec<PathBuf> = files.iter().flat_map(|(file, text)| test_modules(file, text)).collect();
-    files.retain(|(file, _)| !tests.iter().any(|test| file.with_extension("").starts_with(test)));
+    files.retain(|(file, _)| file != "mod.rs" && !tests.iter().any(|test| file.with_extension("").starts_with(test)));
     assert!(files.len() > 150, "only {} files were checked", files.len());
-    let found = files.iter().map(|(file, text)| (file, upward_imports(file, text)));
-    let found: Vec<_> = found.filter(|(_, layers)| !layers.is_empty()).collect();
-    assert!(found.is_empty(), "these files import from higher layers: {found:#?}");
+    files
+}
+
+#[test]
+fn no_import_points_upwards() {
+    for layers in [PROGRAM, SUPERVISOR] {
+        let files = files_of(&layers);
+        let found = files.iter().map(|(file, text)| (file, upward_imports(&layers, file, text)));
+        let found: Vec<_> = found.filter(|(_, layers)| !layers.is_empty()).collect();
+        assert!(found.is_empty(), "these files import from higher layers: {found:#?}");
+    }
+}
+
+#[test]
+fn only_one_subsystem_knows_the_instruction_set() {
+    let is_specific = |text: &str| ["iced_x86", "user_regs_struct", "X86_64"].iter().any(|name| text.contains(name));
+    let specific = files_of(&SUPERVISOR).into_iter().filter(|(_, text)| is_specific(text)).map(|(file, _)| file);
+    let (inside, outside): (Vec<_>, Vec<_>) = specific.partition(|file| file.starts_with("x86_64"));
+    assert!(!inside.is_empty() && outside.is_empty(), "move these files to `x86_64`: {outside:?}");
 }
 
 #[test]
@@ -98,6 +144,8 @@ fn each_form_of_an_upward_import_is_detected() {
         ("sweep/tally.rs", "#[cfg(test)]\nmod tests {\n    use crate::cases;\n}", &[]),
     ];
     for (file, text, expected) in cases {
-        assert_eq!(upward_imports(Path::new(file), text), expected, "{text}");
+        assert_eq!(upward_imports(&PROGRAM, Path::new(file), text), expected, "{text}");
     }
+    let imports = "use crate::linux::kernel::Kernel;\nuse crate::model::file::File;";
+    assert_eq!(upward_imports(&SUPERVISOR, Path::new("state/task.rs"), imports), ["kernel"]);
 }

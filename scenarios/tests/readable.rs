@@ -184,9 +184,14 @@ fn circles(crate_name: &str) -> Vec<Vec<String>> {
 
 #[test]
 fn few_files_import_each_other_in_a_circle() {
-    for (crate_name, most) in
-        [("sim", 14), ("protocols", 0), ("reports", 4), ("scenarios", 2), ("scenarios/histories", 2)]
-    {
+    for (crate_name, most) in [
+        ("sim", 14),
+        ("protocols", 0),
+        ("reports", 4),
+        ("scenarios", 2),
+        ("scenarios/histories", 2),
+        ("scenarios/guest", 10),
+    ] {
         let circles = circles(crate_name);
         let files: usize = circles.iter().map(Vec::len).sum();
         assert!(files <= most, "{crate_name}: {files} files in circles, {most} at most: {circles:#?}");

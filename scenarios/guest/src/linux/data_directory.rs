@@ -12,7 +12,6 @@ use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::os::unix::fs::{FileExt, MetadataExt, PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
-use nix::fcntl::{OFlag, OpenHow, ResolveFlag, openat2};
 use nix::libc;
 use nix::sys::stat::{Mode, SFlag, mknod};
 use nix::unistd::{Whence, lseek};
@@ -20,9 +19,8 @@ use shaketable_sim::faults::DiskTrouble;
 use shaketable_sim::protocol::internal::DiskCounts;
 
 use self::adoption::Adoption;
-pub(super) use self::sharing::Members;
-use super::identity::Identity;
-use super::root::{Mount, Root, sorted_entries};
+use crate::linux::sandbox::root::{Mount, Root, sorted_entries};
+use crate::linux::tracing::identity::Identity;
 use crate::model::abi::{Nanos, SECOND};
 use crate::model::disk::aio::Context;
 use crate::model::disk::{Attribute, Content, Disk, Id, Inode, Kind, PAGE, Sequence, Target};
@@ -140,19 +138,6 @@ pub(super) fn open(path: &Path, metadata: &Metadata) -> io::Result<File> {
 /// Opens a file for writing, whatever its mode.
 pub(super) fn open_for_writing(path: &Path, metadata: &Metadata) -> io::Result<File> {
     with_mode(path, metadata, 0o200, || File::options().write(true).open(path))
-}
-
-/// Opens a path with `O_PATH` as a guest would, given the guest's root.
-pub(super) fn open_in_root(root: &Path, path: &Path) -> io::Result<File> {
-    let how = OpenHow::new().flags(OFlag::O_PATH | OFlag::O_CLOEXEC).resolve(ResolveFlag::RESOLVE_IN_ROOT);
-    let root = File::open(root)?;
-    loop {
-        match openat2(&root, path, how) {
-            // The kernel gives up on `..` if any process on the host renames something meanwhile.
-            Err(nix::Error::EAGAIN) => {}
-            result => return Ok(result?.into()),
-        }
-    }
 }
 
 /// Returns how reports name a path: relative to the data directory if it is inside.

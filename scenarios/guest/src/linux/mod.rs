@@ -1,69 +1,48 @@
 //! The supervisor: it traces the processes of a machine, and maps their system calls to the models.
 //!
-//! - `sys` holds all `unsafe` code. `tracee` and `memory` control a stopped thread.
-//! - `sandbox` creates the namespaces, `root` the file system, and `procfs` its `/proc`.
-//! - `kernel` is the state of a machine; `run` schedules its threads; `lifecycle` and `signals`
-//!   start, interrupt and end them. `init` lets a program be process 1.
-//! - `calls` lists the system calls in a table and implements them. `filter` traps them.
-//! - `vdso`, `instructions`, `cpuid` and `spin` handle what needs no system call: reading the
-//!   clock, `rdtsc` and `cpuid`, and spin loops. `patch` traps instructions that the host cannot.
-//! - `breakpoints` preempts threads and records coverage. `voidstar` serves instrumented programs.
-//! - `stack` describes a stuck thread. `elf` reads binaries for it and for `patch`.
+//! Each subsystem imports only from later ones. `scenarios/tests/layers.rs` checks that.
+//!
+//! - `recording` repeats or skips the requests to a machine, and decides when to take a snapshot.
+//! - `snapshot` saves and restores a machine.
+//! - `machine` implements the requests of [`Machine`](crate::Machine).
+//! - `scheduling` runs threads one at a time, and preempts them.
+//! - `debugging` lists system calls and host files, and hands processes to a debugger.
+//! - `calls` lists the system calls in a table, traps them and implements them.
+//! - `kernel` owns the state of a machine. It ends processes, sends signals, and generates `/proc`.
+//!
+//! The remaining subsystems do not know [`Kernel`]:
+//!
+//! - `state` has the threads, the processes, and the state of each family of calls.
+//! - `breakpoints` reads binaries and plants breakpoints, for preemption and coverage.
 //! - `data_directory` connects the real files to the durability model.
-//! - `snapshot` saves and restores a machine, with `remote`, `boot` and `identity`. `recording`
-//!   decides when.
-//! - `inspection` lists system calls and host files, and hands processes to a debugger.
+//! - `sandbox` creates the namespaces and the file system.
+//! - `x86_64` has the registers, the machine code and the emulated instructions.
+//! - `tracing` waits for threads, and accesses their memory and status.
 
 #![allow(clippy::disallowed_methods)] // It sets up machines through the files in `/proc`.
 
-mod boot;
 mod breakpoints;
-mod call;
 mod calls;
-mod console;
-mod cpuid;
 mod data_directory;
-mod elf;
-mod filter;
-mod identity;
-mod image;
-mod init;
-mod inspection;
-mod instructions;
-mod jobs;
+mod debugging;
 mod kernel;
-mod lifecycle;
-mod memory;
-mod patch;
-mod procfs;
+mod machine;
 mod recording;
-mod records;
-mod remote;
-mod root;
-mod run;
 mod sandbox;
-mod signals;
+mod scheduling;
 mod snapshot;
-mod spin;
-mod stack;
-mod status;
-mod sys;
-mod task;
-mod ticker;
-mod tracee;
-mod tracer;
-mod vdso;
-mod voidstar;
-
-pub(crate) use breakpoints::function_coverage;
-pub(crate) use calls::socket::neighbors::SharedSockets;
-pub(crate) use cpuid::describe as processor;
-pub(crate) use kernel::Kernel;
-pub(crate) use recording::Recorded;
-pub(crate) use root::{SharedDisk, index_image};
-pub(crate) use tracer::unrestricted;
+mod state;
+mod tracing;
+mod x86_64;
 
 use crate::Error;
+pub(crate) use breakpoints::function_coverage;
+pub(crate) use kernel::Kernel;
+pub(crate) use recording::Recorded;
+pub(crate) use sandbox::root::{SharedDisk, index_image};
+pub(crate) use sandbox::tracer::unrestricted;
+pub(crate) use state::sockets::SharedSockets;
+pub(crate) use x86_64::cpuid::describe as processor;
 
 impl From<nix::Error> for Error {
     #[track_caller]

@@ -17,8 +17,8 @@ use shaketable_sim::time::{Instant, Ppm, Span};
 
 use self::pool::Reservation;
 use self::request::{Request, Response, Rng};
-use super::kernel::Kernel;
-use super::snapshot::Exposure;
+use crate::linux::kernel::Kernel;
+use crate::linux::state::exposure::Exposure;
 use crate::{Command, Config, Error, Job, Machine, Output, Packet, Process, Restorable, Snapshot, cache};
 
 /// A recording ends at this many bytes of requests, or of responses.

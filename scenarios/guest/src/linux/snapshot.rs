@@ -9,7 +9,6 @@
 
 mod channel;
 mod descriptors;
-mod exposure;
 mod process;
 mod shared_memory;
 mod thread;
@@ -19,19 +18,19 @@ use std::fs::File;
 use std::path::PathBuf;
 use std::rc::Rc;
 
-use self::descriptors::OpenFiles;
-pub(super) use self::exposure::Exposure;
-use self::process::FrozenProcess;
-use self::shared_memory::SharedMemory;
-use self::tree::Tree;
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::unistd::Pid;
 
-use super::boot::{Boot, ProcessGuard};
-use super::data_directory::Mapped;
-use super::identity::Identity;
-use super::kernel::Kernel;
-use super::memory::Memory;
+use self::descriptors::OpenFiles;
+use self::process::FrozenProcess;
+use self::shared_memory::SharedMemory;
+use self::tree::Tree;
+use crate::linux::data_directory::Mapped;
+use crate::linux::kernel::Kernel;
+use crate::linux::sandbox::boot::{Boot, ProcessGuard};
+use crate::linux::state::exposure::Exposure;
+use crate::linux::tracing::identity::Identity;
+use crate::linux::tracing::memory::Memory;
 use crate::model::disk::Id;
 use crate::model::duplicate::{Copier, Duplicate};
 use crate::{Error, Restorable, Snapshot};
@@ -66,7 +65,7 @@ impl Kernel {
     fn save_models(&self) -> Result<Models, Error> {
         macro_rules! copy {
             (deep [$($deep:ident),*] clone [$($plain:ident),*]) => {{
-                let Kernel { config: _, root: _, sandbox: _, exposure: _, $($deep,)* $($plain,)* } = self;
+                let Kernel { config: _, root: _, sandbox: _, exposure: _, proc_entries: _, $($deep,)* $($plain,)* } = self;
                 let mut copier = Copier::default();
                 $(let $deep = $deep.duplicate(&mut copier);)*
                 $(let $plain = Clone::clone($plain);)*

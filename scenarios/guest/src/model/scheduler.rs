@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use shaketable_sim::rng::Stream;
 
-use super::abi::{ERR, Events, HUP, Nanos};
+use super::abi::{ERR, Events, HUP, MICROSECOND, Nanos};
 use super::clock::{Clock, Deadline, Time};
 use super::duplicate::{Copier, Duplicate, duplicate};
 use super::epoll::Pollable;
@@ -13,6 +13,9 @@ use super::file::File;
 
 /// A thread or process id, as guests see it.
 pub(crate) type Tid = i32;
+
+/// How far a machine's clock may run ahead of the simulator's before it gets new input.
+pub(crate) const SLICE: Nanos = 200 * MICROSECOND;
 
 /// After each system call, the next thread is drawn anew with odds of one in this many.
 const PREEMPTION_ODDS: u64 = 8;

@@ -6,14 +6,12 @@ use std::ops::Range;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
-use iced_x86::{FlowControl, Instruction, Mnemonic, OpKind, Register};
 use object::ReadCache;
 
 use super::coverage::Reached;
-use super::{INT3, go};
-use crate::linux::elf::{Elf, demangle};
-use crate::linux::patch::reachable_instructions;
-use crate::linux::tracee::SYSCALL;
+use super::go;
+use crate::linux::tracing::elf::{Elf, demangle};
+use crate::linux::x86_64::sites;
 
 /// The most bytes of code in one file, and in the cache.
 const MAX_CODE: usize = 512 << 20;
@@ -88,11 +86,9 @@ impl Binary {
         found.sort_by_key(|(range, name)| (range.start, name.is_empty(), name.len()));
         let (mut functions, mut end) = (Vec::new(), 0);
         for (range, name) in found {
-            let Some(code @ [first, ..]) = binary.bytes(range.clone()).filter(|_| range.start >= end) else { continue };
+            let Some(code @ [_, ..]) = binary.bytes(range.clone()).filter(|_| range.start >= end) else { continue };
             end = range.end;
-            // The supervisor makes threads repeat a `syscall`, and expects no breakpoint there.
-            let can_break = *first != INT3 && !code.starts_with(&SYSCALL.to_le_bytes());
-            if can_break && !UNTOUCHED.iter().any(|prefix| name.starts_with(prefix)) {
+            if sites::can_break(code) && !UNTOUCHED.iter().any(|prefix| name.starts_with(prefix)) {
                 functions.push(Function { range, symbol: format!("{name:.MAX_NAME$}"), sites: OnceLock::new() });
             }
         }
@@ -118,23 +114,7 @@ impl Binary {
         let Function { range, sites, .. } = &self.functions[index];
         sites.get_or_init(|| {
             let code = self.bytes(range.clone()).filter(|code| code.len() <= MAX_FUNCTION);
-            let (mut instructions, mut end) = (reachable_instructions(code.unwrap_or_default()), 0);
-            instructions.sort_by_key(Instruction::ip);
-            // A jump over a `lock` prefix leads into the middle of another instruction.
-            instructions.retain(|one| {
-                let is_whole = one.ip() >= end;
-                end = end.max(one.next_ip());
-                is_whole && may_share_memory(one)
-            });
-            instructions.iter().map(|one| range.start + one.ip()).collect()
+            sites::shared_accesses(code.unwrap_or_default()).into_iter().map(|offset| range.start + offset).collect()
         })
     }
-}
-
-fn may_share_memory(instruction: &Instruction) -> bool {
-    let accesses = instruction.op_kinds().any(|kind| kind == OpKind::Memory)
-        && instruction.memory_base() != Register::RSP
-        && instruction.segment_prefix() != Register::FS;
-    let calls = matches!(instruction.flow_control(), FlowControl::Call | FlowControl::IndirectCall);
-    (accesses || calls) && !matches!(instruction.mnemonic(), Mnemonic::Lea | Mnemonic::Nop | Mnemonic::Syscall)
 }

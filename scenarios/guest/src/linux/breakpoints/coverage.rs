@@ -10,14 +10,14 @@ use shaketable_sim::digest::digest_of;
 
 use super::binary::Function;
 use super::module::Module;
-use crate::linux::{vdso, voidstar};
+use crate::linux::x86_64::{vdso, voidstar};
 use crate::{Error, coverage};
 
 /// By a digest of the code, so that copies of a file share an entry.
 static FILES: Mutex<BTreeMap<u64, Arc<Reached>>> = Mutex::new(BTreeMap::new());
 
 /// The coverage of one file.
-pub(super) struct Reached {
+pub(in crate::linux) struct Reached {
     /// The least of its paths.
     path: Mutex<String>,
     functions: Arc<[Function]>,
@@ -25,7 +25,7 @@ pub(super) struct Reached {
 }
 
 /// Plants breakpoints at the functions of a new module that no thread has entered yet.
-pub(super) fn watch(module: &Module, host: Pid) -> Result<(), Error> {
+pub(in crate::linux) fn watch(module: &Module, host: Pid) -> Result<(), Error> {
     let Module { binary, path, .. } = module;
     if !coverage::is_enabled() || [vdso::PATH, voidstar::PATH].contains(&path.as_str()) {
         return Ok(());
@@ -46,7 +46,7 @@ pub(super) fn watch(module: &Module, host: Pid) -> Result<(), Error> {
 }
 
 /// Records that a thread has executed an address.
-pub(super) fn note(module: &Module, address: u64) {
+pub(in crate::linux) fn note(module: &Module, address: u64) {
     if let Some(reached) = module.binary.reached.get()
         && let Some(index) = module.function_at(address)
     {

@@ -4,9 +4,9 @@ use std::ops::Range;
 
 use memchr::{memchr, memmem};
 
-use super::INT3;
 use super::binary::{Binary, MAX_NAME};
-use crate::linux::elf::Elf;
+use crate::linux::tracing::elf::Elf;
+use crate::linux::x86_64::sites::INT3;
 
 /// The header after its first byte, which is the version: the magic number and sizes for x86-64.
 const HEADER: [u8; 7] = [0xff, 0xff, 0xff, 0, 0, 1, 8];

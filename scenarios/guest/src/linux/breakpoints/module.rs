@@ -8,20 +8,20 @@ use std::sync::Arc;
 use nix::sys::ptrace;
 use nix::unistd::Pid;
 
-use super::INT3;
 use super::binary::Binary;
 use crate::Error;
-use crate::linux::elf;
-use crate::linux::status::Mapping;
-use crate::linux::sys::PAGE;
+use crate::linux::tracing::elf;
+use crate::linux::tracing::status::Mapping;
+use crate::linux::tracing::sys::PAGE;
+use crate::linux::x86_64::sites::INT3;
 
 /// Many breakpoints are planted in pieces of this size.
 const CHUNK: u64 = 16 * PAGE as u64;
 
 #[derive(Clone)]
-pub(super) struct Module {
-    pub(super) range: Range<u64>,
-    pub(super) path: String,
+pub(in crate::linux) struct Module {
+    pub(in crate::linux) range: Range<u64>,
+    pub(in crate::linux) path: String,
     pub(super) binary: Arc<Binary>,
     /// What the loader has added to the addresses of the file.
     bias: u64,
@@ -29,7 +29,7 @@ pub(super) struct Module {
 }
 
 impl Module {
-    pub(super) fn open(host: Pid, mapping: &Mapping) -> Option<Module> {
+    pub(in crate::linux) fn open(host: Pid, mapping: &Mapping) -> Option<Module> {
         let binary = Binary::load(&elf::open_mapped(host, mapping)?)?;
         let start = mapping.range.start.wrapping_sub(mapping.offset).wrapping_add(binary.offset);
         let bias = start.wrapping_sub(binary.address);
@@ -37,28 +37,28 @@ impl Module {
     }
 
     /// Returns whether a mapping is still this one. Its file may have been renamed or deleted.
-    pub(super) fn is(&self, mapping: &Mapping) -> bool {
+    pub(in crate::linux) fn is(&self, mapping: &Mapping) -> bool {
         self.range == mapping.range && self.inode == mapping.inode
     }
 
-    pub(super) fn file_name(&self) -> &str {
+    pub(in crate::linux) fn file_name(&self) -> &str {
         self.path.rsplit('/').next().unwrap_or_default()
     }
 
-    pub(super) fn function_at(&self, address: u64) -> Option<usize> {
+    pub(in crate::linux) fn function_at(&self, address: u64) -> Option<usize> {
         self.binary.function_at(address.wrapping_sub(self.bias))
     }
 
-    pub(super) fn entry(&self, function: usize) -> u64 {
+    pub(in crate::linux) fn entry(&self, function: usize) -> u64 {
         self.binary.functions[function].range.start.wrapping_add(self.bias)
     }
 
-    pub(super) fn relocate(&self, address: u64) -> u64 {
+    pub(in crate::linux) fn relocate(&self, address: u64) -> u64 {
         address.wrapping_add(self.bias)
     }
 
     /// Returns the function, the file, and the address as `addr2line` takes it.
-    pub(super) fn describe(&self, address: u64) -> String {
+    pub(in crate::linux) fn describe(&self, address: u64) -> String {
         let place = format!("{}+{:#x}", self.file_name(), address.wrapping_sub(self.bias));
         match self.function_at(address).map(|index| &self.binary.functions[index]) {
             Some(function) if !function.symbol.is_empty() => format!("in {:.160} at {place}", function.name()),
@@ -71,7 +71,7 @@ impl Module {
     }
 
     /// Plants a breakpoint at the entry of each selected function.
-    pub(super) fn plant_entries(&self, host: Pid, select: impl FnMut(&usize) -> bool) -> Result<(), Error> {
+    pub(in crate::linux) fn plant_entries(&self, host: Pid, select: impl FnMut(&usize) -> bool) -> Result<(), Error> {
         let entries = (0..self.binary.functions.len()).filter(select).map(|index| self.entry(index));
         let entries: Vec<u64> = entries.filter(|entry| self.range.contains(entry)).collect();
         let memory = File::options().read(true).write(true).open(format!("/proc/{host}/mem"))?;
@@ -93,7 +93,7 @@ impl Module {
     }
 
     /// Plants a breakpoint, unless the code has been unmapped or changed.
-    pub(super) fn plant(&self, host: Pid, address: u64) -> Result<(), Error> {
+    pub(in crate::linux) fn plant(&self, host: Pid, address: u64) -> Result<(), Error> {
         let is_intact = |(at, &byte): (u64, &u8)| byte == INT3 || self.original(at).is_none_or(|own| own == byte);
         match read_word(host, address) {
             Some(word) if self.range.contains(&address) && (address & !7..).zip(&word).all(is_intact) => {
@@ -104,7 +104,7 @@ impl Module {
     }
 
     /// Removes a breakpoint. Returns whether there was one.
-    pub(super) fn remove(&self, host: Pid, address: u64) -> Result<bool, Error> {
+    pub(in crate::linux) fn remove(&self, host: Pid, address: u64) -> Result<bool, Error> {
         match (read_word(host, address), self.original(address)) {
             (Some(word), Some(original)) if word[address as usize % 8] == INT3 && original != INT3 => {
                 write_byte(host, address, word, original).map(|()| true)

@@ -11,42 +11,20 @@ mod sigio;
 mod terminals;
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
-use std::rc::{Rc, Weak};
+use std::rc::Rc;
 
 use nix::libc;
 
-use self::shared_locks::SharedLocks;
-use self::sigio::Watch;
-use self::terminals::Terminals;
 use crate::Error;
-use crate::linux::call::{Call, Failure, Fd, OK, Outcome, Pointer, Reply};
 use crate::linux::kernel::Kernel;
-use crate::linux::memory::i32_at;
+use crate::linux::state::call::{Call, Failure, Fd, OK, Outcome, Pointer, Reply};
+use crate::linux::tracing::memory::i32_at;
 use crate::model::abi::{EBADF, EINVAL};
 use crate::model::clock::Clock;
 use crate::model::counters::{EventFd, Timer};
-use crate::model::duplicate::duplicate;
 use crate::model::epoll::Epoll;
 use crate::model::file::{File, Kind};
-use crate::model::pipe::{CAPACITY, Fifo, pipe};
-use crate::model::scheduler::Tid;
-
-/// The device and inode numbers of a file on the host.
-type Inode = (u64, u64);
-
-/// The state that the descriptors of a machine share.
-#[derive(Default)]
-pub(in crate::linux) struct Descriptors {
-    fifos: BTreeMap<Inode, Weak<Fifo>>,
-    /// For each thread that is blocked in `F_SETLKW`, the process that holds the lock.
-    lock_waits: BTreeMap<Tid, Tid>,
-    shared_locks: SharedLocks,
-    watches: Vec<Watch>,
-    terminals: Terminals,
-}
-
-duplicate!(Descriptors: deep [fifos, watches, terminals] clone [lock_waits, shared_locks]);
+use crate::model::pipe::{CAPACITY, pipe};
 
 impl Kernel {
     pub(in crate::linux) fn install(&mut self, call: &Call, fd: i64, file: Rc<File>) -> Reply {

@@ -11,13 +11,13 @@ use std::path::{Path, PathBuf};
 use nix::fcntl::{AT_FDCWD, AtFlags};
 use nix::libc;
 
-use super::storage::descriptor_path;
 use crate::Point;
-use crate::linux::call::{Call, Failure, Fd, OK, Outcome, Pointer, Reply};
-use crate::linux::data_directory::{open_in_root, report_path};
-use crate::linux::identity::Identity;
+use crate::linux::data_directory::report_path;
 use crate::linux::kernel::Kernel;
-use crate::linux::procfs::descriptor_of;
+use crate::linux::kernel::procfs::descriptor_of;
+use crate::linux::sandbox::root::paths::open_in_root;
+use crate::linux::state::call::{Call, Failure, Fd, OK, Outcome, Pointer, Reply, descriptor_path};
+use crate::linux::tracing::identity::Identity;
 use crate::model::abi::Errno;
 use crate::model::disk::{Entry, Id};
 

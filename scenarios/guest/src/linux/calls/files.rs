@@ -15,94 +15,17 @@ mod setattr;
 mod stat;
 mod tracking;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs::Metadata;
 use std::os::unix::fs::MetadataExt;
-use std::rc::{Rc, Weak};
-
-use crate::Access;
-use crate::linux::call::{Call, Fd};
-use crate::linux::identity::Identity;
-use crate::linux::kernel::Kernel;
-use crate::linux::root::Root;
-use crate::model::clock::Clock;
-use crate::model::duplicate::duplicate;
-use crate::model::file::File;
-use crate::model::metadata::{ImageFile, Inode, Inodes, Key, Owner, Timestamp};
-use crate::model::scheduler::Tid;
 
 pub(super) use self::listing::Layout;
 pub(super) use self::lookup::Target;
 pub(super) use self::setattr::TimeFormat;
-
-/// The number of deleted files whose metadata is kept, because a power loss may bring them back.
-const KEPT_DELETED: usize = 1 << 14;
-
-/// The file metadata that the supervisor keeps.
-#[derive(Default)]
-pub(in crate::linux) struct Files {
-    /// The inode numbers that guests see.
-    numbers: BTreeMap<Key, u64>,
-    /// The last number on each of the machine's devices, and under `None` on all others.
-    last_numbers: BTreeMap<Option<u64>, u64>,
-    /// The machine's devices. This and `started` are set at the first system call.
-    devices: Vec<u64>,
-    /// The time of the writable files that no guest has created.
-    started: Option<Timestamp>,
-    inodes: Inodes,
-    /// The changed files of the image, with a descriptor for each name.
-    pinned: BTreeMap<Key, Vec<Rc<std::fs::File>>>,
-    /// The files without a name, oldest first.
-    deleted: VecDeque<Key>,
-    /// The deleted files whose watches end when they are closed.
-    lingering: BTreeSet<Key>,
-    /// Whether each of the host's files belongs to the scenario.
-    in_scenario: BTreeMap<Key, bool>,
-    /// The descriptors of real files, from their first use.
-    descriptors: BTreeMap<(Tid, Fd), Rc<tracking::OpenFile>>,
-    inotify: Vec<Weak<File>>,
-    /// The union of the masks of all watches since there was last no inotify instance.
-    watched_events: u32,
-    last_cookie: u32,
-    listings: listing::Listings,
-    /// The accesses to the host's files that have been reported.
-    accesses: BTreeSet<Access>,
-}
-
-duplicate! {
-    Files: deep [descriptors, inotify] clone [numbers, last_numbers, devices, started, inodes, pinned, deleted,
-        lingering, in_scenario, watched_events, last_cookie, listings, accesses]
-}
-
-fn key(file: &Metadata) -> Key {
-    file.key()
-}
-
-impl Files {
-    /// Takes over the metadata of the volumes' initial files.
-    pub(in crate::linux) fn new(root: &mut Root) -> Files {
-        let shared = root.shared.as_ref().map(|shared| shared.borrow().root.device);
-        Files { inodes: Inodes::new(std::mem::take(&mut root.disk.inodes), shared), ..Files::default() }
-    }
-
-    /// Returns the inode number that guests see.
-    pub(in crate::linux) fn inode_number(&mut self, file: Key) -> u64 {
-        *self.numbers.entry(file).or_insert_with(|| {
-            let last = self.last_numbers.entry(self.devices.contains(&file.0).then_some(file.0)).or_insert(1);
-            *last += 1;
-            *last
-        })
-    }
-
-    /// Moves the metadata of files that have been recreated from their old inodes to the new ones.
-    pub(in crate::linux) fn restore(&mut self, device: u64, inodes: &[(u64, u64)]) {
-        for &(old, new) in inodes {
-            let (number, inode) = (self.numbers.remove(&(device, old)), self.inodes.remove(&(device, old)));
-            self.numbers.extend(number.map(|number| ((device, new), number)));
-            self.inodes.of_device(device).extend(inode.map(|inode| ((device, new), inode)));
-        }
-    }
-}
+use crate::linux::kernel::Kernel;
+use crate::linux::state::call::Call;
+use crate::linux::state::files::KEPT_DELETED;
+use crate::model::clock::Clock;
+use crate::model::metadata::{ImageFile, Inode, Key, Owner, Timestamp};
 
 impl Kernel {
     fn file_time(&self) -> Timestamp {

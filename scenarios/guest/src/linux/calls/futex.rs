@@ -4,9 +4,9 @@ pub(in crate::linux) mod owned;
 
 use nix::libc;
 
-use crate::linux::call::{Call, Failure, OK, OnSignal, Pointer, Reply, count, fail};
 use crate::linux::kernel::Kernel;
-use crate::linux::status::mappings;
+use crate::linux::state::call::{Call, Failure, OK, OnSignal, Pointer, Reply, command, count, fail};
+use crate::linux::tracing::status::mappings;
 use crate::model::abi::{EAGAIN, EINVAL, ENOSYS, ETIMEDOUT};
 use crate::model::clock::{Clock, Deadline};
 use crate::model::scheduler::{FutexKey, Until};
@@ -86,10 +86,6 @@ impl Kernel {
         }
         woken.len()
     }
-}
-
-fn command(operation: i32) -> i32 {
-    operation & !(libc::FUTEX_PRIVATE_FLAG | libc::FUTEX_CLOCK_REALTIME)
 }
 
 /// Returns the key of the futex at an address.

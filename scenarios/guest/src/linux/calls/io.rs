@@ -7,9 +7,9 @@ use std::rc::Rc;
 use nix::libc;
 use syscalls::Sysno;
 
-use crate::linux::call::{Call, Failure, Fd, OnSignal, Outcome, Reply, count, fail};
 use crate::linux::kernel::Kernel;
-use crate::linux::memory::Data;
+use crate::linux::state::call::{Call, Failure, Fd, OnSignal, Outcome, Reply, count, fail};
+use crate::linux::tracing::memory::Data;
 use crate::model::abi::{self, EAGAIN, EINVAL, EOPNOTSUPP, EPIPE, Events, IN, OUT};
 use crate::model::device::terminal::{ANY_INPUT, TerminalEnd};
 use crate::model::file::{File, Kind};

@@ -11,12 +11,12 @@ use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::unistd::Pid;
 use syscalls::Sysno;
 
-use super::storage::descriptor_path;
-use crate::linux::call::{Call, Fd, OK, Outcome, Pointer, Reply};
-use crate::linux::data_directory::{Mapped, open, open_in_root};
-use crate::linux::identity::Identity;
+use crate::linux::data_directory::{Mapped, open};
 use crate::linux::kernel::Kernel;
-use crate::linux::status::{Mapping, mappings, position_and_flags};
+use crate::linux::sandbox::root::paths::open_in_root;
+use crate::linux::state::call::{Call, Fd, OK, Outcome, Pointer, Reply, descriptor_path};
+use crate::linux::tracing::identity::Identity;
+use crate::linux::tracing::status::{Mapping, mappings, position_and_flags};
 use crate::model::abi::ENODEV;
 use crate::model::disk::{Id, Target};
 

@@ -2,12 +2,15 @@
 
 pub(super) mod descriptors;
 pub(super) mod directories;
+pub(super) mod exposure;
 pub(super) mod files;
+pub(super) mod filter;
 pub(super) mod futex;
 pub(super) mod io;
 pub(super) mod mapping;
 pub(super) mod poll;
 pub(super) mod process;
+pub(super) mod records;
 #[cfg(test)]
 mod reference_page;
 pub(super) mod signal;
@@ -18,13 +21,14 @@ pub(super) mod storage;
 pub(super) mod system;
 pub(super) mod table;
 pub(super) mod time;
+pub(super) mod voidstar;
 
 use std::rc::Rc;
 
 use syscalls::Sysno;
 
-use super::call::{Call, Failure, OnSignal, Outcome, Reply};
-use super::kernel::Kernel;
+use crate::linux::kernel::Kernel;
+use crate::linux::state::call::{Call, Failure, OnSignal, Outcome, Reply};
 use crate::model::abi::{Errno, Nanos};
 use crate::model::file::File;
 use crate::model::scheduler::Until;

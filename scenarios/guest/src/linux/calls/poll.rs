@@ -4,9 +4,9 @@ use std::rc::Rc;
 
 use nix::libc;
 
-use crate::linux::call::{Call, Failure, Fd, OK, OnSignal, Outcome, Pointer, Reply, count, fail};
 use crate::linux::kernel::Kernel;
-use crate::linux::memory::{i32_at, time_bytes, u64_at};
+use crate::linux::state::call::{Call, Failure, Fd, OK, OnSignal, Outcome, Pointer, Reply, count, fail};
+use crate::linux::tracing::memory::{i32_at, time_bytes, u64_at};
 use crate::model::abi::{EINVAL, ELOOP, EPERM, ERR, Events, HUP, IN, MICROSECOND, MILLISECOND, Nanos, OUT};
 use crate::model::epoll::{EXCLUSIVE, Pollable};
 use crate::model::file::{File, Kind};

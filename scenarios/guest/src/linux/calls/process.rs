@@ -15,14 +15,16 @@ use syscalls::Sysno;
 
 use super::files::Target;
 use crate::Error;
-use crate::linux::call::{Call, Fd, Outcome, Pointer, Reply, fail};
-use crate::linux::kernel::{INIT, Kernel, Process, Thread};
-use crate::linux::memory::u64_at;
-use crate::linux::signals::LAST_SIGNAL;
-use crate::linux::status::Status;
-use crate::linux::sys::PAGE;
-use crate::linux::tracee::{Stop, Tracee, wait_any};
-use crate::linux::vdso::SCRATCH_ADDRESS;
+use crate::linux::kernel::{INIT, Kernel};
+use crate::linux::state::call::{Call, Fd, Outcome, Pointer, Reply, fail};
+use crate::linux::state::task::{Process, Thread};
+use crate::linux::tracing::memory::u64_at;
+use crate::linux::tracing::signals::LAST_SIGNAL;
+use crate::linux::tracing::status::Status;
+use crate::linux::tracing::stop::{Stop, wait_any};
+use crate::linux::tracing::sys::PAGE;
+use crate::linux::x86_64::tracee::Tracee;
+use crate::linux::x86_64::vdso::SCRATCH_ADDRESS;
 use crate::model::abi::{E2BIG, EAGAIN, EINVAL, EPERM, ESRCH, Errno};
 use crate::model::scheduler::{FutexKey, Tid};
 

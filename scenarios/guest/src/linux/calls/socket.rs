@@ -11,24 +11,21 @@ pub(super) mod transfer;
 mod wait;
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use nix::libc::{self, AF_INET, AF_INET6, AF_NETLINK, AF_UNIX, SOCK_DGRAM, SOCK_RAW, SOCK_STREAM};
 use syscalls::Sysno;
 
 use self::wait::Wait;
-use crate::linux::call::{Call, Failure, Fd, OK, Pointer, Reply, fail};
 use crate::linux::kernel::Kernel;
+use crate::linux::state::call::{Call, Failure, Fd, OK, Pointer, Reply, fail};
 use crate::model::abi::{
     EAFNOSUPPORT, EAGAIN, EALREADY, EINPROGRESS, EINVAL, ENOTSOCK, EOPNOTSUPP, EPERM, EPROTONOSUPPORT, ESOCKTNOSUPPORT,
-    Errno, IN, Nanos, OUT,
+    Errno, IN, OUT,
 };
-use crate::model::duplicate::duplicate;
 use crate::model::epoll::Pollable;
 use crate::model::file::{File, Kind};
 use crate::model::netlink::Netlink;
-use crate::model::scheduler::Tid;
 use crate::model::socket::Icmp;
 use crate::model::socket::message::{Address, Credentials};
 use crate::model::unix::{Framing, UnixSocket};
@@ -41,19 +38,6 @@ pub(super) enum End {
     Local,
     Peer,
 }
-
-/// The machine's socket state outside the IP stack.
-#[derive(Default)]
-pub(in crate::linux) struct Sockets {
-    names: names::Names,
-    /// Machines that have this take no snapshots.
-    pub(in crate::linux) shared: Option<Rc<neighbors::SharedSockets>>,
-    in_flight: rights::InFlight,
-    /// When the timeout of a thread's `recvmmsg` ends.
-    batch_ends: BTreeMap<Tid, Nanos>,
-}
-
-duplicate!(Sockets: deep [names, in_flight] clone [batch_ends] reset [shared]);
 
 impl Kernel {
     /// Returns the socket of a descriptor.

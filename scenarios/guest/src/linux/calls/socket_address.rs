@@ -4,7 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use nix::libc;
 
-use crate::linux::memory::Memory;
+use crate::linux::tracing::memory::Memory;
 use crate::model::abi::{EAFNOSUPPORT, EINVAL, Result};
 use crate::model::socket::Socket;
 use crate::model::socket::message::Address;

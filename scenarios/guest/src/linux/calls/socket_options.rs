@@ -7,9 +7,9 @@ mod multicast;
 use nix::libc::{self, SOL_IP, SOL_IPV6, SOL_NETLINK, SOL_SOCKET, SOL_TCP, SOL_UDP};
 
 use super::socket_address::field;
-use crate::linux::call::{Call, Fd, OK, Pointer, Reply, fail};
 use crate::linux::kernel::Kernel;
-use crate::linux::memory::time_bytes;
+use crate::linux::state::call::{Call, Fd, OK, Pointer, Reply, fail};
+use crate::linux::tracing::memory::time_bytes;
 use crate::model::abi::{
     EDOM, EINVAL, ENODEV, ENOENT, ENOPROTOOPT, EOPNOTSUPP, EPERM, MICROSECOND, Nanos, Result, SECOND,
 };

@@ -16,12 +16,12 @@ use nix::libc;
 use shaketable_sim::faults::DiskTrouble;
 use syscalls::Sysno;
 
-use crate::linux::call::{Call, Failure, Fd, OK, Outcome, Pointer, Reply, fail};
 use crate::linux::data_directory::open_for_writing;
-use crate::linux::identity::Identity;
 use crate::linux::kernel::Kernel;
-use crate::linux::memory::Data;
-use crate::linux::status::position_and_flags;
+use crate::linux::state::call::{Call, Failure, Fd, OK, Outcome, Pointer, Reply, descriptor_path, fail};
+use crate::linux::tracing::identity::Identity;
+use crate::linux::tracing::memory::Data;
+use crate::linux::tracing::status::position_and_flags;
 use crate::model::abi::{EBADF, EFBIG, EINVAL, ENODEV, ENOSPC, EOPNOTSUPP, Errno};
 use crate::model::disk::{Id, SECTOR, Target, WHOLE_FILE};
 
@@ -30,10 +30,6 @@ pub(super) const STORAGE_FLAGS: i32 = libc::O_CREAT | libc::O_TRUNC | libc::O_DI
 
 /// The largest file on ext4 with 4 KiB blocks.
 const MAX_FILE_SIZE: u64 = (1 << 44) - 4096;
-
-pub(super) fn descriptor_path(call: &Call, fd: i32) -> String {
-    format!("/proc/{}/fd/{fd}", call.memory.0)
-}
 
 /// Returns the status flags that have the effect of these `RWF_` flags.
 fn implied_flags(options: i32) -> i32 {

@@ -4,10 +4,11 @@ pub(in crate::linux) mod ipc;
 
 use nix::libc;
 
-use crate::linux::call::{Call, OK, Pointer, Reply, count, fail};
 use crate::linux::kernel::Kernel;
-use crate::linux::memory::to_bytes;
-use crate::linux::root::{KERNEL_RELEASE, MEMORY};
+use crate::linux::sandbox::root::{KERNEL_RELEASE, MEMORY};
+use crate::linux::state::call::{Call, OK, Pointer, Reply, count, fail};
+use crate::linux::tracing::memory::to_bytes;
+use crate::linux::x86_64::ARCHITECTURE;
 use crate::model::abi::{EINVAL, SECOND};
 
 impl Kernel {
@@ -22,7 +23,8 @@ impl Kernel {
     }
 
     pub(super) fn uname(&self, call: &Call, names: Pointer) -> Reply {
-        let fields = ["Linux", &self.config.name, KERNEL_RELEASE, "#1", "x86_64", self.config.network.domain_name()];
+        let fields =
+            ["Linux", &self.config.name, KERNEL_RELEASE, "#1", ARCHITECTURE, self.config.network.domain_name()];
         call.memory.write(names, fields.map(|field| format!("{field:\0<65}")).concat().as_bytes())?;
         OK
     }

@@ -5,16 +5,15 @@ pub(in crate::linux) mod usage;
 
 use nix::libc;
 
-use self::usage::{Source, TICK};
-use crate::linux::call::{Call, Fd, OK, OnSignal, Outcome, Pointer, Reply, fail};
 use crate::linux::kernel::Kernel;
-use crate::linux::memory::{time_bytes, to_bytes};
-use crate::linux::run::SLICE;
+use crate::linux::state::call::{Call, Fd, OK, OnSignal, Outcome, Pointer, Reply, fail};
+use crate::linux::state::usage::{Source, TICK};
+use crate::linux::tracing::memory::{time_bytes, to_bytes};
 use crate::model::abi::{EINVAL, EOPNOTSUPP, EPERM, Errno, MICROSECOND, Nanos, SECOND};
 use crate::model::clock::{Clock, Deadline, Time};
 use crate::model::counters::Timer;
 use crate::model::file::Kind;
-use crate::model::scheduler::Until;
+use crate::model::scheduler::{SLICE, Until};
 
 /// The offset of `it_value`, which follows the interval in `itimerspec` and `itimerval`.
 const TIMER_VALUE: u64 = 16;

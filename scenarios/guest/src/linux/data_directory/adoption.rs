@@ -12,8 +12,8 @@ use std::path::Path;
 use super::sharing::Peers;
 use super::{DataDirectory, read_inode};
 use crate::Config;
-use crate::linux::identity::Identity;
-use crate::linux::root::Root;
+use crate::linux::sandbox::root::Root;
+use crate::linux::tracing::identity::Identity;
 use crate::model::disk::Id;
 use crate::model::metadata::Key;
 

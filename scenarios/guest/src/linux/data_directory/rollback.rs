@@ -19,11 +19,13 @@ use shaketable_sim::time::Ppm;
 
 use super::DataDirectory;
 use super::adoption::FIRST_ID;
-use crate::linux::identity::Identity;
-use crate::linux::kernel::Kernel;
-use crate::linux::root::{HOST, sorted_entries};
+use crate::linux::sandbox::root::{HOST, Root, sorted_entries};
+use crate::linux::tracing::identity::Identity;
 use crate::model::disk::{Entry, Id, Inode, Kind, Unsynced};
 use crate::model::metadata::{Key, accessible_mode};
+
+/// The old and the new key of each file that had to be recreated.
+type Replaced = Vec<(Key, Key)>;
 
 /// The real files of one file system that have an id.
 struct Tree {
@@ -31,7 +33,7 @@ struct Tree {
     /// One path of each, without symbolic links below `root`.
     paths: BTreeMap<Id, PathBuf>,
     /// The files that have been recreated or linked, each after an earlier inode of the same file.
-    replaced: Vec<(Key, Key)>,
+    replaced: Replaced,
 }
 
 /// Gives an empty file its content, and any file but a symbolic link its mode.
@@ -154,64 +156,74 @@ impl Tree {
     }
 }
 
-impl Kernel {
-    fn adopted_trees(&self) -> io::Result<Vec<Tree>> {
+impl DataDirectory {
+    fn adopted_trees(&self, root: &Root) -> io::Result<Vec<Tree>> {
         let mut trees = Vec::new();
-        for overlay in self.root.overlays.iter().filter(|overlay| self.data.adopts(overlay.merged.device)) {
-            trees.push(Tree::find(&self.data, overlay.merged.path(), &overlay.upper.path())?);
+        for overlay in root.overlays.iter().filter(|overlay| self.adopts(overlay.merged.device)) {
+            trees.push(Tree::find(self, overlay.merged.path(), &overlay.upper.path())?);
         }
-        if let Some(shared) = self
-            .root
-            .shared
-            .as_ref()
-            .filter(|_| self.data.shared_device().is_some_and(|device| !self.is_overlay(device)))
-        {
-            let root = shared.borrow().root.path();
-            trees.push(Tree::find(&self.data, root.clone(), &root)?);
+        if let Some(shared) = root.shared.as_ref().filter(|_| {
+            self.shared_device().is_some_and(|device| root.overlays.iter().all(|one| one.merged.device != device))
+        }) {
+            let top = shared.borrow().root.path();
+            trees.push(Tree::find(self, top.clone(), &top)?);
         }
         Ok(trees)
     }
 
     /// Lets the model lose power, and updates the adopted files. No process may be running.
-    pub(in crate::linux) fn drop_unsynced(&mut self, keep: DiskAfterCrash, rng: &mut Stream) -> io::Result<PowerLoss> {
+    /// Also returns the files that it has replaced in each file system.
+    pub(in crate::linux) fn drop_unsynced(
+        &mut self,
+        root: &Root,
+        keep: DiskAfterCrash,
+        rng: &mut Stream,
+    ) -> io::Result<(PowerLoss, Vec<Replaced>)> {
         // The host's kernel opens executables and their interpreters without a claim.
-        self.data.release_open_files();
-        let Unsynced { inodes, entries } = self.data.disk.unsynced(FIRST_ID);
-        let loss = self.data.disk.lose_power(keep, rng);
+        self.release_open_files();
+        let Unsynced { inodes, entries } = self.disk.unsynced(FIRST_ID);
+        let loss = self.disk.lose_power(keep, rng);
+        let mut replaced = Vec::new();
         if loss.count > 0 && !(inodes.is_empty() && entries.is_empty()) {
-            for mut tree in self.adopted_trees()? {
-                tree.rewrite(&mut self.data, &inodes)?;
-                tree.relink(&mut self.data, &entries)?;
-                self.copy_metadata(&tree.replaced);
+            for mut tree in self.adopted_trees(root)? {
+                tree.rewrite(self, &inodes)?;
+                tree.relink(self, &entries)?;
+                replaced.push(tree.replaced);
             }
         }
-        Ok(PowerLoss { unreached: self.data.adoption.unreached.take(), ..loss })
+        Ok((PowerLoss { unreached: self.adoption.unreached.take(), ..loss }, replaced))
     }
 
     /// Damages a sector in the model, and in the real file if that is adopted. The model must have
     /// just been [persisted](DataDirectory::persist).
-    pub(in crate::linux) fn damage_sector(&mut self, place: Ppm, misdirected: bool) -> io::Result<Option<String>> {
-        self.data.apply_claims();
-        self.data.release_open_files();
-        let trees = self.adopted_trees()?;
+    pub(in crate::linux) fn damage_sector(
+        &mut self,
+        root: &Root,
+        place: Ppm,
+        by_file: bool,
+        misdirected: bool,
+    ) -> io::Result<Option<String>> {
+        self.apply_claims();
+        self.release_open_files();
+        let trees = self.adopted_trees(root)?;
         for (id, path) in trees.iter().flat_map(|tree| &tree.paths) {
-            if self.data.adoption.owned.contains(id) {
-                let name = self.guest_path(path);
-                self.data.adopt(path, &fs::symlink_metadata(path)?, &|| name.display().to_string())?;
+            if self.adoption.owned.contains(id) {
+                let name = guest_path(root, path);
+                self.adopt(path, &fs::symlink_metadata(path)?, &|| name.display().to_string())?;
             }
         }
-        let damage = self.data.disk.corrupt(|last| place.of(last), self.config.corrupts_by_file, misdirected);
+        let damage = self.disk.corrupt(|last| place.of(last), by_file, misdirected);
         let Some((id, description)) = damage else { return Ok(None) };
-        trees.iter().try_for_each(|tree| tree.rewrite(&mut self.data, &BTreeSet::from([id])))?;
+        trees.iter().try_for_each(|tree| tree.rewrite(self, &BTreeSet::from([id])))?;
         Ok(Some(description))
     }
+}
 
-    /// Returns the name in reports for a path of a [`Tree`].
-    fn guest_path(&self, path: &Path) -> PathBuf {
-        let volumes = self.root.shared.iter().flat_map(|shared| shared.borrow().directories.clone());
-        let layered = self.root.layered.iter().flat_map(|store| store.directories.clone());
-        let image = self.root.overlays.first().map(|image| ("/".into(), image.merged.path()));
-        let mut roots = volumes.chain(layered).chain(image);
-        roots.find_map(|(guest, host)| Some(guest.join(path.strip_prefix(host).ok()?))).unwrap_or_default()
-    }
+/// Returns the name in reports for a path of a [`Tree`].
+fn guest_path(root: &Root, path: &Path) -> PathBuf {
+    let volumes = root.shared.iter().flat_map(|shared| shared.borrow().directories.clone());
+    let layered = root.layered.iter().flat_map(|store| store.directories.clone());
+    let image = root.overlays.first().map(|image| ("/".into(), image.merged.path()));
+    let mut roots = volumes.chain(layered).chain(image);
+    roots.find_map(|(guest, host)| Some(guest.join(path.strip_prefix(host).ok()?))).unwrap_or_default()
 }

@@ -11,24 +11,11 @@ use std::rc::{Rc, Weak};
 use nix::unistd::Pid;
 
 use super::DataDirectory;
-use crate::linux::identity::Identity;
-use crate::linux::kernel::Kernel;
-use crate::linux::status::mappings;
+use crate::linux::sandbox::root::members::{Member, Members};
+use crate::linux::tracing::identity::Identity;
+use crate::linux::tracing::status::mappings;
 use crate::model::metadata::Key;
-
-/// The machines that mount shared volumes.
-pub(in crate::linux) type Members = Rc<RefCell<Vec<Weak<RefCell<Member>>>>>;
-
-/// What the other machines know about one, and what they have told it since it last ran.
-#[derive(Default)]
-pub(in crate::linux) struct Member {
-    /// One thread of each process.
-    threads: Vec<Pid>,
-    /// The files that others have used.
-    claimed: BTreeSet<Key>,
-    /// Whether another machine has synced the whole file system.
-    is_synced: bool,
-}
+use crate::model::scheduler::Tid;
 
 /// One machine's connection to the others.
 #[derive(Clone)]
@@ -114,14 +101,12 @@ impl DataDirectory {
         let open = self.adoption.peers.as_mut().map(|peers| peers.open_files().clone());
         open.into_iter().flatten().for_each(|file| self.release(file));
     }
-}
 
-impl Kernel {
-    /// Lets the other machines find the files that this one has open.
-    pub(in crate::linux) fn publish_processes(&self) {
-        let Some(peers) = &self.data.adoption.peers else { return };
+    /// Lets the other machines find the files that this one has open, given its threads by process.
+    pub(in crate::linux) fn publish_processes(&self, threads: impl Iterator<Item = (Tid, Pid)>) {
+        let Some(peers) = &self.adoption.peers else { return };
         // A first thread that has exited has no descriptors, so this takes the last one.
-        let threads: BTreeMap<_, _> = self.threads.values().map(|one| (one.process, one.tracee.tid)).collect();
+        let threads: BTreeMap<_, _> = threads.collect();
         peers.own.borrow_mut().threads = threads.into_values().collect();
     }
 }

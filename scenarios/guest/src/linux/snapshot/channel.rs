@@ -8,9 +8,9 @@ use nix::sys::socket::{ControlMessage, MsgFlags, sendmsg};
 use syscalls::Sysno;
 
 use crate::Error;
-use crate::linux::memory::to_bytes;
-use crate::linux::remote::Remote;
-use crate::linux::sys;
+use crate::linux::tracing::memory::to_bytes;
+use crate::linux::tracing::sys;
+use crate::linux::x86_64::remote::Remote;
 
 /// Gives a process the reopened description with this index, and returns its descriptor.
 pub(super) type Receive<'a> = &'a dyn Fn(usize) -> Result<u64, Error>;

@@ -19,13 +19,14 @@ use super::channel::Receive;
 use super::tree::{Entry, Pages};
 use super::unsupported;
 use crate::Error;
-use crate::linux::data_directory::open_in_root;
-use crate::linux::identity::Identity;
-use crate::linux::kernel::{Kernel, Process};
-use crate::linux::memory::to_bytes;
-use crate::linux::remote::Remote;
-use crate::linux::status::position_and_flags;
-use crate::linux::sys;
+use crate::linux::kernel::Kernel;
+use crate::linux::sandbox::root::paths::open_in_root;
+use crate::linux::state::task::Process;
+use crate::linux::tracing::identity::Identity;
+use crate::linux::tracing::memory::to_bytes;
+use crate::linux::tracing::status::position_and_flags;
+use crate::linux::tracing::sys;
+use crate::linux::x86_64::remote::Remote;
 use crate::model::metadata::Key;
 
 /// An open file description of one of the machine's own files.

@@ -13,15 +13,15 @@ use super::channel::Receive;
 use super::descriptors::OpenFiles;
 use super::unsupported;
 use crate::Error;
-use crate::linux::boot::Boot;
-use crate::linux::calls::system::ipc::Family;
 use crate::linux::kernel::Kernel;
-use crate::linux::memory::Memory;
-use crate::linux::remote::Remote;
-use crate::linux::status::Mapping;
-use crate::linux::sys::PAGE;
-use crate::linux::vdso::{self, CLOCK_ADDRESS};
-use crate::linux::voidstar;
+use crate::linux::sandbox::boot::Boot;
+use crate::linux::state::ipc::Family;
+use crate::linux::tracing::memory::Memory;
+use crate::linux::tracing::status::Mapping;
+use crate::linux::tracing::sys::PAGE;
+use crate::linux::x86_64::remote::Remote;
+use crate::linux::x86_64::vdso::{self, CLOCK_ADDRESS};
+use crate::linux::x86_64::voidstar;
 
 /// The size of the largest mapping whose content is read.
 const MAX_CONTENT: u64 = 1 << 30;

@@ -6,11 +6,12 @@ use nix::libc;
 use syscalls::Sysno;
 
 use crate::Error;
-use crate::linux::kernel::Thread;
-use crate::linux::memory::{i32_at, to_bytes};
-use crate::linux::remote::{self, Remote};
-use crate::linux::sys;
-use crate::linux::tracee::Tracee;
+use crate::linux::state::task::Thread;
+use crate::linux::tracing::memory::{i32_at, to_bytes};
+use crate::linux::tracing::sys;
+use crate::linux::x86_64::remote::{self, Remote};
+use crate::linux::x86_64::sys::{extended_state, set_extended_state};
+use crate::linux::x86_64::tracee::Tracee;
 use crate::model::scheduler::Tid;
 
 pub(super) struct SavedThread {
@@ -40,7 +41,7 @@ impl SavedThread {
         Ok(SavedThread {
             id,
             name,
-            extended_state: sys::extended_state(host)?,
+            extended_state: extended_state(host)?,
             mask: sys::swap_signal_mask(host, |mask| mask)?,
             signals: sys::pending_signals(host, false)?,
             signal_stack: [stack, flags & !(libc::SS_ONSTACK as u64), size],
@@ -69,7 +70,7 @@ impl SavedThread {
                 &[first.id as u64, self.id as u64, i32_at(info, 0) as u64, new.put(info)?],
             )?;
         }
-        Ok(sys::set_extended_state(new.tid, &self.extended_state)?)
+        Ok(set_extended_state(new.tid, &self.extended_state)?)
     }
 
     /// Hands the new thread to the scheduler.

@@ -14,10 +14,10 @@ use nix::sys::stat::{Mode, SFlag, mknod};
 use super::unsupported;
 use crate::Error;
 use crate::linux::data_directory::{each_page, open, with_access};
-use crate::linux::identity::{self, Identity};
 use crate::linux::kernel::Kernel;
-use crate::linux::root::{Overlay, image_inode};
-use crate::linux::vdso;
+use crate::linux::sandbox::root::{Overlay, image_inode};
+use crate::linux::tracing::identity::{self, Identity};
+use crate::linux::x86_64::vdso;
 use crate::model::disk::{Id, PAGE};
 use crate::model::metadata::Key;
 

@@ -6,8 +6,8 @@ use nix::libc;
 use syscalls::Sysno;
 
 use super::sigio::supports_async;
-use crate::linux::call::{Call, Fd, OK, Outcome, Pointer, Reply, count, fail};
 use crate::linux::kernel::Kernel;
+use crate::linux::state::call::{Call, Fd, OK, Outcome, Pointer, Reply, count, fail};
 use crate::model::abi::{EBADF, EINVAL, ENOTTY};
 use crate::model::file::{File, Kind};
 use crate::model::pipe::Pipe;

@@ -8,9 +8,9 @@ use std::rc::{Rc, Weak};
 use nix::libc;
 use syscalls::Sysno;
 
-use crate::linux::call::{Call, Fd, OnSignal, Outcome, Pointer, Reply, fail};
-use crate::linux::identity::Identity;
 use crate::linux::kernel::Kernel;
+use crate::linux::state::call::{Call, Fd, OnSignal, Outcome, Pointer, Reply, fail};
+use crate::linux::tracing::identity::Identity;
 use crate::model::abi::{EACCES, ENXIO};
 use crate::model::file::{File, Kind};
 use crate::model::pipe::{Fifo, FifoEnd};

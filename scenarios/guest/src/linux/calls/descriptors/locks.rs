@@ -8,10 +8,9 @@ use std::os::unix::fs::MetadataExt;
 use nix::libc;
 use syscalls::Sysno;
 
-use crate::linux::call::{Call, Failure, Fd, OK, OnSignal, Outcome, Pointer, Reply};
-use crate::linux::calls::storage::descriptor_path;
 use crate::linux::kernel::Kernel;
-use crate::linux::vdso::SCRATCH_ADDRESS;
+use crate::linux::state::call::{Call, Failure, Fd, OK, OnSignal, Outcome, Pointer, Reply, descriptor_path};
+use crate::linux::x86_64::vdso::SCRATCH_ADDRESS;
 use crate::model::abi::{EAGAIN, EBADF, EDEADLK, Nanos, SECOND};
 use crate::model::scheduler::{Tid, Until};
 

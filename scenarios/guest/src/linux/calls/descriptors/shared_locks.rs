@@ -4,72 +4,21 @@
 //! The supervisor does not track the descriptors of real files. Before each operation, it drops the
 //! locks whose owners no longer have the file open.
 
-use std::collections::BTreeMap;
 use std::fs::{self, Metadata};
 use std::ops::Range;
-use std::os::fd::OwnedFd;
-use std::os::unix::fs::MetadataExt;
-use std::rc::Rc;
 
 use nix::libc;
-use nix::unistd::Pid;
 
-use super::Inode;
-use crate::Error;
-use crate::linux::call::{Call, Failure, Fd, Pointer};
-use crate::linux::calls::storage::descriptor_path;
 use crate::linux::kernel::Kernel;
-use crate::linux::memory::to_bytes;
-use crate::linux::status::position_and_flags;
-use crate::linux::sys;
-use crate::model::abi::{self, EAGAIN, EBADF, EINVAL, ENOLCK, EOVERFLOW};
-use crate::model::device::locks::{Lock, Locks};
-use crate::model::scheduler::Tid;
+use crate::linux::state::call::{Call, Failure, Fd, Pointer};
+use crate::linux::state::locks::{Family, Owner, inode};
+use crate::linux::tracing::memory::to_bytes;
+use crate::linux::tracing::status::position_and_flags;
+use crate::model::abi::{self, EBADF, EINVAL, EOVERFLOW};
+use crate::model::device::locks::Lock;
 
 /// The end of a lock that has no length.
 const END: u64 = 1 << 63;
-
-/// The most locks of a machine. Each may take a descriptor of the supervisor.
-const MAX_LOCKS: usize = 256;
-
-#[derive(Clone)]
-enum Owner {
-    Process(Tid),
-    /// The supervisor's descriptor for an open file description.
-    Description(Rc<OwnedFd>),
-}
-
-impl PartialEq for Owner {
-    fn eq(&self, other: &Owner) -> bool {
-        match (self, other) {
-            (Owner::Process(one), Owner::Process(other)) => one == other,
-            (Owner::Description(one), Owner::Description(other)) => Rc::ptr_eq(one, other),
-            _ => false,
-        }
-    }
-}
-
-impl Owner {
-    fn is_description_of(&self, host: Pid, fd: Fd) -> bool {
-        matches!(self, Owner::Description(own) if sys::same_description(own, host, fd) == Ok(true))
-    }
-}
-
-/// The locks of `flock` do not conflict with those of `fcntl`.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Family {
-    Flock,
-    Fcntl,
-}
-
-type Key = (Inode, Family);
-
-#[derive(Clone, Default)]
-pub(super) struct SharedLocks(BTreeMap<Key, Locks<Owner>>);
-
-fn inode(file: &Metadata) -> Inode {
-    (file.dev(), file.ino())
-}
 
 /// Converts the start and the length of a `flock` structure.
 fn byte_range(origin: u64, start: i64, len: i64) -> abi::Result<Range<u64>> {
@@ -78,51 +27,6 @@ fn byte_range(origin: u64, start: i64, len: i64) -> abi::Result<Range<u64>> {
         _ if len == 0 => Ok(start..END),
         end if end > END => Err(EOVERFLOW),
         end => Ok(start.min(end)..start.max(end)),
-    }
-}
-
-impl SharedLocks {
-    /// Closing any descriptor of a file releases the process's locks on it.
-    pub(super) fn close(&mut self, call: &Call, fd: Fd) {
-        if self.0.keys().any(|(_, family)| *family == Family::Fcntl)
-            && let Ok(file) = fs::metadata(descriptor_path(call, fd))
-            && let Some(locks) = self.0.get_mut(&(inode(&file), Family::Fcntl))
-        {
-            locks.retain(|owner| *owner != Owner::Process(call.process));
-        }
-    }
-
-    fn of(&mut self, key: Key) -> &mut Locks<Owner> {
-        self.0.entry(key).or_default()
-    }
-
-    /// Returns the owner that stands for the open file description of a descriptor.
-    fn description(&mut self, key: Key, host: Pid, fd: Fd) -> Result<Owner, Error> {
-        if let Some(lock) = self.of(key).all().iter().find(|lock| lock.owner.is_description_of(host, fd)) {
-            return Ok(lock.owner.clone());
-        }
-        let own = sys::copy_descriptor(host, fd).and_then(|own| sys::same_description(&own, host, fd).and(Ok(own)));
-        let failed = |error| Error(format!("a lock on a file of the host needs `pidfd_getfd` and `kcmp`: {error}"));
-        Ok(Owner::Description(Rc::new(own.map_err(failed)?)))
-    }
-
-    /// Takes a lock, or releases its range.
-    fn apply(&mut self, key: Key, lock: Lock<Owner>, releases: bool) -> abi::Result<()> {
-        let is_full = self.0.values().map(|locks| locks.all().len()).sum::<usize>() >= MAX_LOCKS;
-        let locks = self.of(key);
-        let is_split = |held: &Lock<Owner>| {
-            held.owner == lock.owner && held.range.start < lock.range.start && lock.range.end < held.range.end
-        };
-        if is_full && (!releases || locks.all().iter().any(is_split)) {
-            return Err(ENOLCK);
-        } else if releases {
-            locks.unlock(&lock.owner, &lock.range);
-        } else if locks.conflict(&lock).is_some() {
-            return Err(EAGAIN);
-        } else {
-            locks.lock(lock);
-        }
-        Ok(())
     }
 }
 

@@ -1,17 +1,16 @@
 //! Signal-driven I/O. The placeholder keeps the owner and the signal, but never has `O_ASYNC`.
 
-use std::rc::{Rc, Weak};
+use std::rc::Rc;
 
 use nix::libc;
 use syscalls::Sysno;
 
 use super::control::{F_GETOWN_EX, F_GETSIG};
 use crate::Error;
-use crate::linux::call::{Call, Failure, Fd};
 use crate::linux::kernel::Kernel;
-use crate::linux::vdso::SCRATCH_ADDRESS;
-use crate::model::abi::{ERR, Events, HUP, IN, OUT};
-use crate::model::duplicate::{Copier, Duplicate};
+use crate::linux::state::call::{Call, Failure, Fd};
+use crate::linux::state::descriptors::Watch;
+use crate::linux::x86_64::vdso::SCRATCH_ADDRESS;
 use crate::model::epoll::Pollable;
 use crate::model::file::{File, Kind};
 use crate::model::pipe::Pipe;
@@ -19,33 +18,6 @@ use crate::model::scheduler::Tid;
 
 const F_OWNER_TID: i32 = 0;
 const F_OWNER_PID: i32 = 1;
-
-/// A file with `O_ASYNC`.
-pub(super) struct Watch {
-    file: Weak<File>,
-    /// The fields of `f_owner_ex`.
-    owner: (i32, Tid),
-    /// Its events and its number of read edges at the last check.
-    seen: (Events, u64),
-}
-
-impl Duplicate for Watch {
-    fn duplicate(&self, copier: &mut Copier) -> Self {
-        // The host's kernel knows the owner, as a process that a restore replaces.
-        copier.refuse_if(true, "descriptors with `O_ASYNC`");
-        Watch { file: Weak::new(), ..*self }
-    }
-}
-
-impl Watch {
-    /// Returns whether input has arrived or output has become possible since the last check.
-    fn fires(&mut self) -> bool {
-        let Some(file) = self.file.upgrade() else { return false };
-        let (events, edges) = (file.poll(), file.edges().read);
-        let (old_events, old_edges) = std::mem::replace(&mut self.seen, (events, edges));
-        (edges != old_edges && events & IN != 0) || events & !old_events & (OUT | ERR | HUP) != 0
-    }
-}
 
 pub(super) fn supports_async(file: &File) -> bool {
     file.is_socket() || Pipe::of(file).is_some() || matches!(file.kind, Kind::Device(_))

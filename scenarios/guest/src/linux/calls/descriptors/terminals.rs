@@ -2,37 +2,20 @@
 //! host's kernel keeps their settings and sessions. Their data is simulated, because the host
 //! delivers it asynchronously.
 
-use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use nix::libc;
 use syscalls::Sysno;
 
 use crate::Error;
-use crate::linux::call::{Call, Failure, Fd, Outcome, Reply, fail};
 use crate::linux::kernel::{INIT, Kernel};
-use crate::linux::memory::i32_at;
-use crate::linux::vdso::SCRATCH_ADDRESS;
+use crate::linux::state::call::{Call, Failure, Fd, Outcome, Reply, fail};
+use crate::linux::state::descriptors::Terminals;
+use crate::linux::tracing::memory::i32_at;
+use crate::linux::x86_64::vdso::SCRATCH_ADDRESS;
 use crate::model::abi::{EINVAL, ENOTTY};
 use crate::model::device::terminal::{TERMIOS_SIZE, Terminal, TerminalEnd};
-use crate::model::duplicate::{Copier, Duplicate};
 use crate::model::file::{File, Kind};
-
-#[derive(Default)]
-pub(super) struct Terminals {
-    /// The terminals with an open master, by the device number of the slave.
-    open: BTreeMap<i32, Rc<RefCell<Terminal>>>,
-    /// Number of processes at the last check for hang-ups.
-    processes: usize,
-}
-
-impl Duplicate for Terminals {
-    fn duplicate(&self, copier: &mut Copier) -> Self {
-        copier.refuse_if(!self.open.is_empty(), "terminals");
-        Terminals { open: BTreeMap::new(), ..*self }
-    }
-}
 
 impl Kernel {
     /// Opens a terminal, if the path names one.

@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 use syscalls::Sysno;
 
 use super::lookup::{Handle, as_path, host_link};
-use crate::linux::call::{Call, Fd};
 use crate::linux::kernel::Kernel;
+use crate::linux::state::call::{Call, Fd};
 use crate::{Access, AccessKind, HOST_COMMANDS, Output, SCENARIO};
 
 impl Kernel {

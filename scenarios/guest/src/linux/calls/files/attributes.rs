@@ -7,9 +7,9 @@ use nix::libc;
 
 use super::lookup::{Handle, Target};
 use super::privileges::CAPABILITIES;
-use crate::linux::call::{Call, Failure, OK, Pointer, Reply, count, fail};
-use crate::linux::calls::process::credentials::Capability;
 use crate::linux::kernel::Kernel;
+use crate::linux::state::call::{Call, Failure, OK, Pointer, Reply, count, fail};
+use crate::linux::state::credentials::Capability;
 use crate::model::abi::{E2BIG, EACCES, EEXIST, EINVAL, ENAMETOOLONG, ENODATA, EOPNOTSUPP, EPERM, ERANGE, Errno};
 
 const MAX_NAME: usize = 255;

@@ -11,14 +11,14 @@ use std::os::unix::fs::MetadataExt;
 use nix::libc;
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 
-use super::key;
 use super::lookup::{Handle, Target, as_path};
 use crate::Error;
-use crate::linux::call::{Call, Failure, Outcome, Reply};
 use crate::linux::calls::directories::PathAt;
-use crate::linux::identity;
 use crate::linux::kernel::Kernel;
-use crate::linux::root::image_inode;
+use crate::linux::sandbox::root::image_inode;
+use crate::linux::state::call::{Call, Failure, Outcome, Reply};
+use crate::linux::state::files::key;
+use crate::linux::tracing::identity;
 use crate::model::abi::{EIO, Errno};
 use crate::model::metadata::{ImageFile, Key};
 

@@ -8,11 +8,11 @@ use std::path::PathBuf;
 use nix::libc;
 use syscalls::Sysno;
 
-use super::key;
-use super::lookup::{Handle, Place, as_path};
-use crate::linux::call::{Call, Fd, Outcome, Reply, fail};
+use super::lookup::{Handle, as_path};
 use crate::linux::calls::directories::PathAt;
 use crate::linux::kernel::Kernel;
+use crate::linux::state::call::{Call, Fd, Outcome, Reply, fail};
+use crate::linux::state::files::{Place, key};
 use crate::model::abi::{EINVAL, EPERM, when};
 use crate::model::metadata::Inode;
 

@@ -1,48 +1,17 @@
 //! The inotify calls, and the delivery of events.
 
 use std::os::unix::fs::MetadataExt;
-use std::rc::{Rc, Weak};
+use std::rc::Rc;
 
 use nix::libc;
 use syscalls::Sysno;
 
-use super::Files;
-use super::lookup::{Handle, Place, Target};
-use crate::linux::call::{Call, Failure, Fd, OK, Outcome, Pointer, Reply, fail};
+use super::lookup::{Handle, Target};
 use crate::linux::kernel::Kernel;
+use crate::linux::state::call::{Call, Failure, Fd, OK, Outcome, Pointer, Reply, fail};
 use crate::model::abi::{EACCES, EINVAL, EMFILE, ENOTDIR, when};
 use crate::model::file::{File, Kind};
 use crate::model::inotify::{Inotify, MASK_ADD, MASK_CREATE, MAX_INSTANCES, VALID_BITS};
-use crate::model::metadata::Key;
-
-impl Files {
-    /// Returns whether a watch may want one of these events. If not, no name needs to be looked up.
-    pub(super) fn wants(&self, events: u32) -> bool {
-        self.watched_events & events != 0 && self.instances().next().is_some()
-    }
-
-    fn instances(&self) -> impl Iterator<Item = Rc<File>> {
-        self.inotify.iter().filter_map(Weak::upgrade)
-    }
-
-    pub(super) fn is_watched(&self, file: Key) -> bool {
-        self.instances().any(|instance| instance.device::<Inotify>().is_some_and(|inotify| inotify.watches(file)))
-    }
-
-    pub(super) fn notify(&self, file: Key, mask: u32, cookie: u32, name: &[u8]) {
-        for instance in self.instances() {
-            instance.device::<Inotify>().into_iter().for_each(|inotify| inotify.notify(file, mask, cookie, name));
-        }
-    }
-
-    /// Reports an event to the watches of a file's directory, and then to its own.
-    pub(super) fn notify_both(&self, file: Key, place: Option<&Place>, mask: u32) {
-        if let Some(place) = place {
-            self.notify(place.directory, mask, 0, &place.name);
-        }
-        self.notify(file, mask, 0, b"");
-    }
-}
 
 impl Kernel {
     pub(super) fn notify_watches(&self, file: &Handle, event: u32) {

@@ -1,10 +1,8 @@
 //! Lists directories. The real descriptor stores the offset, so `lseek`, `dup` and `fork` work.
 
-use std::collections::VecDeque;
-use std::fs;
-use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::rc::Rc;
+use std::{fs, io};
 
 use nix::fcntl::AtFlags;
 use nix::libc;
@@ -13,29 +11,36 @@ use syscalls::Sysno;
 
 use super::lookup::{Handle, Target};
 use crate::container::PathFilter;
-use crate::linux::call::{Call, Fd, Pointer, Reply, count, fail};
 use crate::linux::data_directory::with_access;
-use crate::linux::identity::file_id;
 use crate::linux::kernel::Kernel;
-use crate::linux::memory::to_bytes;
-use crate::linux::root::HOST;
-use crate::linux::status::position_and_flags;
-use crate::linux::vdso;
+use crate::linux::sandbox::root::HOST;
+use crate::linux::state::call::{Call, Fd, Pointer, Reply, count, fail};
+use crate::linux::state::files::{Listing, Listings};
+use crate::linux::tracing::identity::file_id;
+use crate::linux::tracing::memory::to_bytes;
+use crate::linux::tracing::status::position_and_flags;
+use crate::linux::x86_64::vdso;
 use crate::model::abi::{EINVAL, EIO, ENOENT, ENOTDIR, Errno};
 use crate::model::listing::{END, Order};
-use crate::model::metadata::Key;
 
 /// The number of listings that are kept, so that a large directory is not read for every call.
 const KEPT: usize = 16;
 
-/// The names in a directory, sorted by their positions.
-type Listing = Rc<[(u32, Vec<u8>)]>;
+/// The structure in which a call returns an entry.
+#[derive(Clone, Copy)]
+pub(in crate::linux::calls) enum Layout {
+    Dirent,
+    Dirent64,
+}
 
-#[derive(Clone, Default)]
-pub(super) struct Listings {
-    /// The salt of the hash on the machine's file systems. Like ext4's, it survives a reboot.
-    salt: Option<u64>,
-    recent: VecDeque<(Key, Listing)>,
+impl Layout {
+    fn encode(self, number: u64, next: u32, kind: u8, name: &[u8]) -> Vec<u8> {
+        let len = (20 + name.len()).next_multiple_of(8);
+        let mut bytes = [&to_bytes(&[number, next.into()]), &(len as u16).to_le_bytes()[..], name].concat();
+        bytes.resize(len - 1, 0);
+        bytes.insert(if matches!(self, Layout::Dirent) { len - 1 } else { 18 }, kind);
+        bytes
+    }
 }
 
 impl Listings {
@@ -57,23 +62,6 @@ impl Listings {
         self.recent.push_front((directory.key(), Rc::clone(&listing)));
         self.recent.truncate(KEPT);
         Ok(listing)
-    }
-}
-
-/// The structure in which a call returns an entry.
-#[derive(Clone, Copy)]
-pub(in crate::linux::calls) enum Layout {
-    Dirent,
-    Dirent64,
-}
-
-impl Layout {
-    fn encode(self, number: u64, next: u32, kind: u8, name: &[u8]) -> Vec<u8> {
-        let len = (20 + name.len()).next_multiple_of(8);
-        let mut bytes = [&to_bytes(&[number, next.into()]), &(len as u16).to_le_bytes()[..], name].concat();
-        bytes.resize(len - 1, 0);
-        bytes.insert(if matches!(self, Layout::Dirent) { len - 1 } else { 18 }, kind);
-        bytes
     }
 }
 

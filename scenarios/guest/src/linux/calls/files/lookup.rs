@@ -12,10 +12,10 @@ use nix::libc;
 use nix::sys::stat::Mode;
 use syscalls::Sysno;
 
-use super::key;
-use crate::linux::call::{Call, Failure, Fd, Outcome, Pointer, Reply};
-use crate::linux::identity::Identity;
 use crate::linux::kernel::Kernel;
+use crate::linux::state::call::{Call, Failure, Fd, Outcome, Pointer, Reply};
+use crate::linux::state::files::{Place, key};
+use crate::linux::tracing::identity::Identity;
 use crate::model::abi::{EBADF, EINVAL, EMFILE, ENOENT, Errno};
 use crate::model::metadata::Key;
 
@@ -43,13 +43,6 @@ pub(super) struct Handle {
     pub(super) file: File,
     /// Its metadata when it was found.
     pub(super) metadata: Metadata,
-}
-
-/// The directory entry through which a file was opened.
-#[derive(Clone, PartialEq, Eq)]
-pub(super) struct Place {
-    pub(super) directory: Key,
-    pub(super) name: Vec<u8>,
 }
 
 pub(super) fn as_path(path: &[u8]) -> &Path {

@@ -10,13 +10,13 @@ use nix::libc;
 use syscalls::Sysno;
 
 use super::lookup::{Handle, as_path, host_link};
-use crate::linux::call::{Call, Failure, Fd, Outcome, Pointer, Reply, fail};
 use crate::linux::calls::storage::STORAGE_FLAGS;
 use crate::linux::kernel::Kernel;
-use crate::linux::memory::to_bytes;
-use crate::linux::procfs::descriptor_of;
-use crate::linux::sys::PAGE;
-use crate::linux::vdso::SCRATCH_ADDRESS;
+use crate::linux::kernel::procfs::descriptor_of;
+use crate::linux::state::call::{Call, Failure, Fd, Outcome, Pointer, Reply, fail};
+use crate::linux::tracing::memory::to_bytes;
+use crate::linux::tracing::sys::PAGE;
+use crate::linux::x86_64::vdso::SCRATCH_ADDRESS;
 use crate::model::abi::{E2BIG, EAGAIN, EINVAL, ELOOP, ENAMETOOLONG, ENOENT};
 use crate::model::file::{File, Kind};
 

@@ -10,11 +10,11 @@ use std::path::Path;
 
 use nix::libc::{self, R_OK, W_OK, X_OK};
 
-use super::key;
 use super::lookup::{Handle, Target, as_path};
 use crate::OUTPUT;
-use crate::linux::call::{Call, Failure, Fd, OK, Outcome, Pointer, Reply};
 use crate::linux::kernel::Kernel;
+use crate::linux::state::call::{Call, Failure, Fd, OK, Outcome, Pointer, Reply};
+use crate::linux::state::files::key;
 use crate::model::abi::{EACCES, EPERM, Errno};
 use crate::model::metadata::{Owner, accessible_mode};
 

@@ -5,11 +5,11 @@ use std::os::unix::fs::MetadataExt;
 
 use nix::libc::{S_ISGID, S_ISUID, S_IXGRP};
 
-use super::key;
 use crate::Error;
-use crate::linux::calls::process::credentials::FilePrivileges;
 use crate::linux::kernel::Kernel;
-use crate::linux::memory::i32_at;
+use crate::linux::state::credentials::FilePrivileges;
+use crate::linux::state::files::key;
+use crate::linux::tracing::memory::i32_at;
 use crate::model::metadata::ImageFile;
 use crate::model::scheduler::Tid;
 

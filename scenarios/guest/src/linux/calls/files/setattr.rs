@@ -7,8 +7,8 @@ use nix::libc;
 use nix::sys::statvfs::{FsFlags, fstatvfs};
 
 use super::lookup::{Handle, Target};
-use crate::linux::call::{Call, Failure, Fd, OK, Outcome, Pointer, Reply, fail};
 use crate::linux::kernel::Kernel;
+use crate::linux::state::call::{Call, Failure, Fd, OK, Outcome, Pointer, Reply, fail};
 use crate::model::abi::{EINVAL, EPERM, EROFS, MICROSECOND, SECOND};
 use crate::model::metadata::{Owner, Timestamp};
 

@@ -12,10 +12,10 @@ use syscalls::Sysno;
 
 use super::lookup::{Handle, Target, as_path};
 use crate::SCENARIO;
-use crate::linux::call::{Call, Failure, OK, Pointer, Reply, fail};
-use crate::linux::identity::file_id;
 use crate::linux::kernel::Kernel;
-use crate::linux::memory::{to_bytes, u64_at};
+use crate::linux::state::call::{Call, Failure, OK, Pointer, Reply, fail};
+use crate::linux::tracing::identity::file_id;
+use crate::linux::tracing::memory::{to_bytes, u64_at};
 use crate::model::abi::{EBADF, EINVAL};
 use crate::model::metadata::{FIXED_TIME, Key, Owner, Times, Timestamp, checkout_mode};
 

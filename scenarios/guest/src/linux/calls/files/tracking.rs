@@ -10,90 +10,16 @@ use std::path::Path;
 use std::rc::Rc;
 
 use nix::libc::{self, IN_ACCESS, IN_CLOSE, IN_MODIFY};
-use nix::unistd::Pid;
 use syscalls::Sysno;
 
-use super::lookup::{Handle, Place, host_link};
-use super::{Files, key};
-use crate::linux::call::{Call, Failure, Fd, Outcome, Reply};
+use super::lookup::{Handle, host_link};
 use crate::linux::kernel::Kernel;
-use crate::model::abi::when;
-use crate::model::duplicate::duplicate;
-use crate::model::inotify::EXCL_UNLINK;
+use crate::linux::state::call::{Call, Failure, Fd, Outcome, Reply};
+use crate::linux::state::files::{OpenFile, key};
 use crate::model::metadata::Key;
 use crate::model::scheduler::Tid;
 
 type Handler = fn(&mut Kernel, &mut Call) -> Reply;
-
-/// An open file description.
-pub(super) struct OpenFile {
-    key: Key,
-    is_directory: bool,
-    is_readable: bool,
-    is_writable: bool,
-    keeps_times: bool,
-    no_atime: Cell<bool>,
-    is_unlinked: Cell<bool>,
-    /// It is looked up for the first event, and then follows renames.
-    place: OnceCell<Option<RefCell<Place>>>,
-}
-
-duplicate! {
-    OpenFile: deep [] clone [key, is_directory, is_readable, is_writable, keeps_times, no_atime, is_unlinked, place]
-}
-
-impl Files {
-    fn descriptors_of(&self, process: Tid) -> Vec<(Fd, Rc<OpenFile>)> {
-        let descriptors = self.descriptors.range((process, 0)..=(process, Fd::MAX));
-        descriptors.map(|(&(_, fd), file)| (fd, Rc::clone(file))).collect()
-    }
-
-    pub(in crate::linux) fn fork(&mut self, parent: Tid, child: Tid) {
-        self.descriptors.extend(self.descriptors_of(parent).into_iter().map(|(fd, file)| ((child, fd), file)));
-    }
-
-    pub(in crate::linux) fn exit(&mut self, process: Tid) {
-        self.close_unless(process, |_| false);
-    }
-
-    /// Drops the descriptors that the host's kernel has closed.
-    pub(in crate::linux) fn forget_closed(&mut self, process: Tid, host: Pid) {
-        self.close_unless(process, |fd| Path::new(&format!("/proc/{host}/fd/{fd}")).is_symlink());
-    }
-
-    fn close_unless(&mut self, process: Tid, is_open: impl Fn(Fd) -> bool) {
-        let fds: Vec<Fd> = self.descriptors_of(process).into_iter().map(|(fd, _)| fd).collect();
-        fds.into_iter().filter(|&fd| !is_open(fd)).for_each(|fd| self.close(process, fd));
-    }
-
-    fn close(&mut self, process: Tid, fd: Fd) {
-        let Some(file) = self.descriptors.remove(&(process, fd)).and_then(Rc::into_inner) else { return };
-        if file.is_writable || file.is_readable {
-            self.report(&file, if file.is_writable { libc::IN_CLOSE_WRITE } else { libc::IN_CLOSE_NOWRITE });
-        }
-        if self.lingering.contains(&file.key) && self.descriptors.values().all(|other| other.key != file.key) {
-            self.lingering.remove(&file.key);
-            self.notify(file.key, libc::IN_DELETE_SELF, 0, b"");
-        }
-    }
-
-    fn report(&self, file: &OpenFile, event: u32) {
-        let mask = event | when(file.is_directory, libc::IN_ISDIR) | when(file.is_unlinked.get(), EXCL_UNLINK);
-        let place = file.place.get().and_then(Option::as_ref).map(RefCell::borrow);
-        self.notify_both(file.key, place.as_deref(), mask);
-    }
-
-    /// Updates the descriptions that were opened through an entry, after its rename or deletion.
-    pub(super) fn move_descriptors(&self, file: Key, from: &Place, to: Option<&Place>) {
-        for open in self.descriptors.values().filter(|open| open.key == file) {
-            match (open.place.get().and_then(Option::as_ref).filter(|place| *place.borrow() == *from), to) {
-                (Some(place), Some(to)) => *place.borrow_mut() = to.clone(),
-                (Some(_), None) => open.is_unlinked.set(true),
-                (None, _) => {}
-            }
-        }
-    }
-}
 
 impl Kernel {
     /// Runs the handler of a call, and records its effect on the files of its descriptors.

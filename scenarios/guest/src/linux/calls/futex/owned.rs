@@ -3,10 +3,10 @@
 use nix::libc;
 use syscalls::Sysno;
 
-use super::{ANY, Futex, command, futex_key};
-use crate::linux::call::{Call, Failure, OK, OnSignal, Outcome, Pointer, Reply, fail};
+use super::{ANY, Futex, futex_key};
 use crate::linux::kernel::Kernel;
-use crate::linux::vdso::SCRATCH_ADDRESS;
+use crate::linux::state::call::{Call, Failure, OK, OnSignal, Outcome, Pointer, Reply, command, fail, is_lock};
+use crate::linux::x86_64::vdso::SCRATCH_ADDRESS;
 use crate::model::abi::{EAGAIN, EDEADLK, EPERM, ESRCH, ETIMEDOUT};
 use crate::model::clock::{Clock, Deadline};
 use crate::model::scheduler::{Tid, Until};
@@ -17,11 +17,6 @@ const OWNER: i32 = OWNER_DIED - 1;
 
 /// Linux follows a robust list for this many entries.
 const ROBUST_LIST_LIMIT: usize = 2048;
-
-/// Returns whether a call locks a futex with priority inheritance.
-pub(in crate::linux) fn is_lock(call: &Call) -> bool {
-    call.number == Sysno::futex && [libc::FUTEX_LOCK_PI, libc::FUTEX_LOCK_PI2].contains(&command(call.args[1] as i32))
-}
 
 impl Kernel {
     fn is_alive(&self, tid: Tid) -> bool {

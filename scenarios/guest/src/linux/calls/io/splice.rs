@@ -9,12 +9,11 @@ use nix::libc;
 use syscalls::Sysno;
 
 use super::CHUNK;
-use crate::linux::call::{Call, Failure, Fd, OK, Pointer, Reply, count, fail};
-use crate::linux::calls::storage::descriptor_path;
-use crate::linux::identity::Identity;
 use crate::linux::kernel::Kernel;
-use crate::linux::memory::Data;
-use crate::linux::status::position_and_flags;
+use crate::linux::state::call::{Call, Failure, Fd, OK, Pointer, Reply, count, descriptor_path, fail};
+use crate::linux::tracing::identity::Identity;
+use crate::linux::tracing::memory::Data;
+use crate::linux::tracing::status::position_and_flags;
 use crate::model::abi::{EAGAIN, EBADF, EINVAL, EISDIR, EOVERFLOW, ESPIPE, EXDEV, Events, IN, OUT};
 use crate::model::file::{File, Kind};
 use crate::model::pipe::Pipe;

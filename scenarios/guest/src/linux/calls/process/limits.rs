@@ -5,71 +5,15 @@ use nix::libc;
 use nix::sys::resource::{Resource, getrlimit};
 use syscalls::Sysno;
 
-use super::credentials::Capability;
-use crate::linux::call::{Call, Failure, OK, Pointer, Reply, fail};
+use crate::Error;
 use crate::linux::kernel::Kernel;
-use crate::linux::memory::to_bytes;
-use crate::linux::vdso::SCRATCH_ADDRESS;
+use crate::linux::sandbox::limits::{ENFORCED, MAX_OPEN, on_host};
+use crate::linux::state::call::{Call, Failure, OK, Pointer, Reply, fail};
+use crate::linux::state::credentials::Capability;
+use crate::linux::tracing::memory::to_bytes;
+use crate::linux::x86_64::vdso::SCRATCH_ADDRESS;
 use crate::model::abi::{EBADF, EINVAL, EMFILE, EPERM, ESRCH, Errno};
 use crate::model::scheduler::Tid;
-use crate::{Config, Error, Limits};
-
-pub(in crate::linux) const UNLIMITED: u64 = u64::MAX;
-
-/// The default of `fs.nr_open`, above which not even root can raise its limit on open files.
-const MAX_OPEN: u64 = 1 << 20;
-
-/// The limits that the host's kernel enforces.
-pub(in crate::linux) const ENFORCED: [Resource; 6] = [
-    Resource::RLIMIT_FSIZE,
-    Resource::RLIMIT_DATA,
-    Resource::RLIMIT_STACK,
-    Resource::RLIMIT_NOFILE,
-    Resource::RLIMIT_AS,
-    Resource::RLIMIT_SIGPENDING,
-];
-
-/// The soft and the hard limit of each resource.
-pub(in crate::linux) type ResourceLimits = [[u64; 2]; 16];
-
-pub(in crate::linux) fn initial(limits: &Limits) -> ResourceLimits {
-    std::array::from_fn(|resource| match resource as _ {
-        libc::RLIMIT_DATA => [limits.memory; 2],
-        libc::RLIMIT_STACK => [8 << 20, UNLIMITED],
-        libc::RLIMIT_CORE => [0, UNLIMITED],
-        libc::RLIMIT_NOFILE => [limits.files, limits.max_files],
-        libc::RLIMIT_MEMLOCK => [8 << 20; 2],
-        libc::RLIMIT_SIGPENDING => [2048; 2],
-        libc::RLIMIT_MSGQUEUE => [819_200; 2],
-        libc::RLIMIT_NICE | libc::RLIMIT_RTPRIO => [0; 2],
-        _ => [UNLIMITED; 2],
-    })
-}
-
-/// Returns the limits with which a machine starts a program or a job.
-pub(in crate::linux) fn of_program(config: &Config) -> ResourceLimits {
-    let mut limits = initial(&config.limits);
-    for (&resource, values) in &config.container.process.limits {
-        let most = if resource == Resource::RLIMIT_NOFILE as usize { MAX_OPEN } else { UNLIMITED };
-        limits[resource] = values.map(|value| value.min(most));
-    }
-    limits
-}
-
-/// Returns the `rlimit` with which the host's kernel enforces a soft limit.
-pub(in crate::linux) fn on_host(resource: Resource, soft: u64, limits: &Limits) -> Result<Vec<u8>, Error> {
-    let hard = getrlimit(resource)?.1;
-    // These two decide addresses and the results of allocations, so they must be exact.
-    let (soft, flag) = match resource {
-        Resource::RLIMIT_DATA => (soft.clamp(1, limits.memory.max(1)), 'd'), // 0 would select the hard limit.
-        Resource::RLIMIT_STACK => (soft, 's'),
-        _ => return Ok(to_bytes(&[soft.min(hard), hard])),
-    };
-    if soft > hard {
-        return Err(Error(format!("guests need a limit of {soft}, which is above `ulimit -H{flag}`")));
-    }
-    Ok(to_bytes(&[soft, hard]))
-}
 
 impl Kernel {
     /// Returns the soft and the hard limit of a process.

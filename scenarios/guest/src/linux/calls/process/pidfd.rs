@@ -6,8 +6,8 @@ use std::rc::Rc;
 use nix::libc;
 use syscalls::Sysno;
 
-use crate::linux::call::{Call, Fd, Pointer, Reply, fail};
 use crate::linux::kernel::{INIT, Kernel};
+use crate::linux::state::call::{Call, Fd, Pointer, Reply, fail};
 use crate::model::abi::{EBADF, EINVAL, Edges, Events, IN, Result, when};
 use crate::model::device::Device;
 use crate::model::duplicate::{Copier, Duplicate, duplicate};

@@ -2,11 +2,12 @@
 
 use nix::libc::{self, SCHED_BATCH, SCHED_FIFO, SCHED_IDLE, SCHED_OTHER, SCHED_RESET_ON_FORK, SCHED_RR};
 
-use super::credentials::Capability;
 use super::read_extensible;
-use crate::linux::call::{Call, Failure, OK, Pointer, Reply, count, fail};
 use crate::linux::kernel::{INIT, Kernel};
-use crate::linux::memory::{i32_at, time_bytes, u64_at};
+use crate::linux::state::call::{Call, Failure, OK, Pointer, Reply, count, fail};
+use crate::linux::state::credentials::Capability;
+use crate::linux::state::settings::Scheduling;
+use crate::linux::tracing::memory::{i32_at, time_bytes, u64_at};
 use crate::model::abi::{E2BIG, EACCES, EINVAL, EOPNOTSUPP, EPERM, ESRCH, Errno, MILLISECOND};
 use crate::model::scheduler::Tid;
 
@@ -19,29 +20,6 @@ const FLAG_RESET_ON_FORK: u64 = 0x1;
 const FLAG_KEEP_POLICY: u64 = 0x8;
 const FLAG_KEEP_PARAMS: u64 = 0x10;
 const FLAG_UTIL_CLAMP: u64 = 0x60;
-
-#[derive(Clone, Copy, Default)]
-pub(in crate::linux) struct Scheduling {
-    pub(in crate::linux) nice: i32,
-    pub(in crate::linux) policy: i32,
-    /// The real-time priority.
-    pub(in crate::linux) priority: i32,
-    reset_on_fork: bool,
-    excluded_cpus: u64,
-    io_priority: i32,
-}
-
-impl Scheduling {
-    pub(super) fn of_child(self) -> Scheduling {
-        match self.policy {
-            _ if !self.reset_on_fork => self,
-            SCHED_FIFO | SCHED_RR => {
-                Scheduling { policy: SCHED_OTHER, priority: 0, nice: 0, reset_on_fork: false, ..self }
-            }
-            _ => Scheduling { nice: self.nice.max(0), reset_on_fork: false, ..self },
-        }
-    }
-}
 
 /// Returns the lowest and the highest real-time priority.
 fn priorities(policy: i32) -> Result<[i32; 2], Errno> {

@@ -2,42 +2,12 @@
 
 use nix::libc;
 
-use super::credentials::Credentials;
-use super::scheduling::Scheduling;
-use crate::Config;
-use crate::linux::call::{Call, OK, Outcome, Reply, count, fail};
 use crate::linux::kernel::Kernel;
-use crate::linux::signals::LAST_SIGNAL;
-use crate::linux::sys::ARCH_SET_CPUID;
-use crate::model::abi::{EINVAL, ENODEV, EPERM, MICROSECOND, Nanos};
-
-const ARCH_GET_CPUID: u64 = 0x1011;
-const DEFAULT_TIMER_SLACK: Nanos = 50 * MICROSECOND;
-
-/// What a thread inherits from its creator, and keeps in `execve`.
-#[derive(Clone)]
-pub(in crate::linux) struct Settings {
-    pub(in crate::linux) credentials: Credentials,
-    pub(in crate::linux) scheduling: Scheduling,
-    personality: i32,
-    timer_slack: Nanos,
-}
-
-impl Settings {
-    pub(in crate::linux) fn new(user: u32) -> Settings {
-        let (credentials, scheduling) = (Credentials::new(user), Scheduling::default());
-        Settings { credentials, scheduling, personality: 0, timer_slack: DEFAULT_TIMER_SLACK }
-    }
-
-    /// Returns those with which the machine starts a program.
-    pub(in crate::linux) fn of_program(config: &Config) -> Settings {
-        Settings { credentials: Credentials::of_program(config), ..Settings::new(config.user) }
-    }
-
-    pub(super) fn of_child(&self) -> Settings {
-        Settings { scheduling: self.scheduling.of_child(), ..self.clone() }
-    }
-}
+use crate::linux::state::call::{Call, OK, Outcome, Reply, count, fail};
+use crate::linux::state::settings::DEFAULT_TIMER_SLACK;
+use crate::linux::tracing::signals::LAST_SIGNAL;
+use crate::linux::x86_64::sys::{ARCH_GET_CPUID, ARCH_SET_CPUID};
+use crate::model::abi::{EINVAL, ENODEV, EPERM};
 
 impl Kernel {
     pub(in crate::linux) fn prctl(&mut self, call: &Call, option: i32, args: [u64; 4]) -> Reply {

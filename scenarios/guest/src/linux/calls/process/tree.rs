@@ -7,37 +7,13 @@
 use nix::libc;
 use syscalls::Sysno;
 
-use crate::linux::call::{Call, OK, Outcome, Reply, fail};
-use crate::linux::calls::time::usage::Account;
+use crate::Error;
 use crate::linux::kernel::{INIT, Kernel};
-use crate::linux::remote;
-use crate::linux::signals::stop::StateChange;
+use crate::linux::state::call::{Call, OK, Outcome, Reply, fail};
+use crate::linux::state::family::{Membership, StateChange, Zombie};
+use crate::linux::x86_64::remote;
 use crate::model::abi::{EACCES, EINVAL, EPERM, ESRCH, Result};
 use crate::model::scheduler::Tid;
-use crate::{Error, ExitStatus};
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::linux) struct Membership {
-    pub(in crate::linux) group: Tid,
-    pub(in crate::linux) session: Tid,
-}
-
-impl Membership {
-    pub(in crate::linux) fn led_by(pid: Tid) -> Membership {
-        Membership { group: pid, session: pid }
-    }
-}
-
-/// A process that has exited, and has not been waited for.
-#[derive(Clone)]
-pub(in crate::linux) struct Zombie {
-    pub(in crate::linux) status: ExitStatus,
-    pub(in crate::linux) account: Account,
-    pub(in crate::linux) membership: Membership,
-    pub(in crate::linux) exit_signal: i32,
-    /// Its `comm`, padded with null bytes.
-    pub(in crate::linux) name: [u8; 16],
-}
 
 impl Kernel {
     pub(in crate::linux) fn zombies(&self) -> impl Iterator<Item = (&Tid, &Zombie)> {

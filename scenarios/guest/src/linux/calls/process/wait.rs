@@ -2,11 +2,10 @@
 
 use nix::libc::{self, __WALL, __WCLONE, __WNOTHREAD, WCONTINUED, WEXITED, WNOHANG, WNOWAIT, WSTOPPED};
 
-use super::tree::Membership;
-use crate::linux::call::{Call, OK, OnSignal, Outcome, Pointer, Reply, count, fail};
 use crate::linux::calls::time::usage::rusage;
 use crate::linux::kernel::Kernel;
-use crate::linux::signals::stop::StateChange;
+use crate::linux::state::call::{Call, OK, OnSignal, Outcome, Pointer, Reply, count, fail};
+use crate::linux::state::family::{Membership, StateChange};
 use crate::model::abi::{EAGAIN, ECHILD, EINVAL, ESRCH, Result};
 use crate::model::scheduler::{Tid, Until};
 

@@ -4,10 +4,10 @@ use std::net::{IpAddr, SocketAddr};
 
 use nix::libc::{self, SOL_IP, SOL_IPV6, SOL_SOCKET, SOL_UDP};
 
-use crate::linux::call::{Call, Failure, Pointer};
 use crate::linux::calls::socket_address::field;
 use crate::linux::kernel::Kernel;
-use crate::linux::memory::{i32_at, time_bytes, u64_at};
+use crate::linux::state::call::{Call, Failure, Pointer};
+use crate::linux::tracing::memory::{i32_at, time_bytes, u64_at};
 use crate::model::abi::{ECONNREFUSED, EINVAL, ENOBUFS, EPERM, Errno, MICROSECOND};
 use crate::model::clock::Clock;
 use crate::model::file::{File, Kind};

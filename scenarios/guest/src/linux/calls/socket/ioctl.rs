@@ -4,9 +4,9 @@ use std::net::Ipv4Addr;
 
 use nix::libc::{self, IFNAMSIZ};
 
-use crate::linux::call::{Call, OK, Pointer, Reply, fail};
 use crate::linux::kernel::Kernel;
-use crate::linux::memory::i32_at;
+use crate::linux::state::call::{Call, OK, Pointer, Reply, fail};
+use crate::linux::tracing::memory::i32_at;
 use crate::model::abi::{EINVAL, ENODEV, ENOTTY, EOPNOTSUPP, EPERM};
 use crate::model::file::{File, Kind};
 use crate::model::network::interface::{Interface, LOOPBACK, interfaces};

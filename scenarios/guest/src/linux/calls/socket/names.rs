@@ -1,36 +1,15 @@
 //! The names of Unix sockets. A path is a real inode, so that it can be renamed and removed.
 
-use std::collections::BTreeMap;
-
 use nix::libc;
 use syscalls::Sysno;
 
-use super::neighbors::Key;
-use crate::linux::call::{Call, Failure};
-use crate::linux::identity::file_id;
 use crate::linux::kernel::Kernel;
-use crate::linux::vdso::SCRATCH_ADDRESS;
+use crate::linux::state::call::{Call, Failure};
+use crate::linux::state::sockets::Key;
+use crate::linux::tracing::identity::file_id;
+use crate::linux::x86_64::vdso::SCRATCH_ADDRESS;
 use crate::model::abi::{EACCES, EADDRINUSE, ECONNREFUSED, EEXIST, EINVAL};
-use crate::model::duplicate::duplicate;
 use crate::model::unix::{Endpoint, UnixSocket};
-
-#[derive(Default)]
-pub(super) struct Names {
-    bound: BTreeMap<Key, Endpoint>,
-    autobinds: u32,
-}
-
-duplicate!(Names: deep [bound] clone [autobinds]);
-
-impl Names {
-    /// Returns `false` if the name is taken.
-    fn claim(&mut self, key: Key, endpoint: Endpoint) -> bool {
-        self.bound.retain(|_, endpoint| endpoint.is_open());
-        let is_free = !self.bound.contains_key(&key);
-        self.bound.entry(key).or_insert(endpoint);
-        is_free
-    }
-}
 
 impl Kernel {
     /// Returns `false` if the name is taken.

@@ -3,52 +3,11 @@
 //! Only one machine runs at a time, so both ends of a connection can be in the same model. A
 //! machine only has to learn that it must run.
 
-use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use crate::linux::kernel::Kernel;
-use crate::model::network::namespace::Namespace;
-use crate::model::unix::{Endpoint, Framing};
+use crate::linux::state::sockets::{Key, SharedSockets};
 use crate::{Error, Machine};
-
-/// The name of a Unix socket.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Key {
-    /// Each network namespace has its own abstract names for each type of socket.
-    Abstract(Option<usize>, Framing, Vec<u8>),
-    /// The host's device and inode.
-    Path(u64, u64),
-}
-
-#[derive(Default)]
-pub(crate) struct SharedSockets {
-    /// The bound Unix sockets, each with the number of its machine.
-    names: RefCell<BTreeMap<Key, (usize, Endpoint)>>,
-    /// The clients and servers of lookups. Other machines with shared volumes need no polling.
-    connected: RefCell<BTreeSet<[usize; 2]>>,
-    /// The network namespaces, by owner.
-    namespaces: RefCell<BTreeMap<usize, Namespace>>,
-}
-
-impl SharedSockets {
-    /// Returns `false` if the name is taken.
-    pub(super) fn claim(&self, key: Key, machine: usize, endpoint: Endpoint) -> bool {
-        let mut names = self.names.borrow_mut();
-        names.retain(|_, (_, endpoint)| endpoint.is_open());
-        let is_free = !names.contains_key(&key);
-        names.entry(key).or_insert((machine, endpoint));
-        is_free
-    }
-
-    pub(super) fn find(&self, key: &Key, client: usize) -> Option<Endpoint> {
-        let (server, endpoint) = self.names.borrow().get(key)?.clone();
-        if server != client {
-            self.connected.borrow_mut().insert([client, server]);
-        }
-        Some(endpoint)
-    }
-}
 
 impl Kernel {
     pub(crate) fn share_sockets(&mut self, shared: &Rc<SharedSockets>) {

@@ -4,7 +4,6 @@
 //! deliver it, the supervisor sends that to the placeholder of the receiving socket, and the guest
 //! receives it there. The host's kernel thereby numbers it and applies the limit on open files.
 
-use std::cell::RefCell;
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::rc::{Rc, Weak};
 
@@ -14,40 +13,19 @@ use syscalls::Sysno;
 
 use super::control::HEADER_LEN;
 use crate::Error;
-use crate::linux::call::{Call, Failure, Fd};
 use crate::linux::kernel::Kernel;
-use crate::linux::memory::{i32_at, to_bytes};
-use crate::linux::sys;
-use crate::linux::vdso::SCRATCH_ADDRESS;
+use crate::linux::state::call::{Call, Failure, Fd};
+use crate::linux::state::sockets::{Bundle, InFlight};
+use crate::linux::tracing::memory::{i32_at, to_bytes};
+use crate::linux::tracing::sys;
+use crate::linux::x86_64::vdso::SCRATCH_ADDRESS;
 use crate::model::abi::{EBADF, EINVAL, ETOOMANYREFS};
-use crate::model::duplicate::{Copier, Duplicate};
-use crate::model::file::File;
 use crate::model::socket::message::Rights;
 
 const MAX_PER_MESSAGE: usize = 253;
 
 /// The limit for a machine. Each descriptor in flight takes one of the supervisor's.
 const MAX_IN_FLIGHT: usize = 512;
-
-/// The descriptors of one message, each with its simulated file if it has one.
-type Bundle = RefCell<Vec<(OwnedFd, Option<Rc<File>>)>>;
-
-#[derive(Default)]
-pub(super) struct InFlight(Vec<Weak<Bundle>>);
-
-impl Duplicate for InFlight {
-    fn duplicate(&self, copier: &mut Copier) -> Self {
-        copier.refuse_if(self.0.iter().any(|bundle| bundle.strong_count() > 0), "descriptors in transit");
-        InFlight::default()
-    }
-}
-
-impl Drop for InFlight {
-    /// Frees the sockets that wait in their own queues, or in each other's.
-    fn drop(&mut self) {
-        self.0.iter().filter_map(Weak::upgrade).for_each(|bundle| drop(bundle.take()));
-    }
-}
 
 /// Makes a placeholder send descriptors to itself. Its name is in the machine's network namespace.
 fn send_to_itself(placeholder: &OwnedFd, fds: &[Fd]) -> nix::Result<usize> {

@@ -6,9 +6,9 @@ use nix::libc::{self, MSG_DONTWAIT, MSG_ERRQUEUE, MSG_OOB, MSG_TRUNC};
 
 use super::wait::Wait;
 use crate::Point;
-use crate::linux::call::{Call, Failure, Fd, Outcome, Pointer, Reply, count};
 use crate::linux::kernel::Kernel;
-use crate::linux::memory::{Buffers, Data, time_bytes};
+use crate::linux::state::call::{Call, Failure, Fd, Outcome, Pointer, Reply, count};
+use crate::linux::tracing::memory::{Buffers, Data, time_bytes};
 use crate::model::abi::{EAGAIN, EINVAL, EISCONN, EMSGSIZE, EOPNOTSUPP, EPERM, EPIPE, ERR, HUP, IN, OUT, RDHUP};
 use crate::model::epoll::Pollable;
 use crate::model::file::{File, Kind};

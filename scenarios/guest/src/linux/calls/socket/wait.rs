@@ -3,8 +3,8 @@
 use std::fmt;
 use std::rc::Rc;
 
-use crate::linux::call::{Call, Outcome, Reply};
 use crate::linux::kernel::Kernel;
+use crate::linux::state::call::{Call, Outcome, Reply};
 use crate::model::abi::{ERR, Edges, Events, IN, when};
 use crate::model::device::Device;
 use crate::model::epoll::Pollable;

@@ -8,12 +8,15 @@ use std::fs;
 use nix::libc;
 use syscalls::Sysno;
 
-use super::{descriptor_path, direct, implied_flags};
-use crate::linux::call::{Call, Failure, Fd, OK, OnSignal, Outcome, PendingSync, Pointer, Reply, count, fail};
+use super::{direct, implied_flags};
 use crate::linux::calls::poll::{Mask, read_mask};
+use crate::linux::data_directory::PendingSync;
 use crate::linux::kernel::Kernel;
-use crate::linux::memory::{Data, to_bytes};
-use crate::linux::status::position_and_flags;
+use crate::linux::state::call::{
+    Call, Failure, Fd, OK, OnSignal, Outcome, Pointer, Reply, count, descriptor_path, fail,
+};
+use crate::linux::tracing::memory::{Data, to_bytes};
+use crate::linux::tracing::status::position_and_flags;
 use crate::model::abi::{EAGAIN, EBADF, EINPROGRESS, EINVAL, EOPNOTSUPP, Errno, Events, IN, OUT};
 use crate::model::disk::aio::{Context, Request, State, notify, ready_events};
 use crate::model::disk::{PAGE, Target};

@@ -7,11 +7,10 @@ use std::os::unix::fs::MetadataExt;
 use nix::libc;
 use syscalls::Sysno;
 
-use super::descriptor_path;
-use crate::linux::call::{Call, Failure, Fd, OK, Outcome, Reply};
 use crate::linux::kernel::Kernel;
-use crate::linux::memory::{Data, u64_at};
-use crate::linux::status::position_and_flags;
+use crate::linux::state::call::{Call, Failure, Fd, OK, Outcome, Reply, descriptor_path};
+use crate::linux::tracing::memory::{Data, u64_at};
+use crate::linux::tracing::status::position_and_flags;
 use crate::model::abi::{EBADF, EINVAL};
 use crate::model::disk::SECTOR;
 

@@ -8,8 +8,9 @@ use shaketable_sim::faults::DiskTrouble;
 use syscalls::Sysno;
 
 use crate::Point;
-use crate::linux::call::{Call, Fd, OK, OnSignal, Outcome, PendingSync, Reply};
+use crate::linux::data_directory::PendingSync;
 use crate::linux::kernel::Kernel;
+use crate::linux::state::call::{Call, Fd, OK, OnSignal, Outcome, Reply};
 use crate::model::abi::{EIO, Errno, Nanos};
 use crate::model::disk::{Target, WHOLE_FILE};
 use crate::model::scheduler::Until;

@@ -6,11 +6,12 @@ use std::collections::BTreeMap;
 use nix::libc::{self, IPC_NOWAIT};
 use syscalls::Sysno;
 
-use crate::linux::call::{Call, Failure, OK, OnSignal, Outcome, Pointer, Reply, count, fail};
 use crate::linux::kernel::Kernel;
-use crate::linux::memory::i32_at;
-use crate::linux::status::mappings;
-use crate::linux::vdso::SCRATCH_ADDRESS;
+use crate::linux::state::call::{Call, Failure, OK, OnSignal, Outcome, Pointer, Reply, count, fail};
+use crate::linux::state::ipc::{Family, Object, Operation, Stamp};
+use crate::linux::tracing::memory::i32_at;
+use crate::linux::tracing::status::mappings;
+use crate::linux::x86_64::vdso::SCRATCH_ADDRESS;
 use crate::model::abi::{EAGAIN, EIDRM, EINTR, EINVAL, ENOMEM, ENOMSG, ENOSPC, ENOSYS, EPERM, Errno, SECOND};
 use crate::model::clock::Clock;
 use crate::model::scheduler::{Tid, Until};
@@ -27,86 +28,6 @@ const MODE: usize = 20;
 
 /// The offset of the resident and swapped pages in `shm_info`.
 const RESIDENT: u64 = 16;
-
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(in crate::linux) enum Family {
-    Memory,
-    Semaphores,
-    Messages,
-}
-
-impl Family {
-    /// Returns the setting of the host's kernel that chooses the next id.
-    pub(in crate::linux) fn counter(self) -> &'static str {
-        ["shm_next_id", "sem_next_id", "msg_next_id"][self as usize]
-    }
-
-    /// Returns the size of its status structure, and the offset of each [`Stamp`] in it.
-    fn layout(self) -> (usize, [usize; 3]) {
-        match self {
-            Family::Memory => (112, [56, 64, 72]),
-            Family::Semaphores => (104, [48, 56, 64]),
-            Family::Messages => (120, [48, 56, 64]),
-        }
-    }
-
-    /// Returns its commands `*_STAT` and `*_STAT_ANY`, which take an index and return the id.
-    fn listing_commands(self) -> [i32; 2] {
-        match self {
-            Family::Memory => [13, 15],
-            Family::Semaphores => [18, 20],
-            Family::Messages => [11, 13],
-        }
-    }
-}
-
-#[derive(Clone, Copy)]
-enum Stamp {
-    /// `shmat`, `semop` or `msgsnd`.
-    Used,
-    /// `shmdt` or `msgrcv`.
-    Released,
-    Changed,
-}
-
-#[derive(Clone)]
-struct Object {
-    /// The user and group of its owner and of its creator.
-    ids: [u32; 4],
-    stamps: [u64; 3],
-    semaphores: u64,
-}
-
-/// An element of the argument of `semop`.
-#[derive(Clone, Copy)]
-struct Operation {
-    index: u16,
-    change: i16,
-    flags: i16,
-}
-
-#[derive(Clone, Default)]
-pub(in crate::linux) struct Ipc {
-    objects: BTreeMap<(Family, i32), Object>,
-    /// The next id of each family.
-    next_ids: [i32; 3],
-    /// The set and the operation at which each thread has last blocked.
-    waits: BTreeMap<Tid, (i32, Operation)>,
-}
-
-impl Ipc {
-    pub(in crate::linux) fn ids(&self) -> impl Iterator<Item = (Family, i32)> {
-        self.objects.keys().copied()
-    }
-
-    pub(in crate::linux) fn has_had_segments(&self) -> bool {
-        self.next_ids[Family::Memory as usize] > 0
-    }
-
-    pub(in crate::linux) fn forget_thread(&mut self, tid: Tid) {
-        self.waits.remove(&tid);
-    }
-}
 
 impl Kernel {
     fn stamp_ipc(&mut self, family: Family, id: i32, stamp: Stamp) {

@@ -1,10 +1,9 @@
 //! An entry of the table, and its constructors.
 
-use syscalls::Sysno;
-
-use crate::linux::call::{Call, Reply};
 use crate::linux::kernel::Kernel;
+pub(super) use crate::linux::state::call::{Call, Reply};
 use crate::model::abi::Errno;
+use syscalls::Sysno;
 
 /// The trace shows three raw arguments of a call that has no format of its own.
 pub(in crate::linux) const DEFAULT_TRACE: &str = "xxx";

@@ -4,10 +4,10 @@ use nix::libc::{AT_FDCWD, AT_SYMLINK_NOFOLLOW, O_CREAT, O_TRUNC, O_WRONLY};
 use syscalls::Sysno::*;
 
 use super::entry::{Entry, call, native, refused};
-use crate::linux::call::{Fd, Pointer};
 use crate::linux::calls::files::Layout::{Dirent, Dirent64};
 use crate::linux::calls::files::Target::{self, At, Descriptor};
 use crate::linux::calls::files::TimeFormat::{Seconds, Timespec, Timeval};
+use crate::linux::state::call::{Fd, Pointer};
 use crate::model::abi::ENOSYS;
 
 const DIRECT_IO: &str = "`O_DIRECT` needs no alignment on the host's files. `F_GETFL` does not report `O_NOATIME`.";

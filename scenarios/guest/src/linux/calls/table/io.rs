@@ -3,9 +3,9 @@
 use syscalls::Sysno::*;
 
 use super::entry::{Entry, call, native, refused};
-use crate::linux::call::{Fd, Pointer};
 use crate::linux::calls::poll::{Mask, Timeout};
-use crate::linux::memory::Data::{Buffer, Vector};
+use crate::linux::state::call::{Fd, Pointer};
+use crate::linux::tracing::memory::Data::{Buffer, Vector};
 use crate::model::abi::ENOSYS;
 
 const COPIES: &str = "The data is copied, so a later change of the source does not affect it.";

@@ -6,7 +6,7 @@ use nix::libc::{MADV_FREE, MAP_ANONYMOUS, MAP_SHARED, PROT_WRITE};
 use syscalls::Sysno::*;
 
 use super::entry::{Entry, Test, call, native, refused, stub};
-use crate::linux::call::{Fd, Pointer};
+use crate::linux::state::call::{Fd, Pointer};
 use crate::model::abi::{ENOSYS, EPERM};
 
 const NO_LOCKING: &str = "A machine has no swap, so locks are neither recorded nor limited.";

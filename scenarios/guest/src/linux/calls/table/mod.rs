@@ -11,13 +11,13 @@ mod storage;
 mod system;
 mod unavailable;
 
-use self::entry::{Action, Entry};
-use Sysno::{clock_nanosleep, epoll_pwait, epoll_wait, futex, nanosleep, sched_yield};
 use syscalls::Sysno;
 
-use crate::linux::call::{Call, Failure, OK, Outcome, Reply, fail};
+use self::entry::{Action, Entry};
 use crate::linux::kernel::Kernel;
+use crate::linux::state::call::{Call, Failure, OK, Outcome, Reply, fail};
 use crate::model::network::activity::Activity;
+use Sysno::{clock_nanosleep, epoll_pwait, epoll_wait, futex, nanosleep, sched_yield};
 
 /// The entries, with their headings on the reference page.
 pub(super) static FAMILIES: &[(&str, &[Entry])] = &[

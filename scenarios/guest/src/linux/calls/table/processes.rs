@@ -4,10 +4,10 @@ use nix::libc::{AT_FDCWD, CLONE_VFORK, CLONE_VM, SIGCHLD};
 use syscalls::Sysno::*;
 
 use super::entry::{Entry, Test, call, native, refused};
-use crate::linux::call::{Fd, Pointer};
 use crate::linux::calls::futex::Futex;
-use crate::linux::calls::process::credentials::Change::{FileSystem, One, Three, Two};
-use crate::linux::calls::process::credentials::IdKind::{Group, User};
+use crate::linux::state::call::{Fd, Pointer};
+use crate::linux::state::credentials::Change::{FileSystem, One, Three, Two};
+use crate::linux::state::credentials::IdKind::{Group, User};
 use crate::model::abi::EINTR;
 use crate::model::scheduler::Tid;
 

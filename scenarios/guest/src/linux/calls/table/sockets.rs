@@ -1,10 +1,10 @@
 //! The entries for sockets.
 
 use super::entry::{Entry, call};
-use crate::linux::call::{Fd, Pointer};
 use crate::linux::calls::socket::End;
 use crate::linux::calls::socket::transfer::Message;
-use crate::linux::memory::Data::Buffer;
+use crate::linux::state::call::{Fd, Pointer};
+use crate::linux::tracing::memory::Data::Buffer;
 
 const BATCH: &str = "On a stream, a message that is transferred only in part ends the batch.";
 

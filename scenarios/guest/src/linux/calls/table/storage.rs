@@ -1,7 +1,7 @@
 //! The entries for durability and kernel AIO.
 
 use super::entry::{Entry, call};
-use crate::linux::call::{Fd, Pointer};
+use crate::linux::state::call::{Fd, Pointer};
 
 #[rustfmt::skip]
 pub(super) const DURABILITY: &[Entry] = &[

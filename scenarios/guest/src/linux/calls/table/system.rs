@@ -3,8 +3,8 @@
 use nix::libc::{CLOCK_MONOTONIC, CLOCK_REALTIME};
 
 use super::entry::{Entry, call};
-use crate::linux::call::{Fd, Pointer};
-use crate::linux::calls::system::ipc::Family::{Memory, Messages, Semaphores};
+use crate::linux::state::call::{Fd, Pointer};
+use crate::linux::state::ipc::Family::{Memory, Messages, Semaphores};
 
 const SYNCHRONIZED: &str = "Always reports a synchronized clock with an error of 1 ms. Changes fail with `EPERM`.";
 const ONE_OWNER: &str = "The owner's permissions apply to every user.";

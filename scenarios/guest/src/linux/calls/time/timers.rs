@@ -1,19 +1,18 @@
 //! The timers that send signals: interval timers, POSIX timers and the limit on CPU time.
 
-use std::collections::BTreeMap;
-
 use nix::libc;
 
-use super::usage::{Source, TICK};
 use super::{TIMER_VALUE, arm, setting};
 use crate::Error;
-use crate::linux::call::{Call, OK, Pointer, Reply, count, fail};
 use crate::linux::kernel::Kernel;
-use crate::linux::memory::{i32_at, u64_at};
-use crate::linux::signals::{LAST_SIGNAL, bit, pending};
-use crate::linux::status::Status;
-use crate::linux::sys;
-use crate::model::abi::{EAGAIN, EINVAL, EOPNOTSUPP, EPERM, Errno, MICROSECOND, Nanos, SECOND};
+use crate::linux::state::call::{Call, OK, Pointer, Reply, count, fail};
+use crate::linux::state::timers::{Expiry, Id, SignalTimer};
+use crate::linux::state::usage::Source;
+use crate::linux::tracing::memory::{i32_at, u64_at};
+use crate::linux::tracing::signals::{LAST_SIGNAL, bit, pending};
+use crate::linux::tracing::status::Status;
+use crate::linux::tracing::sys;
+use crate::model::abi::{EAGAIN, EINVAL, EOPNOTSUPP, EPERM, Errno, MICROSECOND, SECOND};
 use crate::model::clock::{Clock, Time};
 use crate::model::counters::Timer;
 use crate::model::file::Kind;
@@ -21,67 +20,6 @@ use crate::model::scheduler::Tid;
 
 /// The most timers of a machine, whatever `RLIMIT_SIGPENDING` allows.
 const MAX_TIMERS: u64 = 65536;
-
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Id {
-    Interval(i32),
-    Posix(i32),
-}
-
-#[derive(Clone)]
-struct SignalTimer {
-    timer: Timer,
-    source: Source,
-    /// 0 for `SIGEV_NONE`.
-    signal: i32,
-    thread: Option<Tid>,
-    value: u64,
-    /// The expirations that its pending signal stands for.
-    undelivered: u64,
-    /// The overrun of the signal that was delivered last.
-    overrun: i32,
-}
-
-impl SignalTimer {
-    fn new(source: Source, signal: i32) -> SignalTimer {
-        SignalTimer {
-            timer: Timer::new(source.clock()),
-            source,
-            signal,
-            thread: None,
-            value: 0,
-            undelivered: 0,
-            overrun: 0,
-        }
-    }
-}
-
-/// The timers of all processes.
-#[derive(Clone, Default)]
-pub(in crate::linux) struct SignalTimers(BTreeMap<(Tid, Id), SignalTimer>);
-
-impl SignalTimers {
-    pub(in crate::linux) fn exit(&mut self, pid: Tid) {
-        self.0.retain(|&(owner, _), _| owner != pid);
-    }
-
-    pub(in crate::linux) fn exec(&mut self, pid: Tid) {
-        self.0.retain(|&(owner, id), _| owner != pid || matches!(id, Id::Interval(_)));
-    }
-
-    /// Returns the time until an idle machine must run for a timer.
-    pub(in crate::linux) fn next_expiry(&self, time: Time) -> Option<Nanos> {
-        let waking = self.0.values().filter(|one| one.signal != 0 && matches!(one.source, Source::Machine(_)));
-        // Overruns need no wakeup each, but the process may have discarded the pending signal.
-        waking.filter_map(|one| Some(time.until(one.timer.next?).max(if one.undelivered > 0 { TICK } else { 0 }))).min()
-    }
-}
-
-/// The origin of a timer's signal.
-pub(in crate::linux) enum Expiry {
-    Interval,
-    Posix { id: i32, overrun: i32, value: u64 },
-}
 
 impl Kernel {
     /// Ends the turn of the running thread, and lets timers expire.

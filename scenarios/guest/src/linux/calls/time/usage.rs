@@ -2,40 +2,16 @@
 
 use nix::libc;
 
-use crate::linux::call::{Call, OK, Pointer, Reply, count, fail};
 use crate::linux::kernel::Kernel;
-use crate::linux::memory::{time_bytes, to_bytes};
-use crate::model::abi::{EINVAL, MICROSECOND, MILLISECOND, Nanos, Result};
+use crate::linux::state::call::{Call, OK, Pointer, Reply, count, fail};
+use crate::linux::state::usage::{Account, Source, TICK};
+use crate::linux::tracing::memory::{time_bytes, to_bytes};
+use crate::model::abi::{EINVAL, MICROSECOND, Nanos, Result};
 use crate::model::clock::{Clock, Time};
 use crate::model::scheduler::Tid;
 
-/// The unit of `clock_t`.
-pub(in crate::linux) const TICK: Nanos = 10 * MILLISECOND;
-
 /// The resident size that a process reports, in KiB.
 const RESIDENT: u64 = 10240;
-
-/// A clock that a guest can name.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Source {
-    Machine(Clock),
-    Process(Tid),
-    Thread(Tid),
-}
-
-impl Source {
-    pub(super) fn clock(self) -> Clock {
-        if let Source::Machine(clock) = self { clock } else { Clock::Cpu }
-    }
-}
-
-/// What a parent learns about a child.
-#[derive(Clone, Copy)]
-pub(in crate::linux) struct Account {
-    pub(in crate::linux) user: u32,
-    pub(in crate::linux) cpu_time: Nanos,
-    pub(in crate::linux) children_cpu_time: Nanos,
-}
 
 pub(in crate::linux) fn rusage(cpu_time: Nanos) -> Vec<u8> {
     let mut bytes =

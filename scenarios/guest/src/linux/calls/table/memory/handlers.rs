@@ -3,9 +3,9 @@
 use nix::libc;
 use syscalls::Sysno;
 
-use crate::linux::call::{Call, OK, Outcome, Pointer, Reply, fail};
 use crate::linux::kernel::Kernel;
-use crate::linux::sys::PAGE;
+use crate::linux::state::call::{Call, OK, Outcome, Pointer, Reply, fail};
+use crate::linux::tracing::sys::PAGE;
 use crate::model::abi::{EINVAL, EPERM, ESRCH};
 use crate::model::scheduler::Tid;
 

@@ -1,0 +1,61 @@
+//! The calls that could tell a machine with a snapshot from one without.
+//!
+//! A frozen process shares some objects of the host's kernel with its original and its forks, and a
+//! restore recreates others imperfectly. That is harmless until a guest makes one of these calls.
+
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+
+use nix::libc;
+use syscalls::Sysno;
+
+use crate::linux::kernel::Kernel;
+use crate::linux::state::call::Call;
+use crate::linux::state::exposure::Exposure;
+
+/// `FIOGETOWN` and `SIOCGPGRP`.
+const OWNER_REQUESTS: [i32; 2] = [0x8903, 0x8904];
+
+/// `F_SETOWN`, `F_SETSIG` and `F_SETOWN_EX`. Only `O_ASYNC` or a query shows their effect.
+const OWNER_COMMANDS: [i32; 3] = [libc::F_SETOWN, 10, 15];
+
+impl Kernel {
+    /// Checks a call before it is handled.
+    pub(in crate::linux) fn check_exposure(&mut self, call: &Call) {
+        if self.exposure == Exposure::Unnoticed
+            && let Some(state) = self.exposed_state(call)
+        {
+            self.exposure = Exposure::Noticed(state);
+        }
+    }
+
+    fn exposed_state(&self, call: &Call) -> Option<&'static str> {
+        const SIGNALS: &str = "signal-driven I/O";
+        let [fd, command, argument, ..] = call.args.map(|argument| argument as i32);
+        // A restore reopens only the machine's own files and directories.
+        let if_kept = || {
+            let file = fs::metadata(format!("/proc/{}/fd/{fd}", call.memory.0)).ok()?;
+            let is_reopened = self.root.devices.contains(&file.dev()) && (file.is_file() || file.is_dir());
+            (!is_reopened).then_some("the locks and modes of files outside the machine's file systems")
+        };
+        match call.number {
+            Sysno::flock | Sysno::fchmod => if_kept(),
+            Sysno::fcntl => match command {
+                libc::F_DUPFD | libc::F_DUPFD_CLOEXEC | libc::F_GETFD | libc::F_SETFD | libc::F_GETFL => None,
+                libc::F_GETPIPE_SZ | libc::F_SETPIPE_SZ | libc::F_GET_SEALS => None,
+                libc::F_SETFL => (argument & libc::O_ASYNC != 0).then_some(SIGNALS),
+                libc::F_GETLK..=libc::F_SETLKW | libc::F_OFD_GETLK..=libc::F_OFD_SETLKW => if_kept(),
+                // The supervisor refuses the commands of newer kernels, such as RocksDB's write
+                // hints.
+                _ if command > libc::F_GET_SEALS || OWNER_COMMANDS.contains(&command) => None,
+                _ => Some("the seals, owners and leases of descriptors"),
+            },
+            Sysno::ioctl if command == libc::FIOASYNC as i32 || OWNER_REQUESTS.contains(&command) => Some(SIGNALS),
+            // A reboot removes all segments.
+            Sysno::shmctl if command != libc::IPC_RMID && self.ipc.has_had_segments() => {
+                Some("the status of System V segments")
+            }
+            _ => None,
+        }
+    }
+}

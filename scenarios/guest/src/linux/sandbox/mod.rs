@@ -1,0 +1,323 @@
+//! The namespaces of a machine, and their first process.
+//!
+//! That process, `init`, runs no code of its own. The supervisor injects system calls into it to
+//! set up the machine. Programs are forked from a copy of it, which has new PID and IPC namespaces
+//! for each boot, so that their ids start again.
+
+pub(super) mod boot;
+pub(super) mod limits;
+pub(super) mod root;
+pub(super) mod tracer;
+
+use std::fs;
+use std::os::fd::{AsRawFd, OwnedFd};
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+
+use nix::errno::Errno;
+use nix::libc;
+use nix::sched::CloneFlags;
+use nix::sys::ptrace::{self, Options};
+use nix::sys::resource::Resource;
+use nix::unistd::{Pid, getegid, geteuid};
+use syscalls::Sysno;
+
+use self::boot::{Boot, ProcessGuard};
+use self::limits::{ENFORCED, UNLIMITED, of_program, on_host};
+use self::tracer::Tracer;
+use crate::linux::tracing::memory::to_bytes;
+use crate::linux::tracing::status::Status;
+use crate::linux::tracing::stop::{Stop, wait_any};
+use crate::linux::tracing::sys;
+use crate::linux::x86_64::tracee::Tracee;
+use crate::{Command, Config, Error};
+
+/// `SECBIT_NOROOT` and its lock: `execve` drops all capabilities, even for user 0.
+const NO_ROOT: u64 = 0b11;
+
+/// Room for the arguments of injected calls.
+const SCRATCH_SIZE: u64 = 2 << 20;
+
+/// An argument of an injected call.
+#[derive(Clone, Copy)]
+pub(super) enum Arg<'a> {
+    Number(u64),
+    /// A pointer to these bytes, followed by a null byte.
+    Data(&'a [u8]),
+}
+
+pub(super) fn path(path: &(impl AsRef<Path> + ?Sized)) -> Arg<'_> {
+    Arg::Data(path.as_ref().as_os_str().as_bytes())
+}
+
+pub(super) struct Sandbox {
+    init: Tracee,
+    /// `None` until the first program starts after a reboot.
+    boot: Option<Rc<Boot>>,
+    scratch: u64,
+    /// The end of `init` ends the whole PID namespace.
+    guard: Rc<ProcessGuard>,
+    /// `None` while the machine waits in a cache.
+    tracer: Option<Rc<Tracer>>,
+}
+
+/// Explains that the host does not allow a step of the isolation, and names the setting to change.
+pub(super) fn refusal(step: &str, cause: impl std::fmt::Display) -> Error {
+    let setting = |name: &str| {
+        let value = fs::read_to_string(format!("/proc/sys/{}", name.replace('.', "/"))).ok()?;
+        value.trim().parse::<u64>().ok()
+    };
+    let remedy = remedy(&setting).map_or_else(
+        || "use Linux 5.12 or later; in Docker, add `--security-opt seccomp=unconfined --security-opt apparmor=unconfined`".to_owned(),
+        |change| format!("run `sudo sysctl {change}`"),
+    );
+    Error(format!("the host does not allow guests to be isolated ({step}: {cause}); {remedy}"))
+}
+
+fn remedy(setting: &dyn Fn(&str) -> Option<u64>) -> Option<String> {
+    let limits =
+        ["user", "net", "pid", "mnt", "ipc"].map(|kind| (format!("user.max_{kind}_namespaces"), 0..=0, 10_000));
+    let switches = [
+        ("kernel.unprivileged_userns_clone".to_owned(), 0..=0, 1),
+        ("kernel.apparmor_restrict_unprivileged_userns".to_owned(), 1..=1, 0),
+        ("kernel.yama.ptrace_scope".to_owned(), 2..=3, 1),
+    ];
+    let mut settings = limits.into_iter().chain(switches);
+    let (name, _, wanted) =
+        settings.find(|(name, wrong, _)| setting(name).is_some_and(|value| wrong.contains(&value)))?;
+    Some(format!("{name}={wanted}"))
+}
+
+impl Sandbox {
+    /// `init` keeps `inherited` as descriptor 0, which must be closed before a program starts.
+    pub(super) fn new(config: &Config, inherited: Option<OwnedFd>) -> Result<Sandbox, Error> {
+        let tracer = Tracer::current()?;
+        let namespaces = CloneFlags::CLONE_NEWUSER
+            | CloneFlags::CLONE_NEWPID
+            | CloneFlags::CLONE_NEWNS
+            | CloneFlags::CLONE_NEWNET
+            | CloneFlags::CLONE_NEWIPC;
+        let pid = sys::fork_idle(namespaces).map_err(|error| refusal("creating namespaces", error.desc()))?;
+        let guard = Rc::new(ProcessGuard(vec![pid]));
+        let options = Options::PTRACE_O_EXITKILL
+            | Options::PTRACE_O_TRACESECCOMP
+            | Options::PTRACE_O_TRACESYSGOOD
+            | Options::PTRACE_O_TRACECLONE
+            | Options::PTRACE_O_TRACEFORK
+            | Options::PTRACE_O_TRACEVFORK
+            | Options::PTRACE_O_TRACEEXEC;
+        ptrace::seize(pid, options).map_err(|error| refusal("ptrace", error.desc()))?;
+        ptrace::interrupt(pid)?;
+        wait_any(pid)?;
+        for (file, content) in [
+            ("setgroups", "deny".to_owned()),
+            ("uid_map", format!("{} {} 1", config.user, geteuid())),
+            ("gid_map", format!("{} {} 1", config.user, getegid())),
+        ] {
+            fs::write(format!("/proc/{pid}/{file}"), content).map_err(|error| refusal(file, error))?;
+        }
+        let mut init = Tracee::new(pid)?;
+        sys::swap_signal_mask(pid, |_| u64::MAX)?;
+        init.plant_syscall()?;
+        let kept = inherited.map(|fd| init.inject(Sysno::dup2, &[fd.as_raw_fd() as u64, 0])).transpose()?;
+        init.inject(Sysno::close_range, &[kept.is_some().into(), u32::MAX.into()])
+            .map_err(|error| refusal("closing files", error))?;
+        let (access, flags) = (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_PRIVATE | libc::MAP_ANONYMOUS);
+        let scratch = init.inject(Sysno::mmap, &[0, SCRATCH_SIZE, access as u64, flags as u64, u64::MAX])?;
+        let mut sandbox = Sandbox { init, boot: None, scratch, guard, tracer: Some(tracer) };
+        sandbox.reset_inherited_state(config)?;
+        Ok(sandbox)
+    }
+
+    fn reset_inherited_state(&mut self, config: &Config) -> Result<(), Error> {
+        use Arg::{Data, Number};
+        let limits = &config.limits;
+        self.call(Sysno::setsid, &[])?;
+        self.call(Sysno::prctl, &[Number(libc::PR_SET_SECUREBITS as u64), Number(NO_ROOT)])?;
+        self.call(Sysno::umask, &[Number(0o22)])?;
+        let fixed_addresses = self.call(Sysno::personality, &[Number(libc::ADDR_NO_RANDOMIZE as u64)]);
+        fixed_addresses.map_err(|error| refusal("disabling address randomization", error))?;
+        let ignored = Status::of(self.init.tid)?.signals("SigIgn");
+        for signal in (1..=64).filter(|signal| ignored >> (signal - 1) & 1 == 1) {
+            self.call(Sysno::rt_sigaction, &[Number(signal), Data(&[0; 32]), Number(0), Number(8)])?;
+        }
+        let mut limit =
+            |resource, value| self.call(Sysno::setrlimit, &[Number(resource), Data(&to_bytes(&[value; 2]))]);
+        // With 1, the kernel does not pass a core dump to a handler either.
+        let _ = limit(libc::RLIMIT_CORE as u64, 1);
+        // A host with lower values keeps them.
+        let _ = limit(libc::RLIMIT_NPROC as u64, 2 * limits.threads as u64);
+        let _ = limit(libc::RLIMIT_MEMLOCK as u64, 64 << 10);
+        for resource in ENFORCED.into_iter().chain([Resource::RLIMIT_CPU]) {
+            // Real CPU time must not decide anything.
+            let soft =
+                if resource == Resource::RLIMIT_CPU { UNLIMITED } else { of_program(config)[resource as usize][0] };
+            let value = on_host(resource, soft, limits)?;
+            self.call(Sysno::setrlimit, &[Number(resource as u64), Data(&value)])?;
+        }
+        Ok(())
+    }
+
+    /// Resets process ids, and removes all System V objects. No program may be running.
+    pub(super) fn reboot(&mut self) {
+        self.boot = None;
+    }
+
+    /// Returns the present boot, which begins at the first call.
+    pub(super) fn boot(&mut self) -> Result<Rc<Boot>, Error> {
+        if let Some(boot) = &self.boot {
+            return Ok(Rc::clone(boot));
+        }
+        self.reap_orphans();
+        let first = fork(&mut self.init, libc::CLONE_NEWPID | libc::CLONE_NEWIPC)?;
+        Ok(Rc::clone(self.boot.insert(Rc::new(Boot::new(first, self.scratch, Rc::clone(&self.guard))))))
+    }
+
+    /// Lifts the restrictions on the thread, until [`Sandbox::enter`]. No program may be running.
+    pub(super) fn leave(&mut self) {
+        (self.boot, self.tracer) = (None, None);
+    }
+
+    /// Returns to an earlier boot. No program may be running.
+    pub(super) fn enter(&mut self, boot: &Rc<Boot>) -> Result<(), Error> {
+        (self.tracer, self.boot) = (Some(Tracer::current()?), Some(Rc::clone(boot)));
+        Ok([self.init.tid, boot.first.tid].into_iter().try_for_each(tracer::pin)?)
+    }
+
+    pub(super) fn id(&self) -> Pid {
+        self.init.tid
+    }
+
+    /// Makes a system call in `init`.
+    pub(super) fn call(&mut self, number: Sysno, args: &[Arg<'_>]) -> Result<u64, Error> {
+        let mut data = Scratch::new(self.scratch);
+        let args: Vec<u64> = args.iter().map(|&arg| data.add(arg)).collect();
+        data.store(&self.init)?;
+        self.init.inject(number, &args)
+    }
+
+    /// Moves a descriptor of `init` to the supervisor.
+    pub(super) fn take_descriptor(&mut self, fd: u64) -> Result<OwnedFd, Error> {
+        let copy = sys::copy_descriptor(self.init.tid, fd as i32).map_err(|error| refusal("pidfd_getfd", error))?;
+        self.init.inject(Sysno::close, &[fd]).map(|_| copy)
+    }
+
+    /// Returns the path through which the supervisor reaches a file of the machine.
+    pub(super) fn host_path(&self, path: impl AsRef<Path>) -> PathBuf {
+        let path = path.as_ref();
+        Path::new(&format!("/proc/{}/root", self.init.tid)).join(path.strip_prefix("/").unwrap_or(path))
+    }
+
+    /// Waits for the children of `init` that have exited.
+    pub(super) fn reap_orphans(&mut self) {
+        let any_child = [u64::MAX, 0, (libc::WNOHANG | libc::__WALL) as u64];
+        let mut first = self.boot.as_ref().map_or(&self.init, |boot| &boot.first).clone();
+        while first.inject(Sysno::wait4, &any_child).is_ok_and(|reaped| reaped > 0) {}
+    }
+
+    /// Starts a program under a seccomp filter. Returns it stopped in `execve`.
+    pub(super) fn spawn(
+        &mut self,
+        command: &Command,
+        directory: &str,
+        filter: &[u8],
+        has_null_input: bool,
+    ) -> Result<Tracee, Error> {
+        let mut data = Scratch::new(self.scratch);
+        let argv = data.add_list(std::iter::once(&command.program).chain(&command.args));
+        let env = data.add_list(&command.env);
+        let program = self.find_program(command, directory).unwrap_or_else(|| command.program.clone().into());
+        let [program, directory] = [path(&program), path(directory)].map(|text| data.add(text));
+        let filter = [filter.len() as u64 / 8, data.add(Arg::Data(filter))];
+        let [filter, pipe] = [to_bytes(&filter), vec![0; 8]].map(|bytes| data.add(Arg::Data(&bytes)));
+        let null = data.add(path("/dev/null"));
+        let mut first = self.boot()?.first.clone();
+        data.store(&first)?;
+
+        let mut child = fork(&mut first, 0)?;
+        let pid = child.tid;
+        let started = (|| {
+            child.inject(Sysno::setsid, &[])?;
+            child.inject(Sysno::chdir, &[directory])?;
+            // Placeholders for the standard streams.
+            child.inject(Sysno::pipe, &[pipe])?;
+            child.inject(Sysno::dup, &[1])?;
+            if has_null_input {
+                child.inject(Sysno::close, &[0])?;
+                child.inject(Sysno::open, &[null, libc::O_RDWR as u64])?;
+            }
+            child.inject(Sysno::prctl, &[libc::PR_SET_NO_NEW_PRIVS as u64, 1])?;
+            let filtered = child.inject(Sysno::seccomp, &[libc::SECCOMP_SET_MODE_FILTER.into(), 0, filter]);
+            filtered.map_err(|error| refusal("installing the filter", error))?;
+            match child.inject_until_event(Sysno::execve, &[program, argv, env])? {
+                Stop::Exec => Ok(sys::swap_signal_mask(pid, |_| 0)?),
+                _ => Err(Error(Errno::from_raw(-child.result()? as i32).desc().to_owned())),
+            }
+        })();
+        if let Err(error) = started {
+            sys::send_signal(pid, None, libc::SIGKILL)?;
+            child.wait_until_gone()?;
+            return Err(Error(format!("cannot start {}: {error}", command.program)));
+        }
+        Ok(child)
+    }
+}
+
+/// Forks a process that is at a planted `syscall`.
+fn fork(parent: &mut Tracee, namespaces: i32) -> Result<Tracee, Error> {
+    if parent.inject_until_event(Sysno::clone, &[(namespaces | libc::SIGCHLD) as u64])? != Stop::Cloned {
+        return Err(Error(format!("cannot fork: {}", Errno::from_raw(-parent.result()? as i32).desc())));
+    }
+    let pid = Pid::from_raw(ptrace::getevent(parent.tid)? as i32);
+    parent.complete()?;
+    wait_any(pid)?;
+    Ok(parent.child(pid))
+}
+
+/// Lays out data in the scratch memory of `init`.
+struct Scratch {
+    address: u64,
+    bytes: Vec<u8>,
+}
+
+impl Scratch {
+    fn new(address: u64) -> Scratch {
+        Scratch { address, bytes: Vec::new() }
+    }
+
+    /// Returns the value of an argument.
+    fn add(&mut self, arg: Arg<'_>) -> u64 {
+        let (start, data) = match arg {
+            Arg::Number(number) => return number,
+            Arg::Data(data) => (self.bytes.len(), data),
+        };
+        self.bytes.extend(data);
+        self.bytes.resize((self.bytes.len() + 1).next_multiple_of(8), 0);
+        self.address + start as u64
+    }
+
+    fn add_list<'a>(&mut self, texts: impl IntoIterator<Item = &'a String>) -> u64 {
+        let pointers: Vec<u64> = texts.into_iter().map(|text| self.add(path(text))).chain([0]).collect();
+        self.add(Arg::Data(&to_bytes(&pointers)))
+    }
+
+    fn store(&self, init: &Tracee) -> Result<(), Error> {
+        let fits = self.bytes.len() as u64 <= SCRATCH_SIZE && init.memory().write(self.address, &self.bytes).is_ok();
+        if fits { Ok(()) } else { Err(Error("the command and its environment exceed 2 MiB".to_owned())) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::remedy;
+
+    #[test]
+    fn a_refusal_names_the_setting_that_causes_it() {
+        let with = |wrong: &'static str, value| remedy(&move |name| (name == wrong).then_some(value));
+        let apparmor = "kernel.apparmor_restrict_unprivileged_userns";
+        assert_eq!(with(apparmor, 1), Some(format!("{apparmor}=0")));
+        assert_eq!(with("user.max_net_namespaces", 0).as_deref(), Some("user.max_net_namespaces=10000"));
+        assert_eq!(with("kernel.yama.ptrace_scope", 1), None);
+    }
+}

@@ -1,0 +1,87 @@
+//! Plants breakpoints in the code of processes, and handles their hits.
+
+use nix::libc;
+use nix::unistd::Pid;
+use syscalls::Sysno;
+
+use crate::Error;
+use crate::linux::breakpoints::sites::Fault;
+use crate::linux::breakpoints::{Code, coverage};
+use crate::linux::kernel::Kernel;
+use crate::linux::state::call::{Call, Outcome};
+use crate::linux::tracing::memory::i32_at;
+use crate::linux::tracing::signals::bit;
+use crate::linux::tracing::sys;
+use crate::linux::x86_64::voidstar;
+use crate::model::scheduler::Tid;
+
+/// The result of a `SIGTRAP`.
+pub(in crate::linux) enum Hit {
+    /// The signal is the program's own.
+    Foreign,
+    Continue,
+    Stalled,
+}
+
+impl Kernel {
+    /// Plants the breakpoints in code that is new, before a thread resumes.
+    pub(in crate::linux) fn plant_breakpoints(&mut self, tid: Tid) -> Result<(), Error> {
+        if !self.is_preempting() && !crate::coverage::is_enabled() {
+            return Ok(());
+        }
+        self.breakpoints.is_used = true;
+        let (host, pid) = (self.threads[&tid].tracee.tid, self.threads[&tid].process);
+        // The child of a `vfork` runs in its parent's memory.
+        if self.process(pid).vfork_parent.is_some() {
+            return Ok(());
+        }
+        self.process(pid).code.scan(host)?;
+        self.watch_functions(tid)
+    }
+
+    /// Notes a system call after which a process may have other code.
+    pub(in crate::linux) fn track_code(&mut self, call: &Call, outcome: &Outcome) {
+        if !self.breakpoints.is_used {
+            return;
+        }
+        self.breakpoints.fault.iter_mut().for_each(Fault::note_call);
+        let Some(process) = self.processes.get_mut(&call.process) else { return };
+        match call.number {
+            Sysno::execve | Sysno::execveat if matches!(outcome, Outcome::Done) => process.code = Code::default(),
+            // Mappings are not trapped, but a loader opens and closes a library before it runs.
+            Sysno::open | Sysno::openat | Sysno::close => process.code.is_scanned = false,
+            _ => {}
+        }
+    }
+
+    /// Handles a thread that has stopped with `SIGTRAP`.
+    pub(in crate::linux) fn hit_breakpoint(&mut self, tid: Tid) -> Result<Hit, Error> {
+        let thread = &self.threads[&tid];
+        let (host, pid, address) = (thread.tracee.tid, thread.process, thread.tracee.breakpoint());
+        if !self.breakpoints.is_used || i32_at(&sys::signal_info(host)?, 8) != libc::SI_KERNEL {
+            return Ok(Hit::Foreign);
+        }
+        let code = &mut self.process(pid).code;
+        code.scan(host)?;
+        if let Some(module) = code.module(address)
+            && module.remove(host, address)?
+        {
+            coverage::note(module, address);
+            self.thread(tid).tracee.set_position(address);
+            repair_signal_mask(host)?;
+            self.preempt_at(tid, address)
+        } else if voidstar::has_trapped(&self.threads[&tid].tracee) {
+            repair_signal_mask(host)?;
+            Ok(self.preempt_at_edge(tid))
+        } else {
+            Ok(Hit::Foreign)
+        }
+    }
+}
+
+/// The host's kernel unblocks `SIGTRAP` at a breakpoint, and keeps no record of the old mask.
+/// Programs block it together with the other synchronous signals.
+fn repair_signal_mask(host: Pid) -> nix::Result<()> {
+    const OTHERS: u64 = bit(libc::SIGILL) | bit(libc::SIGFPE);
+    sys::swap_signal_mask(host, |mask| if mask & OTHERS == OTHERS { mask | bit(libc::SIGTRAP) } else { mask }).map(drop)
+}

@@ -1,0 +1,77 @@
+//! The standard streams of a program.
+
+use std::rc::Rc;
+
+use crate::model::duplicate::duplicate;
+use crate::model::file::{File, Kind};
+use crate::model::pipe::{Reader, Writer, pipe};
+use crate::model::scheduler::Tid;
+use crate::{Job, Output};
+
+/// The supervisor empties the pipes at once, so that no write to them blocks.
+const CAPACITY: usize = usize::MAX / 2;
+
+pub(in crate::linux) struct Console {
+    pub(in crate::linux) stdin: Writer,
+    /// Standard output and standard error, each with its unfinished line.
+    outputs: [(Reader, Vec<u8>); 2],
+}
+
+duplicate!(Console: deep [stdin, outputs]);
+
+impl Console {
+    /// Returns the console, and the files of descriptors 0 to 2.
+    pub(in crate::linux) fn new() -> (Console, [Rc<File>; 3]) {
+        let [(input, stdin), (stdout, output), (stderr, errors)] = [(); 3].map(|()| pipe(CAPACITY, false));
+        let files = [Kind::PipeReader(input), Kind::PipeWriter(output), Kind::PipeWriter(errors)];
+        (
+            Console { stdin, outputs: [(stdout, Vec::new()), (stderr, Vec::new())] },
+            files.map(|kind| File::new(kind, false)),
+        )
+    }
+
+    /// Moves complete lines to `outputs`, or all text if `flush` is set. Returns the number of new
+    /// bytes.
+    pub(in crate::linux) fn drain(&mut self, flush: bool, outputs: &mut Vec<Output>) -> u64 {
+        let mut count = 0;
+        for ((reader, line), output) in self.outputs.iter_mut().zip([Output::Stdout, Output::Stderr]) {
+            let bytes = reader.read(usize::MAX, false).unwrap_or_default().bytes;
+            count += bytes.len() as u64;
+            let mut emit = |line: &mut Vec<u8>| {
+                outputs.push(output(String::from_utf8_lossy(line.trim_ascii_end()).into_owned()));
+                line.clear();
+            };
+            for piece in bytes.split_inclusive(|&byte| byte == b'\n') {
+                line.extend(piece);
+                if piece.ends_with(b"\n") {
+                    emit(line);
+                }
+            }
+            if flush && !line.is_empty() {
+                emit(line);
+            }
+        }
+        count
+    }
+}
+
+/// A job that still has a process.
+pub(in crate::linux) struct RunningJob {
+    /// Its first process, until that ends.
+    pub(in crate::linux) leader: Option<Tid>,
+    pub(in crate::linux) console: Console,
+}
+
+duplicate!(RunningJob: deep [console] clone [leader]);
+
+impl RunningJob {
+    pub(in crate::linux) fn drain(&mut self, job: Job, flush: bool, outputs: &mut Vec<Output>) -> u64 {
+        let mut lines = Vec::new();
+        let count = self.console.drain(flush, &mut lines);
+        outputs.extend(lines.into_iter().map(|output| match output {
+            Output::Stdout(line) | Output::Stderr(line) => Output::JobLine(job, line),
+            other => other,
+        }));
+        count
+    }
+}

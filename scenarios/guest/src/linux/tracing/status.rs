@@ -1,0 +1,88 @@
+//! Reads what the host's kernel knows about a guest thread.
+
+use std::fs::{self, File};
+use std::io::{self, Read};
+
+use nix::unistd::Pid;
+
+use super::identity::file_id;
+
+/// The content of `/proc/TID/status`.
+#[derive(Default)]
+pub(in crate::linux) struct Status(String);
+
+impl Status {
+    pub(in crate::linux) fn of(tid: Pid) -> io::Result<Status> {
+        let mut bytes = Vec::with_capacity(4096);
+        File::open(format!("/proc/{tid}/status"))?.read_to_end(&mut bytes)?;
+        Ok(Status(String::from_utf8_lossy(&bytes).into_owned()))
+    }
+
+    pub(in crate::linux) fn field(&self, name: &str) -> &str {
+        self.0.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':')).unwrap_or_default().trim()
+    }
+
+    /// Returns a set of signals, such as `SigBlk`.
+    pub(in crate::linux) fn signals(&self, name: &str) -> u64 {
+        u64::from_str_radix(self.field(name), 16).unwrap_or(0)
+    }
+
+    /// Returns an id as guests see it, such as `NSpid`.
+    pub(in crate::linux) fn guest_id(&self, name: &str) -> i32 {
+        self.field(name).split_whitespace().last().and_then(|id| id.parse().ok()).unwrap_or(0)
+    }
+
+    pub(in crate::linux) fn is_sleeping(&self) -> bool {
+        self.field("State").starts_with('S')
+    }
+}
+
+/// Returns the file offset and the status flags of a descriptor.
+pub(in crate::linux) fn position_and_flags(tid: Pid, fd: i32) -> io::Result<(u64, i32)> {
+    let mut bytes = [0; 64];
+    let len = File::open(format!("/proc/{tid}/fdinfo/{fd}"))?.read(&mut bytes)?;
+    let info = Status(String::from_utf8_lossy(&bytes[..len]).into_owned());
+    Ok((info.field("pos").parse().unwrap_or(0), i32::from_str_radix(info.field("flags"), 8).unwrap_or(0)))
+}
+
+/// A line of `/proc/TID/maps`.
+pub(in crate::linux) struct Mapping {
+    pub(in crate::linux) range: std::ops::Range<u64>,
+    pub(in crate::linux) permissions: String,
+    pub(in crate::linux) offset: u64,
+    pub(in crate::linux) device: u64,
+    pub(in crate::linux) inode: u64,
+    pub(in crate::linux) name: String,
+}
+
+impl Mapping {
+    /// Extends an anonymous mapping by the next, if that continues it. Returns whether it does.
+    pub(in crate::linux) fn join(&mut self, next: &Mapping) -> bool {
+        let is_alike = self.permissions == next.permissions && self.name == next.name;
+        let continues = is_alike && self.device == 0 && self.range.end == next.range.start;
+        if continues {
+            self.range.end = next.range.end;
+        }
+        continues
+    }
+
+    pub(in crate::linux) fn parse(line: &str) -> Option<Mapping> {
+        let hex = |text: &str| u64::from_str_radix(text, 16).ok();
+        let fields: Vec<&str> = line.splitn(6, ' ').collect();
+        let (start, end) = fields.first()?.split_once('-')?;
+        let (major, minor) = fields.get(3)?.split_once(':')?;
+        let device = nix::sys::stat::makedev(hex(major)?, hex(minor)?);
+        Some(Mapping {
+            range: hex(start)?..hex(end)?,
+            permissions: (*fields.get(1)?).to_owned(),
+            offset: hex(fields.get(2)?)?,
+            device,
+            inode: file_id(device, fields.get(4)?.parse().ok()?),
+            name: fields.get(5).map_or("", |name| name.trim()).to_owned(),
+        })
+    }
+}
+
+pub(in crate::linux) fn mappings(tid: Pid) -> io::Result<Vec<Mapping>> {
+    Ok(String::from_utf8_lossy(&fs::read(format!("/proc/{tid}/maps"))?).lines().filter_map(Mapping::parse).collect())
+}
