@@ -7,6 +7,8 @@ use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::{Rc, Weak};
 
+use super::watch::Watched;
+
 /// The state of one deep copy.
 #[derive(Default)]
 pub(crate) struct Copier {
@@ -32,9 +34,9 @@ impl Copier {
     }
 
     /// Copies an object that may be reachable from itself.
-    pub(crate) fn cyclic<T: Duplicate + Default + Any>(&mut self, original: &Rc<RefCell<T>>) -> Rc<RefCell<T>> {
+    pub(crate) fn cyclic<T: Duplicate + Default + Any>(&mut self, original: &Rc<Watched<T>>) -> Rc<Watched<T>> {
         self.find(original).unwrap_or_else(|| {
-            let copy = self.add(original, RefCell::default());
+            let copy = self.add(original, Watched::default());
             copy.replace(original.borrow().duplicate(self));
             copy
         })
@@ -98,6 +100,12 @@ impl<T: Copy> Duplicate for Cell<T> {
 impl<T: Duplicate> Duplicate for RefCell<T> {
     fn duplicate(&self, copier: &mut Copier) -> Self {
         RefCell::new(self.borrow().duplicate(copier))
+    }
+}
+
+impl<T: Duplicate> Duplicate for Watched<T> {
+    fn duplicate(&self, copier: &mut Copier) -> Self {
+        Watched::new(self.borrow().duplicate(copier))
     }
 }
 

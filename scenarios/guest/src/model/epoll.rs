@@ -2,9 +2,11 @@
 
 pub(crate) mod exclusive;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::cell::Cell;
 use std::rc::{Rc, Weak};
 
+use super::watch::Changes;
 use super::abi::{EEXIST, EINVAL, ENOENT, ERR, Edges, Events, HUP, IN, OUT, RDHUP, Result};
 use super::duplicate::{Copier, Duplicate};
 use super::socket::PRI;
@@ -21,6 +23,9 @@ const WITH_EXCLUSIVE: Events = 0x5 | ERR | HUP | WAKEUP | EDGE_TRIGGERED | EXCLU
 pub(crate) trait Pollable {
     fn poll(&self) -> Events;
     fn edges(&self) -> Edges;
+
+    /// Removes a key from the changes until its next change. A file that cannot tell leaves it.
+    fn watch(&self, changes: &Changes, key: u64);
 }
 
 #[derive(Debug)]
@@ -61,77 +66,127 @@ impl<T: Pollable> Interest<T> {
 
 #[derive(Debug)]
 pub(crate) struct Epoll<T> {
-    interests: Vec<Interest<T>>,
+    /// The keys ascend in the order of insertion.
+    interests: BTreeMap<u64, Interest<T>>,
+    by_descriptor: BTreeSet<(i32, u64)>,
+    next_key: u64,
+    /// The key at which a search begins. The lower keys come last.
+    start: u64,
+    /// The interests that may be ready.
+    changes: Changes,
 }
 
 impl<T: Duplicate + 'static> Duplicate for Epoll<T> {
     fn duplicate(&self, copier: &mut Copier) -> Self {
-        Epoll { interests: self.interests.duplicate(copier) }
+        Epoll {
+            interests: self.interests.duplicate(copier),
+            by_descriptor: self.by_descriptor.clone(),
+            changes: Changes::of(self.interests.keys().copied()),
+            ..*self
+        }
     }
 }
 
 impl<T: Pollable> Epoll<T> {
     pub(crate) fn new() -> Epoll<T> {
-        Epoll { interests: Vec::new() }
+        let (interests, by_descriptor, changes) = Default::default();
+        Epoll { interests, by_descriptor, next_key: 0, start: 0, changes }
     }
 
-    fn position(&self, fd: i32, file: &Rc<T>) -> Option<usize> {
-        self.interests.iter().position(|interest| interest.fd == fd && interest.file.as_ptr() == Rc::as_ptr(file))
+    fn find(&self, fd: i32, file: &Rc<T>) -> Option<u64> {
+        let mut keys = self.by_descriptor.range((fd, 0)..=(fd, u64::MAX)).map(|&(_, key)| key);
+        keys.find(|key| self.interests[key].file.as_ptr() == Rc::as_ptr(file))
+    }
+
+    fn push(&mut self, interest: Interest<T>) {
+        self.by_descriptor.insert((interest.fd, self.next_key));
+        self.interests.insert(self.next_key, interest);
+        self.changes.insert(self.next_key);
+        self.next_key += 1;
+    }
+
+    fn extract(&mut self, key: u64) -> Option<Interest<T>> {
+        self.changes.remove(key);
+        let interest = self.interests.remove(&key)?;
+        self.by_descriptor.remove(&(interest.fd, key));
+        Some(interest)
+    }
+
+    /// Forgets closed files, and makes the end of the keys the end of a search.
+    fn tidy(&mut self) {
+        for key in self.changes.since(0) {
+            if self.interests.get(&key).is_none_or(|interest| interest.file.strong_count() == 0) {
+                self.extract(key);
+            }
+        }
+        while let Some(&key) = self.interests.keys().next().filter(|&&key| key < self.start) {
+            self.extract(key).into_iter().for_each(|interest| self.push(interest));
+        }
     }
 
     pub(crate) fn add(&mut self, fd: i32, file: &Rc<T>, events: Events, data: u64) -> Result<()> {
-        self.interests.retain(|interest| interest.file.strong_count() > 0);
         if events & EXCLUSIVE != 0 && events & !WITH_EXCLUSIVE != 0 {
             return Err(EINVAL);
-        } else if self.position(fd, file).is_some() {
+        } else if self.find(fd, file).is_some() {
             return Err(EEXIST);
         }
-        self.interests.push(Interest {
-            fd,
-            file: Rc::downgrade(file),
-            events,
-            data,
-            disabled: false,
-            reported: None,
-            reached: None,
-        });
+        self.tidy();
+        let file = Rc::downgrade(file);
+        self.push(Interest { fd, file, events, data, disabled: false, reported: None, reached: None });
         Ok(())
     }
 
     /// Makes an interest report only the events that set this flag.
     pub(crate) fn restrict(&mut self, fd: i32, file: &Rc<T>, reached: Rc<Cell<bool>>) {
-        if let Some(index) = self.position(fd, file) {
-            self.interests[index].reached = Some(reached);
+        if let Some(interest) = self.find(fd, file).and_then(|key| self.interests.get_mut(&key)) {
+            interest.reached = Some(reached);
         }
     }
 
     pub(crate) fn modify(&mut self, fd: i32, file: &Rc<T>, events: Events, data: u64) -> Result<()> {
-        let index = self.position(fd, file);
-        if (events | index.map_or(0, |index| self.interests[index].events)) & EXCLUSIVE != 0 {
+        if (events | self.find(fd, file).map_or(0, |key| self.interests[&key].events)) & EXCLUSIVE != 0 {
             return Err(EINVAL);
         }
-        self.interests.remove(index.ok_or(ENOENT)?);
+        self.remove(fd, file)?;
         self.add(fd, file, events, data)
     }
 
     pub(crate) fn remove(&mut self, fd: i32, file: &Rc<T>) -> Result<()> {
-        self.interests.remove(self.position(fd, file).ok_or(ENOENT)?);
+        self.extract(self.find(fd, file).ok_or(ENOENT)?);
         Ok(())
     }
 
     pub(crate) fn files(&self) -> impl Iterator<Item = Rc<T>> {
-        self.interests.iter().filter_map(|interest| interest.file.upgrade())
+        self.interests.values().filter_map(|interest| interest.file.upgrade())
     }
 
-    pub(super) fn is_ready(&self) -> bool {
-        self.interests.iter().any(|interest| interest.ready().is_some())
+    /// Returns the events of an interest. One that has none is skipped until its file changes.
+    fn check(&self, key: u64) -> Option<(Events, Edges)> {
+        let Some(interest) = self.interests.get(&key) else {
+            self.changes.remove(key);
+            return None;
+        };
+        let ready = interest.ready();
+        // An exclusive interest also becomes ready without a change of its file.
+        if let Some(file) = interest.file.upgrade().filter(|_| ready.is_none() && interest.reached.is_none()) {
+            file.watch(&self.changes, key);
+        }
+        ready
+    }
+
+    pub(crate) fn is_ready(&self) -> bool {
+        self.changes.since(0).any(|key| self.check(key).is_some())
     }
 
     /// Returns up to `max` events with their data. The next call starts after the last of them.
     pub(crate) fn take(&mut self, max: usize) -> Vec<(Events, u64)> {
-        let mut taken = Vec::new();
-        for (index, interest) in self.interests.iter_mut().enumerate() {
-            let ready = interest.ready();
+        let (mut taken, start) = (Vec::new(), self.start);
+        for key in self.changes.since(start).chain(self.changes.since(0).take_while(|&key| key < start)) {
+            let ready = self.check(key);
+            let Some(interest) = self.interests.get_mut(&key).filter(|one| one.file.strong_count() > 0) else {
+                self.extract(key);
+                continue;
+            };
             if let Some(reached) = &interest.reached {
                 reached.set(ready.is_some() && interest.events & EDGE_TRIGGERED == 0);
             }
@@ -139,7 +194,7 @@ impl<T: Pollable> Epoll<T> {
             (interest.reported, interest.disabled) = (Some(edges), interest.events & ONE_SHOT != 0);
             taken.push((events, interest.data));
             if taken.len() == max {
-                self.interests.rotate_left(index + 1);
+                self.start = key + 1;
                 break;
             }
         }

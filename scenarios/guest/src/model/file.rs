@@ -5,6 +5,7 @@ use std::cell::{Cell, RefCell, RefMut};
 use std::net::SocketAddr;
 use std::rc::Rc;
 
+use super::watch::Changes;
 use super::abi::{EBADF, EINVAL, ENOTSOCK, Edges, Events, IN, Nanos, OUT, Result, when};
 use super::counters::{EventFd, SignalFd, Timer};
 use super::device::Device;
@@ -27,6 +28,14 @@ pub(crate) struct File {
 }
 
 duplicate!(File: deep [kind] clone [nonblocking, receive_timeout, send_timeout]);
+
+impl Drop for File {
+    fn drop(&mut self) {
+        if let Kind::Inet(socket) = &self.kind {
+            socket.watchers.notify();
+        }
+    }
+}
 
 #[derive(Debug)]
 pub(crate) enum Kind {
@@ -229,5 +238,15 @@ impl Pollable for File {
             Kind::Random => Edges::default(),
             Kind::Device(device) => device.edges(),
         }
+    }
+
+    /// Only sockets are numerous enough to be worth watching.
+    fn watch(&self, changes: &Changes, key: u64) {
+        match &self.kind {
+            Kind::Inet(socket) => socket.watchers.add(changes, key),
+            Kind::Unix(socket) => socket.watch(changes, key),
+            _ => return,
+        }
+        changes.remove(key);
     }
 }

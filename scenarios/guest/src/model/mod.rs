@@ -21,6 +21,7 @@ pub(crate) mod scheduler;
 pub(crate) mod socket;
 mod tcp;
 pub(crate) mod unix;
+pub(crate) mod watch;
 mod wire;
 
 #[cfg(test)]

@@ -1,20 +1,20 @@
 //! The IP stack of one machine: its sockets, their connections and the delivery of packets.
 
-pub(crate) mod activity;
 mod dns;
 mod icmp;
 pub(crate) mod interface;
 pub(crate) mod namespace;
 mod resolver;
 mod routing;
+mod table;
 mod udp;
 
-use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::rc::Rc;
 
-use self::activity::Activity;
+use super::watch::Watched;
+use self::table::Table;
 use self::interface::{ETHERNET, LOOPBACK};
 use self::routing::compete;
 use super::abi::{
@@ -39,14 +39,13 @@ pub(crate) struct Network {
     /// The clients of the queries that have been forwarded, by port.
     forwarded: BTreeMap<u16, SocketAddr>,
     membership: Option<namespace::Membership>,
-    sockets: Vec<Shared>,
+    sockets: Table,
     /// The source of ephemeral ports and connection ids.
     counter: u32,
     outgoing: VecDeque<Packet>,
-    pub(crate) activity: Activity,
 }
 
-duplicate!(Network: deep [sockets] clone [address, hosts, options, forwarded, counter, outgoing, activity] reset [membership]);
+duplicate!(Network: deep [sockets] clone [address, hosts, options, forwarded, counter, outgoing] reset [membership]);
 
 fn interface_of(ip: IpAddr) -> u32 {
     if ip.is_loopback() { LOOPBACK } else { ETHERNET }
@@ -66,10 +65,9 @@ impl Network {
             options,
             forwarded: BTreeMap::new(),
             membership: None,
-            sockets: Vec::new(),
+            sockets: Table::default(),
             counter: nonce,
             outgoing: VecDeque::new(),
-            activity: Activity::default(),
         }
     }
 
@@ -78,8 +76,8 @@ impl Network {
     }
 
     fn add(&mut self, socket: Socket) -> Shared {
-        let shared = Rc::new(RefCell::new(socket));
-        self.sockets.push(Rc::clone(&shared));
+        let shared = Rc::new(Watched::new(socket));
+        self.sockets.add(&shared);
         self.publish(&shared);
         shared
     }
@@ -104,7 +102,7 @@ impl Network {
         let socket = &mut *socket.borrow_mut();
         match &mut socket.role {
             Role::Idle if taken.is_some() => return Err(EADDRINUSE),
-            Role::Idle => socket.role = Role::Listener(Listener { backlog, ..Listener::default() }),
+            Role::Idle => socket.role = Role::Listener(Listener::new(backlog)),
             Role::Listener(listener) => listener.backlog = backlog,
             Role::Stream(_) => return Err(EINVAL),
             Role::Udp(_) => return Err(EOPNOTSUPP),
@@ -178,7 +176,6 @@ impl Network {
     }
 
     fn deliver(&mut self, Packet { from, to, source, destination, body }: Packet, now: Nanos) {
-        self.note_change();
         let (from, to) = (SocketAddr::new(source, from.port()), SocketAddr::new(destination, to.port()));
         match body {
             Body::Tcp(segment) => self.receive_segment(from, to, segment, now),
@@ -195,7 +192,9 @@ impl Network {
 
     fn receive_segment(&mut self, from: SocketAddr, to: SocketAddr, segment: Segment, now: Nanos) {
         let owns = |socket: &Socket| socket.connection().is_some_and(|connection| connection.owns(&segment));
-        if let Some(socket) = self.find(|socket| owns(socket) && (socket.local, socket.peer) == (to, Some(from))) {
+        let matches = |socket: &Socket| owns(socket) && (socket.local, socket.peer) == (to, Some(from));
+        let owner = self.sockets.candidates(to.port(), from).find(|socket| matches(&socket.borrow())).cloned();
+        if let Some(socket) = owner {
             let Socket { role: Role::Stream(stream), options, .. } = &mut *socket.borrow_mut() else { return };
             stream.connection.on_segment(segment, now, options);
         } else if let Some(socket) = self.receiver(false, from, to).filter(|_| segment.flag == Flag::Syn) {
@@ -218,17 +217,17 @@ impl Network {
         }
     }
 
+    /// Returns when [`transmit`](Network::transmit) has something to do without further input.
+    pub(crate) fn deadline(&self) -> Option<Nanos> {
+        self.sockets.deadline()
+    }
+
     /// Handles closed sockets and expired timers, and delivers local packets. Passes those for
     /// other machines to `send`.
     pub(crate) fn transmit(&mut self, now: Nanos, send: &mut dyn FnMut(Packet)) {
         self.read_inbox(now);
-        if !self.needs_scan(now) {
-            return;
-        }
         loop {
-            let (before, outgoing) = (self.sockets.len(), &mut self.outgoing);
-            self.sockets.retain(|socket| advance(socket, now, outgoing));
-            let mut changed = self.sockets.len() != before;
+            let mut changed = self.sockets.advance(now, &mut |socket| advance(socket, now, &mut self.outgoing));
             while let Some(packet) = self.outgoing.pop_front() {
                 if self.is_local((*packet.to.ip()).into()) {
                     self.receive(packet, now);
@@ -238,7 +237,7 @@ impl Network {
                 }
             }
             if !changed {
-                return self.end_scan();
+                return;
             }
         }
     }

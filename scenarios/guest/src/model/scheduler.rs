@@ -1,10 +1,12 @@
 //! Decides which thread runs, and tracks what the others wait for.
 
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use shaketable_sim::rng::Stream;
 
+use super::watch::Changes;
 use super::abi::{ERR, Events, HUP, MICROSECOND, Nanos};
 use super::clock::{Clock, Deadline, Time};
 use super::duplicate::{Copier, Duplicate, duplicate};
@@ -19,6 +21,9 @@ pub(crate) const SLICE: Nanos = 200 * MICROSECOND;
 
 /// After each system call, the next thread is drawn anew with odds of one in this many.
 const PREEMPTION_ODDS: u64 = 8;
+
+/// Polling this many files again and again is cheaper than watching them.
+const FEW_FILES: usize = 8;
 
 /// Identifies a futex word.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -58,9 +63,27 @@ struct Waiter {
     tid: Tid,
     until: Until,
     deadline: Option<Deadline>,
+    /// The indices of the files that may be ready.
+    changes: OnceCell<Changes>,
 }
 
-duplicate!(Waiter: deep [until] clone [tid, deadline]);
+duplicate!(Waiter: deep [until] clone [tid, deadline] reset [changes]);
+
+impl Waiter {
+    fn has_ready_file(&self) -> bool {
+        let Until::Ready(files) = &self.until else { return false };
+        let is_ready = |(file, events): &(Rc<File>, Events)| file.poll() & (events | ERR | HUP) != 0;
+        if files.len() <= FEW_FILES {
+            return files.iter().any(is_ready);
+        }
+        let changes = self.changes.get_or_init(|| Changes::of(0..files.len() as u64));
+        changes.since(0).any(|index| {
+            let watched = &files[index as usize];
+            watched.0.watch(changes, index);
+            is_ready(watched)
+        })
+    }
+}
 
 #[derive(Debug, Default)]
 pub(crate) struct Scheduler {
@@ -117,7 +140,7 @@ impl Scheduler {
 
     pub(crate) fn block(&mut self, tid: Tid, until: Until, deadline: Option<Deadline>) {
         self.remove(tid);
-        self.waiting.push(Waiter { tid, until, deadline });
+        self.waiting.push(Waiter { tid, until, deadline, changes: OnceCell::new() });
     }
 
     /// Lets another thread run next, if there is one. Returns whether there is.
@@ -150,9 +173,7 @@ impl Scheduler {
     pub(crate) fn poll(&mut self, time: Time) {
         let tick = Time { now: time.now - (time.now % self.slack).min(time.read(Clock::Monotonic)), ..time };
         self.wake_if(|waiter| {
-            let is_ready = |(file, events): &(Rc<File>, Events)| file.poll() & (events | ERR | HUP) != 0;
-            waiter.deadline.is_some_and(|deadline| tick.until(deadline) == 0)
-                || matches!(&waiter.until, Until::Ready(files) if files.iter().any(is_ready))
+            waiter.deadline.is_some_and(|deadline| tick.until(deadline) == 0) || waiter.has_ready_file()
         });
     }
 

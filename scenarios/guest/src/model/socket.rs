@@ -4,11 +4,11 @@
 
 pub(crate) mod message;
 
-use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::rc::Rc;
 
+use super::watch::Watched;
 use self::message::{Address, Incoming, Notification, Outgoing};
 use super::abi::{
     EAGAIN, EINVAL, ENOTCONN, EOPNOTSUPP, ERR, Edges, Errno, Events, HUP, IN, Nanos, OUT, RDHUP, Result, when,
@@ -19,8 +19,9 @@ use super::options::Options;
 use super::tcp::info::{CLOSE, ESTABLISHED, Info};
 use super::tcp::{Connection, State};
 
-/// A socket is open as long as anything besides the network refers to it.
-pub(crate) type Shared = Rc<RefCell<Socket>>;
+/// A socket is open as long as anything besides the network refers to it. Such an owner must
+/// notify the watchers when it lets go.
+pub(crate) type Shared = Rc<Watched<Socket>>;
 
 /// `POLLPRI`: urgent data has arrived.
 pub(crate) const PRI: Events = 0x2;
@@ -75,7 +76,7 @@ impl Duplicate for Role {
     }
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Listener {
     /// Connections in their handshake, each with the end of its `TCP_DEFER_ACCEPT`.
     pub(super) pending: Vec<(Shared, Option<Nanos>)>,
@@ -108,7 +109,18 @@ pub(super) struct Udp {
     pub(super) write_shut: bool,
 }
 
+impl Drop for Listener {
+    fn drop(&mut self) {
+        let pending = self.pending.iter().map(|(socket, _)| socket);
+        pending.chain(&self.ready).for_each(|socket| socket.watchers.notify());
+    }
+}
+
 impl Listener {
+    pub(super) fn new(backlog: usize) -> Listener {
+        Listener { pending: Vec::new(), ready: VecDeque::new(), backlog, arrivals: 0 }
+    }
+
     /// Queues the connections that can be accepted, and drops those that have failed.
     pub(super) fn advance(&mut self, now: Nanos) {
         self.pending.retain_mut(|(shared, deferred)| {
@@ -120,7 +132,11 @@ impl Listener {
                 self.ready.push_back(Rc::clone(shared));
                 self.arrivals += 1;
             }
-            !is_ready && connection.state != State::Closed
+            let has_failed = connection.state == State::Closed;
+            if has_failed {
+                shared.watchers.notify();
+            }
+            !is_ready && !has_failed
         });
     }
 }
@@ -142,6 +158,10 @@ impl Socket {
 
     pub(crate) fn is_listening(&self) -> bool {
         matches!(self.role, Role::Listener(_))
+    }
+
+    pub(super) fn has_handshakes(&self) -> bool {
+        matches!(&self.role, Role::Listener(listener) if !listener.pending.is_empty())
     }
 
     /// Returns whether its local address is `ip`, or a wildcard that includes it.

@@ -2,10 +2,11 @@
 
 mod transfer;
 
-use std::cell::{RefCell, RefMut};
+use std::cell::RefMut;
 use std::collections::VecDeque;
 use std::rc::Rc;
 
+use super::watch::{Changes, Watched};
 use self::transfer::{Message, SendBuffer};
 use super::abi::{
     EAGAIN, ECONNREFUSED, ECONNRESET, EINVAL, EISCONN, ENOTCONN, EOPNOTSUPP, EPERM, EPROTOTYPE, ERR, Edges, Errno,
@@ -30,7 +31,7 @@ pub(crate) enum Framing {
 
 /// An open socket. Dropping it closes it.
 #[derive(Debug)]
-pub(crate) struct UnixSocket(Rc<RefCell<State>>);
+pub(crate) struct UnixSocket(Rc<Watched<State>>);
 
 impl Duplicate for UnixSocket {
     fn duplicate(&self, copier: &mut Copier) -> Self {
@@ -40,7 +41,7 @@ impl Duplicate for UnixSocket {
 
 /// A reference to a socket that does not keep it open.
 #[derive(Clone, Debug)]
-pub(crate) struct Endpoint(Rc<RefCell<State>>);
+pub(crate) struct Endpoint(Rc<Watched<State>>);
 
 impl Duplicate for Endpoint {
     fn duplicate(&self, copier: &mut Copier) -> Self {
@@ -106,7 +107,7 @@ impl Endpoint {
 
 impl UnixSocket {
     pub(crate) fn new(framing: Framing) -> UnixSocket {
-        UnixSocket(Rc::new(RefCell::new(State { framing, options: Options::new(), ..State::default() })))
+        UnixSocket(Rc::new(Watched::new(State { framing, options: Options::new(), ..State::default() })))
     }
 
     pub(crate) fn pair(framing: Framing, creator: Credentials) -> [UnixSocket; 2] {
@@ -241,6 +242,14 @@ impl UnixSocket {
             | when(state.error.is_some(), ERR)
     }
 
+    /// Watches all state that its readiness depends on.
+    pub(super) fn watch(&self, changes: &Changes, key: u64) {
+        let state = self.0.borrow();
+        self.0.watchers.add(changes, key);
+        state.sent.watchers.add(changes, key);
+        state.peer.iter().for_each(|peer| peer.0.watchers.add(changes, key));
+    }
+
     pub(super) fn edges(&self) -> Edges {
         let state = self.0.borrow();
         let drains = state.peer.as_ref().map_or(0, |peer| peer.0.borrow().drains);
@@ -251,7 +260,7 @@ impl UnixSocket {
 impl Drop for UnixSocket {
     fn drop(&mut self) {
         self.shutdown(true, true);
-        let old = self.0.take();
+        let old = self.0.replace(State::default());
         let name = old.name.clone();
         self.0.replace(State { framing: old.framing, name, drains: old.drains + 1, closed: true, ..State::default() });
         let resets = old.framing != Framing::Datagrams && (old.awaits_accept || !old.queue.is_empty());

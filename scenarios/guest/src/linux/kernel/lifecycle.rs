@@ -86,7 +86,6 @@ impl Kernel {
         self.signal_timers.exit(pid);
         let Some(Process { parent, exited, zombies, .. }) = self.processes.remove(&pid) else { return Ok(()) };
         exited.set(true);
-        self.network.note_change();
         self.scheduler.notify();
         self.wake_abandoned_futexes();
         if pid == INIT {

@@ -104,7 +104,7 @@ impl Network {
 
     pub(super) fn receive_icmp(&mut self, from: IpAddr, header: Header, message: &[u8], now: Nanos) {
         let Some(&[kind, _, _, _, high, low, _, _]) = message.first_chunk::<HEADER_LEN>() else { return };
-        for socket in &self.sockets {
+        for socket in self.sockets.iter() {
             let socket = &mut *socket.borrow_mut();
             let is_blocked = socket.options.icmp_filter[usize::from(kind / 8)] & 1 << (kind % 8) != 0;
             let is_own_reply = kind == echo_reply(from) && socket.local.port().to_be_bytes() == [high, low];

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::rc::{Rc, Weak};
 
+use crate::model::watch::Watched;
 use super::{NAME_SERVER, Network, dns};
 use crate::model::abi::Nanos;
 use crate::model::packet::{Body, Flag, Packet};
@@ -24,7 +25,7 @@ pub(crate) struct Namespace(Rc<RefCell<BTreeMap<usize, Member>>>);
 
 #[derive(Debug, Default)]
 struct Member {
-    sockets: Vec<Weak<RefCell<Socket>>>,
+    sockets: Vec<Weak<Watched<Socket>>>,
     inbox: Vec<Packet>,
     /// Whether the machine has yet to be woken for its inbox.
     has_arrival: bool,
@@ -101,12 +102,11 @@ impl Network {
         if self.membership.is_none() {
             return;
         }
-        for socket in &self.sockets {
+        for socket in self.sockets.iter() {
             if let Role::Stream(stream) = &mut socket.borrow_mut().role {
                 stream.connection.abort();
             }
         }
-        self.note_change();
         self.transmit(now, &mut drop);
         if let Some(Membership { namespace, me, .. }) = self.membership.take() {
             namespace.0.borrow_mut().remove(&me);
@@ -182,7 +182,6 @@ impl Network {
             if self.is_local((*packet.to.ip()).into()) {
                 self.deliver(packet, now);
             } else {
-                self.note_change();
                 self.outgoing.push_back(packet);
             }
         }

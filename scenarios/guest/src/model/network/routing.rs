@@ -138,7 +138,7 @@ impl Network {
                 && socket.peer.is_none_or(|peer| peer == from)
                 && socket.options.device.is_none_or(|device| device == interface)
         };
-        self.sockets.iter().filter(|socket| matches(&socket.borrow())).collect()
+        self.sockets.candidates(to.port(), from).filter(|socket| matches(&socket.borrow())).collect()
     }
 
     /// Selects the most specific receiver. Among equals, `SO_REUSEPORT` selects by a hash of the

@@ -3,6 +3,7 @@
 use std::cell::Cell;
 use std::rc::Rc;
 
+use crate::model::watch::Watchers;
 use super::{Endpoint, Framing, MAX_DATAGRAMS, State, UnixSocket};
 use crate::model::abi::{EAGAIN, ECONNREFUSED, EINVAL, EMSGSIZE, ENOTCONN, EPERM, EPIPE, EPROTOTYPE, Result};
 use crate::model::duplicate::duplicate;
@@ -17,9 +18,10 @@ const MAX_PART: usize = 36_544;
 pub(super) struct SendBuffer {
     used: Cell<usize>,
     pub(super) releases: Cell<u64>,
+    pub(super) watchers: Watchers,
 }
 
-duplicate!(SendBuffer: deep [] clone [used, releases]);
+duplicate!(SendBuffer: deep [] clone [used, releases] reset [watchers]);
 
 #[derive(Debug)]
 pub(super) struct Message {
@@ -45,6 +47,7 @@ impl Drop for Message {
     fn drop(&mut self) {
         self.buffer.used.set(self.buffer.used.get() - self.charge());
         self.buffer.releases.set(self.buffer.releases.get() + 1);
+        self.buffer.watchers.notify();
     }
 }
 

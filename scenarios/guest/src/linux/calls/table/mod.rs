@@ -16,8 +16,6 @@ use syscalls::Sysno;
 use self::entry::{Action, Entry};
 use crate::linux::kernel::Kernel;
 use crate::linux::state::call::{Call, Failure, OK, Outcome, Reply, fail};
-use crate::model::network::activity::Activity;
-use Sysno::{clock_nanosleep, epoll_pwait, epoll_wait, futex, nanosleep, sched_yield};
 
 /// The entries, with their headings on the reference page.
 pub(super) static FAMILIES: &[(&str, &[Entry])] = &[
@@ -69,16 +67,6 @@ pub(in crate::linux) fn entries() -> impl Iterator<Item = &'static Entry> {
 impl Kernel {
     /// Makes one attempt at a trapped call.
     pub(in crate::linux) fn dispatch(&mut self, call: &mut Call) -> Reply {
-        if matches!(call.number, futex | nanosleep | clock_nanosleep | sched_yield | epoll_wait | epoll_pwait) {
-            return self.handle(call);
-        }
-        self.network.activity = Activity::Changing;
-        let reply = self.handle(call);
-        self.network.activity = Activity::Changed;
-        reply
-    }
-
-    fn handle(&mut self, call: &mut Call) -> Reply {
         let entry = find(call.number).ok_or(Failure::Unsupported(""))?;
         call.free |= entry.free;
         self.check_exposure(call);
