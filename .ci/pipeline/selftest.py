@@ -95,7 +95,7 @@ class PipelineTest(unittest.TestCase):
         for changed, expected in {
             ".ci/run": names,
             "sim/src/lib.rs": names - {"viewer"},
-            "scenarios/guest/src/lib.rs": always | {"servers", "harnesses", "packages", "portability"},
+            "scenarios/guest/src/lib.rs": always | {"servers", "harnesses", "podman", "packages", "portability"},
             "docs/guides/alerts.md": always | {"packages", "metrics"},
             "scenarios/tests/cli.rs": always,
         }.items():
