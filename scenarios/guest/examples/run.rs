@@ -14,7 +14,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::{env, error};
 
-use shaketable_guest::container::{Container, Image};
+use shaketable_guest::container::{Container, Image, SharedVolumes};
 use shaketable_guest::{Command, Config, DATA, ExitStatus, FileSystem, Limits, Observe, Output, SCENARIO};
 use shaketable_sim::rng::{Delay, Seed};
 use shaketable_sim::time::{Instant, Span};
@@ -42,16 +42,18 @@ fn main() -> Result<ExitCode, Box<dyn error::Error>> {
         writeback: Span::secs(30),
         corrupts_by_file: false,
         joins_mappings: true,
+        overcommits: true,
+        has_io_uring: true,
         observe: Observe { calls: setting("CALLS", 0)? == 1, ..Observe::default() },
         enosys: Vec::new(),
         limits: Limits {
-            memory: 4 << 30,
+            memory: 8 << 30,
             disk: 1 << 30,
             threads: 1000,
             files: 4096,
             max_files: 65_536,
             output: 64 << 20,
-            compute: Span::secs(3),
+            compute: Span::secs(30),
         },
     };
     let mut args = env::args().skip(1);
@@ -59,7 +61,7 @@ fn main() -> Result<ExitCode, Box<dyn error::Error>> {
     let env =
         ["PATH=/usr/local/bin:/usr/sbin:/usr/bin", "HOME=/data", "LANG=C.UTF-8", "TZ=UTC"].map(str::to_owned).into();
     let rng = Seed(setting("SEED", 0)?.into()).stream("machine");
-    let mut machine = shaketable_guest::create(config, rng.clone())?;
+    let mut machine = SharedVolumes::default().create(config, rng.clone())?;
     let wall_clock = |now: Instant| Span::secs(1_735_686_000) + now.since(Instant::ZERO);
     let mut now = Instant::ZERO + Span::secs(3600);
     machine.set_time(now, wall_clock(now));

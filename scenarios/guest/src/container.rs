@@ -207,38 +207,31 @@ pub enum Content {
     Empty,
 }
 
+impl Config {
+    /// Returns whether the machine shares volumes or its network namespace with others.
+    #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
+    pub(crate) fn is_shared(&self) -> bool {
+        let is_shared = |mount: &Mount| matches!(mount.source, Source::Volume(Volume { is_shared: true, .. }));
+        self.network.namespace_owner.is_some() || self.container.mounts.iter().any(is_shared)
+    }
+}
+
 /// The volumes that the machines of one run share. Once a machine has mounted one, this restricts
 /// the thread as a machine does: see [`create`](crate::create).
 #[derive(Default)]
 pub struct SharedVolumes {
     #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-    disk: std::cell::RefCell<Option<crate::linux::SharedDisk>>,
-    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-    sockets: std::rc::Rc<crate::linux::SharedSockets>,
+    recording: crate::linux::SharedRecording,
 }
 
 impl SharedVolumes {
-    /// Creates a machine that can mount these volumes. One that mounts none uses the
-    /// [`cache`](crate::cache).
+    /// Creates a machine that can mount these volumes, and that uses the [`cache`](crate::cache).
     ///
     /// # Errors
     /// As [`create`](crate::create).
     pub fn create(&self, config: Config, rng: Stream) -> Result<Box<dyn Machine>, Error> {
         #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-        {
-            let is_shared = |mount: &Mount| matches!(mount.source, Source::Volume(Volume { is_shared: true, .. }));
-            let shares_network = config.network.namespace_owner.is_some();
-            if !shares_network && !config.container.mounts.iter().any(is_shared) {
-                return Ok(Box::new(crate::linux::Recorded::new(config, rng)?));
-            } else if crate::cache::is_enabled() && shares_network {
-                crate::cache::note("snapshots do not cover a network namespace that several machines share");
-            } else if crate::cache::is_enabled() {
-                crate::cache::note("snapshots do not cover volumes that several machines share");
-            }
-            let mut kernel = crate::linux::Kernel::new(config, rng, &mut self.disk.borrow_mut())?;
-            kernel.share_sockets(&self.sockets);
-            Ok(Box::new(kernel))
-        }
+        return Ok(Box::new(crate::linux::Recorded::new(config, rng, &self.recording)?));
         #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
         return Ok(crate::create(config, rng)?);
     }

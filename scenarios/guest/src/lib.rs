@@ -103,6 +103,11 @@ pub struct Config {
     pub corrupts_by_file: bool,
     /// Whether `/proc/PID/maps` joins adjacent anonymous mappings, which a snapshot can keep apart.
     pub joins_mappings: bool,
+    /// Whether guests see [`Limits::memory`] as the machine's memory, and untouched pages do not
+    /// count. Otherwise they see 8 GiB, and every writable private mapping counts.
+    pub overcommits: bool,
+    /// Whether the kernel has `io_uring`.
+    pub has_io_uring: bool,
     /// The optional outputs.
     pub observe: Observe,
     /// Unsupported system calls that fail with `ENOSYS` instead of stopping the machine.
@@ -144,7 +149,7 @@ pub struct Process {
 /// The limits on the resources of a machine.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Limits {
-    /// Bytes of private writable memory of each process.
+    /// Bytes of memory that each process can use.
     pub memory: u64,
     /// Bytes in the data directory, and in the temporary directories.
     pub disk: u64,
@@ -212,8 +217,10 @@ pub enum Output {
     Slowed(u32),
     /// A thread has been stalled. The text says which, where and for how long.
     Preempted(String),
-    /// A thread of this process has been delayed, because it would have spun until its limit.
-    Postponed(String),
+    /// A thread of this process waits in a loop, in which it will be preempted from now on.
+    Spinning(String),
+    /// An allocation has exceeded the machine's memory. The text says which.
+    OutOfMemory(String),
     /// A thread has reached a crash point. Nothing has run since.
     Point(Point),
     /// A system call has failed.

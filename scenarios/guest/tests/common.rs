@@ -4,6 +4,7 @@ use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::{fs, process};
 
+use shaketable_guest::container::SharedVolumes;
 use shaketable_guest::{Command, Config, DATA, Error, ExitStatus, FileSystem, Limits, Observe, Output};
 use shaketable_sim::rng::{Delay, Seed};
 use shaketable_sim::time::{Instant, Span};
@@ -44,6 +45,8 @@ pub(crate) fn config(directory: &Path) -> Config {
         writeback: Span::secs(30),
         corrupts_by_file: false,
         joins_mappings: true,
+        overcommits: true,
+        has_io_uring: true,
         observe: Observe::default(),
         enosys: Vec::new(),
         limits: Limits {
@@ -60,7 +63,7 @@ pub(crate) fn config(directory: &Path) -> Config {
 
 /// Runs `/scenario/probe` to its end. Returns all its output, with the time of each line.
 pub(crate) fn simulate(config: Config, seed: u64) -> Result<(Vec<(Instant, String)>, ExitStatus), Error> {
-    let mut machine = shaketable_guest::create(config, Seed(seed).stream("machine"))?;
+    let mut machine = SharedVolumes::default().create(config, Seed(seed).stream("machine"))?;
     let (mut now, mut lines) = (Instant::ZERO + Span::secs(1000), Vec::new());
     let program = "/scenario/probe".to_owned();
     machine.spawn(&Command { program, args: Vec::new(), env: Vec::new() })?;

@@ -1,5 +1,6 @@
 //! Each probe prints the same natively and simulated, and repeats exactly from a seed.
 
+use std::ops::Range;
 use std::path::Path;
 use std::{fs, process};
 
@@ -8,6 +9,10 @@ use shaketable_guest::ExitStatus;
 use crate::common;
 
 pub(crate) fn conforms(family: &str, flags: &[&str]) {
+    conforms_on(family, flags, 0..3);
+}
+
+pub(crate) fn conforms_on(family: &str, flags: &[&str], seeds: Range<u64>) {
     let directory = common::directory(&format!("{family}{}", flags.concat()));
     common::compile(&Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/probes/{family}.c")), &directory, flags);
     let empty = directory.join("empty");
@@ -18,7 +23,7 @@ pub(crate) fn conforms(family: &str, flags: &[&str]) {
     assert!(native.status.success() && expected.len() > 5, "natively: {native:?}");
 
     let simulate = |seed| common::simulate(common::config(&directory), seed).unwrap_or_else(|error| panic!("{error}"));
-    for seed in 0..3 {
+    for seed in seeds {
         let (lines, status) = simulate(seed);
         let differences = lines.iter().zip(&expected).filter(|((_, line), expected)| line != *expected);
         let report: String = differences.map(|((_, line), expected)| format!("-{expected}\n+{line}\n")).collect();
@@ -38,6 +43,7 @@ macro_rules! families {
 }
 
 families!(time, entropy, futex, pipe, poll, tcp, udp, unix, signal, process, children, file, resolver);
+families!(forced_signals, overcommit);
 
 #[test]
 fn static_binaries() {

@@ -100,6 +100,21 @@ fn an_unsupported_system_call_is_named_unless_it_may_fail() {
 }
 
 #[test]
+fn touched_memory_is_limited() {
+    let body = "for (int count = 0; count < 64; count++) memset(bad_address = malloc(16 << 20), 1, 16 << 20);";
+    let mut config = program("touched", body);
+    config.limits.memory = 32 << 20;
+    assert_stops(config, "`probe` (process 2) uses more than the machine's 32 MiB");
+}
+
+#[test]
+fn the_older_execution_model_counts_reservations() {
+    let body = r#"for (int count = 0; count < 2; count++) CHECK("reserved", bad_address = malloc(700 << 20));"#;
+    let config = Config { overcommits: false, ..program("reserved", body) };
+    assert_eq!(output(config, 0), ["reserved: yes", "reserved: no"]);
+}
+
+#[test]
 fn a_busy_loop_is_named() {
     assert_stops(program("spin", "for (;;) {}"), "busy loop: thread `probe` of `probe` (process 2) has spun");
     let mut counting = program("count", "for (volatile unsigned long count = 1; count; count++) {}");

@@ -109,13 +109,21 @@ fn root_can_drop_its_privileges() {
 }
 
 #[test]
-fn root_has_no_capabilities_on_the_host() {
+fn root_has_no_real_capability_but_the_one_that_snapshots_need() {
     let config = Config { user: 0, ..program("capabilities", "pause();") };
     let mut machine = shaketable_guest::create(config, Seed(0).stream("machine")).expect("a machine");
     boot(&mut *machine, Instant::ZERO);
     let host = machine.detach().expect("a process")[0].host_id;
     let status = fs::read_to_string(format!("/proc/{host}/status")).expect("its status");
-    assert!(status.contains("CapPrm:\t0000000000000000"), "{status}");
+    // It is `CAP_CHECKPOINT_RESTORE`, in the machine's user namespace.
+    assert!(status.contains("CapPrm:\t0000010000000000"), "{status}");
+
+    let body = r#"
+        SHOW("chosen id", syscall(SYS_clone3, (uint64_t[10]){[8] = (uintptr_t)&(int){77}, [9] = 1}, 80));
+        SHOW("layout", syscall(SYS_prctl, 35 /* PR_SET_MM */, 14, 0, 0, 0));
+        SHOW("counter", open("/proc/sys/kernel/ns_last_pid", O_WRONLY) < 0);"#;
+    let refusals = ["chosen id: -1 EPERM", "layout: -1 EPERM", "counter: 1"];
+    assert_eq!(output(Config { user: 0, ..program("capability-uses", body) }), refusals);
 }
 
 #[test]

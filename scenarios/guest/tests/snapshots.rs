@@ -3,13 +3,12 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use shaketable_guest::container::SharedVolumes;
-use shaketable_guest::{Command, Error, Machine, Output};
+use shaketable_guest::{Command, Machine, Output};
 use shaketable_sim::faults::DiskAfterCrash;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::time::{Instant, Ppm, Span};
 
-use crate::{common, containment};
+use crate::common;
 
 /// The position of a run, and its lines so far.
 #[derive(Clone)]
@@ -114,28 +113,11 @@ fn a_refusal_names_its_cause_and_does_not_change_the_run() {
 }
 
 #[test]
-fn a_loop_that_cannot_be_parked_is_rolled_back_and_postponed() {
-    // Its path depends on random numbers, so that it never repeats.
-    let body = r#"
-        volatile int *flag = mmap(0, 1, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-        if (fork() == 0) { usleep(DELAY); *flag = 1; _exit(0); }
-        unsigned long state = 1, odd = 0;
-        while (!*flag) { state = state * 6364136223846793005 + 1; odd += state >> 63; }
-        printf("%lu\n", odd);"#;
-    let run = |delay: &str| {
-        let mut config = containment::program("postponed", &body.replace("DELAY", delay));
-        config.limits.compute = Span::millis(100);
-        let mut machine = SharedVolumes::default().create(config, Seed(0).stream("machine"))?;
-        let mut outputs = Vec::new();
-        Progress::start(&mut *machine);
-        while let Some(now) = machine.next_wakeup() {
-            machine.set_time(now, Span::secs(1_700_000_000));
-            outputs.extend(machine.run()?);
-        }
-        Ok::<_, Error>(outputs)
-    };
-    assert!(run("5000").unwrap().contains(&Output::Stdout("0".to_owned())));
-    assert!(run("900000").unwrap_err().to_string().contains("computed for 100ms"));
+fn rings_signal_actions_and_unnamed_files_are_restored() {
+    for name in ["uring", "forced_signals", "unnamed"] {
+        let refusals = survives_snapshots(name, 15);
+        assert!(refusals.iter().all(|cause| cause.contains("vfork")), "{name}: {refusals:?}");
+    }
 }
 
 #[test]

@@ -54,6 +54,7 @@ mod probes;
 mod properties;
 mod provenance;
 mod redaction;
+mod refusals;
 mod remarks;
 mod revisions;
 mod runtime;

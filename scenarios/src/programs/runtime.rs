@@ -59,7 +59,7 @@ impl Runtime for Supervised {
         super::host_causes::note_start();
         EXECUTIONS.fetch_add(1, Ordering::Relaxed);
         let usage = snapshots::Usage::begin();
-        let mut outcome = match trace {
+        let run = || match trace {
             Some(sink) => {
                 let mut named = |line: &str| {
                     let line = self.0.redaction.get().map_or(line.into(), |redaction| redaction.mask_event(line));
@@ -69,6 +69,7 @@ impl Runtime for Supervised {
             }
             None => protocol.execute(setting, watch, None),
         };
+        let mut outcome = super::refusals::explain(run, |outcome| &mut outcome.run.verdict);
         controls::apply(&self.0, protocol, *setting, &mut outcome);
         outcome.diagnosis.is_restored = usage.end();
         maelstrom::name_n0(setting, &mut outcome.run.verdict);

@@ -257,12 +257,12 @@ static PROCESS: &[Param] = &[
 ];
 
 pub(crate) static LIMITS: &[Param] = &[
-    Param::count("memory-mib", 16..=1 << 20, 4096, "private writable memory of each process, in MiB"),
+    optional("memory-mib", Shape::Count(16, 1 << 20), "the memory of each machine, in MiB; 8192 by default"),
     Param::count("disk-mib", 1..=1 << 20, 1024, "the size of the data directory and of each temporary one, in MiB"),
     Param::count("threads", 1..=10_000, 1000, "threads and processes"),
     Param::count("output-mib", 1..=4096, 64, "stdout and stderr between two crashes, in MiB"),
     optional("open-files", Shape::Count(16, 1 << 20), "open files of each process; by default 4096, hard limit 65536"),
-    Param::span("compute", "3s", "real CPU time of a thread between two system calls"),
+    Param::span("compute", "30s", "real CPU time of a thread between two system calls"),
 ];
 
 pub(crate) const TOPOLOGIES: &[(&str, &str)] = &[

@@ -27,6 +27,14 @@ fn boot(project: &Project, scenario: &str, code: i32) -> String {
 }
 
 #[test]
+fn a_failure_names_a_refused_allocation() {
+    let project = Project::new("store", "refused-memory");
+    let greedy = STORE.replace("./store serve {name} {data}", "dd if=/dev/zero of={data}/zeros bs=100M count=1");
+    let report = project.run(&format!("{greedy}[program.limits]\nmemory-mib = 64\n"), 1);
+    assert!(report.contains("on n1, `dd` (process 2) was refused 100 MiB, because the machine has 64 MiB"), "{report}");
+}
+
+#[test]
 fn times_count_from_when_all_nodes_are_ready() {
     let project = Project::new("store", "start");
     // The last node needs longer than the whole duration.

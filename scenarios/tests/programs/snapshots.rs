@@ -39,6 +39,61 @@ fn sweeps_have_the_same_digests_with_snapshots() {
     assert_eq!(digests.lines().filter_map(|line| line.split(' ').nth(2)).collect::<BTreeSet<_>>().len(), 5);
 }
 
+/// A server and a client that share a volume with a Unix socket, a log and a lock.
+const SHARING: &str = r#"protocol = "program"
+duration = "3s"
+
+[program.groups.server]
+role    = "service"
+command = "./sharing serve"
+volumes = ["common:/shared"]
+restart = "always"
+
+[program.groups.client]
+role       = "service"
+command    = "./sharing request"
+volumes    = ["common:/shared"]
+restart    = "always"
+depends-on = { server = "started" }
+
+[[fault]]
+crash = { node = "random", since = "200ms", every = "600ms", for = "100ms" }
+"#;
+
+#[test]
+fn machines_that_share_a_volume_are_restored_together() {
+    let project = Project::new("sharing", "snapshot-shared");
+    for scenario in [SHARING.to_owned(), SHARING.replace("crash =", "kill ="), SHARING.replace("crash =", "wipe =")] {
+        file(&project.0, "s.toml", &scenario);
+        let digests = compare(&project, "run s.toml --seeds=0..5 --jobs=1 --digests=result", 0);
+        assert_eq!(digests.lines().filter_map(|line| line.split(' ').nth(2)).collect::<BTreeSet<_>>().len(), 5);
+    }
+}
+
+/// Runs a command as the root of new namespaces, in which `/proc/sys` is read-only.
+fn in_container(project: &Project, wrapper: &str, args: &[&str]) -> (Option<i32>, String) {
+    let script = format!("mount --bind -o ro /proc/sys /proc/sys && exec {wrapper} \"$@\"");
+    let inner = common::command(args);
+    let mut command = Command::new("unshare");
+    command.args(["--map-root-user", "--mount", "sh", "-c", &script, "sh"]).arg(inner.get_program()).args(args);
+    let output = command.current_dir(&project.0).output().expect("`unshare` starts");
+    (output.status.code(), String::from_utf8_lossy(&output.stderr).into_owned())
+}
+
+#[test]
+fn a_container_has_snapshots_and_the_same_digests() {
+    let project = Project::new("sharing", "snapshot-container");
+    file(&project.0, "s.toml", &SHARING.replace("crash =", "pause ="));
+    let outside = compare(&project, "run s.toml --seeds=0..4 --jobs=1 --digests=result", 0);
+    let sweep = ["run", "s.toml", "--seeds=0..4", "--jobs=1", "--digests=result", "--snapshot-memory=1GiB"];
+    let (code, notes) = in_container(&project, "", &sweep);
+    assert!(code == Some(0) && notes.contains("note: restored 3") && !notes.contains("from the start"), "{notes}");
+    assert_eq!(fs::read_to_string(project.0.join("result")).expect("digests"), outside);
+
+    let (code, error) = in_container(&project, "setpriv --bounding-set -all", &sweep);
+    assert!(code == Some(2) && error.contains("--cap-add SETFCAP"), "{error}");
+}
+
 #[test]
 fn shrink_and_blame_have_the_same_results_with_snapshots() {
     let project = Project::new("store", "snapshot-shrink");

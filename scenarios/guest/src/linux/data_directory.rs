@@ -19,6 +19,7 @@ use shaketable_sim::faults::DiskTrouble;
 use shaketable_sim::protocol::internal::DiskCounts;
 
 use self::adoption::Adoption;
+pub(in crate::linux) use self::sharing::SavedMember;
 use crate::linux::sandbox::root::{Mount, Root, sorted_entries};
 use crate::linux::tracing::identity::Identity;
 use crate::model::abi::{Nanos, SECOND};

@@ -38,10 +38,9 @@ mod x86_64;
 use crate::Error;
 pub(crate) use breakpoints::function_coverage;
 pub(crate) use kernel::Kernel;
-pub(crate) use recording::Recorded;
-pub(crate) use sandbox::root::{SharedDisk, index_image};
+pub(crate) use recording::{Recorded, SharedRecording};
+pub(crate) use sandbox::root::index_image;
 pub(crate) use sandbox::tracer::unrestricted;
-pub(crate) use state::sockets::SharedSockets;
 pub(crate) use x86_64::cpuid::describe as processor;
 
 impl From<nix::Error> for Error {

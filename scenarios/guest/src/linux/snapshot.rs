@@ -1,4 +1,4 @@
-//! Saves and restores the whole state of a machine. See `docs/internals/snapshots.md`.
+//! Saves and restores the whole state of machines. See `docs/internals/snapshots.md`.
 //!
 //! - `process` freezes a copy of each process, and forks it again. `thread` recreates its threads.
 //! - `descriptors` and `shared_memory` cover the state that a fork does not copy.
@@ -14,9 +14,12 @@ mod shared_memory;
 mod thread;
 mod tree;
 
+use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::path::PathBuf;
 use std::rc::Rc;
+use std::slice;
 
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::unistd::Pid;
@@ -26,32 +29,45 @@ use self::process::FrozenProcess;
 use self::shared_memory::SharedMemory;
 use self::tree::Tree;
 use crate::linux::data_directory::Mapped;
+use crate::linux::data_directory::SavedMember;
 use crate::linux::kernel::Kernel;
-use crate::linux::sandbox::boot::{Boot, ProcessGuard};
+use crate::linux::sandbox;
+use crate::linux::sandbox::boot::Boot;
+use crate::linux::sandbox::root::Store;
 use crate::linux::state::exposure::Exposure;
+use crate::linux::state::sockets::SharedSockets;
 use crate::linux::tracing::identity::Identity;
 use crate::linux::tracing::memory::Memory;
 use crate::model::disk::Id;
 use crate::model::duplicate::{Copier, Duplicate};
+use crate::model::scheduler::Tid;
 use crate::{Error, Restorable, Snapshot};
 
-/// Frozen processes get ids above the first of these that the host allows, far from all guests.
-const FROZEN_IDS: [i32; 3] = [4_190_000, 63_000, 31_000];
+/// Gives a kernel a copy of its saved models.
+type Models = Box<dyn Fn(&mut Kernel, &mut Copier)>;
 
-/// Gives a kernel a copy of the saved models.
-type Models = Box<dyn Fn(&mut Kernel)>;
+/// The state of machines that share volumes or sockets, or of a single one.
+pub(super) struct Saved {
+    machines: Vec<SavedMachine>,
+    /// The file systems of all machines, each once.
+    trees: Vec<Tree>,
+    sockets: Rc<SharedSockets>,
+    /// The list of the shared volumes, and the metadata of their files.
+    store: Option<(Rc<RefCell<Store>>, Store)>,
+    pub(super) bytes: u64,
+}
 
-struct Saved {
+struct SavedMachine {
     /// Identifies the machine.
     init: Pid,
     models: Models,
-    trees: Vec<Tree>,
     /// The mapped files of the disk, and whether each mapping is writable.
     mapped: Vec<(Id, PathBuf, bool)>,
     files: OpenFiles,
     memory: SharedMemory,
-    last_pid: i32,
+    last_id: Tid,
     clock_page: Vec<u64>,
+    member: Option<SavedMember>,
     /// They must end before their namespace.
     processes: Vec<FrozenProcess>,
     boot: Rc<Boot>,
@@ -62,137 +78,172 @@ fn unsupported<T>(obstacle: &str) -> Result<T, Error> {
 }
 
 impl Kernel {
-    fn save_models(&self) -> Result<Models, Error> {
+    fn save_models(&self, copier: &mut Copier) -> Models {
         macro_rules! copy {
             (deep [$($deep:ident),*] clone [$($plain:ident),*]) => {{
                 let Kernel { config: _, root: _, sandbox: _, exposure: _, proc_entries: _, $($deep,)* $($plain,)* } = self;
-                let mut copier = Copier::default();
-                $(let $deep = $deep.duplicate(&mut copier);)*
+                $(let $deep = $deep.duplicate(copier);)*
                 $(let $plain = Clone::clone($plain);)*
-                copier.obstacle.map_or(Ok(()), unsupported)?;
-                Ok(Box::new(move |kernel: &mut Kernel| {
-                    let mut copier = Copier::default();
-                    $(kernel.$deep = $deep.duplicate(&mut copier);)*
+                Box::new(move |kernel: &mut Kernel, copier: &mut Copier| {
+                    $(kernel.$deep = $deep.duplicate(copier);)*
                     $(kernel.$plain = Clone::clone(&$plain);)*
-                }))
+                })
             }};
         }
         copy! {
             deep [scheduler, network, threads, processes, timers, console, jobs, records, sockets, descriptors,
-                exclusive, files, data]
+                exclusive, rings, files, data]
             clone [rng, time, outside, main, real_init, signal_timers, turn, ipc, started_jobs, output_bytes,
                 outputs, busy_slices, ends_slice, procfs, processor, breakpoints]
         }
     }
 
-    /// Kills all processes without telling the models. Only a restore can follow.
-    pub(super) fn discard_processes(&mut self) {
-        for &pid in self.processes.keys() {
-            let threads = self.threads_of(pid).into_iter().filter_map(|tid| Some(self.threads.get(&tid)?.tracee.tid));
-            drop(ProcessGuard(threads.collect()));
-        }
-        self.processes.clear();
-        self.threads.clear();
-        self.data.mapped.clear();
-    }
-
-    fn restore_saved(&mut self, saved: &Saved) -> Result<(), Error> {
-        self.discard_processes();
-        self.sandbox.enter(&saved.boot)?;
-        self.hide_host_process()?;
-        self.sandbox.reap_orphans();
-        saved.trees.iter().try_for_each(Tree::restore)?;
-        let descriptions = saved.files.reopen()?;
-        saved.memory.create_segments(&saved.boot)?;
-        let ids = saved.boot.counter("ns_last_pid")?;
-        let thaw = |process: &FrozenProcess| process.thaw(&ids, &descriptions);
-        let thawed = saved.processes.iter().map(thaw).collect::<Result<Vec<_>, _>>()?;
-        ids.set(saved.last_pid)?;
-        self.root.clock.restore(&saved.clock_page);
-
-        // The saved models name host processes that no longer exist, so nothing may fail here.
-        (saved.models)(self);
-        for (frozen, mut guard) in saved.processes.iter().zip(thawed) {
-            self.process(self.shown_id(frozen.threads[0].id)).host = guard.0[0];
-            for (saved, host) in frozen.threads.iter().zip(guard.0.drain(..)) {
-                let thread = self.thread(self.shown_id(saved.id));
-                thread.tracee.tid = host;
-                thread.call.iter_mut().for_each(|call| call.memory = Memory(host));
-            }
-        }
-        for thread in saved.processes.iter().flat_map(|process| &process.threads) {
-            thread.release(&mut self.thread(self.shown_id(thread.id)).tracee)?;
-        }
-        for &(id, ref path, is_writable) in &saved.mapped {
-            self.data.mapped.insert(id, Mapped { file: File::open(path)?, is_writable });
-        }
-        Ok(saved.trees.iter().try_for_each(Tree::restrict)?)
+    /// Returns its threads with their ids on the host.
+    fn host_threads(&self) -> BTreeMap<Tid, Pid> {
+        self.threads.iter().map(|(&tid, thread)| (tid, thread.tracee.tid)).collect()
     }
 }
 
-impl Restorable for Kernel {
-    fn save(&mut self) -> Result<Snapshot, Error> {
-        if self.root.shared.is_some() {
-            return unsupported("volumes that several machines share");
-        } else if self.processes.values().any(|process| process.is_entangled) {
-            return unsupported("a process between `vfork` and `execve`");
-        }
-        // Cached machines keep descriptors open.
-        let (_, most) = getrlimit(Resource::RLIMIT_NOFILE)?;
-        setrlimit(Resource::RLIMIT_NOFILE, most, most)?;
-        self.hide_host_process()?;
-        let (models, boot) = (self.save_models()?, self.sandbox.boot()?);
-        let ids = boot.counter("ns_last_pid")?;
-        let trees = Tree::save_all(self)?;
+impl SavedMachine {
+    fn new(kernel: &mut Kernel, models: Models, trees: &[Tree]) -> Result<SavedMachine, Error> {
+        let boot = kernel.sandbox.boot()?;
         let mut mapped = Vec::new();
-        for (&id, Mapped { file, is_writable }) in &self.data.mapped {
+        for (&id, Mapped { file, is_writable }) in &kernel.data.mapped {
             let key = file.metadata()?.key();
             let Some(path) = trees.iter().find_map(|tree| tree.find(key)) else {
                 return unsupported("a mapping of a deleted file on the disk");
             };
             mapped.push((id, path, *is_writable));
         }
-        let (mut files, mut memory) = (OpenFiles::default(), SharedMemory::new(self, &boot)?);
-        let (last_pid, pids) = (ids.get()?, self.processes.keys().copied().collect::<Vec<_>>());
-        if !FROZEN_IDS.into_iter().any(|first| last_pid < first / 2 && ids.set(first).is_ok()) {
-            return unsupported("a machine that has used half of its process ids");
-        }
-        let freeze = |pid| FrozenProcess::new(self, pid, &mut files, &mut memory);
-        let processes = pids.into_iter().map(freeze).collect::<Result<Vec<_>, _>>();
-        ids.set(last_pid)?;
-        let processes = processes?;
+        let (mut files, mut memory) = (OpenFiles::default(), SharedMemory::new(kernel, &boot)?);
+        let pids: Vec<Tid> = kernel.processes.keys().copied().collect();
+        let freeze = |pid| FrozenProcess::new(kernel, pid, &mut files, &mut memory);
+        let processes = pids.into_iter().map(freeze).collect::<Result<Vec<_>, _>>()?;
         memory.check_complete()?;
         files.check_mapped_locks()?;
         files.close_samples();
-        if self.exposure == Exposure::Unsaved {
-            self.exposure = Exposure::Unnoticed;
-        }
-        // The durability model holds the content of the disk once more.
-        let sizes = trees
-            .iter()
-            .chain(trees.iter().filter(|tree| self.data.covers(tree.device)))
-            .map(Tree::bytes)
-            .chain(processes.iter().map(|process| process.bytes));
-        let (bytes, init) = (sizes.sum::<u64>() + files.bytes(), self.sandbox.id());
-        Ok(Snapshot {
-            state: Box::new(Saved {
-                init,
-                models,
-                trees,
-                mapped,
-                files,
-                memory,
-                last_pid,
-                clock_page: self.root.clock.save(),
-                processes,
-                boot,
-            }),
-            bytes,
+        Ok(SavedMachine {
+            init: kernel.sandbox.id(),
+            models,
+            mapped,
+            files,
+            memory,
+            last_id: boot.last_id(),
+            clock_page: kernel.root.clock.save(),
+            member: kernel.data.save_member(&kernel.host_threads()),
+            processes,
+            boot,
         })
     }
 
+    /// Restores the processes and the models. The file systems must have been restored.
+    fn restore(&self, kernel: &mut Kernel, copier: &mut Copier) -> Result<(), Error> {
+        let descriptions = self.files.reopen()?;
+        let segments = self.memory.create_segments(&self.boot)?;
+        let thaw = |process: &FrozenProcess| process.thaw(&descriptions, &segments);
+        let thawed = self.processes.iter().map(thaw).collect::<Result<Vec<_>, _>>()?;
+        self.boot.rewind(self.last_id);
+        kernel.root.clock.restore(&self.clock_page);
+
+        // The saved models name host processes that no longer exist, so nothing may fail here.
+        (self.models)(kernel, copier);
+        kernel.ipc.moved = segments.into_iter().filter(|(id, on_host)| id != on_host).collect();
+        for (frozen, mut guard) in self.processes.iter().zip(thawed) {
+            kernel.process(kernel.shown_id(frozen.threads[0].id)).host = guard.0[0];
+            for (saved, host) in frozen.threads.iter().zip(guard.0.drain(..)) {
+                let thread = kernel.thread(kernel.shown_id(saved.id));
+                thread.tracee.move_to(host);
+                thread.call.iter_mut().for_each(|call| call.memory = Memory(host));
+            }
+        }
+        self.member.iter().for_each(|member| kernel.data.restore_member(member, &kernel.host_threads()));
+
+        for thread in self.processes.iter().flat_map(|process| &process.threads) {
+            thread.release(&mut kernel.thread(kernel.shown_id(thread.id)).tracee)?;
+        }
+        for &(id, ref path, is_writable) in &self.mapped {
+            kernel.data.mapped.insert(id, Mapped { file: File::open(path)?, is_writable });
+        }
+        Ok(())
+    }
+}
+
+impl Saved {
+    /// Saves machines unnoticed by their guests. After an error, they remain usable.
+    pub(super) fn new(kernels: &mut [Kernel], sockets: &Rc<SharedSockets>) -> Result<Saved, Error> {
+        let saved = Saved::save(kernels, sockets);
+        sandbox::await_inheritors();
+        saved
+    }
+
+    fn save(kernels: &mut [Kernel], sockets: &Rc<SharedSockets>) -> Result<Saved, Error> {
+        if kernels.iter().flat_map(|kernel| kernel.processes.values()).any(|process| process.is_entangled) {
+            return unsupported("a process between `vfork` and `execve`");
+        }
+        // Cached machines keep descriptors open.
+        let (_, most) = getrlimit(Resource::RLIMIT_NOFILE)?;
+        setrlimit(Resource::RLIMIT_NOFILE, most, most)?;
+        kernels.iter_mut().try_for_each(Kernel::hide_host_process)?;
+
+        // A connection between two machines is one object, so they need the same copier.
+        let mut copier = Copier::default();
+        let models: Vec<Models> = kernels.iter().map(|kernel| kernel.save_models(&mut copier)).collect();
+        let sockets = sockets.duplicate(&mut copier);
+        copier.obstacle.map_or(Ok(()), unsupported)?;
+        let trees = Tree::save_all(kernels)?;
+        let save = |(kernel, models)| SavedMachine::new(kernel, models, &trees);
+        let machines = kernels.iter_mut().zip(models).map(save).collect::<Result<Vec<_>, _>>()?;
+        OpenFiles::check_disjoint(machines.iter().map(|machine| &machine.files))?;
+        for kernel in kernels.iter_mut().filter(|kernel| kernel.exposure == Exposure::Unsaved) {
+            kernel.exposure = Exposure::Unnoticed;
+        }
+
+        // The durability model holds the content of the disk once more.
+        let modelled = trees.iter().filter(|tree| kernels.iter().any(|kernel| kernel.data.covers(tree.device)));
+        let mut bytes: u64 = trees.iter().chain(modelled).map(Tree::bytes).sum();
+        for SavedMachine { processes, files, .. } in &machines {
+            bytes += files.bytes() + processes.iter().map(|process| process.bytes).sum::<u64>();
+        }
+        let store = kernels.iter().find_map(|kernel| kernel.root.shared.as_ref());
+        let store = store.map(|store| (Rc::clone(store), store.borrow().clone()));
+        Ok(Saved { machines, trees, sockets, store, bytes })
+    }
+
+    pub(super) fn machine_count(&self) -> usize {
+        self.machines.len()
+    }
+
+    /// Restores the machines that it was taken of. Returns the sockets that they share.
+    pub(super) fn restore(&self, kernels: &mut [Kernel]) -> Result<Rc<SharedSockets>, Error> {
+        if !kernels.iter().map(|kernel| kernel.sandbox.id()).eq(self.machines.iter().map(|saved| saved.init)) {
+            return Err(Error("the snapshot is of another machine".to_owned()));
+        }
+        for (kernel, saved) in kernels.iter_mut().zip(&self.machines) {
+            kernel.discard_processes();
+            kernel.sandbox.enter(&saved.boot)?;
+            kernel.hide_host_process()?;
+            kernel.sandbox.reap_orphans();
+        }
+        self.trees.iter().try_for_each(Tree::restore)?;
+        self.store.iter().for_each(|(store, saved)| drop(store.replace(saved.clone())));
+        let mut copier = Copier::default();
+        for (kernel, saved) in kernels.iter_mut().zip(&self.machines) {
+            saved.restore(kernel, &mut copier)?;
+        }
+        self.trees.iter().try_for_each(Tree::restrict)?;
+        sandbox::await_inheritors();
+        Ok(self.sockets.duplicate(&mut copier))
+    }
+}
+
+impl Restorable for Kernel {
+    fn save(&mut self) -> Result<Snapshot, Error> {
+        let saved = Saved::new(slice::from_mut(self), &Rc::default())?;
+        Ok(Snapshot { bytes: saved.bytes, state: Box::new(saved) })
+    }
+
     fn restore(&mut self, snapshot: &Snapshot) -> Result<(), Error> {
-        let saved = snapshot.state.downcast_ref::<Saved>().filter(|saved| saved.init == self.sandbox.id());
-        self.restore_saved(saved.ok_or_else(|| Error("the snapshot is of another machine".to_owned()))?)
+        let saved = snapshot.state.downcast_ref::<Saved>().expect("only `save` creates snapshots");
+        saved.restore(slice::from_mut(self)).map(drop)
     }
 }

@@ -74,7 +74,7 @@ macro_rules! by_value {
         }
     )*};
 }
-by_value!(u8, i32, u32, u64);
+by_value!(u8, i32, u32, u64, usize);
 
 impl<T: Duplicate + Any> Duplicate for Rc<T> {
     fn duplicate(&self, copier: &mut Copier) -> Self {

@@ -2,19 +2,19 @@
 
 pub(crate) mod exclusive;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::cell::Cell;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::{Rc, Weak};
 
-use super::watch::Changes;
 use super::abi::{EEXIST, EINVAL, ENOENT, ERR, Edges, Events, HUP, IN, OUT, RDHUP, Result};
 use super::duplicate::{Copier, Duplicate};
 use super::socket::PRI;
+use super::watch::Changes;
 
 pub(crate) const EXCLUSIVE: Events = 1 << 28;
 const WAKEUP: Events = 1 << 29;
 const ONE_SHOT: Events = 1 << 30;
-const EDGE_TRIGGERED: Events = 1 << 31;
+pub(crate) const EDGE_TRIGGERED: Events = 1 << 31;
 
 /// The flags that may accompany `EXCLUSIVE`. 0x5 is `EPOLLIN | EPOLLOUT`.
 const WITH_EXCLUSIVE: Events = 0x5 | ERR | HUP | WAKEUP | EDGE_TRIGGERED | EXCLUSIVE;

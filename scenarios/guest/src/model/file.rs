@@ -5,7 +5,6 @@ use std::cell::{Cell, RefCell, RefMut};
 use std::net::SocketAddr;
 use std::rc::Rc;
 
-use super::watch::Changes;
 use super::abi::{EBADF, EINVAL, ENOTSOCK, Edges, Events, IN, Nanos, OUT, Result, when};
 use super::counters::{EventFd, SignalFd, Timer};
 use super::device::Device;
@@ -18,6 +17,7 @@ use super::pipe::{Reader, Received, Writer};
 use super::socket::Shared;
 use super::socket::message::{Incoming, Outgoing};
 use super::unix::{Framing, UnixSocket};
+use super::watch::Changes;
 
 #[derive(Debug)]
 pub(crate) struct File {

@@ -13,10 +13,9 @@ use std::collections::{BTreeMap, VecDeque};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::rc::Rc;
 
-use super::watch::Watched;
-use self::table::Table;
 use self::interface::{ETHERNET, LOOPBACK};
 use self::routing::compete;
+use self::table::Table;
 use super::abi::{
     EADDRINUSE, EADDRNOTAVAIL, EALREADY, ECONNREFUSED, EINPROGRESS, EINVAL, EISCONN, EOPNOTSUPP, Nanos, Result,
 };
@@ -25,6 +24,7 @@ use super::packet::{Body, ConnectionId, Flag, Packet, Segment};
 use super::socket::message::Outgoing;
 use super::socket::{Listener, Role, Shared, Socket, Stream};
 use super::tcp::{Connection, State};
+use super::watch::Watched;
 use crate::network::NetworkOptions;
 
 /// The address of the built-in name server. It leaves 127.0.0.1 to a guest's own.
@@ -45,7 +45,7 @@ pub(crate) struct Network {
     outgoing: VecDeque<Packet>,
 }
 
-duplicate!(Network: deep [sockets] clone [address, hosts, options, forwarded, counter, outgoing] reset [membership]);
+duplicate!(Network: deep [sockets, membership] clone [address, hosts, options, forwarded, counter, outgoing]);
 
 fn interface_of(ip: IpAddr) -> u32 {
     if ip.is_loopback() { LOOPBACK } else { ETHERNET }

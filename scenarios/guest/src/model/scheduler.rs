@@ -6,12 +6,12 @@ use std::rc::Rc;
 
 use shaketable_sim::rng::Stream;
 
-use super::watch::Changes;
 use super::abi::{ERR, Events, HUP, MICROSECOND, Nanos};
 use super::clock::{Clock, Deadline, Time};
 use super::duplicate::{Copier, Duplicate, duplicate};
 use super::epoll::Pollable;
 use super::file::File;
+use super::watch::Changes;
 
 /// A thread or process id, as guests see it.
 pub(crate) type Tid = i32;

@@ -8,7 +8,6 @@ use std::collections::VecDeque;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::rc::Rc;
 
-use super::watch::Watched;
 use self::message::{Address, Incoming, Notification, Outgoing};
 use super::abi::{
     EAGAIN, EINVAL, ENOTCONN, EOPNOTSUPP, ERR, Edges, Errno, Events, HUP, IN, Nanos, OUT, RDHUP, Result, when,
@@ -18,6 +17,7 @@ use super::file::Summary;
 use super::options::Options;
 use super::tcp::info::{CLOSE, ESTABLISHED, Info};
 use super::tcp::{Connection, State};
+use super::watch::Watched;
 
 /// A socket is open as long as anything besides the network refers to it. Such an owner must
 /// notify the watchers when it lets go.

@@ -6,7 +6,6 @@ use std::cell::RefMut;
 use std::collections::VecDeque;
 use std::rc::Rc;
 
-use super::watch::{Changes, Watched};
 use self::transfer::{Message, SendBuffer};
 use super::abi::{
     EAGAIN, ECONNREFUSED, ECONNRESET, EINVAL, EISCONN, ENOTCONN, EOPNOTSUPP, EPERM, EPROTOTYPE, ERR, Edges, Errno,
@@ -16,6 +15,7 @@ use super::duplicate::{Copier, Duplicate, duplicate};
 use super::file::Summary;
 use super::options::Options;
 use super::socket::message::Credentials;
+use super::watch::{Changes, Watched};
 
 /// `net.unix.max_dgram_qlen`, as systemd sets it.
 const MAX_DATAGRAMS: usize = 512;

@@ -372,6 +372,8 @@ impl Config {
             writeback: self.writeback,
             corrupts_by_file: self.corrupts_by_file,
             joins_mappings: program.model >= 3,
+            overcommits: program.model >= 3,
+            has_io_uring: program.model >= 3,
             observe,
             mounts: program.mounts.clone(),
             working_directory: program.paths.working_directory(),

@@ -341,9 +341,15 @@ impl Guest {
                 Output::Record { file, line, job } => self.on_record(&file, &line, job, io),
                 Output::Crashed { description, job } => self.on_child_crash(&printable(&description), job, io),
                 Output::Failed(call) => io.actions.push(Action::Failed(call)),
-                Output::Postponed(process) => io
-                    .actions
-                    .push(Action::Log(printable(&format!("(a thread of {process} is postponed: it would spin)")))),
+                Output::Spinning(process) => {
+                    let note =
+                        format!("(a thread of {process} waits in a loop without a system call, and is preempted)");
+                    io.actions.push(Action::Log(printable(&note)));
+                }
+                Output::OutOfMemory(refusal) => {
+                    io.actions.push(Action::Log(printable(&format!("({refusal})"))));
+                    super::refusals::note(&self.config.name(self.me), &refusal);
+                }
                 Output::Preempted(stall) => {
                     self.host.stalls.set(self.host.stalls.get() + 1);
                     io.actions.push(Action::Log(printable(&format!("(preempted {stall})"))));

@@ -166,8 +166,10 @@ fn check_host(program: &Arc<Program>, args: &Args) -> Result<(), String> {
 fn settings(args: &Args, paths: Paths) -> Program {
     let defaults = Args::defaults(params::LIMITS);
     let limits = if args.get("limits").is_some() { args.table("limits") } else { &defaults };
+    let model = execution_model::of(args);
+    let default_memory = if model >= 3 { 8192 } else { 4096 };
     Program {
-        model: execution_model::of(args),
+        model,
         maelstrom: Options::of(args).filter(|_| args.choice("interface") == MAELSTROM),
         groups: vec![Group { name: SERVER, nodes: 0, duty: Duty::CatchUp, software: Software::default() }],
         client: None,
@@ -193,7 +195,7 @@ fn settings(args: &Args, paths: Paths) -> Program {
         timer_slack: args.span("timer-slack"),
         enosys: args.get("enosys").map_or_else(Vec::new, |_| args.names("enosys").to_vec()),
         limits: Limits {
-            memory: limits.count("memory-mib") << 20,
+            memory: limits.get("memory-mib").map_or(default_memory, |_| limits.count("memory-mib")) << 20,
             disk: limits.count("disk-mib") << 20,
             threads: limits.count("threads") as usize,
             files: limits.get("open-files").map_or(OPEN_FILES, |_| limits.count("open-files")),

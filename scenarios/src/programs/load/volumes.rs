@@ -170,9 +170,9 @@ impl Reader {
         container.mounts = mounts.into_iter().map(|(target, source)| Mount { target, source }).collect();
     }
 
-    /// Shares the volumes that several nodes mount. The test machine does not count, because a
-    /// shared volume prevents snapshots. A bind mount that nothing can write needs no copy,
-    /// unless it must omit the outputs in the scenario's directory.
+    /// Shares the volumes that several nodes mount. The test machine does not count, because
+    /// sharing ties the snapshots of machines together. A bind mount that nothing can write needs
+    /// no copy, unless it must omit the outputs in the scenario's directory.
     pub(super) fn share_volumes(&mut self) {
         let (mut users, mut written) = (BTreeMap::<String, BTreeMap<&str, usize>>::new(), BTreeSet::new());
         for group in &self.program.groups {

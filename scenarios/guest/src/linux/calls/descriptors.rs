@@ -126,7 +126,7 @@ impl Kernel {
     }
 
     /// Fails with `EBADF` if a descriptor is not open.
-    pub(super) fn check_open(&self, call: &Call, fd: i32) -> Result<(), Failure> {
+    pub(in crate::linux) fn check_open(&self, call: &Call, fd: i32) -> Result<(), Failure> {
         let is_real = || std::path::Path::new(&format!("/proc/{}/fd/{fd}", call.memory.0)).is_symlink();
         if self.file(call, fd).is_some() || is_real() { Ok(()) } else { Err(EBADF.into()) }
     }

@@ -9,8 +9,9 @@ use std::os::unix::fs::MetadataExt;
 use nix::libc;
 use syscalls::Sysno;
 
+use crate::Error;
 use crate::linux::kernel::Kernel;
-use crate::linux::state::call::Call;
+use crate::linux::state::call::{Call, Failure};
 use crate::linux::state::exposure::Exposure;
 
 /// `FIOGETOWN` and `SIOCGPGRP`.
@@ -27,6 +28,12 @@ impl Kernel {
         {
             self.exposure = Exposure::Noticed(state);
         }
+    }
+
+    /// Ends a call whose result a restore has affected. The recording then executes it again.
+    pub(super) fn expose(&mut self, state: &'static str) -> Failure {
+        self.exposure = Exposure::Noticed(state);
+        Error(format!("snapshots do not cover {state}; add `--snapshot-memory 0`")).into()
     }
 
     fn exposed_state(&self, call: &Call) -> Option<&'static str> {

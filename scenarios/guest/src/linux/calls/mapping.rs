@@ -59,9 +59,15 @@ impl Kernel {
         if targets.is_empty() { OK } else { self.wait_for_sync(call, targets, 0) }
     }
 
-    /// Notes a shared mapping of a file. The filter lets all others pass.
-    pub(super) fn mmap(&mut self, call: &Call, protection: i32, fd: Fd) -> Reply {
-        if self.file(call, fd).is_some_and(|file| file.is_regular()) {
+    /// Notes a shared mapping of a file. The filter lets all others pass, unless they are large.
+    pub(super) fn mmap(&mut self, call: &Call, len: u64, protection: i32, flags: i32, fd: Fd) -> Reply {
+        if flags & libc::MAP_SHARED == 0 || flags & libc::MAP_ANONYMOUS != 0 {
+            return self.map_large(call, len, protection, flags);
+        }
+        let simulated = self.file(call, fd);
+        if let Some(ring) = simulated.as_ref().and_then(|file| file.device()) {
+            return self.map_ring(call, ring);
+        } else if simulated.is_some_and(|file| file.is_regular()) {
             return Err(ENODEV.into());
         }
         let Some(metadata) = self.data_file(call, fd) else { return Ok(Outcome::Pass) };

@@ -8,6 +8,7 @@ pub(super) mod filter;
 pub(super) mod futex;
 pub(super) mod io;
 pub(super) mod mapping;
+mod overcommit;
 pub(super) mod poll;
 pub(super) mod process;
 pub(super) mod records;
@@ -21,6 +22,7 @@ pub(super) mod storage;
 pub(super) mod system;
 pub(super) mod table;
 pub(super) mod time;
+mod uring;
 pub(super) mod voidstar;
 
 use std::rc::Rc;

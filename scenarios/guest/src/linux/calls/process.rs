@@ -16,13 +16,14 @@ use syscalls::Sysno;
 use super::files::Target;
 use crate::Error;
 use crate::linux::kernel::{INIT, Kernel};
-use crate::linux::state::call::{Call, Fd, Outcome, Pointer, Reply, fail};
+use crate::linux::state::call::{Call, Failure, Fd, Outcome, Pointer, Reply, fail};
 use crate::linux::state::task::{Process, Thread};
 use crate::linux::tracing::memory::u64_at;
 use crate::linux::tracing::signals::LAST_SIGNAL;
 use crate::linux::tracing::status::Status;
 use crate::linux::tracing::stop::{Stop, wait_any};
 use crate::linux::tracing::sys::PAGE;
+use crate::linux::x86_64::clone::{self, CloneArgs};
 use crate::linux::x86_64::tracee::Tracee;
 use crate::linux::x86_64::vdso::SCRATCH_ADDRESS;
 use crate::model::abi::{E2BIG, EAGAIN, EINVAL, EPERM, ESRCH, Errno};
@@ -69,7 +70,7 @@ impl Kernel {
         if size < CLONE_ARGS_SIZES[0] as u64 {
             return fail(EINVAL);
         }
-        let mut bytes = read_extensible(call, arguments, size, CLONE_ARGS_SIZES[1])?;
+        let bytes = read_extensible(call, arguments, size, CLONE_ARGS_SIZES[1])?;
         let [flags, pidfd, child_tid, exit_signal, chosen_ids] =
             [0, 8, 16, 32, 72].map(|offset| u64_at(&bytes, offset));
         let last_signal = if flags as i32 & (libc::CLONE_THREAD | libc::CLONE_PARENT) == 0 { LAST_SIGNAL } else { 0 };
@@ -78,13 +79,46 @@ impl Kernel {
         } else if flags & CLONE_NEWTIME != 0 || chosen_ids != 0 {
             return fail(EPERM);
         }
-        bytes[..4].copy_from_slice(&(flags as i32 | libc::CLONE_PARENT).to_le_bytes());
-        bytes[32] = 0;
-        call.memory.write(SCRATCH_ADDRESS, &bytes)?;
-        self.clone_call(call, (flags | exit_signal) as i32, pidfd, child_tid)
+        let mut on_host = CloneArgs(std::array::from_fn(|index| u64_at(&bytes, 8 * index)));
+        (on_host.0[0], on_host.0[4]) = (flags | libc::CLONE_PARENT as u64, 0);
+        self.create_task(call, flags | exit_signal, (pidfd, child_tid), Some(on_host))
     }
 
     pub(super) fn clone_call(&mut self, call: &Call, flags: i32, pidfd: Pointer, child_tid: Pointer) -> Reply {
+        self.create_task(call, u64::from(flags as u32), (pidfd, child_tid), None)
+    }
+
+    /// Makes the host's kernel create a thread or a process, and returns its id on the host.
+    fn clone_on_host(&mut self, call: &Call, flags: i32, extended: Option<CloneArgs>) -> Result<Pid, Failure> {
+        // On the host, `init` is the parent of all processes.
+        let mut args = if call.number == Sysno::clone { call.args } else { [0; 6] };
+        args[0] = u64::from((flags | libc::CLONE_PARENT) as u32);
+        let id = self.sandbox.boot()?.next_id();
+        let parent = &mut self.thread(call.tid).tracee;
+        match extended.or(id.map(|_| CloneArgs::of_clone(args))) {
+            Some(extended) => {
+                call.memory.write(SCRATCH_ADDRESS, &extended.encode(SCRATCH_ADDRESS, id))?;
+                parent.begin(Sysno::clone3, &[SCRATCH_ADDRESS, clone::SIZE])?;
+            }
+            None => parent.begin(Sysno::clone, &args)?,
+        }
+        match parent.wait()? {
+            Stop::Cloned => Ok(Pid::from_raw(ptrace::getevent(parent.tid)? as i32)),
+            // The cause may be the chosen id, so only a run without snapshots has the true result.
+            Stop::Syscall if id.is_some() => Err(self.expose("a `clone` that fails")),
+            Stop::Syscall => Err(Errno(-parent.result()? as i32).into()),
+            other => Err(other.unexpected().into()),
+        }
+    }
+
+    fn create_task(
+        &mut self,
+        call: &Call,
+        all_flags: u64,
+        (pidfd, child_tid): (Pointer, Pointer),
+        extended: Option<CloneArgs>,
+    ) -> Reply {
+        let flags = all_flags as i32;
         let has = |wanted: i32| flags & wanted != 0;
         if has(NAMESPACES | libc::CLONE_UNTRACED) {
             return fail(EPERM);
@@ -103,22 +137,10 @@ impl Kernel {
                 Error(format!("more than {limit} threads and processes; raise `threads` in [program.limits]")).into()
             );
         }
-        let parent = &mut self.thread(call.tid).tracee;
-        // On the host, `init` is the parent of all processes.
-        let on_host = u64::from((flags | libc::CLONE_PARENT) as u32);
-        match call.number {
-            Sysno::clone3 => parent.begin(call.number, &[SCRATCH_ADDRESS, CLONE_ARGS_SIZES[1] as u64])?,
-            Sysno::clone => parent.begin(call.number, &[&[on_host], &call.args[1..]].concat())?,
-            _ => parent.begin(Sysno::clone, &[on_host])?,
-        }
-        match parent.wait()? {
-            Stop::Cloned => {}
-            Stop::Syscall => return Ok(Outcome::Return(parent.result()?)),
-            other => return Err(other.unexpected().into()),
-        }
-        let host = Pid::from_raw(ptrace::getevent(parent.tid)? as i32);
+        let host = self.clone_on_host(call, flags, extended)?;
         wait_any(host)?;
         let tid = Status::of(host)?.guest_id("NSpid");
+        self.sandbox.boot()?.note_id(tid);
         if !has(libc::CLONE_THREAD) {
             let parent = self.process(call.process);
             let files = parent.files.iter().map(|(fd, file)| (*fd, file.inherited())).collect();
@@ -128,6 +150,8 @@ impl Kernel {
                 entropy: parent.fork_entropy(),
                 auxv: parent.auxv.clone(),
                 child_action: parent.child_action,
+                forced_actions: parent.forced_actions,
+                loop_sites: parent.loop_sites.clone(),
                 exit_signal: match flags & 0xff {
                     _ if has(libc::CLONE_PARENT) => parent.exit_signal,
                     signal @ ..=LAST_SIGNAL => signal,
@@ -159,6 +183,9 @@ impl Kernel {
         tracee.set_args(&call.args);
         let thread = Thread::new(tracee, process, self.threads[&call.tid].settings.of_child(), self.uptime());
         self.threads.insert(tid, Thread { clear_tid, ..thread });
+        if all_flags & CLONE_CLEAR_SIGHAND != 0 {
+            self.clear_signal_handlers(tid)?;
+        }
         self.scheduler.wake(tid);
         if has(libc::CLONE_VFORK) {
             return Ok(self.freeze(call));

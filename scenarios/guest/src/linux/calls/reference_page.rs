@@ -1,13 +1,15 @@
-//! Generates the reference page from the table, and tests that the manual's copy is current.
+//! Generates the reference page and the seccomp profile for Docker from the table, and tests that
+//! the manual's copies are current.
 
 use std::{env, fs};
 
 use syscalls::Sysno;
 
-use super::table::FAMILIES;
 use super::table::entry::{Action, Entry};
+use super::table::{FAMILIES, entries, is_forbidden_in_containers};
 
 const PAGE: &str = "docs/reference/system-calls.md";
+const PROFILE: &str = "docs/examples/seccomp.json";
 const RENEW: &str = "RENEW_PAGE=1 cargo test -p shaketable-guest --lib reference_page";
 
 const INTRODUCTION: &str = "\
@@ -61,11 +63,38 @@ fn render() -> String {
     page
 }
 
+/// A call that the profile forbids fails before the supervisor sees it, which changes the digest.
+fn render_profile() -> String {
+    let allowed = entries().map(|entry| entry.number).filter(|&number| !is_forbidden_in_containers(number));
+    let mut names: Vec<String> = allowed.map(|number| format!("\"{number}\"")).collect();
+    names.sort();
+    let names = names.chunks(6).map(|line| line.join(", ")).collect::<Vec<_>>().join(",\n        ");
+    format!(
+        r#"{{
+  "defaultAction": "SCMP_ACT_ERRNO",
+  "defaultErrnoRet": {},
+  "architectures": ["SCMP_ARCH_X86_64"],
+  "syscalls": [
+    {{
+      "action": "SCMP_ACT_ALLOW",
+      "names": [
+        {names}
+      ]
+    }}
+  ]
+}}
+"#,
+        nix::libc::ENOSYS
+    )
+}
+
 #[test]
-fn the_reference_page_is_current() {
-    let (path, page) = (format!("{}/../../{PAGE}", env!("CARGO_MANIFEST_DIR")), render());
-    if env::var_os("RENEW_PAGE").is_some() {
-        fs::write(&path, &page).expect("the page is writable");
+fn the_reference_page_and_the_profile_are_current() {
+    for (name, text) in [(PAGE, render()), (PROFILE, render_profile())] {
+        let path = format!("{}/../../{name}", env!("CARGO_MANIFEST_DIR"));
+        if env::var_os("RENEW_PAGE").is_some() {
+            fs::write(&path, &text).expect("the file is writable");
+        }
+        assert!(fs::read_to_string(&path).is_ok_and(|stored| stored == text), "{name} is stale; run `{RENEW}`");
     }
-    assert!(fs::read_to_string(&path).is_ok_and(|stored| stored == page), "{PAGE} is stale; run `{RENEW}`");
 }

@@ -5,7 +5,8 @@ pub(in crate::linux) mod ipc;
 use nix::libc;
 
 use crate::linux::kernel::Kernel;
-use crate::linux::sandbox::root::{KERNEL_RELEASE, MEMORY};
+use crate::linux::sandbox::limits;
+use crate::linux::sandbox::root::KERNEL_RELEASE;
 use crate::linux::state::call::{Call, OK, Pointer, Reply, count, fail};
 use crate::linux::tracing::memory::to_bytes;
 use crate::linux::x86_64::ARCHITECTURE;
@@ -36,8 +37,8 @@ impl Kernel {
             0,
             0,
             0,
-            MEMORY,
-            MEMORY,
+            limits::memory(&self.config),
+            limits::memory(&self.config),
             0,
             0,
             0,

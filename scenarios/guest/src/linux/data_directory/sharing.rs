@@ -17,6 +17,9 @@ use crate::linux::tracing::status::mappings;
 use crate::model::metadata::Key;
 use crate::model::scheduler::Tid;
 
+/// A [`Member`] in a snapshot, with the ids that guests see for its threads.
+pub(in crate::linux) struct SavedMember(Member, Vec<Tid>);
+
 /// One machine's connection to the others.
 #[derive(Clone)]
 pub(super) struct Peers {
@@ -100,6 +103,23 @@ impl DataDirectory {
     pub(in crate::linux) fn release_open_files(&mut self) {
         let open = self.adoption.peers.as_mut().map(|peers| peers.open_files().clone());
         open.into_iter().flatten().for_each(|file| self.release(file));
+    }
+
+    pub(in crate::linux) fn save_member(&self, threads: &BTreeMap<Tid, Pid>) -> Option<SavedMember> {
+        let own = self.adoption.peers.as_ref()?.own.borrow();
+        let published = threads.iter().filter(|(_, host)| own.threads.contains(host)).map(|(&tid, _)| tid);
+        Some(SavedMember(own.clone(), published.collect()))
+    }
+
+    pub(in crate::linux) fn restore_member(
+        &self,
+        SavedMember(saved, published): &SavedMember,
+        threads: &BTreeMap<Tid, Pid>,
+    ) {
+        if let Some(peers) = &self.adoption.peers {
+            let threads = published.iter().map(|tid| threads[tid]).collect();
+            peers.own.replace(Member { threads, ..saved.clone() });
+        }
     }
 
     /// Lets the other machines find the files that this one has open, given its threads by process.

@@ -67,6 +67,19 @@ impl Kernel {
         reply
     }
 
+    /// Makes an attempt at a call that no thread is stopped at, and so cannot pass to the host.
+    pub(in crate::linux) fn dispatch_to_end(&mut self, call: &mut Call) -> Reply {
+        let description = if self.config.observe.calls { describe(call) + " (io_uring)" } else { String::new() };
+        let reply = match self.dispatch(call) {
+            Ok(Outcome::Pass) => self.forward(call).map(Outcome::Return),
+            reply => reply,
+        };
+        if self.config.observe.needs_results() {
+            self.report(call, description, &reply);
+        }
+        reply
+    }
+
     fn report(&mut self, call: &Call, description: String, reply: &Reply) {
         match *reply {
             Ok(Outcome::Return(errno @ -4095..0)) => self.note_failure(call, -errno as i32),

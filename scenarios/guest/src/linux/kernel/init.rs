@@ -9,7 +9,6 @@ use nix::libc;
 use super::{INIT, Kernel, NO_PROCESS};
 use crate::linux::state::call::{Call, Reply, count};
 use crate::linux::tracing::signals::bit;
-use crate::linux::tracing::status::Status;
 use crate::model::scheduler::Tid;
 use crate::{Error, Job};
 
@@ -49,13 +48,15 @@ impl Kernel {
     /// Returns whether a signal is discarded when it is sent, because process 1 has no use for it.
     /// The sender of the supervisor's signals is [`NO_PROCESS`].
     pub(in crate::linux) fn init_ignores(&self, tid: Tid, signal: i32, sender: Tid) -> Result<bool, Error> {
-        let Some(thread) = self.threads.get(&tid).filter(|thread| thread.process == INIT) else { return Ok(false) };
+        if self.threads.get(&tid).is_none_or(|thread| thread.process != INIT) {
+            return Ok(false);
+        }
         let forced = match sender {
             NO_PROCESS => bit(libc::SIGKILL) | bit(libc::SIGSTOP),
             INIT => FAILURES,
             _ => 0,
         };
-        let status = Status::of(thread.tracee.tid)?;
+        let status = self.signal_status(tid)?;
         let wanted = status.signals("SigCgt") | status.signals("SigBlk") | bit(libc::SIGCONT);
         Ok((forced | wanted) & bit(signal) == 0)
     }
@@ -64,7 +65,7 @@ impl Kernel {
     /// was sent, or comes from the host's kernel.
     pub(in crate::linux) fn init_discards(&self, tid: Tid, signal: i32) -> Result<bool, Error> {
         let thread = &self.threads[&tid];
-        Ok(thread.process == INIT && (FAILURES | Status::of(thread.tracee.tid)?.signals("SigCgt")) & bit(signal) == 0)
+        Ok(thread.process == INIT && (FAILURES | self.signal_status(tid)?.signals("SigCgt")) & bit(signal) == 0)
     }
 
     /// Keeps process 1 from inheriting the processes of a job that is about to be killed.

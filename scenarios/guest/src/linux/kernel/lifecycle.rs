@@ -6,6 +6,7 @@ use std::path::Path;
 use nix::libc;
 
 use super::{INIT, Kernel, NO_PROCESS};
+use crate::linux::sandbox::boot::ProcessGuard;
 use crate::linux::state::family::Zombie;
 use crate::linux::state::task::Process;
 use crate::linux::tracing::sys;
@@ -20,6 +21,7 @@ impl Kernel {
         let is_privileged = self.grant_privileges(pid)?;
         self.prepare_image(pid, is_privileged)?;
         self.note_executable(pid)?;
+        self.process(pid).loop_sites = self.processor.loops.sites_of(self.processes[&pid].host)?;
         self.forget_closed_files(pid);
         self.scheduler.wake(pid);
         self.end_vfork(pid)
@@ -31,7 +33,13 @@ impl Kernel {
         let ids = [user.real, user.effective, group.real, group.effective];
         let (random, tracee) = (self.entropy(pid, 16), &mut self.thread(pid).tracee);
         self.process(pid).auxv = image::prepare(tracee, &random, ids, is_privileged)?;
-        Ok(())
+        self.clear_signal_handlers(pid)
+    }
+
+    /// Follows the host's kernel, which has just removed the handlers of a process.
+    pub(in crate::linux) fn clear_signal_handlers(&mut self, pid: Tid) -> Result<(), Error> {
+        let (thread, process) = self.task(pid);
+        process.forced_actions.clear_handlers(&mut thread.tracee)
     }
 
     /// Drops the files whose placeholders the kernel has closed.
@@ -57,6 +65,7 @@ impl Kernel {
     pub(in crate::linux) fn forget_thread(&mut self, tid: Tid) {
         self.threads.remove(&tid);
         self.ipc.forget_thread(tid);
+        self.rings.forget_thread(tid);
         self.scheduler.set_suspended(tid, false);
         self.scheduler.remove(tid);
     }
@@ -65,6 +74,17 @@ impl Kernel {
         let Some(process) = self.processes.get(&pid) else { return Ok(()) };
         sys::send_signal(process.host, None, libc::SIGKILL)?;
         self.reap(pid)
+    }
+
+    /// Kills all processes without telling the models. Only a restore can follow.
+    pub(in crate::linux) fn discard_processes(&mut self) {
+        for &pid in self.processes.keys() {
+            let threads = self.threads_of(pid).into_iter().filter_map(|tid| Some(self.threads.get(&tid)?.tracee.tid));
+            drop(ProcessGuard(threads.collect()));
+        }
+        self.processes.clear();
+        self.threads.clear();
+        self.data.mapped.clear();
     }
 
     /// Waits for a process that is dying, and tells its parent.

@@ -23,6 +23,7 @@ use crate::linux::state::files::Files;
 use crate::linux::state::ipc::Ipc;
 use crate::linux::state::processor::Processor;
 use crate::linux::state::procfs::Procfs;
+use crate::linux::state::ring::Rings;
 use crate::linux::state::sockets::Sockets;
 use crate::linux::state::task::{Process, Thread};
 use crate::linux::state::timers::SignalTimers;
@@ -73,6 +74,7 @@ pub(crate) struct Kernel {
     pub(super) sockets: Sockets,
     pub(super) descriptors: Descriptors,
     pub(super) exclusive: Exclusive,
+    pub(super) rings: Rings,
     pub(super) files: Files,
     pub(super) procfs: Procfs,
     /// A cache, which depends only on the configuration.
@@ -121,6 +123,7 @@ impl Kernel {
             files: Files::new(&mut root),
             root,
             exclusive: Exclusive::default(),
+            rings: Rings::default(),
             procfs: Procfs::default(),
             proc_entries: OnceCell::new(),
             processor: Processor::default(),
@@ -142,6 +145,13 @@ impl Kernel {
     pub(super) fn threads_of(&self, pid: Tid) -> Vec<Tid> {
         let others = self.threads.iter().filter(|(tid, thread)| thread.process == pid && **tid != pid);
         std::iter::once(pid).chain(others.map(|(tid, _)| *tid)).collect()
+    }
+
+    /// Returns a thread and its process.
+    pub(super) fn task(&mut self, tid: Tid) -> (&mut Thread, &mut Process) {
+        let thread = self.threads.get_mut(&tid).expect("a thread that has ended is not referred to");
+        let process = self.processes.get_mut(&thread.process).expect("a thread has a process");
+        (thread, process)
     }
 
     pub(super) fn uptime(&self) -> Nanos {

@@ -14,6 +14,7 @@ use crate::linux::tracing::memory::time_bytes;
 use crate::linux::tracing::signals::{bit, pending};
 use crate::linux::tracing::status::Status;
 use crate::linux::tracing::sys;
+use crate::linux::x86_64::forced_signals::{self, FORCED};
 use crate::linux::x86_64::vdso::SCRATCH_ADDRESS;
 use crate::model::abi::EINTR;
 use crate::model::file::Kind;
@@ -40,6 +41,18 @@ impl Kernel {
         }
         sys::send_signal(self.processes[&pid].host, thread.map(|tid| self.threads[&tid].tracee.tid), signal)?;
         self.notice_signal(pid, thread)
+    }
+
+    /// Returns the status of a thread, with the actions that its process has set.
+    pub(in crate::linux) fn signal_status(&self, tid: Tid) -> Result<Status, Error> {
+        let thread = &self.threads[&tid];
+        Ok(self.processes[&thread.process].forced_actions.correct(Status::of(thread.tracee.tid)?))
+    }
+
+    /// Undoes the side effects of a signal that has only served the supervisor.
+    pub(in crate::linux) fn conceal_signal(&mut self, tid: Tid, signal: i32) -> Result<(), Error> {
+        let (thread, process) = self.task(tid);
+        process.forced_actions.conceal(&mut thread.tracee, signal)
     }
 
     /// A signal has become pending. Wakes the first thread that can take it.
@@ -74,11 +87,10 @@ impl Kernel {
 
     /// Returns whether a thread in this call has a pending signal that has any effect.
     pub(in crate::linux) fn has_signal(&mut self, tid: Tid, call: Option<&Call>) -> Result<bool, Error> {
-        let thread = self.thread(tid);
-        if !thread.signalled {
+        if !self.thread(tid).signalled {
             return Ok(false);
         }
-        let status = Status::of(thread.tracee.tid)?;
+        let (status, thread) = (self.signal_status(tid)?, self.thread(tid));
         let blocked = call.and_then(|call| call.mask).unwrap_or_else(|| status.signals("SigBlk"));
         let ignored_by_default = if thread.process == INIT { !FAILURES } else { IGNORED_BY_DEFAULT };
         let effective = status.signals("SigCgt") | !(status.signals("SigIgn") | ignored_by_default);
@@ -118,8 +130,11 @@ impl Kernel {
         if info != original {
             sys::set_signal_info(host, &info)?;
         }
-        let survives = |status: Status| (status.signals("SigCgt") | status.signals("SigIgn")) & bit(signal) != 0;
-        if IGNORED_BY_DEFAULT & bit(signal) != 0 || survives(Status::of(host)?) {
+        // A fault cannot be ignored.
+        let is_fault = FORCED.contains(&signal) && info::sender(&info).is_none();
+        let ignored = |status: &Status| if is_fault { 0 } else { status.signals("SigIgn") };
+        let survives = |status: Status| (status.signals("SigCgt") | ignored(&status)) & bit(signal) != 0;
+        if IGNORED_BY_DEFAULT & bit(signal) != 0 || survives(self.signal_status(tid)?) {
             return Ok(false);
         } else if STOPPING & bit(signal) != 0 {
             return self.change_state(pid, signal).map(|()| true);
@@ -128,7 +143,7 @@ impl Kernel {
         if info::sender(&info).is_none_or(|sender| sender == pid) {
             self.report_crash(pid, ExitStatus::Signal(signal));
         }
-        self.thread(tid).tracee.resume(signal)?;
+        forced_signals::die(&mut self.thread(tid).tracee, signal)?;
         self.reap(pid).map(|()| true)
     }
 }

@@ -21,7 +21,7 @@ impl Kernel {
         entropy: Option<Stream>,
         options: &ProcessOptions,
     ) -> Result<(Tid, Console), Error> {
-        let filter = filter::program(options.is_init).map_err(|error| Error(error.to_string()))?;
+        let filter = filter::program(&self.config, options.is_init).map_err(|error| Error(error.to_string()))?;
         let tracee = self.sandbox.spawn(command, &self.config.working_directory, &filter, options.has_null_input)?;
         let mut pid = Status::of(tracee.tid)?.guest_id("NSpid");
         if options.is_init {

@@ -15,6 +15,7 @@ use crate::linux::state::ipc::Ipc;
 use crate::linux::tracing::identity;
 use crate::linux::tracing::signals::LAST_SIGNAL;
 use crate::model::file::{File, Kind};
+use crate::model::scheduler::Scheduler;
 use crate::{Command, DATA, Error, Job, Machine, Output, Packet};
 
 impl Machine for Kernel {
@@ -203,8 +204,22 @@ impl Machine for Kernel {
         let left = self.timers.iter().filter_map(of_file).map(|deadline| self.time.until(deadline));
         let left = left.chain(self.signal_timers.next_expiry(self.time));
         let timers = left.map(|left| self.time.now.saturating_add(left)).chain(self.data.next_completion());
-        let earliest = timers.chain(self.network.deadline()).chain(self.scheduler.next_wakeup(self.time)).min()?;
+        let earliest = timers
+            .chain(self.rings.next_wakeup())
+            .chain(self.network.deadline())
+            .chain(self.scheduler.next_wakeup(self.time))
+            .min()?;
         Some(Instant::nanos(earliest.max(self.time.now)))
+    }
+}
+
+impl Kernel {
+    /// Has the effect that dropping it has on other machines. Only a restore can follow.
+    pub(in crate::linux) fn shut_down(&mut self) {
+        self.discard_processes();
+        self.scheduler = Scheduler::new(self.config.timer_slack.as_nanos());
+        self.network = new_network(&self.config, &mut self.rng);
+        (self.sockets, self.data.contexts) = Default::default();
     }
 }
 

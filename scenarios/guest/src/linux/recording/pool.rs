@@ -5,8 +5,9 @@ use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 
 use super::Recording;
-use super::request::{Response, Rng};
-use crate::{Config, cache};
+use super::cluster::Cluster;
+use super::request::{Request, Response};
+use crate::cache;
 
 /// The most recordings of one thread. Each may hold processes and descriptors.
 const CAPACITY: usize = 64;
@@ -44,10 +45,10 @@ pub(super) fn reserve(bytes: u64) -> Option<Reservation> {
     Some(Reservation(bytes))
 }
 
-/// Takes the recording of a machine that was created with the same arguments.
-pub(super) fn take(config: &Config, rng: &Rng) -> Option<Recording> {
+/// Takes the recording that begins with the creation of the same machine.
+pub(super) fn take(creation: &Request) -> Option<Recording> {
     POOL.with_borrow_mut(|pool| {
-        let index = pool.iter().position(|(known, _)| known.config == *config && known.rng == *rng)?;
+        let index = pool.iter().position(|(known, _)| known.steps[0].request == *creation)?;
         Some(pool.remove(index).0)
     })
 }
@@ -55,14 +56,16 @@ pub(super) fn take(config: &Config, rng: &Rng) -> Option<Recording> {
 /// Keeps a recording. Those with and without snapshots are limited separately, so that the
 /// replacement of a wiped machine does not displace a start-up.
 pub(super) fn put(mut recording: Recording) {
-    match &mut recording.kernel {
-        Some(kernel) if !recording.snapshots.is_empty() => {
-            kernel.discard_processes();
-            kernel.sandbox.leave();
-        }
-        kernel => *kernel = None,
+    if recording.steps.is_empty() {
+        return;
+    } else if recording.snapshots.is_empty() {
+        recording.cluster = Cluster::default();
     }
-    let slot = |one: &Recording| (one.config.name.clone(), one.config.address, one.snapshots.is_empty());
+    recording.cluster.suspend();
+    let slot = |one: &Recording| match &one.steps[0].request {
+        Request::Create(config, _) => Some((config.name.clone(), config.address, one.snapshots.is_empty())),
+        _ => None,
+    };
     POOL.with_borrow_mut(|pool| {
         let rivals: Vec<usize> = (0..pool.len()).filter(|&index| slot(&pool[index].0) == slot(&recording)).collect();
         if rivals.len() >= if recording.snapshots.is_empty() { 1 } else { STARTUPS } {

@@ -5,7 +5,8 @@ use shaketable_sim::protocol::internal::{DiskCounts, PowerLoss, Preemption};
 use shaketable_sim::rng::Stream;
 use shaketable_sim::time::{Instant, Ppm, Span};
 
-use crate::{Command, Error, Job, Machine, Output, Packet};
+use crate::linux::kernel::Kernel;
+use crate::{Command, Config, Error, Job, Machine, Output, Packet};
 
 /// The memory that a step, a packet or an output counts for, without its data. It is not the size
 /// of a type, because the end of a recording affects a run.
@@ -29,6 +30,8 @@ impl PartialEq for Rng {
 
 #[derive(PartialEq)]
 pub(super) enum Request {
+    Create(Box<Config>, Rng),
+    Drop,
     WriteFile(Box<str>, Box<[u8]>),
     Persist,
     Sync,
@@ -52,6 +55,10 @@ pub(super) enum Request {
     Run,
     NextWakeup,
     Executables(Box<str>),
+    HasNeighbors,
+    LocalServers,
+    PollNeighbors,
+    LeaveNeighbors,
 }
 
 #[derive(Clone)]
@@ -63,13 +70,20 @@ pub(super) enum Response {
     Damage(Option<String>),
     Job(Job),
     Names(Vec<String>),
+    Machines(Vec<usize>),
     Outputs(Vec<Output>),
     Wakeup(Option<Instant>),
 }
 
 impl Request {
-    pub(super) fn apply(&self, machine: &mut dyn Machine) -> Result<Response, Error> {
+    pub(super) fn apply(&self, machine: &mut Kernel) -> Result<Response, Error> {
         match self {
+            Request::Create(..) => unreachable!("the cluster creates its machines"),
+            Request::Drop => machine.shut_down(),
+            Request::HasNeighbors => return Ok(Response::Flag(machine.has_neighbors())),
+            Request::LocalServers => return Ok(Response::Machines(machine.local_servers())),
+            Request::PollNeighbors => return machine.poll_neighbors().map(Response::Flag),
+            Request::LeaveNeighbors => machine.leave_neighbors()?,
             Request::WriteFile(path, content) => machine.write_file(path, content)?,
             Request::Persist => machine.persist()?,
             Request::Sync => machine.sync()?,

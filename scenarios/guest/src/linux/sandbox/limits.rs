@@ -4,7 +4,7 @@ use nix::libc;
 use nix::sys::resource::{Resource, getrlimit};
 
 use crate::linux::tracing::memory::to_bytes;
-use crate::{Config, Error, Limits};
+use crate::{Config, Error};
 
 pub(in crate::linux) const UNLIMITED: u64 = u64::MAX;
 
@@ -24,9 +24,10 @@ pub(in crate::linux) const ENFORCED: [Resource; 6] = [
 /// The soft and the hard limit of each resource.
 pub(in crate::linux) type ResourceLimits = [[u64; 2]; 16];
 
-pub(in crate::linux) fn initial(limits: &Limits) -> ResourceLimits {
+pub(in crate::linux) fn initial(config: &Config) -> ResourceLimits {
+    let limits = &config.limits;
     std::array::from_fn(|resource| match resource as _ {
-        libc::RLIMIT_DATA => [limits.memory; 2],
+        libc::RLIMIT_DATA if !config.overcommits => [limits.memory; 2],
         libc::RLIMIT_STACK => [8 << 20, UNLIMITED],
         libc::RLIMIT_CORE => [0, UNLIMITED],
         libc::RLIMIT_NOFILE => [limits.files, limits.max_files],
@@ -40,7 +41,7 @@ pub(in crate::linux) fn initial(limits: &Limits) -> ResourceLimits {
 
 /// Returns the limits with which a machine starts a program or a job.
 pub(in crate::linux) fn of_program(config: &Config) -> ResourceLimits {
-    let mut limits = initial(&config.limits);
+    let mut limits = initial(config);
     for (&resource, values) in &config.container.process.limits {
         let most = if resource == Resource::RLIMIT_NOFILE as usize { MAX_OPEN } else { UNLIMITED };
         limits[resource] = values.map(|value| value.min(most));
@@ -49,11 +50,13 @@ pub(in crate::linux) fn of_program(config: &Config) -> ResourceLimits {
 }
 
 /// Returns the `rlimit` with which the host's kernel enforces a soft limit.
-pub(in crate::linux) fn on_host(resource: Resource, soft: u64, limits: &Limits) -> Result<Vec<u8>, Error> {
+pub(in crate::linux) fn on_host(resource: Resource, soft: u64, config: &Config) -> Result<Vec<u8>, Error> {
     let hard = getrlimit(resource)?.1;
     // These two decide addresses and the results of allocations, so they must be exact.
     let (soft, flag) = match resource {
-        Resource::RLIMIT_DATA => (soft.clamp(1, limits.memory.max(1)), 'd'), // 0 would select the hard limit.
+        // 0 would select the hard limit.
+        Resource::RLIMIT_DATA if config.overcommits => (soft.max(1), 'd'),
+        Resource::RLIMIT_DATA => (soft.clamp(1, config.limits.memory.max(1)), 'd'),
         Resource::RLIMIT_STACK => (soft, 's'),
         _ => return Ok(to_bytes(&[soft.min(hard), hard])),
     };
@@ -61,4 +64,9 @@ pub(in crate::linux) fn on_host(resource: Resource, soft: u64, limits: &Limits) 
         return Err(Error(format!("guests need a limit of {soft}, which is above `ulimit -H{flag}`")));
     }
     Ok(to_bytes(&[soft, hard]))
+}
+
+/// Returns the size of the memory that guests see.
+pub(in crate::linux) fn memory(config: &Config) -> u64 {
+    if config.overcommits { config.limits.memory } else { 8 << 30 }
 }

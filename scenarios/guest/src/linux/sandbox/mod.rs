@@ -6,6 +6,7 @@
 
 pub(super) mod boot;
 pub(super) mod limits;
+mod refusal;
 pub(super) mod root;
 pub(super) mod tracer;
 
@@ -14,6 +15,7 @@ use std::os::fd::{AsRawFd, OwnedFd};
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+use std::sync::RwLock;
 
 use nix::errno::Errno;
 use nix::libc;
@@ -25,16 +27,33 @@ use syscalls::Sysno;
 
 use self::boot::{Boot, ProcessGuard};
 use self::limits::{ENFORCED, UNLIMITED, of_program, on_host};
+use self::refusal::refusal;
 use self::tracer::Tracer;
 use crate::linux::tracing::memory::to_bytes;
 use crate::linux::tracing::status::Status;
 use crate::linux::tracing::stop::{Stop, wait_any};
 use crate::linux::tracing::sys;
+use crate::linux::x86_64::remote::Remote;
 use crate::linux::x86_64::tracee::Tracee;
 use crate::{Command, Config, Error};
 
 /// `SECBIT_NOROOT` and its lock: `execve` drops all capabilities, even for user 0.
 const NO_ROOT: u64 = 0b11;
+
+/// `CAP_CHECKPOINT_RESTORE`, with which a process can choose the ids of its children.
+const CHOOSE_IDS: u64 = 40;
+
+/// `_LINUX_CAPABILITY_VERSION_3`.
+const CAPABILITY_VERSION: u64 = 0x2008_0522;
+
+/// Read-locked while a new `init` has copies of the supervisor's descriptors.
+static INHERITORS: RwLock<()> = RwLock::new(());
+
+/// Waits until no `init` of another thread has a copy of a descriptor that has been closed here.
+/// Such a copy would keep a guest's file locked.
+pub(super) fn await_inheritors() {
+    drop(INHERITORS.write());
+}
 
 /// Room for the arguments of injected calls.
 const SCRATCH_SIZE: u64 = 2 << 20;
@@ -62,33 +81,6 @@ pub(super) struct Sandbox {
     tracer: Option<Rc<Tracer>>,
 }
 
-/// Explains that the host does not allow a step of the isolation, and names the setting to change.
-pub(super) fn refusal(step: &str, cause: impl std::fmt::Display) -> Error {
-    let setting = |name: &str| {
-        let value = fs::read_to_string(format!("/proc/sys/{}", name.replace('.', "/"))).ok()?;
-        value.trim().parse::<u64>().ok()
-    };
-    let remedy = remedy(&setting).map_or_else(
-        || "use Linux 5.12 or later; in Docker, add `--security-opt seccomp=unconfined --security-opt apparmor=unconfined`".to_owned(),
-        |change| format!("run `sudo sysctl {change}`"),
-    );
-    Error(format!("the host does not allow guests to be isolated ({step}: {cause}); {remedy}"))
-}
-
-fn remedy(setting: &dyn Fn(&str) -> Option<u64>) -> Option<String> {
-    let limits =
-        ["user", "net", "pid", "mnt", "ipc"].map(|kind| (format!("user.max_{kind}_namespaces"), 0..=0, 10_000));
-    let switches = [
-        ("kernel.unprivileged_userns_clone".to_owned(), 0..=0, 1),
-        ("kernel.apparmor_restrict_unprivileged_userns".to_owned(), 1..=1, 0),
-        ("kernel.yama.ptrace_scope".to_owned(), 2..=3, 1),
-    ];
-    let mut settings = limits.into_iter().chain(switches);
-    let (name, _, wanted) =
-        settings.find(|(name, wrong, _)| setting(name).is_some_and(|value| wrong.contains(&value)))?;
-    Some(format!("{name}={wanted}"))
-}
-
 impl Sandbox {
     /// `init` keeps `inherited` as descriptor 0, which must be closed before a program starts.
     pub(super) fn new(config: &Config, inherited: Option<OwnedFd>) -> Result<Sandbox, Error> {
@@ -98,6 +90,7 @@ impl Sandbox {
             | CloneFlags::CLONE_NEWNS
             | CloneFlags::CLONE_NEWNET
             | CloneFlags::CLONE_NEWIPC;
+        let inheriting = INHERITORS.read();
         let pid = sys::fork_idle(namespaces).map_err(|error| refusal("creating namespaces", error.desc()))?;
         let guard = Rc::new(ProcessGuard(vec![pid]));
         let options = Options::PTRACE_O_EXITKILL
@@ -115,7 +108,7 @@ impl Sandbox {
             ("uid_map", format!("{} {} 1", config.user, geteuid())),
             ("gid_map", format!("{} {} 1", config.user, getegid())),
         ] {
-            fs::write(format!("/proc/{pid}/{file}"), content).map_err(|error| refusal(file, error))?;
+            fs::write(format!("/proc/{pid}/{file}"), content).map_err(|error| refusal::of_id_map(file, error))?;
         }
         let mut init = Tracee::new(pid)?;
         sys::swap_signal_mask(pid, |_| u64::MAX)?;
@@ -123,6 +116,7 @@ impl Sandbox {
         let kept = inherited.map(|fd| init.inject(Sysno::dup2, &[fd.as_raw_fd() as u64, 0])).transpose()?;
         init.inject(Sysno::close_range, &[kept.is_some().into(), u32::MAX.into()])
             .map_err(|error| refusal("closing files", error))?;
+        drop(inheriting);
         let (access, flags) = (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_PRIVATE | libc::MAP_ANONYMOUS);
         let scratch = init.inject(Sysno::mmap, &[0, SCRATCH_SIZE, access as u64, flags as u64, u64::MAX])?;
         let mut sandbox = Sandbox { init, boot: None, scratch, guard, tracer: Some(tracer) };
@@ -135,6 +129,7 @@ impl Sandbox {
         let limits = &config.limits;
         self.call(Sysno::setsid, &[])?;
         self.call(Sysno::prctl, &[Number(libc::PR_SET_SECUREBITS as u64), Number(NO_ROOT)])?;
+        self.keep_capability()?;
         self.call(Sysno::umask, &[Number(0o22)])?;
         let fixed_addresses = self.call(Sysno::personality, &[Number(libc::ADDR_NO_RANDOMIZE as u64)]);
         fixed_addresses.map_err(|error| refusal("disabling address randomization", error))?;
@@ -153,10 +148,23 @@ impl Sandbox {
             // Real CPU time must not decide anything.
             let soft =
                 if resource == Resource::RLIMIT_CPU { UNLIMITED } else { of_program(config)[resource as usize][0] };
-            let value = on_host(resource, soft, limits)?;
+            let value = on_host(resource, soft, config)?;
             self.call(Sysno::setrlimit, &[Number(resource as u64), Data(&value)])?;
         }
         Ok(())
+    }
+
+    /// Lets guests keep one capability across `execve`. It applies only in their namespaces, and
+    /// the supervisor refuses the calls with which they could use it themselves.
+    fn keep_capability(&mut self) -> Result<(), Error> {
+        use Arg::{Data, Number};
+        // The effective, permitted and inheritable set, first for the low and then the high bits.
+        let sets = [u32::MAX, u32::MAX, 0, u32::MAX, u32::MAX, 1 << (CHOOSE_IDS - 32)];
+        let known = Status::of(self.init.tid)?.signals("CapPrm");
+        let sets = sets.iter().enumerate().flat_map(|(at, set)| (set & (known >> (at / 3 * 32)) as u32).to_le_bytes());
+        self.call(Sysno::capset, &[Data(&to_bytes(&[CAPABILITY_VERSION])), Data(&sets.collect::<Vec<_>>())])?;
+        let raise = [libc::PR_CAP_AMBIENT as u64, libc::PR_CAP_AMBIENT_RAISE as u64, CHOOSE_IDS];
+        self.call(Sysno::prctl, &raise.map(Number)).map(drop)
     }
 
     /// Resets process ids, and removes all System V objects. No program may be running.
@@ -170,7 +178,8 @@ impl Sandbox {
             return Ok(Rc::clone(boot));
         }
         self.reap_orphans();
-        let first = fork(&mut self.init, libc::CLONE_NEWPID | libc::CLONE_NEWIPC)?;
+        let flags = libc::CLONE_NEWPID | libc::CLONE_NEWIPC | libc::SIGCHLD;
+        let first = Remote::planted(&self.init, self.scratch).spawn(flags, None)?.tracee();
         Ok(Rc::clone(self.boot.insert(Rc::new(Boot::new(first, self.scratch, Rc::clone(&self.guard))))))
     }
 
@@ -232,12 +241,14 @@ impl Sandbox {
         let filter = [filter.len() as u64 / 8, data.add(Arg::Data(filter))];
         let [filter, pipe] = [to_bytes(&filter), vec![0; 8]].map(|bytes| data.add(Arg::Data(&bytes)));
         let null = data.add(path("/dev/null"));
-        let mut first = self.boot()?.first.clone();
-        data.store(&first)?;
+        data.check_size()?;
 
-        let mut child = fork(&mut first, 0)?;
+        let boot = self.boot()?;
+        let mut child = boot.remote.spawn(libc::SIGCHLD, boot.next_id())?.tracee();
         let pid = child.tid;
         let started = (|| {
+            boot.note_id(Status::of(pid)?.guest_id("NSpid"));
+            data.store(&child)?;
             child.inject(Sysno::setsid, &[])?;
             child.inject(Sysno::chdir, &[directory])?;
             // Placeholders for the standard streams.
@@ -262,17 +273,6 @@ impl Sandbox {
         }
         Ok(child)
     }
-}
-
-/// Forks a process that is at a planted `syscall`.
-fn fork(parent: &mut Tracee, namespaces: i32) -> Result<Tracee, Error> {
-    if parent.inject_until_event(Sysno::clone, &[(namespaces | libc::SIGCHLD) as u64])? != Stop::Cloned {
-        return Err(Error(format!("cannot fork: {}", Errno::from_raw(-parent.result()? as i32).desc())));
-    }
-    let pid = Pid::from_raw(ptrace::getevent(parent.tid)? as i32);
-    parent.complete()?;
-    wait_any(pid)?;
-    Ok(parent.child(pid))
 }
 
 /// Lays out data in the scratch memory of `init`.
@@ -302,22 +302,13 @@ impl Scratch {
         self.add(Arg::Data(&to_bytes(&pointers)))
     }
 
-    fn store(&self, init: &Tracee) -> Result<(), Error> {
-        let fits = self.bytes.len() as u64 <= SCRATCH_SIZE && init.memory().write(self.address, &self.bytes).is_ok();
+    fn check_size(&self) -> Result<(), Error> {
+        let fits = self.bytes.len() as u64 <= SCRATCH_SIZE;
         if fits { Ok(()) } else { Err(Error("the command and its environment exceed 2 MiB".to_owned())) }
     }
-}
 
-#[cfg(test)]
-mod tests {
-    use super::remedy;
-
-    #[test]
-    fn a_refusal_names_the_setting_that_causes_it() {
-        let with = |wrong: &'static str, value| remedy(&move |name| (name == wrong).then_some(value));
-        let apparmor = "kernel.apparmor_restrict_unprivileged_userns";
-        assert_eq!(with(apparmor, 1), Some(format!("{apparmor}=0")));
-        assert_eq!(with("user.max_net_namespaces", 0).as_deref(), Some("user.max_net_namespaces=10000"));
-        assert_eq!(with("kernel.yama.ptrace_scope", 1), None);
+    fn store(&self, init: &Tracee) -> Result<(), Error> {
+        self.check_size()?;
+        Ok(init.memory().write(self.address, &self.bytes).or(Err(Errno::EFAULT))?)
     }
 }

@@ -26,9 +26,10 @@ pub(crate) use self::overlay::index_image;
 pub(in crate::linux) use self::overlay::{Overlay, image_inode};
 use self::paths::set_mode;
 pub(crate) use self::shared::SharedDisk;
-use self::volumes::Store;
+pub(in crate::linux) use self::volumes::Store;
 use super::Arg::{Data, Number};
-use super::{Sandbox, path, refusal};
+use super::refusal::refusal;
+use super::{Sandbox, path};
 use crate::container::{Source, Volume};
 use crate::linux::tracing::memory::to_bytes;
 use crate::linux::x86_64::vdso::{self, ClockPage};
@@ -60,9 +61,6 @@ pub(in crate::linux) const PROC_LINKS: [(&str, &str); 5] = [
     ("/dev/stderr", "/proc/self/fd/2"),
     ("/etc/mtab", "/proc/self/mounts"),
 ];
-
-/// The size of the memory that guests see.
-pub(in crate::linux) const MEMORY: u64 = 8 << 30;
 
 pub(in crate::linux) const KERNEL_RELEASE: &str = "6.1.0";
 

@@ -1,7 +1,6 @@
 //! Plants breakpoints in the code of processes, and handles their hits.
 
 use nix::libc;
-use nix::unistd::Pid;
 use syscalls::Sysno;
 
 use crate::Error;
@@ -10,7 +9,6 @@ use crate::linux::breakpoints::{Code, coverage};
 use crate::linux::kernel::Kernel;
 use crate::linux::state::call::{Call, Outcome};
 use crate::linux::tracing::memory::i32_at;
-use crate::linux::tracing::signals::bit;
 use crate::linux::tracing::sys;
 use crate::linux::x86_64::voidstar;
 use crate::model::scheduler::Tid;
@@ -68,20 +66,13 @@ impl Kernel {
         {
             coverage::note(module, address);
             self.thread(tid).tracee.set_position(address);
-            repair_signal_mask(host)?;
+            self.conceal_signal(tid, libc::SIGTRAP)?;
             self.preempt_at(tid, address)
         } else if voidstar::has_trapped(&self.threads[&tid].tracee) {
-            repair_signal_mask(host)?;
+            self.conceal_signal(tid, libc::SIGTRAP)?;
             Ok(self.preempt_at_edge(tid))
         } else {
             Ok(Hit::Foreign)
         }
     }
-}
-
-/// The host's kernel unblocks `SIGTRAP` at a breakpoint, and keeps no record of the old mask.
-/// Programs block it together with the other synchronous signals.
-fn repair_signal_mask(host: Pid) -> nix::Result<()> {
-    const OTHERS: u64 = bit(libc::SIGILL) | bit(libc::SIGFPE);
-    sys::swap_signal_mask(host, |mask| if mask & OTHERS == OTHERS { mask | bit(libc::SIGTRAP) } else { mask }).map(drop)
 }

@@ -1,8 +1,9 @@
 //! Runs the threads of a machine, one at a time.
 
 mod breakpoints;
-mod postpone;
+mod loops;
 mod preempt;
+mod rings;
 
 use nix::libc;
 use syscalls::Sysno;
@@ -14,10 +15,10 @@ use crate::linux::state::load::{self, Load};
 use crate::linux::state::task::Thread;
 use crate::linux::tracing::stop::Stop;
 use crate::linux::x86_64::instructions::{self, Emulated};
-use crate::linux::x86_64::spin::{self, Loop, Progress};
+use crate::linux::x86_64::spin::Progress;
 use crate::linux::x86_64::vdso::READING_COST;
-use crate::model::abi::{ENOSYS, MICROSECOND, MILLISECOND, Nanos, SECOND};
-use crate::model::scheduler::{SLICE, Tid, Until};
+use crate::model::abi::{ENOSYS, MICROSECOND, Nanos};
+use crate::model::scheduler::{SLICE, Tid};
 use crate::{Error, Output};
 
 /// The time that a system call takes. Computation takes none.
@@ -31,9 +32,6 @@ const FREE_CALLS: u32 = 2_000;
 
 /// Number of faults without a system call after which a thread is taken to be stuck.
 const MAX_FAULTS: u32 = 20_000;
-
-/// A thread that spins for this long waits for something that does not come.
-const SPIN_LIMIT: Nanos = 5 * SECOND;
 
 /// What a thread does after its system call.
 enum Next {
@@ -55,6 +53,7 @@ impl Kernel {
         }
         self.update()?;
         self.ends_slice = false;
+        self.advance_rings()?;
         while self.time.now < self.slice_end() {
             if self.ends_slice {
                 return Ok(());
@@ -63,12 +62,10 @@ impl Kernel {
                 (self.busy_slices, self.processor.load) = (0, Load::default());
                 return Ok(());
             };
-            if self.postpone(tid) {
-                continue;
-            }
             self.begin_turn(tid);
             self.run_thread(tid)?;
             self.update()?;
+            self.advance_rings()?;
         }
         self.busy_slices = self.busy_slices.saturating_add(1);
         Ok(())
@@ -137,8 +134,16 @@ impl Kernel {
             let Some(progress) = self.resume(tid, std::mem::take(&mut signal))? else { return Ok(()) };
             match progress {
                 Progress::Parked(cycle) => return self.park(tid, cycle),
+                Progress::Endless(site) => return Err(self.roll_back(tid, site)),
+                Progress::OutOfMemory => {
+                    let process = self.describe_process(self.threads[&tid].process);
+                    let limit = self.config.limits.memory >> 20;
+                    let advice = "raise `memory-mib` in [program.limits]";
+                    return Err(Error(format!(
+                        "{process} uses more than the machine's {limit} MiB of memory; {advice}"
+                    )));
+                }
                 Progress::Exhausted => {
-                    self.note_stuck();
                     let limit = self.config.limits.compute;
                     let advice = "if it does terminate, raise `compute` in [program.limits]";
                     return Err(self.busy_loop(tid, &format!("computed for {limit} without a system call; {advice}")));
@@ -159,7 +164,11 @@ impl Kernel {
                     let own = self.processes.get_mut(&self.threads[&tid].process).and_then(|one| one.entropy.as_mut());
                     let entropy = own.unwrap_or(&mut self.rng);
                     let faulted = self.threads.get_mut(&tid).filter(|_| received == libc::SIGSEGV);
-                    match faulted.and_then(|one| instructions::emulate(&mut one.tracee, now, entropy)) {
+                    let emulated = faulted.and_then(|one| instructions::emulate(&mut one.tracee, now, entropy));
+                    if emulated.is_some() {
+                        self.conceal_signal(tid, libc::SIGSEGV)?;
+                    }
+                    match emulated {
                         Some(Emulated::Cpuid) => self.count_fault(tid)?,
                         Some(Emulated::Clock) => {
                             // Trapping is slow, so a loop on the counter must end soon.
@@ -170,7 +179,10 @@ impl Kernel {
                         }
                         None if self.init_discards(tid, received)? => {}
                         None if self.dies_of(tid, received)? => return Ok(()),
-                        None => signal = self.count_fault(tid).map(|()| received)?,
+                        None => {
+                            self.count_fault(tid)?;
+                            signal = self.task(tid).1.forced_actions.deliver(received);
+                        }
                     }
                 }
                 Progress::Stopped(other) => return Err(other.unexpected()),
@@ -181,11 +193,11 @@ impl Kernel {
     /// Runs a thread to its next stop. Returns `None` if it is preempted before that.
     fn resume(&mut self, tid: Tid, signal: i32) -> Result<Option<Progress>, Error> {
         self.plant_breakpoints(tid)?;
+        self.arm_loop_sites(tid)?;
         self.root.clock.set(self.time.now);
-        let process = self.processes[&self.threads[&tid].process].host;
         let parked = self.thread(tid).execution.parked.take();
         let is_undisturbed = parked.is_some() && signal == 0 && !self.has_signal(tid, None)?;
-        let (limit, thread) = (self.config.limits.compute, self.thread(tid));
+        let thread = self.thread(tid);
         // A thread that was parked most likely still spins.
         let early = match (parked, thread.spinning) {
             (Some(parked), Some((_, count))) if is_undisturbed => parked.revisit(&mut thread.tracee, count)?,
@@ -193,13 +205,18 @@ impl Kernel {
         };
         let mut progress = match early {
             Some(progress) => progress,
-            None => spin::run(&mut thread.tracee, process, signal, limit)?,
+            None => self.execute_code(tid, signal)?,
         };
         while matches!(progress, Progress::Stopped(Stop::Signal(libc::SIGTRAP))) {
             self.time.now = self.time.now.max(self.root.clock.get());
+            if self.threads[&tid].tracee.is_at_breakpoint()? {
+                let Some(next) = self.hit_loop_site(tid)? else { return Ok(None) };
+                progress = next;
+                continue;
+            }
             progress = match self.hit_breakpoint(tid)? {
                 Hit::Foreign => break,
-                Hit::Continue => spin::run(&mut self.thread(tid).tracee, process, 0, limit)?,
+                Hit::Continue => self.execute_code(tid, 0)?,
                 Hit::Stalled => {
                     self.thread(tid).spinning = None;
                     return Ok(None);
@@ -211,19 +228,6 @@ impl Kernel {
         }
         self.time.now = self.time.now.max(self.root.clock.get());
         Ok(Some(progress))
-    }
-
-    /// Suspends a thread that spins, for longer each time.
-    fn park(&mut self, tid: Tid, cycle: Loop) -> Result<(), Error> {
-        let (time, thread) = (self.time, self.thread(tid));
-        let (since, count) = thread.spinning.unwrap_or((time.now, 0));
-        (thread.spinning, thread.execution.parked) = (Some((since, count + 1)), Some(cycle));
-        let spun = time.now - since;
-        if spun > SPIN_LIMIT {
-            return Err(self.busy_loop(tid, "has spun for 5s without a system call"));
-        }
-        self.scheduler.block(tid, Until::Woken, Some(time.after((spun / 2).clamp(SLICE, 100 * MILLISECOND))));
-        Ok(())
     }
 
     fn trap(&mut self, tid: Tid) -> Result<(), Error> {
@@ -242,6 +246,7 @@ impl Kernel {
     }
 
     fn attempt(&mut self, mut call: Call) -> Result<Next, Error> {
+        self.finish_requests_before(&call)?;
         self.hide_host_process()?;
         let is_observed = self.config.observe.needs_results();
         let outcome = match if is_observed { self.dispatch_observed(&mut call) } else { self.dispatch(&mut call) } {

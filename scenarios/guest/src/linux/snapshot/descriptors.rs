@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
 use std::fs::{self, File, Metadata};
-use std::os::fd::OwnedFd;
+use std::os::fd::{AsRawFd, OwnedFd};
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{FileTypeExt, MetadataExt};
 use std::path::{Path, PathBuf};
@@ -45,6 +45,8 @@ pub(super) struct OpenFiles {
     descriptions: Vec<Description>,
     /// The deleted files, each with a path that it has during a restore.
     deleted: BTreeMap<Key, (PathBuf, Entry)>,
+    /// The files from `O_TMPFILE`, by the index of their only description.
+    unnamed: BTreeMap<usize, (Key, Entry)>,
     /// The files from `memfd_create`, which are restored in place.
     anonymous: BTreeMap<Key, (File, Pages)>,
     /// The files that some descriptor has a lock on.
@@ -103,10 +105,7 @@ impl OpenFiles {
     /// Saves a deleted file, and returns the path at which a restore creates and deletes it.
     fn add_deleted(&mut self, kernel: &Kernel, link: &Path, file: &Metadata, name: &[u8]) -> Result<PathBuf, Error> {
         let key = file.key();
-        // Unlike a deleted file, it can get a name. Linux shows its inode number instead of one.
-        if name.rsplit(|&byte| byte == b'/').next().is_some_and(|last| last.starts_with(b"#")) {
-            return unsupported("an open file from `O_TMPFILE`");
-        } else if let Some(path) = self.deleted_path(key) {
+        if let Some(path) = self.deleted_path(key) {
             return Ok(path);
         }
         // A symbolic link of a guest must not lead the supervisor out of the machine.
@@ -119,11 +118,40 @@ impl OpenFiles {
             return unsupported("an open file that has lost its directory, or one of several names");
         }
         let path = kernel.sandbox.host_path(shown);
-        if path.symlink_metadata().is_ok() || self.deleted.values().any(|(other, _)| *other == path) {
+        // Linux shows the inode number of a file from `O_TMPFILE` instead of a name.
+        if path.file_name().is_some_and(|last| last.as_bytes().starts_with(b"#")) {
+            return Ok(path);
+        } else if path.symlink_metadata().is_ok() || self.deleted.values().any(|(other, _)| *other == path) {
             return unsupported("an open file whose name another file has taken");
         }
         self.deleted.insert(key, (path.clone(), Entry::read(link, file)?));
         Ok(path)
+    }
+
+    /// Adds the description of a descriptor. Returns its index.
+    fn add_open(&mut self, description: Description, link: &Path, file: &Metadata) -> Result<usize, Error> {
+        let index = self.descriptions.len();
+        // Unlike a deleted file, such a file can get a name, so a restore needs `O_TMPFILE` too.
+        if file.nlink() == 0 && !self.deleted.contains_key(&file.key()) {
+            let is_first = self.unnamed.values().all(|(key, _)| *key != file.key());
+            if !is_first || description.flags & libc::O_TMPFILE != libc::O_TMPFILE {
+                return unsupported("a file from `O_TMPFILE` that has been opened again");
+            }
+            self.unnamed.insert(index, (file.key(), Entry::read(link, file)?));
+        }
+        self.descriptions.push(description);
+        Ok(index)
+    }
+
+    /// Refuses a file without a name that several machines have open. Each would get its own.
+    pub(super) fn check_disjoint<'a>(all: impl Iterator<Item = &'a OpenFiles>) -> Result<(), Error> {
+        let mut seen = BTreeSet::new();
+        let mut keys = all.flat_map(|one| one.deleted.keys().chain(one.unnamed.values().map(|(key, _)| key)));
+        if keys.all(|key| seen.insert(key)) {
+            Ok(())
+        } else {
+            unsupported("a deleted file that two machines have open")
+        }
     }
 
     /// Refuses a lock whose descriptor is closed, so that only a mapping keeps it.
@@ -149,7 +177,8 @@ impl OpenFiles {
 
     pub(super) fn bytes(&self) -> u64 {
         let anonymous = self.anonymous.values().map(|(_, pages)| pages.bytes());
-        anonymous.chain(self.deleted.values().map(|(_, entry)| entry.bytes())).sum()
+        let unnamed = self.unnamed.values().map(|(_, entry)| entry.bytes());
+        anonymous.chain(unnamed).chain(self.deleted.values().map(|(_, entry)| entry.bytes())).sum()
     }
 
     /// Opens all descriptions. The file systems must have been restored.
@@ -157,8 +186,15 @@ impl OpenFiles {
         self.anonymous.values().try_for_each(|(file, pages)| pages.restore(file, &|| file.try_clone()))?;
         self.deleted.values().try_for_each(|(path, entry)| entry.create(path))?;
         let mut files = Vec::new();
-        for Description { path, flags, position, .. } in &self.descriptions {
-            let file = open(path, OFlag::from_bits_retain(flags | libc::O_CLOEXEC), Mode::empty())?;
+        for (index, Description { path, flags, position, .. }) in self.descriptions.iter().enumerate() {
+            let unnamed = self.unnamed.get(&index);
+            let path = unnamed.and(path.parent()).unwrap_or(path);
+            let file = open(path, OFlag::from_bits_retain(flags | libc::O_CLOEXEC), Mode::S_IRWXU)?;
+            if let Some((_, entry)) = unnamed {
+                let link = PathBuf::from(format!("/proc/self/fd/{}", file.as_raw_fd()));
+                entry.fill(&link, &fs::metadata(&link)?)?;
+                entry.restrict(&link)?;
+            }
             if *position != 0 {
                 lseek(&file, *position as i64, Whence::SeekSet)?;
             }
@@ -229,9 +265,9 @@ impl Table {
                     }
                 }
                 if reopened.is_none() {
-                    reopened = Some(files.descriptions.len());
                     let sample = Some(sys::copy_descriptor(process, fd)?);
-                    files.descriptions.push(Description { path, flags, position, sample });
+                    let description = Description { path, flags, position, sample };
+                    reopened = Some(files.add_open(description, &entry.path(), &file)?);
                 }
                 files.locked.extend(locks.first().map(|_| file.key()));
             } else if !locks.is_empty() {

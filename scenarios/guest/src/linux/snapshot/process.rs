@@ -10,12 +10,12 @@ use syscalls::Sysno;
 
 use super::channel::Channel;
 use super::descriptors::{OpenFiles, Table};
-use super::shared_memory::{AddressSpace, SharedMemory};
+use super::shared_memory::{AddressSpace, SegmentIds, SharedMemory};
 use super::thread::SavedThread;
 use super::unsupported;
 use crate::Error;
 use crate::linux::kernel::Kernel;
-use crate::linux::sandbox::boot::{Counter, ProcessGuard};
+use crate::linux::sandbox::boot::{Boot, ProcessGuard};
 use crate::linux::sandbox::tracer;
 use crate::linux::state::family::Membership;
 use crate::linux::state::task::Process;
@@ -26,6 +26,19 @@ use crate::model::scheduler::Tid;
 
 const FORK: i32 = CLONE_PARENT | SIGCHLD;
 const THREAD: i32 = CLONE_VM | CLONE_FS | CLONE_FILES | CLONE_SIGHAND | CLONE_THREAD | CLONE_SYSVSEM;
+
+/// Frozen processes get ids above the first of these that the host allows, far from all guests.
+const FROZEN_IDS: [Tid; 3] = [4_190_000, 63_000, 31_000];
+
+/// Forks a process for a snapshot.
+fn freeze(original: Remote, boot: &Boot) -> Result<Remote, Error> {
+    boot.frozen.update(|count| count + 1);
+    let mut forked = unsupported("a machine that has used half of its process ids");
+    for first in FROZEN_IDS.into_iter().filter(|first| boot.last_id() < first / 2) {
+        forked = forked.or_else(|_| original.spawn(FORK, Some(first + boot.frozen.get())));
+    }
+    forked
+}
 
 pub(super) struct FrozenProcess {
     frozen: Remote,
@@ -66,9 +79,10 @@ impl FrozenProcess {
         let is_own = own.is_some();
         let directory = is_own.then(|| fs::read_link(link)).transpose()?;
 
+        let boot = kernel.sandbox.boot()?;
         let (frozen, guard) = remote::borrow(&mut kernel.thread(pid).tracee, |original| {
-            let forked = space.set_advice(original, false).and_then(|()| original.spawn(FORK));
-            let forked = forked.map(|(frozen, _)| (frozen, ProcessGuard(vec![frozen.tid])));
+            let forked = space.set_advice(original, false).and_then(|()| freeze(original, &boot));
+            let forked = forked.map(|frozen| (frozen, ProcessGuard(vec![frozen.tid])));
             space.set_advice(original, true).and(forked)
         })?;
         // It must not keep process ids, locks or deleted files in use.
@@ -92,19 +106,14 @@ impl FrozenProcess {
     }
 
     /// Creates a process with the saved ids. Its threads still need their registers and masks.
-    pub(super) fn thaw(&self, ids: &Counter, descriptions: &[File]) -> Result<ProcessGuard, Error> {
+    pub(super) fn thaw(&self, descriptions: &[File], segments: &SegmentIds) -> Result<ProcessGuard, Error> {
         tracer::pin(self.frozen.tid)?;
-        let (mut guard, mut created, mut last) = (ProcessGuard(Vec::new()), Vec::<Remote>::new(), None);
+        let (mut guard, mut created) = (ProcessGuard(Vec::new()), Vec::<Remote>::new());
         for &SavedThread { id, .. } in &self.threads {
-            if last.replace(id) != Some(id - 1) {
-                ids.set(id - 1)?;
-            }
-            let (new, new_id) = created.first().map_or_else(|| self.frozen.spawn(FORK), |first| first.spawn(THREAD))?;
+            let (parent, flags) = created.first().map_or((self.frozen, FORK), |&first| (first, THREAD));
+            let new = parent.spawn(flags, Some(id))?;
             guard.0.push(new.tid);
             created.push(new);
-            if new_id != id {
-                return Err(Error("a process id is still in use".to_owned()));
-            }
         }
         let (process, first) = (created[0], &self.threads[0]);
         if self.membership.group == first.id {
@@ -114,7 +123,7 @@ impl FrozenProcess {
             process.call(Sysno::chdir, &[process.put(directory.as_os_str().as_bytes())?])?;
         }
         let receive = |index: usize| self.channel.pass(&descriptions[index], process);
-        self.space.restore(process, &receive)?;
+        self.space.restore(process, &receive, segments)?;
         self.table.restore(process, &receive)?;
         self.channel.close(process)?;
         for info in &self.signals {

@@ -42,9 +42,13 @@ struct Segment {
     is_saved: bool,
 }
 
+/// The host's id of each segment, by the id that guests see.
+pub(super) type SegmentIds = BTreeMap<i32, i32>;
+
 /// The shared memory of all processes.
 pub(super) struct SharedMemory {
-    segments: BTreeMap<u64, Segment>,
+    /// By the ids that guests see.
+    segments: BTreeMap<i32, Segment>,
     /// The device, the inode, the offset and the length of each range whose content is saved.
     saved: BTreeSet<[u64; 4]>,
 }
@@ -56,10 +60,10 @@ impl SharedMemory {
             if family != Family::Memory {
                 return unsupported("System V semaphores and message queues");
             }
-            boot.counter(family.counter())?;
-            boot.remote.call(Sysno::shmctl, &[id as u64, libc::IPC_STAT as u64, boot.remote.scratch()])?;
+            let on_host = kernel.ipc.host_segment(id);
+            boot.remote.call(Sysno::shmctl, &[on_host as u64, libc::IPC_STAT as u64, boot.remote.scratch()])?;
             let [key, _, mode, _, _, _, size] = boot.remote.get()?;
-            segments.insert(id as u64, Segment { key, mode: mode >> 32 & 0o777, size, is_saved: false });
+            segments.insert(id, Segment { key, mode: mode >> 32 & 0o777, size, is_saved: false });
         }
         Ok(SharedMemory { segments, saved: BTreeSet::new() })
     }
@@ -69,18 +73,21 @@ impl SharedMemory {
         if is_complete { Ok(()) } else { unsupported("a System V segment that no process can write") }
     }
 
-    /// Replaces all System V objects by empty segments.
-    pub(super) fn create_segments(&self, boot: &Boot) -> Result<(), Error> {
-        for id in 0..boot.ipc_bound.get() {
+    /// Replaces all System V objects by empty segments. Returns their ids on the host.
+    pub(super) fn create_segments(&self, boot: &Boot) -> Result<SegmentIds, Error> {
+        for id in boot.ipc_ids.take() {
             for call in [Sysno::shmctl, Sysno::semctl, Sysno::msgctl] {
                 boot.remote.attempt(call, &[id as u64])?; // `IPC_RMID` is 0.
             }
         }
+        let mut ids = SegmentIds::new();
         for (&id, Segment { key, mode, size, .. }) in &self.segments {
-            boot.counter(Family::Memory.counter())?.set(id as i32)?;
-            boot.remote.call(Sysno::shmget, &[*key, *size, mode | libc::IPC_CREAT as u64])?;
+            boot.set_counter(Family::Memory.counter(), id)?;
+            let on_host = boot.remote.call(Sysno::shmget, &[*key, *size, mode | libc::IPC_CREAT as u64])? as i32;
+            boot.ipc_ids.borrow_mut().push(on_host);
+            ids.insert(id, on_host);
         }
-        Ok(())
+        Ok(ids)
     }
 }
 
@@ -90,7 +97,7 @@ enum Source {
     Inherited,
     /// The description with this index.
     File(usize),
-    Segment,
+    Segment(i32),
 }
 
 struct Region {
@@ -143,13 +150,15 @@ impl Region {
         let path = kernel.sandbox.host_path(&mapping.name);
         let is_own = is_named && kernel.root.devices.contains(&fs::metadata(&path)?.dev());
         let is_writable = mapping.permissions.starts_with("rw");
-        let segment = memory.segments.get_mut(&mapping.inode).filter(|_| mapping.name.starts_with("/SYSV"));
+        // The inode number of a segment is its id.
+        let id = kernel.ipc.guest_segment(mapping.inode as i32);
+        let segment = memory.segments.get_mut(&id).filter(|_| mapping.name.starts_with("/SYSV"));
         let source = match (is_own.then_some(path).or_else(|| files.deleted_path(key)), segment) {
             (Some(path), _) => Source::File(files.add(path, access)),
             (None, Some(segment)) if len(&mapping) < segment.size => return unsupported("a split System V segment"),
             (None, Some(segment)) => {
                 segment.is_saved |= is_writable;
-                Source::Segment
+                Source::Segment(id)
             }
             (None, None) if is_named || ANONYMOUS.iter().any(|prefix| mapping.name.starts_with(prefix)) => {
                 Source::Inherited
@@ -171,8 +180,8 @@ impl Region {
         Ok(Region { content: Some(pages.filter(|(_, page)| *page != [0; PAGE]).collect()), mapping, source })
     }
 
-    fn restore(&self, process: Remote, receive: Receive<'_>) -> Result<(), Error> {
-        let (Mapping { range, permissions, offset, inode, .. }, len) = (&self.mapping, len(&self.mapping));
+    fn restore(&self, process: Remote, receive: Receive<'_>, segments: &SegmentIds) -> Result<(), Error> {
+        let (Mapping { range, permissions, offset, .. }, len) = (&self.mapping, len(&self.mapping));
         let rights = [('r', libc::PROT_READ), ('w', libc::PROT_WRITE), ('x', libc::PROT_EXEC)];
         let protection =
             rights.iter().filter(|(letter, _)| permissions.contains(*letter)).map(|(_, bit)| *bit as u64).sum();
@@ -183,8 +192,8 @@ impl Region {
                 process.call(Sysno::mmap, &[range.start, len, protection, flags, fd, *offset])?;
                 process.call(Sysno::close, &[fd])?;
             }
-            Source::Segment => {
-                process.call(Sysno::shmat, &[*inode, range.start])?;
+            Source::Segment(id) => {
+                process.call(Sysno::shmat, &[segments[&id] as u64, range.start])?;
                 process.call(Sysno::mprotect, &[range.start, len, protection])?;
             }
         }
@@ -242,8 +251,8 @@ impl AddressSpace {
         Ok(())
     }
 
-    pub(super) fn restore(&self, process: Remote, receive: Receive<'_>) -> Result<(), Error> {
-        self.regions.iter().try_for_each(|region| region.restore(process, receive))?;
+    pub(super) fn restore(&self, process: Remote, receive: Receive<'_>, segments: &SegmentIds) -> Result<(), Error> {
+        self.regions.iter().try_for_each(|region| region.restore(process, receive, segments))?;
         self.set_advice(process, true)
     }
 }

@@ -108,8 +108,12 @@ impl Entry {
             Body::Symlink(target) => symlink(target, path)?,
             _ => mknod(path, SFlag::from_bits_truncate(self.mode & libc::S_IFMT), Mode::empty(), 0)?,
         }
-        let file = fs::symlink_metadata(path)?;
-        identity::assign(&file, self.id);
+        self.fill(path, &fs::symlink_metadata(path)?)
+    }
+
+    /// Gives a new file the saved id and content.
+    pub(super) fn fill(&self, path: &Path, file: &Metadata) -> io::Result<()> {
+        identity::assign(file, self.id);
         self.update(path, file.mode())
     }
 
@@ -135,17 +139,25 @@ pub(super) struct Tree {
 }
 
 impl Tree {
-    /// Saves the file systems of a machine, beginning with its disk.
-    pub(super) fn save_all(kernel: &Kernel) -> io::Result<Vec<Tree>> {
-        let rest = kernel.sandbox.host_path(if kernel.config.container.image.is_some() { "/dev" } else { "/" });
-        let plain = kernel.root.private_roots().chain([rest]).map(|root| (root, None));
-        let overlays = kernel.root.overlays.iter().map(|overlay| (overlay.merged.path(), Some(Rc::clone(overlay))));
-        let save = |(root, layers): (PathBuf, Option<Rc<Overlay>>)| {
-            let top = fs::metadata(&root)?;
-            let mut tree = Tree { root, device: top.dev(), layers, entries: BTreeMap::new() };
-            tree.add(Path::new(""), Some(top)).map(|()| tree)
-        };
-        plain.chain(overlays).map(save).collect()
+    /// Saves the file systems of machines. Those that they share are saved once.
+    pub(super) fn save_all(kernels: &[Kernel]) -> io::Result<Vec<Tree>> {
+        let mut trees: Vec<Tree> = Vec::new();
+        for kernel in kernels {
+            let rest = kernel.sandbox.host_path(if kernel.config.container.image.is_some() { "/dev" } else { "/" });
+            let plain = kernel.root.private_roots().chain([rest]).map(|root| (root, None));
+            let overlays = kernel.root.overlays.iter().map(|one| (one.merged.path(), Some(Rc::clone(one))));
+            // The shared volumes come last, because they may be among the overlays.
+            let shared = kernel.root.shared.iter().map(|store| (store.borrow().root.path(), None));
+            for (root, layers) in plain.chain(overlays).chain(shared) {
+                let top = fs::metadata(&root)?;
+                if trees.iter().all(|known| known.device != top.dev()) {
+                    let mut tree = Tree { root, device: top.dev(), layers, entries: BTreeMap::new() };
+                    tree.add(Path::new(""), Some(top))?;
+                    trees.push(tree);
+                }
+            }
+        }
+        Ok(trees)
     }
 
     /// Lists a directory, without mount points and the clock page.

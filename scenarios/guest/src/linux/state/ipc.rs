@@ -64,6 +64,8 @@ pub(in crate::linux) struct Operation {
 #[derive(Clone, Default)]
 pub(in crate::linux) struct Ipc {
     pub(in crate::linux) objects: BTreeMap<(Family, i32), Object>,
+    /// The host's ids of the segments that a restore could not give their own.
+    pub(in crate::linux) moved: BTreeMap<i32, i32>,
     /// The next id of each family.
     pub(in crate::linux) next_ids: [i32; 3],
     /// The set and the operation at which each thread has last blocked.
@@ -73,6 +75,14 @@ pub(in crate::linux) struct Ipc {
 impl Ipc {
     pub(in crate::linux) fn ids(&self) -> impl Iterator<Item = (Family, i32)> {
         self.objects.keys().copied()
+    }
+
+    pub(in crate::linux) fn host_segment(&self, id: i32) -> i32 {
+        self.moved.get(&id).copied().unwrap_or(id)
+    }
+
+    pub(in crate::linux) fn guest_segment(&self, id: i32) -> i32 {
+        self.moved.iter().find(|(_, host)| **host == id).map_or(id, |(guest, _)| *guest)
     }
 
     pub(in crate::linux) fn has_had_segments(&self) -> bool {

@@ -1,5 +1,11 @@
 //! The state of the processor, and of each thread between its system calls.
 
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::{fs, io};
+
+use nix::unistd::Pid;
+
 use super::load::Load;
 use crate::linux::x86_64::spin::Loop;
 
@@ -7,7 +13,7 @@ use crate::linux::x86_64::spin::Loop;
 #[derive(Clone, Default)]
 pub(in crate::linux) struct Processor {
     pub(in crate::linux) load: Load,
-    pub(in crate::linux) turns: Turns,
+    pub(in crate::linux) loops: Loops,
     /// The greatest factor by which calls have been slowed.
     pub(in crate::linux) reported_slowdown: u32,
 }
@@ -17,19 +23,54 @@ pub(in crate::linux) struct Processor {
 pub(in crate::linux) struct Execution {
     /// The loop in which it is parked.
     pub(in crate::linux) parked: Option<Loop>,
-    /// The number of its consecutive turns that were postponed.
-    pub(in crate::linux) postponements: usize,
+    /// The hits of loop sites in its present turn.
+    pub(in crate::linux) site_hits: u64,
 }
 
+/// An instruction of an endless loop, with a breakpoint.
+#[derive(Clone, Copy)]
+pub(in crate::linux) struct LoopSite {
+    pub(in crate::linux) address: u64,
+    /// The hits since it has last stopped a thread.
+    pub(in crate::linux) idle_hits: u64,
+}
+
+/// The site of an endless loop, and the turn in which a thread has entered it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::linux) struct FoundLoop {
+    pub(in crate::linux) turn: u64,
+    pub(in crate::linux) address: u64,
+}
+
+/// The endless loops of a machine whose iterations differ.
 #[derive(Clone, Default)]
-pub(in crate::linux) struct Turns {
+pub(in crate::linux) struct Loops {
     /// The number of the present turn.
-    pub(in crate::linux) current: u64,
-    /// How often its thread has been postponed just before.
-    pub(in crate::linux) attempts: usize,
-    pub(in crate::linux) total: usize,
-    /// The turns to postpone.
-    pub(in crate::linux) postponed: Vec<u64>,
-    /// The turn that has used up its CPU time, if postponing it may help.
-    pub(in crate::linux) stuck: Option<u64>,
+    pub(in crate::linux) turn: u64,
+    /// The loops that earlier attempts at the present slice have found.
+    pub(in crate::linux) expected: Vec<FoundLoop>,
+    /// The loop that has ended the present attempt.
+    pub(in crate::linux) found: Option<FoundLoop>,
+    /// The sites with which a program starts. Its addresses are the same each time.
+    pub(in crate::linux) by_executable: BTreeMap<PathBuf, Vec<LoopSite>>,
+}
+
+impl Loops {
+    pub(in crate::linux) fn expect(&mut self, loops: &[FoundLoop]) {
+        loops.clone_into(&mut self.expected);
+    }
+
+    /// Returns the site of the loop that the next turn is known to enter.
+    pub(in crate::linux) fn begin_turn(&mut self) -> Option<u64> {
+        self.turn += 1;
+        self.expected.iter().find(|found| found.turn == self.turn).map(|found| found.address)
+    }
+
+    /// Returns the sites for a process that has just executed a program.
+    pub(in crate::linux) fn sites_of(&self, process: Pid) -> io::Result<Vec<LoopSite>> {
+        if self.by_executable.is_empty() {
+            return Ok(Vec::new());
+        }
+        Ok(self.by_executable.get(&fs::read_link(format!("/proc/{process}/exe"))?).cloned().unwrap_or_default())
+    }
 }

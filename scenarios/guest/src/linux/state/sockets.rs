@@ -16,14 +16,15 @@ use crate::model::unix::{Endpoint, Framing};
 #[derive(Default)]
 pub(in crate::linux) struct Sockets {
     pub(in crate::linux) names: Names,
-    /// Machines that have this take no snapshots.
     pub(in crate::linux) shared: Option<Rc<SharedSockets>>,
     pub(in crate::linux) in_flight: InFlight,
+    /// The wakeup of the rings at the last poll for what neighbors have done.
+    pub(in crate::linux) ring_wakeup: Option<Nanos>,
     /// When the timeout of a thread's `recvmmsg` ends.
     pub(in crate::linux) batch_ends: BTreeMap<Tid, Nanos>,
 }
 
-duplicate!(Sockets: deep [names, in_flight] clone [batch_ends] reset [shared]);
+duplicate!(Sockets: deep [names, shared, in_flight] clone [ring_wakeup, batch_ends]);
 
 #[derive(Default)]
 pub(in crate::linux) struct Names {
@@ -53,7 +54,7 @@ pub(in crate::linux) enum Key {
 }
 
 #[derive(Default)]
-pub(crate) struct SharedSockets {
+pub(in crate::linux) struct SharedSockets {
     /// The bound Unix sockets, each with the number of its machine.
     pub(in crate::linux) names: RefCell<BTreeMap<Key, (usize, Endpoint)>>,
     /// The clients and servers of lookups. Other machines with shared volumes need no polling.
@@ -61,6 +62,8 @@ pub(crate) struct SharedSockets {
     /// The network namespaces, by owner.
     pub(in crate::linux) namespaces: RefCell<BTreeMap<usize, Namespace>>,
 }
+
+duplicate!(SharedSockets: deep [names, namespaces] clone [connected]);
 
 impl SharedSockets {
     /// Returns `false` if the name is taken.

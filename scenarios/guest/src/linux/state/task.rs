@@ -10,12 +10,13 @@ use shaketable_sim::rng::{Seed, Stream};
 
 use super::call::Call;
 use super::family::{ChildAction, Membership, StateChange, Zombie};
-use super::processor::Execution;
+use super::processor::{Execution, LoopSite};
 use super::settings::Settings;
 use super::tunables::Tunables;
 use crate::Job;
 use crate::linux::breakpoints::Code;
 use crate::linux::sandbox::limits::ResourceLimits;
+use crate::linux::x86_64::forced_signals::ForcedActions;
 use crate::linux::x86_64::tracee::Tracee;
 use crate::model::abi::Nanos;
 use crate::model::duplicate::duplicate;
@@ -87,18 +88,22 @@ pub(in crate::linux) struct Process {
     /// The change that its pending `SIGCHLD` reports.
     pub(in crate::linux) child_change: Option<StateChange>,
     pub(in crate::linux) child_action: ChildAction,
+    pub(in crate::linux) forced_actions: ForcedActions,
     pub(in crate::linux) is_subreaper: bool,
     pub(in crate::linux) dumpable: bool,
     pub(in crate::linux) tunables: Rc<Cell<Tunables>>,
     pub(in crate::linux) no_huge_pages: bool,
     pub(in crate::linux) code: Code,
+    /// The newest first.
+    pub(in crate::linux) loop_sites: Vec<LoopSite>,
+    pub(in crate::linux) was_refused_memory: bool,
 }
 
 duplicate! {
     Process: deep [files, exited, tunables] clone [host, parent, membership, exit_signal, has_executed, is_entangled,
         job, entropy, vfork_parent, parent_death_signal, auxv, leader_exited, limits, cpu_time, children_cpu_time,
-        zombies, next_timer, is_stopped, unreported, child_change, child_action, is_subreaper, dumpable,
-        no_huge_pages, code]
+        zombies, next_timer, is_stopped, unreported, child_change, child_action, forced_actions, is_subreaper,
+        dumpable, no_huge_pages, code, loop_sites, was_refused_memory]
 }
 
 impl Thread {
@@ -152,11 +157,14 @@ impl Process {
             unreported: None,
             child_change: None,
             child_action: ChildAction::default(),
+            forced_actions: ForcedActions::default(),
             is_subreaper: false,
             dumpable: true,
             tunables: Rc::default(),
             no_huge_pages: false,
             code: Code::default(),
+            loop_sites: Vec::new(),
+            was_refused_memory: false,
         }
     }
 

@@ -6,6 +6,7 @@ use std::io::{self, Read};
 use nix::unistd::Pid;
 
 use super::identity::file_id;
+use super::sys::PAGE;
 
 /// The content of `/proc/TID/status`.
 #[derive(Default)]
@@ -27,6 +28,11 @@ impl Status {
         u64::from_str_radix(self.field(name), 16).unwrap_or(0)
     }
 
+    /// Replaces a set of signals.
+    pub(in crate::linux) fn with_signals(self, name: &str, set: u64) -> Status {
+        Status(format!("{name}:{set:x}\n{}", self.0))
+    }
+
     /// Returns an id as guests see it, such as `NSpid`.
     pub(in crate::linux) fn guest_id(&self, name: &str) -> i32 {
         self.field(name).split_whitespace().last().and_then(|id| id.parse().ok()).unwrap_or(0)
@@ -35,6 +41,23 @@ impl Status {
     pub(in crate::linux) fn is_sleeping(&self) -> bool {
         self.field("State").starts_with('S')
     }
+}
+
+/// Returns the standard signals that have a handler. This is faster than reading the [`Status`].
+pub(in crate::linux) fn caught_signals(tid: Pid) -> io::Result<u64> {
+    let mut bytes = [0; 1024];
+    let len = File::open(format!("/proc/{tid}/task/{tid}/stat"))?.read(&mut bytes)?;
+    // The thread's name may contain spaces. It is field 2, and the set is field 34.
+    let after_name = bytes[..len].rsplit(|&byte| byte == b')').next().unwrap_or_default();
+    let field = after_name.split(|&byte| byte == b' ').nth(32).unwrap_or_default();
+    String::from_utf8_lossy(field).parse().map_err(io::Error::other)
+}
+
+/// Returns the bytes of anonymous memory that a process has touched.
+pub(in crate::linux) fn resident_bytes(tid: Pid) -> io::Result<u64> {
+    let text = fs::read_to_string(format!("/proc/{tid}/statm"))?;
+    let pages = |index| text.split(' ').nth(index).and_then(|field| field.parse::<u64>().ok()).unwrap_or(0);
+    Ok(pages(1).saturating_sub(pages(2)) * PAGE as u64)
 }
 
 /// Returns the file offset and the status flags of a descriptor.

@@ -128,6 +128,7 @@ pub(in crate::linux) fn interrupt_on(signal: Signal) -> Result<()> {
 }
 
 /// A page of a file that guests map, too.
+#[derive(Debug)]
 pub(in crate::linux) struct SharedPage(NonNull<c_void>);
 
 impl SharedPage {

@@ -6,12 +6,14 @@ use nix::sys::ptrace;
 use nix::unistd::Pid;
 use syscalls::Sysno;
 
+use super::clone::{self, CloneArgs};
 use super::tracee::Tracee;
 use super::vdso::{self, SCRATCH_ADDRESS};
 use crate::Error;
 use crate::linux::tracing::memory::Memory;
 use crate::linux::tracing::stop::{Stop, wait_any};
 use crate::linux::tracing::sys;
+use crate::model::scheduler::Tid;
 
 /// The room for the data of a call.
 const SCRATCH_SIZE: usize = sys::PAGE / 2;
@@ -45,7 +47,7 @@ impl Remote {
         Remote { tid: tracee.tid, regs: tracee.regs, scratch }
     }
 
-    fn tracee(&self) -> Tracee {
+    pub(in crate::linux) fn tracee(&self) -> Tracee {
         Tracee::with_registers(self.tid, self.regs)
     }
 
@@ -63,16 +65,23 @@ impl Remote {
         }
     }
 
-    /// Creates a thread or a process with `clone`. Also returns the id that guests see.
-    pub(in crate::linux) fn spawn(&self, flags: i32) -> Result<(Remote, i32), Error> {
+    /// Creates a thread or a process, with this id for guests or else the next.
+    pub(in crate::linux) fn spawn(&self, flags: i32, id: Option<Tid>) -> Result<Remote, Error> {
         let mut tracee = self.tracee();
-        if tracee.inject_until_event(Sysno::clone, &[flags as u64])? != Stop::Cloned {
+        let stop = match id {
+            Some(_) => {
+                let address = self.put(&CloneArgs::of_flags(flags).encode(self.scratch, id))?;
+                tracee.inject_until_event(Sysno::clone3, &[address, clone::SIZE])?
+            }
+            None => tracee.inject_until_event(Sysno::clone, &[flags as u64])?,
+        };
+        if stop != Stop::Cloned {
             return Err(Error(format!("cannot fork: {}", Errno::from_raw(-tracee.result()? as i32).desc())));
         }
         let tid = Pid::from_raw(ptrace::getevent(self.tid)? as i32);
-        let id = tracee.complete()? as i32;
+        tracee.complete()?;
         wait_any(tid)?;
-        Ok((Remote { tid, ..*self }, id))
+        Ok(Remote { tid, ..*self })
     }
 
     /// Returns the address of the memory that [`Remote::put`] and [`Remote::get`] access.

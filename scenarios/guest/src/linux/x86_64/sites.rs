@@ -3,7 +3,7 @@
 use iced_x86::{FlowControl, Instruction, Mnemonic, OpKind, Register};
 
 use super::patch::reachable_instructions;
-use super::tracee::SYSCALL;
+use super::vdso::SYSCALL;
 
 pub(in crate::linux) const INT3: u8 = 0xcc;
 

@@ -8,13 +8,12 @@ use nix::sys::ptrace;
 use nix::unistd::Pid;
 use syscalls::Sysno;
 
-use crate::linux::tracing::memory::Memory;
+use super::debug_registers;
+use super::vdso::{SYSCALL, SYSCALL_ADDRESS};
+use crate::linux::tracing::memory::{Memory, i32_at};
 use crate::linux::tracing::stop::{Stop, wait_any};
 use crate::linux::tracing::sys;
 use crate::{Error, ExitStatus};
-
-/// The two bytes of the instruction `syscall`.
-pub(in crate::linux) const SYSCALL: u16 = 0x050f;
 
 #[derive(Clone)]
 pub(in crate::linux) struct Tracee {
@@ -26,6 +25,10 @@ pub(in crate::linux) struct Tracee {
     dirty: bool,
     /// Whether it is at a trap, with its system call still to come.
     at_entry: bool,
+    /// Whether a call has been executed since the start of a detour.
+    has_executed: bool,
+    /// The addresses of its hardware breakpoints.
+    breakpoints: Vec<u64>,
 }
 
 fn with_args(regs: user_regs_struct, args: &[u64]) -> user_regs_struct {
@@ -39,7 +42,37 @@ impl Tracee {
     }
 
     pub(super) fn with_registers(tid: Pid, regs: user_regs_struct) -> Tracee {
-        Tracee { tid, regs, dirty: false, at_entry: false }
+        Tracee { tid, regs, dirty: false, at_entry: false, has_executed: false, breakpoints: Vec::new() }
+    }
+
+    /// Continues in a restored copy of its thread.
+    pub(in crate::linux) fn move_to(&mut self, tid: Pid) {
+        self.tid = tid;
+        self.breakpoints.clear();
+    }
+
+    pub(in crate::linux) fn set_breakpoints(
+        &mut self,
+        addresses: impl Iterator<Item = u64> + Clone,
+    ) -> Result<(), Error> {
+        if !addresses.clone().eq(self.breakpoints.iter().copied()) {
+            self.breakpoints = addresses.collect();
+            debug_registers::set(self.tid, &self.breakpoints)?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn breakpoints(&self) -> &[u64] {
+        &self.breakpoints
+    }
+
+    pub(super) fn has_breakpoint(&self, address: u64) -> bool {
+        self.breakpoints.contains(&address)
+    }
+
+    /// Returns whether a hardware breakpoint has caused its `SIGTRAP`.
+    pub(in crate::linux) fn is_at_breakpoint(&self) -> Result<bool, Error> {
+        Ok(self.has_breakpoint(self.position()) && i32_at(&sys::signal_info(self.tid)?, 8) == libc::TRAP_HWBKPT)
     }
 
     pub(in crate::linux) fn memory(&self) -> Memory {
@@ -91,11 +124,6 @@ impl Tracee {
     /// Returns the number of the trapped system call.
     pub(in crate::linux) fn number(&self) -> u64 {
         self.regs.orig_rax
-    }
-
-    /// Wraps a child that it has forked at a planted `syscall`.
-    pub(in crate::linux) fn child(&self, tid: Pid) -> Tracee {
-        Tracee::with_registers(tid, self.regs)
     }
 
     pub(in crate::linux) fn args(&self) -> [u64; 6] {
@@ -159,6 +187,25 @@ impl Tracee {
         if std::mem::take(&mut self.at_entry) && self.regs.orig_rax != u64::MAX { self.reenter() } else { Ok(()) }
     }
 
+    /// Lets [`execute`](Tracee::execute) treat the thread as if it were at a trap, wherever it has
+    /// stopped. Returns the state for [`end_detour`](Tracee::end_detour).
+    pub(in crate::linux) fn begin_detour(&mut self) -> Tracee {
+        let own = self.clone();
+        // The filter always traps this call.
+        (self.regs.orig_rax, self.regs.rip) = (Sysno::io_uring_enter as u64, SYSCALL_ADDRESS + 2);
+        self.has_executed = false;
+        own
+    }
+
+    pub(in crate::linux) fn end_detour(&mut self, own: Tracee) -> Result<(), Error> {
+        if std::mem::replace(self, own).has_executed {
+            let mask = sys::swap_signal_mask(self.tid, |_| u64::MAX)?;
+            self.reinstate()?;
+            sys::swap_signal_mask(self.tid, |_| mask)?;
+        }
+        Ok(())
+    }
+
     pub(in crate::linux) fn set_args(&mut self, args: &[u64]) {
         *self.regs_mut() = with_args(self.regs, args);
     }
@@ -173,7 +220,7 @@ impl Tracee {
         if (number.id() as u64, args) != (self.regs.orig_rax, &self.args()[..]) {
             ptrace::setregs(self.tid, user_regs_struct { orig_rax: number.id() as u64, ..with_args(self.regs, args) })?;
         }
-        self.at_entry = false;
+        (self.at_entry, self.has_executed) = (false, true);
         Ok(ptrace::syscall(self.tid, None)?)
     }
 

@@ -5,7 +5,6 @@
 use std::fs::File;
 use std::sync::atomic::Ordering::Relaxed;
 
-use super::tracee::SYSCALL;
 use crate::linux::tracing::memory::to_bytes;
 use crate::linux::tracing::sys::{PAGE, SharedPage};
 use crate::model::abi::Nanos;
@@ -17,6 +16,13 @@ pub(in crate::linux) const CLOCK_ADDRESS: u64 = LIBRARY_ADDRESS + PAGE as u64;
 
 /// The second half of the clock page holds arguments of the calls that the supervisor substitutes.
 pub(in crate::linux) const SCRATCH_ADDRESS: u64 = CLOCK_ADDRESS + PAGE as u64 / 2;
+
+/// A private area for the arguments of `io_uring` operations, which a process gets on demand.
+pub(in crate::linux) const STAGING_ADDRESS: u64 = LIBRARY_ADDRESS + STAGING_SIZE;
+pub(in crate::linux) const STAGING_SIZE: u64 = 16 * PAGE as u64;
+
+/// The two bytes of the instruction `syscall`.
+pub(super) const SYSCALL: u16 = 0x050f;
 
 /// A `syscall` instruction for the supervisor's own use.
 pub(in crate::linux) const SYSCALL_ADDRESS: u64 = CLOCK_ADDRESS - 8;

@@ -9,12 +9,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::rc::{Rc, Weak};
 
-use crate::model::watch::Watched;
 use super::{NAME_SERVER, Network, dns};
 use crate::model::abi::Nanos;
+use crate::model::duplicate::duplicate;
 use crate::model::packet::{Body, Flag, Packet};
 use crate::model::probe::Probe;
 use crate::model::socket::{Role, Shared, Socket};
+use crate::model::watch::Watched;
 
 /// A paused machine loses the packets beyond this number.
 const MAX_INBOX: usize = 10_000;
@@ -23,6 +24,8 @@ const MAX_INBOX: usize = 10_000;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Namespace(Rc<RefCell<BTreeMap<usize, Member>>>);
 
+duplicate!(Namespace: deep [0]);
+
 #[derive(Debug, Default)]
 struct Member {
     sockets: Vec<Weak<Watched<Socket>>>,
@@ -30,6 +33,8 @@ struct Member {
     /// Whether the machine has yet to be woken for its inbox.
     has_arrival: bool,
 }
+
+duplicate!(Member: deep [sockets] clone [inbox, has_arrival]);
 
 #[derive(Debug)]
 pub(super) struct Membership {
@@ -41,6 +46,8 @@ pub(super) struct Membership {
     /// The ports for which packets from outside have bypassed the owner, as those of probes do.
     probed: BTreeSet<u16>,
 }
+
+duplicate!(Membership: deep [namespace] clone [me, owner, servers, probed]);
 
 /// How closely a socket matches a packet.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

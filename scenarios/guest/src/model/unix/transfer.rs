@@ -3,12 +3,12 @@
 use std::cell::Cell;
 use std::rc::Rc;
 
-use crate::model::watch::Watchers;
 use super::{Endpoint, Framing, MAX_DATAGRAMS, State, UnixSocket};
 use crate::model::abi::{EAGAIN, ECONNREFUSED, EINVAL, EMSGSIZE, ENOTCONN, EPERM, EPIPE, EPROTOTYPE, Result};
 use crate::model::duplicate::duplicate;
 use crate::model::socket::DATAGRAM_OVERHEAD;
 use crate::model::socket::message::{Address, Incoming, Outgoing};
+use crate::model::watch::Watchers;
 
 /// The size of the parts into which Linux splits a write to a stream.
 const MAX_PART: usize = 36_544;

@@ -1,5 +1,5 @@
 //! User ids, group ids and capabilities. They exist only in the supervisor: for the host's kernel,
-//! all guests are one user without capabilities.
+//! all guests are one user, whose only capability lets the supervisor choose process ids.
 
 use crate::linux::kernel::Kernel;
 use crate::linux::state::call::{Call, OK, Pointer, Reply, count, fail};

@@ -10,7 +10,7 @@ use crate::linux::state::sockets::{Key, SharedSockets};
 use crate::{Error, Machine};
 
 impl Kernel {
-    pub(crate) fn share_sockets(&mut self, shared: &Rc<SharedSockets>) {
+    pub(in crate::linux) fn share_sockets(&mut self, shared: &Rc<SharedSockets>) {
         let Some(machine) = self.config.network.machine else { return };
         self.sockets.shared = Some(Rc::clone(shared));
         if let Some(owner) = self.config.network.namespace_owner {
@@ -50,7 +50,12 @@ impl Kernel {
         self.distribute_exclusive_events();
         self.scheduler.poll(self.time);
         let has_packets = self.network.take_arrival();
-        Ok(has_packets || self.scheduler.next_wakeup(self.time) != wakeup || self.outputs.len() > outputs)
+        let has_requests =
+            self.rings.next_wakeup() != std::mem::replace(&mut self.sockets.ring_wakeup, self.rings.next_wakeup());
+        Ok(has_packets
+            || has_requests
+            || self.scheduler.next_wakeup(self.time) != wakeup
+            || self.outputs.len() > outputs)
     }
 
     pub(in crate::linux) fn close_shared_sockets(&mut self) -> Result<(), Error> {

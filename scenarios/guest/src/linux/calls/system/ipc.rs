@@ -41,13 +41,15 @@ impl Kernel {
         if family == Family::Memory && flags & libc::SHM_HUGETLB != 0 {
             return fail(ENOMEM);
         }
-        // The host's own choice would depend on the runs since a snapshot. Old kernels refuse this.
+        // The host's own choice would depend on the runs since a snapshot.
         let boot = self.sandbox.boot()?;
-        let _ = boot.counter(family.counter()).and_then(|counter| counter.set(self.ipc.next_ids[family as usize]));
+        if !boot.set_counter(family.counter(), self.ipc.next_ids[family as usize])? && boot.is_rewound() {
+            return Err(self.expose("new System V objects on a host with a read-only /proc/sys"));
+        }
         let (id, semaphores) = (self.forward(call)? as i32, u64::from(semaphores));
         if !self.ipc.objects.contains_key(&(family, id)) {
             self.ipc.next_ids[family as usize] = id.saturating_add(1);
-            boot.ipc_bound.update(|bound| bound.max(id.saturating_add(1)));
+            boot.ipc_ids.borrow_mut().push(id);
             if self.ipc.objects.values().map(|object| object.semaphores).sum::<u64>() + semaphores > MAX_SEMAPHORES {
                 return self.execute(call, Sysno::semctl, &[id as u64, 0, libc::IPC_RMID as u64]).and(fail(ENOSPC));
             }
@@ -71,6 +73,7 @@ impl Kernel {
             (_, libc::IPC_SET) => return self.set_ipc_status(call, family, id, data),
             // The result would depend on the host's limit on locked memory.
             (Family::Memory, libc::SHM_LOCK) => return fail(EPERM),
+            (Family::Memory, _) => self.forward_segment(call, id)?,
             _ => self.forward(call)?,
         };
         match (family, command) {
@@ -86,6 +89,13 @@ impl Kernel {
             _ => {}
         }
         Ok(Outcome::Return(result))
+    }
+
+    /// Forwards a call whose first argument is the id of a segment.
+    fn forward_segment(&mut self, call: &Call, id: i32) -> Result<i64, Failure> {
+        let mut args = call.args;
+        args[0] = self.ipc.host_segment(id) as u64;
+        self.execute(call, call.number, &args)
     }
 
     fn correct_ipc_status(&self, call: &Call, family: Family, id: i32, status: Pointer) -> Result<(), Errno> {
@@ -111,7 +121,7 @@ impl Kernel {
     }
 
     pub(in crate::linux) fn shmat(&mut self, call: &Call, id: i32) -> Reply {
-        let address = self.forward(call)?;
+        let address = self.forward_segment(call, id)?;
         self.stamp_ipc(Family::Memory, id, Stamp::Used);
         Ok(Outcome::Return(address))
     }
@@ -120,7 +130,8 @@ impl Kernel {
         let mapping = mappings(call.memory.0)?.into_iter().find(|mapping| mapping.range.start == address);
         self.forward(call)?;
         // The inode number of a segment is its id.
-        self.stamp_ipc(Family::Memory, mapping.map_or(-1, |mapping| mapping.inode as i32), Stamp::Released);
+        let id = mapping.map_or(-1, |mapping| self.ipc.guest_segment(mapping.inode as i32));
+        self.stamp_ipc(Family::Memory, id, Stamp::Released);
         OK
     }
 

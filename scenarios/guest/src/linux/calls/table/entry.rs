@@ -21,12 +21,16 @@ pub(in crate::linux) enum Action {
     Refused(Errno),
 }
 
-/// A test that the filter applies to the low 32 bits of an argument.
+/// A test that the filter applies to an argument. Those with a value use its low 32 bits.
 #[derive(Clone, Copy)]
 pub(in crate::linux) enum Test {
-    IsNot(i32),
+    IsNoneOf(&'static [i32]),
     Has(i32),
     Lacks(i32),
+    /// It is a size that every machine and host can allocate.
+    IsSmall,
+    /// It is at most that far into the heap of a position-independent program.
+    EndsSmallHeap,
 }
 
 /// The description of one system call. Its support level follows from `action` and `limitation`.

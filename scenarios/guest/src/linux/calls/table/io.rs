@@ -2,11 +2,10 @@
 
 use syscalls::Sysno::*;
 
-use super::entry::{Entry, call, native, refused};
+use super::entry::{Entry, call, native};
 use crate::linux::calls::poll::{Mask, Timeout};
 use crate::linux::state::call::{Fd, Pointer};
 use crate::linux::tracing::memory::Data::{Buffer, Vector};
-use crate::model::abi::ENOSYS;
 
 const COPIES: &str = "The data is copied, so a later change of the source does not affect it.";
 
@@ -62,9 +61,14 @@ pub(super) const TRANSFERS: &[Entry] = &[
     native(lseek),
     native(fadvise64),
     native(readahead),
-    refused(io_uring_setup, ENOSYS),
-    refused(io_uring_enter, ENOSYS),
-    refused(io_uring_register, ENOSYS),
+    call!(io_uring_setup(entries: u32, parameters: Pointer) => io_uring_setup(entries, parameters)).trace("nx")
+        .partial("Supports [these flags](program-io-uring.md#rings)."),
+    call!(io_uring_enter(fd: Fd, submissions: u32, wanted: u32, flags: u32, argument: Pointer, size: u64)
+        => io_uring_enter(fd, (submissions, wanted), flags, (argument, size))).trace("nnnx")
+        .partial("Supports [these operations](program-io-uring.md#operations)."),
+    call!(io_uring_register(fd: Fd, command: u32, argument: Pointer, len: u32)
+        => io_uring_register(fd, command, argument, len)).trace("nnxn")
+        .partial("Registers buffers and an `eventfd`, and lists the operations. Other commands fail with `EINVAL`."),
 ];
 
 #[rustfmt::skip]

@@ -14,17 +14,18 @@ const OWN_PROCESS: &str = "Access to another process fails with `EPERM`.";
 
 #[rustfmt::skip]
 pub(super) const MEMORY: &[Entry] = &[
-    native(brk),
+    call!(brk(end: Pointer) => brk(end)).free().native_if(&[("end", Test::IsSmall), ("end", Test::EndsSmallHeap)]),
     native(munmap),
-    native(mremap),
+    call!(mremap(start: Pointer, old_len: u64, new_len: u64) => mremap(start, old_len, new_len)).free()
+        .native_if(&[("new_len", Test::IsSmall)]),
     call!(memfd_create() => memfd_create()).free().trace("sx"),
     // Only a shared mapping that is or becomes writable can change a file.
-    call!(mmap(_start: Pointer, _len: u64, protection: i32, _flags: i32, fd: Fd) => mmap(protection, fd)).free()
-        .native_if(&[("_flags", Test::Lacks(MAP_SHARED)), ("_flags", Test::Has(MAP_ANONYMOUS))]),
+    call!(mmap(_start: Pointer, len: u64, protection: i32, flags: i32, fd: Fd) => mmap(len, protection, flags, fd))
+        .free().native_if(&[("flags", Test::Lacks(MAP_SHARED)), ("flags", Test::Has(MAP_ANONYMOUS))]),
     call!(mprotect(start: Pointer, len: u64, _protection: i32) => mprotect(start, len)).free()
         .native_if(&[("_protection", Test::Lacks(PROT_WRITE))]),
     call!(madvise(start: Pointer, len: u64, _advice: i32) => free_pages(start, len))
-        .native_if(&[("_advice", Test::IsNot(MADV_FREE))]).partial("`MADV_FREE` acts as `MADV_DONTNEED`."),
+        .native_if(&[("_advice", Test::IsNoneOf(&[MADV_FREE]))]).partial("`MADV_FREE` acts as `MADV_DONTNEED`."),
     call!(mlock(start: Pointer, len: u64) => lock_pages(start, len, 0)).partial(NO_LOCKING),
     call!(mlock2(start: Pointer, len: u64, flags: u32) => lock_pages(start, len, flags)).partial(NO_LOCKING),
     call!(munlock(start: Pointer, len: u64) => lock_pages(start, len, 0)).partial(NO_LOCKING),

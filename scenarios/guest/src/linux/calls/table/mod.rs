@@ -64,6 +64,19 @@ pub(in crate::linux) fn entries() -> impl Iterator<Item = &'static Entry> {
     BY_NUMBER.iter().flatten().copied()
 }
 
+/// Returns whether the seccomp profile for Docker forbids a call.
+#[cfg(test)]
+pub(super) fn is_forbidden_in_containers(number: Sysno) -> bool {
+    use Sysno::*;
+    let is_in = |family: &[Entry]| family.iter().any(|entry| entry.number == number);
+    match number {
+        // The supervisor needs these.
+        mount | mount_setattr | move_mount | open_tree | pidfd_getfd | pivot_root | ptrace | umount2 => false,
+        add_key | keyctl | request_key | quotactl | quotactl_fd | open_by_handle_at | userfaultfd => true,
+        _ => is_in(unavailable::PRIVILEGED) || is_in(unavailable::OBSOLETE),
+    }
+}
+
 impl Kernel {
     /// Makes one attempt at a trapped call.
     pub(in crate::linux) fn dispatch(&mut self, call: &mut Call) -> Reply {

@@ -1,6 +1,6 @@
 //! The entries for processes, threads, signals and users.
 
-use nix::libc::{AT_FDCWD, CLONE_VFORK, CLONE_VM, SIGCHLD};
+use nix::libc::{AT_FDCWD, CLONE_VFORK, CLONE_VM, SIGCHLD, SIGSEGV, SIGTRAP};
 use syscalls::Sysno::*;
 
 use super::entry::{Entry, Test, call, native, refused};
@@ -95,8 +95,9 @@ pub(super) const SCHEDULING: &[Entry] = &[
 
 #[rustfmt::skip]
 pub(super) const SIGNALS: &[Entry] = &[
+    // The actions for `SIGSEGV` and `SIGTRAP` never get here: see `forced_signals`.
     call!(rt_sigaction(_signal: i32, action: Pointer) => set_child_action(action)).free()
-        .native_if(&[("_signal", Test::IsNot(SIGCHLD))]),
+        .native_if(&[("_signal", Test::IsNoneOf(&[SIGCHLD, SIGSEGV, SIGTRAP]))]),
     native(rt_sigprocmask),
     native(rt_sigreturn),
     native(rt_sigpending),

@@ -40,7 +40,7 @@ pub(super) const TIME: &[Entry] = &[
 pub(super) const MACHINE: &[Entry] = &[
     call!(getrandom(buffer: Pointer, len: u64, flags: u64) => getrandom(buffer, len, flags)).free(),
     call!(uname(names: Pointer) => uname(names)).free(),
-    call!(sysinfo(info: Pointer) => sysinfo(info)).free().partial("Reports no load and 8 GiB of free memory."),
+    call!(sysinfo(info: Pointer) => sysinfo(info)).free().partial("Reports no load, and all memory as free."),
     call!(getrusage(who: i32, usage: Pointer) => getrusage(who, usage))
         .partial("Reports user time and a constant resident size. The other counters are 0."),
     call!(times(usage: Pointer) => times(usage)).partial("All CPU time is user time."),

@@ -195,7 +195,7 @@ fn settings(kernel: &Kernel, task: Task) -> Settings {
 }
 
 fn limits(kernel: &Kernel, task: Task) -> Vec<u8> {
-    let values = kernel.processes.get(&task.pid).map_or_else(|| initial(&kernel.config.limits), |one| one.limits);
+    let values = kernel.processes.get(&task.pid).map_or_else(|| initial(&kernel.config), |one| one.limits);
     let line = |((name, unit), values): ((&str, &str), [u64; 2])| {
         let [soft, hard] = values.map(|value| if value == UNLIMITED { "unlimited".into() } else { value.to_string() });
         format!("Max {name:21} {soft:20} {hard:20} {unit:10}\n")
@@ -253,6 +253,7 @@ fn stat(kernel: &Kernel, task: Task) -> Vec<u8> {
 
 fn status(kernel: &Kernel, task: Task) -> Vec<u8> {
     let (Task { pid, tid, parent, .. }, real, (letter, state)) = (task, task.status(), state(kernel, task));
+    let real = kernel.processes.get(&pid).map(|process| process.forced_actions).unwrap_or_default().correct(real);
     let last_name = task.name();
     let [name, umask] = [("Name", &*last_name), ("Umask", "0022")]
         .map(|(field, default)| Some(real.field(field)).filter(|text| !text.is_empty()).unwrap_or(default));

@@ -8,7 +8,8 @@ use shaketable_sim::rng::Stream;
 use super::tree::{Entries, Node};
 use crate::Config;
 use crate::linux::kernel::{INIT, Kernel};
-use crate::linux::sandbox::root::{KERNEL_RELEASE, MEMORY, Mount};
+use crate::linux::sandbox::limits;
+use crate::linux::sandbox::root::{KERNEL_RELEASE, Mount};
 use crate::model::abi::{MILLISECOND, Nanos, SECOND};
 use crate::model::clock::Clock;
 
@@ -74,7 +75,7 @@ pub(super) fn entries(config: &Config) -> Entries {
     let variable = [
         ("/proc/cpuinfo", Node::Generated(|kernel| cpuinfo(kernel.config.cpus))),
         ("/proc/loadavg", Node::Generated(loadavg)),
-        ("/proc/meminfo", Node::Text(meminfo())),
+        ("/proc/meminfo", Node::Text(meminfo(limits::memory(config)))),
         ("/proc/mounts", Node::Link("self/mounts".into())),
         ("/proc/stat", Node::Generated(stat)),
         ("/proc/sys/kernel/domainname", Node::line(config.network.domain_name())),
@@ -126,11 +127,11 @@ fn cpuinfo(cpus: u32) -> String {
     (0..cpus).map(describe).collect()
 }
 
-fn meminfo() -> String {
+fn meminfo(memory: u64) -> String {
     let names = "MemTotal MemFree MemAvailable Buffers Cached SwapCached Active Inactive SwapTotal SwapFree Dirty \
         Writeback AnonPages Mapped Shmem Slab SReclaimable SUnreclaim PageTables CommitLimit Committed_AS";
     let line = |name: &str| {
-        let size = if name.starts_with("Mem") || name == "CommitLimit" { MEMORY >> 10 } else { 0 };
+        let size = if name.starts_with("Mem") || name == "CommitLimit" { memory >> 10 } else { 0 };
         format!("{:16}{size:8} kB\n", format!("{name}:"))
     };
     names.split(' ').map(line).collect()

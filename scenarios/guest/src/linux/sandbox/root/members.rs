@@ -12,7 +12,7 @@ use crate::model::metadata::Key;
 pub(in crate::linux) type Members = Rc<RefCell<Vec<Weak<RefCell<Member>>>>>;
 
 /// What the other machines know about one, and what they have told it since it last ran.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(in crate::linux) struct Member {
     /// One thread of each process.
     pub(in crate::linux) threads: Vec<Pid>,

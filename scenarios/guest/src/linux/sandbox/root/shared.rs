@@ -35,6 +35,11 @@ impl SharedDisk {
         Ok(SharedDisk { store: Rc::new(RefCell::new(store)), holder })
     }
 
+    /// Lifts the restrictions on the thread.
+    pub(in crate::linux) fn leave(&mut self) {
+        self.holder.leave();
+    }
+
     /// Returns a detached mount of it. Unlike a path, that can enter another user namespace.
     pub(super) fn detached_mount(&mut self) -> Result<OwnedFd, Error> {
         let fd = self.holder.call(Sysno::open_tree, &[Number(0), path("/tmp"), Number(OPEN_TREE_CLONE)])?;

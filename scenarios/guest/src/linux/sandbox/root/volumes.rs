@@ -15,6 +15,7 @@ use crate::container::{Attributes, Container, Content, Image, Volume};
 use crate::model::metadata::{FIXED_TIME, Inode, Key, Owner, accessible_mode, checkout_mode};
 
 /// A file system with one directory for each volume.
+#[derive(Clone)]
 pub(in crate::linux) struct Store {
     pub(in crate::linux) root: Handle,
     /// The metadata of its files. For a machine's disk, all that the machine starts with.

@@ -46,7 +46,8 @@ pub(super) fn advance(tracee: &mut Tracee) -> Result<(), NoCycle> {
 pub(super) fn record(tracee: &mut Tracee, factory: &mut InstructionInfoFactory) -> Result<Step, NoCycle> {
     let address = tracee.regs.rip;
     let instruction = decode(&code_at(tracee.memory(), address), address);
-    if !may_step(&instruction) {
+    // The state of AVX-512 is not recorded.
+    if !is_invisible(&instruction) || instruction.encoding() == EncodingKind::EVEX || tracee.has_breakpoint(address) {
         return Err(NoCycle::Advances);
     }
     let info = factory.info(&instruction);
@@ -79,12 +80,11 @@ pub(super) fn record(tracee: &mut Tracee, factory: &mut InstructionInfoFactory) 
     })
 }
 
-/// Excludes instructions that expose the trap flag, look like a step, or use unrecorded state.
-fn may_step(instruction: &Instruction) -> bool {
+/// Excludes the instructions that expose the trap flag, look like a step, or may be emulated.
+pub(super) fn is_invisible(instruction: &Instruction) -> bool {
     use Mnemonic::{Popf, Popfq, Pushf, Pushfq, Rdrand, Rdseed, Syscall, Sysenter};
     !matches!(instruction.mnemonic(), Syscall | Sysenter | Pushf | Pushfq | Popf | Popfq | Rdrand | Rdseed)
         && !matches!(instruction.flow_control(), FlowControl::Interrupt | FlowControl::Exception)
-        && instruction.encoding() != EncodingKind::EVEX
 }
 
 fn effect(instruction: &Instruction) -> Effect {
@@ -110,13 +110,18 @@ fn place_of(register: Register) -> Option<Place> {
     Some(Place { space, start: is_high_byte.into(), len: register.size() as u64 })
 }
 
-fn locate(tracee: &Tracee, instruction: &Instruction, used: &UsedMemory) -> Option<Place> {
-    let start = used.virtual_address(0, |register, _, _| match register {
+/// Returns a general-purpose register, or the base of a segment.
+pub(super) fn register_value(tracee: &Tracee, register: Register) -> Option<u64> {
+    match register {
         Register::FS => Some(tracee.regs.fs_base),
         Register::GS => Some(tracee.regs.gs_base),
         _ if register.is_segment_register() => Some(0),
         _ => value(tracee, place_of(register).filter(|_| register.is_gpr())?),
-    })?;
+    }
+}
+
+fn locate(tracee: &Tracee, instruction: &Instruction, used: &UsedMemory) -> Option<Place> {
+    let start = used.virtual_address(0, |register, _, _| register_value(tracee, register))?;
     // One step of a repeated string instruction handles one element.
     let size = if instruction.is_string_instruction() { instruction.memory_size() } else { used.memory_size() };
     let len = size.size() as u64;

@@ -1,0 +1,66 @@
+//! Explains why a host does not allow the isolation of guests.
+
+use std::fmt::Display;
+use std::{fs, io};
+
+use nix::unistd::{geteuid, gettid};
+
+use crate::Error;
+use crate::linux::tracing::status::Status;
+
+const GENERAL_REMEDY: &str = "use Linux 5.12 or later; in Docker, add `--security-opt apparmor=unconfined \
+    --security-opt seccomp=seccomp.json`, with the profile `docs/examples/seccomp.json` of this package";
+
+/// Explains that the host does not allow a step of the isolation, and names the setting to change.
+pub(super) fn refusal(step: &str, cause: impl Display) -> Error {
+    let setting = |name: &str| {
+        let value = fs::read_to_string(format!("/proc/sys/{}", name.replace('.', "/"))).ok()?;
+        value.trim().parse::<u64>().ok()
+    };
+    let remedy =
+        remedy(&setting).map_or_else(|| GENERAL_REMEDY.to_owned(), |change| format!("run `sudo sysctl {change}`"));
+    explain(step, &cause, &remedy)
+}
+
+/// Explains a failure to map the user. Since Linux 5.12, only mapping root needs a capability.
+pub(super) fn of_id_map(file: &str, cause: io::Error) -> Error {
+    const SET_FILE_CAPABILITIES: u64 = 1 << 31;
+    let lacks_capability = Status::of(gettid()).is_ok_and(|own| own.signals("CapEff") & SET_FILE_CAPABILITIES == 0);
+    if file == "uid_map" && geteuid().is_root() && lacks_capability {
+        let remedy = "run as another user, or with `CAP_SETFCAP`; in Docker, add `--user 1000` or `--cap-add SETFCAP`";
+        return explain(file, &cause, remedy);
+    }
+    refusal(file, cause)
+}
+
+fn explain(step: &str, cause: &dyn Display, remedy: &str) -> Error {
+    Error(format!("the host does not allow guests to be isolated ({step}: {cause}); {remedy}"))
+}
+
+fn remedy(setting: &dyn Fn(&str) -> Option<u64>) -> Option<String> {
+    let limits =
+        ["user", "net", "pid", "mnt", "ipc"].map(|kind| (format!("user.max_{kind}_namespaces"), 0..=0, 10_000));
+    let switches = [
+        ("kernel.unprivileged_userns_clone".to_owned(), 0..=0, 1),
+        ("kernel.apparmor_restrict_unprivileged_userns".to_owned(), 1..=1, 0),
+        ("kernel.yama.ptrace_scope".to_owned(), 2..=3, 1),
+    ];
+    let mut settings = limits.into_iter().chain(switches);
+    let (name, _, wanted) =
+        settings.find(|(name, wrong, _)| setting(name).is_some_and(|value| wrong.contains(&value)))?;
+    Some(format!("{name}={wanted}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::remedy;
+
+    #[test]
+    fn a_refusal_names_the_setting_that_causes_it() {
+        let with = |wrong: &'static str, value| remedy(&move |name| (name == wrong).then_some(value));
+        let apparmor = "kernel.apparmor_restrict_unprivileged_userns";
+        assert_eq!(with(apparmor, 1), Some(format!("{apparmor}=0")));
+        assert_eq!(with("user.max_net_namespaces", 0).as_deref(), Some("user.max_net_namespaces=10000"));
+        assert_eq!(with("kernel.yama.ptrace_scope", 1), None);
+    }
+}
