@@ -212,6 +212,13 @@ fn a_store_with_its_own_templates_gets_power_losses_and_final_checks() {
     harness.command("finally_b", "true");
     let alone = harness.app(IDLE, TEMPLATES).hunt(&["--runs=4"], 0);
     assert!(alone["evidence"]["with-final-checks"].as_u64() >= Some(3), "{alone}");
+    // An `eventually_` command must not replace it in every run that has a crash.
+    harness.command("eventually_c", "true");
+    file(&harness.0.0, "s.toml", &format!("{SCENARIO}[swarm]\nfaults = ['crash']"));
+    harness.command("finally_b", "exit 1");
+    let output = harness.0.command(&["hunt", "s.toml", "--runs=8", "--from=1", "--out=both", "--format=json"]);
+    let both = serde_json::from_str::<Value>(&output.stdout).expect("JSON")["scenarios"][0].take();
+    assert!(column(&both, "violated-runs")["command/finally_b"].as_u64() > Some(1), "{both}");
 }
 
 #[test]

@@ -55,7 +55,7 @@ impl Reader {
         };
         let is_at_risk = |command: &TestCommand| {
             command.kind.is_workload()
-                && tests.relies_on_finally(command.template())
+                && tests.has_finally(command.template())
                 && command.places.iter().any(|(node, _)| can_stop(*node))
         };
         let is_stated =

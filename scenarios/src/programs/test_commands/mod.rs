@@ -170,6 +170,11 @@ impl Tests {
         !checks.is_empty() && checks.iter().all(|check| check.kind == Kind::Finally)
     }
 
+    /// Returns whether a template has a check that a killed command prevents.
+    pub(super) fn has_finally(&self, template: Option<&str>) -> bool {
+        !self.select(template, |kind| kind == Kind::Finally).is_empty()
+    }
+
     /// Returns the sorted names of the templates.
     pub(super) fn templates(&self) -> Vec<&str> {
         let mut names: Vec<&str> = self.commands.iter().filter_map(TestCommand::template).collect();

@@ -62,6 +62,10 @@ impl Schedule {
                 .collect()
         };
         let driver = rng.pick(&tests.select(template, Kind::is_driver)).map(|driver| driver.kind);
+        let mut checks = [Kind::Eventually, Kind::Finally];
+        order_checks(seed, &mut checks);
+        let intends_finally =
+            tests.relies_on_finally(template) || (tests.has_finally(template) && checks[0] == Kind::Finally);
         Some(Schedule {
             program: Arc::clone(program),
             seed,
@@ -73,7 +77,7 @@ impl Schedule {
             is_singleton: driver == Some(Kind::Singleton),
             has_drivers: driver.is_some(),
             protects_commands: program.discovery.protects_commands
-                && tests.relies_on_finally(template)
+                && intends_finally
                 && seed.0 % UNPROTECTED_INTERVAL != UNPROTECTED_INTERVAL - 1,
         })
     }
@@ -95,6 +99,11 @@ impl CommandSchedule<Commands> for Schedule {
             }
         }
     }
+}
+
+/// Sorts the final checks of a run by its preference.
+fn order_checks<T>(seed: Seed, checks: &mut [T]) {
+    seed.stream("final command").shuffle(checks);
 }
 
 fn has_ended(operation: &Operation<Commands>) -> bool {
@@ -209,7 +218,7 @@ impl<'a> State<'a> {
             }
             None => [Kind::Eventually, Kind::Finally].into_iter().filter_map(|kind| self.choose(kind)).collect(),
         };
-        self.schedule.seed.stream("final command").shuffle(&mut candidates);
+        order_checks(self.schedule.seed, &mut candidates);
         candidates
             .into_iter()
             .find(|launch| self.is_driven() && (launch.command.kind == Kind::Eventually || !was_killed))
