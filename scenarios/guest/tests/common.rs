@@ -21,7 +21,7 @@ pub(crate) fn compile(source: &Path, directory: &Path, flags: &[&str]) {
     let mut compiler = process::Command::new("cc");
     compiler.args(["-std=gnu11", "-O1", "-Wall", "-Wextra", "-Werror", "-pthread"]).args(flags);
     let built = compiler.arg(source).arg("-o").arg(directory.join("probe")).output().expect("`cc` starts");
-    assert!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
+    assert!(built.status.success(), "{}: {}", built.status, String::from_utf8_lossy(&built.stderr));
 }
 
 pub(crate) fn config(directory: &Path) -> Config {

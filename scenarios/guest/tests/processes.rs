@@ -117,6 +117,7 @@ fn root_has_no_real_capability_but_the_one_that_snapshots_need() {
     let status = fs::read_to_string(format!("/proc/{host}/status")).expect("its status");
     // It is `CAP_CHECKPOINT_RESTORE`, in the machine's user namespace.
     assert!(status.contains("CapPrm:\t0000010000000000"), "{status}");
+    drop(machine);
 
     let body = r#"
         SHOW("chosen id", syscall(SYS_clone3, (uint64_t[10]){[8] = (uintptr_t)&(int){77}, [9] = 1}, 80));
