@@ -30,6 +30,7 @@ use shaketable_sim::time::{Instant, Ppm, Span};
 
 pub use exit_status::ExitStatus;
 pub use model::abi::signal_number;
+pub use model::client::{TcpClient, TcpEnd};
 pub use model::packet::Packet;
 pub use model::probe::Probe;
 pub use observe::{Access, AccessKind, FailedCall, FailureCause, Observe};

@@ -28,13 +28,13 @@ use crate::output::streams::stdout;
 use crate::output::terminal::{stderr_style, tell, unless_closed};
 use crate::programs::boot::Ending;
 use crate::programs::observer::{Event, observe};
-use crate::programs::{StartDate, Supervised, printable};
+use crate::programs::{Problem, StartDate, Supervised, printable};
 use crate::scenario::Scenario;
 use crate::scenario::files::read;
 use crate::scenario::tables::Tables;
 
 #[derive(Args, Debug)]
-#[command(group = ArgGroup::new("what").required(true).multiple(true).args(["boot", "export", "syscalls", "pcap", "gdb"]))]
+#[command(group = ArgGroup::new("what").required(true).multiple(true).args(["boot", "operations", "export", "syscalls", "pcap", "gdb"]))]
 pub(crate) struct Inspect {
     /// Saved case or scenario
     #[arg(value_name = "FILE")]
@@ -48,6 +48,10 @@ pub(crate) struct Inspect {
     /// Boot the cluster once without clients, stream its logs, and list the failed calls
     #[arg(long, conflicts_with_all = ["event", "at", "syscalls", "pcap", "gdb"])]
     pub(crate) boot: bool,
+
+    /// Perform each operation of [program.operations] without faults, and show the requests and responses
+    #[arg(long, conflicts_with_all = ["boot", "event", "at", "export", "syscalls", "pcap", "gdb", "seed"])]
+    pub(crate) operations: bool,
 
     /// Stop after this event, numbered as in `trace` and the HTML page [default: the last]
     #[arg(long, value_parser = number::<u64>, value_name = "N")]
@@ -100,6 +104,9 @@ pub(super) fn inspect(args: &Inspect, look: &Look, tables: &Tables) -> io::Resul
 }
 
 fn replay(args: &Inspect, scenario: &Scenario, look: &Look) -> Result<Exit, String> {
+    if args.operations {
+        return rehearse(scenario);
+    }
     let (path, plan, recorded) = (scenario.path.display(), &scenario.plan, scenario.recorded.as_ref());
     let seed = args.which.seed.or(recorded.map(|recorded| recorded.seed)).or(args.boot.then_some(0));
     let seed = Seed(seed.ok_or_else(|| format!("{path} is not a saved case: choose a seed with `--seed N`"))?);
@@ -161,6 +168,20 @@ fn replay(args: &Inspect, scenario: &Scenario, look: &Look) -> Result<Exit, Stri
         tell("warning: the run was different when it was repeated; `replay` shows where\n");
     }
     Ok(if differs || wavers { Exit::Nondeterministic } else { Exit::Pass })
+}
+
+fn rehearse(scenario: &Scenario) -> Result<Exit, String> {
+    let programs = (scenario.runtime as &dyn Any).downcast_ref::<Supervised>();
+    let rehearsal = programs.and_then(|programs| programs.rehearse(&scenario.setting(None, Seed(0))));
+    let path = scenario.path.display();
+    let (transcript, result) = rehearsal.ok_or_else(|| format!("{path} has no table [program.operations]"))?;
+    let (exit, verdict) = match result {
+        Ok(()) => (Exit::Pass, "ready: every template works".to_owned()),
+        Err(Problem::Template(why)) => (Exit::Inconclusive, format!("\nfailed: {path}, {why}")),
+        Err(Problem::Cluster(why)) => (Exit::Inconclusive, format!("not ready: {why}")),
+    };
+    let written = writeln!(stdout(), "{transcript}{verdict}");
+    unless_closed(written).map(|()| exit).map_err(|error| format!("cannot write: {error}"))
 }
 
 fn boot(args: &Inspect, scenario: &Scenario, seed: Seed, quiet: bool) -> Result<Exit, String> {

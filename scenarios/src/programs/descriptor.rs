@@ -26,7 +26,9 @@ use shaketable_sim::workload::{NextRequest, Workload};
 use super::config::{Config, MAX_CLIENTS, OTHER_PORT, Program, READY, RESPONSES, intern};
 use super::node::{Codec, NO_UNPLANNED_EXIT, NewAgent, NodeConfig, ProgramNode, READY_AFTER_HEAL};
 use super::operations::{self, ReadEveryKey};
+use super::requests::ALL_MATCHED;
 use super::{network, params};
+use crate::runtime::operations::OPERATIONS;
 
 const POLICY: Policy = Policy {
     cost: RunCost::Seconds,
@@ -99,13 +101,15 @@ pub(super) fn build<S: Service>(
         protocol = protocol.target(names[node], "a node of a service", move |id, _| id.index() == node);
     }
     let maelstrom = program.maelstrom;
+    let served = program.operations.as_ref().map(|templates| templates.nodes.clone());
     let wrap = move |workload, setting: &Setting<'_>| {
         let pinned = maelstrom.filter(|_| setting.script.is_none()).and_then(|options| options.pinned(setting.plan));
         let hosted = hosted(setting);
         // A schedule of test commands follows the script by itself.
         let workload =
             if hosted.commands().is_some() { Setting { script: None, ..*setting }.workload() } else { workload };
-        Box::new(Hosted { workload, hosted, pinned }) as Box<dyn Workload<S>>
+        let served = served.clone().filter(|nodes| nodes.len() < setting.plan.nodes);
+        Box::new(Hosted { workload, hosted, pinned, served }) as Box<dyn Workload<S>>
     };
     complete(protocol.hosted(hosting, Box::new(wrap)), program, properties)
 }
@@ -150,6 +154,8 @@ fn unsupported(plan: &Plan, program: &Program) -> Vec<(&'static str, ParamError)
             ParamError::new(0..0, "test commands need a heal").help("remove `heal = false`, or add `[heal]`"),
         ));
     }
+    let missing = program.operations.iter().flat_map(|templates| templates.missing(&plan.clients));
+    errors.extend(missing.map(|error| (OPERATIONS, error)));
     if plan.clients.count > MAX_CLIENTS {
         errors.push(("count", ParamError::new(0..0, format!("programs have at most {MAX_CLIENTS} clients"))));
     }
@@ -198,6 +204,7 @@ fn hosting(program: &Program) -> Hosting {
             "no client program responded; it must write and flush one line for each operation, within `give-up`";
         required.push(Requirement { milestone: RESPONSES.name, otherwise, explains_stall: true });
     }
+    milestones.extend(program.operations.as_ref().map(|_| ALL_MATCHED));
     // Maelstrom nodes respond with messages, which `on-message` can wait for.
     let is_possible = |point: &Milestone| !is_maelstrom || !point.name.ends_with("response");
     milestones.extend(CrashPoint::MILESTONES.into_iter().filter(is_possible));
@@ -226,6 +233,8 @@ struct Hosted<S: Spec> {
     hosted: Box<dyn HostedWorkload<S>>,
     /// The node of each client, if clients never switch.
     pinned: Option<Vec<NodeId>>,
+    /// The nodes that get requests, unless all do. Clients take them in turn.
+    served: Option<Vec<NodeId>>,
 }
 
 impl<S: Spec> Workload<S> for Hosted<S> {
@@ -238,7 +247,9 @@ impl<S: Spec> Workload<S> for Hosted<S> {
     }
 
     fn first(&self, id: OpId) -> Option<NodeId> {
-        self.workload.first(id).or_else(|| Some(self.pinned.as_ref()?[id.client.index()]))
+        let in_turn = |nodes: &Vec<NodeId>| nodes[(id.client.index() + id.seq as usize) % nodes.len()];
+        let pinned = || Some(self.pinned.as_ref()?[id.client.index()]);
+        self.workload.first(id).or_else(pinned).or_else(|| self.served.as_ref().map(in_turn))
     }
 
     fn check_level(&self, history: &History<S>, plan: &Plan) -> Option<Verdict> {

@@ -14,6 +14,7 @@
 //!   do it again after the heal, and `remarks` lists the services that nothing checks.
 //! - `operations` holds the JSON form of the workloads, and their final reads. `revisions` and
 //!   `model_workloads` are only for programs; `checking` has what such workloads share.
+//! - `requests` is the built-in client, which performs operations from templates.
 //! - `runtime` is the interface to sweeps and searches. It uses `controls` to confirm violations,
 //!   `inputs` and `provenance` to identify the tested system, and
 //!   `host_causes` to explain nondeterminism.
@@ -56,6 +57,7 @@ mod provenance;
 mod redaction;
 mod refusals;
 mod remarks;
+mod requests;
 mod revisions;
 mod runtime;
 mod service;
@@ -71,6 +73,7 @@ pub(crate) use config::MAX_CLIENTS;
 pub(crate) use load::container::{DEFAULT_IMAGES, engines};
 pub(crate) use load::{Loaded, base_directory, load};
 pub(crate) use log::printable;
+pub(crate) use requests::rehearsal::Problem;
 pub(crate) use runtime::Supervised;
 pub(crate) use snapshots::Snapshots;
 pub(crate) use start_date::StartDate;

@@ -71,6 +71,10 @@ impl Agent for NetworkAgent {
             self.on_timer(io);
             return self.guest.tests.on_request(&self.guest.host, &self.config, id, &body, io);
         }
+        if self.config.program.operations.is_some() {
+            self.guest.start_operation(id, target, &body, io);
+            return self.on_timer(io);
+        }
         if self.pending.replace(id).is_some() {
             io.actions.push(Action::Log("the client has not responded in time, and is restarted".to_owned()));
             self.guest.restart(io);

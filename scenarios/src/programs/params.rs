@@ -3,6 +3,8 @@
 use shaketable_sim::param::{Param, Raw, RawKind, Shape};
 
 use super::config::intern;
+use super::load::declare_operations;
+use crate::runtime::operations::OPERATIONS;
 use crate::runtime::program::{
     CONDITION, GROUP, LIST, LOG_PROPERTIES, MOUNTED_FILE, MOUNTED_FILES, is_open_table, optional,
 };
@@ -34,6 +36,7 @@ const SHADOWED_BY_LISTS: &[&str] = &[
     "discovery",
     "test",
     "execution-model",
+    OPERATIONS,
 ];
 
 /// Returns whether a key of this `[program]` table defines a list.
@@ -54,6 +57,7 @@ pub(super) fn declare(raw: &Raw) -> &'static [Param] {
 
 fn with_open_keys(params: &'static [Param], raw: &Raw) -> impl Iterator<Item = Param> {
     params.iter().map(|param| match (param.shape, raw.get(param.name)) {
+        (_, Some(table)) if param.name == OPERATIONS => Param { shape: declare_operations(table), ..*param },
         (_, Some(table)) if is_open_table(param) => Param { shape: open_table(param.name, table), ..*param },
         (Shape::Table(keys), Some(table)) if keys.iter().any(is_open_table) => {
             Param { shape: closed_table(keys, table), ..*param }

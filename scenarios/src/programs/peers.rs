@@ -45,13 +45,17 @@ pub(super) struct Peers {
     local: BTreeMap<(NodeId, NodeId), bool>,
     /// Whether a program has asked for a period without faults.
     pub(super) has_quiet_periods: bool,
+    /// How often a fault has begun or ended, or a program has exited.
+    pub(super) disruptions: u64,
 }
 
 impl Peers {
     pub(super) fn set_outages(&mut self, outages: Outages) {
         self.phases.retain(|node, phase| *phase == Phase::Completed || !outages.stopped.contains(node));
         self.local.iter_mut().for_each(|((_, server), has_stopped)| *has_stopped |= outages.stopped.contains(server));
+        let had_outage = self.has_outage();
         self.outages = outages;
+        self.disruptions += u64::from(had_outage || self.has_outage());
         let pairs = self.contacts.keys().filter(|&&(client, server)| self.is_unavailable(client, server));
         for pair in pairs.copied().collect::<Vec<_>>() {
             self.contacts.entry(pair).and_modify(|contact| contact.is_disrupted |= contact.awaits_response);

@@ -25,7 +25,7 @@ impl Redaction {
     }
 
     /// Returns whether the text had a secret.
-    fn mask(&self, text: &mut String) -> bool {
+    pub(super) fn mask(&self, text: &mut String) -> bool {
         let before = text.len();
         for secret in &self.0 {
             *text = text.replace(secret, "***");

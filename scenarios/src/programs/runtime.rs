@@ -15,6 +15,7 @@ use shaketable_sim::world::Watch;
 
 use super::config::Program;
 use super::redaction::Redaction;
+use super::requests::rehearsal;
 use super::{controls, exit_cause, maelstrom, provenance, snapshots, test_commands, trace_names, versions};
 use crate::registry::{AnyService, Outcome, ProtocolType, Setting};
 use crate::runtime::identity::SystemIdentity;
@@ -72,6 +73,7 @@ impl Runtime for Supervised {
         let mut outcome = super::refusals::explain(run, |outcome| &mut outcome.run.verdict);
         controls::apply(&self.0, protocol, *setting, &mut outcome);
         outcome.diagnosis.is_restored = usage.end();
+        rehearsal::review(&self.0, setting, &mut outcome);
         maelstrom::name_n0(setting, &mut outcome.run.verdict);
         self.conclude_properties(setting, &mut outcome.run);
         if let Some(redaction) = self.0.redaction.get() {

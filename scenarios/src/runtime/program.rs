@@ -2,6 +2,8 @@
 
 use shaketable_sim::param::{DefaultValue, Param, Shape};
 
+use super::operations::{OPERATIONS, SETTINGS};
+
 /// The name of the protocol, and of its table.
 pub(crate) const PROGRAM: &str = "program";
 
@@ -45,7 +47,7 @@ const fn required(name: &'static str, shape: Shape, doc: &'static str) -> Param 
 }
 
 /// A table whose keys the scenario chooses.
-const OPEN: Shape = Shape::Table(&[]);
+pub(super) const OPEN: Shape = Shape::Table(&[]);
 
 const COMMAND: Param = optional(
     "command",
@@ -139,6 +141,11 @@ pub(crate) static PARAMS: &[Param] = &[
     optional("images", Shape::Text, "the directory that contains the images; `images` by default"),
     optional("compose", Shape::Names, "a Compose file, or a list of them; the services become groups"),
     optional("test", Shape::Table(TEST), "test commands, which replace the clients"),
+    optional(
+        OPERATIONS,
+        Shape::Table(SETTINGS),
+        "templates of the clients' operations, which replace a client program",
+    ),
     optional("ports", OPEN, "port numbers, by name; the name is the message kind of the port's packets"),
     ENV,
     FILES,

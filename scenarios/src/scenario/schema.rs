@@ -12,6 +12,7 @@ use shaketable_sim::plan::CLIENTS;
 use shaketable_sim::protocol::internal::HOSTED_FAULTS;
 
 use crate::registry::ProtocolType;
+use crate::runtime::operations::{self, OPERATIONS};
 use crate::runtime::program::{self, PROGRAM, PROGRAM_CLIENTS, is_open_table};
 use crate::scenario::tables::{EXPECT, SECTIONS, TOP, Tables, milestones};
 
@@ -64,8 +65,27 @@ pub(crate) fn program_schema(tables: &Tables) -> Json {
         properties["fault"]["items"]["properties"][kind.name] = fault(kind, &[ANY_GROUP]);
     }
     let mut program = program_table(program::PARAMS);
+    program["properties"][OPERATIONS] = described(operations_table(), "templates of the clients' operations");
     program["additionalProperties"] = table(&[program::LIST]);
     properties[PROGRAM] = described(program, program::DOC);
+    schema
+}
+
+/// Returns the schema of `[program.operations]`. An operation is a step, or a list or numbered
+/// table of steps.
+fn operations_table() -> Json {
+    let with_conditions = |params| {
+        let mut schema = program_table(params);
+        for param in params.iter().filter(|param| operations::CONDITIONS.contains(&param.name)) {
+            let forms = [shape(&Shape::Text), shape(&operations::STATUS), table(&[operations::CONDITION])];
+            schema["properties"][param.name] = described(json!({ "anyOf": forms }), param.doc);
+        }
+        schema
+    };
+    let step = with_conditions(operations::STEP);
+    let numbered = json!({ "type": "object", "required": ["1"] });
+    let mut schema = with_conditions(operations::SETTINGS);
+    schema["additionalProperties"] = json!({ "anyOf": [step, { "type": "array", "items": step }, numbered] });
     schema
 }
 

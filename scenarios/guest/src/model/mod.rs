@@ -1,6 +1,7 @@
 //! Pure models of the kernel's objects. They know no process, and get the time as an argument.
 
 pub(crate) mod abi;
+pub(crate) mod client;
 pub(crate) mod clock;
 pub(crate) mod counters;
 pub(crate) mod device;

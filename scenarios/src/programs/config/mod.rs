@@ -36,6 +36,7 @@ use super::observer;
 use super::paths::Paths;
 use super::properties::{LogProperties, LogProperty};
 use super::redaction::Redaction;
+use super::requests::Templates;
 use super::service::{Process, Service};
 use super::start_date::StartDate;
 use super::template::expand;
@@ -87,6 +88,8 @@ pub(super) struct Program {
     /// The first group has all nodes that the others leave.
     pub(super) groups: Vec<Group>,
     pub(super) client: Option<Software>,
+    /// The templates that replace a client program. `client` then has no command.
+    pub(super) operations: Option<Arc<Templates>>,
     pub(super) tests: Option<Tests>,
     pub(super) catalog: super::properties::Catalog,
     pub(super) discovery: Discovery,
@@ -161,6 +164,7 @@ pub(super) struct Config {
     pub(super) clients: usize,
     pub(super) workload: &'static str,
     pub(super) client_timeout: Span,
+    pub(super) client_give_up: Span,
     pub(super) seeds_per_startup: u64,
     pub(super) test_template: Option<&'static str>,
     /// In a control run, the service whose exit is in question.
@@ -285,6 +289,7 @@ impl Config {
             },
             workload: plan.clients.workload,
             client_timeout: plan.clients.timeout,
+            client_give_up: plan.clients.give_up,
             seeds_per_startup: program.seeds_per_startup(args),
             sync_latency: plan.disk.sync,
             upgraded: false,

@@ -153,6 +153,8 @@ impl Guest {
 
     pub(super) fn on_exit(&mut self, status: ExitStatus, io: &mut Io<'_>) -> Result<(), Error> {
         let has_failed = status != ExitStatus::Code(0);
+        let is_expected = !has_failed && (!self.is_set_up() || self.config.program.discovery.jobs.contains(&self.me));
+        self.cluster.peers.borrow_mut().disruptions += u64::from(!is_expected);
         if self.service().restart_window.is_some_and(|window| self.now.since(self.starts.latest) >= window) {
             self.starts.restarts = 0;
         }
@@ -183,7 +185,7 @@ impl Guest {
     }
 
     /// Returns whether a disk fault excuses the end of a process. Stopping is a correct response.
-    fn has_bad_disk(&self) -> bool {
+    pub(super) fn has_bad_disk(&self) -> bool {
         self.host.is_corrupted.get() || self.host.machine.borrow().has_disk_error()
     }
 
@@ -212,6 +214,7 @@ impl Guest {
         // The result of a running command or health check has rules of its own.
         let is_judged_later = job.is_some_and(|job| {
             self.tests.on_child_crash(job, description, io)
+                || self.commands.owns(job)
                 || self.jobs.iter().any(|(running, ..)| *running == job)
                 || self.health.as_mut().is_some_and(|health| health.log_of(job).is_some())
         });

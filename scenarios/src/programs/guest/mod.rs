@@ -4,6 +4,7 @@ mod dependencies;
 mod health;
 mod life_cycle;
 mod neighbors;
+mod operations;
 mod records;
 mod stopping;
 
@@ -13,7 +14,7 @@ use std::rc::{Rc, Weak};
 use std::sync::Arc;
 
 use shaketable_guest::container::SharedVolumes;
-use shaketable_guest::{Error, ExitStatus, Job, Output, Packet, Probe};
+use shaketable_guest::{Error, ExitStatus, Job, Output, Packet, Probe, TcpClient};
 use shaketable_sim::id::NodeId;
 use shaketable_sim::node::Milestone;
 use shaketable_sim::protocol::internal::Control;
@@ -28,6 +29,8 @@ use super::overtime::Overtime;
 use super::peers::Peers;
 use super::probes::Probes;
 use super::properties::is_sdk_banner;
+use super::requests::commands::Commands;
+use super::requests::{Client, Ledger};
 use super::test_commands::Jobs;
 use super::{observer, snapshots};
 use dependencies::Activity;
@@ -47,6 +50,7 @@ pub(super) struct Cluster {
     hosts: Hosts,
     elections: Cell<u64>,
     pub(super) peers: Rc<RefCell<Peers>>,
+    pub(super) ledger: RefCell<Ledger>,
     /// Each guest keeps the volumes of its run alive.
     volumes: RefCell<Weak<SharedVolumes>>,
     /// Empty unless a start-up precedes time 0.
@@ -60,6 +64,7 @@ impl Cluster {
     pub(super) fn reset(&self) {
         self.elections.set(0);
         self.peers.take();
+        self.ledger.take();
         self.hosts.take();
         self.volumes.take();
         self.setup_writer.take();
@@ -85,6 +90,9 @@ pub(super) struct Guest {
     /// The running jobs, with their names and logs.
     jobs: Vec<(Job, &'static str, Log)>,
     pub(super) tests: Jobs,
+    /// The built-in client, if this is its machine.
+    client: Option<Client>,
+    commands: Commands,
     starts: Starts,
     activity: Activity,
     pub(super) probes: Probes,
@@ -149,6 +157,13 @@ impl Guest {
             kill_at: None,
             jobs: Vec::new(),
             tests: Jobs::default(),
+            client: config
+                .program
+                .operations
+                .as_ref()
+                .filter(|_| config.is_client(me))
+                .map(|_| Client::new(me, config, cluster)),
+            commands: Commands::default(),
             starts: Starts::default(),
             activity: Activity::Stopped,
             probes: Probes::new(address, config.program.discovery.probes_of(me), false, now),
@@ -203,7 +218,20 @@ impl Guest {
             let sender = self.config.machine_at(*packet.from.ip());
             self.cluster.peers.borrow_mut().on_receive(self.me, sender, &packet, self.now);
         }
-        self.host.machine.borrow_mut().receive(packet);
+        match self.client.as_mut().filter(|_| TcpClient::is_receiver(&packet)) {
+            Some(client) => client.receive(&packet, self.now),
+            None => self.host.machine.borrow_mut().receive(packet),
+        }
+    }
+
+    fn send(&self, packet: Packet, io: &mut Io<'_>) {
+        let ports = [packet.to.port(), packet.from.port()];
+        let named = self.config.program.ports.iter().find(|(_, port)| ports.contains(port));
+        let (to, kind) = (self.config.machine_at(*packet.to.ip()), named.map_or(OTHER_PORT, |(name, _)| name));
+        if self.config.program.tracks_peers() {
+            self.cluster.peers.borrow_mut().on_send(self.me, to, &packet);
+        }
+        io.actions.push(Action::Send(to, Wire::Packet { kind, packet }));
     }
 
     /// Kills the program and starts it again. The machine keeps running.
@@ -295,7 +323,8 @@ impl Guest {
     /// Runs the machine. Returns the lines of standard output, if they are messages and not a log.
     pub(super) fn run(&mut self, io: &mut Io<'_>) -> Vec<String> {
         self.set_time(io);
-        let outputs = self.enforce_grace_period().and_then(|()| self.host.machine.borrow_mut().run());
+        let prepared = self.enforce_grace_period().and_then(|()| self.update_commands());
+        let outputs = prepared.and_then(|()| self.host.machine.borrow_mut().run());
         let speaks = self.config.program.maelstrom.is_some() || self.config.is_client(self.me);
         let mut lines = Vec::new();
         let outputs = outputs.inspect_err(|error| self.abort(&error.to_string(), io)).unwrap_or_default();
@@ -305,16 +334,7 @@ impl Guest {
         for output in outputs {
             match output {
                 Output::Packet(packet) if Probe::is_receiver(&packet) => self.probes.receive(&packet, self.now),
-                Output::Packet(packet) => {
-                    let ports = [packet.to.port(), packet.from.port()];
-                    let named = self.config.program.ports.iter().find(|(_, port)| ports.contains(port));
-                    let (to, kind) =
-                        (self.config.machine_at(*packet.to.ip()), named.map_or(OTHER_PORT, |(name, _)| name));
-                    if self.config.program.tracks_peers() {
-                        self.cluster.peers.borrow_mut().on_send(self.me, to, &packet);
-                    }
-                    io.actions.push(Action::Send(to, Wire::Packet { kind, packet }));
-                }
+                Output::Packet(packet) => self.send(packet, io),
                 Output::Stdout(line) if speaks && self.setup_input.is_none() && !is_sdk_banner(&line) => {
                     lines.push(line)
                 }
@@ -331,6 +351,10 @@ impl Guest {
                     }
                     self.tests.on_output(output, io);
                 }
+                Output::JobLine(job, line) if self.commands.owns(job) => {
+                    self.commands.on_line(job, &line, &mut self.cluster.ledger.borrow_mut().orders)
+                }
+                Output::JobExit(job, status) if self.commands.owns(job) => self.on_command_exit(job, status, io),
                 Output::JobLine(job, line) => self.on_job_line(job, &line, io),
                 Output::JobExit(job, status) => self.on_job_exit(job, status, io),
                 Output::Slowed(factor) if factor > self.host.slowdown.get() => {
@@ -364,10 +388,11 @@ impl Guest {
             self.publish_phase();
         }
         let probe = self.advance_probes(io);
+        let client = self.advance_client(io);
         let retry = self.tests.retry_postponed(&self.host, &self.config, self.now, io);
         self.wake_neighbors(io);
         let wakeups = [self.host.machine.borrow().next_wakeup(), self.starts.restart_at, self.next_check(), retry];
-        let wakeup = wakeups.into_iter().flatten().chain(self.kill_at).chain(probe).min();
+        let wakeup = wakeups.into_iter().flatten().chain(self.kill_at).chain(probe).chain(client).min();
         io.actions.extend(wakeup.map(|at| Action::WakeAfter(at.max(self.now).since(self.now))));
         lines
     }

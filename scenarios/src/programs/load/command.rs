@@ -96,7 +96,13 @@ impl Reader {
     /// Checks the syntax of a command. The result's executable is its first word, if it has one.
     fn words(&mut self, raw: &Raw) -> Option<CommandLine> {
         let template = self.template(raw, false);
-        let Some(words) = shlex::split(&template) else {
+        let words = self.split_words(raw, &template)?;
+        Some(CommandLine { executable: words.into_iter().next().unwrap_or_default(), template })
+    }
+
+    /// Splits the command at this place as a shell would.
+    pub(super) fn split_words(&mut self, raw: &Raw, template: &str) -> Option<Vec<String>> {
+        let Some(words) = shlex::split(template) else {
             self.errors.push(raw.error("the command has an unclosed quote").help("words are split as in a shell"));
             return None;
         };
@@ -105,7 +111,7 @@ impl Reader {
             self.errors.push(raw.error(format!("`{word}` needs a shell")).help("write `sh -c '…'`"));
             return None;
         }
-        Some(CommandLine { executable: words.into_iter().next().unwrap_or_default(), template })
+        Some(words)
     }
 
     fn located(&mut self, software: &Software, line: CommandLine, place: &Raw) -> CommandLine {

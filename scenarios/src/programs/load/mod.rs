@@ -6,6 +6,7 @@ pub(super) mod container;
 mod discovery;
 mod history;
 mod life_cycle;
+mod operations;
 mod process;
 mod properties;
 mod services;
@@ -34,6 +35,8 @@ use super::paths::Paths;
 use super::template::{expand, is_name};
 use super::{Supervised, descriptor, execution_model, model_workloads, params, revisions};
 use crate::runtime::program::MAELSTROM;
+
+pub(super) use operations::declare::declare as declare_operations;
 
 /// The name of the nodes that are in no group.
 const SERVER: &str = "server";
@@ -75,14 +78,14 @@ pub(crate) fn base_directory(root: &Raw, file: &Path) -> PathBuf {
     Paths::base(file, value("recorded", "scenario"), value("program", "directory"))
 }
 
-/// Reads the program of the scenario `root`, which is in `file`.
+/// Reads the program of the scenario `root`, which is in `file` and has the text `source`.
 ///
 /// # Errors
 /// All mistakes in `[program]` and in the client's command, or why the host cannot run programs.
-pub(crate) fn load(root: &Raw, file: &Path, needs_client: bool) -> Result<Loaded, Vec<ParamError>> {
+pub(crate) fn load(root: &Raw, file: &Path, source: &str, needs_client: bool) -> Result<Loaded, Vec<ParamError>> {
     let name = root.get("protocol").unwrap_or(root);
     let missing = || vec![name.error("the table `[program]` is missing").help("write `[program]`, and its `command`")];
-    let raw = root.get("program").ok_or_else(missing)?;
+    let raw = &operations::declare::number_steps(root.get("program").ok_or_else(missing)?);
     let (mut args, errors) = parse_table(&[params::declare(raw)], raw);
     if !errors.is_empty() {
         return Err(errors);
@@ -109,6 +112,7 @@ pub(crate) fn load(root: &Raw, file: &Path, needs_client: bool) -> Result<Loaded
     reader.life_cycle(&args, raw);
     reader.log_references(root);
     reader.client(root, raw, needs_client);
+    reader.operations(&args, raw, root, source);
     // `[program.test]` may refer to templates that have yet to be discovered.
     if reader.errors.len() == test_errors {
         reader = reader.discover(&mut args, raw, root);
@@ -123,7 +127,8 @@ pub(crate) fn load(root: &Raw, file: &Path, needs_client: bool) -> Result<Loaded
     check_host(&program, &args).map_err(|why| vec![name.error(why)])?;
     let written = root.get("clients").and_then(|clients| clients.get("workload"));
     let has_clients = program.maelstrom.is_some() || test_commands::configures_clients(root, &program);
-    let workload = if has_clients { text(written).unwrap_or("kv") } else { super::test_commands::workload(&program) };
+    let usual = program.operations.as_ref().map_or("kv", |templates| templates.workload.name);
+    let workload = if has_clients { text(written).unwrap_or(usual) } else { super::test_commands::workload(&program) };
     let workload = if program.maelstrom.is_some() { maelstrom::canonical_workload(workload) } else { workload };
     let unused = raw.get(MAELSTROM).map_or_else(Vec::new, |table| Options::unused(&args, table, workload));
     if !unused.is_empty() {
@@ -173,6 +178,7 @@ fn settings(args: &Args, paths: Paths) -> Program {
         maelstrom: Options::of(args).filter(|_| args.choice("interface") == MAELSTROM),
         groups: vec![Group { name: SERVER, nodes: 0, duty: Duty::CatchUp, software: Software::default() }],
         client: None,
+        operations: None,
         tests: None,
         catalog: Default::default(),
         discovery: Default::default(),
@@ -329,11 +335,12 @@ impl Reader {
                 self.program.client = Some(Software { command: self.command(command), env, ..Software::default() });
             }
             (Some(command), true) => self.errors.push(command.error("Maelstrom nodes need no client program")),
+            (None, false) if operations::has_templates(root) => {}
             (None, false) if needs_client && test_commands::configures_clients(root, &self.program) => {
                 let error = root.get("clients").unwrap_or(program).error("the clients have no `command`");
-                self.errors.push(
-                    error.help("write `command = \"…\"` in `[clients]`: a program that turns operations into requests"),
-                );
+                self.errors.push(error.help(
+                    "write the requests in `[program.operations]`, or a client program as `command` in `[clients]`",
+                ));
             }
             (None, _) => {}
         }

@@ -2,6 +2,7 @@
 
 mod check;
 mod operations;
+mod stores;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,11 +22,12 @@ use shaketable_sim::time::Instant;
 use shaketable_sim::workload::Workload;
 
 use super::checking::model::ModelCheck;
-use super::checking::{Rules, result};
+use super::checking::{Checked, Rules, result};
 use super::config::Program;
 use super::node::Codec;
 use super::{descriptor, network};
 use operations::{MAX_KEYS, Modeled, Op, decode, encode};
+use stores::StoreChecker;
 
 /// A workload. It has the name of its model.
 struct Kind {
@@ -107,6 +109,25 @@ struct Checker {
 }
 
 impl Checker {
+    fn new(setting: &Setting<'_>) -> Checker {
+        Checker {
+            kind: named(setting.workload.name).expect("the descriptor has one workload"),
+            args: setting.plan.clients.mix.clone(),
+            rules: Rules::of(setting.plan),
+            is_scripted: setting.script.is_some(),
+            is_replicated: setting.plan.nodes > 1,
+        }
+    }
+
+    fn check(&self, history: &History<Modeled>, property: Property) -> Checked {
+        let allows_overdraft = self.args.get("overdraft").is_some() && self.args.flag("overdraft");
+        let model = ModelCheck {
+            model: models::named(self.kind.name).expect("each workload has a model"),
+            level: allows_overdraft.then_some("balanced"),
+        };
+        check::check(history, model, property, self.rules.budget)
+    }
+
     /// Returns the read that shows the effect of an operation.
     fn read_of(&self, op: Op) -> Option<Op> {
         match op {
@@ -161,29 +182,14 @@ impl HostedWorkload<Modeled> for Checker {
     }
 
     fn judge(&self, history: &History<Modeled>) -> Option<Verdict> {
-        let Kind { name, property, .. } = *self.kind;
-        let allows_overdraft = self.args.get("overdraft").is_some() && self.args.flag("overdraft");
-        let model = ModelCheck {
-            model: models::named(name).expect("each workload has a model"),
-            level: allows_overdraft.then_some("balanced"),
-        };
-        let checked = self.rules.check(property, || check::check(history, model, property, self.rules.budget));
+        let property = self.kind.property;
+        let checked = self.rules.check(property, || self.check(history, property));
         Some(checked.map_or_else(|verdict| *verdict, |()| Verdict::Pass))
     }
 }
 
 fn named(workload: &str) -> Option<&'static Kind> {
     KINDS.iter().find(|kind| kind.name == workload)
-}
-
-fn checker(setting: &Setting<'_>) -> Box<dyn HostedWorkload<Modeled>> {
-    Box::new(Checker {
-        kind: named(setting.workload.name).expect("the descriptor has one workload"),
-        args: setting.plan.clients.mix.clone(),
-        rules: Rules::of(setting.plan),
-        is_scripted: setting.script.is_some(),
-        is_replicated: setting.plan.nodes > 1,
-    })
 }
 
 /// Returns the descriptor for a workload, if it is one of these.
@@ -193,6 +199,18 @@ pub(super) fn protocol(program: &Arc<Program>, workload: &str) -> Option<Protoco
         let args = args.clone();
         Box::new(move |id: OpId, _: Option<&(Op, Value)>, rng: &mut Stream| (kind.generate)(&args, id, rng))
     };
-    let protocol = descriptor::build(program, network::agent, Codec { encode, decode }, checker, &[kind.property]);
+    let protocol = match program.operations.clone().filter(|_| kind.name == "set") {
+        Some(templates) => {
+            let properties = stores::properties(&templates);
+            let checker = move |setting: &Setting<'_>| -> Box<dyn HostedWorkload<Modeled>> {
+                Box::new(StoreChecker::new(Checker::new(setting), &templates, setting.plan))
+            };
+            descriptor::build(program, network::agent, Codec { encode, decode: stores::decode }, checker, &properties)
+        }
+        None => {
+            let checker = |setting: &Setting<'_>| Box::new(Checker::new(setting)) as Box<dyn HostedWorkload<Modeled>>;
+            descriptor::build(program, network::agent, Codec { encode, decode }, checker, &[kind.property])
+        }
+    };
     Some(protocol.workload(kind.name, kind.doc, kind.params, generator))
 }

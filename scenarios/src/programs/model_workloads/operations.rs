@@ -26,6 +26,10 @@ pub(super) enum Op {
     /// Reads this many accounts.
     Balances(usize),
     Generate,
+    /// Makes the backup with this number. Only templates have backups.
+    Backup(Key, u64),
+    /// Reads a set from the backup with this number.
+    Restore(Key, u64),
 }
 
 impl Spec for Modeled {
@@ -36,6 +40,7 @@ impl Spec for Modeled {
     fn key(op: &Op) -> Key {
         match *op {
             Op::Add(key, _) | Op::Read(key) | Op::Acquire(key, _) | Op::Release(key, _) => key,
+            Op::Backup(key, _) | Op::Restore(key, _) => key,
             Op::Transfer(..) | Op::Balances(_) | Op::Generate => Key::at(0),
         }
     }
@@ -45,7 +50,7 @@ impl Spec for Modeled {
     }
 
     fn is_read(op: &Op) -> bool {
-        matches!(op, Op::Read(_) | Op::Balances(_))
+        matches!(op, Op::Read(_) | Op::Balances(_) | Op::Backup(..) | Op::Restore(..))
     }
 
     /// An empty transaction disables the online linearizability check.
@@ -64,6 +69,8 @@ impl fmt::Display for Op {
             Op::Transfer(from, to, amount) => write!(f, "transfer {from} {to} {amount}"),
             Op::Balances(accounts) => write!(f, "balances {accounts}"),
             Op::Generate => f.write_str("generate"),
+            Op::Backup(key, number) => write!(f, "backup {key} {number}"),
+            Op::Restore(key, number) => write!(f, "restore {key} {number}"),
         }
     }
 }
@@ -79,6 +86,8 @@ fn parse(words: &[&str]) -> Option<Op> {
             Op::Balances(count.parse().ok().filter(|count| (1..=MAX_KEYS as usize).contains(count))?)
         }
         ["generate"] => Op::Generate,
+        ["backup", key, number] => Op::Backup(key.parse().ok()?, number.parse().ok()?),
+        ["restore", key, number] => Op::Restore(key.parse().ok()?, number.parse().ok()?),
         _ => return None,
     })
 }
@@ -105,6 +114,8 @@ pub(super) fn encode(op: &Op) -> Value {
         }
         Op::Balances(accounts) => json!({ "f": "read", "value": (0..accounts).map(Key::at).collect::<Vec<_>>() }),
         Op::Generate => json!({ "f": "generate", "value": null }),
+        Op::Backup(key, number) => json!({ "f": "backup", "key": key, "value": number }),
+        Op::Restore(key, number) => json!({ "f": "restore", "key": key, "value": number }),
     }
 }
 
@@ -114,8 +125,8 @@ pub(super) fn decode(op: &Op, response: &Value) -> Result<Response<Value>, Strin
     }
     let value = || response.get("value").ok_or("`value` is missing");
     Ok(Response::Ok(match *op {
-        Op::Add(..) | Op::Transfer(..) => Value::Null,
-        Op::Read(_) => numbers(value()?)?.into(),
+        Op::Add(..) | Op::Transfer(..) | Op::Backup(..) => Value::Null,
+        Op::Read(_) | Op::Restore(..) => numbers(value()?)?.into(),
         Op::Acquire(..) | Op::Release(..) => value()?.as_bool().ok_or("`value` must be true or false")?.into(),
         Op::Balances(accounts) => balances(value()?, accounts).ok_or("`value` must map accounts to integers")?,
         Op::Generate => Some(value()?).filter(|id| !id.is_null()).ok_or("`value` must be the ID")?.clone(),

@@ -5,6 +5,7 @@
 
 mod baseline;
 mod discovery;
+mod operations;
 mod readiness;
 mod sharing;
 mod workload;

@@ -12,6 +12,7 @@ use shaketable_sim::run::Coverage;
 
 use super::layout::{Page, column, unbroken};
 use crate::registry::{Bug, CHECKS, ProtocolType, WorkloadType};
+use crate::runtime::operations;
 use crate::runtime::program::{self, PROGRAM};
 use crate::scenario::tables::{SECTIONS, TOP, Tables};
 
@@ -204,6 +205,9 @@ fn write_program(page: &mut Page) {
     write_params(page, "Keys of `[program.groups.NAME]`", program::GROUP);
     write_params(page, "Keys of a group's `healthcheck`", program::HEALTHCHECK);
     write_params(page, "Keys of `[program.test]`", program::TEST);
+    write_params(page, "Keys of `[program.operations]`, beside the operations", operations::SETTINGS);
+    write_params(page, "Keys of a step of an operation", operations::STEP);
+    write_params(page, "Keys of a condition that is a table", operations::CONDITION);
     write_params(page, "Keys of a list, `NAME = { each = … }`", program::LIST);
     write_params(page, "Keys of `[clients]`", program::PROGRAM_CLIENTS);
 }

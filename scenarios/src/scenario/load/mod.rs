@@ -108,7 +108,7 @@ impl Parser<'_> {
     /// Reads the scenario. Returns `None` only if a mistake was reported.
     fn scenario(&mut self, path: &Path, text: &str) -> Option<Scenario> {
         let what = if self.runs_programs() {
-            self.program(&Selection::of(path).file).map(|protocol| (protocol, None))
+            self.program(&Selection::of(path).file, text).map(|protocol| (protocol, None))
         } else {
             self.protocol()
         };

@@ -56,8 +56,8 @@ impl Parser<'_> {
     }
 
     #[cfg(feature = "programs")]
-    pub(super) fn program(&mut self, path: &Path) -> Option<&'static ProtocolType> {
-        let loaded = crate::programs::load(self.root, path, self.tables.needs_client)
+    pub(super) fn program(&mut self, path: &Path, text: &str) -> Option<&'static ProtocolType> {
+        let loaded = crate::programs::load(self.root, path, text, self.tables.needs_client)
             .map_err(|errors| self.errors.extend(errors))
             .ok()?;
         let crate::programs::Loaded { protocol, args, workload, runtime } = loaded;
@@ -67,7 +67,7 @@ impl Parser<'_> {
     }
 
     #[cfg(not(feature = "programs"))]
-    pub(super) fn program(&mut self, _: &Path) -> Option<&'static ProtocolType> {
+    pub(super) fn program(&mut self, _: &Path, _: &str) -> Option<&'static ProtocolType> {
         let error = self.root.get("protocol")?.error("this build cannot run programs");
         self.error(error.help("enable the feature `programs` of the crate `shaketable`"));
         None

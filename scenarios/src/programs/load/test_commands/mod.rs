@@ -7,8 +7,9 @@ use shaketable_sim::param::{Args, Raw, RawKind, suggest};
 use shaketable_sim::script::Scripted;
 use shaketable_sim::time::Span;
 
+use super::operations::has_templates;
 use super::{Reader, entries, setting, text};
-use crate::programs::config::{Program, Software};
+use crate::programs::config::{Group, Program, Software};
 use crate::programs::service::Service;
 use crate::programs::test_commands::{Kind, Start, TestCommand, Tests};
 
@@ -17,16 +18,18 @@ const CONCURRENCY: u64 = 4;
 /// The keys of `[check]` that apply only to the history of clients.
 const HISTORY_KEYS: [&str; 4] = ["level", "model", "isolation", "sessions"];
 
-/// Returns whether `[clients]` has keys that only client programs use.
+/// Returns whether `[clients]` has keys that only clients use, or there are operation templates.
 pub(super) fn configures_clients(root: &Raw, program: &Program) -> bool {
-    program.tests.is_none() && root.get("clients").is_some_and(|table| !table.entries().is_empty())
+    let has_keys = root.get("clients").is_some_and(|table| !table.entries().is_empty());
+    program.tests.is_none() && (has_keys || has_templates(root))
 }
 
 impl Reader {
     /// Reads the tests of `[program]`. The groups must have been read.
     pub(super) fn test_commands(&mut self, args: &Args, raw: &Raw, root: &Raw) {
         let (table, clients) = (setting(raw, "test"), root.get("clients"));
-        if self.program.maelstrom.is_some() || clients.is_some_and(|clients| clients.get("command").is_some()) {
+        let has_command = clients.is_some_and(|clients| clients.get("command").is_some());
+        if self.program.maelstrom.is_some() || has_command || has_templates(root) {
             let error =
                 table.map(|table| table.error("test commands replace the clients, and this scenario has clients"));
             return self.errors.extend(error.map(|error| error.help("use a separate scenario for each")));
@@ -101,8 +104,12 @@ impl Reader {
             let help = suggest(name, groups.iter().map(|group| group.name));
             self.errors.push(place.error(format!("unknown group `{name}`")).help(help));
         }
-        let Software { env, user, writable, container, process, service, .. } =
-            found.unwrap_or(&groups[0]).software.clone();
+        self.machine_like(found.unwrap_or(&groups[0]))
+    }
+
+    /// Returns the software of a machine without a program, with a group's image and environment.
+    pub(super) fn machine_like(&self, group: &Group) -> Software {
+        let Software { env, user, writable, container, process, service, .. } = group.software.clone();
         Software {
             env,
             user,
@@ -111,7 +118,7 @@ impl Reader {
             process,
             // The environment may refer to links and extra hosts.
             service: Service { network: service.network, ..Service::default() },
-            log_properties: groups[0].software.log_properties.clone(),
+            log_properties: self.program.groups[0].software.log_properties.clone(),
             ..Software::default()
         }
     }
