@@ -49,7 +49,7 @@ pub(crate) struct Inspect {
     #[arg(long, conflicts_with_all = ["event", "at", "syscalls", "pcap", "gdb"])]
     pub(crate) boot: bool,
 
-    /// Perform each operation of [program.operations] without faults, and show the requests and responses
+    /// Try each operation template without faults, and show the requests and responses
     #[arg(long, conflicts_with_all = ["boot", "event", "at", "export", "syscalls", "pcap", "gdb", "seed"])]
     pub(crate) operations: bool,
 

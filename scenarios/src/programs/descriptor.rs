@@ -26,7 +26,6 @@ use shaketable_sim::workload::{NextRequest, Workload};
 use super::config::{Config, MAX_CLIENTS, OTHER_PORT, Program, READY, RESPONSES, intern};
 use super::node::{Codec, NO_UNPLANNED_EXIT, NewAgent, NodeConfig, ProgramNode, READY_AFTER_HEAL};
 use super::operations::{self, ReadEveryKey};
-use super::requests::ALL_MATCHED;
 use super::{network, params};
 use crate::runtime::operations::OPERATIONS;
 
@@ -204,7 +203,6 @@ fn hosting(program: &Program) -> Hosting {
             "no client program responded; it must write and flush one line for each operation, within `give-up`";
         required.push(Requirement { milestone: RESPONSES.name, otherwise, explains_stall: true });
     }
-    milestones.extend(program.operations.as_ref().map(|_| ALL_MATCHED));
     // Maelstrom nodes respond with messages, which `on-message` can wait for.
     let is_possible = |point: &Milestone| !is_maelstrom || !point.name.ends_with("response");
     milestones.extend(CrashPoint::MILESTONES.into_iter().filter(is_possible));

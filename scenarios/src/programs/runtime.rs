@@ -59,6 +59,7 @@ impl Runtime for Supervised {
         #[cfg(unix)]
         super::host_causes::note_start();
         EXECUTIONS.fetch_add(1, Ordering::Relaxed);
+        rehearsal::prepare(&self.0, setting);
         let usage = snapshots::Usage::begin();
         let run = || match trace {
             Some(sink) => {
@@ -73,7 +74,6 @@ impl Runtime for Supervised {
         let mut outcome = super::refusals::explain(run, |outcome| &mut outcome.run.verdict);
         controls::apply(&self.0, protocol, *setting, &mut outcome);
         outcome.diagnosis.is_restored = usage.end();
-        rehearsal::review(&self.0, setting, &mut outcome);
         maelstrom::name_n0(setting, &mut outcome.run.verdict);
         self.conclude_properties(setting, &mut outcome.run);
         if let Some(redaction) = self.0.redaction.get() {

@@ -2,7 +2,7 @@
 
 use shaketable_sim::param::{Param, Shape};
 
-use super::program::{OPEN, optional};
+use super::keys::{OPEN, optional};
 
 /// The key of `[program]` with the operation templates.
 pub(crate) const OPERATIONS: &str = "operations";

@@ -1,8 +1,11 @@
 //! The keys of `[program]`.
 
-use shaketable_sim::param::{DefaultValue, Param, Shape};
+use shaketable_sim::param::{Param, Shape};
 
+use super::keys::{OPEN, required};
 use super::operations::{OPERATIONS, SETTINGS};
+
+pub(crate) use super::keys::optional;
 
 /// The name of the protocol, and of its table.
 pub(crate) const PROGRAM: &str = "program";
@@ -37,17 +40,6 @@ pub(crate) const MAELSTROM: &str = "maelstrom";
 pub(crate) const AVAILABILITY: &str = "availability";
 
 pub(crate) const DOC: &str = "unmodified Linux programs as nodes; see docs/guides/programs.md";
-
-pub(crate) const fn optional(name: &'static str, shape: Shape, doc: &'static str) -> Param {
-    Param { name, shape, default: DefaultValue::Absent, doc }
-}
-
-const fn required(name: &'static str, shape: Shape, doc: &'static str) -> Param {
-    Param { name, shape, default: DefaultValue::Required, doc }
-}
-
-/// A table whose keys the scenario chooses.
-pub(super) const OPEN: Shape = Shape::Table(&[]);
 
 const COMMAND: Param = optional(
     "command",

@@ -20,6 +20,7 @@ mod identity;
 mod images;
 mod life_cycle;
 mod networks;
+mod operations;
 mod preemption;
 mod project;
 mod rebuilds;

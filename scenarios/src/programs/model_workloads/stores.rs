@@ -87,6 +87,10 @@ impl<'h> Additions<'h> {
         Additions(history.iter().filter_map(entry).collect())
     }
 
+    fn get(&self, key: Key, element: u64) -> Option<&'h Call> {
+        self.0.get(&(key, element)).copied()
+    }
+
     /// Returns the additions to a set that were acknowledged more than `delay` before `until`.
     fn due(&self, key: Key, delay: Span, until: Instant) -> impl Iterator<Item = (u64, &'h Call)> {
         let own = self.0.range((key, 0)..=(key, u64::MAX)).map(|((_, element), add)| (*element, *add));
@@ -95,11 +99,11 @@ impl<'h> Additions<'h> {
 
     fn check_origins(&self, view: &View<'_>, property: Property) -> Checked {
         if let Some(pair) = view.elements.windows(2).find(|pair| pair[0] == pair[1]) {
-            let about: Vec<_> = [view.call].into_iter().chain(self.0.get(&(view.key, pair[0])).copied()).collect();
+            let about: Vec<_> = [view.call].into_iter().chain(self.get(view.key, pair[0])).collect();
             return violated(property, view.describe(&format!("returned {} twice", pair[0])), &about);
         }
         for element in &view.elements {
-            let add = self.0.get(&(view.key, *element)).copied();
+            let add = self.get(view.key, *element);
             if !add.is_some_and(|add| may_precede(add, view.call)) {
                 let what = format!("returned {element}, which no operation can have written by then");
                 return violated(
@@ -128,6 +132,7 @@ pub(super) struct StoreChecker {
     has_backups: bool,
     /// The nodes that get a final read; `None` stands for any.
     replicas: Vec<Option<NodeId>>,
+    give_up: Span,
     final_reads: Instant,
     /// From this time on, a run is no longer extended for replicas that lag.
     last_reads: Instant,
@@ -142,6 +147,7 @@ impl StoreChecker {
             guarantees,
             has_backups: templates.get(BACKUP).is_some(),
             replicas: if guarantees.agree { all.collect() } else { vec![None] },
+            give_up: plan.clients.give_up,
             final_reads: final_reads_start(plan),
             last_reads: plan.heal.zip(plan.extend_to()).map_or(Instant::ZERO, |(heal, limit)| heal.at + limit),
         }
@@ -166,7 +172,7 @@ impl StoreChecker {
             let missing = additions.missing(read, self.delay(), read.call.invoked.at);
             missing.map_or(Ok(()), |missing| lacks(read, missing, CONTENTS))?;
         }
-        Ok(())
+        require(!reads.is_empty(), "no read succeeded")
     }
 
     /// Returns the last read of each set at each replica, if it is one of the final reads.
@@ -175,6 +181,12 @@ impl StoreChecker {
         let last: BTreeMap<_, _> =
             late.map(|read| ((read.key, self.guarantees.agree.then_some(read.call.node)), read)).collect();
         last.into_values().collect()
+    }
+
+    /// Returns whether an addition has had the time to reach every replica before a read.
+    fn has_spread(&self, add: Option<&Call>, read: &View<'_>) -> bool {
+        let last_effect = |add: &Call| if result(add).is_some() { end(add) } else { add.invoked.at + self.give_up };
+        add.is_none_or(|add| last_effect(add) + self.delay() < read.call.invoked.at)
     }
 
     /// A violation of convergence makes the simulator wait and read again, until `last_reads`.
@@ -188,14 +200,7 @@ impl StoreChecker {
                 let is_lost = is_last && others().all(|other| !other.has(missing.0));
                 return lacks(view, missing, if is_lost { CONTENTS } else { AGREEMENT });
             }
-            // Without more time, an addition that ended just before the reads may still be spreading.
-            let is_settled = |element: &&u64| {
-                !is_last
-                    || additions.0.get(&(view.key, **element)).is_none_or(|add| {
-                        end(add) + delay < view.call.invoked.at
-                            && (result(add).is_some() || end(add) < self.final_reads)
-                    })
-            };
+            let is_settled = |element: &&u64| !is_last || self.has_spread(additions.get(view.key, **element), view);
             for other in others() {
                 if let Some(element) = other.elements.iter().filter(is_settled).find(|element| !view.has(**element)) {
                     let what = format!("lacks {element}, which another replica has");
@@ -208,11 +213,10 @@ impl StoreChecker {
     }
 
     fn check_backups(&self, history: &History<Modeled>, additions: &Additions<'_>) -> Checked {
-        let restores = history.iter().filter(|call| matches!(call.op, Op::Restore(..))).filter_map(View::of);
         let mut is_checked = false;
-        for view in restores {
-            let is_source = |call: &&Call| matches!((call.op, view.call.op), (Op::Backup(_, one), Op::Restore(_, other)) if one == other);
-            let Some(backup) = history.iter().find(is_source) else { continue };
+        for view in history.iter().filter(|call| matches!(call.op, Op::Restore(..))).filter_map(View::of) {
+            let Op::Restore(key, number) = view.call.op else { continue };
+            let Some(backup) = history.iter().find(|call| call.op == Op::Backup(key, number)) else { continue };
             if let Some(why) = result(view.call).and_then(|ret| ret.get("unreadable")?.as_str()) {
                 return violated(
                     BACKUPS,
@@ -249,12 +253,6 @@ impl StoreChecker {
                 other => other,
             });
         }
-        if self.guarantees.are_weak() {
-            let is_evidence = |read: &View<'_>| {
-                additions.due(read.key, Span::ZERO, read.call.invoked.at).any(|(element, _)| read.has(element))
-            };
-            results.push(require(reads.iter().any(is_evidence), "no read returned an acknowledged element"));
-        }
         results
     }
 }
@@ -275,8 +273,9 @@ impl HostedWorkload<Modeled> for StoreChecker {
         if self.inner.is_scripted {
             return None;
         }
+        let is_final = since >= self.final_reads;
         // A read-back must not wait for a replica that a fault has cut off.
-        let replicas = if since >= self.final_reads { &self.replicas[..] } else { &[None] };
+        let replicas = if is_final { &self.replicas[..] } else { &[None] };
         let (early, late) = history.split_at(history.partition_point(|call| call.invoked.at < since));
         let has_read = |op: Op, node: Option<NodeId>| {
             let is_it = |call: &Call| call.op == op && node.is_none_or(|node| node == call.node);
@@ -286,9 +285,14 @@ impl HostedWorkload<Modeled> for StoreChecker {
             early.iter().filter_map(|call| if let Op::Add(key, _) = call.op { Some(key) } else { None }).collect();
         let mut reads: Vec<_> =
             keys.into_iter().flat_map(|key| replicas.iter().map(move |node| (Op::Read(key), *node))).collect();
-        if let Some(&Operation { op: Op::Backup(key, number), node, .. }) = last_backup(history) {
+        match last_backup(history) {
             // The client knows the node. Naming it skips the read while the node is down.
-            reads.insert(0, (Op::Restore(key, number), Some(node)));
+            Some(&Operation { op: Op::Backup(key, number), node, .. }) => {
+                reads.insert(0, (Op::Restore(key, number), Some(node)));
+            }
+            // Faults have prevented all backups so far.
+            _ if self.has_backups && is_final => reads.push((Op::Backup(Key::at(0), history.len() as u64), None)),
+            _ => {}
         }
         reads.retain(|(op, node)| !has_read(*op, *node));
         Some(reads)

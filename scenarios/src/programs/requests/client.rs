@@ -12,10 +12,11 @@ use shaketable_sim::protocol::internal::ProgramEvent;
 use shaketable_sim::time::{Instant, Span};
 
 use super::connection::Connection;
+use super::ledger::REQUEST;
 use super::outcome::{self, Meaning};
 use super::request::{self, Request, Values};
 use super::workloads::{BACKUP, RESTORE};
-use super::{ALL_MATCHED, Failure, Reply, Step, Template, Templates, Transport};
+use super::{Failure, Reply, Step, Template, Templates, Transport};
 use crate::programs::config::{Config, RESPONSES};
 use crate::programs::guest::Cluster;
 use crate::programs::io::Action;
@@ -110,6 +111,9 @@ impl Client {
         self.end_request();
         self.close();
         self.operation = None;
+        if let Some(Some(why)) = self.templates().mistake.get() {
+            return self.actions.push(Action::Abort(why.clone()));
+        }
         let name = body["f"].as_str().unwrap_or_default();
         let Some(index) = self.templates().operations.iter().position(|template| template.kind.name == name) else {
             return self.actions.push(Action::Abort(format!("[program.operations] has no template for `{name}`")));
@@ -212,7 +216,7 @@ impl Client {
     fn send(&mut self, step: &Step, operation: &mut Operation) -> Result<(), Failure> {
         let node = step.node(operation.target);
         let request = request::build(step, &operation.values, &self.config, self.me, node).map_err(Failure::Fatal)?;
-        self.cluster.ledger.borrow_mut().record("request", || request.show());
+        self.cluster.ledger.borrow_mut().record(REQUEST, || request.show());
         self.requests += 1;
         operation.is_sent = true;
         operation.due = self.now + self.config.client_timeout;
@@ -226,7 +230,8 @@ impl Client {
                 let socket = socket.expect("only commands have no socket");
                 let destination = (node, socket.port, socket.has_tls);
                 let is_tcp = matches!(step.transport, Transport::Tcp { .. });
-                if !self.connection.as_ref().is_some_and(|(old, to)| is_tcp && *to == destination && old.is_open()) {
+                // A broken connection is not replaced: a step may rely on the session's state.
+                if !self.connection.as_ref().is_some_and(|(_, to)| is_tcp && *to == destination) {
                     self.connect(destination)?;
                 }
                 let (connection, _) = self.connection.as_mut().expect("it is open");
@@ -283,7 +288,10 @@ impl Client {
             Meaning::Pending if self.now + POLL_INTERVAL.times(2) >= operation.give_up => {
                 return Err(unknown("`until` has not matched within `give-up`"));
             }
-            Meaning::Pending => operation.due = self.now + POLL_INTERVAL,
+            Meaning::Pending => {
+                self.cluster.ledger.borrow_mut().forget_request();
+                operation.due = self.now + POLL_INTERVAL;
+            }
             Meaning::Success(found) => {
                 operation.found = found.unwrap_or(operation.found.take());
                 if operation.step + 1 == template.steps.len() {
@@ -339,12 +347,6 @@ impl Client {
         let templates = self.templates();
         let disruptions = self.disruptions();
         let mut ledger = self.cluster.ledger.borrow_mut();
-        let is_empty =
-            value == false || value == json!([]) || (value.is_null() && template.kind.returns.is_extracted());
-        if !is_empty && ledger.matched.insert(template.kind.name) && ledger.matched.len() == templates.operations.len()
-        {
-            self.actions.push(Action::Reached(ALL_MATCHED));
-        }
         let key = operation.values["key"].as_str().unwrap_or_default().to_owned();
         let number = operation.values["value"].as_u64().unwrap_or(0);
         let mut response = json!({ "type": "ok", "value": value, "line": template.steps[operation.step].line });

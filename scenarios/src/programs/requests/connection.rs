@@ -71,7 +71,7 @@ impl Connection {
         self.examine_at = Some(now);
     }
 
-    pub(super) fn is_open(&self) -> bool {
+    fn is_open(&self) -> bool {
         self.ending.is_none()
     }
 

@@ -1,17 +1,18 @@
 //! What the clients of one run share.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use shaketable_sim::id::NodeId;
 
 use super::commands::Orders;
 use super::request::Values;
 
+/// The label of a request in a transcript.
+pub(super) const REQUEST: &str = "request";
+
 #[derive(Default)]
 pub(in crate::programs) struct Ledger {
     pub(in crate::programs) orders: Orders,
-    /// The operations whose template has given a result.
-    pub(super) matched: BTreeSet<&'static str>,
     /// The acknowledged backups by number, each with its node and its saved values.
     pub(super) backups: BTreeMap<u64, (NodeId, Values)>,
     /// The acknowledged elements that have not had `durable-within` without a fault. Each has the
@@ -27,6 +28,13 @@ impl Ledger {
         let volatile =
             self.volatile.iter().filter(move |((set, _), before)| set == key && **before != Some(disruptions));
         volatile.map(|((_, element), _)| *element)
+    }
+
+    /// Drops the last request from the transcript, because it is repeated.
+    pub(super) fn forget_request(&mut self) {
+        if let Some(transcript) = &mut self.transcript {
+            transcript.truncate(transcript.iter().rposition(|line| line.starts_with(REQUEST)).unwrap_or(0));
+        }
     }
 
     pub(super) fn record(&mut self, label: &str, text: impl FnOnce() -> String) {

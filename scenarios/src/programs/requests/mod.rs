@@ -27,7 +27,6 @@ pub(super) mod workloads;
 use std::sync::OnceLock;
 
 use shaketable_sim::id::NodeId;
-use shaketable_sim::node::Milestone;
 use shaketable_sim::param::ParamError;
 use shaketable_sim::plan::ClientPlan;
 use shaketable_sim::time::Span;
@@ -38,9 +37,6 @@ use workloads::{OperationType, WorkloadType};
 
 pub(super) use client::Client;
 pub(super) use ledger::Ledger;
-
-pub(super) const ALL_MATCHED: Milestone =
-    Milestone { name: "templates-matched", doc: "each operation template has had a result" };
 
 /// The most bytes in a response, before and after decompression.
 const MAX_RESPONSE: usize = 4 << 20;
@@ -54,9 +50,7 @@ pub(super) struct Templates {
     pub(super) guarantees: Guarantees,
     /// `timeout` and `give-up` as the scenario states them. Generated runs may have others.
     pub(super) timeouts: (Span, Span),
-    /// Whether a rehearsal may overrule a verdict. A saved case has passed one.
-    pub(super) is_rehearsed: bool,
-    /// The error that the rehearsal has found, once a run has needed it.
+    /// The error that the rehearsal has found. A saved case has passed one, and gets no other.
     pub(super) mistake: OnceLock<Option<String>>,
 }
 
@@ -125,7 +119,7 @@ impl Templates {
         self.operations.iter().find(|template| template.kind.name == name)
     }
 
-    /// Returns an error for each operation that clients with this plan invoke, and that has no template.
+    /// Returns an error for each operation that these clients invoke and that has no template.
     pub(super) fn missing(&self, clients: &ClientPlan) -> Vec<ParamError> {
         if clients.workload != self.workload.name {
             return vec![ParamError::new(0..0, format!("the templates are for the workload `{}`", self.workload.name))];

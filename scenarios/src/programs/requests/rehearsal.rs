@@ -9,17 +9,15 @@ use shaketable_sim::id::{ClientId, NodeId, OpId, RequestId};
 use shaketable_sim::plan::Plan;
 use shaketable_sim::protocol::Setting;
 use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Verdict;
 use shaketable_sim::time::Span;
 
 use super::workloads::{Expected, Returns};
-use super::{ALL_MATCHED, Template, Templates};
+use super::{Template, Templates};
 use crate::programs::config::{Config, Program};
 use crate::programs::guest::Cluster;
 use crate::programs::io::Action;
 use crate::programs::startup::Startup;
 use crate::programs::{Supervised, printable};
-use crate::registry::{Abort, AnyService, Outcome};
 
 /// An operation is repeated after pauses that double up to this, because a cluster that is ready
 /// may not have a leader yet.
@@ -148,25 +146,16 @@ fn rehearse(program: &Arc<Program>, setting: &Setting<'_>, show: &mut dyn FnMut(
     Rehearsal { templates, config: &config, cluster: &cluster, startup, node: 0, operations: 0 }.run(show)
 }
 
-/// Withdraws a verdict that a wrong template explains. A pass needs no rehearsal if every template
-/// has had a result in it.
-pub(in crate::programs) fn review(program: &Arc<Program>, setting: &Setting<'_>, outcome: &mut Outcome<AnyService>) {
-    let Some(templates) = program.operations.as_ref().filter(|templates| templates.is_rehearsed) else { return };
-    let has_matched = outcome.run.coverage.milestones.get(ALL_MATCHED.name).is_some_and(|count| *count > 0);
-    if (outcome.run.verdict == Verdict::Pass && has_matched) || outcome.diagnosis.abort.is_some() {
-        return;
-    }
-    let mistake = templates.mistake.get_or_init(|| match rehearse(program, setting, &mut |_| {}) {
-        Err(Problem::Template(why)) => Some(why),
-        Ok(()) | Err(Problem::Cluster(_)) => None,
-    });
-    if let Some(why) = mistake {
-        outcome.diagnosis.abort = Some(Abort::CannotSimulate);
-        outcome.run.verdict = Verdict::Inconclusive(format!(
-            "{} this scenario: a template fails without faults, in {why}\n\
-             `inspect --operations` shows the requests and responses",
-            Abort::CannotSimulate
-        ));
+/// Rehearses before the first run. If a template does not work, each run then ends at its first
+/// operation. A cluster that does not start is left to the runs, which report it.
+pub(in crate::programs) fn prepare(program: &Arc<Program>, setting: &Setting<'_>) {
+    if let Some(templates) = &program.operations {
+        templates.mistake.get_or_init(|| match rehearse(program, setting, &mut |_| {}) {
+            Err(Problem::Template(why)) => Some(format!(
+                "a template fails without faults, in {why}\n`inspect --operations` shows the requests and responses"
+            )),
+            Ok(()) | Err(Problem::Cluster(_)) => None,
+        });
     }
 }
 

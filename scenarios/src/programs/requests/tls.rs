@@ -174,3 +174,51 @@ impl ActiveKeyExchange for KeyExchange {
         self.group
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use rustls::pki_types::PrivatePkcs8KeyDer;
+    use rustls::sign::{CertifiedKey, SingleCertAndKey};
+    use rustls::{ServerConfig, ServerConnection, SupportedProtocolVersion, version};
+
+    use super::*;
+
+    /// Returns the client's records in an exchange with a server of this version.
+    fn exchange(version: &'static SupportedProtocolVersion) -> Vec<u8> {
+        let ed25519 = b"\x30\x2e\x02\x01\x00\x30\x05\x06\x03\x2b\x65\x70\x04\x22\x04\x20";
+        let key = PrivatePkcs8KeyDer::from([&ed25519[..], &[7; 32]].concat());
+        let provider = Arc::clone(CONFIG.crypto_provider());
+        let key = provider.key_provider.load_private_key(key.into()).unwrap();
+        let identity = SingleCertAndKey::from(CertifiedKey::new(vec![b"no certificate".to_vec().into()], key));
+        let builder = ServerConfig::builder_with_details(provider, Arc::new(Constant));
+        let config = builder.with_protocol_versions(&[version]).unwrap().with_no_client_auth();
+        let mut config = config.with_cert_resolver(Arc::new(identity));
+        // With the same generator, its session would get the ID that the client has chosen.
+        config.session_storage = Arc::new(rustls::server::NoServerSessionStorage {});
+        let mut server = ServerConnection::new(Arc::new(config)).unwrap();
+        server.writer().write_all(b"response").unwrap();
+        let mut client = Tls::new("n1").unwrap();
+        client.write(b"request");
+        let (mut sent, mut request, mut response) = (Vec::new(), Vec::new(), Vec::new());
+        for round in 0..3 {
+            assert!(round > 0 || !client.is_established());
+            let records = client.take_records();
+            server.read_tls(&mut &records[..]).unwrap();
+            server.process_new_packets().unwrap();
+            sent.extend(records);
+            let mut records = Vec::new();
+            server.write_tls(&mut records).unwrap();
+            assert_eq!(client.read(&records, &mut response), Ok(false));
+        }
+        drop(server.reader().read_to_end(&mut request));
+        assert_eq!((&request[..], &response[..]), (&b"request"[..], &b"response"[..]));
+        sent
+    }
+
+    #[test]
+    fn both_versions_carry_data_in_the_same_bytes_each_time() {
+        for version in [&version::TLS12, &version::TLS13] {
+            assert_eq!(exchange(version), exchange(version));
+        }
+    }
+}

@@ -37,7 +37,7 @@ pub(super) const BUGS: [(&str, &[&str]); 13] = [
     ("GIVES_UP", STOPS),
 ];
 
-const SHAPES: u64 = 7;
+const SHAPES: u64 = 9;
 
 /// The program is in an image, and the other workloads run it from there too.
 const PROGRAM: &str = "./images/counter/counter";
@@ -66,6 +66,8 @@ impl System {
             3 => ("db", system.services()),
             4 => ("db", system.compose()),
             5 => ("db", system.harness()),
+            6 => ("n1", system.node() + &system.operations()),
+            7 => ("db", system.service() + &system.operations()),
             _ => ("db", system.application()),
         };
         let at = duration_ms * system.rng.between(35, 48) / 100;
@@ -115,9 +117,27 @@ impl System {
         format!("nodes = 1\n[program]\ncommand = '{PROGRAM} serve {{data}}'\nlog.ready = 'listening'\n{start}")
     }
 
+    /// The only service of a Compose file.
+    fn service(&mut self) -> String {
+        let restart = self.pick(&["no", "on-failure", "always"]);
+        let compose =
+            format!("services: {{ db: {{ image: counter, command: /counter serve /state, restart: '{restart}' }} }}");
+        file(&self.directory, "compose.yaml", &compose);
+        "[program]\ncompose = 'compose.yaml'\ngroups.db.log.ready = 'listening'\n".to_owned()
+    }
+
+    fn operations(&mut self) -> String {
+        let templates = "port = 7000\nwrite = { tcp = '{value}', ok = '^[0-9]', rejected = '^-1' }\nread = { tcp = '?', absent = '^0$' }";
+        format!("[program.operations]\n{templates}\n[clients]\ntimeout = '150ms'\n{}", self.load())
+    }
+
     fn clients(&mut self) -> String {
+        format!("[clients]\ncommand = '{PROGRAM} client'\n{}", self.load())
+    }
+
+    fn load(&mut self) -> String {
         let load = self.pick(&["count = 1\nreads = 0", "count = 2\nreads = 25", "count = 2\nreads = 0\nloop = 'open'"]);
-        format!("[clients]\ncommand = '{PROGRAM} client'\nworkload = 'register'\nkeys = 1\npause = '150ms'\n{load}\n")
+        format!("workload = 'register'\nkeys = 1\npause = '150ms'\n{load}\n")
     }
 
     fn tests(&mut self) -> String {

@@ -86,8 +86,7 @@ impl Reader {
             nodes,
             guarantees,
             timeouts: (limit("timeout"), limit("give-up")),
-            is_rehearsed: root.get("recorded").is_none(),
-            mistake: OnceLock::new(),
+            mistake: root.get("recorded").map_or_else(OnceLock::new, |_| None.into()),
         };
         self.check_guarantees(&templates, table, root);
         self.program.client = Some(software);
