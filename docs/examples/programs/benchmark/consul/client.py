@@ -1,1 +1,0 @@
-../../consul/client.py

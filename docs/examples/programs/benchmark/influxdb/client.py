@@ -1,1 +1,0 @@
-../../influxdb/client.py
