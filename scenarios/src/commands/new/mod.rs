@@ -21,7 +21,7 @@ pub(crate) struct New {
     #[arg(long, value_name = "DIR|URL")]
     pub(crate) source: Option<String>,
 
-    /// Generate scenarios and a client for an unmodified program instead of a crate
+    /// Generate scenarios for an unmodified program instead of a crate
     #[arg(long, conflicts_with = "source")]
     pub(crate) program: bool,
 }
@@ -41,12 +41,13 @@ const FILES: [(&str, &str); 8] = [
 ];
 
 /// Files of `new --program`.
-const PROGRAM_FILES: [(&str, &str); 5] = [
+const PROGRAM_FILES: [(&str, &str); 6] = [
     (".gitignore", "/shaketable-out\n"),
     ("server.py", include_str!("program/server.py")),
-    ("client.py", include_str!("program/client.py")),
     ("faults.toml", include_str!("program/faults.txt")),
     ("stale-cache.toml", include_str!("program/stale-cache.txt")),
+    ("client.py", include_str!("program/client.py")),
+    ("client.toml", include_str!("program/client.txt")),
 ];
 
 /// Creates the crate, and prints the next steps.
@@ -71,12 +72,14 @@ pub(super) fn new(args: &New) -> io::Result<Exit> {
                 return wrong(format!("cannot write {}: {error}", args.path.join(file).display()));
             }
         }
-        let run = |file| command(&format!("run {}", crate::output::shell::quoted(&args.path.join(file))));
+        let step = |verb, file| command(&format!("{verb} {}", crate::output::shell::quoted(&args.path.join(file))));
         print(&format!(
-            "Created {name} with a small server, its client and two scenarios. The first passes, and the second \
-             finds a stale read:\n\n  {}\n  {}\n",
-            run("faults.toml"),
-            run("stale-cache.toml")
+            "Created {name} with a small server, and scenarios whose operations are templates. These commands show \
+             the requests, pass, and find a stale read:\n\n  {}\n  {}\n  {}\n\n\
+             To test a client library as well, start from client.toml and client.py.\n",
+            step("inspect --operations", "faults.toml"),
+            step("run", "faults.toml"),
+            step("run", "stale-cache.toml")
         ))?;
         return Ok(Exit::Pass);
     }
