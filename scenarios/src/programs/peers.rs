@@ -45,7 +45,7 @@ pub(super) struct Peers {
     local: BTreeMap<(NodeId, NodeId), bool>,
     /// Whether a program has asked for a period without faults.
     pub(super) has_quiet_periods: bool,
-    /// How often a fault has begun or ended, or a program has exited.
+    /// How often a fault has begun or ended, or a program has exited, since time 0.
     pub(super) disruptions: u64,
 }
 

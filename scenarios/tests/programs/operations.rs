@@ -109,6 +109,7 @@ fn a_store_that_buffers_is_held_to_its_bounds() {
     project.run(&set("delayed", "visible-within = '350ms'", ""), 0);
     project.run(&set("delayed", "visible-within = '350ms'", POWER_LOSS), 0);
     shows(&project.run(&set("delayed", "visible-within = '50ms'", ""), 1), &["invariant/set-contents", "lacks"]);
+    shows(&project.run(&set("buffered", "visible-within = '1h'", &fault), 3), &["no element is older"]);
     // A bound on visibility excuses no loss.
     shows(&project.run(&set("buffered", "visible-within = '1s'", &fault), 1), &["invariant/set-contents", "lacks"]);
 }

@@ -208,6 +208,10 @@ impl StoreChecker {
                 }
             }
         }
+        let has_due =
+            last.iter().any(|view| additions.due(view.key, self.delay(), view.call.invoked.at).next().is_some());
+        let lags = last.iter().any(|view| additions.missing(view, Span::ZERO, view.call.invoked.at).is_some());
+        require(!lags || has_due, "no element is older than `visible-within`")?;
         let has_pair = last.windows(2).any(|pair| pair[0].key == pair[1].key);
         require(has_pair || !self.guarantees.agree, "no set was read at two replicas in the end")
     }
@@ -218,16 +222,12 @@ impl StoreChecker {
             let Op::Restore(key, number) = view.call.op else { continue };
             let Some(backup) = history.iter().find(|call| call.op == Op::Backup(key, number)) else { continue };
             if let Some(why) = result(view.call).and_then(|ret| ret.get("unreadable")?.as_str()) {
-                return violated(
-                    BACKUPS,
-                    view.describe(&format!("cannot read the backup: {why}")),
-                    &[backup, view.call],
-                );
+                let what = format!("cannot read the backup: {why}");
+                return violated(BACKUPS, view.describe(&what), &[backup, view.call]);
             }
             additions.check_origins(&view, BACKUPS)?;
-            if let Some((element, add)) =
-                additions.missing(&view, self.delay(), backup.invoked.at).filter(|_| !self.may_lag(&view))
-            {
+            let missing = additions.missing(&view, self.delay(), backup.invoked.at);
+            if let Some((element, add)) = missing.filter(|_| !self.may_lag(&view)) {
                 let what = format!("lacks the element {element}, which was acknowledged before the backup");
                 return violated(BACKUPS, view.describe(&what), &[add, backup, view.call]);
             }

@@ -331,9 +331,8 @@ impl Client {
                 return self.respond(id, json!({ "type": "ok", "value": [], "unreadable": why, "line": step.line }));
             }
             End::Failure(Failure::Fatal(why)) => {
-                return self
-                    .actions
-                    .push(Action::Abort(printable(&format!("line {}: {}: {why}", step.line, step.name))));
+                let why = format!("line {}: {}: {why}", step.line, step.name);
+                return self.actions.push(Action::Abort(printable(&why)));
             }
             End::Failure(Failure::Unsent(why)) if !operation.has_effect => ("fail", why),
             End::Failure(Failure::Unsent(why) | Failure::Unanswered(why)) => ("info", why),

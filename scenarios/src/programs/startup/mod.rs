@@ -214,6 +214,7 @@ the start-up took {end}; {LIMIT}"
             member.guest.receive(packet, &io(member.clock + self.now, &mut self.rng));
         }
         self.set_head_starts();
+        self.cluster.peers.borrow_mut().disruptions = 0;
         for Member { guest, .. } in &mut self.members {
             guest.checking = Checking::Never;
         }
