@@ -22,7 +22,7 @@ fn compare(project: &Project, command: &str, code: i32) -> String {
         assert_eq!(output.code, Some(code), "{}{}", output.stdout, output.stderr);
         let has_restored = output.stderr.contains("note: restored") && !output.stderr.contains("restored 0");
         assert_eq!(has_restored, memory != "0", "{}", output.stderr);
-        // Both machines of `SHARING` keep their log open, which limits the power loss but not the snapshots.
+        // Both machines of `SHARING` keep their log open, which limits only the power loss.
         let notes = output.stderr.replace("warning: a power loss cannot undo changes to /shared/log", "");
         assert!(!notes.contains("warning"), "{notes}");
         let path = project.0.join("result");
