@@ -39,8 +39,8 @@ fn compare(project: &Project, command: &str, pointer: &str, code: i32) -> String
 #[test]
 fn state_is_restored_exactly_or_runs_from_the_start() {
     let project = Project::new("states", "kinds");
-    let restored = "maps deleted listing attribute holes settings flags memfd lock";
-    let refused = "tmpfile seal memfd-mode memfd-lock held-lock mapped-lock owner signal protected private other-name \
+    let restored = "maps deleted listing attribute holes settings flags memfd lock tmpfile";
+    let refused = "seal memfd-mode memfd-lock held-lock mapped-lock owner signal protected private other-name \
                    replaced fifo symlink no-directory no-cwd segment no-segment";
     for (kinds, is_refused) in [(restored, false), (refused, true)] {
         for kind in kinds.split(' ') {
@@ -48,6 +48,7 @@ fn state_is_restored_exactly_or_runs_from_the_start() {
             let text = project.expect(&["run", "s.toml", "--twice", "--jobs=1", "--snapshot-memory=1GiB"], 0);
             assert!(!text.contains(MISMATCH), "{kind}: {text}");
             assert_eq!(text.contains("snapshots do not cover"), is_refused, "{kind}: {text}");
+            assert_eq!(text.contains("(on n1)"), is_refused, "{kind}: {text}");
             assert_eq!(text.contains("restored 0 "), is_refused, "{kind}: {text}");
         }
     }
@@ -57,7 +58,8 @@ fn state_is_restored_exactly_or_runs_from_the_start() {
 fn a_snapshot_does_not_hide_a_bug_after_publishing_an_unnamed_file() {
     let project = Project::new("states", "publish");
     write_scenario(&project, "tmpfile bug", "0..10");
-    assert!(compare(&project, "run --jobs=1", "", 1).contains("O_TMPFILE"));
+    let text = compare(&project, "run --jobs=1", "", 1);
+    assert!(!text.contains("restored 0 ") && !text.contains(MISMATCH), "{text}");
 }
 
 #[test]
