@@ -79,7 +79,7 @@ impl Recording {
                     cache::count_restore();
                     return Ok(count);
                 }
-                Err(cause) => cache::note(&cause.0),
+                Err(cause) => self.cluster.note(&cause.0),
             }
             self.avoids_snapshots = true;
         }
@@ -100,7 +100,7 @@ impl Recording {
         }
         match self.cluster.save() {
             Ok(saved) => self.snapshots.extend(pool::reserve(saved.bytes).map(|room| (self.steps.len(), saved, room))),
-            Err(cause) => cache::note(&cause.0),
+            Err(cause) => self.cluster.note(&cause.0),
         }
     }
 
@@ -208,7 +208,7 @@ impl Player {
             match (cluster.exposed_state(machine), found) {
                 _ if self.has_ended => break result?,
                 (Some(state), _) => {
-                    cache::note(&format!("snapshots do not cover {state}"));
+                    self.recording.cluster.note(&format!("snapshots do not cover {state}"));
                     self.recording.avoids_snapshots = true;
                     self.recording.discard_cluster();
                 }

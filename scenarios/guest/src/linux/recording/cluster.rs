@@ -44,6 +44,12 @@ impl Cluster {
         Ok(())
     }
 
+    /// Reports why these machines cannot use a snapshot.
+    pub(super) fn note(&self, cause: &str) {
+        let names: Vec<&str> = self.kernels.iter().map(|kernel| kernel.config.name.as_str()).collect();
+        crate::cache::note(&format!("{cause} (on {})", names.join(", ")));
+    }
+
     /// Returns the state that a guest has used although snapshots do not cover it.
     pub(super) fn exposed_state(&self, machine: usize) -> Option<&'static str> {
         let Exposure::Noticed(state) = self.kernels.get(machine)?.exposure else { return None };
