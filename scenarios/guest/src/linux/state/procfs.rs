@@ -15,6 +15,6 @@ pub(in crate::linux) struct Procfs {
     pub(in crate::linux) entered: bool,
     /// The descriptors that were opened here, by process. They may have been closed since.
     pub(in crate::linux) open: BTreeSet<(Tid, Fd)>,
-    /// The process at [`HOST_PROCESS`].
+    /// The process at `HOST_PROCESS`.
     pub(in crate::linux) mounted: Option<(Tid, Pid)>,
 }
