@@ -74,6 +74,8 @@ pub(crate) struct Epoll<T> {
     start: u64,
     /// The interests that may be ready.
     changes: Changes,
+    /// The number of interests above which an addition looks for closed files.
+    sweep_above: usize,
 }
 
 impl<T: Duplicate + 'static> Duplicate for Epoll<T> {
@@ -90,7 +92,7 @@ impl<T: Duplicate + 'static> Duplicate for Epoll<T> {
 impl<T: Pollable> Epoll<T> {
     pub(crate) fn new() -> Epoll<T> {
         let (interests, by_descriptor, changes) = Default::default();
-        Epoll { interests, by_descriptor, next_key: 0, start: 0, changes }
+        Epoll { interests, by_descriptor, next_key: 0, start: 0, changes, sweep_above: 0 }
     }
 
     fn find(&self, fd: i32, file: &Rc<T>) -> Option<u64> {
@@ -114,10 +116,14 @@ impl<T: Pollable> Epoll<T> {
 
     /// Forgets closed files, and makes the end of the keys the end of a search.
     fn tidy(&mut self) {
-        for key in self.changes.since(0) {
-            if self.interests.get(&key).is_none_or(|interest| interest.file.strong_count() == 0) {
-                self.extract(key);
+        if self.interests.len() > self.sweep_above {
+            for key in self.changes.since(0) {
+                if self.interests.get(&key).is_none_or(|interest| interest.file.strong_count() == 0) {
+                    self.extract(key);
+                }
             }
+            // A sweep for each addition would take quadratic time.
+            self.sweep_above = 2 * self.interests.len();
         }
         while let Some(&key) = self.interests.keys().next().filter(|&&key| key < self.start) {
             self.extract(key).into_iter().for_each(|interest| self.push(interest));
