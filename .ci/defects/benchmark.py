@@ -1,5 +1,5 @@
 #!/usr/bin/env -S python3 -B
-"""Measures how much CPU time `shaketable hunt` needs to find published defects of real servers.
+"""Measures how much CPU time `shaketable hunt` needs to find published and planted defects.
 
 docs/examples/programs/benchmark/README.md describes the method. Repeating a command resumes it. The
 exit code is 1 if a control fails, or if a hunt cannot run or is nondeterministic.
@@ -13,10 +13,10 @@ from functools import partial
 from pathlib import Path
 
 from hunts import Finding, Hunt, Options, Result
-from manifest import ROOT, STORE, SYSTEMS, Defect, Error, System, load
+from manifest import BINARY, SEED_DISTANCE, STORE, Defect, Error, Selection, System, catalog, select
 
-Selection = list[tuple[System, Defect]]
 Hunts = dict[tuple[str, str, str], Hunt]
+"""The hunts from one first seed, by system, version and scenario."""
 
 
 def attribute(system: System, version: str, scenario: str, finding: Finding) -> Defect | None:
@@ -53,36 +53,93 @@ def control_cell(defect: Defect, result: Result, budget: float) -> str:
     return doubt(defect, result) or f"passes for {min(result.seconds, budget):.0f} s"
 
 
-def is_done(hunt: Hunt, selection: Selection, budget: float, result: Result) -> bool:
+def is_done(hunt: Hunt, selection: Selection, budget: float, controls: str, result: Result) -> bool:
     """A hunt ends before its budget only if it has found all its defects, and is no control."""
-    defects = [defect for system, defect in selection if system is hunt.system and defect.scenario == hunt.scenario]
-    return result.seconds >= budget or not any(
-        defect.control == hunt.version
-        or (defect.affected == hunt.version and time_to_find(hunt.system, defect, result, budget) is None)
-        for defect in defects
-    )
-
-
-def print_defects(selection: Selection, hunts: Hunts, budget: float) -> None:
-    print("| system | defect | symptom | CPU time | control |\n|---|---|---|--:|---|")
-    found = []
+    if result.seconds >= budget:
+        return True
     for system, defect in selection:
+        if system is not hunt.system or defect.scenario != hunt.scenario:
+            continue
+        if defect.control == hunt.version and controls != "skip":
+            return False
+        if defect.affected == hunt.version and time_to_find(system, defect, result, budget) is None:
+            return False
+    return True
+
+
+def hunt_keys(selection: Selection, controls: str) -> list[tuple[str, str, str]]:
+    keys = []
+    for system, defect in selection:
+        if controls != "only":
+            keys.append((system.name, defect.affected, defect.scenario))
+        if controls != "skip" and defect.control:
+            keys.append((system.name, defect.control, defect.scenario))
+    return list(dict.fromkeys(keys))
+
+
+def plan_hunts(selection: Selection, options: Options) -> Hunts:
+    systems = {system.name: system for system, _ in selection}
+    return {
+        (name, version, scenario): Hunt(systems[name], version, scenario, options)
+        for name, version, scenario in hunt_keys(selection, "also")
+    }
+
+
+def control_results(system: System, defect: Defect, seeds: dict[int, Hunts]) -> list[Result]:
+    if not defect.control:
+        return []
+    return [hunts[system.name, defect.control, defect.scenario].result for hunts in seeds.values()]
+
+
+def measure(system: System, defect: Defect, seeds: dict[int, Hunts], budget: float) -> tuple[list[str], int]:
+    """Returns a cell for each first seed and one for the control, and the number of hunts that found the defect."""
+    cells = []
+    found = 0
+    for hunts in seeds.values():
         result = hunts[system.name, defect.affected, defect.scenario].result
         seconds = time_to_find(system, defect, result, budget)
-        missed = doubt(defect, result) or f"missed in {min(result.seconds, budget):.0f} s"
-        control, counts = "none", seconds is not None
-        if defect.control:
-            fixed = hunts[system.name, defect.control, defect.scenario].result
-            control = f"{defect.control}: {control_cell(defect, fixed, budget)}"
-            counts = counts and not control_fails(defect, fixed)
-        found += [system.name] if counts else []
-        took = missed if seconds is None else f"{seconds:.0f} s"
-        link = f"[{defect.name}]({defect.url})"
-        print(f"| {system.name} {defect.affected} | {link} | {defect.symptom} | {took} | {control} |")
-    print(f"\ndefects found: {len(found)} of {len(selection)}; systems with a defect found: {len(set(found))}")
+        if seconds is None:
+            cells.append(doubt(defect, result) or f"missed in {min(result.seconds, budget):.0f} s")
+        else:
+            cells.append(f"{seconds:.0f} s")
+            found += 1
+    controls = control_results(system, defect, seeds)
+    outcomes = dict.fromkeys(control_cell(defect, result, budget) for result in controls)
+    cells.append(f"{defect.control}: {', '.join(outcomes)}" if controls else "none")
+    if any(control_fails(defect, result) for result in controls):
+        found = 0
+    return cells, found
 
 
-def print_hunts(hunts: Hunts) -> None:
+def kind(defect: Defect) -> str:
+    if not defect.planted:
+        return "published"
+    return "planted, with a witness" if defect.witness else "planted, without a witness"
+
+
+def print_set(name: str, selection: Selection, seeds: dict[int, Hunts], budget: float) -> None:
+    columns = " | ".join(f"from {seed}" for seed in seeds)
+    print(f"\n## The {name} set\n\n| system | defect | symptom | {columns} | control |")
+    print(f"|---|---|---|{'--:|' * len(seeds)}---|")
+    totals: dict[str, list[int]] = {}
+    for system, defect in selection:
+        cells, found = measure(system, defect, seeds, budget)
+        totals.setdefault(kind(defect), []).append(found)
+        if defect.planted:
+            symptom = "not shown" if name == "held-out" else defect.symptom
+            labels = [system.name, defect.name if defect.witness else f"{defect.name} (no witness)", symptom]
+        else:
+            labels = [f"{system.name} {defect.affected}", f"[{defect.name}]({defect.url})", defect.symptom]
+        print(f"| {' | '.join(labels + cells)} |")
+    print("\n| kind | defects | found from some seed | from every seed | successful hunts |\n|---|--:|--:|--:|--:|")
+    for label, counts in totals.items():
+        some = len(counts) - counts.count(0)
+        every = counts.count(len(seeds))
+        print(f"| {label} | {len(counts)} | {some} | {every} | {sum(counts)} of {len(counts) * len(seeds)} |")
+
+
+def print_hunts(seed: int, hunts: Hunts) -> None:
+    print(f"\n## Hunts from seed {seed}")
     print("\n| hunt | CPU time | runs | passed | inconclusive | symptoms of |\n|---|--:|--:|--:|--:|---|")
     notes: dict[str, str] = {}
     for hunt in hunts.values():
@@ -102,12 +159,15 @@ def print_hunts(hunts: Hunts) -> None:
     print("".join(f"\n- {subject} {details}" for subject, details in notes.items()))
 
 
-def main() -> int:
+def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", type=Path, default=ROOT / "target/release/shaketable")
+    parser.add_argument("--binary", type=Path, default=BINARY)
     parser.add_argument("--store", type=Path, default=STORE, help="the directory for packages and results")
     parser.add_argument("--for", dest="budget", type=float, default=1800, help="CPU seconds for each hunt")
-    parser.add_argument("--from", dest="first_seed", type=int, default=0, help="the first seed of each hunt")
+    seeds = [0, SEED_DISTANCE, 2 * SEED_DISTANCE]
+    parser.add_argument("--from", dest="seeds", type=int, nargs="+", default=seeds, help="the first seeds")
+    parser.add_argument("--set", choices=["tuning", "held-out"], help="select the defects of one set")
+    parser.add_argument("--controls", choices=["also", "only", "skip"], default="also", help="whether to run controls")
     parser.add_argument("--strategy", help="use this strategy instead of the default")
     parser.add_argument("--only", default="", help="a regular expression that selects defects, such as 'etcd #2877'")
     parser.add_argument("--hunts", default="", help="run only the hunts that match, such as 'etcd 3.4.23 single'")
@@ -115,32 +175,35 @@ def main() -> int:
     args = parser.parse_args()
     if not args.budget > 0:
         raise Error("--for must be positive")
-    options = Options(args.binary.resolve(), args.store.resolve(), args.strategy, args.first_seed)
-    systems = [load(path.parent) for path in sorted(SYSTEMS.glob("*/defects.toml"))]
-    selection = [
-        (system, defect)
-        for system in systems
-        for defect in system.defects
-        if re.search(args.only, f"{system.name} {defect.name}")
-    ]
-    hunts: Hunts = {}
-    for system, defect in selection:
-        for version in filter(None, [defect.affected, defect.control]):
-            if (key := (system.name, version, defect.scenario)) not in hunts:
-                hunts[key] = Hunt(system, version, defect.scenario, options)
-    chosen = [hunt for hunt in hunts.values() if re.search(args.hunts, hunt.name)]
+    return args
+
+
+def main() -> int:
+    args = parse_arguments()
+    sets = select(catalog(), args.only, args.set)
+    selection = [entry for members in sets.values() for entry in members]
+    seeds = {
+        seed: plan_hunts(selection, Options(args.binary.resolve(), args.store.resolve(), args.strategy, seed))
+        for seed in args.seeds
+    }
+    chosen = [hunts[key] for hunts in seeds.values() for key in hunt_keys(selection, args.controls)]
+    chosen = [hunt for hunt in chosen if re.search(args.hunts, hunt.name)]
     if not chosen:
         raise Error("no hunt is selected")
     if not args.report:
         for hunt in chosen:
             print(f"hunting in {hunt.directory}", file=sys.stderr, flush=True)
-            hunt.run(partial(is_done, hunt, selection, args.budget))
-    print_defects(selection, hunts, args.budget)
-    print_hunts(hunts)
-    return any(hunt.result.error or hunt.result.nondeterministic for hunt in chosen) or any(
-        control_fails(defect, hunts[system.name, defect.control, defect.scenario].result)
+            hunt.run(partial(is_done, hunt, selection, args.budget, args.controls))
+    for name, members in sets.items():
+        print_set(name, members, seeds, args.budget)
+    for seed, hunts in seeds.items():
+        print_hunts(seed, hunts)
+    if any(hunt.result.error or hunt.result.nondeterministic for hunt in chosen):
+        return 1
+    return any(
+        control_fails(defect, result)
         for system, defect in selection
-        if defect.control
+        for result in control_results(system, defect, seeds)
     )
 
 

@@ -13,6 +13,7 @@ import tomllib
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import asdict, dataclass, field
+from functools import cache
 from pathlib import Path
 
 from install import prepare, run, sources
@@ -76,12 +77,29 @@ def write_atomically(path: Path, text: str) -> None:
     path.with_suffix(".partial").replace(path)
 
 
+@cache
+def file_digest(path: Path) -> bytes:
+    return hashlib.sha256(path.read_bytes()).digest()
+
+
+def evidence_of(case: Path, binary: Path, directory: Path) -> str:
+    """Replays a case of the harness in `directory`, and returns its text, its report and its logs."""
+    replay = subprocess.run([binary, "replay", case], cwd=directory, capture_output=True, text=True)
+    if replay.returncode != VIOLATION:
+        raise Error(f"{case} does not replay: {replay.stderr.strip()}")
+    with tempfile.TemporaryDirectory(dir=case.parent) as temporary:
+        export = Path(temporary) / "export"
+        run(binary, "inspect", case, "--export", export, cwd=directory)
+        logs = [path.read_text(errors="replace") for path in sorted(export.glob("*.log"))]
+    return "\n".join([case.read_text(), replay.stdout, *logs])
+
+
 class Hunt:
     def __init__(self, system: System, version: str, scenario: str, options: Options) -> None:
         self.system, self.version, self.scenario, self.options = system, version, scenario, options
         self.name = f"{system.name} {version} {Path(scenario).stem}"
         inputs = sources(system, version), system.versions[version], system.build, options.strategy, options.first_seed
-        digest = hashlib.sha256(options.binary.read_bytes() + repr(inputs).encode()).hexdigest()[:10]
+        digest = hashlib.sha256(file_digest(options.binary) + repr(inputs).encode()).hexdigest()[:10]
         self.directory = options.store / "hunts" / f"{self.name.replace(' ', '-')}-{digest}"
         # Programs cannot see a directory with this name, so results do not affect later runs.
         self.out = self.directory / "shaketable-out"
@@ -160,7 +178,9 @@ class Hunt:
                 continue
             case = self.out / "cases" / path.name
             case.write_text(text)
-            if all(finding.signature != signature for finding in self.result.findings):
+            is_new = all(finding.signature != signature for finding in self.result.findings)
+            is_planted = bool(self.system.versions[self.version].edits)  # A signature would hint at a held-out defect.
+            if is_new and not is_planted:
                 print(f"{self.result.seconds:7.0f} s  {self.name}: {signature}", file=sys.stderr, flush=True)
             self.result.findings.append(Finding(signature, self.result.seconds, str(case)))
 
@@ -190,12 +210,5 @@ class Hunt:
             needed = any(defect.evidence and defect.violates(finding.signature) for defect in self.system.defects)
             if not needed or not finding.case or finding.evidence() is not None:
                 continue
-            case, binary = Path(finding.case), self.options.binary
-            replay = subprocess.run([binary, "replay", case], cwd=self.directory, capture_output=True, text=True)
-            if replay.returncode != VIOLATION:
-                raise Error(f"{case} does not replay: {replay.stderr.strip()}")
-            with tempfile.TemporaryDirectory(dir=self.out) as temporary:
-                export = Path(temporary) / "export"
-                run(binary, "inspect", case, "--export", export, cwd=self.directory)
-                logs = [path.read_text(errors="replace") for path in sorted(export.glob("*.log"))]
-            write_atomically(case.with_suffix(".txt"), "\n".join([case.read_text(), replay.stdout, *logs]))
+            case = Path(finding.case)
+            write_atomically(case.with_suffix(".txt"), evidence_of(case, self.options.binary, self.directory))

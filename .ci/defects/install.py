@@ -18,6 +18,8 @@ from pathlib import Path
 from manifest import STORE, SYSTEMS, Error, System, Version, load
 
 KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
+PYTHON = "/usr/bin/python3"
+"""The interpreter that the scenarios use."""
 
 
 def run(*command: str | Path, cwd: Path | None = None, env: dict[str, str] | None = None) -> str:
@@ -86,7 +88,8 @@ def extract_debian(version: Version, root: Path, store: Path) -> None:
 
 def install(version: Version, store: Path) -> Path:
     """Returns the directory that contains the files of a version's packages."""
-    root = store / "packages" / hashlib.sha256(repr((version.source, version.packages)).encode()).hexdigest()[:12]
+    pins = (version.source, version.packages, *version.pypi, *version.npm)
+    root = store / "packages" / hashlib.sha256(repr(pins).encode()).hexdigest()[:12]
     complete = root.with_suffix(".installed")
     if not complete.exists():
         shutil.rmtree(root, ignore_errors=True)
@@ -95,8 +98,14 @@ def install(version: Version, store: Path) -> Path:
             run(
                 "micromamba", "create", "-qy", "-p", root, "--override-channels", "-c", "conda-forge", *version.packages
             )
-        else:
+        elif version.source:
             extract_debian(version, root, store)
+        root.mkdir(exist_ok=True)
+        if version.pypi:
+            target = root / "site-packages"
+            run(PYTHON, "-m", "pip", "install", "--only-binary", ":all:", "--target", target, *version.pypi)
+        if version.npm:
+            run("npm", "install", "--ignore-scripts", "--no-audit", "--no-fund", "--prefix", root, *version.npm)
         complete.touch()
     return root
 
@@ -107,7 +116,7 @@ def sources(system: System, version: str) -> dict[Path, bytes]:
         path.relative_to(system.directory): path.read_bytes()
         for path in sorted(system.directory.rglob("*"))
         if path.is_file() and path.name != "defects.toml" and path.suffix != ".md" and not path.match("test_*.py")
-        if not {"__pycache__", "shaketable-out"} & set(path.relative_to(system.directory).parts)
+        if not {"__pycache__", "plans", "shaketable-out"} & set(path.relative_to(system.directory).parts)
     }
     for old, new in system.versions[version].replace.items():
         scenarios = [path for path in files if path.suffix == ".toml" and old.encode() in files[path]]
@@ -115,7 +124,34 @@ def sources(system: System, version: str) -> dict[Path, bytes]:
             raise Error(f"{system.name} {version}: no scenario contains `{old}`")
         for path in scenarios:
             files[path] = files[path].replace(old.encode(), new.encode())
+    for name, old, new in system.versions[version].edits:
+        content = files.get(Path(name), b"")
+        if content.count(old.encode()) != 1:
+            raise Error(f"{system.name} {version}: {name} must contain `{old}` exactly once")
+        files[Path(name)] = content.replace(old.encode(), new.encode())
     return files
+
+
+def build(system: System, version: str, store: Path, root: Path) -> Path:
+    """Returns a directory with the built harness. The hunts of all binaries and seeds copy it."""
+    files = sources(system, version)
+    digest = hashlib.sha256(repr((files, system.build, root.name)).encode()).hexdigest()[:12]
+    built = store / "builds" / digest
+    if built.exists():
+        return built
+    built.parent.mkdir(exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=built.parent) as temporary:
+        partial = Path(temporary) / "harness"
+        for path, content in files.items():
+            (partial / path).parent.mkdir(parents=True, exist_ok=True)
+            (partial / path).write_bytes(content)
+            shutil.copymode(system.directory / path, partial / path)
+        (partial / "root").symlink_to(root)
+        run("sh", "-ec", system.build, cwd=partial)
+        (partial / "root").unlink()
+        if not built.exists():  # Another process may have built it meanwhile.
+            partial.rename(built)
+    return built
 
 
 def prepare(system: System, version: str, store: Path, directory: Path) -> None:
@@ -123,13 +159,8 @@ def prepare(system: System, version: str, store: Path, directory: Path) -> None:
     root = install(system.versions[version], store)
     partial = directory.with_name(f"{directory.name}.partial")
     shutil.rmtree(partial, ignore_errors=True)
+    shutil.copytree(build(system, version, store, root), partial, symlinks=True)
     shutil.copytree(root, partial / "root", symlinks=True, copy_function=os.link)
-    for path, content in sources(system, version).items():
-        (partial / path).parent.mkdir(parents=True, exist_ok=True)
-        (partial / path).write_bytes(content)
-        shutil.copymode(system.directory / path, partial / path)
-    if system.build:
-        run("sh", "-ec", system.build, cwd=partial)
     shutil.rmtree(directory, ignore_errors=True)
     partial.rename(directory)
 

@@ -1,13 +1,20 @@
-"""Reads `defects.toml`, which lists the versions and the published defects of one system."""
+"""Reads `defects.toml`, which lists the versions and the published or planted defects of one system."""
 
+import hashlib
 import re
 import tomllib
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
+from typing import Any
 
 ROOT = Path(__file__).resolve().parents[2]
 SYSTEMS = ROOT / "docs/examples/programs/benchmark"
 STORE = ROOT / "target/defects"
+BINARY = ROOT / "target/release/shaketable"
+SEED_DISTANCE = 1_000_000
+"""The distance between default first seeds. A hunt uses consecutive seeds, so nearby ones would share runs."""
+CORRECT = "correct"
+"""The version into which defects are planted."""
 
 
 class Error(Exception):
@@ -16,12 +23,27 @@ class Error(Exception):
 
 @dataclass(frozen=True)
 class Version:
-    source: str
+    source: str = ""
     """`conda-forge`, or a Debian suite."""
-    packages: list[str]
+    packages: list[str] = field(default_factory=list)
     """Each is `NAME=VERSION`, or `NAME` for a library whose version does not matter."""
     replace: dict[str, str] = field(default_factory=dict)
     """Text to replace in the scenarios, for settings that differ between versions."""
+    pypi: list[str] = field(default_factory=list)
+    """Each is `NAME==VERSION`, and is installed in `site-packages`. Elsewhere, `.pyc` files would be ignored."""
+    npm: list[str] = field(default_factory=list)
+    """Each is `NAME@VERSION`, and is installed in `node_modules`."""
+    edits: list[list[str]] = field(default_factory=list)
+    """Each has a file of the harness, a text that occurs in it once, and its replacement."""
+
+
+@dataclass(frozen=True)
+class Witness:
+    """A run with stated faults that exposes a defect."""
+
+    plan: str
+    """The faults are in `plans/PLAN.faults`."""
+    seed: int
 
 
 @dataclass(frozen=True)
@@ -36,6 +58,10 @@ class Defect:
     """A regular expression that must also occur in the case, the report or the logs of the finding."""
     control: str = ""
     scenario: str = "scenario.toml"
+    tuned: bool = False
+    """Whether the search was developed with knowledge of this defect, so that it cannot be held out."""
+    witness: Witness | None = None
+    planted: bool = False
 
     def violates(self, signature: str) -> bool:
         return any(re.fullmatch(pattern, signature) for pattern in self.signatures)
@@ -58,12 +84,27 @@ class System:
         return self.directory.name
 
 
+def read_defect(keys: dict[str, Any]) -> Defect:
+    witness = Witness(**keys.pop("witness")) if "witness" in keys else None
+    return Defect(**keys, witness=witness)
+
+
+def plant(keys: dict[str, Any], versions: dict[str, Version]) -> Defect:
+    """Adds the version with a planted defect. It has no other defect, so every violation counts."""
+    name = keys["name"]
+    if name in versions:
+        raise ValueError(f"{name} is defined twice")
+    versions[name] = replace(versions[CORRECT], edits=keys.pop("edits"))
+    return read_defect({**keys, "url": "", "affected": name, "control": CORRECT, "signatures": [".*"], "planted": True})
+
+
 def load(directory: Path) -> System:
     path = directory / "defects.toml"
     try:
         table = tomllib.loads(path.read_text(encoding="utf-8-sig"))
         versions = {name: Version(**keys) for name, keys in table.pop("versions", {}).items()}
-        defects = [Defect(**keys) for keys in table.pop("defect", [])]
+        defects = [read_defect(keys) for keys in table.pop("defect", [])]
+        defects += [plant(keys, versions) for keys in table.pop("planted", [])]
         system = System(directory, versions, defects, table.pop("build", ""), **table)
         for defect in defects:
             for pattern in [*defect.signatures, defect.evidence]:
@@ -73,6 +114,43 @@ def load(directory: Path) -> System:
                     raise ValueError(f"{defect.name}: version {version} is not in [versions]")
             if not (directory / defect.scenario).is_file():
                 raise ValueError(f"{defect.name}: {defect.scenario} does not exist")
+    except KeyError as error:
+        raise Error(f"{path}: {error} is missing") from error
     except (OSError, TypeError, ValueError, re.error) as error:
         raise Error(f"{path}: {error}") from error
     return system
+
+
+Selection = list[tuple[System, Defect]]
+
+
+def catalog() -> Selection:
+    systems = [load(path.parent) for path in sorted(SYSTEMS.glob("*/defects.toml"))]
+    return [(system, defect) for system in systems for defect in system.defects]
+
+
+def full_name(system: System, defect: Defect) -> str:
+    return f"{system.name} {defect.name}"
+
+
+def split(defects: Selection) -> dict[str, Selection]:
+    """Holds out a third of all defects: among those that are not tuned, the ones whose names have the lowest hashes."""
+    names = [full_name(system, defect) for system, defect in defects if not defect.tuned]
+    names.sort(key=lambda name: hashlib.sha256(name.encode()).digest())
+    held_out = names[: round(len(defects) / 3)]
+    return {
+        "tuning": [entry for entry in defects if full_name(*entry) not in held_out],
+        "held-out": [entry for entry in defects if full_name(*entry) in held_out],
+    }
+
+
+def select(defects: Selection, pattern: str, only_set: str | None) -> dict[str, Selection]:
+    """Returns the defects of each set whose full names match. It omits empty sets."""
+    sets = {}
+    for name, members in split(defects).items():
+        matching = [entry for entry in members if re.search(pattern, full_name(*entry))]
+        if matching and only_set in (None, name):
+            sets[name] = matching
+    if not sets:
+        raise Error("no defect is selected")
+    return sets
