@@ -1,0 +1,1 @@
+../../restate/service.mjs
