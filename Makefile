@@ -1,6 +1,6 @@
 # Each target is one or two cargo lines.
 
-.PHONY: check dist dist-test portability test lint doc api viewer programs snapshots defects harnesses suites check-ext4 demo hunt verdicts build-times rebuilds shrink-table bench growth detection mechanisms clean-hunts peers instructions fuzz ci scale-test
+.PHONY: check dist dist-test portability test lint doc api viewer programs snapshots defects planted maze harnesses suites check-ext4 demo hunt verdicts build-times rebuilds shrink-table bench growth detection mechanisms clean-hunts peers instructions fuzz ci scale-test
 
 # No check may reach the container engine of the host.
 export SHAKETABLE_ENGINE = none
@@ -85,7 +85,15 @@ detection: ## CPU time that a hunt needs for each planted bug, from a minimal sc
 
 defects: ## CPU time that a hunt needs for published defects of real servers. `make defects ONLY=etcd FOR=120` measures a part.
 	cargo build --release -p shaketable
-	.ci/defects/benchmark.py --only '$(ONLY)' --for $(or $(FOR),1800)
+	.ci/defects/benchmark.py --only '$(or $(ONLY),^(?!raft ))' --for $(or $(FOR),1800) $(if $(SET),--set $(SET))
+
+planted: ## The same for defects planted in a small replicated server. `make planted SET=tuning FOR=20` measures a part.
+	cargo build --release -p shaketable
+	.ci/defects/benchmark.py --only '^raft $(ONLY)' --for $(or $(FOR),60) $(if $(SET),--set $(SET))
+
+maze: ## How many successive rare events a hunt can chain in 600 runs.
+	cargo build --release -p shaketable
+	.ci/defects/maze.py
 
 mechanisms: ## What the hunt would find without each mechanism of its generator.
 	cargo build --release -p shaketable
