@@ -8,6 +8,7 @@ use shaketable_sim::faults::FaultType;
 use shaketable_sim::node::Milestone;
 use shaketable_sim::param::{DefaultValue, Literal, Param, Shape};
 use shaketable_sim::plan::{CHECK, CLIENTS, CLOCK, DISK, HEAL, LIMITS, NETWORK};
+use shaketable_sim::protocol::internal::HOSTED_FAULTS;
 use shaketable_sim::run::Coverage;
 use shaketable_sim::swarm::SWARM;
 
@@ -60,6 +61,11 @@ impl Tables {
     /// Returns the kind of fault with this name.
     pub(crate) fn fault(&self, name: &str) -> Option<&'static FaultType> {
         self.faults.iter().find(|fault| fault.name == name)
+    }
+
+    /// Returns all kinds of faults, with those of programs. A custom fault hides one of the latter.
+    pub(crate) fn all_faults(&self) -> impl Iterator<Item = &'static FaultType> {
+        self.faults.iter().chain(HOSTED_FAULTS.iter().filter(|kind| self.fault(kind.name).is_none()))
     }
 
     /// Returns the workload with this name. The protocol's own workloads come first.

@@ -7,7 +7,7 @@ use shaketable_sim::faults::{FaultType, SCHEDULE, target};
 use shaketable_sim::param::{DefaultValue, Param, Shape, nearest};
 use shaketable_sim::plan::CLIENTS;
 use shaketable_sim::plan::guarantee::LEVELS;
-use shaketable_sim::protocol::internal::{HOSTED_FAULTS, split_property};
+use shaketable_sim::protocol::internal::split_property;
 use shaketable_sim::run::Coverage;
 
 use super::layout::{Page, column, unbroken};
@@ -102,11 +102,7 @@ fn meanings(tables: &Tables) -> Vec<Meaning> {
         }
     }
     all.extend(
-        tables
-            .faults
-            .iter()
-            .chain(HOSTED_FAULTS.iter().filter(|kind| tables.fault(kind.name).is_none()))
-            .map(|kind| Meaning::new(&[kind.name], "a fault type", |page| write_fault(page, kind))),
+        tables.all_faults().map(|kind| Meaning::new(&[kind.name], "a fault type", |page| write_fault(page, kind))),
     );
     if tables.protocol(PROGRAM).is_none() {
         all.push(Meaning::new(&[PROGRAM], "a protocol", write_program));
@@ -164,7 +160,7 @@ fn add_keys(tables: &Tables, all: &mut Vec<Meaning>) {
     for workload in tables.workloads {
         add(format!("a key of `[clients]`, with `workload = \"{}\"`", workload.name), workload.params);
     }
-    for kind in tables.faults {
+    for kind in tables.all_faults() {
         add(format!("a key of the fault `{}`", kind.name), kind.params);
     }
     add("a key of every fault".to_owned(), SCHEDULE);
@@ -362,7 +358,7 @@ mod tests {
     fn every_key_is_explained() {
         let tables = Tables::shipped();
         let sections = SECTIONS.iter().map(|section| section.params);
-        let faults = tables.faults.iter().map(|kind| kind.params);
+        let faults = tables.all_faults().map(|kind| kind.params);
         for param in sections.chain(faults).chain([TOP, SCHEDULE, WHEN, ON_MESSAGE]).flatten() {
             let text = explain(param.name, &tables).unwrap_or_else(|unknown| panic!("{unknown}"));
             assert!(text.lines().all(|line| line.chars().count() <= 100), "{text}");

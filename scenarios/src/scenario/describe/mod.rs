@@ -118,7 +118,7 @@ fn rows(what: What, tables: &Tables) -> Vec<Row> {
             })
             .collect()
         }
-        What::Faults => tables.faults.iter().map(|fault| plain(fault.name, fault.doc)).collect(),
+        What::Faults => tables.all_faults().map(|fault| plain(fault.name, fault.doc)).collect(),
         What::Checks => {
             let checks = CHECKS.iter().chain(PROGRAM_CHECKS).map(|(name, doc)| plain(name, doc));
             let properties = tables.protocols.iter().flat_map(|protocol| {
