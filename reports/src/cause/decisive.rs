@@ -169,7 +169,8 @@ fn faults<'a>(failure: &Failure<'a>, first: Place, lanes: &[LaneAt]) -> Vec<&'a 
         let destroys = recording.event(band.event).detail.contains("\"loses\":");
         // A program loses its memory for good, and a test may notice that much later.
         let restarts = recording.about.protocol == "program"
-            && ["crash", "kill", "terminate", "wipe"].contains(&band.kind.as_str());
+            && ["crash", "kill", "terminate", "wipe", "change-address", "rolling-restart", "kill-child"]
+                .contains(&band.kind.as_str());
         2 * u8::from(active) + 2 * u8::from(hits) + u8::from(destroys) + 3 * u8::from(restarts)
     };
     bands.compact_sort_by_key(|band| std::cmp::Reverse((weight(band), band.event)));

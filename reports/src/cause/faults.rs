@@ -1,9 +1,14 @@
 //! Labels of faults: the target, and the other arguments with their keys, without defaults.
 
-use shaketable_sim::faults::FAULTS;
+use shaketable_sim::faults::{FAULTS, FaultType};
 use shaketable_sim::param::Args;
+use shaketable_sim::protocol::internal::HOSTED_FAULTS;
 
 use crate::recording::{Band, LaneAt, Recording};
+
+fn built_in(kind: &str) -> Option<&'static FaultType> {
+    FAULTS.iter().chain(&HOSTED_FAULTS).find(|known| known.name == kind)
+}
 
 /// Splits an inline table of TOML into its keys and values.
 fn entries(table: &str) -> Option<Vec<(&str, &str)>> {
@@ -26,7 +31,7 @@ fn entries(table: &str) -> Option<Vec<(&str, &str)>> {
 
 /// The entries whose values are not the defaults of this type of fault. The target always stays.
 fn specified<'a>(kind: &str, table: &'a str) -> Option<Vec<(&'a str, &'a str)>> {
-    let defaults = FAULTS.iter().find(|known| known.name == kind).map(|known| Args::defaults(known.params));
+    let defaults = built_in(kind).map(|known| Args::defaults(known.params));
     let default = |key: &str| Some(defaults.as_ref()?.get(key)?.to_string());
     let mut entries = entries(table)?;
     entries.retain(|(key, value)| *key == "node" || default(key).as_deref() != Some(value));
@@ -49,7 +54,9 @@ pub(crate) fn without_defaults(line: &str) -> String {
 pub(crate) fn label(kind: &str, table: &str) -> String {
     let Some(mut entries) = specified(kind, table) else { return format!("{kind} {table}") };
     // These only say how the fault was chosen.
-    entries.retain(|entry| entry.0 != "max-down" && *entry != ("disk", "\"exact\""));
+    entries.retain(|entry| {
+        entry.0 != "max-down" && (entry.0 != "seed" || built_in(kind).is_none()) && *entry != ("disk", "\"exact\"")
+    });
     let mut take = |key: &str| {
         let (_, value) = entries.remove(entries.iter().position(|(other, _)| *other == key)?);
         Some(value.replace(['"', '[', ']'], ""))
@@ -70,8 +77,10 @@ pub(crate) fn label(kind: &str, table: &str) -> String {
 
 /// What a type of fault does, unless its name says it.
 pub(super) fn meaning(kind: &str) -> Option<&'static str> {
-    let obvious = ["crash", "pause", "isolate", "partition", "cut", "clock-drift", "clock-jump"].contains(&kind);
-    FAULTS.iter().find(|known| known.name == kind && !obvious)?.doc.split(';').next()
+    let obvious =
+        ["crash", "kill", "terminate", "exec", "pause", "isolate", "partition", "cut", "clock-drift", "clock-jump"]
+            .contains(&kind);
+    built_in(kind).filter(|_| !obvious)?.doc.split(';').next()
 }
 
 /// The nodes that a fault is aimed at. Isolating one node affects the links of all.

@@ -31,6 +31,7 @@ use shaketable_sim::time::{Instant, Ppm, Span};
 pub use exit_status::ExitStatus;
 pub use model::abi::signal_number;
 pub use model::client::{TcpClient, TcpEnd};
+pub use model::flow::{Flow, SegmentKind};
 pub use model::packet::Packet;
 pub use model::probe::Probe;
 pub use observe::{Access, AccessKind, FailedCall, FailureCause, Observe};
@@ -222,6 +223,8 @@ pub enum Output {
     Spinning(String),
     /// An allocation has exceeded the machine's memory. The text says which.
     OutOfMemory(String),
+    /// A fault has failed a query for the machine with this address.
+    LookupFailed(Ipv4Addr),
     /// A thread has reached a crash point. Nothing has run since.
     Point(Point),
     /// A system call has failed.
@@ -309,6 +312,12 @@ pub trait Machine {
 
     /// Kills the remaining processes of a job. The next [`run`](Machine::run) reports its exit.
     fn kill_job(&mut self, job: Job) -> Result<(), Error>;
+
+    /// Kills the descendant of the program that `seed` selects, if there is any, and describes it.
+    fn kill_child(&mut self, seed: u64) -> Result<Option<String>, Error>;
+
+    /// Changes its address, and how it resolves names.
+    fn set_addressing(&mut self, addressing: &network::Addressing);
 
     /// Sends a signal to the process that [`spawn`](Machine::spawn) started.
     fn signal(&mut self, signal: i32) -> Result<(), Error>;

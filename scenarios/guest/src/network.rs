@@ -2,6 +2,21 @@
 
 use std::net::{IpAddr, Ipv4Addr};
 
+use shaketable_sim::protocol::internal::DnsError;
+
+/// The settings that faults change while a machine runs.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Addressing {
+    /// Replaces [`Config::address`](crate::Config::address).
+    pub address: Ipv4Addr,
+    /// Replaces [`Config::hosts`](crate::Config::hosts).
+    pub hosts: Vec<(String, Ipv4Addr)>,
+    /// Replaces [`NetworkOptions::hosts_file`].
+    pub hosts_file: Vec<(String, IpAddr)>,
+    /// How queries for other machines fail, until the next reboot.
+    pub dns_error: Option<DnsError>,
+}
+
 /// The network settings of a machine. The default is version 2 of the execution model.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct NetworkOptions {

@@ -24,6 +24,7 @@ use shaketable_sim::time::Span;
 use shaketable_sim::workload::{NextRequest, Workload};
 
 use super::config::{Config, MAX_CLIENTS, OTHER_PORT, Program, READY, RESPONSES, intern};
+use super::faults::addresses::why_fixed;
 use super::node::{Codec, NO_UNPLANNED_EXIT, NewAgent, NodeConfig, ProgramNode, READY_AFTER_HEAL};
 use super::operations::{self, ReadEveryKey};
 use super::{network, params};
@@ -146,6 +147,12 @@ fn unsupported(plan: &Plan, program: &Program) -> Vec<(&'static str, ParamError)
     if !can_upgrade && plan.faults.iter().any(|fault| fault.kind.name == "upgrade") {
         let error = ParamError::new(0..0, "the fault `upgrade` needs a second command");
         errors.push(("fault", error.help("write `upgrade = \"…\"` in `[program]`")));
+    }
+    if plan.faults.iter().any(|fault| fault.kind.name == "change-address")
+        && let Some(why) = why_fixed(program)
+    {
+        let error = ParamError::new(0..0, format!("the fault `change-address` does not apply, because {why}"));
+        errors.push(("fault", error.help("refer to nodes only by name, or use `terminate`")));
     }
     if program.tests.is_some() && plan.heal.is_none() {
         errors.push((

@@ -16,7 +16,7 @@ use super::startup::Startup;
 
 #[derive(Default)]
 pub(super) struct Launcher {
-    cluster: Rc<Cluster>,
+    pub(super) cluster: Rc<Cluster>,
     /// The seed of the run, until its first boot.
     seed: Cell<Option<Seed>>,
     /// The guests that no node has taken yet, each with its log lines and milestones.

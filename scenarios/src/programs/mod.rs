@@ -9,6 +9,7 @@
 //! - An `agent` runs on each machine: `network` has those for programs that use sockets, and
 //!   `maelstrom` those for its protocol. Both run a `guest` on a `host`, which an `observer` can
 //!   watch.
+//! - `faults` has the state of the faults on connections, names and child processes.
 //! - `startup` boots a cluster before time 0, for the `launcher` of a run or for `boot` alone.
 //! - `discovery` holds what services do without faults. `probes` and `peers` show whether they
 //!   do it again after the heal, and `remarks` lists the services that nothing checks.
@@ -31,6 +32,7 @@ mod discovery;
 mod early_exits;
 mod execution_model;
 mod exit_cause;
+mod faults;
 mod guest;
 mod history;
 mod host;

@@ -8,7 +8,9 @@ use shaketable_sim::check::invariant::{InvariantViolation, Invariants, Property}
 use shaketable_sim::history::History;
 use shaketable_sim::id::{NodeId, RequestId};
 use shaketable_sim::node::{Ctx, Milestone, Node, Observation, Recovered};
-use shaketable_sim::protocol::internal::{Abort, Control, ProgramEvent, PropertyEvent, PropertyState, Storage};
+use shaketable_sim::protocol::internal::{
+    Abort, Control, FaultHandler, ProgramEvent, PropertyEvent, PropertyState, Storage,
+};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::spec::Spec;
 
@@ -194,6 +196,10 @@ impl<S: Spec> Node for ProgramNode<S> {
         setting.launcher.reset(seed);
         setting.config.history.take();
         observer::note_history(&setting.config.history);
+    }
+
+    fn hosted_fault_handler(setting: &NodeConfig<S>) -> Option<&dyn FaultHandler> {
+        Some(&*setting.launcher.cluster)
     }
 
     fn on_hosted_control(&mut self, control: &Control, ctx: &mut Ctx<'_, Self>) {

@@ -43,6 +43,9 @@ pub(super) struct Peers {
     /// The clients and servers that share sockets, and whether the server has stopped since the
     /// client started. Their traffic is not visible.
     local: BTreeMap<(NodeId, NodeId), bool>,
+    /// The clients and servers between which an application fault has acted since the client
+    /// started. A response does not end that: a pool may still hold a broken connection.
+    disturbed: BTreeSet<(NodeId, NodeId)>,
     /// Whether a program has asked for a period without faults.
     pub(super) has_quiet_periods: bool,
     /// How often a fault has begun or ended, or a program has exited, since time 0.
@@ -63,8 +66,8 @@ impl Peers {
     }
 
     pub(super) fn has_outage(&self) -> bool {
-        let Outages { stopped, stalled, disks, links } = &self.outages;
-        stopped.len() + stalled.len() + disks.len() + links.len() > 0
+        let Outages { stopped, stalled, disks, disturbed, links } = &self.outages;
+        disturbed.len() + stopped.len() + stalled.len() + disks.len() + links.len() > 0
     }
 
     pub(super) fn phase(&self, node: NodeId) -> Phase {
@@ -78,11 +81,38 @@ impl Peers {
 
     /// Forgets what an earlier process of this node has met.
     pub(super) fn on_start(&mut self, node: NodeId) {
+        self.disturbed.retain(|(client, _)| *client != node);
         self.local.iter_mut().for_each(|((client, _), has_stopped)| *has_stopped &= *client != node);
         for (_, contact) in self.contacts.iter_mut().filter(|((client, _), _)| *client == node) {
             contact.is_disrupted = false;
             contact.awaits_response = false;
         }
+    }
+
+    /// Notes that a fault has failed a client's use of a server. The client may pass the error on.
+    pub(super) fn disturb(&mut self, client: NodeId, server: NodeId) {
+        self.disturbed.insert((client, server));
+        self.disturb_clients(client);
+    }
+
+    /// Notes that a fault may fail the requests of a server's direct and indirect clients.
+    pub(super) fn disturb_clients(&mut self, server: NodeId) {
+        self.disruptions += 1;
+        let mut visited = BTreeSet::from([server]);
+        let mut pending = vec![server];
+        while let Some(server) = pending.pop() {
+            for &(client, _) in self.contacts.keys().chain(self.local.keys()).filter(|(_, used)| *used == server) {
+                self.disturbed.insert((client, server));
+                if visited.insert(client) {
+                    pending.push(client);
+                }
+            }
+        }
+    }
+
+    fn disturbed_dependency(&self, node: NodeId) -> Option<NodeId> {
+        let mut servers = self.disturbed.iter().filter(|(client, _)| *client == node).map(|(_, server)| *server);
+        servers.find(|server| !self.contacts.contains_key(&(*server, node)))
     }
 
     pub(super) fn on_local_connection(&mut self, client: NodeId, server: NodeId) {
@@ -148,6 +178,7 @@ impl Peers {
             .map(|(server, _)| server)
             .or_else(|| declared.iter().copied().find(is_down))
             .or_else(|| self.local_servers(node).find(has_failed))
+            .or_else(|| self.disturbed_dependency(node))
     }
 
     /// Returns whether a server is down, or one that it uses.
@@ -166,7 +197,7 @@ impl Peers {
     }
 
     fn is_down(&self, client: NodeId, server: NodeId) -> bool {
-        let Outages { stopped, stalled, disks, links } = &self.outages;
+        let Outages { stopped, stalled, disks, links, .. } = &self.outages;
         let has_fault = [stopped, stalled, disks].iter().any(|nodes| nodes.contains(&server));
         let is_cut = links.contains(&(client, server)) || links.contains(&(server, client));
         let is_cut = is_cut && !self.local.contains_key(&(client, server));

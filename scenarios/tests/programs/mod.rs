@@ -2,6 +2,7 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #![allow(clippy::disallowed_methods)] // It compiles and starts programs.
 
+mod application_faults;
 mod applications;
 mod assertions;
 mod binds;

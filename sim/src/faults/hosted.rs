@@ -2,6 +2,9 @@
 //!
 //! They are not in [`FAULTS`](super::FAULTS), because users' own faults may have the same names.
 
+pub(crate) mod applications;
+
+use self::applications::ApplicationFault;
 use super::settle::{MAX_DOWN, nodes, settle_node, settle_within_budget, whom};
 use super::target::ClusterView;
 use super::{Action, FaultType, Impact};
@@ -11,7 +14,7 @@ use crate::rng::{Delay, Stream};
 use crate::time::Ppm;
 
 /// The faults that only programs support.
-pub static HOSTED_FAULTS: [FaultType; 4] = [
+pub static HOSTED_FAULTS: [FaultType; 11] = [
     FaultType {
         name: "kill",
         doc: "kills the processes of a program with SIGKILL, which closes their connections; the program restarts when \
@@ -72,6 +75,13 @@ pub static HOSTED_FAULTS: [FaultType; 4] = [
         resolve: settle_seed,
         ..STOP
     },
+    applications::RESET_CONNECTION,
+    applications::DROP_CONNECTION,
+    applications::LOSE_RESPONSE,
+    applications::FAIL_DNS,
+    applications::CHANGE_ADDRESS,
+    applications::ROLLING_RESTART,
+    applications::KILL_CHILD,
 ];
 
 const STOP: FaultType = FaultType {
@@ -85,7 +95,7 @@ const STOP: FaultType = FaultType {
 
 const MAX_SEED: u64 = u32::MAX as u64;
 
-/// Fixes the seed of a preemption, so that it does not depend on the other faults of a case.
+/// Fixes the seed of a fault, so that it does not depend on the other faults of a case.
 fn settle_seed(args: &Args, view: &ClusterView<'_>, rng: &mut Stream) -> Option<Args> {
     let mut args = settle_node(args, view, rng)?;
     if args.get("seed").is_none() {
@@ -131,16 +141,19 @@ pub enum Control {
 impl Impact {
     /// Returns the effect of a fault with resolved parameters.
     pub(crate) fn of(kind: &FaultType, args: &Args, view: &ClusterView<'_>) -> Impact {
-        match HOSTED_FAULTS.each_ref().map(|hosted| std::ptr::eq(hosted, kind)) {
-            [true, ..] => Impact::Stop { nodes: nodes(args), control: Control::Kill },
-            [_, true, ..] => Impact::Stop { nodes: nodes(args), control: Control::Terminate },
-            [_, _, true, _] => Impact::Exec { nodes: nodes(args), command: args.text("command").to_owned() },
-            [.., true] => {
+        if !HOSTED_FAULTS.iter().any(|hosted| std::ptr::eq(hosted, kind)) {
+            return (kind.action)(args, view).into();
+        }
+        match kind.name {
+            "kill" => Impact::Stop { nodes: nodes(args), control: Control::Kill },
+            "terminate" => Impact::Stop { nodes: nodes(args), control: Control::Terminate },
+            "exec" => Impact::Exec { nodes: nodes(args), command: args.text("command").to_owned() },
+            "preempt" => {
                 let only = args.get("only").map(|_| args.text("only").to_owned());
                 let how = Preemption { seed: args.count("seed"), rate: args.odds("rate"), by: args.delay("by"), only };
                 Impact::Preempt { nodes: nodes(args), how: Box::new(how) }
             }
-            _ => (kind.action)(args, view).into(),
+            name => Impact::Application { nodes: nodes(args), how: Box::new(ApplicationFault::new(name, args, view)) },
         }
     }
 }

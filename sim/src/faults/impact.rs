@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::hosted::applications::{ApplicationFault, Disturbance};
 use super::hosted::{Control, Preemption};
 use super::{Action, DiskAfterCrash, DiskTrouble, LinkRule, MessageFilter, ProcessorTime};
 use crate::id::{Endpoint, NodeId};
@@ -27,6 +28,7 @@ pub(crate) enum Impact {
     Stop { nodes: Vec<NodeId>, control: Control },
     Exec { nodes: Vec<NodeId>, command: String },
     Preempt { nodes: Vec<NodeId>, how: Box<Preemption> },
+    Application { nodes: Vec<NodeId>, how: Box<ApplicationFault> },
 }
 
 impl From<Action> for Impact {
@@ -51,6 +53,26 @@ impl From<Action> for Impact {
 }
 
 impl Impact {
+    /// Returns the effect of an application fault.
+    pub(crate) fn disturbance(&self) -> Option<Disturbance> {
+        if let Impact::Application { how, .. } = self { Some(how.what) } else { None }
+    }
+
+    /// Returns whether it is over as soon as it is carried out.
+    pub(crate) fn is_instantaneous(&self) -> bool {
+        match self {
+            Impact::Rot { .. }
+            | Impact::Misdirect { .. }
+            | Impact::Jump { .. }
+            | Impact::Command { .. }
+            | Impact::Exec { .. } => true,
+            Impact::Application { how, .. } => {
+                matches!(how.what, Disturbance::ResetConnection | Disturbance::KillChild)
+            }
+            _ => false,
+        }
+    }
+
     /// Returns the nodes that the action is about; for links, those at either end.
     pub(crate) fn nodes(&self) -> BTreeSet<NodeId> {
         let node = |end: &Endpoint| if let Endpoint::Node(node) = end { Some(*node) } else { None };
@@ -71,6 +93,7 @@ impl Impact {
             | Impact::Stop { nodes, .. }
             | Impact::Exec { nodes, .. }
             | Impact::Preempt { nodes, .. }
+            | Impact::Application { nodes, .. }
             | Impact::Drift { nodes, .. } => nodes.iter().copied().collect(),
         }
     }

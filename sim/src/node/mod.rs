@@ -166,6 +166,12 @@ pub trait Node: Sized + Clone + 'static {
     #[doc(hidden)]
     fn before_hosted_run(_: &Self::Config, _: crate::rng::Seed) {}
 
+    /// Returns the handler of application faults, which hosted nodes share.
+    #[doc(hidden)]
+    fn hosted_fault_handler(_: &Self::Config) -> Option<&dyn crate::protocol::internal::FaultHandler> {
+        None
+    }
+
     /// Handles an instruction for the processes of a hosted node.
     #[doc(hidden)]
     fn on_hosted_control(&mut self, _: &crate::faults::hosted::Control, _: &mut Ctx<'_, Self>) {}

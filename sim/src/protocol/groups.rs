@@ -5,10 +5,28 @@ use crate::node::Node;
 
 /// The classes of faults, each with its fault types. A type may be in several, or in none.
 pub const FAULT_CLASSES: [(&str, &[&str]); 7] = [
-    ("network", &["partition", "isolate", "cut", "hold", "loss", "duplicate", "reorder", "slow-link", "narrow-link"]),
+    (
+        "network",
+        &[
+            "partition",
+            "isolate",
+            "cut",
+            "hold",
+            "loss",
+            "duplicate",
+            "reorder",
+            "slow-link",
+            "narrow-link",
+            "reset-connection",
+            "drop-connection",
+            "lose-response",
+            "fail-dns",
+            "change-address",
+        ],
+    ),
     ("crash", &["crash", "wipe"]),
-    ("kill", &["kill"]),
-    ("terminate", &["terminate"]),
+    ("kill", &["kill", "kill-child"]),
+    ("terminate", &["terminate", "change-address", "rolling-restart"]),
     ("pause", &["pause", "slow-processor", "preempt"]),
     ("clock", &["clock-jump", "clock-drift"]),
     ("disk", &["slow-disk", "fail-sync", "full-disk", "ignore-sync", "misdirected-write", "rot", "wipe"]),

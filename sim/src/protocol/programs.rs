@@ -12,6 +12,8 @@ pub enum ProgramEvent {
     StopFaults(Span),
     /// Another machine has input that has bypassed the network, such as that of a Unix socket.
     Wake(NodeId),
+    /// The injected fault with this index has had an effect.
+    FaultActed(usize),
     /// Something to tell the user once.
     Remark(Box<Remark>),
 }
@@ -25,6 +27,8 @@ pub struct Outages {
     pub stalled: Vec<NodeId>,
     /// The nodes with a slow, full or failing disk.
     pub disks: Vec<NodeId>,
+    /// The running nodes with an application fault, which may or may not affect their clients.
+    pub disturbed: Vec<NodeId>,
     /// The directed links between nodes.
     pub links: Vec<(NodeId, NodeId)>,
 }

@@ -101,6 +101,8 @@ impl Core<'_> {
             for exempt in self.exempt(fault).map(Endpoint::Node) {
                 links.retain(|&(from, to)| from != exempt && to != exempt);
             }
+        } else if let Impact::Application { how, .. } = &mut impact {
+            how.peers.retain(|peer| self.exempt(fault).all(|exempt| exempt != *peer));
         }
         impact
     }

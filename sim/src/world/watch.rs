@@ -117,6 +117,7 @@ impl Core<'_> {
             }
             Event::Wake { .. } | Event::Arrival | Event::TestTick => (None, "a client's step", None),
             Event::FaultDue { .. } => (None, "the injection of a fault", None),
+            Event::RollingStep { .. } => (None, "a step of a rolling restart", None),
             Event::FaultOver { .. } => (None, "the end of a fault", None),
             Event::Heal => (None, "the heal", None),
             Event::Deadline => (None, "the checks after the heal", None),

@@ -81,7 +81,7 @@ impl Kernel {
     fn save_models(&self, copier: &mut Copier) -> Models {
         macro_rules! copy {
             (deep [$($deep:ident),*] clone [$($plain:ident),*]) => {{
-                let Kernel { config: _, root: _, sandbox: _, exposure: _, proc_entries: _, $($deep,)* $($plain,)* } = self;
+                let Kernel { root: _, sandbox: _, exposure: _, proc_entries: _, $($deep,)* $($plain,)* } = self;
                 $(let $deep = $deep.duplicate(copier);)*
                 $(let $plain = Clone::clone($plain);)*
                 Box::new(move |kernel: &mut Kernel, copier: &mut Copier| {
@@ -94,7 +94,7 @@ impl Kernel {
             deep [scheduler, network, threads, processes, timers, console, jobs, records, sockets, descriptors,
                 exclusive, rings, files, data]
             clone [rng, time, outside, main, real_init, signal_timers, turn, ipc, started_jobs, output_bytes,
-                outputs, busy_slices, ends_slice, procfs, processor, breakpoints]
+                outputs, busy_slices, ends_slice, procfs, processor, breakpoints, config]
         }
     }
 

@@ -9,6 +9,7 @@ pub(crate) mod disk;
 pub(crate) mod duplicate;
 pub(crate) mod epoll;
 pub(crate) mod file;
+pub(crate) mod flow;
 pub(crate) mod inotify;
 pub(crate) mod listing;
 pub(crate) mod metadata;

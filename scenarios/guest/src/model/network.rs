@@ -38,6 +38,7 @@ pub(crate) struct Network {
     options: NetworkOptions,
     /// The clients of the queries that have been forwarded, by port.
     forwarded: BTreeMap<u16, SocketAddr>,
+    dns_outage: resolver::Outage,
     membership: Option<namespace::Membership>,
     sockets: Table,
     /// The source of ephemeral ports and connection ids.
@@ -45,7 +46,7 @@ pub(crate) struct Network {
     outgoing: VecDeque<Packet>,
 }
 
-duplicate!(Network: deep [sockets, membership] clone [address, hosts, options, forwarded, counter, outgoing]);
+duplicate!(Network: deep [sockets, membership] clone [address, hosts, options, forwarded, dns_outage, counter, outgoing]);
 
 fn interface_of(ip: IpAddr) -> u32 {
     if ip.is_loopback() { LOOPBACK } else { ETHERNET }
@@ -64,6 +65,7 @@ impl Network {
             hosts,
             options,
             forwarded: BTreeMap::new(),
+            dns_outage: resolver::Outage::default(),
             membership: None,
             sockets: Table::default(),
             counter: nonce,

@@ -41,7 +41,7 @@ pub(super) enum Flag {
 
 /// Distinguishes connections between the same ports, as initial sequence numbers do. The server's
 /// part keeps late copies of a SYN and its data from opening the connection a second time.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub(super) struct ConnectionId {
     pub(super) client: u32,
     /// `None` until the server has responded.

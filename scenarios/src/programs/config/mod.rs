@@ -110,6 +110,8 @@ pub(super) struct Program {
     pub(super) redaction: OnceLock<Redaction>,
     pub(super) mounts: Vec<(PathBuf, PathBuf)>,
     pub(super) relies_on_clock: bool,
+    /// Whether the scenario passes the address of a node to a program.
+    pub(super) mentions_address: bool,
     /// The large bind mounts, each with its copy in the cache.
     pub(super) layers: Vec<(Layer, Image)>,
     pub(super) start_date: StartDate,

@@ -89,7 +89,7 @@ impl Config {
     }
 
     /// Returns the records of a machine's name server. It reaches exactly their addresses.
-    pub(super) fn dns_records(&self, machine: usize) -> Vec<Record> {
+    pub(in crate::programs) fn dns_records(&self, machine: usize) -> Vec<Record> {
         let me = self.owner(machine);
         let address = |other| self.program.address(other, self.nodes);
         let is_reached = |other: &usize| self.reaches(me, self.owner(*other));
@@ -132,7 +132,7 @@ impl Config {
         lines
     }
 
-    pub(super) fn network_options(&self, machine: usize, records: &[Record]) -> NetworkOptions {
+    pub(in crate::programs) fn network_options(&self, machine: usize, records: &[Record]) -> NetworkOptions {
         if !self.program.has_docker_networks() {
             return NetworkOptions::default();
         }

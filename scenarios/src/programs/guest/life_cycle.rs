@@ -19,7 +19,7 @@ pub(super) const POST_START: &str = "post-start";
 
 /// The delay before a restart doubles up to the maximum. Docker's maximum of a minute would use up
 /// the time for recovery.
-const MIN_BACKOFF: Span = Span::millis(100);
+pub(super) const MIN_BACKOFF: Span = Span::millis(100);
 const MAX_BACKOFF: Span = Span::secs(2);
 
 /// The maximum while a broken program restarts until `start-timeout` or the recovery bound.
@@ -128,6 +128,7 @@ impl Guest {
         self.jobs.retain(|(_, name, _)| *name != POST_START || self.starts.next_hook.is_none());
         self.tests.excuse();
         self.kill_at = None;
+        self.has_lost_child = false;
         self.health = None;
         self.activity = Activity::Stopped;
         self.starts = Starts { next_hook: None, restart_at: None, failure: None, ..self.starts };
@@ -169,6 +170,8 @@ impl Guest {
             // Refusing damaged data is correct, and a restart would not help.
             io.actions.push(Action::Log(format!("(the program {status}, and stays down: its disk is corrupted)")));
             (self.log.observation.role, self.log.is_starting, self.health) = (Role::Faulty, false, None);
+        } else if self.follows_lost_child(status) {
+            self.restart_after_lost_child(status, io)?;
         } else if self.may_restart(status) {
             self.restart_later(status, io)?;
         } else if let Some(dependency) = self.outage_behind(status).filter(|_| !self.has_bad_disk()) {

@@ -1,10 +1,12 @@
 //! A program on its machine, from one boot to the next crash.
 
 mod dependencies;
+mod faults;
 mod health;
 mod life_cycle;
 mod neighbors;
 mod operations;
+mod packets;
 mod records;
 mod stopping;
 
@@ -14,16 +16,17 @@ use std::rc::{Rc, Weak};
 use std::sync::Arc;
 
 use shaketable_guest::container::SharedVolumes;
-use shaketable_guest::{Error, ExitStatus, Job, Output, Packet, Probe, TcpClient};
+use shaketable_guest::{Error, ExitStatus, Job, Output, Probe};
 use shaketable_sim::id::NodeId;
 use shaketable_sim::node::Milestone;
 use shaketable_sim::protocol::internal::Control;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::time::{Instant, Span};
 
-use super::config::{CommandLine, Config, OTHER_PORT};
+use super::config::{CommandLine, Config};
+use super::faults::Faults;
 use super::host::{HeadStart, Host, Hosts};
-use super::io::{Action, Io, Wire};
+use super::io::{Action, Io};
 use super::log::{Log, printable};
 use super::overtime::Overtime;
 use super::peers::Peers;
@@ -51,6 +54,7 @@ pub(super) struct Cluster {
     elections: Cell<u64>,
     pub(super) peers: Rc<RefCell<Peers>>,
     pub(super) ledger: RefCell<Ledger>,
+    pub(super) faults: RefCell<Faults>,
     /// Each guest keeps the volumes of its run alive.
     volumes: RefCell<Weak<SharedVolumes>>,
     /// Empty unless a start-up precedes time 0.
@@ -65,6 +69,7 @@ impl Cluster {
         self.elections.set(0);
         self.peers.take();
         self.ledger.take();
+        self.faults.take();
         self.hosts.take();
         self.volumes.take();
         self.setup_writer.take();
@@ -85,6 +90,8 @@ pub(super) struct Guest {
     pub(super) log: Log,
     /// Whether a fault has stopped the program, so that its exit is expected.
     is_stopped: bool,
+    /// Whether a fault has killed a child of the running program.
+    has_lost_child: bool,
     /// When the grace period after the stop signal ends.
     kill_at: Option<Instant>,
     /// The running jobs, with their names and logs.
@@ -141,6 +148,7 @@ impl Guest {
         };
         cluster.machines.borrow_mut().remove(&me);
         host.register(me, &cluster.hosts);
+        cluster.faults.borrow_mut().on_boot(me);
         observer::note_host(config.name(me), &host);
         let now = host.head_start.get().apply(io.monotonic);
         let address = config.program.address(me.index(), config.nodes);
@@ -154,6 +162,7 @@ impl Guest {
             setup_input: Some(Vec::new()),
             log: Log::new(&software.patterns),
             is_stopped: false,
+            has_lost_child: false,
             kill_at: None,
             jobs: Vec::new(),
             tests: Jobs::default(),
@@ -212,28 +221,6 @@ impl Guest {
         }
     }
 
-    pub(super) fn receive(&mut self, packet: Packet, io: &Io<'_>) {
-        self.set_time(io);
-        if self.config.program.tracks_peers() {
-            let sender = self.config.machine_at(*packet.from.ip());
-            self.cluster.peers.borrow_mut().on_receive(self.me, sender, &packet, self.now);
-        }
-        match self.client.as_mut().filter(|_| TcpClient::is_receiver(&packet)) {
-            Some(client) => client.receive(&packet, self.now),
-            None => self.host.machine.borrow_mut().receive(packet),
-        }
-    }
-
-    fn send(&self, packet: Packet, io: &mut Io<'_>) {
-        let ports = [packet.to.port(), packet.from.port()];
-        let named = self.config.program.ports.iter().find(|(_, port)| ports.contains(port));
-        let (to, kind) = (self.config.machine_at(*packet.to.ip()), named.map_or(OTHER_PORT, |(name, _)| name));
-        if self.config.program.tracks_peers() {
-            self.cluster.peers.borrow_mut().on_send(self.me, to, &packet);
-        }
-        io.actions.push(Action::Send(to, Wire::Packet { kind, packet }));
-    }
-
     /// Kills the program and starts it again. The machine keeps running.
     pub(super) fn restart(&mut self, io: &mut Io<'_>) {
         let killed = self.host.machine.borrow_mut().kill_all();
@@ -251,6 +238,7 @@ impl Guest {
     pub(super) fn control(&mut self, control: &Control, io: &mut Io<'_>) -> Result<(), Error> {
         self.set_time(io);
         io.actions.push(Action::WakeAfter(Span::ZERO));
+        self.perform_fault_tasks(io)?;
         if let Control::Exec(wanted) = control {
             let program = Arc::clone(&self.config.program);
             let found = program.commands.iter().find(|(name, _)| name == wanted);
@@ -323,7 +311,10 @@ impl Guest {
     /// Runs the machine. Returns the lines of standard output, if they are messages and not a log.
     pub(super) fn run(&mut self, io: &mut Io<'_>) -> Vec<String> {
         self.set_time(io);
-        let prepared = self.enforce_grace_period().and_then(|()| self.update_commands());
+        let prepared = self
+            .perform_fault_tasks(io)
+            .and_then(|()| self.enforce_grace_period())
+            .and_then(|()| self.update_commands());
         let outputs = prepared.and_then(|()| self.host.machine.borrow_mut().run());
         let speaks = self.config.program.maelstrom.is_some() || self.config.is_client(self.me);
         let mut lines = Vec::new();
@@ -364,6 +355,7 @@ impl Guest {
                 }
                 Output::Record { file, line, job } => self.on_record(&file, &line, job, io),
                 Output::Crashed { description, job } => self.on_child_crash(&printable(&description), job, io),
+                Output::LookupFailed(address) => self.on_failed_lookup(address, io),
                 Output::Failed(call) => io.actions.push(Action::Failed(call)),
                 Output::Spinning(process) => {
                     let note =
@@ -391,8 +383,9 @@ impl Guest {
         let client = self.advance_client(io);
         let retry = self.tests.retry_postponed(&self.host, &self.config, self.now, io);
         self.wake_neighbors(io);
+        let task = self.cluster.faults.borrow().has_tasks(self.me).then_some(self.now);
         let wakeups = [self.host.machine.borrow().next_wakeup(), self.starts.restart_at, self.next_check(), retry];
-        let wakeup = wakeups.into_iter().flatten().chain(self.kill_at).chain(probe).chain(client).min();
+        let wakeup = wakeups.into_iter().flatten().chain(self.kill_at).chain(probe).chain(client).chain(task).min();
         io.actions.extend(wakeup.map(|at| Action::WakeAfter(at.max(self.now).since(self.now))));
         lines
     }

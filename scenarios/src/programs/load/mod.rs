@@ -30,6 +30,7 @@ use shaketable_sim::run::Coverage;
 use shaketable_sim::time::Span;
 
 use super::config::{Config, Group, HOST_PATH, List, OTHER_PORT, PLACEHOLDERS, Program, RESPONSES, Software};
+use super::faults::addresses::mentions_address;
 use super::maelstrom::{self, Options};
 use super::paths::Paths;
 use super::template::{expand, is_name};
@@ -97,6 +98,7 @@ pub(crate) fn load(root: &Raw, file: &Path, source: &str, needs_client: bool) ->
         return Err(vec![directory.error(format!("{} is not a directory", paths.base.display()))]);
     }
     let mut reader = Reader { program: settings(&args, paths), errors };
+    reader.program.mentions_address = mentions_address(raw) || root.get("clients").is_some_and(mentions_address);
     reader.names(&args, raw);
     reader.groups(&args, raw, root);
     reader.containers(raw);
@@ -194,6 +196,7 @@ fn settings(args: &Args, paths: Paths) -> Program {
         inputs: Default::default(),
         redaction: OnceLock::new(),
         mounts: Vec::new(),
+        mentions_address: false,
         relies_on_clock: args.get("relies-on-clock") == Some(&Value::Flag(true)),
         layers: Vec::new(),
         start_date: Default::default(),

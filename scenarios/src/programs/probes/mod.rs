@@ -161,7 +161,7 @@ impl Port {
 }
 
 pub(super) struct Probes {
-    address: Ipv4Addr,
+    pub(super) address: Ipv4Addr,
     ports: Vec<Port>,
     /// Whether the probes find out what works, instead of demanding it.
     is_exploring: bool,

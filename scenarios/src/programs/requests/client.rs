@@ -243,7 +243,7 @@ impl Client {
 
     fn connect(&mut self, (node, port, has_tls): (NodeId, u16, bool)) -> Result<(), Failure> {
         self.close();
-        let address = |machine: NodeId| self.config.program.address(machine.index(), self.config.nodes);
+        let address = |machine: NodeId| self.cluster.faults.borrow().addresses.of(machine, &self.config);
         let tcp = TcpClient::new(address(self.me), self.requests, SocketAddrV4::new(address(node), port));
         let connection = Connection::new(tcp, has_tls.then(|| self.config.name(node)).as_deref())?;
         self.connection = Some((connection, (node, port, has_tls)));

@@ -1,5 +1,6 @@
 //! Reads `[swarm]`: what each seed draws.
 
+use shaketable_sim::protocol::internal::HOSTED_FAULTS;
 use shaketable_sim::swarm::{Swarm, Which};
 
 use crate::registry::ProtocolType;
@@ -16,7 +17,8 @@ impl Parser<'_> {
         if let Some(names) = raw.get("faults") {
             let mut known: Vec<&str> = self.tables.faults.iter().map(|kind| kind.name).collect();
             if self.runs_programs() {
-                known.extend(["kill", "terminate", "preempt"]);
+                // Only a scenario knows when an operator command is safe.
+                known.extend(HOSTED_FAULTS.iter().map(|kind| kind.name).filter(|name| *name != "exec"));
             }
             self.validate_names(names, &known, |given| format!("unknown fault type `{given}`"));
         }

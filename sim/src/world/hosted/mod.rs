@@ -10,12 +10,14 @@ use crate::run::{Verdict, Violation};
 use crate::slab::Handle;
 use crate::time::{Instant, Span};
 
+mod applications;
 mod commands;
 mod control;
 mod programs;
 mod read_back;
 mod storage;
 
+pub(super) use applications::demands_recovery;
 pub(super) use commands::TestCommands;
 pub(super) use programs::Programs;
 

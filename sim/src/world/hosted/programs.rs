@@ -3,6 +3,7 @@
 //! In this *overtime* there are no faults and no client operations. The history has been checked,
 //! so only the programs can still change the verdict.
 
+use super::demands_recovery;
 use crate::check::invariant::InvariantViolation;
 use crate::faults::Impact;
 use crate::id::{Endpoint, NodeId};
@@ -42,6 +43,7 @@ impl Core<'_> {
             ProgramEvent::Completed(_) if self.injector.injected().is_empty() => {}
             ProgramEvent::Completed(story) => self.diagnosis.clean_exits.push(CleanExit { node, at: self.now, story }),
             ProgramEvent::Remark(remark) => remark.add_to(&mut self.coverage),
+            ProgramEvent::FaultActed(applied) => self.injector.acted(applied),
             ProgramEvent::Wake(other) => self.wake_programs(other),
             ProgramEvent::StopFaults(span) => {
                 self.programs.quiet_until = self.programs.quiet_until.max(self.now + span);
@@ -61,12 +63,15 @@ impl Core<'_> {
         let Some(nodes) = self.nodes.as_ref().filter(|_| self.traits.hosting.is_some()) else { return };
         let Some(storage) = NodeId::all(self.plan.nodes).find_map(|node| nodes.storage(node)) else { return };
         let mut outages = Outages::default();
-        for (.., impact) in self.injector.in_force() {
+        for (applied, fault, impact) in self.injector.in_force() {
             match impact {
                 Impact::Crash { nodes, .. } | Impact::Stop { nodes, .. } => outages.stopped.extend(nodes),
                 Impact::Pause { nodes }
                 | Impact::PauseBetweenEffects { nodes, .. }
                 | Impact::Processor { nodes, .. } => outages.stalled.extend(nodes),
+                Impact::Application { nodes, .. } if !demands_recovery(fault, impact) => {
+                    self.add_application_outages(applied, nodes, &mut outages);
+                }
                 Impact::Disk { nodes, .. } => outages.disks.extend(nodes),
                 Impact::Links { links, .. } => outages.links.extend(links.iter().filter_map(|link| match *link {
                     (Endpoint::Node(from), Endpoint::Node(to)) => Some((from, to)),

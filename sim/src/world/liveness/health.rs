@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::faults::hosted::applications::Disturbance;
 use crate::faults::{DiskTrouble, Impact, InjectedFault, LinkRule, MessageFilter};
 use crate::id::{Endpoint, NodeId};
 use crate::network::Route;
@@ -13,6 +14,7 @@ use crate::sorted::Map;
 use crate::swarm::FaultModel;
 use crate::time::{Ppm, Span};
 use crate::world::Core;
+use crate::world::hosted::demands_recovery;
 
 /// The highest loss rate of a healthy link.
 pub(super) const MILD_LOSS: Ppm = Ppm::percent(5);
@@ -177,10 +179,10 @@ impl Core<'_> {
     /// Returns the effect of each fault in force on each of its parts.
     fn burdens(&self, counts: fn(&InForce<'_>) -> bool) -> Vec<(Part, usize, Burden)> {
         let mut burdens = Vec::new();
-        for (index, _, action) in self.injector.in_force().filter(counts) {
+        for (index, fault, action) in self.injector.in_force().filter(counts) {
             if let Impact::Links { rule, about, links } = action {
                 burdens.extend(links.iter().map(|&link| (link, index, self.link_burden(link, *rule, about))));
-            } else {
+            } else if !demands_recovery(fault, action) {
                 let part = |node| (Endpoint::Node(node), Endpoint::Node(node));
                 burdens.extend(action.nodes().into_iter().map(|n| (part(n), index, self.node_burden(n, action))));
             }
@@ -258,7 +260,8 @@ impl Core<'_> {
             }
             Impact::Disk { trouble: DiskTrouble::FailSync | DiskTrouble::Full, .. } => Burden::of(Grade::Degraded),
             Impact::Disk { trouble: DiskTrouble::Slow(by), .. } => Burden::latency(by.longest()),
-            Impact::Preempt { .. } => Burden::of(Grade::Degraded),
+            Impact::Application { ref how, .. } if how.what == Disturbance::ChangeAddress => Burden::of(Grade::Failed),
+            Impact::Preempt { .. } | Impact::Application { .. } => Burden::of(Grade::Degraded),
             Impact::Drift { rate, .. } => {
                 let tolerated = self.model.map_or(Ppm::ZERO, |model| model.drift).max(FaultModel::default().drift);
                 Burden::of(if rate.unsigned_abs() > tolerated.parts() { Grade::Degraded } else { Grade::Healthy })

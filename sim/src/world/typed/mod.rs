@@ -313,6 +313,10 @@ impl<N: Node> Nodes for Typed<'_, N> {
         N::before_hosted_run(self.config, seed);
     }
 
+    fn fault_handler(&self) -> Option<&dyn crate::protocol::internal::FaultHandler> {
+        N::hosted_fault_handler(self.config)
+    }
+
     fn is_aborted(&self, node: NodeId) -> bool {
         self.processes[node.index()].state.as_ref().is_some_and(|state| state.is_aborted())
     }

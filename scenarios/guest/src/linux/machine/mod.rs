@@ -16,6 +16,7 @@ use crate::linux::tracing::identity;
 use crate::linux::tracing::signals::LAST_SIGNAL;
 use crate::model::file::{File, Kind};
 use crate::model::scheduler::Scheduler;
+use crate::network::Addressing;
 use crate::{Command, DATA, Error, Job, Machine, Output, Packet};
 
 impl Machine for Kernel {
@@ -148,6 +149,26 @@ impl Machine for Kernel {
         self.processes_of(job).into_iter().rev().try_for_each(|pid| self.kill_process(pid))
     }
 
+    fn kill_child(&mut self, seed: u64) -> Result<Option<String>, Error> {
+        let children = self.processes.iter().filter(|(pid, process)| **pid != self.main && process.job.is_none());
+        let children: Vec<_> = children.map(|(&pid, _)| pid).collect();
+        let Some(index) = seed.checked_rem(children.len() as u64) else { return Ok(None) };
+        let victim = children[index as usize];
+        let description = self.describe_process(victim);
+        self.kill_process(victim)?;
+        Ok(Some(description))
+    }
+
+    fn set_addressing(&mut self, addressing: &Addressing) {
+        let old = self.config.clone();
+        self.config.address = addressing.address;
+        self.config.hosts.clone_from(&addressing.hosts);
+        self.config.network.hosts_file = Some(addressing.hosts_file.clone());
+        self.network.set_addressing(addressing);
+        // A program may have removed the file, or made it read-only.
+        let _ = self.sandbox.update_hosts_file(&old, &self.config);
+    }
+
     fn terminate(&mut self) -> Result<(), Error> {
         self.signal(nix::libc::SIGTERM)
     }
@@ -192,6 +213,8 @@ impl Machine for Kernel {
 
     fn run(&mut self) -> Result<Vec<Output>, Error> {
         self.run_slice()?;
+        // These come first, because they may explain an exit.
+        self.outputs.splice(..0, self.network.take_failed_lookups().into_iter().map(Output::LookupFailed));
         self.data.publish_processes(self.threads.values().map(|one| (one.process, one.tracee.tid)));
         Ok(std::mem::take(&mut self.outputs))
     }

@@ -12,6 +12,7 @@ use shaketable_sim::time::{Instant, Ppm, Span};
 use super::Player;
 use super::request::{Request, Response};
 use crate::linux::kernel::Kernel;
+use crate::network::Addressing;
 use crate::{Command, Config, Error, Job, Machine, Output, Packet, Process};
 
 /// The recording of the machines of a run that share volumes or sockets.
@@ -149,6 +150,14 @@ impl Machine for Recorded {
 
     fn kill_job(&mut self, job: Job) -> Result<(), Error> {
         self.call(Request::KillJob(job)).map(drop)
+    }
+
+    fn kill_child(&mut self, seed: u64) -> Result<Option<String>, Error> {
+        query!(self, Request::KillChild(seed), Damage)
+    }
+
+    fn set_addressing(&mut self, addressing: &Addressing) {
+        self.send(Request::SetAddressing(addressing.clone().into()));
     }
 
     fn signal(&mut self, signal: i32) -> Result<(), Error> {

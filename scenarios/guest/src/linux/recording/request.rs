@@ -6,6 +6,7 @@ use shaketable_sim::rng::Stream;
 use shaketable_sim::time::{Instant, Ppm, Span};
 
 use crate::linux::kernel::Kernel;
+use crate::network::Addressing;
 use crate::{Command, Config, Error, Job, Machine, Output, Packet};
 
 /// The memory that a step, a packet or an output counts for, without its data. It is not the size
@@ -48,6 +49,8 @@ pub(super) enum Request {
     Spawn(Box<Command>),
     SpawnJob(Box<Command>, Option<Rng>),
     KillJob(Job),
+    KillChild(u64),
+    SetAddressing(Box<Addressing>),
     Signal(i32),
     SetTime(Instant, Span),
     Receive(Box<Packet>),
@@ -103,6 +106,8 @@ impl Request {
                 return machine.spawn_seeded_job(command, Stream::clone(&rng.0)).map(Response::Job);
             }
             Request::KillJob(job) => machine.kill_job(*job)?,
+            Request::KillChild(seed) => return machine.kill_child(*seed).map(Response::Damage),
+            Request::SetAddressing(addressing) => machine.set_addressing(addressing),
             Request::Signal(signal) => machine.signal(*signal)?,
             Request::SetTime(monotonic, wall) => machine.set_time(*monotonic, *wall),
             Request::Receive(packet) => machine.receive(Packet::clone(packet)),

@@ -16,7 +16,8 @@ const PTR: u16 = 12;
 const ANY: u16 = 255;
 const INTERNET: u16 = 1;
 const FORMAT_ERROR: u8 = 1;
-const NAME_ERROR: u8 = 3;
+pub(super) const SERVER_FAILURE: u8 = 2;
+pub(super) const NAME_ERROR: u8 = 3;
 const NOT_IMPLEMENTED: u8 = 4;
 const TTL_SECONDS: u32 = 600;
 
@@ -55,6 +56,20 @@ fn records(wanted: &[u8], hosts: &[(String, Ipv4Addr)]) -> Vec<(u16, Vec<u8>)> {
     });
     let mut seen = BTreeSet::new();
     all.filter(|(kind, data)| seen.insert((*kind == A).then(|| data.clone()))).collect()
+}
+
+/// Returns the addresses of the name in a query, whichever type of record it asks for.
+pub(super) fn addresses(query: &[u8], hosts: &[(String, Ipv4Addr)]) -> Vec<Ipv4Addr> {
+    let Some(question) = query.get(HEADER_LEN..).and_then(question) else { return Vec::new() };
+    let wanted = &question[..question.len() - 4];
+    hosts.iter().filter(|(name, _)| encode(name).eq_ignore_ascii_case(wanted)).map(|(_, ip)| *ip).collect()
+}
+
+/// Returns a response with an error code and no records.
+pub(super) fn fail(query: &[u8], code: u8) -> Option<Vec<u8>> {
+    let mut response = respond(query, &[], 0)?;
+    response[3] = (response[3] & 0xf0) | code;
+    Some(response)
 }
 
 pub(super) fn is_name_error(response: &[u8]) -> bool {

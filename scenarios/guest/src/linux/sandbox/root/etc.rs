@@ -1,8 +1,9 @@
 //! The machine's `/etc`: its own identity, and the image's or the host's other entries.
 
 use std::fmt::Write;
-use std::io;
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
+use std::{fs, io};
 
 use nix::unistd::symlinkat;
 
@@ -12,6 +13,9 @@ use crate::model::network::NAME_SERVER;
 use crate::{Config, DATA};
 
 const NOBODY: u32 = 65534;
+
+/// A program can replace `/etc/hosts` by a sparse file of any size.
+const MAX_HOSTS_FILE: u64 = 1 << 20;
 
 /// Returns `/etc/passwd` and `/etc/group`.
 fn accounts(user: u32) -> (String, String) {
@@ -24,16 +28,32 @@ fn accounts(user: u32) -> (String, String) {
     all.into_iter().flatten().map(lines).unzip()
 }
 
-impl Sandbox {
-    pub(super) fn write_etc(&self, config: &Config) -> io::Result<()> {
-        let mut hosts = "127.0.0.1 localhost\n::1 ip6-localhost ip6-loopback\n".to_owned();
-        match &config.network.hosts_file {
-            Some(lines) => lines.iter().for_each(|(names, address)| _ = writeln!(hosts, "{address} {names}")),
-            None => config.hosts.iter().for_each(|(name, address)| _ = writeln!(hosts, "{address} {name}")),
-        }
+fn hosts_file(config: &Config) -> String {
+    let mut hosts = "127.0.0.1 localhost\n::1 ip6-localhost ip6-loopback\n".to_owned();
+    match &config.network.hosts_file {
+        Some(lines) => lines.iter().for_each(|(names, address)| _ = writeln!(hosts, "{address} {names}")),
+        None => config.hosts.iter().for_each(|(name, address)| _ = writeln!(hosts, "{address} {name}")),
+    }
+    hosts
+}
 
+impl Sandbox {
+    /// Replaces the generated part of `/etc/hosts`. It keeps the lines that a program has added, and
+    /// skips a file that is mounted or has other changes.
+    pub(in crate::linux) fn update_hosts_file(&self, old: &Config, new: &Config) -> io::Result<()> {
+        let path = self.host_path(self.resolve("/etc/hosts")?);
+        let file = fs::symlink_metadata(&path)?;
+        if !file.is_file() || file.len() > MAX_HOSTS_FILE || file.dev() != self.handle("/")?.device {
+            return Ok(());
+        }
+        let content = fs::read_to_string(&path)?;
+        let updated = content.replacen(&hosts_file(old), &hosts_file(new), 1);
+        if updated == content { Ok(()) } else { fs::write(path, updated) }
+    }
+
+    pub(super) fn write_etc(&self, config: &Config) -> io::Result<()> {
         for (path, content) in [
-            ("/etc/hosts", hosts),
+            ("/etc/hosts", hosts_file(config)),
             ("/etc/hostname", format!("{}\n", config.name)),
             ("/etc/resolv.conf", format!("nameserver {NAME_SERVER}\n{}", config.network.resolver)),
             ("/etc/host.conf", "multi on\n".to_owned()),

@@ -1,0 +1,208 @@
+//! The faults of an application's environment: its proxies, its name server and its orchestrator.
+//!
+//! The core only schedules them. Their [`FaultHandler`] knows the connections, names and processes.
+
+use super::{MAX_SEED, STOP, settle_seed};
+use crate::faults::FaultType;
+use crate::faults::settle::{ends, settle, settle_node, whom};
+use crate::faults::target::ClusterView;
+use crate::id::{Endpoint, NodeId};
+use crate::param::{Args, DefaultValue, Literal, Param, Shape, Value};
+use crate::rng::Stream;
+
+const NODE: Param = whom("node", "the target nodes");
+
+const PEER: Param = Param {
+    name: "peer",
+    shape: Shape::Target,
+    default: DefaultValue::Absent,
+    doc: "only connections with these nodes or clients; any by default",
+};
+
+const CONNECTIONS: Param = Param {
+    name: "connections",
+    shape: Shape::Choice(&[("one", "a random connection of each node"), ("all", "every connection")]),
+    default: DefaultValue::Value(Literal::Text("one")),
+    doc: "which established connections are affected",
+};
+
+const SEED: Param = Param {
+    name: "seed",
+    shape: Shape::Count(0, MAX_SEED),
+    default: DefaultValue::Absent,
+    doc: "selects the connection or the process; random by default",
+};
+
+/// `random` must be the last.
+const DNS_ERRORS: &[(&str, &str)] = &[
+    ("timeout", "the name server does not respond until the fault ends"),
+    ("servfail", "the name server reports a temporary failure"),
+    ("nxdomain", "the name server reports that the name does not exist"),
+    ("random", "one of these, for the whole fault"),
+];
+
+pub(super) const RESET_CONNECTION: FaultType = FaultType {
+    name: "reset-connection",
+    doc: "resets established TCP connections of a program at both ends; both programs keep running",
+    params: &[NODE, CONNECTIONS, PEER, SEED],
+    instantaneous: true,
+    resolve: settle_connections,
+    ..STOP
+};
+
+pub(super) const DROP_CONNECTION: FaultType = FaultType {
+    name: "drop-connection",
+    doc: "silently drops all packets of established TCP connections of a program; new connections work, and the \
+          dropped ones are reset when the fault ends",
+    instantaneous: false,
+    ..RESET_CONNECTION
+};
+
+pub(super) const LOSE_RESPONSE: FaultType = FaultType {
+    name: "lose-response",
+    doc: "drops the next response of a program, and resets its connection; the client cannot know that its request \
+          took effect",
+    params: &[NODE, PEER],
+    resolve: settle_peer,
+    ..STOP
+};
+
+pub(super) const FAIL_DNS: FaultType = FaultType {
+    name: "fail-dns",
+    doc: "fails a program's lookups of other machines' names",
+    params: &[
+        NODE,
+        Param {
+            name: "error",
+            shape: Shape::Choice(DNS_ERRORS),
+            default: DefaultValue::Value(Literal::Text("random")),
+            doc: "how the lookups fail",
+        },
+    ],
+    resolve: settle_dns_error,
+    ..STOP
+};
+
+pub(super) const CHANGE_ADDRESS: FaultType = FaultType {
+    name: "change-address",
+    doc: "stops a program, and restarts it with a new IP address when the fault ends; the old address becomes \
+          unreachable",
+    ..STOP
+};
+
+pub(super) const ROLLING_RESTART: FaultType = FaultType {
+    name: "rolling-restart",
+    doc: "gracefully restarts programs one after the other; each gets an equal share of `for`, or 2s, and is stopped \
+          for the first half of it",
+    params: &[NODE],
+    resolve: settle_node,
+    ..STOP
+};
+
+pub(super) const KILL_CHILD: FaultType = FaultType {
+    name: "kill-child",
+    doc: "kills one child process of a program with SIGKILL; if the program then exits, it is restarted",
+    params: &[NODE, SEED],
+    instantaneous: true,
+    resolve: settle_seed,
+    ..STOP
+};
+
+fn settle_peer(args: &Args, view: &ClusterView<'_>, rng: &mut Stream) -> Option<Args> {
+    let mut args = settle_node(args, view, rng)?;
+    if args.get("peer").is_some() {
+        settle(&mut args, "peer", view, rng)?;
+    }
+    Some(args)
+}
+
+fn settle_connections(args: &Args, view: &ClusterView<'_>, rng: &mut Stream) -> Option<Args> {
+    let args = settle_peer(args, view, rng)?;
+    if args.choice("connections") == "one" { settle_seed(&args, view, rng) } else { Some(args) }
+}
+
+fn settle_dns_error(args: &Args, view: &ClusterView<'_>, rng: &mut Stream) -> Option<Args> {
+    let mut args = settle_node(args, view, rng)?;
+    if args.choice("error") == "random" {
+        let (error, _) = rng.pick(&DNS_ERRORS[..DNS_ERRORS.len() - 1])?;
+        args.set("error", Value::Choice(error));
+    }
+    Some(args)
+}
+
+/// How a lookup fails.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum DnsError {
+    /// There is no response.
+    Timeout,
+    /// `SERVFAIL`.
+    ServerFailure,
+    /// `NXDOMAIN`.
+    NoSuchName,
+}
+
+/// What an [`ApplicationFault`] does to each of its nodes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[allow(missing_docs)] // The fault types describe them.
+pub enum Disturbance {
+    ResetConnection,
+    DropConnection,
+    LoseResponse,
+    FailDns(DnsError),
+    ChangeAddress,
+    RollingRestart,
+    KillChild,
+}
+
+/// One of these faults, with its resolved parameters.
+#[derive(Clone, Debug)]
+pub struct ApplicationFault {
+    /// Its effect.
+    pub what: Disturbance,
+    /// The machines whose connections with the target nodes are eligible.
+    pub peers: Vec<NodeId>,
+    /// Selects one of the eligible connections or processes. `None` selects all.
+    pub seed: Option<u64>,
+}
+
+impl ApplicationFault {
+    pub(super) fn new(kind: &str, args: &Args, view: &ClusterView<'_>) -> ApplicationFault {
+        let what = match kind {
+            "reset-connection" => Disturbance::ResetConnection,
+            "drop-connection" => Disturbance::DropConnection,
+            "lose-response" => Disturbance::LoseResponse,
+            "fail-dns" => Disturbance::FailDns(match args.choice("error") {
+                "timeout" => DnsError::Timeout,
+                "servfail" => DnsError::ServerFailure,
+                _ => DnsError::NoSuchName,
+            }),
+            "change-address" => Disturbance::ChangeAddress,
+            "rolling-restart" => Disturbance::RollingRestart,
+            "kill-child" => Disturbance::KillChild,
+            _ => unreachable!("`Impact::of` handles the other hosted faults"),
+        };
+        let machine = |end| match end {
+            Endpoint::Node(node) => node,
+            Endpoint::Client(client) => NodeId::at(view.nodes.len() + client.index()),
+        };
+        let peers = match args.get("peer") {
+            Some(_) => ends(args, "peer").into_iter().map(machine).collect(),
+            None => NodeId::all(view.nodes.len() + view.clients).collect(),
+        };
+        let selects_one = args.get("seed").is_some() && args.get("connections") != Some(&Value::Choice("all"));
+        ApplicationFault { what, peers, seed: selects_one.then(|| args.count("seed")) }
+    }
+}
+
+/// Carries out the application faults of a run. `number` is the index of an injected fault.
+pub trait FaultHandler {
+    /// Begins a fault on a node. Returns the number of its immediate effects. A node reports each
+    /// later one as a [`ProgramEvent`](crate::protocol::internal::ProgramEvent).
+    fn begin(&self, number: usize, node: NodeId, fault: &ApplicationFault) -> u64;
+
+    /// Ends a fault that is not instantaneous.
+    fn end(&self, number: usize);
+
+    /// Returns the machines that must run to notice a change.
+    fn machines_to_wake(&self) -> Vec<NodeId>;
+}

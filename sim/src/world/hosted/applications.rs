@@ -1,0 +1,84 @@
+//! Schedules the [faults of applications](crate::faults::hosted::applications).
+
+use crate::faults::hosted::Control;
+use crate::faults::hosted::applications::{ApplicationFault, Disturbance};
+use crate::faults::{Impact, InjectedFault};
+use crate::id::NodeId;
+use crate::protocol::programs::Outages;
+use crate::time::Span;
+use crate::world::{Core, Event};
+
+/// The time between the steps of a rolling restart without `for`.
+const DEFAULT_STEP: Span = Span::secs(1);
+
+/// Returns whether programs must recover while a fault is in force. New connections work after a
+/// permanent drop, and its purpose is to find the programs that never open one.
+pub(in crate::world) fn demands_recovery(fault: &InjectedFault, impact: &Impact) -> bool {
+    fault.permanent && impact.disturbance() == Some(Disturbance::DropConnection)
+}
+
+impl Core<'_> {
+    /// Returns the number of immediate effects.
+    pub(in crate::world) fn begin_application_fault(
+        &mut self,
+        applied: usize,
+        nodes: &[NodeId],
+        how: &ApplicationFault,
+    ) -> u64 {
+        let Some(handler) = self.nodes().fault_handler() else { return 0 };
+        let effects = nodes.iter().map(|&node| handler.begin(applied, node, how)).sum();
+        match how.what {
+            Disturbance::ChangeAddress => _ = self.stop_programs(nodes, &Control::Terminate, applied),
+            Disturbance::RollingRestart => self.push(self.now, Event::RollingStep { applied, step: 0 }),
+            Disturbance::KillChild => nodes.iter().for_each(|&node| self.note_restart(node)),
+            _ => {}
+        }
+        self.wake_disturbed_machines();
+        effects
+    }
+
+    pub(in crate::world) fn end_application_fault(&mut self, applied: usize, nodes: Vec<NodeId>) {
+        let Some(handler) = self.nodes().fault_handler() else { return };
+        handler.end(applied);
+        self.restart_programs(nodes, applied);
+        self.wake_disturbed_machines();
+    }
+
+    fn wake_disturbed_machines(&mut self) {
+        let Some(handler) = self.nodes().fault_handler() else { return };
+        for machine in handler.machines_to_wake() {
+            self.wake_programs(machine);
+        }
+    }
+
+    /// Stops a node at each even step of a rolling restart, and starts it at the next.
+    #[cold]
+    #[inline(never)]
+    pub(in crate::world) fn on_rolling_step(&mut self, applied: usize, step: u32) {
+        let in_force = self.injector.in_force().find(|(index, ..)| *index == applied);
+        // The heal may have ended it.
+        let Some((_, fault, Impact::Application { nodes, .. })) = in_force else { return };
+        let Some(&node) = nodes.get(step as usize / 2) else { return self.on_fault_over(applied) };
+        let steps = 2 * nodes.len() as u64;
+        // Rounding up leaves the end of a fault with `for` to its own event.
+        let interval = fault.lasting.map_or(DEFAULT_STEP, |whole| Span::nanos(whole.as_nanos().div_ceil(steps)));
+        if step % 2 == 1 {
+            self.restart_programs(vec![node], applied);
+        } else if self.machines[node.index()].up && !self.protected_nodes(fault.kind).contains(&node) {
+            self.stop_programs(&[node], &Control::Terminate, applied);
+            self.injector.acted(applied);
+        }
+        self.announce_outages();
+        self.push(self.now + interval, Event::RollingStep { applied, step: step + 1 });
+    }
+
+    pub(super) fn add_application_outages(&self, applied: usize, nodes: &[NodeId], outages: &mut Outages) {
+        for &node in nodes {
+            if self.machines[node.index()].stopped.contains(&applied) {
+                outages.stopped.push(node);
+            } else {
+                outages.disturbed.push(node);
+            }
+        }
+    }
+}
