@@ -34,6 +34,8 @@ pub(super) struct OperationRef<'a> {
     pub(super) invoked: Instant,
     pub(super) returned: bool,
     pub(super) is_read: bool,
+    /// The node that got the last request.
+    pub(super) node: NodeId,
 }
 
 /// The responses that a history check uses. The other operations have an unknown outcome.
@@ -299,13 +301,14 @@ impl<S: Spec> Operations for TypedOperations<'_, S> {
     }
 
     fn get(&self, index: usize) -> OperationRef<'_> {
-        let Operation { id, op, invoked, outcome, .. } = &self.values.history[index];
+        let Operation { id, op, invoked, outcome, node } = &self.values.history[index];
         OperationRef {
             id: *id,
             op,
             invoked: invoked.at,
             returned: matches!(outcome, Outcome::Ok { .. }),
             is_read: S::is_read(op),
+            node: *node,
         }
     }
 

@@ -167,12 +167,30 @@ impl Core<'_> {
     }
 
     /// Replaces an inconclusive verdict if faults have left the cluster without reads or writes.
-    fn unless_outage(&self, verdict: Verdict, has_faults: bool) -> Verdict {
+    fn unless_outage(&mut self, verdict: Verdict, has_faults: bool) -> Verdict {
         if !has_faults || !matches!(verdict, Verdict::Inconclusive(_)) || self.diagnosis.abort.is_some() {
             return verdict;
         }
-        let mut outages = [false, true].into_iter().filter_map(|is_read| self.check_any_succeeds(is_read));
-        outages.find(|outage| matches!(outage, Verdict::Violation(_))).unwrap_or(verdict)
+        let replicas: Vec<Verdict> = NodeId::all(self.plan.nodes).filter_map(|node| self.check_replica(node)).collect();
+        let outages = [false, true].into_iter().filter_map(|is_read| self.check_any_succeeds(is_read));
+        outages.chain(replicas).find(|outage| matches!(outage, Verdict::Violation(_))).unwrap_or(verdict)
+    }
+
+    /// Returns a verdict if a final read must come from this node, and the node serves no reads.
+    fn check_replica(&mut self, node: NodeId) -> Option<Verdict> {
+        let (healed, since) = (self.healed.as_ref()?.at, self.final_reads_start()?);
+        let unpinned = self.operations.missing_reads(since, &|_| false, None)?;
+        let is_needed = self.operations.missing_reads(since, &|other| other == node, None)? > unpinned;
+        // A permanent fault may keep the node from serving.
+        if !is_needed || self.injector.in_force().next().is_some() {
+            return None;
+        }
+        let history = (0..self.operations.len()).rev().map(|index| self.operations.get(index));
+        let reads = history.filter(|read| read.is_read && read.node == node && read.invoked >= healed);
+        let failed: Vec<Instant> = reads.take_while(|read| !read.returned).map(|read| read.invoked).collect();
+        let first = *failed.last().filter(|_| failed.len() >= MIN_FAILURES)?;
+        let story = format!("none of the {} reads from {node} since {first} has succeeded", failed.len());
+        Some(self.outage(failed[0].since(first), self.with_node_names(&story)))
     }
 
     /// A healed cluster whose data was not read back has not passed.
