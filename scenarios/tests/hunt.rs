@@ -3,6 +3,7 @@
 
 mod coverage;
 mod minimal;
+mod shards;
 
 use std::collections::BTreeSet;
 use std::path::Path;

@@ -87,6 +87,11 @@ impl Clock {
         self.inverse = -(gain << DIGITS).div_euclid((1 << DIGITS) + gain) as i64;
     }
 
+    /// Returns the sum of all jumps.
+    pub(crate) fn step(&self) -> i64 {
+        self.jumped.clamp(i64::MIN.into(), i64::MAX.into()) as i64
+    }
+
     pub(crate) fn jump(&mut self, by: i64) {
         self.shown += i128::from(by);
         self.jumped += i128::from(by);

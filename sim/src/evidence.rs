@@ -28,6 +28,8 @@ pub enum EvidenceCounter {
     RequiresFault,
     /// Set if each fault of the scenario must be injected in some run.
     RequiresEveryFault,
+    /// Failing runs of programs that pass without their clock faults.
+    NeedsClockFault,
 }
 
 impl EvidenceCounter {
@@ -43,6 +45,7 @@ impl EvidenceCounter {
             Self::RequiresCompletion => "evidence\trequires-completion",
             Self::RequiresFault => "evidence\trequires-fault",
             Self::RequiresEveryFault => "evidence\trequires-every-fault",
+            Self::NeedsClockFault => "evidence\tneeds-clock-fault",
         }
     }
 

@@ -63,6 +63,8 @@ pub trait CommandSchedule<S: Spec> {
 
 /// The state of a run that a [`CommandSchedule`] depends on.
 pub struct CommandView {
+    /// The seed for new choices. A reseed changes it.
+    pub seed: crate::rng::Seed,
     /// The simulated time.
     pub now: Instant,
     /// Whether the faults have ended.

@@ -5,6 +5,7 @@
 use std::fmt;
 
 use crate::id::NodeId;
+use crate::protocol::crash_site::SiteVisit;
 use crate::protocol::programs::CleanExit;
 use crate::run::{Run, Verdict};
 use crate::spec::Spec;
@@ -30,21 +31,23 @@ pub struct Diagnosis {
     pub after_power_loss: bool,
     /// The states that programs have reported, in order. Empty unless the plan records states.
     pub sightings: Vec<Sighting>,
+    /// The crash sites that programs have reached before the first fault and the heal, in order.
+    pub site_visits: Vec<SiteVisit>,
     /// The services that have exited with code 0 after a fault.
     pub clean_exits: Vec<CleanExit>,
     /// Whether a part of the run came from a snapshot.
     pub is_restored: bool,
 }
 
-/// The first occurrence of a log template, a satisfied property or a guidance value in a run.
+/// The first occurrence of a state in a run of programs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Sighting {
     /// The digest in [`Run::states`].
     pub state: u64,
     /// The simulated time.
     pub at: Instant,
-    /// The machine of a node or a client.
-    pub machine: NodeId,
+    /// The machine of a node or a client; `None` for a state of the whole cluster.
+    pub machine: Option<NodeId>,
 }
 
 /// The reason for which a run was aborted. It displays as the first words of the verdict's message.

@@ -9,6 +9,8 @@ use std::time::Duration;
 
 static BUDGET: AtomicU64 = AtomicU64::new(0);
 static RESTORES: AtomicU64 = AtomicU64::new(0);
+static BRANCHES: AtomicU64 = AtomicU64::new(0);
+static RESTORED_BRANCHES: AtomicU64 = AtomicU64::new(0);
 static RESTORE_MICROS: AtomicU64 = AtomicU64::new(0);
 
 /// The causes of failed snapshots, and how many of them have been taken.
@@ -47,6 +49,12 @@ pub fn restores() -> u64 {
     RESTORES.load(Relaxed)
 }
 
+/// Returns how many machines have begun a branch from a snapshot of its start, and how many have
+/// begun one at all.
+pub fn branches() -> (u64, u64) {
+    (RESTORED_BRANCHES.load(Relaxed), BRANCHES.load(Relaxed))
+}
+
 /// Returns how often the machines of the calling thread have relied on a snapshot.
 pub fn uses() -> u64 {
     USES.get()
@@ -75,6 +83,11 @@ pub(crate) fn budget() -> u64 {
 
 pub(crate) fn is_enabled() -> bool {
     budget() > 0 && !IS_BYPASSED.get()
+}
+
+pub(crate) fn count_branch(is_restored: bool) {
+    BRANCHES.fetch_add(1, Relaxed);
+    RESTORED_BRANCHES.fetch_add(is_restored.into(), Relaxed);
 }
 
 pub(crate) fn count_use() {

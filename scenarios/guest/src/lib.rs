@@ -24,7 +24,7 @@ use std::path::{Path, PathBuf};
 use std::{error, fmt};
 
 use shaketable_sim::faults::{DiskAfterCrash, DiskTrouble};
-use shaketable_sim::protocol::internal::{DiskCounts, PowerLoss, Preemption};
+use shaketable_sim::protocol::internal::{CrashSite, DiskCounts, PowerLoss, Preemption};
 use shaketable_sim::rng::{Delay, Stream};
 use shaketable_sim::time::{Instant, Ppm, Span};
 
@@ -34,7 +34,7 @@ pub use model::client::{TcpClient, TcpEnd};
 pub use model::flow::{Flow, SegmentKind};
 pub use model::packet::Packet;
 pub use model::probe::Probe;
-pub use observe::{Access, AccessKind, FailedCall, FailureCause, Observe};
+pub use observe::{Access, AccessKind, FailedCall, FailureCause, Observe, Tracking};
 pub use shaketable_sim::protocol::internal::CrashPoint as Point;
 
 /// The version of the execution model. It increases whenever a change alters the runs of programs.
@@ -227,6 +227,10 @@ pub enum Output {
     LookupFailed(Ipv4Addr),
     /// A thread has reached a crash point. Nothing has run since.
     Point(Point),
+    /// A thread has reached a crash site. Nothing has run since.
+    Site(CrashSite),
+    /// Threads have entered new functions in this slice. This is the least of their digests.
+    Entered(u64),
     /// A system call has failed.
     Failed(FailedCall),
     /// A system call, with its result.
@@ -361,8 +365,14 @@ pub trait Machine {
     /// Returns the monotonic time at which the machine must run again, unless it gets input.
     fn next_wakeup(&self) -> Option<Instant>;
 
-    /// Continues scheduling and entropy with `rng`. The [`cache`] takes a snapshot just before.
+    /// Ends the start-up with a [`branch`](Machine::branch).
     fn reseed(&mut self, rng: Stream);
+
+    /// Continues scheduling and entropy with `rng`. The [`cache`] takes a snapshot just before.
+    fn branch(&mut self, rng: Stream);
+
+    /// Selects the outputs that guide a search, from now on.
+    fn set_tracking(&mut self, tracking: Tracking);
 }
 
 /// A machine that can return to an earlier state.

@@ -20,6 +20,16 @@ impl Observe {
     }
 }
 
+/// Selects the outputs that guide a search. Unlike [`Observe`], it is set after the start-up, so
+/// that runs with and without them share its snapshot.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Tracking {
+    /// [`Output::Site`](crate::Output::Site). Each ends its slice, which changes a run.
+    pub sites: bool,
+    /// [`Output::Entered`](crate::Output::Entered). It does not change a run.
+    pub functions: bool,
+}
+
 /// An access to a file of the host.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Access {

@@ -11,6 +11,7 @@ use crate::scenario::Strategy;
 pub(crate) mod maelstrom;
 pub(crate) mod number;
 mod search;
+pub(crate) mod shard;
 
 use number::number_in;
 pub(crate) use search::Search;

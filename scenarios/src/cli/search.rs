@@ -40,7 +40,7 @@ impl ValueEnum for Search {
             Search::Drawn(strategy) => strategy.to_possible_value(),
             Search::Guided => {
                 let help = "Coverage-guided: like `pct`, but also mutates the faults of runs that reach new cluster \
-                     states. For programs: like `auto`, but also continues runs from rare events";
+                     states. For programs: like `auto`, but also tries every crash site and branches at rare events";
                 Some(PossibleValue::new("guided").help(help))
             }
         }

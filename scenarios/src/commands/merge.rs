@@ -1,4 +1,4 @@
-//! `shaketable merge`: merges the shards of a sweep into one result.
+//! `shaketable merge`: merges the shards of a sweep or a hunt into one result.
 
 use std::fs;
 use std::io;
@@ -8,7 +8,7 @@ use clap::Args;
 use shaketable_reports::Exit;
 use shaketable_sim::sort::CompactSort;
 
-use super::{refuse, report, warn};
+use super::{hunt, refuse, report, warn};
 use crate::cases::case_format;
 use crate::cli::{Details, Format, Look};
 use crate::input;
@@ -17,6 +17,7 @@ use crate::output::terminal::tell;
 use crate::runtime::identity::SystemIdentity;
 use crate::scenario::files;
 use crate::scenario::tables::Tables;
+use crate::search::hunt::Merged;
 use crate::sweep::case_store::Cases;
 use crate::sweep::counts::Part;
 use crate::sweep::shards::{self, Flaw, Refusal, Sheet};
@@ -57,6 +58,10 @@ pub(super) fn merge(args: &Merge, look: &Look, tables: Tables) -> io::Result<Exi
     if !args.report.can_be_written() || !can_save_into(&args.out) {
         return Ok(Exit::Usage);
     }
+    let files = shard_files(&args.paths);
+    if files.iter().any(|file| Merged::is_shard(file)) {
+        return merge_hunt(&files, args, look, tables);
+    }
     let collector = match Collector::new((&args.report, &args.baseline), &args.out, tables, look.quiet) {
         Ok(collector) => collector,
         Err(error) => return Ok(refuse(&error)),
@@ -79,6 +84,23 @@ pub(super) fn merge(args: &Merge, look: &Look, tables: Tables) -> io::Result<Exi
     let collector = collector.with_systems(systems);
     warn(&cases);
     report((&summary, &checklist), None, (&args.report, collector, &parts), (args.format, &args.details), look)
+}
+
+fn merge_hunt(files: &[PathBuf], args: &Merge, look: &Look, tables: Tables) -> io::Result<Exit> {
+    if let Some(other) = files.iter().find(|file| !Merged::is_shard(file)) {
+        let other = other.display();
+        return Ok(refuse(
+            &format!("error: {other} cannot be merged with a hunt; name the shards of only one\n").into(),
+        ));
+    }
+    let output = hunt::Output { format: args.format, report: &args.report, baseline: &args.baseline, look, tables };
+    match Merged::read(files) {
+        Ok(merged) => hunt::merge(merged, &args.out, &output),
+        Err(Refusal { exit, text }) => {
+            tell(&text);
+            Ok(exit)
+        }
+    }
 }
 
 /// Returns whether this machine has other files than those that the shards have tested.
@@ -125,7 +147,9 @@ fn find(path: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
         // Do not follow links to folders: they may lead back up.
         if entry.file_type()?.is_dir() {
             find(&entry.path(), files)?;
-        } else if Sheet::is_file_name(&entry.file_name().to_string_lossy().to_lowercase()) {
+        } else if Sheet::is_file_name(&entry.file_name().to_string_lossy().to_lowercase())
+            || Merged::is_shard(&entry.path())
+        {
             files.push(entry.path());
         }
     }

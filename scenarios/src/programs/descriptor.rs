@@ -34,8 +34,6 @@ const POLICY: Policy = Policy {
     cost: RunCost::Seconds,
     // Programs have few runs to spend, and their logs show which ones were new.
     search: DefaultSearch::Guided,
-    // A mutation shifts the timing of programs, so that crashes miss their points.
-    fresh_run_interval: 2,
     shrinking: ShrinkOrder::Coarse,
     matching: CaseMatching::Search,
     // The supervisor enforces `[program.limits]`.

@@ -9,6 +9,7 @@ use shaketable_guest::{Error, Machine};
 use shaketable_sim::faults::{DiskAfterCrash, DiskTrouble};
 use shaketable_sim::id::NodeId;
 use shaketable_sim::protocol::internal::{DiskCounts, Outages, PowerLoss, Preemption, RunEnd, Storage, Unfinished};
+use shaketable_sim::rng::Stream;
 use shaketable_sim::time::{Instant, Ppm};
 
 use super::log::printable;
@@ -179,6 +180,10 @@ impl Storage for Host {
     fn unfinished(&self, end: RunEnd) -> Option<Unfinished> {
         let end = RunEnd { now: self.head_start.get().apply(end.now), ..end };
         self.overtime.borrow().check(end).filter(|_| !self.has_completed.get())
+    }
+
+    fn reseed(&self, rng: Stream) {
+        self.machine.borrow_mut().branch(rng);
     }
 
     fn slowdown(&self) -> u32 {

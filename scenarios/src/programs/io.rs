@@ -88,8 +88,8 @@ impl Action {
 pub(super) struct Io<'a> {
     /// The machine's monotonic clock.
     pub(super) monotonic: Instant,
-    /// The machine's clock that can jump.
-    pub(super) wall: Instant,
+    /// The sum of the steps of the wall clock, in nanoseconds.
+    pub(super) clock_step: i64,
     pub(super) rng: &'a mut Stream,
     pub(super) actions: Vec<Action>,
 }

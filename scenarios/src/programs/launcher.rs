@@ -31,6 +31,14 @@ impl Launcher {
     }
 
     pub(super) fn boot(&self, config: &Config, me: NodeId, first_boot: bool, io: &mut Io<'_>) -> Result<Guest, Error> {
+        let guest = self.take_or_boot(config, me, first_boot, io)?;
+        if config.tracking.sites && !config.is_client(me) {
+            guest.host.machine.borrow_mut().set_tracking(config.tracking);
+        }
+        Ok(guest)
+    }
+
+    fn take_or_boot(&self, config: &Config, me: NodeId, first_boot: bool, io: &mut Io<'_>) -> Result<Guest, Error> {
         if let Some(seed) = self.seed.take().filter(|_| config.program.starts_ready) {
             observer::in_startup(|| self.start(config, seed))?;
         }

@@ -21,6 +21,7 @@ use super::launcher::Launcher;
 use super::log::printable;
 use super::{history, observer};
 use crate::runtime::program;
+use crate::runtime::search_keys::Reseed;
 
 pub(super) const NO_UNPLANNED_EXIT: Property =
     Property { name: program::NO_UNPLANNED_EXIT, doc: program::NO_UNPLANNED_EXIT_DOC };
@@ -89,7 +90,8 @@ impl<S: Spec> Clone for ProgramNode<S> {
 impl<S: Spec> ProgramNode<S> {
     /// Runs a handler, and turns its actions into effects.
     fn handle(&mut self, ctx: &mut Ctx<'_, Self>, handler: Handler<'_>) {
-        let mut io = Io { monotonic: ctx.monotonic(), wall: ctx.now(), rng: ctx.rng(), actions: Vec::new() };
+        let mut io =
+            Io { monotonic: ctx.monotonic(), clock_step: ctx.clock_step(), rng: ctx.rng(), actions: Vec::new() };
         handler(&mut self.agent, &mut io);
         for action in io.actions {
             match action {
@@ -196,6 +198,10 @@ impl<S: Spec> Node for ProgramNode<S> {
         setting.launcher.reset(seed);
         setting.config.history.take();
         observer::note_history(&setting.config.history);
+    }
+
+    fn hosted_reseeds(setting: &NodeConfig<S>) -> &[Reseed] {
+        &setting.config.reseeds
     }
 
     fn hosted_fault_handler(setting: &NodeConfig<S>) -> Option<&dyn FaultHandler> {

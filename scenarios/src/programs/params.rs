@@ -36,6 +36,9 @@ const SHADOWED_BY_LISTS: &[&str] = &[
     "discovery",
     "test",
     "execution-model",
+    "crash-sites",
+    "reseed",
+    "command-window",
     OPERATIONS,
 ];
 

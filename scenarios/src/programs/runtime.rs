@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use shaketable_reports::Statistics;
 use shaketable_reports::triage::Binary;
+use shaketable_sim::id::NodeId;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::protocol::internal::PropertyState;
 use shaketable_sim::rng::Seed;
@@ -122,13 +123,29 @@ impl Runtime for Supervised {
 
     /// Many servers do not sync their first start. That shallow defect would hide all others.
     fn vary_config(&self, args: &Args, seed: Seed) -> Option<Args> {
+        self.with_synced_startup(args).filter(|_| !seed.0.is_multiple_of(UNSYNCED_INTERVAL))
+    }
+
+    fn with_synced_startup(&self, args: &Args) -> Option<Args> {
         let is_open =
             self.0.model >= 3 && self.0.starts_ready && !self.0.has_services() && args.get(SYNC_STARTUP).is_none();
-        (is_open && !seed.0.is_multiple_of(UNSYNCED_INTERVAL)).then(|| {
+        is_open.then(|| {
             let mut varied = args.clone();
             varied.set(SYNC_STARTUP, Value::Flag(true));
             varied
         })
+    }
+
+    fn dependencies(&self, nodes: usize) -> Vec<NodeId> {
+        let program = &self.0;
+        let declared = || program.services().flat_map(|service| &service.depends_on);
+        let is_dependency = |node: &NodeId| {
+            let group = program.group_of(node.index(), nodes);
+            let is_declared = declared().any(|(index, _)| program.groups[*index].name == group.name);
+            let is_polled = program.discovery.polls.iter().any(|(_, server)| server == node);
+            (is_declared || is_polled) && !group.software.service.rules.is_setup_job
+        };
+        NodeId::all(nodes).filter(is_dependency).collect()
     }
 
     fn recovery_bound(&self) -> Span {

@@ -5,12 +5,14 @@ mod keys;
 pub(crate) mod operations;
 pub(crate) mod program;
 pub(crate) mod provenance;
+pub(crate) mod search_keys;
 pub(crate) mod workers;
 
 use std::any::Any;
 
 use shaketable_reports::Statistics;
 use shaketable_reports::triage::Binary;
+use shaketable_sim::id::NodeId;
 use shaketable_sim::param::Args;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Violation};
@@ -106,6 +108,16 @@ pub(crate) trait Runtime: Any + Sync {
     /// Returns the protocol's table for a generated run, if the seed varies it.
     fn vary_config(&self, _: &Args, _: Seed) -> Option<Args> {
         None
+    }
+
+    /// Returns the protocol's table with a durable start-up, if the scenario leaves that open.
+    fn with_synced_startup(&self, _: &Args) -> Option<Args> {
+        None
+    }
+
+    /// Returns the nodes that other services are known to depend on, in a cluster of this size.
+    fn dependencies(&self, _nodes: usize) -> Vec<NodeId> {
+        Vec::new()
     }
 
     /// Returns the least time that the default heal allows for recovery. Maelstrom allows 10 s.

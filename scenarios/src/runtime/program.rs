@@ -4,6 +4,7 @@ use shaketable_sim::param::{Param, Shape};
 
 use super::keys::{OPEN, required};
 use super::operations::{OPERATIONS, SETTINGS};
+use super::search_keys::{COMMAND_WINDOW, CRASH_SITES, RESEED};
 
 pub(crate) use super::keys::optional;
 
@@ -179,6 +180,9 @@ pub(crate) static PARAMS: &[Param] = &[
         Shape::Table(DISCOVERY),
         "the behaviour of the services, which a run without faults discovers",
     ),
+    CRASH_SITES,
+    RESEED,
+    COMMAND_WINDOW,
     optional("enosys", Shape::Names, "unsupported system calls that fail with ENOSYS instead of ending the run"),
     optional("limits", Shape::Table(LIMITS), "limits on the resources of each machine"),
     optional(

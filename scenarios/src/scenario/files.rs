@@ -25,6 +25,12 @@ pub(crate) enum LoadError {
     Nothing(String),
 }
 
+impl From<String> for LoadError {
+    fn from(message: String) -> LoadError {
+        LoadError::Wrong(message)
+    }
+}
+
 /// Reads the scenarios in these files, and in all files below these folders.
 ///
 /// # Errors

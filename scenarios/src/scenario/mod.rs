@@ -23,6 +23,7 @@ use shaketable_reports::Statistics;
 use shaketable_sim::faults::{FAULTS, InjectedFault, PlannedFault};
 use shaketable_sim::param::{Args, ParamError};
 use shaketable_sim::plan::Plan;
+use shaketable_sim::protocol::internal::EvidenceCounter;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::swarm::{FaultModel, Swarm};
@@ -116,7 +117,9 @@ impl Scenario {
     /// Returns the cause of a failure, if its signature can have several.
     pub(crate) fn cause(&self, run: &Run<AnyService>) -> Option<String> {
         let Verdict::Violation(violation) = &run.verdict else { return None };
-        self.runtime.cause(violation)
+        // A dependence on the clock may be intended, so it must not hide other failures.
+        let needs_clock_fault = EvidenceCounter::NeedsClockFault.get(&run.coverage) > 0;
+        self.runtime.cause(violation).or_else(|| needs_clock_fault.then(|| "a clock fault".to_owned()))
     }
 
     /// Returns the scenario file from which runs of this scenario originate: its own file, or for a

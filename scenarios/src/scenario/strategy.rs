@@ -55,6 +55,10 @@ impl Scenario {
     /// Returns the scenario of one seed: everything that a seed draws before its run is drawn, and
     /// part of the plan.
     pub(crate) fn drawn(&self, seed: Seed) -> Cow<'_, Scenario> {
+        if self.strategy != Strategy::File && self.has_generated_episodes(self.strategy.for_seed(seed)) {
+            // The measurement must not depend on the seed that happens to be first.
+            self.failover_time();
+        }
         if let Some(lenient) = self.with_time_to_recover() {
             return Cow::Owned(lenient.drawn(seed).into_owned());
         }
@@ -64,13 +68,8 @@ impl Scenario {
             return Cow::Owned(Scenario { config, ..self.clone() }.drawn(seed).into_owned());
         }
         let strategy = if self.is_scripted() { Strategy::File } else { self.strategy.for_seed(seed) };
-        if strategy == Strategy::Auto && self.has_dense_faults() {
+        if self.has_generated_episodes(strategy) {
             return Cow::Owned(self.with_dense_faults(seed));
-        }
-        // A quarter of a swarm's seeds are aimed at leaders, which services do not have.
-        let generates = matches!((strategy, self.strategy), (Strategy::Swarm, _) | (Strategy::Aimed, Strategy::Swarm));
-        if generates && let Some(run) = self.with_service_faults(seed) {
-            return Cow::Owned(run);
         }
         let swarm = match (strategy, &self.swarm) {
             (Strategy::Auto, _) => return Cow::Owned(self.generate(seed)),
@@ -111,6 +110,13 @@ impl Scenario {
         Cow::Owned(drawn)
     }
 
+    /// Returns whether a seed with this strategy uses the generator for programs. A swarm aims at
+    /// leaders and quorums, which services do not have.
+    fn has_generated_episodes(&self, strategy: Strategy) -> bool {
+        let is_swarm = matches!((strategy, self.strategy), (Strategy::Swarm, _) | (Strategy::Aimed, Strategy::Swarm));
+        self.has_dense_faults() && (strategy == Strategy::Auto || (is_swarm && self.has_services()))
+    }
+
     /// Returns whether the file scripts who leads when and rules out everything else: its bound
     /// after the heal leaves no time for even a few elections. With further faults, the cluster
     /// would be blamed for missing that bound. Runs of programs are extended instead.
@@ -121,7 +127,7 @@ impl Scenario {
 
     /// Returns a scenario of programs with the default recovery bound, if its own is too short for
     /// generated faults: a single TCP retransmission can exceed it.
-    fn with_time_to_recover(&self) -> Option<Scenario> {
+    pub(super) fn with_time_to_recover(&self) -> Option<Scenario> {
         let limit = self.plan.extend_to().filter(|_| self.strategy != Strategy::File)?;
         (limit < self.fault_model().patience.times(ELECTIONS)).then(|| {
             let mut lenient = self.clone();

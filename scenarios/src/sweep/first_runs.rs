@@ -48,13 +48,14 @@ impl FirstRuns {
         is_first
     }
 
-    /// Adds the runs that follow these.
+    /// Adds other runs.
     pub(crate) fn append(&mut self, later: FirstRuns) {
-        self.passed = self.passed.or(later.passed);
+        self.passed = self.passed.into_iter().chain(later.passed).min();
         let FirstRuns { reached, faults, violated, .. } = self;
         for (own, later) in [(reached, later.reached), (faults, later.faults), (violated, later.violated)] {
             for (name, index) in later {
                 insert(own, &name, index);
+                own.entry(name).and_modify(|first| *first = index.min(*first));
             }
         }
     }

@@ -26,7 +26,7 @@ fn emit(record: &Value) -> String {
     format!("echo '{record}' >>$ANTITHESIS_OUTPUT_DIR/sdk.jsonl\n")
 }
 
-fn hunt(project: &Project, args: &[&str], code: i32) -> Value {
+pub(super) fn hunt(project: &Project, args: &[&str], code: i32) -> Value {
     let output = project.command(&[&["hunt", "s.toml", "--from=0", "--format=json"], args].concat());
     assert_eq!(output.code, Some(code), "{}{}", output.stdout, output.stderr);
     assert!(!output.stderr.contains("warning"), "{}", output.stderr);
@@ -34,7 +34,7 @@ fn hunt(project: &Project, args: &[&str], code: i32) -> Value {
 }
 
 /// Returns the generated runs of the first seeds.
-fn generated(project: &Project, scenario: &str, strategy: &str, seeds: u64) -> Vec<String> {
+pub(super) fn generated(project: &Project, scenario: &str, strategy: &str, seeds: u64) -> Vec<String> {
     file(&project.0, "s.toml", scenario);
     let explain =
         |seed: u64| project.expect(&["run", "s.toml", "--strategy", strategy, "--explain-seed", &seed.to_string()], 0);
@@ -124,8 +124,8 @@ fn a_guided_hunt_interrupts_the_work_that_a_log_line_announces() {
     let project = script("branch", node, "[swarm]\nfaults = ['kill']\nwithout = ['triggers']");
     hunt(&project, &["--strategy=auto", "--runs=64"], 0);
     // Resuming repeats no run of the corpus.
-    hunt(&project, &["--strategy=guided", "--runs=31"], 0);
-    assert_eq!(hunt(&project, &["--strategy=guided", "--runs=32"], 0)["speed"]["executions"], 1);
+    hunt(&project, &["--strategy=guided", "--runs=11"], 0);
+    assert_eq!(hunt(&project, &["--strategy=guided", "--runs=12"], 0)["speed"]["executions"], 1);
     hunt(&project, &["--strategy=guided", "--runs=64"], 1);
 }
 

@@ -166,6 +166,12 @@ pub trait Node: Sized + Clone + 'static {
     #[doc(hidden)]
     fn before_hosted_run(_: &Self::Config, _: crate::rng::Seed) {}
 
+    /// Returns the times at which a run of hosted nodes is reseeded, each with a salt.
+    #[doc(hidden)]
+    fn hosted_reseeds(_: &Self::Config) -> &[(crate::time::Instant, u64)] {
+        &[]
+    }
+
     /// Returns the handler of application faults, which hosted nodes share.
     #[doc(hidden)]
     fn hosted_fault_handler(_: &Self::Config) -> Option<&dyn crate::protocol::internal::FaultHandler> {

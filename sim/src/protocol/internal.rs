@@ -7,6 +7,7 @@ use crate::run::Verdict;
 use crate::script::Scripted;
 
 pub use super::conditions::{Conditional, Restricted};
+pub use super::crash_site::{CrashSite, SiteKind, SiteVisit};
 pub use super::hosting::{Hosting, Requirement, final_reads_start, initial_clock};
 pub use super::node_names::NodeNames;
 pub use super::policy::{CaseMatching, DefaultSearch, Policy, RunCost, ShrinkOrder};
@@ -21,7 +22,7 @@ pub use crate::faults::hosted::{Control, HOSTED_FAULTS, Preemption};
 pub use crate::hosted_workload::{
     CommandSchedule, CommandStep, CommandView, FinalRead, HostedWorkload, RUNS_WITHOUT_WORKLOAD, TESTS_BEFORE_FAULTS,
 };
-pub use crate::outcome::{Abort, Diagnosis, Outcome};
+pub use crate::outcome::{Abort, Diagnosis, Outcome, Sighting};
 pub use crate::properties::{
     PROPERTY_CHECKS, PropertyEvent, PropertyKind, PropertyState, PropertySummary, split_property,
 };

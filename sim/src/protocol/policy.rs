@@ -7,8 +7,6 @@ pub struct Policy {
     pub cost: RunCost,
     /// The strategy of a hunt without `--strategy`.
     pub search: DefaultSearch,
-    /// A guided search starts one in this many runs from a fresh seed, and mutates the others.
-    pub fresh_run_interval: u64,
     /// Selects the passes of `shrink`.
     pub shrinking: ShrinkOrder,
     /// How a saved case is evaluated if its digest has changed.
@@ -22,7 +20,6 @@ impl Default for Policy {
         Policy {
             cost: RunCost::Milliseconds,
             search: DefaultSearch::Sampled,
-            fresh_run_interval: 4,
             shrinking: ShrinkOrder::Thorough,
             matching: CaseMatching::Messages,
             guarded: true,

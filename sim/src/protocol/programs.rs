@@ -1,5 +1,6 @@
 //! What hosted nodes report about the life cycle of their programs.
 
+use super::crash_site::CrashSite;
 use crate::evidence::Remark;
 use crate::id::NodeId;
 use crate::time::{Instant, Span};
@@ -16,6 +17,10 @@ pub enum ProgramEvent {
     FaultActed(usize),
     /// Something to tell the user once.
     Remark(Box<Remark>),
+    /// A program has reached a crash site, and has executed nothing since.
+    Site(CrashSite),
+    /// A program has entered the function with this digest for the first time.
+    Entered(u64),
 }
 
 /// The nodes and links that the faults in force affect.

@@ -5,6 +5,7 @@ use crate::faults::hosted::Preemption;
 use crate::faults::{DiskAfterCrash, DiskTrouble};
 use crate::id::NodeId;
 use crate::node::Milestone;
+use crate::rng::Stream;
 use crate::time::{Instant, Ppm};
 
 /// The disk of a hosted node. It outlives the node's process.
@@ -49,6 +50,9 @@ pub trait Storage {
     fn set_preemption(&self, _: Option<&Preemption>) -> u64 {
         0
     }
+
+    /// Continues the scheduling and the entropy of its machine with this stream.
+    fn reseed(&self, _: Stream) {}
 
     /// Returns the largest factor by which the system calls of its machine were slowed, or 1.
     fn slowdown(&self) -> u32 {

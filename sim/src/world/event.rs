@@ -46,6 +46,8 @@ pub(super) enum Event {
     FaultDue { planned: usize },
     /// The time of the injected fault of this index is over.
     FaultOver { applied: usize },
+    /// The reseed of this index is due.
+    Reseed { index: usize },
     /// The rolling restart of this index stops or starts a node.
     RollingStep { applied: usize, step: u32 },
     /// All faults end, except permanent ones.

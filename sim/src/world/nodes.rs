@@ -108,6 +108,7 @@ pub(super) trait Nodes {
 
     // Life cycle.
     fn before_run(&self, seed: Seed);
+    fn reseeds(&self) -> &[(crate::time::Instant, u64)];
     fn fault_handler(&self) -> Option<&dyn crate::protocol::internal::FaultHandler>;
     /// Drops the timers and deferred effects of a node. Its last state stays, for `voter_sets`.
     fn kill(&mut self, node: NodeId);

@@ -119,6 +119,7 @@ impl Core<'_> {
             Event::FaultDue { .. } => (None, "the injection of a fault", None),
             Event::RollingStep { .. } => (None, "a step of a rolling restart", None),
             Event::FaultOver { .. } => (None, "the end of a fault", None),
+            Event::Reseed { .. } => (None, "a reseed", None),
             Event::Heal => (None, "the heal", None),
             Event::Deadline => (None, "the checks after the heal", None),
         };

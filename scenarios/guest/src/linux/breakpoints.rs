@@ -6,6 +6,7 @@
 
 mod binary;
 pub(super) mod coverage;
+mod entries;
 mod go;
 pub(super) mod module;
 pub(super) mod sites;
@@ -15,6 +16,7 @@ use std::collections::BTreeMap;
 use nix::unistd::Pid;
 
 pub(crate) use self::coverage::function_coverage;
+use self::entries::Entries;
 use self::module::Module;
 use self::sites::{Fault, Sites};
 use crate::Error;
@@ -28,6 +30,7 @@ pub(in crate::linux) struct Breakpoints {
     /// Whether any process may have a breakpoint.
     pub(super) is_used: bool,
     pub(super) fault: Option<Fault>,
+    pub(super) entries: Entries,
 }
 
 /// The code of a process. It is empty after `fork` and `execve`.
@@ -37,6 +40,10 @@ pub(in crate::linux) struct Code {
     pub(super) modules: BTreeMap<u64, Module>,
     /// False if a library may have been loaded since the last scan.
     pub(super) is_scanned: bool,
+    /// Whether the functions of its executable have breakpoints for their first entry.
+    pub(super) tracks_entries: bool,
+    /// The code of that executable.
+    pub(super) executable: Option<Module>,
     pub(super) sites: Sites,
     /// The end of each thread's stall.
     pub(super) stalls: BTreeMap<Tid, Nanos>,

@@ -10,6 +10,8 @@ mod machine;
 mod pool;
 mod request;
 
+use std::collections::BTreeMap;
+
 use self::cluster::Cluster;
 pub(crate) use self::machine::{Recorded, SharedRecording};
 use self::pool::Reservation;
@@ -67,6 +69,10 @@ struct Player {
     response_bytes: u64,
     /// The error of a call that cannot return one.
     failure: Option<Error>,
+    /// The number of calls that the last restore has skipped.
+    restored_at: usize,
+    /// For each machine, whether a snapshot has skipped everything before its last branch.
+    branch_starts: BTreeMap<usize, bool>,
 }
 
 impl Recording {
@@ -152,6 +158,8 @@ impl Player {
             request_bytes: 0,
             response_bytes: 0,
             failure: None,
+            restored_at: 0,
+            branch_starts: BTreeMap::new(),
         }
     }
 
@@ -166,8 +174,12 @@ impl Player {
         if !std::mem::replace(&mut self.is_live, true) {
             self.recording.truncate(self.position);
             match self.recording.catch_up() {
-                Ok(LONG_REPEAT..) if self.is_cached => self.recording.take_snapshot(),
-                Ok(_) => {}
+                Ok(repeated) => {
+                    self.restored_at = self.recording.steps.len() - repeated;
+                    if repeated >= LONG_REPEAT && self.is_cached {
+                        self.recording.take_snapshot();
+                    }
+                }
                 Err(error) => (self.failure, self.is_cached) = (Some(error), false),
             }
         }
@@ -192,12 +204,15 @@ impl Player {
 
     fn execute(&mut self, machine: usize, request: Request) -> Result<Response, Error> {
         self.cluster()?;
+        if matches!(request, Request::Branch(_)) && self.is_cached {
+            let executed = self.recording.steps.get(self.restored_at..).unwrap_or_default();
+            self.branch_starts.insert(machine, executed.iter().all(|step| step.request.is_reseed()));
+        }
         let capacity = MAX_BYTES * self.machines.max(1) as u64;
         self.has_ended |= self.request_bytes >= capacity;
         let is_kept = !self.has_ended && self.is_cached && self.response_bytes < capacity;
         // All machines are reseeded in a row, and need only one snapshot.
-        let is_reseed = |request: &Request| matches!(request, Request::Reseed(_));
-        if is_kept && is_reseed(&request) && !self.recording.steps.last().is_some_and(|last| is_reseed(&last.request)) {
+        if is_kept && request.is_reseed() && !self.recording.steps.last().is_some_and(|last| last.request.is_reseed()) {
             self.recording.take_snapshot();
         }
         let mut loops = Vec::new();
@@ -227,6 +242,7 @@ impl Player {
 
 impl Drop for Player {
     fn drop(&mut self) {
+        self.branch_starts.values().copied().for_each(cache::count_branch);
         if self.is_cached && !std::thread::panicking() {
             pool::put(std::mem::take(&mut self.recording));
         }

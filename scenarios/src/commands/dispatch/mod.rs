@@ -67,7 +67,7 @@ pub(crate) enum Command {
     New(new::New),
     /// Run scenarios over many seeds and check the expected results
     Run(run::Run),
-    /// Merge the shards of a sweep into one result
+    /// Merge the shards of a sweep or a hunt into one result
     ///
     /// The output is the same as that of an unsharded run.
     Merge(merge::Merge),

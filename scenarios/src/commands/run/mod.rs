@@ -15,6 +15,7 @@ use super::function_coverage::FunctionCoverage;
 use super::{elapsed, fresh, refuse, report, warn};
 use crate::cases::case_format;
 use crate::cli::number::{number, number_in};
+use crate::cli::shard::Part;
 use crate::cli::{Details, Format, Look};
 use crate::guard::interrupt;
 use crate::input::selection::ComposeOptions;
@@ -31,7 +32,6 @@ use crate::sweep::case_store::Cases;
 use crate::sweep::parallel::threads;
 use crate::sweep::{Choice, Task, checklist, count};
 use crate::triage::{Baseline, Collector};
-use shard::Part;
 
 mod shard;
 

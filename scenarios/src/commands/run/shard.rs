@@ -1,16 +1,12 @@
 //! `shaketable run --shard`: runs one part of a sweep, and writes its results into a file.
 
-use std::env;
 use std::io;
-use std::num::NonZeroU32;
 
-use clap::Args;
 use serde_json::json;
 use shaketable_reports::{Exit, counted};
 
 use super::{Run, SeedArg};
 use crate::cases::case_format;
-use crate::cli::number::{number, number_in};
 use crate::cli::{Format, Look};
 use crate::commands::warn;
 use crate::guard::interrupt;
@@ -24,51 +20,12 @@ use crate::sweep::parallel::threads;
 use crate::sweep::shards::{Shard, Sheet, probes};
 use crate::sweep::{Swept, Task, count};
 
-/// Selects one shard of a sweep. By default, the whole sweep runs.
-#[derive(Args, Debug)]
-#[command(next_help_heading = "Shards")]
-pub(crate) struct Part {
-    /// Run one shard of the sweep, such as `3/16`, and write its results to a file for
-    /// `shaketable merge`
-    ///
-    /// The exit code is 0 if the file is complete, even if some runs failed; `merge` reports the
-    /// failures.
-    #[arg(long, conflicts_with_all = ["shard_index", "shard_count"], value_name = "I/N")]
-    pub(crate) shard: Option<Shard>,
-
-    /// Environment variable that holds the shard index, such as `JOB_COMPLETION_INDEX`
-    ///
-    /// For batch systems that number their tasks.
-    #[arg(long, requires = "shard_count", value_name = "VAR")]
-    pub(crate) shard_index: Option<String>,
-
-    /// Number of shards, such as `16`
-    ///
-    /// Do not read this from the batch system: a scheduler may report a different count to a
-    /// resubmitted task.
-    #[arg(long, requires = "shard_index", value_parser = number::<NonZeroU32>, value_name = "N")]
-    pub(crate) shard_count: Option<NonZeroU32>,
-
-    /// Value of the index variable for the first shard
-    #[arg(long, default_value_t = 0, value_parser = number_in::<u32>(0..=1), value_name = "0|1")]
-    pub(crate) shard_base: u32,
-}
-
 /// Returns the chosen shard. `None` for the whole sweep.
 ///
 /// # Errors
 /// If its index is unknown, or if it cannot run.
 pub(super) fn chosen(args: &Run) -> Result<Option<Shard>, String> {
-    let part = &args.part;
-    let shard = match (part.shard, &part.shard_index, part.shard_count) {
-        (None, Some(variable), Some(count)) => {
-            let value = env::var(variable).ok();
-            let index = index(variable, value.as_deref())?;
-            let shard = Shard::new(index, part.shard_base, count);
-            Some(shard.map_err(|wrong| format!("error: {variable} is {index}, but {wrong}\n"))?)
-        }
-        (shard, ..) => shard,
-    };
+    let shard = args.part.chosen()?;
     match (&shard, &args.seeds) {
         (Some(_), Some(SeedArg::Random(count))) => Err(format!(
             "error: each shard would pick different random seeds: pass a fixed range, such as `--seeds 1000000..{}`\n",
@@ -76,17 +33,6 @@ pub(super) fn chosen(args: &Run) -> Result<Option<Shard>, String> {
         )),
         _ => Ok(shard),
     }
-}
-
-fn index(variable: &str, value: Option<&str>) -> Result<u32, String> {
-    let Some(value) = value else {
-        let hint = match variable.parse::<u32>() {
-            Ok(_) => ": pass the variable's name, without `$`",
-            Err(_) => "",
-        };
-        return Err(format!("error: environment variable {variable} is not set or is not valid Unicode{hint}\n"));
-    };
-    value.trim().parse().map_err(|_| format!("error: {variable} is `{value}`, which is not a shard index\n"))
 }
 
 /// Runs one shard of these tasks, and writes its file.
@@ -139,20 +85,4 @@ pub(super) fn run(shard: Shard, tasks: Vec<Task<'_>>, args: &Run, look: &Look, t
         }
     })?;
     Ok(Exit::Pass)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_index_is_a_number_in_a_variable_that_is_named() {
-        assert_eq!(index("TASK", Some("3")), Ok(3));
-        assert_eq!(index("TASK", Some("3\n")), Ok(3));
-        for value in ["", "-1", "3.0", "three", "4294967296"] {
-            assert!(index("TASK", Some(value)).unwrap_err().contains("not a shard index"), "{value}");
-        }
-        assert!(index("TASK", None).unwrap_err().contains("variable TASK is not set"));
-        assert!(index("3", None).unwrap_err().contains("without `$`"));
-    }
 }

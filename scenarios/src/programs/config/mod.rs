@@ -14,7 +14,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use regex_lite::Regex;
 use shaketable_containers::image::Image;
 use shaketable_guest::container::Layer;
-use shaketable_guest::{Command, DATA, FileSystem, Limits, OUTPUT, STOP_FAULTS};
+use shaketable_guest::{Command, DATA, FileSystem, Limits, OUTPUT, STOP_FAULTS, Tracking};
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::id::{ClientId, NodeId};
 use shaketable_sim::node::Milestone;
@@ -42,6 +42,7 @@ use super::start_date::StartDate;
 use super::template::expand;
 use super::test_commands::Tests;
 use crate::runtime::program::{FILE_SYSTEM, NO_UNPLANNED_EXIT, READY_AFTER_HEAL, SYNC_STARTUP};
+use crate::runtime::search_keys::{Reseed, has_crash_sites, reseeds};
 
 pub(super) use super::template::CommandLine;
 
@@ -173,6 +174,8 @@ pub(super) struct Config {
     pub(super) suspect: Option<NodeId>,
     pub(super) checks_restart_loops: bool,
     pub(super) syncs_startup: bool,
+    pub(super) reseeds: Rc<[Reseed]>,
+    pub(super) tracking: Tracking,
     /// Whether nodes run their `upgrade` command.
     pub(super) upgraded: bool,
     pub(super) history: Rc<RefCell<RecordedHistory>>,
@@ -289,6 +292,9 @@ impl Config {
                         && (program.has_services() || program.tests.as_ref().is_some_and(Tests::has_image_templates))
                 }
             },
+            reseeds: reseeds(args).into(),
+            // Breakpoints are expensive, so only the runs with the most detail have them.
+            tracking: Tracking { sites: has_crash_sites(args), functions: has_crash_sites(args) && plan.states },
             workload: plan.clients.workload,
             client_timeout: plan.clients.timeout,
             client_give_up: plan.clients.give_up,

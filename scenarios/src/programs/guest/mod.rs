@@ -19,7 +19,7 @@ use shaketable_guest::container::SharedVolumes;
 use shaketable_guest::{Error, ExitStatus, Job, Output, Probe};
 use shaketable_sim::id::NodeId;
 use shaketable_sim::node::Milestone;
-use shaketable_sim::protocol::internal::Control;
+use shaketable_sim::protocol::internal::{Control, ProgramEvent};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::time::{Instant, Span};
 
@@ -209,7 +209,8 @@ impl Guest {
         let head_start = self.host.head_start.get();
         self.now = head_start.apply(io.monotonic);
         let offset = Span::secs(self.config.program.start_date.unix_seconds() - CLOCK_START_SECONDS);
-        self.host.machine.borrow_mut().set_time(self.now, offset + head_start.apply(io.wall).since(Instant::ZERO));
+        let wall = (self.now + offset).as_nanos().saturating_add_signed(io.clock_step);
+        self.host.machine.borrow_mut().set_time(self.now, Span::nanos(wall));
     }
 
     /// Appends a line to the program's standard input.
@@ -336,6 +337,8 @@ impl Guest {
                 Output::Point(point) if self.setup_input.is_none() && !self.config.is_client(self.me) => {
                     io.actions.push(Action::Reached(point.milestone()));
                 }
+                Output::Site(site) if self.is_set_up() => io.actions.push(Action::Program(ProgramEvent::Site(site))),
+                Output::Entered(function) => io.actions.push(Action::Program(ProgramEvent::Entered(function))),
                 Output::JobLine(job, _) | Output::JobExit(job, _) if self.tests.owns(job) => {
                     if self.host.machine.borrow().has_disk_error() {
                         self.tests.on_disk_error();
@@ -370,7 +373,7 @@ impl Guest {
                     self.host.stalls.set(self.host.stalls.get() + 1);
                     io.actions.push(Action::Log(printable(&format!("(preempted {stall})"))));
                 }
-                Output::Point(_) | Output::Call(_) | Output::HostFile(_) | Output::Slowed(_) => {}
+                Output::Point(_) | Output::Site(_) | Output::Call(_) | Output::HostFile(_) | Output::Slowed(_) => {}
             }
         }
         if !io.actions.iter().any(Action::ends_program) {

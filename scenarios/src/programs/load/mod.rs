@@ -113,6 +113,7 @@ pub(crate) fn load(root: &Raw, file: &Path, source: &str, needs_client: bool) ->
     reader.program.history = history::read(raw).map_err(|error| reader.errors.push(error)).unwrap_or_default();
     reader.life_cycle(&args, raw);
     reader.log_references(root);
+    reader.check_reseeds(raw);
     reader.client(root, raw, needs_client);
     reader.operations(&args, raw, root, source);
     // `[program.test]` may refer to templates that have yet to be discovered.

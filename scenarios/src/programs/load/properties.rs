@@ -7,6 +7,7 @@ use shaketable_sim::protocol::internal::{PropertyKind, split_property};
 use super::{Reader, entries, text};
 use crate::programs::config::Software;
 use crate::programs::properties::{Catalog, LOG, LogProperty};
+use crate::runtime::search_keys::{RESEED, parse_reseed};
 
 /// Returns the items of a list, or else the value itself.
 pub(super) fn items(raw: Option<&Raw>) -> &[Raw] {
@@ -57,6 +58,15 @@ impl Reader {
         }
         for raw in items(at(&["fault"])).iter().flat_map(Raw::entries).filter_map(|fault| fault.value.get("after")) {
             self.log_reference(text(Some(raw)), raw, Some(PropertyKind::Sometimes));
+        }
+    }
+
+    pub(super) fn check_reseeds(&mut self, program: &Raw) {
+        for raw in items(super::setting(program, RESEED.name)) {
+            if text(Some(raw)).and_then(parse_reseed).is_none() {
+                let help = "write a time after 0 and a number, such as \"1.5s with 7\"";
+                self.errors.push(raw.error("invalid reseed").help(help));
+            }
         }
     }
 

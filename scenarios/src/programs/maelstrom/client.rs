@@ -98,7 +98,7 @@ mod tests {
     /// Returns the bodies that a handler sends or responds with.
     fn bodies(handler: impl FnOnce(&mut Io<'_>)) -> Vec<Value> {
         let rng = &mut Seed(0).stream("test");
-        let mut io = Io { monotonic: Instant::ZERO, wall: Instant::ZERO, rng, actions: Vec::new() };
+        let mut io = Io { monotonic: Instant::ZERO, clock_step: 0, rng, actions: Vec::new() };
         handler(&mut io);
         let body = |action| match action {
             Action::Send(_, Wire::Line { line, .. }) => Some(Message::parse(&line).unwrap().body),

@@ -73,7 +73,7 @@ pub(super) struct Startup<'a> {
 }
 
 fn io(clock: Instant, rng: &mut Stream) -> Io<'_> {
-    Io { monotonic: clock, wall: clock, rng, actions: Vec::new() }
+    Io { monotonic: clock, clock_step: 0, rng, actions: Vec::new() }
 }
 
 impl<'a> Startup<'a> {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use shaketable_sim::history::{History, Operation, Outcome};
 use shaketable_sim::id::ClientId;
+use shaketable_sim::param::Value;
 use shaketable_sim::protocol::Setting;
 use shaketable_sim::protocol::internal::{CommandSchedule, CommandStep, CommandView, Control};
 use shaketable_sim::rng::Seed;
@@ -12,6 +13,7 @@ use shaketable_sim::time::{Instant, Ppm, Span};
 use super::operation::{Commands, Ending, Start};
 use super::{DEFAULT_WITHIN, Kind, LONG_WITHIN, Launch, STOPS, Tests, stated_template};
 use crate::programs::config::Program;
+use crate::runtime::search_keys::COMMAND_WINDOW;
 
 /// The range of the mean number of pauses between starts before the heal.
 const PAUSES: (u64, u64) = (10, 40);
@@ -41,6 +43,8 @@ pub(super) struct Schedule {
     /// The lines of each slot, without `during` and `after`: those always run.
     script: Option<Vec<Vec<(Instant, Start)>>>,
     heal: Instant,
+    /// The period that sets the pace. A branch keeps that of its parent, although its heal moves.
+    window: Span,
     end: Instant,
     longest_pause: Span,
     /// Whether the run's only driver is a singleton.
@@ -66,14 +70,19 @@ impl Schedule {
         order_checks(seed, &mut checks);
         let intends_finally =
             tests.relies_on_finally(template) || (tests.has_finally(template) && checks[0] == Kind::Finally);
+        let window = match setting.args.get(COMMAND_WINDOW.name) {
+            Some(&Value::Span(window)) => window,
+            _ => heal.since(Instant::ZERO),
+        };
         Some(Schedule {
             program: Arc::clone(program),
             seed,
             template,
             script: setting.script.map(|_| (0..=tests.concurrency).map(lines_of).collect()),
             heal,
+            window,
             end: Instant::ZERO + setting.plan.duration,
-            longest_pause: Span::nanos(heal.as_nanos() / rng.between(PAUSES.0, PAUSES.1) * 2).min(LONGEST_PAUSE),
+            longest_pause: Span::nanos(window.as_nanos() / rng.between(PAUSES.0, PAUSES.1) * 2).min(LONGEST_PAUSE),
             is_singleton: driver == Some(Kind::Singleton),
             has_drivers: driver.is_some(),
             protects_commands: program.discovery.protects_commands
@@ -178,13 +187,13 @@ impl<'a> State<'a> {
 
     /// Protected commands leave half of the time to the faults that would otherwise be skipped.
     fn is_resting(&self) -> bool {
-        let window = self.schedule.heal.as_nanos();
+        let window = self.schedule.window.as_nanos();
         let start = self.schedule.seed.stream("rest of commands").between(window / 12, window / 3);
         (start..start + window / 2).contains(&self.view.now.as_nanos())
     }
 
     fn sampled(&self) -> Option<Step> {
-        let Schedule { seed, template, longest_pause, is_singleton, has_drivers, .. } = *self.schedule;
+        let Schedule { template, longest_pause, is_singleton, has_drivers, .. } = *self.schedule;
         if self.schedule.protects_commands && self.is_resting() {
             return None;
         }
@@ -192,7 +201,7 @@ impl<'a> State<'a> {
         let waited = self.view.now.since(self.history.last().map_or(Instant::ZERO, |last| last.invoked.at));
         // The choice stays the same for a while, so that parallel drivers end for a serial one.
         let attempt = waited.as_nanos() / PATIENCE.as_nanos();
-        let rng = &mut seed.stream(format_args!("command {} attempt {attempt}", self.history.len()));
+        let rng = &mut self.view.seed.stream(format_args!("command {} attempt {attempt}", self.history.len()));
         let is_driven = self.is_driven();
         if is_driven && !rng.chance(Ppm::percent(BURSTS)) && waited < rng.span((Span::ZERO, longest_pause)) {
             return None;

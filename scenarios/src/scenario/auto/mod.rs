@@ -5,23 +5,23 @@
 //! - `schedule` decides when faults are injected, and `disruption` which ones. `focused` adds the
 //!   faults that most failures need, and that `disruption` samples too rarely. `sequences` adds
 //!   those that must come in order.
-//! - `dense` replaces these for programs, with the faults of `episodes` and `services`.
+//! - `programs` replaces these for programs.
 //! - `guarantees` enables the checks that apply only under conditions.
 //!
 //! The result is an ordinary scenario that depends only on the file and the seed, so a failure
 //! replays and shrinks like any other.
 
 mod clients;
-mod dense;
 mod disruption;
-mod episodes;
 mod focused;
 mod guarantees;
+mod programs;
 mod sample;
 mod schedule;
 mod sequences;
-mod services;
 mod setup;
+
+use std::sync::{Arc, OnceLock};
 
 use shaketable_sim::faults::trigger::{Occasion, Trigger};
 use shaketable_sim::faults::{PlannedFault, Start};
@@ -38,6 +38,7 @@ use crate::scenario::{Scenario, Strategy};
 use schedule::Schedule;
 
 pub(crate) use disruption::PAIRED_FAULTS;
+pub(crate) use programs::{BRANCHES, BranchPoint, PROGRAM_MECHANISMS, SiteFault};
 pub(crate) use setup::smallest_cluster;
 
 /// The mechanisms that shape a run, each with the percentage of seeds that use it.
@@ -78,8 +79,8 @@ pub(crate) const WITHOUT: Param = Param {
     default: DefaultValue::Value(Literal::Text("none")),
     doc: "the mechanisms that the `auto` strategy must not use: \"parameters\", \"boundaries\", \"environment\", \
           \"modes\", \"leases\", \"guarantees\", \"liveness\", \"aimed\", \"periodic\", \"bursts\", \"triggers\", \
-          \"failovers\", \"reelections\", \"blackouts\", \"commands\", \"disk-loss\" or \"late-messages\"; it never \
-          uses \"restarts\", \"stale-messages\" or \"priorities\"",
+          \"failovers\", \"reelections\", \"blackouts\", \"commands\", \"disk-loss\" or \"late-messages\"; for \
+          programs also \"outages\", \"crash-sites\" or \"branches\"; it never uses \"restarts\", \"stale-messages\" or \"priorities\"",
 };
 
 /// Returns the names of the mechanisms.
@@ -93,6 +94,8 @@ pub(crate) struct Freedom {
     /// The keys in the file, as `table.key`; top-level keys and tables have no prefix.
     stated: Vec<String>,
     disabled: Which,
+    /// The failover time of programs, once it is measured. All copies of a scenario share it.
+    failover: Arc<OnceLock<Option<Span>>>,
 }
 
 impl Freedom {
@@ -103,7 +106,7 @@ impl Freedom {
             stated.push(table.key.clone());
             stated.extend(table.value.entries().iter().map(|entry| format!("{}.{}", table.key, entry.key)));
         }
-        Freedom { stated, disabled }
+        Freedom { stated, disabled, failover: Arc::default() }
     }
 
     /// Returns whether the file omits `nodes` or `duration`. Only then are omitted keys sampled:
@@ -121,6 +124,11 @@ impl Freedom {
 
     pub(crate) fn states(&self, key: &str) -> bool {
         self.stated.iter().any(|stated| stated == key)
+    }
+
+    /// Returns whether `without` leaves a mechanism enabled.
+    pub(crate) fn enables(&self, mechanism: &str) -> bool {
+        !self.disabled.has(mechanism)
     }
 
     fn may_sample(&self, table: &str, key: &str) -> bool {

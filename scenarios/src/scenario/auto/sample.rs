@@ -1,6 +1,6 @@
 //! Integer distributions for generated runs.
 
-use shaketable_sim::rng::Stream;
+use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::time::Span;
 
 pub(super) fn percent(rng: &mut Stream, percent: u64) -> bool {
@@ -11,6 +11,15 @@ pub(super) fn percent(rng: &mut Stream, percent: u64) -> bool {
 pub(super) fn weighted<T: Copy>(rng: &mut Stream, items: &[(u32, T)]) -> T {
     let weights: Vec<u32> = items.iter().map(|(weight, _)| *weight).collect();
     items[rng.weighted(&weights)].1
+}
+
+/// Returns a number below 10,000. Unlike random samples, those of consecutive seeds are evenly
+/// spread, so that even a short hunt has runs of every kind. Each `purpose` has its own sequence.
+pub(super) fn stratified(seed: Seed, purpose: usize) -> u64 {
+    // The fractional parts of the golden ratio and of the root of 3.
+    const STEPS: [u64; 2] = [0x9e37_79b9_7f4a_7c15, 0xbb67_ae85_84ca_a73b];
+    let fraction = seed.0.wrapping_mul(STEPS[purpose]) >> 32;
+    (fraction * 10_000) >> 32
 }
 
 /// Samples a number from `low` to `high`, both included, with a roughly uniform logarithm.
@@ -41,8 +50,6 @@ pub(super) fn multiple(rng: &mut Stream, unit: Span, low: u64, high: u64) -> Spa
 
 #[cfg(test)]
 mod tests {
-    use shaketable_sim::rng::Seed;
-
     use super::*;
 
     #[test]

@@ -5,11 +5,12 @@ use shaketable_sim::faults::trigger::{Trigger, WHEN};
 use shaketable_sim::faults::{FAULTS, FaultType, PlannedFault, SCHEDULE, Start};
 use shaketable_sim::id::NodeId;
 use shaketable_sim::param::{Args, Entry, ParamError, Raw, RawKind, Value, nearest, suggest};
-use shaketable_sim::protocol::internal::HOSTED_FAULTS;
+use shaketable_sim::protocol::internal::{CrashSite, HOSTED_FAULTS};
 use shaketable_sim::time::{Instant, Span};
 
 use super::sections::Sections;
 use super::{Parser, span};
+use crate::runtime::search_keys::has_crash_sites;
 
 /// The keys that say when a fault is injected. Each fault has exactly one of them, except that
 /// `when` may be combined with `after` or `on-message`.
@@ -186,7 +187,11 @@ impl Parser<'_> {
     fn validate_milestone(&mut self, entry: &Entry, args: &Args, sections: &Sections) {
         let (Some(raw), Some(protocol)) = (entry.value.get("after"), sections.protocol) else { return };
         let Some(Value::Text(name)) = args.get("after") else { return }; // Reported when its shape was read.
-        if !self.is_property(name) && protocol.milestones.iter().all(|milestone| milestone.name != *name) {
+        if let Some((program, _)) = self.program.as_ref().filter(|_| name.starts_with(CrashSite::PREFIX)) {
+            if !has_crash_sites(program) {
+                self.error(raw.error("crash sites are not enabled").help("write `crash-sites = true` in [program]"));
+            }
+        } else if !self.is_property(name) && protocol.milestones.iter().all(|milestone| milestone.name != *name) {
             let known = protocol.milestones.iter().map(|milestone| milestone.name);
             let error = raw.error(format!("{} has no milestone `{name}`", protocol.name));
             self.error(error.help(suggest(name, known)));

@@ -4,7 +4,7 @@ use shaketable_sim::protocol::internal::HOSTED_FAULTS;
 use shaketable_sim::swarm::{Swarm, Which};
 
 use crate::registry::ProtocolType;
-use crate::scenario::auto::{UNUSED, mechanisms};
+use crate::scenario::auto::{PROGRAM_MECHANISMS, UNUSED, mechanisms};
 
 use super::Parser;
 
@@ -28,7 +28,7 @@ impl Parser<'_> {
             self.validate_names(names, &known, says);
         }
         if let Some(names) = raw.get("without") {
-            self.validate_names(names, &[&mechanisms()[..], &UNUSED].concat(), |given| {
+            self.validate_names(names, &[&mechanisms()[..], &PROGRAM_MECHANISMS, &UNUSED].concat(), |given| {
                 format!("unknown mechanism `{given}`")
             });
         }

@@ -1,10 +1,13 @@
 //! Runs programs once without faults, so that a broken set-up is not taken for the effect of one.
+//! In a guided hunt, this run also lists the crash sites.
 
 use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Verdict;
 use shaketable_sim::time::Instant;
 
+use super::scheduling::TURN;
+use super::sites::SitePass;
 use super::{Budget, Hunt, PreparedRun, count_doubt};
 use crate::registry::Abort;
 use crate::runtime::program::{MAELSTROM, NO_UNPLANNED_EXIT};
@@ -13,9 +16,12 @@ use crate::scenario::{Expected, Scenario, Strategy};
 /// An exit in this many different start-ups is not a race, which would deserve a case.
 const STARTUPS: u64 = 3;
 
-fn needs_calm_run(scenario: &Scenario) -> bool {
-    let expects_pass = matches!(scenario.expect.verdict, Expected::Pass);
-    scenario.runtime.execution_model() >= Some(3) && scenario.config.get(MAELSTROM).is_none() && expects_pass
+fn supports_calm_run(scenario: &Scenario) -> bool {
+    scenario.runtime.execution_model() >= Some(3) && scenario.config.get(MAELSTROM).is_none()
+}
+
+fn expects_pass(scenario: &Scenario) -> bool {
+    matches!(scenario.expect.verdict, Expected::Pass)
 }
 
 fn exits_in_startup(verdict: &Verdict) -> bool {
@@ -32,8 +38,10 @@ impl Hunt<'_> {
     fn calm_run(&self, lane: usize) -> PreparedRun {
         let mut scenario = Scenario { strategy: Strategy::File, swarm: None, ..self.scenarios[lane].clone() };
         scenario.plan.faults.clear();
-        let seed = Seed(self.store.base);
-        PreparedRun { lane, place: 0, seed, repeat: false, bug: None, guided: None, continued: Some(scenario) }
+        let listing = self.scenarios[lane].site_listing().filter(|_| self.guided);
+        let seed = if listing.is_some() { self.site_seed() } else { Seed(self.store.base) };
+        let place = self.store.part().interleaved(0, TURN);
+        PreparedRun { lane, place, seed, repeat: false, bug: None, guided: None, continued: listing.or(Some(scenario)) }
     }
 
     /// Checks the scenarios that have no runs yet. A run that fails takes the place of the first.
@@ -41,7 +49,8 @@ impl Hunt<'_> {
         for (lane, hunted) in self.scenarios.iter().enumerate() {
             let is_new = self.state.lanes[lane].runs == 0 && self.state.rest.is_empty();
             if is_new
-                && needs_calm_run(hunted)
+                && supports_calm_run(hunted)
+                && (self.guided || expects_pass(hunted))
                 && !budget.is_spent()
                 && budget.runs.is_none_or(|runs| self.runs() < runs)
             {
@@ -53,9 +62,15 @@ impl Hunt<'_> {
     fn check_setup(&mut self, lane: usize) {
         let hunted = &self.scenarios[lane];
         let has_services = hunted.protocol.group_rules().any(|rules| rules.is_service);
-        let seed = Seed(self.store.base);
         let one = self.calm_run(lane);
+        let seed = one.seed;
         let mut finished = one.attempt(self.scenarios);
+        if self.guided && hunted.site_listing().is_some() && finished.attempt.run.verdict == Verdict::Pass {
+            self.state.lanes[lane].sites = SitePass::new(hunted, &finished.diagnosis.site_visits);
+        }
+        if !expects_pass(hunted) {
+            return;
+        }
         let Verdict::Violation(violation) = finished.attempt.run.verdict.clone() else { return };
         let summary = violation.story.first().map_or("", String::as_str);
         let reason = format!("a run without faults fails with {}: {summary}", violation.signature());
@@ -79,7 +94,7 @@ impl Hunt<'_> {
             count_doubt(&mut state.inconclusive, seed.0, &why);
         } else {
             self.confirm(&one, &mut finished.attempt);
-            self.take(&one, &finished.attempt, &[], finished.busy);
+            self.take(&one, &finished.attempt, &finished.diagnosis, finished.busy);
         }
     }
 }

@@ -17,7 +17,7 @@ pub(crate) type Branches = BTreeMap<u64, Option<(Scenario, Seed)>>;
 impl Lane {
     pub(super) fn add_example(&mut self, prepared: &PreparedRun, run: &Run<AnyService>) {
         if self.first_runs.add(prepared.place, run) {
-            let origin = prepared.guided.as_ref().map_or(RunOrigin::Anew, |guided| guided.made);
+            let origin = prepared.guided.as_ref().map_or(RunOrigin::Anew, |guided| guided.made.clone());
             // The seed alone would end at a known failure.
             let has_continued = prepared.continued.is_some() && run.verdict != Verdict::Pass;
             if origin != RunOrigin::Anew || has_continued {
@@ -30,8 +30,8 @@ impl Lane {
 impl Hunt<'_> {
     /// Returns the branches of each scenario.
     pub(crate) fn branches(&self) -> Vec<Branches> {
-        let rebuild = |lane: usize, &(index, origin): &(u64, RunOrigin)| {
-            let made = self.corpora.get(lane).map(|_| origin);
+        let rebuild = |lane: usize, &(index, ref origin): &(u64, RunOrigin)| {
+            let made = self.corpora.get(lane).map(|_| origin.clone());
             let run =
                 (made.is_some() || !self.guided).then(|| self.prepare(&DueRun { lane, place: index, bug: None, made }));
             let run = self.failed_calm_run(lane).filter(|_| index == 0).or(run);

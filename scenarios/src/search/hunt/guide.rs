@@ -9,7 +9,7 @@
 //! - The state of a hunt stores only how the runs of the corpus were made. They are repeated when
 //!   the hunt resumes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use serde::{Deserialize, Serialize};
@@ -17,15 +17,16 @@ use shaketable_reports::Side;
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::sort::CompactSort;
 
-use super::branch::{MAX_EVENTS, RareEvent, SIBLINGS, branch};
+use super::archive::Lineage;
 use super::mutate::{Parent, mutated};
 use crate::execution::run_once::Subject;
 use crate::registry::AnyService;
 use crate::scenario::Scenario;
 
-/// The weight of a run with an event to branch at, relative to one without.
-const EVENT_WEIGHT: u64 = 8;
+/// One in this many runs is drawn anew.
+const FRESH_INTERVAL: u64 = 4;
 
 /// The saved form of a scenario's corpus.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
@@ -45,28 +46,27 @@ struct CorpusEntry {
     made: RunOrigin,
     /// The states that it was the first to reach.
     first_in: Vec<u64>,
-    /// When programs reached those states.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    events: Vec<RareEvent>,
 }
 
 /// How a run was made.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) enum RunOrigin {
     /// Drawn from the seed of its index.
     Anew,
     /// By mutating the first of these corpus entries, perhaps with faults of the second.
     From(usize, usize),
+    /// As a branch of a run of programs, at the moment of this state.
+    Branch(u64, Lineage),
+    /// As the trial of crash sites with this index.
+    Trial(usize),
 }
 
 /// The runs of a corpus, with everything that is needed to mutate them.
 pub(super) struct Corpus {
     /// The scenario that is searched. Its runs record their states.
-    scenario: Scenario,
+    pub(super) scenario: Scenario,
     base: u64,
     runs: Vec<Parent>,
-    /// The rare events of each run of programs.
-    events: Vec<Vec<RareEvent>>,
 }
 
 /// A run to be done.
@@ -83,29 +83,26 @@ impl Corpus {
     pub(super) fn new(scenario: &Scenario, base: u64, trail: &SavedCorpus, over: impl Fn() -> bool) -> Option<Corpus> {
         let mut scenario = scenario.clone();
         scenario.plan.states = true;
-        let mut corpus = Corpus { scenario, base, runs: Vec::new(), events: Vec::new() };
-        for step in &trail.steps {
+        let mut corpus = Corpus { scenario, base, runs: Vec::new() };
+        // Programs have an archive instead, but an older release may have stored a corpus.
+        let steps = if corpus.scenario.has_dense_faults() { &[][..] } else { &trail.steps };
+        for step in steps {
             if over() {
                 return None;
             }
-            let guided = corpus.make(step.place, step.made);
-            if corpus.scenario.has_dense_faults() {
-                corpus.add_planned(&guided, &step.events);
-                continue;
-            }
+            let guided = corpus.make(step.place, step.made.clone());
             let run = Subject { scenario: &guided.scenario, side: Side::Own }.run(guided.seed, None);
-            corpus.add(&guided, &run, &[]);
+            corpus.add(&guided, &run);
         }
         Some(corpus)
     }
 
     /// Decides how to make the run at this index.
     pub(super) fn next(&self, place: u64, trail: &SavedCorpus) -> RunOrigin {
-        let place = if self.scenario.has_dense_faults() { place / SIBLINGS } else { place };
         let mut rng = Seed(self.base).stream(format_args!("guided {place} parents"));
         match self.runs.len() {
             0 => RunOrigin::Anew,
-            _ if rng.below(self.scenario.protocol.policy.fresh_run_interval) == 0 => RunOrigin::Anew,
+            _ if rng.below(FRESH_INTERVAL) == 0 => RunOrigin::Anew,
             _ => RunOrigin::From(trail.pick(&mut rng), trail.pick(&mut rng)),
         }
     }
@@ -115,15 +112,7 @@ impl Corpus {
     pub(super) fn make(&self, place: u64, made: RunOrigin) -> Guided {
         let seed = Seed(self.base.saturating_add(place));
         let mut rng = Seed(self.base).stream(format_args!("guided {place}"));
-        if self.scenario.has_dense_faults() {
-            if let RunOrigin::From(index, _) = made
-                && !self.scenario.is_scripted()
-            {
-                let parent = &self.runs[index];
-                let scenario = branch(parent, &self.events[index], &self.scenario, self.base, place);
-                return Guided { scenario, seed: parent.seed, planned: Vec::new(), made };
-            }
-        } else if let RunOrigin::From(parent, other) = made
+        if let RunOrigin::From(parent, other) = made
             && let Some(run) = mutated(&self.runs[parent], &self.runs[other], &self.scenario, seed, &mut rng)
         {
             return Guided { scenario: run.scenario, seed: run.seed, planned: run.planned, made };
@@ -133,19 +122,10 @@ impl Corpus {
     }
 
     /// Adds a run, with the faults that were injected, so that it can be mutated.
-    pub(super) fn add(&mut self, guided: &Guided, run: &Run<AnyService>, events: &[RareEvent]) {
-        if self.scenario.has_dense_faults() {
-            return self.add_planned(guided, events);
-        }
+    pub(super) fn add(&mut self, guided: &Guided, run: &Run<AnyService>) {
         let mut scenario = guided.scenario.clone();
         scenario.plan.faults = scenario.as_struck(&run.applied);
         self.runs.push(Parent { scenario, planned: guided.planned.clone(), seed: run.seed });
-    }
-
-    /// Adds a run of programs, with its faults as they were planned.
-    fn add_planned(&mut self, guided: &Guided, events: &[RareEvent]) {
-        self.runs.push(Parent { scenario: guided.scenario.clone(), planned: Vec::new(), seed: guided.seed });
-        self.events.push(events.to_vec());
     }
 }
 
@@ -161,8 +141,8 @@ pub(crate) fn search(scenario: &Scenario, base: u64, within: u64, stop: &AtomicB
         if let Verdict::Violation(violation) = &run.verdict {
             return Some((place + 1, violation.signature()));
         }
-        if trail.learn(place, guided.made, &run.states) {
-            corpus.add(&guided, &run, &[]);
+        if trail.learn(place, guided.made.clone(), &run.states) {
+            corpus.add(&guided, &run);
         }
     }
     None
@@ -177,38 +157,41 @@ impl SavedCorpus {
         }
         let is_new = !first_in.is_empty();
         if is_new {
-            self.steps.push(CorpusEntry { place, made, first_in, events: Vec::new() });
+            self.steps.push(CorpusEntry { place, made, first_in });
         }
         is_new
     }
 
-    /// Stores those events of the latest entry that no earlier run had, and returns them.
-    pub(super) fn keep_rare(&mut self, events: &[RareEvent]) -> &[RareEvent] {
-        let Some(entry) = self.steps.last_mut() else { return &[] };
-        let mut rare: Vec<RareEvent> =
-            events.iter().filter(|event| self.met.get(&event.state) == Some(&1)).copied().collect();
-        rare.dedup_by_key(|event| event.at);
-        entry.events = rare.split_off(rare.len().saturating_sub(MAX_EVENTS));
-        &entry.events
+    /// Adds the corpus of another shard. Returns the function that converts its origins.
+    pub(super) fn merge(&mut self, other: SavedCorpus) -> impl Fn(RunOrigin) -> RunOrigin + use<> {
+        let offset = self.steps.len();
+        let convert = move |made| match made {
+            RunOrigin::From(one, other) => RunOrigin::From(one + offset, other + offset),
+            made => made,
+        };
+        self.steps.extend(other.steps.into_iter().map(|step| CorpusEntry { made: convert(step.made), ..step }));
+        for (state, runs) in other.met {
+            *self.met.entry(state).or_default() += runs;
+        }
+        convert
     }
 
     /// Returns the growth of coverage, with an entry for each run that reached a new state: the
     /// number of runs so far, and of states.
     pub(crate) fn growth(&self) -> Vec<(u64, u64)> {
-        let mut states = 0;
+        // Several shards may each have been the first to reach a state.
+        let mut steps: Vec<&CorpusEntry> = self.steps.iter().collect();
+        steps.compact_sort_by_key(|step| step.place);
+        let mut states = BTreeSet::<u64>::new();
         let step = |step: &CorpusEntry| {
-            states += step.first_in.len() as u64;
-            (step.place + 1, states)
+            states.extend(&step.first_in);
+            (step.place + 1, states.len() as u64)
         };
-        self.steps.iter().map(step).collect()
+        steps.into_iter().map(step).collect()
     }
 
-    /// Returns whether a run can be made in this way, because the corpus has the entries.
-    pub(super) fn has_parents(&self, made: RunOrigin) -> bool {
-        match made {
-            RunOrigin::Anew => true,
-            RunOrigin::From(one, other) => one.max(other) < self.steps.len(),
-        }
+    pub(super) fn len(&self) -> usize {
+        self.steps.len()
     }
 
     /// Returns whether each entry is made from earlier ones, and the counts are plausible.
@@ -216,6 +199,7 @@ impl SavedCorpus {
         let earlier = |place: usize, step: &CorpusEntry| match step.made {
             RunOrigin::Anew => true,
             RunOrigin::From(one, other) => one.max(other) < place,
+            RunOrigin::Branch(..) | RunOrigin::Trial(_) => false,
         };
         let counted = self.met.values().all(|runs| (1..u64::MAX / 2).contains(runs));
         counted && self.steps.iter().enumerate().all(|(place, step)| earlier(place, step))
@@ -225,10 +209,7 @@ impl SavedCorpus {
     fn pick(&self, rng: &mut Stream) -> usize {
         let met = |state: &u64| self.met.get(state).copied().unwrap_or(1);
         let rarity = |runs: Option<u64>| 1_000 / runs.unwrap_or(1).min(1_000);
-        let weight = |step: &CorpusEntry| match step.events.iter().map(|event| met(&event.state)).min() {
-            None => rarity(step.first_in.iter().map(met).min()),
-            runs => EVENT_WEIGHT * rarity(runs),
-        };
+        let weight = |step: &CorpusEntry| rarity(step.first_in.iter().map(met).min());
         rng.weighted(&self.steps.iter().map(|step| weight(step) as u32).collect::<Vec<_>>())
     }
 }

@@ -14,13 +14,14 @@
 //!   signature, and `known_failures` lets later runs continue past it.
 //! - `canary` plants bugs into some of the runs: a hunt that finds none of them would find nothing
 //!   else either.
-//! - `guide` keeps the runs that reached new states, and `mutate` changes them. For programs,
-//!   `branch` continues them from a rare event instead.
+//! - `guide` keeps the runs that reached new states, and `mutate` changes them. For
+//!   `programs`, an `archive` keeps moments to branch at instead, and `sites` the crash sites.
+//! - `merge` combines the shards of a hunt.
 //! - `unreached` lists what the runs of the `auto` strategy never exercised, and `yields` counts
 //!   what each of its mechanisms found.
 //! - `state` is the progress of the hunt, and `store` the folder in which it is saved.
 
-mod branch;
+mod archive;
 mod calm_run;
 mod canary;
 mod examples;
@@ -29,9 +30,13 @@ mod guide;
 mod known_failures;
 mod ledger;
 mod limits;
+mod merge;
 mod mutate;
+mod prepared;
+mod programs;
 mod restart;
 mod scheduling;
+mod sites;
 mod state;
 mod store;
 mod unreached;
@@ -43,20 +48,18 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use shaketable_reports::Side;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Verdict;
 
 use crate::execution::audit::Audit;
-use crate::execution::run_once::{Attempt, Subject, is_repeated};
+use crate::execution::run_once::{Attempt, is_repeated};
 use crate::guard;
-use crate::registry::{Abort, Bug};
+use crate::registry::{Abort, Diagnosis};
 use crate::scenario::Scenario;
 use crate::sweep::case_store::Cases;
-use crate::sweep::confirmation::confirm_or_defer;
 use crate::sweep::parallel::run_ordered;
-use branch::RareEvent;
-use guide::{Corpus, Guided};
+use guide::Corpus;
+use prepared::{Finished, PreparedRun};
 use scheduling::TURN;
 use state::DueRun;
 use yields::Yields;
@@ -64,6 +67,7 @@ use yields::Yields;
 pub(crate) use examples::Branches;
 pub(crate) use finds::recall;
 pub(crate) use guide::search;
+pub(crate) use merge::{Merged, shard_folder};
 pub(crate) use state::{Canary, Doubt, Evidence, Find, First, Lane, Nondeterminism, Split, State, takes_canaries};
 pub(crate) use store::{Earlier, Identity, Store};
 pub(crate) use unreached::Unreached;
@@ -109,33 +113,6 @@ pub(crate) struct Clock {
     pub(crate) runs: u64,
     /// Total time that threads spent on them.
     pub(crate) busy: Duration,
-}
-
-/// A run to be done.
-struct PreparedRun {
-    /// The index of the scenario.
-    lane: usize,
-    /// The index of the run in the scenario's search.
-    place: u64,
-    /// The seed.
-    seed: Seed,
-    /// Whether it is repeated even if it passes.
-    repeat: bool,
-    /// The bug to plant, if this is a canary run.
-    bug: Option<&'static Bug>,
-    /// The mutated run, if the search is guided.
-    guided: Option<Arc<Guided>>,
-    /// The run with its known failures disabled, if there are any, or the run without faults.
-    continued: Option<Scenario>,
-}
-
-/// The result of a [`PreparedRun`].
-struct Finished {
-    attempt: Attempt,
-    /// The milestones that triggered faults, each with the fault's type.
-    pairs: Vec<(String, String)>,
-    events: Vec<RareEvent>,
-    busy: Duration,
 }
 
 impl<'a> Hunt<'a> {
@@ -241,7 +218,7 @@ impl<'a> Hunt<'a> {
             budget.threads,
             &halt,
             |item| tries[item.place as usize].attempt(scenarios),
-            |item, Finished { mut attempt, pairs, events, busy }| {
+            |item, Finished { mut attempt, pairs, diagnosis, busy }| {
                 taken += 1;
                 let one = &tries[item.place as usize];
                 let known = self.known_failures(one.lane, one.place);
@@ -251,7 +228,7 @@ impl<'a> Hunt<'a> {
                         self.state.lanes[one.lane].add_pairs(pairs);
                         self.confirm(one, &mut attempt);
                         let attempt = self.audit.take(one.lane, one.subject(scenarios).scenario, attempt);
-                        self.take(one, &attempt, &events, busy);
+                        self.take(one, &attempt, &diagnosis, busy);
                     }
                 }
                 watch(&self.state);
@@ -266,15 +243,25 @@ impl<'a> Hunt<'a> {
 
     /// Returns the runs of the next round: canary runs first, then scenario by scenario.
     fn round(&self) -> Vec<DueRun> {
-        let places = |lane: usize| {
-            let first = self.state.lanes[lane].runs;
-            (first..first + TURN).map(move |place| (lane, place))
-        };
-        let turns = scheduling::next(&self.state.lanes).into_iter().flat_map(places);
-        let hunted: Vec<DueRun> = turns.map(|(lane, place)| self.due(lane, place)).collect();
+        let hunted: Vec<DueRun> =
+            scheduling::next(&self.state.lanes).into_iter().flat_map(|lane| self.turn(lane)).collect();
         let mut round = canary::canary_runs(&hunted, self.scenarios, &self.state.canaries);
         round.extend(hunted);
         round
+    }
+
+    fn turn(&self, lane: usize) -> Vec<DueRun> {
+        if !self.guides_programs(lane) {
+            return (0..TURN).map(|ahead| self.due(lane, self.place(lane, ahead))).collect();
+        }
+        let due = |(ahead, made)| DueRun { lane, place: self.place(lane, ahead), bug: None, made: Some(made) };
+        (0..).zip(self.program_turn(lane)).map(due).collect()
+    }
+
+    /// Returns the index of the run that is this far after a scenario's next one.
+    fn place(&self, lane: usize, ahead: u64) -> u64 {
+        let lane = &self.state.lanes[lane];
+        self.store.part().interleaved(lane.runs + lane.skipped + ahead, TURN)
     }
 
     /// Returns the run at this index of a scenario's search.
@@ -285,8 +272,12 @@ impl<'a> Hunt<'a> {
 
     /// Prepares a run.
     fn prepare(&self, due: &DueRun) -> PreparedRun {
-        let &DueRun { lane, place, made, .. } = due;
-        let guided = made.map(|made| Arc::new(self.corpora[lane].make(place, made)));
+        let &DueRun { lane, place, .. } = due;
+        let make = |made| match self.guides_programs(lane) {
+            true => self.make_program_run(lane, place, made),
+            false => self.corpora[lane].make(place, made),
+        };
+        let guided = due.made.clone().map(make).map(Arc::new);
         let seed = guided.as_ref().map_or(Seed(self.store.base.saturating_add(place)), |guided| guided.seed);
         let bug = canary::planted_bug(&self.scenarios[lane], due);
         let scenario = guided.as_ref().map_or(&self.scenarios[lane], |guided| &guided.scenario);
@@ -295,16 +286,16 @@ impl<'a> Hunt<'a> {
             lane,
             place,
             seed,
-            repeat: bug.is_none() && is_repeated(&self.scenarios[lane], place),
+            repeat: bug.is_none() && is_repeated(&self.scenarios[lane], self.store.part().position(place, TURN)),
             bug,
             guided,
         }
     }
 
     /// Counts a run.
-    fn take(&mut self, one: &PreparedRun, attempt: &Attempt, events: &[RareEvent], busy: Duration) {
+    fn take(&mut self, one: &PreparedRun, attempt: &Attempt, diagnosis: &Diagnosis, busy: Duration) {
         if let Some((next, finished)) = self.save_and_continue(one, attempt) {
-            return self.take(&next, &finished.attempt, &finished.events, busy + finished.busy);
+            return self.take(&next, &finished.attempt, &finished.diagnosis, busy + finished.busy);
         }
         let Attempt { run, deterministic, .. } = attempt;
         let counted = self.count_known_failures(one, run);
@@ -343,11 +334,15 @@ impl<'a> Hunt<'a> {
         self.note_limits(one, attempt);
         let lane = &mut self.state.lanes[one.lane];
         lane.charge += scheduling::charge(run.coverage.events, met_before);
-        if let (Some(guided), Some(corpus), true, None) =
+        if self.guided && scenario.has_dense_faults() {
+            // A run that does not repeat shows nothing about its states and sites.
+            let nothing = Diagnosis::default();
+            self.learn_from_program(one, (run, counted), if *deterministic { diagnosis } else { &nothing });
+        } else if let (Some(guided), Some(corpus), true, None) =
             (&one.guided, self.corpora.get_mut(one.lane), *deterministic, met_before)
-            && lane.trail.learn(one.place, guided.made, &run.states)
+            && lane.trail.learn(one.place, guided.made.clone(), &run.states)
         {
-            corpus.add(guided, run, lane.trail.keep_rare(events));
+            corpus.add(guided, run);
         }
     }
 }
@@ -356,50 +351,6 @@ impl Budget<'_> {
     fn is_spent(&self) -> bool {
         self.stop.load(Ordering::Relaxed) || self.deadline.is_some_and(guard::is_past)
     }
-}
-
-impl PreparedRun {
-    fn subject<'a>(&'a self, scenarios: &'a [Scenario]) -> Subject<'a> {
-        let scenario = self.guided.as_ref().map_or(&scenarios[self.lane], |guided| &guided.scenario);
-        Subject { scenario: self.continued.as_ref().unwrap_or(scenario), side: Side::Own }
-    }
-
-    /// Does the run.
-    fn attempt(&self, scenarios: &[Scenario]) -> Finished {
-        let began = Instant::now();
-        let planted = self.bug.map(|bug| canary::with_bug(self.subject(scenarios).scenario, bug));
-        let scenario = planted.as_ref().unwrap_or(self.subject(scenarios).scenario);
-        let repeat = self.repeat || (scenario.twice && self.bug.is_none());
-        if !scenario.samples_mechanisms() {
-            let outcome = subject(scenario).execute(self.seed);
-            let events = branch::events(scenario, &outcome.diagnosis);
-            let attempt = confirm_or_defer(subject(scenario), outcome, repeat);
-            return Finished { attempt, pairs: Vec::new(), events, busy: began.elapsed() };
-        }
-        let generated = scenario.drawn(self.seed);
-        let passes = |early: Scenario| {
-            Some((subject(&early).execute(self.seed), early))
-                .filter(|(outcome, _)| outcome.run.verdict == Verdict::Pass)
-        };
-        let mut attempt = match generated.with_early_deadlines().find_map(passes) {
-            Some((_, early)) if repeat => subject(&early).attempt(self.seed, true),
-            Some((outcome, _)) => Attempt::unrepeated(outcome),
-            None => subject(&generated).attempt(self.seed, repeat),
-        };
-        // The length is arbitrary, so a history that is too hard to check gives way to a prefix.
-        if matches!(attempt.run.verdict, Verdict::Inconclusive(_))
-            && !attempt.abort.is_some_and(Abort::exceeds_limits)
-            && let Some((outcome, _)) = generated.shortened().find_map(passes)
-        {
-            attempt = Attempt::unrepeated(outcome);
-        }
-        let pairs = generated.milestone_faults(&attempt.run.coverage);
-        Finished { attempt, pairs, events: Vec::new(), busy: began.elapsed() }
-    }
-}
-
-fn subject(scenario: &Scenario) -> Subject<'_> {
-    Subject { scenario, side: Side::Own }
 }
 
 /// Returns the beginning of the list, up to `left` runs. Canary runs do not count.

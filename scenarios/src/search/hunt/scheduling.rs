@@ -48,6 +48,7 @@ impl Lane {
     /// scenario's first turn, which is then only a sample, unless no other scenario has run.
     pub(crate) fn judged_coverage(&self, scenario: &Scenario, all_runs: u64) -> Coverage {
         let mut coverage = self.coverage.clone();
+        self.sites.add_remark(&mut coverage);
         if let Some(requirements) = Requirements::of(scenario) {
             requirements.mark(self.runs < TURN.min(all_runs), &mut coverage);
         }

@@ -5,7 +5,9 @@ use serde::{Deserialize, Serialize};
 use shaketable_reports as reports;
 use shaketable_sim::run::Coverage;
 
+use super::archive::Archive;
 use super::guide::{RunOrigin, SavedCorpus};
+use super::sites::SitePass;
 use crate::runtime::identity::SystemIdentity;
 use crate::scenario::{Expected, Scenario};
 use crate::sweep::first_runs::FirstRuns;
@@ -26,6 +28,9 @@ pub(crate) struct State {
     pub(crate) canaries: Vec<Canary>,
     /// The rest of the current round, in its order.
     pub(super) rest: Vec<DueRun>,
+    /// The number of runs that came from shards.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub(super) merged_runs: u64,
 }
 
 /// A run that is due.
@@ -44,8 +49,11 @@ pub(super) struct DueRun {
 /// The progress of one scenario.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Lane {
-    /// Number of runs, which is also the index of the next.
+    /// Number of runs.
     pub(crate) runs: u64,
+    /// Number of indexes that no run has had, because some of the merged shards were slower.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub(super) skipped: u64,
     /// Number of runs with a violation.
     pub(crate) finding: u64,
     /// The cost of its runs in events, with a surcharge for known violations. The scenario with the
@@ -65,6 +73,11 @@ pub(crate) struct Lane {
     pub(crate) wavering: Option<Nondeterminism>,
     /// The corpus, if the search is guided.
     pub(crate) trail: SavedCorpus,
+    /// The moments to branch at, in a guided hunt of programs.
+    #[serde(default, skip_serializing_if = "Archive::is_empty")]
+    pub(super) archive: Archive,
+    #[serde(default, skip_serializing_if = "SitePass::is_empty")]
+    pub(crate) sites: SitePass,
     /// The milestones that triggered a generated fault, each with the fault's type, sorted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) pairs: Vec<(String, String)>,
@@ -76,6 +89,26 @@ pub(crate) struct Lane {
     /// The system that the runs have tested.
     #[serde(default, skip_serializing_if = "SystemIdentity::is_empty")]
     pub(crate) system: SystemIdentity,
+}
+
+fn is_zero(count: &u64) -> bool {
+    *count == 0
+}
+
+impl Lane {
+    /// Returns the growth of coverage in a guided hunt: numbers of runs, and of states until then.
+    pub(crate) fn growth(&self) -> Vec<(u64, u64)> {
+        if self.archive.is_empty() { self.trail.growth() } else { self.archive.growth() }
+    }
+
+    /// Returns whether everything that an origin refers to exists.
+    fn can_make(&self, made: &RunOrigin) -> bool {
+        match *made {
+            RunOrigin::Anew | RunOrigin::Branch(..) => true,
+            RunOrigin::From(one, other) => one.max(other) < self.trail.len(),
+            RunOrigin::Trial(index) => self.sites.has_trial(index),
+        }
+    }
 }
 
 /// Runs without a conclusive verdict.
@@ -214,7 +247,13 @@ impl State {
                 canaries.push(Canary { protocol: protocol.to_owned(), runs: 0, found: None });
             }
         }
-        State { lanes: vec![Lane::default(); scenarios.len()], finds: Vec::new(), canaries, rest: Vec::new() }
+        State {
+            lanes: vec![Lane::default(); scenarios.len()],
+            finds: Vec::new(),
+            canaries,
+            rest: Vec::new(),
+            merged_runs: 0,
+        }
     }
 
     /// Adds missing canaries, so that each protocol of these scenarios has one, whatever the state
@@ -232,19 +271,16 @@ impl State {
         let counted = |lane: &Lane| {
             let kinds = lane.coverage.kinds.values().flat_map(|kind| [kind.struck, kind.acted]);
             let covered = lane.coverage.named().into_iter().map(|(_, number)| number).chain(kinds);
-            let own = [lane.runs, lane.finding, lane.charge, lane.completed];
+            let own = [lane.runs, lane.skipped, lane.finding, lane.charge, lane.completed];
             own.into_iter().chain(covered).chain(lane.coverage.milestones.values().copied()).all(|count| count < MOST)
         };
-        let can_be_made = |due: &DueRun| match (self.lanes.get(due.lane), due.made) {
-            (Some(lane), Some(made)) => lane.trail.has_parents(made),
+        let can_be_made = |due: &DueRun| match (self.lanes.get(due.lane), &due.made) {
+            (Some(lane), Some(made)) => lane.can_make(made),
             (lane, _) => lane.is_some(),
         };
         self.lanes.len() == scenarios
             && self.lanes.iter().all(|lane| counted(lane) && lane.trail.is_sound())
-            && self
-                .lanes
-                .iter()
-                .all(|lane| lane.branches.iter().all(|(at, made)| *at < MOST && lane.trail.has_parents(*made)))
+            && self.lanes.iter().all(|lane| lane.branches.iter().all(|(at, made)| *at < MOST && lane.can_make(made)))
             && self.rest.iter().all(|due| due.place < MOST && can_be_made(due))
             && self.finds.is_sorted_by(|one, next| one.key() < next.key())
             && self.finds.iter().all(|find| find.runs < MOST)

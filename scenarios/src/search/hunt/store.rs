@@ -17,10 +17,10 @@ use crate::output::atomic_file::write_atomic;
 use crate::output::destination::{create_folder, require_regular};
 use crate::output::own_files::{HUNT_LEDGER, HUNT_LOCK};
 use crate::scenario::Scenario;
-use crate::sweep::shards::{Probe, probes};
+use crate::sweep::shards::{Probe, Shard, probes};
 
 /// The name of the state file.
-const FILE: &str = "hunt.json";
+pub(super) const FILE: &str = "hunt.json";
 
 /// The version of the format.
 const VERSION: u64 = 3;
@@ -31,12 +31,15 @@ pub(crate) struct Identity {
     /// The version of the tool.
     tool: String,
     /// How faults are drawn.
-    strategy: String,
+    pub(crate) strategy: String,
     /// Each scenario, with the digest of its text.
     scenarios: Vec<(String, String)>,
     /// The results of this build for one run of each protocol. Another build continues with the
     /// cases, but not with the counts.
     pub(super) probes: Vec<Probe>,
+    /// The shard, as in `--shard`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    shard: Option<String>,
 }
 
 impl Identity {
@@ -49,24 +52,40 @@ impl Identity {
             strategy: strategy.to_owned(),
             scenarios: scenarios.iter().map(scenario).collect(),
             probes: probes(scenarios.iter().map(|scenario| (scenario, scenario.seeds.start))),
+            shard: None,
         }
+    }
+
+    pub(crate) fn of_shard(self, shard: Option<Shard>) -> Identity {
+        Identity { shard: shard.map(|shard| shard.to_string()), ..self }
+    }
+
+    pub(super) fn shard(&self) -> Option<Shard> {
+        self.shard.as_ref()?.parse().ok()
+    }
+
+    pub(crate) fn paths(&self) -> Vec<PathBuf> {
+        self.scenarios.iter().map(|(path, _)| path.into()).collect()
     }
 
     /// Returns a short name. It is the same for all builds, because the cases are useful to each of
     /// them.
     pub(crate) fn name(&self) -> String {
-        let Identity { tool, strategy, scenarios, probes: _ } = self;
+        let Identity { tool, strategy, scenarios, probes: _, shard: _ } = self;
         let text = serde_json::to_string(&(tool, strategy, scenarios)).expect("names and digests can be written");
         format!("hunt-{:08x}", digest_of(&text) >> 32)
     }
 
     /// Describes the first difference from the identity in a file.
-    fn difference(&self, other: &Identity) -> Option<String> {
+    pub(super) fn difference(&self, other: &Identity) -> Option<String> {
         if self.tool != other.tool {
             return Some(format!("it was written by version {} of this program", other.tool));
         }
         if self.strategy != other.strategy {
             return Some(format!("it belongs to a hunt with the strategy {}", other.strategy));
+        }
+        if self.shard != other.shard {
+            return Some(other.shard().map_or("it is no shard".to_owned(), |shard| format!("it is shard {shard}")));
         }
         let changed = self.scenarios.iter().zip(&other.scenarios).find(|(mine, theirs)| mine != theirs);
         match changed {
@@ -85,7 +104,7 @@ impl Identity {
 /// The content of the state file.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Record {
-    hunt: Identity,
+    pub(super) hunt: Identity,
     pub(super) base: u64,
     pub(super) state: State,
 }
@@ -108,6 +127,7 @@ pub(crate) struct Store {
     /// The first seed of the hunt.
     pub(crate) base: u64,
     identity: Identity,
+    part: Shard,
     /// The lock that keeps other hunts out while it is open. The operating system releases it
     /// however the process ends.
     _lock: File,
@@ -154,7 +174,13 @@ impl Store {
             Some(_) => (from.unwrap_or_else(fresh), Earlier::OtherBuild),
             None => (from.unwrap_or_else(fresh), Earlier::Nothing),
         };
-        Ok((Store { folder: folder.to_owned(), base, identity, _lock: lock }, earlier))
+        let part = identity.shard().unwrap_or(Shard::WHOLE);
+        Ok((Store { folder: folder.to_owned(), base, identity, part, _lock: lock }, earlier))
+    }
+
+    /// Returns the share of the runs that belongs to this folder.
+    pub(crate) fn part(&self) -> Shard {
+        self.part
     }
 
     /// Saves the state of the hunt.
@@ -180,6 +206,18 @@ pub(super) fn write(record: &Record) -> String {
 /// # Errors
 /// If the hunt cannot resume from it: the reason.
 pub(super) fn read(text: &str, identity: &Identity, from: Option<u64>) -> Result<Record, String> {
+    let record = parse(text)?;
+    if let Some(difference) = identity.difference(&record.hunt) {
+        return Err(difference);
+    }
+    match from.filter(|from| *from != record.base && identity.probes == record.hunt.probes) {
+        Some(_) => Err(format!("it belongs to a hunt that started at seed {}", record.base)),
+        None => Ok(record),
+    }
+}
+
+/// Reads the state file of any hunt.
+pub(super) fn parse(text: &str) -> Result<Record, String> {
     let damaged = || "the file is corrupt".to_owned();
     let whole: Value = text.parse().map_err(|_| damaged())?;
     match whole["version"].as_u64() {
@@ -196,11 +234,5 @@ pub(super) fn read(text: &str, identity: &Identity, from: Option<u64>) -> Result
     if !record.state.is_sound(record.hunt.scenarios.len()) {
         return Err(damaged());
     }
-    if let Some(difference) = identity.difference(&record.hunt) {
-        return Err(difference);
-    }
-    match from.filter(|from| *from != record.base && identity.probes == record.hunt.probes) {
-        Some(_) => Err(format!("it belongs to a hunt that started at seed {}", record.base)),
-        None => Ok(record),
-    }
+    Ok(record)
 }

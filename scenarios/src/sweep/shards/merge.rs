@@ -47,7 +47,7 @@ pub(crate) fn merge(read: &[Read]) -> Result<Vec<Part>, Refusal> {
             return Err(Refusal { exit: Exit::Nondeterministic, text });
         }
     }
-    none_missing(&shards, first)?;
+    none_missing(first.1.shard, &|shard| shards.contains_key(shard))?;
     let places = 0..first.1.parts.len();
     Ok(places.map(|place| merge_scenario(place, shards.values().map(|(_, sheet)| sheet))).collect())
 }
@@ -139,9 +139,10 @@ fn same_build((at, one): &Read, (there, other): &Read) -> Result<(), Refusal> {
     Err(Refusal { exit: Exit::Nondeterministic, text })
 }
 
-fn none_missing(shards: &Map<Shard, &Read>, (_, any): &Read) -> Result<(), Refusal> {
-    let count = any.shard.count();
-    let missing: Vec<_> = Shard::all(count).filter(|shard| !shards.contains_key(shard)).collect();
+/// Checks that all shards of the same count as `any` are present.
+pub(crate) fn none_missing(any: Shard, is_present: &dyn Fn(&Shard) -> bool) -> Result<(), Refusal> {
+    let count = any.count();
+    let missing: Vec<_> = Shard::all(count).filter(|shard| !is_present(shard)).collect();
     if missing.is_empty() {
         return Ok(());
     }

@@ -13,7 +13,7 @@ use std::num::NonZeroU32;
 use std::ops::Range;
 use std::str::FromStr;
 
-pub(crate) use merge::{Refusal, merge, merge_systems};
+pub(crate) use merge::{Refusal, merge, merge_systems, none_missing};
 pub(crate) use sheet::{Flaw, Probe, Sheet, probes};
 
 /// One of `count` shards. Written with numbers from 1: `3/16` is the third.
@@ -25,6 +25,9 @@ pub(crate) struct Shard {
 }
 
 impl Shard {
+    /// The only shard of work that is not divided.
+    pub(crate) const WHOLE: Shard = Shard { index: 0, count: NonZeroU32::MIN };
+
     /// Returns the shard with this index, counted from `base`.
     ///
     /// # Errors
@@ -62,6 +65,22 @@ impl Shard {
         };
         let block = self.block(place);
         bound(block)..bound(block + 1)
+    }
+
+    /// Returns the index of this shard's `nth` item, if the shards take blocks of items in turn.
+    pub(crate) fn interleaved(self, nth: u64, block: u64) -> u64 {
+        let blocks = (nth / block).saturating_mul(self.count.get().into()).saturating_add(self.index.into());
+        blocks.saturating_mul(block).saturating_add(nth % block)
+    }
+
+    /// The inverse of [`interleaved`](Shard::interleaved).
+    pub(crate) fn position(self, index: u64, block: u64) -> u64 {
+        index / block / u64::from(self.count.get()) * block + index % block
+    }
+
+    /// Returns whether an item is this shard's, if the shards take single items in turn.
+    pub(crate) fn owns(self, item: usize) -> bool {
+        item % self.count.get() as usize == self.index as usize
     }
 
     /// Returns the index of this shard's block in the row at `place`. It rotates from row to row,

@@ -22,7 +22,7 @@ use shaketable_sim::sorted::Set;
 use super::Shard;
 use crate::execution::run_once::Subject;
 use crate::runtime::identity::SystemIdentity;
-use crate::scenario::Scenario;
+use crate::scenario::{Scenario, Strategy};
 use crate::sweep::counts::Part;
 use crate::sweep::{VERSION, hex};
 
@@ -61,10 +61,21 @@ pub(crate) fn probes<'a>(runs: impl Iterator<Item = (&'a Scenario, u64)>) -> Vec
     let mut known = Set::new();
     let firsts = runs.filter(|(scenario, _)| known.insert(scenario.protocol.name));
     let probe = |(scenario, seed): (&Scenario, u64)| {
-        let digest = Subject { scenario, side: Side::Own }.run(Seed(seed), None).digest;
+        let digest = fingerprint(scenario, Seed(seed));
         Probe { scenario: scenario.path.display().to_string(), seed, digest }
     };
     firsts.map(probe).collect()
+}
+
+fn fingerprint(scenario: &Scenario, seed: Seed) -> u64 {
+    let digest = |scenario: &Scenario| Subject { scenario, side: Side::Own }.run(seed, None).digest;
+    if !scenario.has_dense_faults() || scenario.strategy != Strategy::Auto {
+        return digest(scenario);
+    }
+    // Restarts make the generated faults of programs expensive, so their plan stands in for them.
+    let mut calm = scenario.drawn(seed).into_owned();
+    let faults: Vec<String> = calm.plan.faults.drain(..).map(|fault| fault.written().to_string()).collect();
+    digest_of(&(digest(&calm), faults))
 }
 
 /// Why a file cannot be read.

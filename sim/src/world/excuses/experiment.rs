@@ -6,6 +6,7 @@
 use std::any::Any;
 use std::panic::{self, AssertUnwindSafe};
 
+use crate::evidence::EvidenceCounter;
 use crate::faults::hosted::HOSTED_FAULTS;
 use crate::faults::{FAULTS, InjectedFault, PlannedFault};
 use crate::outcome::{Diagnosis, Outcome};
@@ -22,7 +23,8 @@ use crate::world::nodes::Traits;
 use crate::world::{Blueprint, Core};
 
 /// The built-in faults that may exceed a fault model without being permanent.
-const EXCESSIVE: [&str; 6] = ["wipe", "rot", "misdirected-write", "ignore-sync", "clock-jump", "clock-drift"];
+const DISK_LOSSES: [&str; 4] = ["wipe", "rot", "misdirected-write", "ignore-sync"];
+const CLOCK_FAULTS: [&str; 2] = ["clock-jump", "clock-drift"];
 
 /// A run before its excuse is tested.
 pub(in crate::world) struct Attempt<S: Spec> {
@@ -100,7 +102,7 @@ impl<S: Spec> Blueprint<'_, S> {
         let Some(excuse) = first.excuse.take() else { return (first, None) };
         let mut plan = remedied(plan, &first.run.applied, &excuse.remedies);
         if excuse.only_explains {
-            add_clock_cause(&mut first.run.verdict, &self.attempt(&plan, None).run.verdict, &excuse.why);
+            add_clock_cause(&mut first.run, &self.attempt(&plan, None).run.verdict, &excuse.why);
             return (first, None);
         }
         // Each round removes or limits at least one fault.
@@ -130,8 +132,9 @@ impl<S: Spec> Blueprint<'_, S> {
 }
 
 /// Names the clock fault in a violation, if the control run without it passes.
-fn add_clock_cause(verdict: &mut Verdict, control: &Verdict, fault: &str) {
-    if let (Verdict::Violation(violation), Verdict::Pass) = (verdict, control) {
+fn add_clock_cause<S: Spec>(run: &mut Run<S>, control: &Verdict, fault: &str) {
+    if let (Verdict::Violation(violation), Verdict::Pass) = (&mut run.verdict, control) {
+        EvidenceCounter::NeedsClockFault.count_if(true, &mut run.coverage);
         violation.story.push(format!("the same run passes without its clock faults: {fault}"));
         violation.story.push("if the system needs a correct clock, set `relies-on-clock = true` in [program]".into());
     }
@@ -145,7 +148,10 @@ fn may_be_excused(plan: &Plan, model: Option<&FaultModel>, traits: &Traits) -> b
             .chain(HOSTED_FAULTS.iter().filter(|_| traits.hosting.is_some()))
             .all(|known| known.name != fault.kind.name)
     };
-    plan.faults.iter().any(|fault| fault.permanent || EXCESSIVE.contains(&fault.kind.name) || custom(fault))
+    // For these programs, the run without clock faults only explains a violation.
+    let tolerates_clocks = traits.hosting.is_some_and(|hosting| !hosting.relies_on_clock);
+    let is_excessive = |name| DISK_LOSSES.contains(&name) || (CLOCK_FAULTS.contains(&name) && !tolerates_clocks);
+    plan.faults.iter().any(|fault| fault.permanent || is_excessive(fault.kind.name) || custom(fault))
         || (excludes_membership_changes(traits, model)
             && plan.faults.iter().any(|fault| fault.kind.name == RECONFIGURE))
         || traits.clock_bound.is_some_and(|bound| plan.clock.drift > bound)

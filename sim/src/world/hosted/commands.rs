@@ -75,6 +75,7 @@ impl Core<'_> {
 
     fn step_test_commands(&mut self) {
         let view = CommandView {
+            seed: self.seed,
             now: self.now,
             running: self.clients.iter().map(Client::waits_for).collect(),
             started: self.clients.iter().map(|slot| slot.seq as usize).collect(),

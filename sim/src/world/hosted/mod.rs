@@ -15,6 +15,7 @@ mod commands;
 mod control;
 mod programs;
 mod read_back;
+mod sites;
 mod storage;
 
 pub(super) use applications::demands_recovery;

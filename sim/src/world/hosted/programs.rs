@@ -4,6 +4,7 @@
 //! so only the programs can still change the verdict.
 
 use super::demands_recovery;
+use super::sites::SiteCounts;
 use crate::check::invariant::InvariantViolation;
 use crate::faults::Impact;
 use crate::id::{Endpoint, NodeId};
@@ -19,11 +20,12 @@ const POLL: Span = Span::secs(1);
 pub(in crate::world) struct Programs {
     quiet_until: Instant,
     overtime_since: Option<Instant>,
+    pub(super) sites: SiteCounts,
 }
 
 impl Programs {
     pub(in crate::world) fn new() -> Programs {
-        Programs { quiet_until: Instant::ZERO, overtime_since: None }
+        Programs { quiet_until: Instant::ZERO, overtime_since: None, sites: SiteCounts::default() }
     }
 
     pub(in crate::world) fn is_in_overtime(&self) -> bool {
@@ -45,6 +47,8 @@ impl Core<'_> {
             ProgramEvent::Remark(remark) => remark.add_to(&mut self.coverage),
             ProgramEvent::FaultActed(applied) => self.injector.acted(applied),
             ProgramEvent::Wake(other) => self.wake_programs(other),
+            ProgramEvent::Site(site) => self.on_site(node, site),
+            ProgramEvent::Entered(function) => self.cover_report(node, function),
             ProgramEvent::StopFaults(span) => {
                 self.programs.quiet_until = self.programs.quiet_until.max(self.now + span);
                 let temporary = self.injector.in_force().filter(|(_, fault, _)| !fault.permanent);

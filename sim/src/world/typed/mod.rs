@@ -313,6 +313,10 @@ impl<N: Node> Nodes for Typed<'_, N> {
         N::before_hosted_run(self.config, seed);
     }
 
+    fn reseeds(&self) -> &[(crate::time::Instant, u64)] {
+        N::hosted_reseeds(self.config)
+    }
+
     fn fault_handler(&self) -> Option<&dyn crate::protocol::internal::FaultHandler> {
         N::hosted_fault_handler(self.config)
     }

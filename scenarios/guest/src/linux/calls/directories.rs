@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 
 use nix::fcntl::{AT_FDCWD, AtFlags};
 use nix::libc;
+use shaketable_sim::protocol::internal::SiteKind;
 
 use crate::Point;
 use crate::linux::data_directory::report_path;
@@ -226,6 +227,8 @@ impl Kernel {
             entries,
             names.last().and_then(|name| name.before),
         );
+        let kind = if matches!(change, Change::Rename) { SiteKind::Commit } else { SiteKind::Change };
+        self.reach_path_site(kind, change.verb(), &shown);
         if names.iter().any(|name| self.data.shared_device() == Some(name.parent.dev())) {
             self.data.release_open_files();
         }

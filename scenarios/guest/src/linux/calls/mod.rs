@@ -15,6 +15,7 @@ pub(super) mod records;
 #[cfg(test)]
 mod reference_page;
 pub(super) mod signal;
+mod sites;
 pub(super) mod socket;
 pub(super) mod socket_address;
 pub(super) mod socket_options;

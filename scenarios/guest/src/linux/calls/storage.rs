@@ -14,6 +14,7 @@ use std::path::PathBuf;
 
 use nix::libc;
 use shaketable_sim::faults::DiskTrouble;
+use shaketable_sim::protocol::internal::SiteKind;
 use syscalls::Sysno;
 
 use crate::linux::data_directory::open_for_writing;
@@ -59,6 +60,7 @@ impl Kernel {
     pub(super) fn record_size(&mut self, file: &Metadata) {
         let id = self.data.id(file);
         self.data.disk.resize(id, file.len());
+        self.reach_file_site(SiteKind::Change, "truncate", Some(id));
     }
 
     /// Fails with `ENOSPC` while the disk is full.
@@ -132,6 +134,7 @@ impl Kernel {
         } else {
             self.data.disk.write(id, offset, bytes);
         }
+        self.reach_file_site(SiteKind::Change, "write", Some(id));
     }
 
     /// Writes the supervisor's bytes to a file that is not simulated, at `offset` or else at its
@@ -235,6 +238,9 @@ impl Kernel {
         }
         if is_data && mode != PUNCH {
             self.data.disk.preallocate(id, offset..end, keeps_size);
+        }
+        if is_data {
+            self.reach_file_site(SiteKind::Change, "allocate", Some(id));
         }
         OK
     }

@@ -81,6 +81,7 @@ pub(crate) struct Kernel {
     pub(super) proc_entries: OnceCell<procfs::tree::Entries>,
     pub(super) processor: Processor,
     pub(super) breakpoints: Breakpoints,
+    pub(super) tracking: crate::Tracking,
     pub(super) data: DataDirectory,
     pub(super) exposure: Exposure,
     pub(super) root: Root,
@@ -128,6 +129,7 @@ impl Kernel {
             proc_entries: OnceCell::new(),
             processor: Processor::default(),
             breakpoints: Breakpoints::default(),
+            tracking: crate::Tracking::default(),
             config,
             rng,
         })

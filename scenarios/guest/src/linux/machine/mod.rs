@@ -17,7 +17,7 @@ use crate::linux::tracing::signals::LAST_SIGNAL;
 use crate::model::file::{File, Kind};
 use crate::model::scheduler::Scheduler;
 use crate::network::Addressing;
-use crate::{Command, DATA, Error, Job, Machine, Output, Packet};
+use crate::{Command, DATA, Error, Job, Machine, Output, Packet, Tracking};
 
 impl Machine for Kernel {
     fn write_file(&mut self, path: &str, content: &[u8]) -> Result<(), Error> {
@@ -118,7 +118,19 @@ impl Machine for Kernel {
 
     fn reseed(&mut self, rng: Stream) {
         self.data.disk.end_startup();
+        self.branch(rng);
+    }
+
+    fn branch(&mut self, rng: Stream) {
         self.rng = rng;
+        // Test commands have entropy of their own.
+        for entropy in self.processes.values_mut().filter_map(|process| process.entropy.as_mut()) {
+            *entropy = Seed(self.rng.next()).stream("command");
+        }
+    }
+
+    fn set_tracking(&mut self, tracking: Tracking) {
+        self.tracking = tracking;
     }
 
     fn spawn(&mut self, command: &Command) -> Result<(), Error> {
@@ -213,6 +225,7 @@ impl Machine for Kernel {
 
     fn run(&mut self) -> Result<Vec<Output>, Error> {
         self.run_slice()?;
+        self.outputs.extend(self.breakpoints.entries.take_new().map(Output::Entered));
         // These come first, because they may explain an exit.
         self.outputs.splice(..0, self.network.take_failed_lookups().into_iter().map(Output::LookupFailed));
         self.data.publish_processes(self.threads.values().map(|one| (one.process, one.tracee.tid)));

@@ -13,7 +13,7 @@ use super::Player;
 use super::request::{Request, Response};
 use crate::linux::kernel::Kernel;
 use crate::network::Addressing;
-use crate::{Command, Config, Error, Job, Machine, Output, Packet, Process};
+use crate::{Command, Config, Error, Job, Machine, Output, Packet, Process, Tracking};
 
 /// The recording of the machines of a run that share volumes or sockets.
 #[derive(Default)]
@@ -134,6 +134,14 @@ impl Machine for Recorded {
 
     fn reseed(&mut self, rng: Stream) {
         self.send(Request::Reseed(rng.into()));
+    }
+
+    fn branch(&mut self, rng: Stream) {
+        self.send(Request::Branch(rng.into()));
+    }
+
+    fn set_tracking(&mut self, tracking: Tracking) {
+        self.send(Request::SetTracking(tracking));
     }
 
     fn spawn(&mut self, command: &Command) -> Result<(), Error> {

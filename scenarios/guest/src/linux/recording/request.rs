@@ -7,7 +7,7 @@ use shaketable_sim::time::{Instant, Ppm, Span};
 
 use crate::linux::kernel::Kernel;
 use crate::network::Addressing;
-use crate::{Command, Config, Error, Job, Machine, Output, Packet};
+use crate::{Command, Config, Error, Job, Machine, Output, Packet, Tracking};
 
 /// The memory that a step, a packet or an output counts for, without its data. It is not the size
 /// of a type, because the end of a recording affects a run.
@@ -46,6 +46,8 @@ pub(super) enum Request {
     KillAll,
     Reboot(Rng),
     Reseed(Rng),
+    Branch(Rng),
+    SetTracking(Tracking),
     Spawn(Box<Command>),
     SpawnJob(Box<Command>, Option<Rng>),
     KillJob(Job),
@@ -100,6 +102,8 @@ impl Request {
             Request::KillAll => machine.kill_all()?,
             Request::Reboot(rng) => machine.reboot(Stream::clone(&rng.0))?,
             Request::Reseed(rng) => machine.reseed(Stream::clone(&rng.0)),
+            Request::Branch(rng) => machine.branch(Stream::clone(&rng.0)),
+            Request::SetTracking(tracking) => machine.set_tracking(*tracking),
             Request::Spawn(command) => machine.spawn(command)?,
             Request::SpawnJob(command, None) => return machine.spawn_job(command).map(Response::Job),
             Request::SpawnJob(command, Some(rng)) => {
@@ -117,6 +121,10 @@ impl Request {
             Request::NextWakeup => return Ok(Response::Wakeup(machine.next_wakeup())),
         }
         Ok(Response::Done)
+    }
+
+    pub(super) fn is_reseed(&self) -> bool {
+        matches!(self, Request::Reseed(_) | Request::Branch(_))
     }
 
     pub(super) fn bytes(&self) -> u64 {

@@ -24,13 +24,21 @@ pub(in crate::linux) enum Hit {
 impl Kernel {
     /// Plants the breakpoints in code that is new, before a thread resumes.
     pub(in crate::linux) fn plant_breakpoints(&mut self, tid: Tid) -> Result<(), Error> {
-        if !self.is_preempting() && !crate::coverage::is_enabled() {
+        let needs_all_modules = self.is_preempting() || crate::coverage::is_enabled();
+        if !needs_all_modules && !self.tracking.functions {
             return Ok(());
         }
         self.breakpoints.is_used = true;
         let (host, pid) = (self.threads[&tid].tracee.tid, self.threads[&tid].process);
         // The child of a `vfork` runs in its parent's memory.
         if self.process(pid).vfork_parent.is_some() {
+            return Ok(());
+        }
+        // Test commands and health checks are not the system under test.
+        if let Some(process) = self.processes.get_mut(&pid).filter(|one| self.tracking.functions && one.job.is_none()) {
+            self.breakpoints.entries.watch(&mut process.code, host)?;
+        }
+        if !needs_all_modules {
             return Ok(());
         }
         self.process(pid).code.scan(host)?;
@@ -59,12 +67,18 @@ impl Kernel {
         if !self.breakpoints.is_used || i32_at(&sys::signal_info(host)?, 8) != libc::SI_KERNEL {
             return Ok(Hit::Foreign);
         }
-        let code = &mut self.process(pid).code;
-        code.scan(host)?;
-        if let Some(module) = code.module(address)
+        let code = &mut self.processes.get_mut(&pid).expect("a thread has a process").code;
+        let is_tracked = code.executable.as_ref().is_some_and(|module| module.range.contains(&address));
+        if !is_tracked {
+            code.scan(host)?;
+        }
+        if let Some(module) = code.executable.as_ref().filter(|_| is_tracked).or_else(|| code.module(address))
             && module.remove(host, address)?
         {
             coverage::note(module, address);
+            if is_tracked {
+                self.breakpoints.entries.note(module, address);
+            }
             self.thread(tid).tracee.set_position(address);
             self.conceal_signal(tid, libc::SIGTRAP)?;
             self.preempt_at(tid, address)

@@ -264,6 +264,10 @@ impl Kernel {
             Err(Failure::Fatal(error)) => return Err(error),
         };
         self.track_code(&call, &outcome);
+        if self.tracking.sites && self.ends_slice {
+            // A fault can come between two calls only if time passes.
+            call.free = false;
+        }
         if call.free {
             self.processor.load.has_read_files |= load::is_work(call.number);
         } else {

@@ -13,6 +13,7 @@ mod inode;
 mod journal;
 mod partial;
 mod power_loss;
+mod sites;
 #[cfg(test)]
 mod tests;
 mod writeback;
@@ -28,6 +29,7 @@ pub(crate) use journal::Target;
 use journal::{Record, Update};
 pub(crate) use partial::Unsynced;
 pub(crate) use power_loss::SECTOR;
+pub(crate) use sites::name_pattern;
 
 use super::abi::Nanos;
 use crate::FileSystem;

@@ -150,14 +150,18 @@ impl Kernel {
         send: impl FnOnce(&mut Kernel, &mut Call) -> Reply,
     ) -> Reply {
         let peer = if let Kind::Inet(socket) = &file.kind { socket.borrow().peer().ok() } else { None };
-        let is_response =
-            peer.and_then(|peer| machine_of(peer.ip())).is_some_and(|peer| self.config.clients.contains(&peer));
+        let peer = peer.and_then(|peer| machine_of(peer.ip()));
+        let is_response = peer.is_some_and(|peer| self.config.clients.contains(&peer));
         if is_response && !call.announced {
             return self.announce(call, Point::BeforeResponse);
         }
         let reply = send(self, call);
-        if is_response && matches!(reply, Ok(Outcome::Return(1..))) {
-            self.reach(Point::AfterResponse);
+        let is_remote = peer.is_some_and(|peer| peer != self.config.address && !peer.is_loopback());
+        if is_remote && matches!(reply, Ok(Outcome::Return(1..))) {
+            if is_response {
+                self.reach(Point::AfterResponse);
+            }
+            self.reach_send_sites(is_response);
         }
         reply
     }

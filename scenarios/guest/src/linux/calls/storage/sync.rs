@@ -5,6 +5,7 @@ use std::io;
 
 use nix::libc;
 use shaketable_sim::faults::DiskTrouble;
+use shaketable_sim::protocol::internal::SiteKind;
 use syscalls::Sysno;
 
 use crate::Point;
@@ -101,6 +102,7 @@ impl Kernel {
             }
         }
         self.reach(Point::BeforeSync);
+        targets.iter().for_each(|target| self.reach_file_site(SiteKind::Change, "start to sync", target.id()));
         Ok((PendingSync { targets, until: self.data.disk.sequence(), can_fail: true, result }, latency.as_nanos()))
     }
 
@@ -118,6 +120,7 @@ impl Kernel {
             targets.for_each(|target| data.disk.sync(target, sync.until));
         }
         data.counts.syncs += 1;
+        sync.targets.iter().for_each(|target| self.reach_file_site(SiteKind::Commit, "sync", target.id()));
         Ok(sync.result)
     }
 }

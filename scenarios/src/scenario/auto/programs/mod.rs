@@ -1,5 +1,18 @@
 //! Generates the runs of programs. A start-up is expensive, so each run gets many faults, and keeps
 //! all settings that the start-up depends on.
+//!
+//! - An *episode* is a few related faults. `episodes` has those that any program can meet, and
+//!   `applications` those between services.
+//! - `shapes` arranges the episodes of a run: in sequence, overlapping, or on one dependency.
+//! - `builder` samples their faults, on the time scale that `failover` measures.
+//! - `derived` changes another run: for a branch, or for a crash site.
+
+mod applications;
+mod builder;
+mod derived;
+mod episodes;
+mod failover;
+mod shapes;
 
 use shaketable_sim::faults::target::Target;
 use shaketable_sim::faults::{PlannedFault, Start};
@@ -7,19 +20,30 @@ use shaketable_sim::id::{Endpoint, NodeId};
 use shaketable_sim::param::Value;
 use shaketable_sim::plan::Heal;
 use shaketable_sim::protocol::groups::FAULT_CLASSES;
-use shaketable_sim::rng::{Seed, Stream};
+use shaketable_sim::protocol::internal::HOSTED_FAULTS;
+use shaketable_sim::rng::Seed;
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::{Instant, Span};
 
 use super::disruption::loses_disk;
-use super::episodes::Episodes;
 use super::sample::percent;
 use crate::registry::DefaultSearch;
 use crate::runtime::Driver;
+use crate::runtime::search_keys::{self, COMMAND_WINDOW};
 use crate::scenario::{Scenario, Strategy};
+use builder::Builder;
 
-/// The percentage of runs without episodes. Faults slow the workload, and some bugs need none.
-const CALM: u64 = 10;
+pub(crate) use derived::{BranchPoint, SiteFault};
+
+const OUTAGES: &str = "outages";
+const CRASH_SITES: &str = "crash-sites";
+pub(crate) const BRANCHES: &str = "branches";
+
+/// The names in `[swarm] without` that apply only to programs.
+pub(crate) const PROGRAM_MECHANISMS: [&str; 3] = [OUTAGES, CRASH_SITES, BRANCHES];
+
+/// One in this many runs has crash sites. In a guided hunt, they also track function entries.
+const DETAILED_INTERVAL: u64 = 3;
 
 /// The percentage of runs that keep the whole heal phase, for failures that come after a recovery.
 const FULL_HEAL: u64 = 20;
@@ -43,13 +67,22 @@ impl Scenario {
         self.plan.heal.map_or(self.plan.duration, |heal| heal.at.since(Instant::ZERO))
     }
 
+    pub(crate) fn has_services(&self) -> bool {
+        self.protocol.group_rules().any(|rules| rules.is_service && !rules.is_setup_job)
+    }
+
     /// Returns the run of a seed. Its faults are sorted by time.
     pub(in crate::scenario) fn with_dense_faults(&self, seed: Seed) -> Scenario {
         let rng = &mut seed.stream("dense faults");
         let mut run = Scenario { strategy: Strategy::File, swarm: None, ..self.clone() };
         run.plan.faults.retain(|_| percent(rng, 50));
-        let mut faults = if percent(rng, CALM) { Vec::new() } else { self.episodes(rng) };
-        faults.extend(Episodes::new(self, rng).background(faults.is_empty()));
+        if seed.0 % DETAILED_INTERVAL == 1 && self.may_use_crash_sites() {
+            search_keys::enable_crash_sites(&mut run.config);
+        }
+        let mut builder = Builder::new(self, &run.config, rng);
+        builder.fill(seed);
+        let (window, faults) = builder.finish();
+        run.move_heal(window);
         run.append(faults);
         if !percent(rng, FULL_HEAL) {
             run.shorten_heal();
@@ -57,27 +90,8 @@ impl Scenario {
         run
     }
 
-    /// Returns a run that equals `parent`, a run of this scenario, before `at`. It then disrupts
-    /// `node` or its peers, and continues with new episodes.
-    pub(crate) fn branched(&self, parent: &Scenario, at: Instant, node: Option<NodeId>, rng: &mut Stream) -> Scenario {
-        let mut run = parent.clone();
-        // The remaining faults keep their indexes, and thus their random streams.
-        run.plan.faults.retain(|fault| earliest(fault) < at);
-        let (mut faults, end) = Episodes::new(self, rng).aimed(at.since(Instant::ZERO), node);
-        faults.extend(self.episodes(rng).into_iter().filter(|fault| earliest(fault) >= Instant::ZERO + end));
-        let own = self.plan.faults.iter().filter(|fault| earliest(fault) >= at);
-        faults.extend(own.filter(|_| percent(rng, 50)).cloned());
-        run.append(faults);
-        run
-    }
-
-    fn episodes(&self, rng: &mut Stream) -> Vec<PlannedFault> {
-        // Services may be the replicas of a cluster, so they get the episodes of one too.
-        if self.targets_services(rng) && percent(rng, 70) {
-            self.service_faults(rng)
-        } else {
-            Episodes::new(self, rng).sample()
-        }
+    fn may_use_crash_sites(&self) -> bool {
+        self.uses_sockets() && self.freedom.enables(CRASH_SITES)
     }
 
     fn append(&mut self, mut faults: Vec<PlannedFault>) {
@@ -89,17 +103,47 @@ impl Scenario {
         self.plan.faults.compact_sort_by_key(earliest);
     }
 
+    /// Returns whether nothing in the file depends on the time of the heal.
+    fn has_default_heal(&self) -> bool {
+        let timed = ["heal", "clients.script", "clients.start", "clients.until"];
+        // Maelstrom's checks have a quiet period.
+        self.plan.heal.is_some() && self.uses_sockets() && !timed.iter().any(|key| self.freedom.states(key))
+    }
+
+    /// Returns the possible fault window that is closest to this one.
+    fn nearest_window(&self, wanted: Span) -> Span {
+        if !self.has_default_heal() {
+            return self.fault_window();
+        }
+        // A test may expect its workload to have made progress, and a stated fault needs its time.
+        let may_shorten = self.runtime.driver() == Driver::Clients && self.plan.faults.is_empty();
+        if may_shorten { wanted } else { wanted.max(self.fault_window()) }
+    }
+
+    /// Moves the heal to the end of a window. The run before both times stays the same.
+    fn move_heal(&mut self, window: Span) {
+        let before = self.fault_window();
+        let Some(heal) = self.plan.heal.as_mut().filter(|_| window != before) else { return };
+        heal.at = Instant::ZERO + window;
+        if self.runtime.driver() == Driver::Clients {
+            // The final reads take up to a fifth of a run, and must not begin before the heal.
+            heal.within = heal.within.max(Span::nanos(window.as_nanos() / 3));
+        }
+        self.plan.duration = window + heal.within;
+        if matches!(self.runtime.driver(), Driver::Commands(_)) && self.config.get(COMMAND_WINDOW.name).is_none() {
+            self.config.set(COMMAND_WINDOW.name, Value::Span(before));
+        }
+    }
+
     /// Shortens a default heal phase. The simulator extends it until recovery is shown.
     fn shorten_heal(&mut self) {
-        let is_timed =
-            ["heal", "clients.script", "clients.start", "clients.until"].iter().any(|key| self.freedom.states(key));
-        // Test commands end a run by themselves, and Maelstrom's checks have a quiet period.
-        let has_clients = self.runtime.driver() == Driver::Clients && self.uses_sockets();
+        // Test commands end a run by themselves.
+        let has_clients = self.runtime.driver() == Driver::Clients;
         let is_permanent = self.plan.faults.iter().any(|fault| fault.permanent);
         let within = SHORT_HEAL + self.plan.clients.give_up + self.plan.clients.timeout;
         if let Some(heal) = self.plan.heal.filter(|heal| within < heal.within)
             && has_clients
-            && !is_timed
+            && self.has_default_heal()
             && !is_permanent
         {
             self.plan.heal = Some(Heal { within, ..heal });
@@ -113,7 +157,7 @@ impl Scenario {
     }
 
     /// Returns the nodes that a type of fault can affect.
-    pub(super) fn exposed_nodes(&self, fault: &str) -> Vec<NodeId> {
+    fn exposed_nodes(&self, fault: &str) -> Vec<NodeId> {
         let kinds = self.protocol.group_rules().zip(self.protocol.node_kinds(&self.config, self.plan.nodes));
         let spared = kinds.filter(|(rules, _)| rules.is_setup_job || rules.exemption(fault).is_some());
         let spared: Vec<NodeId> = spared.flat_map(|(_, (_, nodes))| nodes).collect();
@@ -121,7 +165,7 @@ impl Scenario {
     }
 
     /// Returns whether the scenario allows a fault, and has a node or a link that it would affect.
-    pub(super) fn may_generate(&self, fault: &PlannedFault) -> bool {
+    fn may_generate(&self, fault: &PlannedFault) -> bool {
         let (name, exposed) = (fault.kind.name, self.exposed_nodes(fault.kind.name));
         let targets = || {
             fault
@@ -131,11 +175,15 @@ impl Scenario {
         };
         let is_spared = |end: &Endpoint| matches!(end, Endpoint::Node(node) if !exposed.contains(node));
         let on_links = FAULT_CLASSES.iter().any(|(class, types)| *class == "network" && types.contains(&name));
+        let on_connections = ["reset-connection", "drop-connection", "lose-response"].contains(&name);
         let on_clients = self.runtime.driver() != Driver::Programs
-            && (fault.args.get("clients") == Some(&Value::Flag(true)) || targets().any(Target::speaks_of_clients));
+            && (on_connections
+                || fault.args.get("clients") == Some(&Value::Flag(true))
+                || targets().any(Target::speaks_of_clients));
         let needs_peer = (on_links && !on_clients) || targets().any(|target| matches!(target, Target::Not(_)));
+        let needs_sockets = name != "preempt" && HOSTED_FAULTS.iter().any(|kind| kind.name == name);
         self.swarm.as_ref().is_none_or(|swarm| swarm.faults.has(name))
-            && (self.uses_sockets() || !["kill", "terminate"].contains(&name))
+            && (self.uses_sockets() || !needs_sockets)
             && exposed.len() > usize::from(needs_peer)
             && !targets().filter_map(Target::named).any(|ends| ends.iter().all(is_spared))
     }

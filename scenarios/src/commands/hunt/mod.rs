@@ -1,39 +1,39 @@
 //! `shaketable hunt`: searches for failures within a budget, and resumes where it stopped.
 
+mod results;
+
 use std::io;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use clap::Args;
-use shaketable_reports::{
-    Canary, Exit, First, HuntFinding, Hunted, HuntedScenario, Nondeterminism, Notice, Side, Split, Style, command,
-    counted, grouped, hunted_text_with,
-};
+use clap::{Args, ValueEnum};
+use shaketable_reports::{Exit, Hunted, Style, command, counted, grouped, hunted_text_with};
 use shaketable_sim::time::Span;
 
 use super::function_coverage::FunctionCoverage;
 use super::{fresh, refuse};
 use crate::cases::case_format;
 use crate::cli::number::{number, number_in};
+use crate::cli::shard::Part;
 use crate::cli::{Format, Look, Search};
-use crate::execution::reproduce::from_seed;
-use crate::execution::run_once::Subject;
 use crate::guard::{self, interrupt};
 use crate::input::selection::{ComposeOptions, Selection};
 use crate::output::progress::Progress;
 use crate::output::report_file::Report;
+use crate::output::shell::quoted;
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
 use crate::registry::DefaultSearch;
-use crate::scenario::files::read_all;
+use crate::scenario::files::{LoadError, read_all};
 use crate::scenario::load::is_compose;
 use crate::scenario::tables::Tables;
 use crate::scenario::{Scenario, Strategy};
-use crate::search::hunt::{self, Budget, Clock, Earlier, Evidence, Hunt, Identity, State, Store, Unreached, recall};
-use crate::sweep::case_store::{Cases, Exhibit, MOST_DRAWN};
+use crate::search::hunt::{Budget, Earlier, Hunt, Identity, Merged, State, Store, Unreached, recall, shard_folder};
+use crate::sweep::case_store::Cases;
 use crate::sweep::parallel::threads;
 use crate::triage::{Baseline, Collector};
+use results::{canaries, grounds, prey, span, write_pages};
 
 #[derive(Args, Debug)]
 pub(crate) struct HuntArgs {
@@ -50,6 +50,8 @@ pub(crate) struct HuntArgs {
     pub(crate) lasting: Option<Span>,
 
     /// Stop after this many runs, including those completed before resuming
+    ///
+    /// Shards divide this number among themselves.
     #[arg(long, value_parser = number::<u64>, value_name = "N")]
     pub(crate) runs: Option<u64>,
 
@@ -74,7 +76,7 @@ pub(crate) struct HuntArgs {
 
     /// Output directory for the cases found [default: one per hunt in `shaketable-out`]
     ///
-    /// It also stores the state that is needed to resume the hunt.
+    /// It also stores the state that is needed to resume the hunt. Each shard has a subdirectory.
     #[arg(long, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
 
@@ -86,6 +88,9 @@ pub(crate) struct HuntArgs {
 
     #[command(flatten)]
     pub(crate) functions: FunctionCoverage,
+
+    #[command(flatten)]
+    pub(crate) part: Part,
 
     #[cfg(feature = "programs")]
     #[command(flatten)]
@@ -124,18 +129,71 @@ const FROM_MAX: u64 = 1 << 62;
 /// Folder for the folders of hunts, unless `--out` names another one.
 const OUT: &str = "shaketable-out";
 
+/// The options that `hunt` and `merge` share.
+pub(super) struct Output<'a> {
+    pub(super) format: Format,
+    pub(super) report: &'a Report,
+    pub(super) baseline: &'a Baseline,
+    pub(super) look: &'a Look,
+    pub(super) tables: Tables,
+}
+
+/// A hunt whose folder is open.
+struct Opened {
+    scenarios: Vec<Scenario>,
+    search: Search,
+    store: Store,
+    state: State,
+    collector: Collector,
+}
+
 /// Runs a hunt, and prints the results.
 ///
 /// # Errors
 /// If the report cannot be printed.
 pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<Exit> {
-    let mut scenarios = match read_all(&args.paths, &tables, stderr_style(look.color) == Style::Color) {
-        Ok(scenarios) => scenarios,
-        Err(trouble) => return Ok(refuse(&trouble)),
+    let output = Output { format: args.format, report: &args.report, baseline: &args.baseline, look, tables };
+    let opened = match open(args, &output) {
+        Ok(opened) => opened,
+        Err(error) => return Ok(refuse(&error)),
     };
-    if !args.report.can_be_written() || !args.functions.start(&scenarios) {
-        return Ok(Exit::Usage);
+    if !look.quiet {
+        let (before, folder) = (counted(opened.state.runs(), "run"), opened.store.folder.display());
+        tell(&format!("hunting from seed {} in {folder}, {before} already completed\n", opened.store.base));
     }
+    if !args.has_budget() && !look.quiet {
+        tell(&format!("note: hunting for {COMPOSE_MINUTES} minutes; set another budget with `--for` or `--runs`\n"));
+    }
+    let lasting = if args.has_budget() { args.lasting } else { Some(Span::secs(60 * COMPOSE_MINUTES)) };
+    let runs = args.runs.map(|runs| opened.store.part().share(0, runs)).map(|share| share.end - share.start);
+    let (exit, is_saved) = run(opened, (runs, lasting.map(Duration::from)), threads(args.jobs), &output)?;
+    let is_shard = args.part.chosen().is_ok_and(|shard| shard.is_some());
+    // A batch system would retry a shard that reports its failures by its exit code.
+    let is_complete = !interrupt::handle().load(Ordering::Relaxed);
+    let exit = if is_shard && is_complete { Exit::Pass } else { exit };
+    Ok(if args.functions.write() && is_saved { exit } else { exit.or(Exit::Usage) })
+}
+
+/// Reports on the merged shards of a hunt, and saves their state below `out`.
+///
+/// # Errors
+/// If the report cannot be printed.
+pub(super) fn merge(merged: Merged, out: &Path, output: &Output<'_>) -> io::Result<Exit> {
+    let opened = match open_merged(merged, out, output) {
+        Ok(opened) => opened,
+        Err(error) => return Ok(refuse(&error)),
+    };
+    if !output.look.quiet {
+        let folder = quoted(&opened.store.folder);
+        tell(&format!("to resume the merged hunt, repeat its command without the shard, and with `--out {folder}`\n"));
+    }
+    let (exit, is_saved) = run(opened, (Some(0), None), threads(None), output)?;
+    Ok(if is_saved { exit } else { exit.or(Exit::Usage) })
+}
+
+/// Reads the scenarios, and gives them the strategy of the hunt.
+fn load(paths: &[PathBuf], search: Option<Search>, output: &Output<'_>) -> Result<(Vec<Scenario>, Search), LoadError> {
+    let mut scenarios = read_all(paths, &output.tables, stderr_style(output.look.color) == Style::Color)?;
     let prefers_guided = |scenario: &Scenario| scenario.protocol.policy.search == DefaultSearch::Guided;
     let default = if scenarios.iter().all(prefers_guided) {
         Search::Guided
@@ -144,52 +202,81 @@ pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<E
     } else {
         Search::default()
     };
-    let search = args.strategy.unwrap_or(default);
+    let search = search.unwrap_or(default);
     for scenario in &mut scenarios {
         let is_dense = search == Search::Guided && scenario.has_dense_faults();
         scenario.strategy = if is_dense { Strategy::Auto } else { search.strategy() };
         scenario.runtime.track_inputs();
     }
+    Ok((scenarios, search))
+}
+
+fn open(args: &HuntArgs, output: &Output<'_>) -> Result<Opened, LoadError> {
+    let shard = args.part.chosen()?;
+    if shard.is_some() && args.from.is_none() {
+        return Err("error: each shard would pick a different first seed: pass one, such as `--from 0`\n"
+            .to_owned()
+            .into());
+    }
+    if shard.is_some() && args.report.report.is_some() {
+        return Err(format!("error: a shard cannot write a report: use `{}`\n", command("merge --report FILE")).into());
+    }
+    let (scenarios, search) = load(&args.paths, args.strategy, output)?;
+    if !args.report.can_be_written() || !args.functions.start(&scenarios) {
+        // They have printed their errors.
+        return Err(String::new().into());
+    }
+    let identity = Identity::new(&scenarios, &search.name()).of_shard(shard);
+    let mut folder = args.out.clone().unwrap_or_else(|| Path::new(OUT).join(identity.name()));
+    folder.extend(shard.map(shard_folder));
+    let collector = Collector::new((output.report, output.baseline), &folder, output.tables, output.look.quiet)?;
+    let (store, earlier) = Store::open(&folder, identity, args.from, || fresh(1).start)?;
+    let mut state = resume(earlier, &scenarios, output.look);
+    warn(&recall(&mut state, &scenarios, &store, &output.tables));
+    Ok(Opened { scenarios, search, store, state, collector })
+}
+
+fn open_merged(merged: Merged, out: &Path, output: &Output<'_>) -> Result<Opened, LoadError> {
+    let search = Search::from_str(&merged.identity.strategy, false).ok();
+    let with_help = |(LoadError::Wrong(error) | LoadError::Nothing(error))| {
+        error + "  = help: merge a hunt in a directory that has its scenarios\n"
+    };
+    let (scenarios, search) = load(&merged.identity.paths(), search, output).map_err(with_help)?;
     let identity = Identity::new(&scenarios, &search.name());
-    let folder = args.out.clone().unwrap_or_else(|| Path::new(OUT).join(identity.name()));
-    let collector = match Collector::new((&args.report, &args.baseline), &folder, tables, look.quiet) {
-        Ok(collector) => collector,
-        Err(error) => return Ok(refuse(&error)),
-    };
-    let (store, earlier) = match Store::open(&folder, identity, args.from, || fresh(1).start) {
-        Ok(opened) => opened,
-        Err(why) => {
-            tell(&why);
-            return Ok(Exit::Usage);
-        }
-    };
-    let mut state = resume(earlier, &scenarios, look);
-    for trouble in recall(&mut state, &scenarios, &store, &tables) {
+    merged.check_local(&identity, &scenarios)?;
+    let folder = out.join(identity.name());
+    let collector = Collector::new((output.report, output.baseline), &folder, output.tables, output.look.quiet)?;
+    let (store, earlier) = Store::open(&folder, identity, Some(merged.base), || merged.base)?;
+    let state = merged.install(&store, &earlier)?.of(&scenarios);
+    Ok(Opened { scenarios, search, store, state, collector })
+}
+
+fn warn(troubles: &[String]) {
+    for trouble in troubles {
         tell(&format!("warning: {trouble}\n"));
     }
-    if !look.quiet {
-        let before = counted(state.runs(), "run");
-        tell(&format!("hunting from seed {} in {}, {before} already completed\n", store.base, folder.display()));
-    }
-    let mut cases = Cases::new(&folder, case_format::render, tables);
+}
+
+/// Hunts for a number of runs or a time, and prints the results. Also returns whether the report
+/// and the state were saved.
+fn run(
+    Opened { scenarios, search, store, state, collector }: Opened,
+    (runs, lasting): (Option<u64>, Option<Duration>),
+    threads: NonZeroUsize,
+    output: &Output<'_>,
+) -> io::Result<(Exit, bool)> {
+    let (folder, look) = (store.folder.clone(), output.look);
+    let mut cases = Cases::new(&folder, case_format::render, output.tables);
     let stop = interrupt::handle();
     let began = Instant::now();
-    if !args.has_budget() && !look.quiet {
-        tell(&format!("note: hunting for {COMPOSE_MINUTES} minutes; set another budget with `--for` or `--runs`\n"));
-    }
-    let lasting = if args.has_budget() { args.lasting } else { Some(Span::secs(60 * COMPOSE_MINUTES)) };
-    let lasting = lasting.map(|lasting| Duration::from_nanos(lasting.as_nanos()));
-    let budget =
-        Budget { runs: args.runs, deadline: lasting.and_then(guard::deadline), threads: threads(args.jobs), stop };
+    let budget = Budget { runs, deadline: lasting.and_then(guard::deadline), threads, stop };
     let mut hunt = Hunt::new(&scenarios, &cases, &store, state, search == Search::Guided);
     let mut progress = Progress::lines(look.progress, look.quiet);
     let executions = || scenarios.iter().find_map(|scenario| scenario.runtime.executions());
     let (before, executed) = (hunt.runs(), executions());
     let kept = hunt.run(&budget, |state| progress.say(|elapsed| progress_line(state, before, elapsed, lasting)));
     progress.finish();
-    for trouble in &hunt.troubles {
-        tell(&format!("warning: {trouble}\n"));
-    }
+    warn(&hunt.troubles);
     let (yields, branches) = (hunt.yields.json(), hunt.branches());
     let (state, clocks) = hunt.done();
     if let Some(changes) = state.changes(&scenarios) {
@@ -198,9 +285,7 @@ pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<E
         ));
     }
     let pages = write_pages(&mut cases, &state, search.strategy());
-    for trouble in &cases.troubles {
-        tell(&format!("warning: {trouble}\n"));
-    }
+    warn(&cases.troubles);
     let done = Hunted {
         version: env!("CARGO_PKG_VERSION").to_owned(),
         strategy: search.name(),
@@ -214,10 +299,10 @@ pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<E
     };
     let causes: Vec<&str> = state.finds.iter().map(|find| find.cause.as_str()).collect();
     let document = || done.document_with(&causes, Some(&collector.hunt(&done, &state, &scenarios, &branches)));
-    let written = args.report.write(document) & args.functions.write();
+    let written = output.report.write(document);
     let generated = scenarios.iter().zip(&state.lanes).filter(|(scenario, _)| scenario.samples_mechanisms());
     let unreached: Vec<Unreached> = generated.map(|(scenario, lane)| Unreached::new(scenario, lane)).collect();
-    print(&match args.format {
+    print(&match output.format {
         Format::Human => {
             let mut text = hunted_text_with(&done, &causes, stdout_style(look.color));
             // The last paragraph has the canaries and the result.
@@ -230,6 +315,11 @@ pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<E
             if let Some((now, before)) = executions().zip(executed) {
                 json["speed"]["executions"] = (now - before).into();
             }
+            for (index, lane) in state.lanes.iter().enumerate() {
+                if let Some(pass) = lane.sites.json() {
+                    json["scenarios"][index]["crash-sites"] = pass;
+                }
+            }
             if !unreached.is_empty() {
                 json["unreached"] = unreached.iter().map(Unreached::json).collect();
                 json["speed"]["mechanisms"] = yields;
@@ -241,7 +331,7 @@ pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<E
     let kept = kept.map_err(|error| {
         tell(&format!("error: cannot save the hunt's progress in {}: {error}\n", folder.display()));
     });
-    Ok(if kept.is_ok() && written { done.exit() } else { done.exit().or(Exit::Usage) })
+    Ok((done.exit(), kept.is_ok() && written))
 }
 
 /// Returns the state to continue from. Runs of another build or system say nothing about this one.
@@ -262,25 +352,6 @@ fn resume(earlier: Earlier, scenarios: &[Scenario], look: &Look) -> State {
     State::new(scenarios)
 }
 
-/// Writes a page for each unexpected violation, up to the limit. Returns the paths of the pages.
-fn write_pages(cases: &mut Cases, state: &State, strategy: Strategy) -> Vec<Option<String>> {
-    let mut left = MOST_DRAWN;
-    let page = |find: &hunt::Find| {
-        left = left.checked_sub(usize::from(!find.expected))?;
-        let (path, strategy) = match &find.kept.evidence {
-            Evidence::Case(name) => (cases.folder.join(name), Strategy::File),
-            Evidence::Seed(scenario) => (PathBuf::from(scenario), strategy),
-        };
-        let kept = Exhibit { side: Side::Own, signature: &find.signature, seed: find.kept.seed, reproduce: None };
-        if find.expected { None } else { cases.draw_one(&path, strategy, &kept) }
-    };
-    state.finds.iter().map(page).collect()
-}
-
-fn span(time: Duration) -> Span {
-    Span::nanos(u64::try_from(time.as_nanos()).unwrap_or(u64::MAX))
-}
-
 /// Describes the progress, for people who wait.
 fn progress_line(state: &State, before: u64, elapsed: Duration, lasting: Option<Duration>) -> String {
     let rate = match u128::from(state.runs() - before) * 1_000_000 / elapsed.as_millis().max(1) {
@@ -293,81 +364,4 @@ fn progress_line(state: &State, before: u64, elapsed: Duration, lasting: Option<
     let left = lasting
         .map_or(String::new(), |lasting| format!(", {} left", Span::secs(lasting.saturating_sub(elapsed).as_secs())));
     format!("{}, {rate} per second, {} found{canary}{left}", counted(state.runs(), "run"), counted(found, "failure"))
-}
-
-fn grounds(scenarios: &[Scenario], state: &State, clocks: &[Clock]) -> Vec<HuntedScenario> {
-    let ground = |((scenario, lane), clock): ((&Scenario, &hunt::Lane), &Clock)| {
-        let subject = Subject { scenario, side: Side::Own };
-        let notice = |doubt: &Option<hunt::Doubt>| {
-            doubt.as_ref().map(|doubt| Notice { seeds: doubt.runs, first: doubt.first, why: doubt.why.clone() })
-        };
-        let wavering = |wavering: &hunt::Nondeterminism| Nondeterminism {
-            seeds: wavering.runs,
-            first: wavering.first,
-            split: match wavering.split.clone() {
-                hunt::Split::Event(event, first, second) => Split::Event { event, first, second },
-                hunt::Split::Hidden(lines) => Split::Hidden { lines },
-            },
-            reproduce: from_seed(&scenario.path, scenario.strategy, Side::Own, wavering.first),
-        };
-        HuntedScenario {
-            name: scenario.path.display().to_string(),
-            protocol: subject.protocol(),
-            runs: lane.runs,
-            finding: lane.finding,
-            completed: lane.completed,
-            simulated: Span::nanos(lane.simulated),
-            coverage: lane.judged_coverage(scenario, state.runs()),
-            states: lane.trail.growth(),
-            timed: clock.runs,
-            busy: span(clock.busy),
-            exceeded: notice(&lane.exceeded),
-            inconclusive: notice(&lane.inconclusive),
-            wavering: lane.wavering.as_ref().map(wavering),
-        }
-    };
-    scenarios.iter().zip(&state.lanes).zip(clocks).map(ground).collect()
-}
-
-/// Returns the canaries of the protocols that have been run.
-fn canaries(scenarios: &[Scenario], state: &State) -> Vec<Canary> {
-    let hunted = |protocol: &str| {
-        let mut lanes = scenarios.iter().zip(&state.lanes);
-        lanes.any(|(scenario, lane)| {
-            hunt::takes_canaries(scenario) && scenario.protocol.name == protocol && lane.runs > 0
-        })
-    };
-    let canaries = state.canaries.iter().filter(|canary| hunted(&canary.protocol));
-    let canary = |canary: &hunt::Canary| Canary {
-        protocol: canary.protocol.clone(),
-        runs: canary.runs,
-        found: canary.found.clone(),
-    };
-    canaries.map(canary).collect()
-}
-
-fn first(first: &hunt::First) -> First {
-    First { scenario: first.scenario.clone(), seed: first.seed, run: first.run }
-}
-
-fn prey(find: &hunt::Find, folder: &Path, strategy: Strategy, page: Option<String>) -> HuntFinding {
-    let (file, seed): (PathBuf, String) = match &find.kept.evidence {
-        Evidence::Case(name) => (folder.join(name), String::new()),
-        Evidence::Seed(scenario) => {
-            (PathBuf::from(scenario), format!(" --seed {}{}", find.kept.seed, strategy.option()))
-        }
-    };
-    let command = |name: &str| command(&format!("{name} {}{seed}", Selection::of(&file).arguments()));
-    HuntFinding {
-        protocol: find.protocol.clone(),
-        signature: find.signature.clone(),
-        expected: find.expected,
-        runs: find.runs,
-        first: find.first.as_ref().map(first),
-        seed: find.kept.seed,
-        events: find.kept.events,
-        reproduce: command("replay"),
-        shrink: command("shrink"),
-        page,
-    }
 }

@@ -1,0 +1,78 @@
+//! The options that select a shard.
+
+use std::env;
+use std::num::NonZeroU32;
+
+use clap::Args;
+
+use super::number::{number, number_in};
+use crate::sweep::shards::Shard;
+
+/// Selects one shard of a sweep or a hunt. By default, all of it runs.
+#[derive(Args, Debug)]
+#[command(next_help_heading = "Shards")]
+pub(crate) struct Part {
+    /// Run one shard, such as `3/16`, and save its results for `shaketable merge`
+    ///
+    /// The exit code is 0 if the shard is complete, even if some runs failed; `merge` reports the
+    /// failures.
+    #[arg(long, conflicts_with_all = ["shard_index", "shard_count"], value_name = "I/N")]
+    pub(crate) shard: Option<Shard>,
+
+    /// Environment variable that holds the shard index, such as `JOB_COMPLETION_INDEX`
+    ///
+    /// For batch systems that number their tasks.
+    #[arg(long, requires = "shard_count", value_name = "VAR")]
+    pub(crate) shard_index: Option<String>,
+
+    /// Number of shards, such as `16`
+    ///
+    /// Do not read this from the batch system: a scheduler may report a different count to a
+    /// resubmitted task.
+    #[arg(long, requires = "shard_index", value_parser = number::<NonZeroU32>, value_name = "N")]
+    pub(crate) shard_count: Option<NonZeroU32>,
+
+    /// Value of the index variable for the first shard
+    #[arg(long, default_value_t = 0, value_parser = number_in::<u32>(0..=1), value_name = "0|1")]
+    pub(crate) shard_base: u32,
+}
+
+impl Part {
+    /// Returns the chosen shard, if there is one.
+    ///
+    /// # Errors
+    /// If its index is unknown.
+    pub(crate) fn chosen(&self) -> Result<Option<Shard>, String> {
+        let (Some(variable), Some(count)) = (&self.shard_index, self.shard_count) else { return Ok(self.shard) };
+        let index = index(variable, env::var(variable).ok().as_deref())?;
+        let shard = Shard::new(index, self.shard_base, count);
+        shard.map(Some).map_err(|wrong| format!("error: {variable} is {index}, but {wrong}\n"))
+    }
+}
+
+fn index(variable: &str, value: Option<&str>) -> Result<u32, String> {
+    let Some(value) = value else {
+        let hint = match variable.parse::<u32>() {
+            Ok(_) => ": pass the variable's name, without `$`",
+            Err(_) => "",
+        };
+        return Err(format!("error: environment variable {variable} is not set or is not valid Unicode{hint}\n"));
+    };
+    value.trim().parse().map_err(|_| format!("error: {variable} is `{value}`, which is not a shard index\n"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_index_is_a_number_in_a_variable_that_is_named() {
+        assert_eq!(index("TASK", Some("3")), Ok(3));
+        assert_eq!(index("TASK", Some("3\n")), Ok(3));
+        for value in ["", "-1", "3.0", "three", "4294967296"] {
+            assert!(index("TASK", Some(value)).unwrap_err().contains("not a shard index"), "{value}");
+        }
+        assert!(index("TASK", None).unwrap_err().contains("variable TASK is not set"));
+        assert!(index("3", None).unwrap_err().contains("without `$`"));
+    }
+}

@@ -1,0 +1,110 @@
+//! Converts the state of a hunt into the values of its report.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use shaketable_reports::{Canary, First, HuntFinding, HuntedScenario, Nondeterminism, Notice, Side, Split, command};
+use shaketable_sim::time::Span;
+
+use crate::execution::reproduce::from_seed;
+use crate::execution::run_once::Subject;
+use crate::input::selection::Selection;
+use crate::scenario::{Scenario, Strategy};
+use crate::search::hunt::{self, Clock, Evidence, State};
+use crate::sweep::case_store::{Cases, Exhibit, MOST_DRAWN};
+
+/// Writes a page for each unexpected violation, up to the limit. Returns the paths of the pages.
+pub(super) fn write_pages(cases: &mut Cases, state: &State, strategy: Strategy) -> Vec<Option<String>> {
+    let mut left = MOST_DRAWN;
+    let page = |find: &hunt::Find| {
+        left = left.checked_sub(usize::from(!find.expected))?;
+        let (path, strategy) = match &find.kept.evidence {
+            Evidence::Case(name) => (cases.folder.join(name), Strategy::File),
+            Evidence::Seed(scenario) => (PathBuf::from(scenario), strategy),
+        };
+        let kept = Exhibit { side: Side::Own, signature: &find.signature, seed: find.kept.seed, reproduce: None };
+        if find.expected { None } else { cases.draw_one(&path, strategy, &kept) }
+    };
+    state.finds.iter().map(page).collect()
+}
+
+pub(super) fn span(time: Duration) -> Span {
+    Span::nanos(u64::try_from(time.as_nanos()).unwrap_or(u64::MAX))
+}
+
+pub(super) fn grounds(scenarios: &[Scenario], state: &State, clocks: &[Clock]) -> Vec<HuntedScenario> {
+    let ground = |((scenario, lane), clock): ((&Scenario, &hunt::Lane), &Clock)| {
+        let subject = Subject { scenario, side: Side::Own };
+        let notice = |doubt: &Option<hunt::Doubt>| {
+            doubt.as_ref().map(|doubt| Notice { seeds: doubt.runs, first: doubt.first, why: doubt.why.clone() })
+        };
+        let wavering = |wavering: &hunt::Nondeterminism| Nondeterminism {
+            seeds: wavering.runs,
+            first: wavering.first,
+            split: match wavering.split.clone() {
+                hunt::Split::Event(event, first, second) => Split::Event { event, first, second },
+                hunt::Split::Hidden(lines) => Split::Hidden { lines },
+            },
+            reproduce: from_seed(&scenario.path, scenario.strategy, Side::Own, wavering.first),
+        };
+        HuntedScenario {
+            name: scenario.path.display().to_string(),
+            protocol: subject.protocol(),
+            runs: lane.runs,
+            finding: lane.finding,
+            completed: lane.completed,
+            simulated: Span::nanos(lane.simulated),
+            coverage: lane.judged_coverage(scenario, state.runs()),
+            states: lane.growth(),
+            timed: clock.runs,
+            busy: span(clock.busy),
+            exceeded: notice(&lane.exceeded),
+            inconclusive: notice(&lane.inconclusive),
+            wavering: lane.wavering.as_ref().map(wavering),
+        }
+    };
+    scenarios.iter().zip(&state.lanes).zip(clocks).map(ground).collect()
+}
+
+/// Returns the canaries of the protocols that have been run.
+pub(super) fn canaries(scenarios: &[Scenario], state: &State) -> Vec<Canary> {
+    let hunted = |protocol: &str| {
+        let mut lanes = scenarios.iter().zip(&state.lanes);
+        lanes.any(|(scenario, lane)| {
+            hunt::takes_canaries(scenario) && scenario.protocol.name == protocol && lane.runs > 0
+        })
+    };
+    let canaries = state.canaries.iter().filter(|canary| hunted(&canary.protocol));
+    let canary = |canary: &hunt::Canary| Canary {
+        protocol: canary.protocol.clone(),
+        runs: canary.runs,
+        found: canary.found.clone(),
+    };
+    canaries.map(canary).collect()
+}
+
+fn first(first: &hunt::First) -> First {
+    First { scenario: first.scenario.clone(), seed: first.seed, run: first.run }
+}
+
+pub(super) fn prey(find: &hunt::Find, folder: &Path, strategy: Strategy, page: Option<String>) -> HuntFinding {
+    let (file, seed): (PathBuf, String) = match &find.kept.evidence {
+        Evidence::Case(name) => (folder.join(name), String::new()),
+        Evidence::Seed(scenario) => {
+            (PathBuf::from(scenario), format!(" --seed {}{}", find.kept.seed, strategy.option()))
+        }
+    };
+    let command = |name: &str| command(&format!("{name} {}{seed}", Selection::of(&file).arguments()));
+    HuntFinding {
+        protocol: find.protocol.clone(),
+        signature: find.signature.clone(),
+        expected: find.expected,
+        runs: find.runs,
+        first: find.first.as_ref().map(first),
+        seed: find.kept.seed,
+        events: find.kept.events,
+        reproduce: command("replay"),
+        shrink: command("shrink"),
+        page,
+    }
+}

@@ -1,0 +1,107 @@
+//! Measures how long a cluster of programs takes to replace a failed node.
+
+use std::thread;
+
+use shaketable_sim::history::Outcome;
+use shaketable_sim::id::NodeId;
+use shaketable_sim::rng::Seed;
+use shaketable_sim::run::Run;
+use shaketable_sim::spec::Spec;
+use shaketable_sim::time::Span;
+
+use super::builder::{after, planned};
+use crate::guard;
+use crate::registry::AnyService;
+use crate::runtime::Driver;
+use crate::scenario::Scenario;
+
+/// A shorter interruption is the latency of a request, and no timeout.
+const SHORTEST: Span = Span::millis(50);
+
+/// The times that successive measurements allow. Most clusters need only the first, short run.
+const LIMITS: [Span; 2] = [Span::secs(3), Span::secs(20)];
+
+/// The number of nodes that fail in turn if no log pattern names the leader.
+const MAX_CANDIDATES: usize = 5;
+
+impl Scenario {
+    /// Returns the failover time, if the cluster has one. The first call measures it with a fixed
+    /// seed, so a generated run still depends only on its scenario, its seed and the binaries.
+    pub(in crate::scenario) fn failover_time(&self) -> Option<Span> {
+        *self.freedom.failover.get_or_init(|| {
+            if self.exposed_nodes("pause").len() < 2 || !self.uses_sockets() {
+                return None;
+            }
+            // On another thread, the observers and the snapshots of the caller's run do not see it.
+            thread::scope(|scope| {
+                let spawned = thread::Builder::new().stack_size(guard::STACK).spawn_scoped(scope, || self.measure());
+                let joined = spawned.unwrap_or_else(|error| guard::cannot_start_thread(&error)).join();
+                joined.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+            })
+        })
+    }
+
+    fn measure(&self) -> Option<Span> {
+        let failover = if self.fault_model().leaders {
+            LIMITS.into_iter().find_map(|limit| self.time_to_election(limit))
+        } else {
+            self.time_to_write()
+        };
+        failover.filter(|failover| *failover >= SHORTEST)
+    }
+
+    /// Pauses the first leader, and returns the time until another node logs that it leads.
+    fn time_to_election(&self, limit: Span) -> Option<Span> {
+        const SETTLING: Span = Span::millis(200);
+        let failure = after("leader", Span::ZERO, SETTLING, planned("pause", "it", &[])?);
+        // This fault has no effect. Its injections record the times of the elections.
+        let marker = planned("slow-disk", "all", &[("by", "0s")])?.lasting(Span::nanos(1), Span::nanos(1));
+        let mut marker = after("leader", Span::ZERO, Span::ZERO, marker);
+        marker.times = u32::MAX;
+        let mut trial = self.clone();
+        trial.plan.faults = vec![failure, marker];
+        let run = trial.run_until(limit.times(2));
+        let failed = run.applied.iter().position(|fault| fault.kind == "pause")?;
+        let elected = run.applied.get(failed + 1)?;
+        Some(elected.at.since(run.applied[failed].at))
+    }
+
+    /// Kills the nodes in turn, and returns the longest time until a new write succeeded.
+    fn time_to_write(&self) -> Option<Span> {
+        const GAP: Span = Span::secs(1);
+        if self.runtime.driver() != Driver::Clients || self.plan.nodes < 3 {
+            return None;
+        }
+        let mut trial = self.clone();
+        trial.plan.faults.clear();
+        let mut start = GAP.times(2);
+        for node in NodeId::all(self.plan.nodes).take(MAX_CANDIDATES) {
+            let kill = planned("kill", &node.to_string(), &[])?;
+            trial.plan.faults.push(kill.lasting(LIMITS[0], LIMITS[0]).at(start));
+            start = start + LIMITS[0] + GAP;
+        }
+        let run = trial.run_until(start);
+        let writes = run.history.iter().filter(|operation| !AnyService::is_read(&operation.op));
+        let successes = writes.filter_map(|write| match write.outcome {
+            Outcome::Ok { returned, .. } => Some((write.invoked.at, returned.at)),
+            Outcome::Failed | Outcome::Unknown => None,
+        });
+        let interruptions = run.applied.iter().filter_map(|kill| {
+            let later = successes.clone().filter(|(invoked, _)| *invoked > kill.at);
+            later.map(|(_, returned)| returned.since(kill.at)).min()
+        });
+        // A longer interruption has ended with the node's return.
+        interruptions.filter(|interruption| *interruption < LIMITS[0]).max()
+    }
+
+    fn run_until(mut self, end: Span) -> Run<AnyService> {
+        // Only test commands need a heal, and nothing after it is measured.
+        if matches!(self.runtime.driver(), Driver::Commands(_)) {
+            self.move_heal(end);
+        } else {
+            (self.plan.heal, self.plan.duration) = (None, end);
+        }
+        self.plan.states = false;
+        self.runtime.execute(self.protocol, &self.setting(None, Seed(0)), None, None).run
+    }
+}

@@ -1,0 +1,215 @@
+//! Arranges the episodes of a run.
+
+use shaketable_sim::param::Value;
+use shaketable_sim::protocol::internal::PropertyEvent;
+use shaketable_sim::rng::Seed;
+use shaketable_sim::time::Span;
+
+use super::applications::CONNECTION_FAULTS;
+use super::builder::{Builder, STOPS};
+use super::episodes::DISK_ERRORS;
+use crate::scenario::auto::sample::{percent, scale, stratified, weighted};
+
+/// The most episodes in sequence, and in each of the overlapping families. A restart costs as much
+/// CPU time as the program's start, and those of services are the slowest.
+const MAX_EPISODES: u64 = 24;
+const MAX_SERVICE_EPISODES: u64 = 12;
+const MAX_FAMILY_EPISODES: u64 = 10;
+
+/// The number of families that overlap.
+const FAMILIES: usize = 3;
+
+/// The range of a window with overlapping families, in failover times.
+const FAILOVERS: (u64, u64) = (6, 20);
+
+/// The attempts to sample an episode that the scenario allows.
+const ATTEMPTS: usize = 24;
+
+/// The percentage of runs with a clock step.
+const CLOCK_STEPS: u64 = 25;
+
+/// The percentage of the steps that a restart follows.
+const RESTARTED_STEPS: u64 = 60;
+
+/// Adds the faults of an episode that starts at this time. Returns its length.
+type Episode<T> = fn(&mut T, Span) -> Span;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Shape {
+    /// Episodes of several types follow each other.
+    Sequential,
+    /// Independent families, of one type of episode each.
+    Overlapping,
+    /// One kind of fault on one node.
+    Focused,
+    /// No episodes. Faults slow the workload, and some bugs need none.
+    Calm,
+}
+
+/// Returns the shape at a position from 0 to 9,999, and the percentile within that shape's share.
+fn shape_at(mut position: u64, has_services: bool) -> (Shape, u64) {
+    let percentages = if has_services { [36, 16, 43] } else { [46, 42, 4] };
+    for (shape, share) in [Shape::Sequential, Shape::Overlapping, Shape::Focused].into_iter().zip(percentages) {
+        if position < share * 100 {
+            return (shape, position / share);
+        }
+        position -= share * 100;
+    }
+    (Shape::Calm, 0)
+}
+
+impl Builder<'_> {
+    /// Returns the enabled episode types with their weights in sequence, or as families.
+    fn episode_types(&self, shape: Shape) -> Vec<(u32, Episode<Self>)> {
+        // The weights are for a cluster, for an application, and as a family.
+        let table: [(&str, [u32; 3], Episode<Self>); 19] = [
+            ("failovers", [4, 0, 0], Self::failover),
+            ("failovers", [3, 0, 1], Self::catch_up),
+            ("failovers", [0, 0, 4], Self::quick_failover),
+            ("periodic", [3, 0, 0], Self::restart),
+            ("periodic", [3, 3, 1], Self::any_disruption),
+            ("periodic", [1, 1, 3], Self::disk_error),
+            ("periodic", [0, 0, 3], Self::slow_disk),
+            ("periodic", [0, 0, 4], Self::degraded_link),
+            ("periodic", [1, 3, 2], Self::connection_fault),
+            ("periodic", [1, 2, 0], Self::platform_event),
+            ("bursts", [3, 0, 0], Self::burst),
+            ("bursts", [2, 0, 0], Self::quorum_handover),
+            ("bursts", [2, 0, 0], Self::crash_in_slow_sync),
+            ("bursts", [1, 1, 3], Self::interrupted_recovery),
+            ("bursts", [0, 8, 1], Self::stall_and_stop),
+            ("blackouts", [2, 1, 1], Self::blackout),
+            ("triggers", [5, 1, 5], Self::at_crash_point),
+            ("triggers", [5, 1, 1], Self::at_milestone),
+            ("triggers", [0, 6, 1], Self::at_packet),
+        ];
+        let column = if shape == Shape::Overlapping { 2 } else { usize::from(self.is_application) };
+        let enabled =
+            table.into_iter().filter(|(mechanism, weights, _)| weights[column] > 0 && self.enables(mechanism));
+        enabled.map(|(_, weights, episode)| (weights[column], episode)).collect()
+    }
+
+    /// Adds all faults of a fresh run.
+    pub(super) fn fill(&mut self, seed: Seed) {
+        let (shape, percentile) = shape_at(stratified(seed, 0), self.scenario.has_services());
+        match shape {
+            Shape::Sequential => self.sequence(),
+            Shape::Overlapping => {
+                if self.scale_to_failover() {
+                    self.window = self.scenario.nearest_window(self.window.min(self.unit.times(FAILOVERS.1)));
+                }
+                self.overlap(Span::ZERO);
+            }
+            Shape::Focused => self.focus(percentile),
+            Shape::Calm => {}
+        }
+        if shape == Shape::Focused && !self.faults.is_empty() {
+            return;
+        }
+        if shape != Shape::Calm && self.faults.is_empty() {
+            // The scenario rules out this shape's faults.
+            self.window = self.scenario.fault_window();
+            self.sequence();
+        }
+        self.add_background(seed, shape == Shape::Calm);
+    }
+
+    /// Makes the measured failover time the unit, if there is one.
+    pub(super) fn scale_to_failover(&mut self) -> bool {
+        let Some(failover) = self.scenario.failover_time() else { return false };
+        self.extend_window(failover.times(FAILOVERS.0));
+        self.unit = failover.min(scale(self.window, 100 / FAILOVERS.0));
+        true
+    }
+
+    fn sequence(&mut self) {
+        // The other timeouts of a system, such as those of leases, are unrelated to its failover.
+        if percent(self.rng, 50) {
+            self.scale_to_failover();
+        }
+        let enabled = self.episode_types(Shape::Sequential);
+        let selected: Vec<_> = enabled.iter().copied().filter(|_| percent(self.rng, 45)).collect();
+        // Most runs let a cluster form, and store some data. A test may end long before the heal.
+        let start = if self.is_application || percent(self.rng, 15) { self.units(1, 50) } else { self.units(50, 300) };
+        let most = if self.is_application { MAX_SERVICE_EPISODES } else { MAX_EPISODES };
+        if !self.add_series(&selected, start, most) {
+            self.add_series(&enabled, start, most);
+        }
+    }
+
+    /// Adds independent families from this time on.
+    pub(super) fn overlap(&mut self, from: Span) {
+        let mut types = self.episode_types(Shape::Overlapping);
+        let mut families = 0;
+        while families < FAMILIES && !types.is_empty() {
+            let weights: Vec<u32> = types.iter().map(|(weight, _)| *weight).collect();
+            let family = types.swap_remove(self.rng.weighted(&weights));
+            let start = from + self.rng.span((Span::ZERO, self.unit.times(2)));
+            families += usize::from(self.add_series(&[family], start, MAX_FAMILY_EPISODES));
+        }
+    }
+
+    /// Fills the rest of the window with episodes, at one pace. Returns whether it has added any.
+    fn add_series(&mut self, types: &[(u32, Episode<Self>)], mut start: Span, most: u64) -> bool {
+        let before = self.faults.len();
+        let longest_gap = self.units(30, 300);
+        let slot = Span::nanos((self.window - start).as_nanos().div_ceil(most));
+        while start < self.window {
+            let Some(length) = self.add_episode(types, start) else { break };
+            let gap = self.rng.span((Span::ZERO, longest_gap));
+            start = start + (length + gap).max(slot);
+        }
+        self.faults.len() > before
+    }
+
+    /// Adds an episode with at least one fault, and returns its length.
+    fn add_episode(&mut self, types: &[(u32, Episode<Self>)], start: Span) -> Option<Span> {
+        let before = self.faults.len();
+        (0..if types.is_empty() { 0 } else { ATTEMPTS }).find_map(|_| {
+            let length = weighted(self.rng, types)(self, start);
+            (self.faults.len() > before).then_some(length)
+        })
+    }
+
+    /// Adds the faults that take no time from the episodes.
+    fn add_background(&mut self, seed: Seed, is_calm: bool) {
+        let scenario = self.scenario;
+        // A single node has no races between nodes, so those between its threads get more runs.
+        if percent(self.rng, if is_calm || scenario.plan.nodes == 1 { 40 } else { 20 }) {
+            self.preemption();
+        }
+        // Focused runs have no step, and services have many of those. Maelstrom has no steps.
+        let share = if scenario.has_services() { CLOCK_STEPS * 7 / 4 } else { CLOCK_STEPS };
+        let relies_on_clock = scenario.config.get("relies-on-clock") == Some(&Value::Flag(true));
+        let position = 9_999 - stratified(seed, 1);
+        if position < share * 100 && !relies_on_clock && scenario.uses_sockets() {
+            self.clock_step(position < share * RESTARTED_STEPS);
+        }
+        if !is_calm && self.enables("triggers") && percent(self.rng, 40) {
+            let start = self.rng.span((Span::ZERO, scale(self.window, 60)));
+            self.triggered(PropertyEvent::ANY_GOAL, start);
+        }
+        if !is_calm && self.enables("disk-loss") && percent(self.rng, 60) {
+            (0..self.model.disks.min(scenario.plan.nodes)).for_each(|_| self.disk_loss());
+        }
+    }
+
+    /// Adds a fault of any type for an event at `start` on this node. Returns when it ends.
+    pub(super) fn aim(&mut self, node: &str, start: Span) -> Span {
+        let (others, all) = (format!("not({node})"), u32::from(self.enables("blackouts")));
+        let target = weighted(self.rng, &[(6, node), (1, &others), (1, "random"), (all, "all")]);
+        let start = start + if percent(self.rng, 60) { Span::ZERO } else { self.short_delay() };
+        let (stall, down) = (self.units(30, 300), self.units(2, 60));
+        let lasting = match self.rng.weighted(&[7, 1, 1, 1]) {
+            0 => {
+                let (fault, lasting) = self.stop_or_stall(target);
+                self.add(fault.map(|fault| fault.at(start)));
+                lasting
+            }
+            1 => self.timed(DISK_ERRORS, target, start, stall),
+            2 => self.timed(CONNECTION_FAULTS, target, start, stall),
+            _ => self.degrade_links_of(node, start),
+        };
+        start + if self.faults.is_empty() { self.timed(STOPS, "random", start, down) } else { lasting }
+    }
+}

@@ -1,0 +1,216 @@
+//! Merges the shards of a hunt into one state.
+//!
+//! The shards have the same first seed, and take blocks of run indexes in turn. An index therefore
+//! means the same run in all of them, and in the merged hunt.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use shaketable_reports::Exit;
+use shaketable_sim::sort::CompactSort;
+
+use super::ledger;
+use super::scheduling::TURN;
+use super::state::{Doubt, Evidence, Find, Lane, State};
+use super::store::{Earlier, FILE, Identity, Record, Store, parse};
+use crate::input;
+use crate::output::atomic_file::write_anew;
+use crate::scenario::Scenario;
+use crate::sweep::shards::{Refusal, Shard, none_missing};
+
+const FOLDER_PREFIX: &str = "hunt-shard-";
+
+const OTHER_BUILD: &str = "it was run by a different build of the simulator or the tested system";
+
+/// Returns the name of a shard's folder, below the output directory that all shards may share.
+pub(crate) fn shard_folder(shard: Shard) -> String {
+    format!("{FOLDER_PREFIX}{}-of-{}", shard.number(), shard.count())
+}
+
+struct ShardState {
+    shard: Shard,
+    folder: PathBuf,
+    record: Record,
+}
+
+/// The shards of a hunt, as one.
+pub(crate) struct Merged {
+    pub(crate) identity: Identity,
+    pub(crate) base: u64,
+    state: State,
+    /// For each finding of the state, the folder of its case.
+    folders: Vec<PathBuf>,
+}
+
+fn refuse(exit: Exit, folder: &Path, why: &str) -> Refusal {
+    Refusal { exit, text: format!("error: cannot merge {}: {why}\n", folder.display()) }
+}
+
+impl ShardState {
+    fn read(file: &Path) -> Result<ShardState, Refusal> {
+        let text = fs::read(file).and_then(|bytes| input::decode(&bytes));
+        let text = text.map_err(|error| refuse(Exit::Usage, file, &error.to_string()))?;
+        let again = |why| refuse(Exit::Inconclusive, file, &format!("{why}; remove it, and run this shard again"));
+        let mut record = parse(&text).map_err(again)?;
+        let shard = record.hunt.shard().ok_or_else(|| refuse(Exit::Usage, file, "it is no shard"))?;
+        record.hunt = record.hunt.of_shard(None);
+        Ok(ShardState { shard, folder: file.parent().unwrap_or(file).to_owned(), record })
+    }
+
+    /// Says why this is no shard of the same hunt as `first`.
+    fn mismatch(&self, first: &ShardState) -> Option<String> {
+        if self.shard.count() != first.shard.count() {
+            return Some(format!("it is one of {} shards, not of {}", self.shard.count(), first.shard.count()));
+        }
+        if self.record.base != first.record.base {
+            return Some(format!("it started at seed {}, not at {}", self.record.base, first.record.base));
+        }
+        first.record.hunt.difference(&self.record.hunt)
+    }
+}
+
+impl Merged {
+    /// Returns whether a path is named like the state of a shard.
+    pub(crate) fn is_shard(path: &Path) -> bool {
+        let folder = path.parent().and_then(Path::file_name).unwrap_or_default();
+        path.ends_with(FILE) && folder.to_string_lossy().starts_with(FOLDER_PREFIX)
+    }
+
+    /// Merges these state files, of which there must be at least one.
+    ///
+    /// # Errors
+    /// If they belong to several hunts or have tested different systems, or if a shard is missing.
+    pub(crate) fn read(files: &[PathBuf]) -> Result<Merged, Refusal> {
+        let mut shards = files.iter().map(|file| ShardState::read(file)).collect::<Result<Vec<_>, _>>()?;
+        for other in &shards {
+            if let Some(why) = other.mismatch(&shards[0]) {
+                let why = format!("{why} (compared with {})", shards[0].folder.display());
+                return Err(refuse(Exit::Usage, &other.folder, &why));
+            }
+            if other.record.hunt != shards[0].record.hunt {
+                return Err(refuse(Exit::Nondeterministic, &other.folder, OTHER_BUILD));
+            }
+        }
+        // Of two attempts at one shard, the longer includes the shorter.
+        shards.compact_sort_by_key(|one| (one.shard, std::cmp::Reverse(one.record.state.runs())));
+        shards.dedup_by_key(|one| one.shard);
+        none_missing(shards[0].shard, &|shard| shards.iter().any(|one| one.shard == *shard))?;
+
+        let Record { hunt, base, state } = &shards[0].record;
+        let state = State { lanes: vec![Lane::default(); state.lanes.len()], ..State::new(&[]) };
+        let mut merged = Merged { identity: hunt.clone(), base: *base, state, folders: Vec::new() };
+        shards.into_iter().try_for_each(|shard| merged.add(shard))?;
+        merged.state.merged_runs = merged.state.runs();
+        Ok(merged)
+    }
+
+    fn add(&mut self, ShardState { shard, folder, record }: ShardState) -> Result<(), Refusal> {
+        for (own, other) in self.state.lanes.iter_mut().zip(record.state.lanes) {
+            if let Some(files) = own.system.difference(&other.system).filter(|_| own.runs > 0 && other.runs > 0) {
+                let why = format!("it has tested a different system ({files})");
+                return Err(refuse(Exit::Nondeterministic, &folder, &why));
+            }
+            own.merge(other, shard);
+        }
+        for find in record.state.finds {
+            self.add_find(find, &folder);
+        }
+        for canary in record.state.canaries {
+            match self.state.canaries.iter_mut().find(|known| known.protocol == canary.protocol) {
+                Some(known) if known.found.is_none() && (canary.found.is_some() || canary.runs > known.runs) => {
+                    *known = canary;
+                }
+                Some(_) => {}
+                None => self.state.canaries.push(canary),
+            }
+        }
+        Ok(())
+    }
+
+    fn add_find(&mut self, find: Find, folder: &Path) {
+        match self.state.find(find.key()) {
+            Ok(index) => {
+                let known = &mut self.state.finds[index];
+                known.runs += find.runs;
+                known.first = known.first.take().into_iter().chain(find.first).min_by_key(|first| first.run);
+                if find.kept.cost() < known.kept.cost() {
+                    (known.kept, self.folders[index]) = (find.kept, folder.to_owned());
+                }
+            }
+            Err(index) => {
+                self.state.finds.insert(index, find);
+                self.folders.insert(index, folder.to_owned());
+            }
+        }
+    }
+
+    /// Checks that this machine has the build and the files that the shards have tested. The
+    /// report repeats runs, and would otherwise drop the failures that it cannot reproduce.
+    ///
+    /// # Errors
+    /// If it does not.
+    pub(crate) fn check_local(&self, identity: &Identity, scenarios: &[Scenario]) -> Result<(), String> {
+        let changes = || self.state.changes(scenarios).map(|files| format!("the tested system has changed ({files})"));
+        let other_build = || (*identity != self.identity).then(|| OTHER_BUILD.to_owned());
+        match identity.difference(&self.identity).or_else(changes).or_else(other_build) {
+            Some(why) => Err(format!("error: cannot merge this hunt here: {why}\n")),
+            None => Ok(()),
+        }
+    }
+
+    /// Copies the cases into the folder of the whole hunt, and returns its state.
+    ///
+    /// # Errors
+    /// If a case cannot be copied, or if the folder has runs that the shards do not have.
+    pub(crate) fn install(mut self, store: &Store, earlier: &Earlier) -> Result<State, String> {
+        let target = &store.folder;
+        if matches!(earlier, Earlier::So(state) if state.runs() > state.merged_runs) {
+            let target = target.display();
+            return Err(format!("error: the hunt in {target} has runs of its own; choose another `--out`\n"));
+        }
+        for (find, folder) in self.state.finds.iter_mut().zip(&self.folders) {
+            let Evidence::Case(name) = &mut find.kept.evidence else { continue };
+            let source = folder.join(Path::new(name).file_name().unwrap_or_default());
+            let cannot = |error| format!("error: cannot copy {}: {error}\n", source.display());
+            let text = fs::read_to_string(&source).map_err(cannot)?;
+            ledger::claim(target, name, &text);
+            let (copy, _) = write_anew(target, &input::stem(&source), &text).map_err(cannot)?;
+            *name = copy.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        }
+        Ok(self.state)
+    }
+}
+
+impl Lane {
+    fn merge(&mut self, other: Lane, shard: Shard) {
+        // A resumed hunt continues after the last index that any shard has used.
+        let end = other.runs.checked_sub(1).map_or(0, |last| shard.interleaved(last, TURN) + 1);
+        let end = end.max(self.runs + self.skipped);
+        self.runs += other.runs;
+        self.skipped = end.saturating_sub(self.runs);
+        self.finding += other.finding;
+        self.charge += other.charge;
+        self.completed += other.completed;
+        self.simulated = self.simulated.saturating_add(other.simulated);
+        self.coverage.add(&other.coverage);
+        merge_doubts(&mut self.exceeded, other.exceeded);
+        merge_doubts(&mut self.inconclusive, other.inconclusive);
+        match (&mut self.wavering, other.wavering) {
+            (Some(own), other) => own.runs += other.map_or(0, |other| other.runs),
+            (own, other) => *own = other,
+        }
+        let convert = self.trail.merge(other.trail);
+        self.branches.extend(other.branches.into_iter().map(|(place, made)| (place, convert(made))));
+        self.archive.merge(other.archive, self.runs);
+        self.sites.merge(other.sites);
+        self.add_pairs(other.pairs);
+        self.first_runs.append(other.first_runs);
+        self.system.add(other.system);
+    }
+}
+
+fn merge_doubts(own: &mut Option<Doubt>, other: Option<Doubt>) {
+    let runs = own.iter().chain(&other).map(|doubt| doubt.runs).sum();
+    let first = own.take().into_iter().chain(other).min_by_key(|doubt| doubt.first);
+    *own = first.map(|first| Doubt { runs, ..first });
+}

@@ -1,0 +1,97 @@
+//! The guided hunt of programs. Each turn has fresh runs, trials of crash sites, and the branches
+//! of one moment.
+
+use shaketable_sim::rng::Seed;
+use shaketable_sim::run::{Run, Verdict};
+
+use super::archive::{Lineage, SIBLINGS};
+use super::guide::{Guided, RunOrigin};
+use super::{Hunt, PreparedRun};
+use crate::registry::{AnyService, Diagnosis};
+use crate::scenario::auto::BRANCHES;
+
+/// Runs of one kind come in blocks, because several defaults depend on the seed modulo 4.
+const BLOCK: usize = 4;
+
+/// The number of trials after each block of fresh runs. With services, a trial takes as long as a
+/// fresh run, and most sites are in a database instead of in the application.
+const TRIALS: [usize; 3] = [2 * BLOCK; 3];
+const SERVICE_TRIALS: [usize; 4] = [0, 0, 0, BLOCK];
+
+impl Hunt<'_> {
+    pub(super) fn guides_programs(&self, lane: usize) -> bool {
+        self.guided && self.scenarios[lane].has_dense_faults()
+    }
+
+    /// Returns the seed of the run that lists the crash sites, and of their trials. It is one whose
+    /// clients read all data back right after a fault.
+    pub(super) fn site_seed(&self) -> Seed {
+        Seed(self.store.base - self.store.base % BLOCK as u64)
+    }
+
+    /// Decides how to make the runs of a scenario's next turn.
+    pub(super) fn program_turn(&self, lane: usize) -> Vec<RunOrigin> {
+        let (scenario, progress) = (&self.scenarios[lane], &self.state.lanes[lane]);
+        let mut pending = progress.sites.pending(self.store.part());
+        let mut turn = Vec::new();
+        for &trials in if scenario.has_services() { &SERVICE_TRIALS[..] } else { &TRIALS } {
+            turn.extend([const { RunOrigin::Anew }; BLOCK]);
+            turn.extend(pending.by_ref().take(trials).map(RunOrigin::Trial));
+        }
+        let rng = &mut Seed(self.store.base).stream(format_args!("branch point {}", self.place(lane, 0)));
+        if let Some(moment) = progress.archive.pick(rng).filter(|_| scenario.freedom.enables(BRANCHES)) {
+            for _ in 0..SIBLINGS {
+                let mut lineage = moment.run.clone();
+                lineage.branches.push((moment.point, self.place(lane, turn.len() as u64)));
+                turn.push(RunOrigin::Branch(moment.state, lineage));
+            }
+        }
+        turn
+    }
+
+    /// Makes the run at this index.
+    pub(super) fn make_program_run(&self, lane: usize, place: u64, made: RunOrigin) -> Guided {
+        let corpus = &self.corpora[lane];
+        let fresh = |place| corpus.make(place, RunOrigin::Anew);
+        match &made {
+            RunOrigin::Branch(_, lineage) => {
+                let mut run = fresh(lineage.root);
+                for &(point, place) in &lineage.branches {
+                    run.scenario = corpus.scenario.branched(run.scenario, point, self.store.base.saturating_add(place));
+                }
+                Guided { made, ..run }
+            }
+            RunOrigin::Trial(index) => match self.state.lanes[lane].sites.run(&corpus.scenario, *index) {
+                Some(scenario) => Guided { scenario, seed: self.site_seed(), made, planned: Vec::new() },
+                None => Guided { made, ..fresh(place) },
+            },
+            // Only older releases have mutated programs.
+            RunOrigin::Anew | RunOrigin::From(..) => fresh(place),
+        }
+    }
+
+    /// Updates the pass or the archive. `counted` is `run` with its known failures enabled.
+    pub(super) fn learn_from_program(
+        &mut self,
+        one: &PreparedRun,
+        (run, counted): (&Run<AnyService>, &Run<AnyService>),
+        diagnosis: &Diagnosis,
+    ) {
+        let Some(guided) = &one.guided else { return };
+        let lane = &mut self.state.lanes[one.lane];
+        let lineage = match &guided.made {
+            RunOrigin::Trial(index) => return lane.sites.record(*index, counted, &diagnosis.site_visits),
+            RunOrigin::Branch(_, lineage) => lineage.clone(),
+            RunOrigin::Anew | RunOrigin::From(..) => Lineage { root: one.place, branches: Vec::new() },
+        };
+        let window = guided.scenario.fault_window().as_nanos();
+        let before_heal = diagnosis.sightings.partition_point(|seen| seen.at.as_nanos() < window);
+        // The branches of a failing run would mostly repeat its failure.
+        let has_failed = matches!(run.verdict, Verdict::Violation(_));
+        let has_progressed =
+            !has_failed && lane.archive.learn(one.place, &lineage, &diagnosis.sightings[..before_heal]);
+        if let RunOrigin::Branch(state, _) = guided.made {
+            lane.archive.count_try(state, has_progressed);
+        }
+    }
+}

@@ -1,0 +1,75 @@
+//! Clock steps, long outages and the time scale of generated faults.
+
+use serde_json::Value;
+use shaketable_sim::time::Span;
+
+use crate::common::file;
+use crate::programs::search::{generated, hunt, script};
+
+const SERVICES: &str = "protocol = 'program'\nduration = '10s'\n[program]\ncommand = 'sh node.sh'
+discovery.enabled = false\ngroups.db.role = 'service'
+groups.app = { role = 'service', depends-on = { db = 'started' } }\n";
+
+/// Returns the faults of a generated run, each with its type.
+fn faults(run: &str) -> Vec<(String, Value)> {
+    let run: Value = toml::from_str(run).expect("TOML");
+    let tables = run["fault"].as_array().into_iter().flatten().filter_map(Value::as_object);
+    tables.flatten().map(|(kind, keys)| (kind.clone(), keys.clone())).collect()
+}
+
+fn duration(fault: &(String, Value)) -> Option<Span> {
+    fault.1["for"].as_str()?.parse().ok()
+}
+
+#[test]
+fn a_hunt_steps_clocks_back_unless_the_system_relies_on_them() {
+    let node = "start=$(date +%s); sleep 7; [ $(date +%s) -ge $start ] || echo went back";
+    let keys = "log.never.backwards = 'went back'\n[swarm]\nfaults = ['clock-jump', 'pause']";
+    let found = &hunt(&script("steps", node, keys), &["--runs=6"], 1)["found"][0];
+    assert_eq!(found["causes"][0]["cause"], "a clock fault", "{found}");
+    hunt(&script("no-steps", node, &format!("relies-on-clock = true\n{keys}")), &["--runs=6"], 0);
+}
+
+#[test]
+fn a_clock_keeps_running_after_a_step_of_a_day() {
+    let node = "a=$(date +%s); sleep 2; b=$(date +%s); sleep 3; echo moved $((b - a)) $(($(date +%s) - b))";
+    let keys = "[clock]\noffset = '+500ms'\n[[fault]]\nclock-jump = { node = 'n1', by = '-24h', at = '1s' }";
+    let trace = script("long-step", node, keys).expect(&["trace", "s.toml", "--seed=0", "--as=json"], 0);
+    assert!(trace.contains("moved -86398 3"), "{trace}");
+}
+
+#[test]
+fn applications_get_long_outages_that_spare_the_clients() {
+    let project = script("outages", "", "");
+    let runs: Vec<_> = generated(&project, SERVICES, "auto", 60).iter().map(|run| faults(run)).collect();
+    let is_outage = |run: &&Vec<(String, Value)>| matches!(&run[..], [only] if only.1["node"] == "n1" && duration(only) >= Some(Span::secs(5)));
+    assert!(runs.iter().filter(is_outage).count() >= 4);
+    let count = |kind: &str| runs.iter().filter(|run| run.iter().any(|(other, _)| other == kind)).count();
+    assert!((11..=19).contains(&count("clock-jump")), "{}", count("clock-jump"));
+    let connections = ["reset-connection", "drop-connection", "lose-response", "fail-dns", "change-address"];
+    for kind in connections.into_iter().chain(["rolling-restart", "kill-child", "full-disk", "fail-sync", "hold"]) {
+        assert!(count(kind) > 0, "{kind}");
+    }
+    for keys in ["[heal]\nat = '6s'\nwithin = '4s'", "[swarm]\nwithout = 'outages'"] {
+        let runs = generated(&project, &format!("{SERVICES}{keys}"), "auto", 12);
+        assert!(runs.iter().all(|run| run.contains("duration = \"10s\"")), "{keys}");
+    }
+}
+
+#[test]
+fn faults_scale_with_the_measured_failover_time() {
+    let project = script("failover", "", "");
+    let scenario = "protocol = 'program'\nnodes = 2\nduration = '10s'\n[program]\ncommand = 'sh node.sh {name}'
+log.leader = 'leads'\n[swarm]\nfaults = ['hold', 'pause']";
+    let median = |election: &str| {
+        file(&project.0, "node.sh", &format!("[ $1 = n1 ] || sleep {election}; echo leads; exec sleep 999"));
+        let runs = generated(&project, scenario, "auto", 10);
+        let mut durations: Vec<Span> =
+            runs.iter().flat_map(|run| faults(run)).filter_map(|one| duration(&one)).collect();
+        durations.sort();
+        durations[durations.len() / 2]
+    };
+    // The leader is paused after 0.2 s, so the failovers take 0.1 s and 8 s.
+    let (fast, slow) = (median("0.3"), median("8.2"));
+    assert!(fast < Span::millis(500) && slow > Span::secs(3), "{fast} {slow}");
+}
