@@ -1,6 +1,7 @@
 """A sweep in shards on a Dask cluster. The folder of the shards must be one that all workers share.
 
     python docs/examples/recipes/dask-shards.py --scheduler tcp://head:8786 16 scenarios/raft --seeds 0..100000
+    SUBCOMMAND=hunt python docs/examples/recipes/dask-shards.py 16 app.toml --from 0 --for 8h
 
 Without `--scheduler` the cluster is this machine. A task runs again if its worker dies, and leaves the same bytes.
 What a shard has found is no failure of its task: the merge tells what it means, and this ends as the merge does.
@@ -15,6 +16,7 @@ from distributed import Client, LocalCluster
 
 SHAKETABLE = os.environ.get("SHAKETABLE", "shaketable")
 SHARDS = os.environ.get("SHARDS", "shaketable-out/shards")
+SUBCOMMAND = os.environ.get("SUBCOMMAND", "run")
 
 # Usage, nothing tested, an error of the tool: no other attempt would come out otherwise.
 HOPELESS = (2, 4, 70)
@@ -22,7 +24,8 @@ HOPELESS = (2, 4, 70)
 
 def shard(number, count, arguments):
     """Runs one shard, and says how it ended. Raises, so that Dask tries again, if that may help."""
-    command = [SHAKETABLE, "run", *arguments, "--shard", f"{number}/{count}", "--out", SHARDS, "--jobs", "1", "--quiet"]
+    command = [SHAKETABLE, SUBCOMMAND, *arguments, "--shard", f"{number}/{count}"]
+    command += ["--out", SHARDS, "--jobs", "1", "--quiet"]
     code = subprocess.run(command, stdout=subprocess.DEVNULL, check=False).returncode
     if code != 0 and code not in HOPELESS:
         raise RuntimeError(f"shard {number}/{count} ended with {code}")
