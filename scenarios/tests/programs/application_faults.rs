@@ -1,4 +1,4 @@
-//! The faults on connections, names and child processes, against the server and client in `calls.c`.
+//! The faults on connections, names and child processes, against the programs in `calls.c`.
 
 use std::fs;
 

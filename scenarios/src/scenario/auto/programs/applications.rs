@@ -115,9 +115,9 @@ impl Builder<'_> {
             }
             _ if !self.enables("periodic") => {}
             ..50 => self.repeat(RESTARTS, &node, start, (200, 2_000), (2_000, 6_000)),
-            ..74 => self.repeat(LATE_RESPONSES, &node, start, (500, 4_000), (300, 1_500)),
-            ..86 => self.repeat(CONNECTION_FAULTS, &node, start, (500, 2_000), (100, 2_000)),
-            ..93 => self.dns_failure(&node, start),
+            50..74 => self.repeat(LATE_RESPONSES, &node, start, (500, 4_000), (300, 1_500)),
+            74..86 => self.repeat(CONNECTION_FAULTS, &node, start, (500, 2_000), (100, 2_000)),
+            86..93 => self.dns_failure(&node, start),
             _ => drop(self.platform_event(start)),
         }
     }

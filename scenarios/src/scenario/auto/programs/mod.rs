@@ -1,5 +1,7 @@
-//! Generates the runs of programs. A start-up is expensive, so each run gets many faults, and keeps
-//! all settings that the start-up depends on.
+//! Generates the runs of programs.
+//!
+//! A start-up is expensive, so each run gets many faults, and keeps all settings that the start-up
+//! depends on.
 //!
 //! - An *episode* is a few related faults. `episodes` has those that any program can meet, and
 //!   `applications` those between services.

@@ -38,8 +38,8 @@ fn hosts_file(config: &Config) -> String {
 }
 
 impl Sandbox {
-    /// Replaces the generated part of `/etc/hosts`. It keeps the lines that a program has added, and
-    /// skips a file that is mounted or has other changes.
+    /// Replaces the generated part of `/etc/hosts`. It keeps the lines that a program has added,
+    /// and skips a file that is mounted or has other changes.
     pub(in crate::linux) fn update_hosts_file(&self, old: &Config, new: &Config) -> io::Result<()> {
         let path = self.host_path(self.resolve("/etc/hosts")?);
         let file = fs::symlink_metadata(&path)?;
