@@ -57,6 +57,15 @@ fn applications_get_long_outages_that_spare_the_clients() {
 }
 
 #[test]
+fn outages_do_not_outlast_the_duration_that_a_test_was_written_for() {
+    let project = script("deadlines", "", "");
+    for (key, keeps_duration) in [("during", true), ("after", false)] {
+        let runs = generated(&project, &format!("{SERVICES}test.{key} = 'true'"), "auto", 12);
+        assert_eq!(runs.iter().all(|run| run.contains("duration = \"10s\"")), keeps_duration, "{key}");
+    }
+}
+
+#[test]
 fn faults_scale_with_the_measured_failover_time() {
     let project = script("failover", "", "");
     let scenario = "protocol = 'program'\nnodes = 2\nduration = '10s'\n[program]\ncommand = 'sh node.sh {name}'

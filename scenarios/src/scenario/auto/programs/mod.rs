@@ -108,8 +108,11 @@ impl Scenario {
     /// Returns whether nothing in the file depends on the time of the heal.
     fn has_default_heal(&self) -> bool {
         let timed = ["heal", "clients.script", "clients.start", "clients.until"];
+        // The deadlines of a `during` command are chosen to outlast the file's faults, and no more.
+        let has_deadlines = matches!(self.config.get("test"), Some(Value::Table(test)) if test.get("during").is_some());
+        let is_timed = has_deadlines || timed.iter().any(|key| self.freedom.states(key));
         // Maelstrom's checks have a quiet period.
-        self.plan.heal.is_some() && self.uses_sockets() && !timed.iter().any(|key| self.freedom.states(key))
+        self.plan.heal.is_some() && self.uses_sockets() && !is_timed
     }
 
     /// Returns the possible fault window that is closest to this one.
