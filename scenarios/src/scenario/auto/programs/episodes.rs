@@ -20,6 +20,8 @@ const PREEMPTIONS: &[(u32, (&str, Span))] =
 
 pub(super) const DISK_ERRORS: &[Choice] = &[(1, "full-disk", &[]), (1, "fail-sync", &[])];
 
+const RESTARTING: [&str; 5] = ["kill", "terminate", "crash", "rolling-restart", "change-address"];
+
 const LONGEST_CLOCK_STEP: Span = Span::secs(24 * 3600);
 
 impl Builder<'_> {
@@ -253,7 +255,9 @@ impl Builder<'_> {
         let step = Span::secs(log_uniform(self.rng, seconds(shortest), seconds(LONGEST_CLOCK_STEP)));
         let step = -i64::try_from(step.as_nanos()).unwrap_or(i64::MAX);
         let node = if percent(self.rng, 50) { "all".to_owned() } else { self.any_node() };
-        let start = scale(self.window, self.rng.between(15, 80));
+        // A step affects a running program only once it has started its periodic work.
+        let earliest = if restarts { 15 } else { 65 };
+        let start = scale(self.window, self.rng.between(earliest, 80));
         let jump = planned("clock-jump", &node, &[("by", "0s")]).filter(|jump| self.scenario.may_generate(jump));
         let Some(mut jump) = jump else { return };
         jump.args.set("by", Value::Shifts(step, step));
@@ -263,7 +267,7 @@ impl Builder<'_> {
             self.timed(STOPS, &node, start + delay, down);
         } else {
             // Any restart would clear the deadlines that the step has invalidated in memory.
-            self.faults.retain(|fault| STOPS.iter().all(|(_, stop, _)| *stop != fault.kind.name));
+            self.faults.retain(|fault| !RESTARTING.contains(&fault.kind.name));
         }
     }
 
