@@ -1,10 +1,11 @@
-// The parts of a small application. The database is the first machine.
+// The parts of a small application. The database has the name `db`.
 //   web db            echoes each byte on port 5000, and exits on an HTTP request if FRAGILE is set
 //   web query         fails unless the database answers once
 //   web poll POLICY   queries it twice a second
 //   web http POLICY   queries it for each request to /app on port 80; / redirects there
 // After a failed query, POLICY is `reconnect`, `exit`, `hang` or `ignore`.
 #include <arpa/inet.h>
+#include <netdb.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -42,12 +43,14 @@ static int query(const char *policy) {
     static int fd = -1;
     char byte = '?';
     if (fd < 0) {
-        struct sockaddr_in database = address("10.0.0.1", 5000);
+        struct hostent *host = gethostbyname("db");
+        struct sockaddr_in database = address("0.0.0.0", 5000);
+        if (host) memcpy(&database.sin_addr, host->h_addr, sizeof database.sin_addr);
         struct timeval limit = {.tv_sec = 1};
         fd = socket(AF_INET, SOCK_STREAM, 0);
         setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
         setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
-        connect(fd, (struct sockaddr *)&database, sizeof database);
+        if (host) connect(fd, (struct sockaddr *)&database, sizeof database);
     }
     if (write(fd, &byte, 1) == 1 && read(fd, &byte, 1) == 1) return 1;
     puts("the query failed");
