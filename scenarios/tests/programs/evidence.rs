@@ -51,7 +51,7 @@ fn a_hunt_without_faults_has_tested_nothing() {
     let raft = "protocol = 'raft'\nnodes = 3\nduration = '3s'\n[heal]\nat = '2s'\nwithin = '1s'\n";
     let service = format!("{HEAD}[program.groups.app]\nrole = 'service'\n{IDLE}");
     for scenario in [
-        format!("{HEAD}{IDLE}[swarm]\nfaults = ['clock-jump']\n"),
+        format!("{HEAD}{IDLE}[swarm]\nfaults = ['ignore-sync']\n"),
         format!("{HEAD}{IDLE}[heal]\nat = '0s'\nwithin = '2s'\n"),
         format!("{service}[heal]\nat = '0s'\nwithin = '2s'\n"),
         format!("{service}faults = []\n"),

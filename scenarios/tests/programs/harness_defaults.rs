@@ -142,11 +142,11 @@ fn a_hunt_continues_past_saved_failures() {
     // Only a fault causes this failure, so other runs are under way when it is found.
     let server = "command: [sh, -c, 'mkdir /data/once || reporter false restart; reporter listen']";
     harness.app(IDLE, TEMPLATES).beside(server);
-    let alone = harness.hunt(&["--runs=6", "--jobs=1", "--out=alone"], 1);
+    let alone = harness.hunt(&["--runs=10", "--jobs=1", "--out=alone"], 1);
     let expected = json!({
-        "assertion/first, known": 6,
-        "assertion/second": 6,
-        "command/singleton_driver_a": 6,
+        "assertion/first, known": 10,
+        "assertion/second": 10,
+        "command/singleton_driver_a": 10,
         "assertion/restart": null,
         "assertion/last": 0,
         "command/finally_b": 0,
@@ -156,8 +156,8 @@ fn a_hunt_continues_past_saved_failures() {
     assert_eq!(counts, expected);
     assert_eq!(column(&alone, "result")["assertion/second"], "violated");
     assert!(alone["evidence"].is_null(), "no run has passed: {alone}");
-    harness.hunt(&["--runs=4", "--jobs=3", "--out=resumed"], 1);
-    let resumed = harness.hunt(&["--runs=6", "--jobs=3", "--out=resumed"], 1);
+    harness.hunt(&["--runs=6", "--jobs=3", "--out=resumed"], 1);
+    let resumed = harness.hunt(&["--runs=10", "--jobs=3", "--out=resumed"], 1);
     assert_eq!((&alone["checks"], &alone["coverage"]), (&resumed["checks"], &resumed["coverage"]));
     let replay = harness.0.expect(&["replay", "resumed/compose-assertion-second-0.toml"], 1);
     assert!(replay.contains("exactly as recorded"), "{replay}");
