@@ -137,7 +137,12 @@ impl<'a> Variations<'a> {
     fn aim(self, faults: &mut [PlannedFault], variation: Variation, round: u64) {
         let extra = if variation == Variation::Delayed { EXTRA_DELAY } else { Span::ZERO };
         let starts: Vec<Instant> = faults.iter().filter_map(period).map(|period| period.start).collect();
-        for aim in &self.provenance.aims {
+        // A fault follows the first of its aims, so the two variations use different ones.
+        let mut aims: Vec<_> = self.provenance.aims.iter().collect();
+        if variation == Variation::Delayed {
+            aims.reverse();
+        }
+        for aim in aims {
             let Some(fault) = faults.get_mut(aim.fault) else { continue };
             let Start::At(at) = fault.start else { continue };
             let previous = starts.iter().copied().filter(|start| *start < at).max().unwrap_or(Instant::ZERO);

@@ -6,7 +6,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use shaketable_sim::protocol::internal::split_property;
+use shaketable_sim::protocol::internal::{CrashSite, split_property};
 use shaketable_sim::time::Span;
 use shaketable_sim::world::log_milestone;
 
@@ -47,7 +47,7 @@ impl AimFinder {
         let line = &event.line;
         let time = line["t"].as_u64().unwrap_or(0);
         if let Some(number) = line["number"].as_u64().filter(|_| line["kind"] == "fault") {
-            self.aims.extend(self.aim_of(number as usize, time));
+            self.add_aims(number as usize, time);
         }
         let Some(machine) = ["node", "to", "client"].into_iter().find_map(|key| line[key].as_str()) else { return };
         let effects = line["effects"].as_array().into_iter().flatten();
@@ -59,9 +59,19 @@ impl AimFinder {
         }
     }
 
+    /// A fix often removes the crash site of its bug, so a fault at one gets a second aim.
+    fn add_aims(&mut self, fault: usize, time: u64) {
+        let Some(first) = self.aim_of(fault, time, |_| true) else { return };
+        let needs_second = is_site(&first.milestone);
+        self.aims.push(first);
+        if needs_second {
+            self.aims.extend(self.aim_of(fault, time, |name| !is_site(name)));
+        }
+    }
+
     /// Chooses the event right before a fault, or else the rarest recent one.
-    fn aim_of(&self, fault: usize, time: u64) -> Option<Aim> {
-        let recent = self.latest.iter().filter_map(|(name, seen)| {
+    fn aim_of(&self, fault: usize, time: u64, is_eligible: fn(&str) -> bool) -> Option<Aim> {
+        let recent = self.latest.iter().filter(|(name, _)| is_eligible(name)).filter_map(|(name, seen)| {
             // A trigger or a branch injects its fault a nanosecond after the event.
             let delay = Span::nanos(time.checked_sub(seen.time + 1)?);
             (delay <= MAX_DELAY).then_some((name, seen, delay))
@@ -76,6 +86,10 @@ impl AimFinder {
     pub(super) fn finish(self) -> Vec<Aim> {
         self.aims
     }
+}
+
+fn is_site(milestone: &str) -> bool {
+    milestone.starts_with(CrashSite::PREFIX)
 }
 
 /// Returns the name by which a trigger can wait for an effect.
