@@ -123,7 +123,7 @@ impl Faults {
         self.sever(connection, Task::Reset);
     }
 
-    /// Blocks a connection for good, and gives both ends a task.
+    /// Blocks a connection permanently, and gives both ends a task.
     fn sever(&mut self, connection: Connection, task: fn(Connection) -> Task) {
         self.connections.remove(connection);
         self.blocked.extend([connection.flow, connection.flow.reversed()]);

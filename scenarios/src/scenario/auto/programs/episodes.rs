@@ -247,7 +247,7 @@ impl Builder<'_> {
         self.timed(DEPOSALS, node, start, lasting)
     }
 
-    /// Sets clocks back for good, by more than a program can wait out within the recovery bound.
+    /// Sets clocks back permanently, by more than the recovery bound.
     /// A restart then makes the program compare the clock with the times that it has stored.
     pub(super) fn clock_step(&mut self, restarts: bool) {
         let shortest = self.scenario.plan.extend_to().unwrap_or(self.scenario.plan.duration).times(2);
