@@ -276,11 +276,20 @@ fn every_command_is_accepted() {
     every_page(rejected_commands);
 }
 
-#[test]
-fn getting_started_works_as_shown() {
-    let ran = follow(&read("docs/getting-started.md"), &folder("manual-getting-started"));
-    let ran = ran.unwrap_or_else(|error| panic!("{error}"));
+fn assert_works_as_shown(page: &str, directory: &str) {
+    let ran = follow(&read(page), &folder(directory)).unwrap_or_else(|error| panic!("{error}"));
     assert!(ran >= 4, "only {ran} commands");
+}
+
+#[test]
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+fn getting_started_works_as_shown() {
+    assert_works_as_shown("docs/getting-started.md", "manual-getting-started");
+}
+
+#[test]
+fn the_tour_with_raft_works_as_shown() {
+    assert_works_as_shown("docs/guides/raft-tour.md", "manual-raft-tour");
 }
 
 fn shell(lines: &str) -> String {
