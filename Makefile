@@ -1,6 +1,6 @@
 # Each target is one or two cargo lines.
 
-.PHONY: check dist dist-test portability test lint doc api viewer programs snapshots defects planted maze clock-steps harnesses suites check-ext4 demo hunt verdicts build-times rebuilds shrink-table bench growth detection mechanisms clean-hunts peers instructions fuzz ci scale-test
+.PHONY: check book dist dist-test portability test lint doc api viewer programs snapshots defects planted maze clock-steps harnesses suites check-ext4 demo hunt verdicts build-times rebuilds shrink-table bench growth detection mechanisms clean-hunts peers instructions fuzz ci scale-test
 
 # No check may reach the container engine of the host.
 export SHAKETABLE_ENGINE = none
@@ -20,6 +20,9 @@ doc:
 api: ## Compares the public API with every release. Needs Python 3.11.
 	.ci/api
 
+book: ## The manual as a searchable book in target/book, with its links checked. Needs mdBook 0.5 or micromamba.
+	.ci/book
+
 dist: ## A static binary as a tarball, a Debian package and a Python wheel, in target/dist. Needs Debian or Ubuntu, and python3-venv.
 	.ci/dist/build
 
@@ -32,7 +35,7 @@ portability: ## Type-checks the workspace for macOS and Windows.
 viewer: ## The page that shows runs: types, lint, and tests in a real browser. Needs Node.js and Chromium.
 	bash .ci/viewer
 
-programs: ## A few seeds of the examples with real servers. Needs etcd, Redis and Node.js.
+programs: ## A few seeds of the examples with real servers. Needs etcd, Redis, Node.js, Go and a JDK.
 	cargo build --release -p shaketable
 	.ci/programs
 

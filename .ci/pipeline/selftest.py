@@ -91,7 +91,7 @@ class PipelineTest(unittest.TestCase):
     def test_the_real_steps_run_when_they_must(self) -> None:
         steps = [replace(step, script="true", tools=()) for step in STEPS]
         names = {step.name for step in steps}
-        always = {"release", "test-build", "debug-tests", "tests", "lint", "lint-scripts"}
+        always = {"release", "test-build", "debug-tests", "tests", "lint", "lint-scripts", "book"}
         for changed, expected in {
             ".ci/run": names,
             "sim/src/lib.rs": names - {"viewer"},

@@ -39,12 +39,20 @@ STEPS = [
     Step("tests", "cargo test --workspace --no-fail-fast", after=("release", "debug-tests"), has_timeouts=True),
     Step("outside", "bash .ci/outside", after=("release",), inputs=SIMULATOR, has_timeouts=True),
     Step("lint-scripts", ".ci/lint-scripts; .ci/api --selftest"),
+    Step("book", ".ci/book; .ci/book --selftest"),
     Step(
         "servers",
         ".ci/programs",
         after=("release",),
         inputs=CODE,
-        tools=("etcd --version", "redis-server --version", "node --version", "dpkg-query -W python3 python3-redis"),
+        tools=(
+            "etcd --version",
+            "redis-server --version",
+            "node --version",
+            "go version",
+            "java --version",
+            "dpkg-query -W python3 python3-redis",
+        ),
     ),
     Step(
         "harnesses",
