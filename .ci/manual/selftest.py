@@ -12,7 +12,7 @@ from .sources import Sources
 
 FILES = {
     "docs/SUMMARY.md": "# Contents\n\n- [Start](README.md)\n- [Guide](guides/guide.md)\n",
-    "docs/guides/guide.md": "# Guide\n\n## The `first` step\n\n[examples](../examples)\n\n```\n# No heading\n](x)\n```\n",
+    "docs/guides/guide.md": "# Guide\n\n## The `first` step\n\n[all](../examples)\n\n```\n# No heading\n](x)\n```\n",
     "docs/examples/store/store.toml": "text = '''\n```\n[no link](absent)\n'''\n",
     "docs/examples/store/cases/one.toml": "seed = 1\n",
     "NOTES.md": "# Notes\n\n[code](src/lib.rs)\n",
