@@ -11,7 +11,7 @@ pub use super::crash_site::{CrashSite, SiteKind, SiteVisit};
 pub use super::hosting::{Hosting, Requirement, final_reads_start, initial_clock};
 pub use super::node_names::NodeNames;
 pub use super::policy::{CaseMatching, DefaultSearch, Policy, RunCost, ShrinkOrder};
-pub use super::programs::{CleanExit, Outages, ProgramEvent, RunEnd, Unfinished};
+pub use super::programs::{CleanExit, FinalState, Outages, ProgramEvent, RunEnd, Unfinished};
 pub use super::recipe::{Inputs, Recipe};
 pub use super::service::{AnyService, Op, Ret};
 pub use super::storage::{CrashPoint, DiskCounts, PowerLoss, Storage};

@@ -38,6 +38,17 @@ pub struct Outages {
     pub links: Vec<(NodeId, NodeId)>,
 }
 
+/// The state of a machine when its run ends.
+#[derive(Clone, Copy)]
+pub struct FinalState {
+    /// Its monotonic clock.
+    pub now: Instant,
+    /// Whether it has power.
+    pub is_up: bool,
+    /// Whether a fault pauses it.
+    pub is_paused: bool,
+}
+
 /// A service that has exited with code 0 after a fault. Only a run without faults shows whether it
 /// has finished its work or has given up.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -8,7 +8,10 @@ use crate::faults::settle::{ends, settle, settle_node, whom};
 use crate::faults::target::ClusterView;
 use crate::id::{Endpoint, NodeId};
 use crate::param::{Args, DefaultValue, Literal, Param, Shape, Value};
+use crate::protocol::programs::FinalState;
 use crate::rng::Stream;
+use crate::run::Verdict;
+use crate::time::Instant;
 
 const NODE: Param = whom("node", "the target nodes");
 
@@ -194,7 +197,8 @@ impl ApplicationFault {
     }
 }
 
-/// Carries out the application faults of a run. `number` is the index of an injected fault.
+/// Carries out the application faults of a run, and explains their outcome. `number` is the index
+/// of an injected fault.
 pub trait FaultHandler {
     /// Begins a fault on a node. Returns the number of its immediate effects. A node reports each
     /// later one as a [`ProgramEvent`](crate::protocol::internal::ProgramEvent).
@@ -205,4 +209,7 @@ pub trait FaultHandler {
 
     /// Returns the machines that must run to notice a change.
     fn machines_to_wake(&self) -> Vec<NodeId>;
+
+    /// Adds the state of the programs to the verdict of a run that ends at this time.
+    fn explain(&self, _: &mut Verdict, _end: Instant, _machines: &[FinalState]) {}
 }

@@ -4,8 +4,10 @@ use crate::faults::hosted::Control;
 use crate::faults::hosted::applications::{ApplicationFault, Disturbance};
 use crate::faults::{Impact, InjectedFault};
 use crate::id::NodeId;
-use crate::protocol::programs::Outages;
+use crate::protocol::programs::{FinalState, Outages};
+use crate::run::Verdict;
 use crate::time::Span;
+use crate::world::machine::Machine;
 use crate::world::{Core, Event};
 
 /// The time between the steps of a rolling restart without `for`.
@@ -42,6 +44,18 @@ impl Core<'_> {
         handler.end(applied);
         self.restart_programs(nodes, applied);
         self.wake_disturbed_machines();
+    }
+
+    /// Lets the programs add their stacks and blocked calls to the verdict.
+    pub(in crate::world) fn explain_programs(&self, verdict: &mut Verdict) {
+        // The nodes are gone after a panic.
+        let Some(handler) = self.nodes.as_deref().and_then(|nodes| nodes.fault_handler()) else { return };
+        let state = |machine: &Machine| FinalState {
+            now: machine.clock.read_monotonic(self.now),
+            is_up: machine.up,
+            is_paused: machine.is_paused() && machine.stopped.is_empty(),
+        };
+        handler.explain(verdict, self.now, &self.machines.iter().map(state).collect::<Vec<_>>());
     }
 
     fn wake_disturbed_machines(&mut self) {
