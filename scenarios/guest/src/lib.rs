@@ -8,6 +8,8 @@
 //! - `linux` traces the processes and maps their system calls to the models.
 
 #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
+mod attached;
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
 pub mod cache;
 mod config;
 pub mod container;
@@ -19,6 +21,7 @@ mod linux;
 mod model;
 pub mod network;
 mod observe;
+mod waits;
 
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
@@ -29,6 +32,7 @@ use shaketable_sim::protocol::internal::{CrashSite, DiskCounts, PowerLoss, Preem
 use shaketable_sim::rng::Stream;
 use shaketable_sim::time::{Instant, Ppm, Span};
 
+pub use attached::{Attached, WindowSize};
 pub use config::{Config, FileSystem, Limits};
 pub use exit_status::ExitStatus;
 pub use model::abi::signal_number;
@@ -36,8 +40,9 @@ pub use model::client::{TcpClient, TcpEnd};
 pub use model::flow::{Flow, SegmentKind};
 pub use model::packet::Packet;
 pub use model::probe::Probe;
-pub use observe::{Access, AccessKind, FailedCall, FailureCause, Observe, Tracking};
+pub use observe::{Access, AccessKind, Crash, CrashId, FailedCall, FailureCause, Observe, Tracking};
 pub use shaketable_sim::protocol::internal::CrashPoint as Point;
+pub use waits::{BlockedCall, TcpConnection, TcpState, WaitingProcess, Waits};
 
 /// The version of the execution model. It increases whenever a change alters the runs of programs.
 pub const EXECUTION_MODEL: u64 = 3;
@@ -125,6 +130,8 @@ pub enum Output {
         /// The job that it belongs to.
         job: Option<Job>,
     },
+    /// A thread has got a fatal signal from a fault or an abort. Its process ends next.
+    FatalSignal(Box<Crash>),
     /// The machine has been busy for so long that system calls now take this many times as long.
     Slowed(u32),
     /// A thread has been stalled. The text says which, where and for how long.
@@ -207,6 +214,16 @@ pub trait Machine {
 
     /// Leaves the processes stopped for a debugger. The machine cannot run afterwards.
     fn detach(&mut self) -> Result<Vec<Process>, Error>;
+
+    /// Returns what its processes wait for. It does not change the machine.
+    fn waits(&self) -> Result<Waits, Error>;
+
+    /// Starts a job on pipes, or on a terminal of this size. It may read the memory of other
+    /// processes. The machine's run cannot be repeated or saved afterwards.
+    fn attach(&mut self, command: &Command, terminal: Option<WindowSize>) -> Result<Attached, Error>;
+
+    /// Sends the signals that the input of a job has caused. Returns whether it waits for input.
+    fn attend(&mut self, attached: &Attached) -> Result<bool, Error>;
 
     /// Kills all processes. Their connections are closed in the ordinary way.
     fn kill_all(&mut self) -> Result<(), Error>;

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-/// Selects the optional outputs of a machine. They do not change a run.
+/// Selects the optional outputs of a machine. They do not change a run, unless it is held.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Observe {
     /// [`Output::Call`](crate::Output::Call).
@@ -11,6 +11,8 @@ pub struct Observe {
     pub files: bool,
     /// [`Output::Failed`](crate::Output::Failed).
     pub failures: bool,
+    /// The process of this crash stays stopped at its signal, for a debugger. That ends the run.
+    pub held_crash: Option<CrashId>,
 }
 
 impl Observe {
@@ -28,6 +30,26 @@ pub struct Tracking {
     pub sites: bool,
     /// [`Output::Entered`](crate::Output::Entered). It does not change a run.
     pub functions: bool,
+}
+
+/// Identifies a crash across the repetitions of its run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct CrashId {
+    /// The id of the process, as guests see it.
+    pub process: i32,
+    /// The monotonic time of its machine, in nanoseconds.
+    pub(crate) at: u64,
+}
+
+/// A thread at its fatal signal.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Crash {
+    /// Its identity.
+    pub id: CrashId,
+    /// The names of the thread and its process.
+    pub thread: String,
+    /// The stack, starting with the innermost frame.
+    pub frames: Vec<String>,
 }
 
 /// An access to a file of the host.

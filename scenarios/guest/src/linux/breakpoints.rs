@@ -12,9 +12,11 @@ pub(super) mod module;
 pub(super) mod sites;
 
 use std::collections::BTreeMap;
+use std::fs::File;
 
 use nix::unistd::Pid;
 
+use self::binary::Binary;
 pub(crate) use self::coverage::function_coverage;
 use self::entries::Entries;
 use self::module::Module;
@@ -23,6 +25,13 @@ use crate::Error;
 use crate::linux::tracing::status::mappings;
 use crate::model::abi::Nanos;
 use crate::model::scheduler::Tid;
+
+/// Returns the name of the function at an address of a file, even in a stripped Go binary.
+pub(super) fn function_name(file: &File, address: u64) -> Option<String> {
+    let binary = Binary::load(file)?;
+    let function = &binary.functions[binary.function_at(address)?];
+    (!function.symbol.is_empty()).then(|| function.name())
+}
 
 /// The breakpoints of a machine.
 #[derive(Clone, Default)]

@@ -170,6 +170,11 @@ impl Player {
         Ok(self.machines - 1)
     }
 
+    /// Ends the recording, and keeps it out of the cache.
+    fn abandon(&mut self) {
+        (self.is_cached, self.has_ended) = (false, true);
+    }
+
     fn cluster(&mut self) -> Result<&mut Cluster, Error> {
         if !std::mem::replace(&mut self.is_live, true) {
             self.recording.truncate(self.position);
@@ -195,7 +200,7 @@ impl Player {
         let recorded = recorded.filter(|step| step.machine == machine && step.request == request);
         let response = match recorded.and_then(|step| step.response.clone()) {
             Some(response) => response,
-            None => self.execute(machine, request).inspect_err(|_| (self.is_cached, self.has_ended) = (false, true))?,
+            None => self.execute(machine, request).inspect_err(|_| self.abandon())?,
         };
         self.position += 1;
         self.response_bytes += response.bytes();

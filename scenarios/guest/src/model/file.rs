@@ -18,6 +18,7 @@ use super::socket::Shared;
 use super::socket::message::{Incoming, Outgoing};
 use super::unix::{Framing, UnixSocket};
 use super::watch::Changes;
+use crate::TcpConnection;
 
 #[derive(Debug)]
 pub(crate) struct File {
@@ -161,6 +162,15 @@ impl File {
     pub(crate) fn contains(&self, other: &File) -> bool {
         std::ptr::eq(self, other)
             || matches!(&self.kind, Kind::Epoll(epoll) if epoll.borrow().files().any(|file| file.contains(other)))
+    }
+
+    /// Returns its TCP connection, or the connections that an epoll instance watches.
+    pub(crate) fn connections(&self) -> Vec<TcpConnection> {
+        match &self.kind {
+            Kind::Inet(socket) => socket.borrow().describe_connection().into_iter().collect(),
+            Kind::Epoll(epoll) => epoll.borrow().files().flat_map(|file| file.connections()).collect(),
+            _ => Vec::new(),
+        }
     }
 
     pub(crate) fn read(&self, max: usize, peek: bool) -> Result<Received> {

@@ -25,6 +25,7 @@ use super::socket::message::Outgoing;
 use super::socket::{Listener, Role, Shared, Socket, Stream};
 use super::tcp::{Connection, State};
 use super::watch::Watched;
+use crate::TcpConnection;
 use crate::network::NetworkOptions;
 
 /// The address of the built-in name server. It leaves 127.0.0.1 to a guest's own.
@@ -91,6 +92,10 @@ impl Network {
             let is_udp_server = matches!(socket.role, Role::Udp(_)) && socket.requested.port() != 0;
             (socket.is_listening() || is_udp_server) && !socket.local.ip().to_canonical().is_loopback()
         })
+    }
+
+    pub(crate) fn connections(&self) -> Vec<TcpConnection> {
+        self.sockets.iter().filter_map(|socket| socket.borrow().describe_connection()).collect()
     }
 
     fn next_number(&mut self) -> u32 {

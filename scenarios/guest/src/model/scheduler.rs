@@ -138,6 +138,14 @@ impl Scheduler {
         self.runnable.contains(&tid)
     }
 
+    /// Returns the files that a thread waits for, or `None` if it does not wait at all.
+    pub(crate) fn awaited_files(&self, tid: Tid) -> Option<&[(Rc<File>, Events)]> {
+        match &self.waiting.iter().find(|waiter| waiter.tid == tid)?.until {
+            Until::Ready(files) => Some(files),
+            Until::Woken | Until::Futex { .. } | Until::Notified => Some(&[]),
+        }
+    }
+
     pub(crate) fn block(&mut self, tid: Tid, until: Until, deadline: Option<Deadline>) {
         self.remove(tid);
         self.waiting.push(Waiter { tid, until, deadline, changes: OnceCell::new() });

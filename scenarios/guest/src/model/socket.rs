@@ -18,6 +18,7 @@ use super::options::Options;
 use super::tcp::info::{CLOSE, ESTABLISHED, Info};
 use super::tcp::{Connection, State};
 use super::watch::Watched;
+use crate::TcpConnection;
 
 /// A socket is open as long as anything besides the network refers to it. Such an owner must
 /// notify the watchers when it lets go.
@@ -290,6 +291,11 @@ impl Socket {
             Role::Udp(_) if self.peer.is_some() => Info::new(ESTABLISHED),
             Role::Udp(_) | Role::Idle => Info::new(CLOSE),
         }
+    }
+
+    pub(super) fn describe_connection(&self) -> Option<TcpConnection> {
+        let Role::Stream(stream) = &self.role else { return None };
+        Some(stream.connection.describe(self.local, self.peer?, stream.passive))
     }
 
     pub(super) fn summary(&self) -> Option<Summary> {

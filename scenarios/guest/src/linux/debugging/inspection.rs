@@ -8,6 +8,7 @@ use nix::libc;
 use nix::sys::ptrace;
 use syscalls::Sysno;
 
+use super::threads::command_line;
 use crate::linux::calls::table;
 use crate::linux::calls::table::entry::DEFAULT_TRACE;
 use crate::linux::kernel::Kernel;
@@ -146,10 +147,10 @@ impl Kernel {
             thread.tracee.store()?;
             ptrace::detach(thread.tracee.tid, None)?;
         }
-        let process = |(&id, process): (&Tid, &crate::linux::state::task::Process)| {
-            let command = fs::read(format!("/proc/{}/cmdline", process.host)).unwrap_or_default();
-            let command = String::from_utf8_lossy(&command).replace('\0', " ").trim().to_owned();
-            Process { id, host_id: process.host.as_raw(), command }
+        let process = |(&id, process): (&Tid, &crate::linux::state::task::Process)| Process {
+            id,
+            host_id: process.host.as_raw(),
+            command: command_line(process.host),
         };
         Ok(self.processes.iter().map(process).collect())
     }

@@ -141,6 +141,9 @@ impl Kernel {
         }
         // A watchdog may stop a correct process with SIGABRT.
         if info::sender(&info).is_none_or(|sender| sender == pid) {
+            if ExitStatus::Signal(signal).is_crash() && self.report_fatal_signal(tid) {
+                return Ok(true);
+            }
             self.report_crash(pid, ExitStatus::Signal(signal));
         }
         forced_signals::die(&mut self.thread(tid).tracee, signal)?;

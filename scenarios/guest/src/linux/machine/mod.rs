@@ -1,5 +1,6 @@
 //! A [`Kernel`] as a [`Machine`].
 
+mod attach;
 mod launch;
 
 use std::path::{Path, PathBuf};
@@ -17,7 +18,7 @@ use crate::linux::tracing::signals::LAST_SIGNAL;
 use crate::model::file::{File, Kind};
 use crate::model::scheduler::Scheduler;
 use crate::network::Addressing;
-use crate::{Command, DATA, Error, Job, Machine, Output, Packet, Tracking};
+use crate::{Attached, Command, DATA, Error, Job, Machine, Output, Packet, Tracking, Waits, WindowSize};
 
 impl Machine for Kernel {
     fn write_file(&mut self, path: &str, content: &[u8]) -> Result<(), Error> {
@@ -92,6 +93,19 @@ impl Machine for Kernel {
         self.detach_all()
     }
 
+    fn waits(&self) -> Result<Waits, Error> {
+        Ok(self.list_waits())
+    }
+
+    fn attach(&mut self, command: &Command, terminal: Option<WindowSize>) -> Result<Attached, Error> {
+        self.attach_job(command, terminal)
+    }
+
+    fn attend(&mut self, attached: &Attached) -> Result<bool, Error> {
+        self.signal_foreground(attached)?;
+        Ok(self.awaits_input(attached))
+    }
+
     fn kill_all(&mut self) -> Result<(), Error> {
         self.main = NO_PROCESS;
         while let Some((&pid, _)) = self.processes.last_key_value() {
@@ -134,8 +148,7 @@ impl Machine for Kernel {
     }
 
     fn spawn(&mut self, command: &Command) -> Result<(), Error> {
-        let options = self.config.container.process.clone();
-        if options.is_init {
+        if self.config.container.process.is_init {
             self.kill_process(INIT)?;
             // Each start of a container has new PID and IPC namespaces.
             if self.processes.is_empty() {
@@ -144,7 +157,7 @@ impl Machine for Kernel {
                 self.sandbox.reboot();
             }
         }
-        (self.main, self.console) = self.start_program(command, None, &options)?;
+        (self.main, self.console) = self.start_program(command)?;
         Ok(())
     }
 

@@ -13,7 +13,7 @@ use super::Player;
 use super::request::{Request, Response};
 use crate::linux::kernel::Kernel;
 use crate::network::Addressing;
-use crate::{Command, Config, Error, Job, Machine, Output, Packet, Process, Tracking};
+use crate::{Attached, Command, Config, Error, Job, Machine, Output, Packet, Process, Tracking, Waits, WindowSize};
 
 /// The recording of the machines of a run that share volumes or sockets.
 #[derive(Default)]
@@ -122,6 +122,20 @@ impl Machine for Recorded {
     fn detach(&mut self) -> Result<Vec<Process>, Error> {
         self.player.borrow_mut().is_cached = false;
         self.with_kernel(Kernel::detach)?
+    }
+
+    fn waits(&self) -> Result<Waits, Error> {
+        self.with_kernel(|kernel| kernel.waits())?
+    }
+
+    fn attach(&mut self, command: &Command, terminal: Option<WindowSize>) -> Result<Attached, Error> {
+        // The recording lacks this job, so it must never roll the machine back.
+        self.player.borrow_mut().abandon();
+        self.with_kernel(|kernel| kernel.attach(command, terminal))?
+    }
+
+    fn attend(&mut self, attached: &Attached) -> Result<bool, Error> {
+        self.with_kernel(|kernel| kernel.attend(attached))?
     }
 
     fn kill_all(&mut self) -> Result<(), Error> {

@@ -8,6 +8,7 @@ pub(super) mod boot;
 pub(super) mod limits;
 mod refusal;
 pub(super) mod root;
+pub(super) mod stdio;
 pub(super) mod tracer;
 
 use std::fs;
@@ -28,6 +29,7 @@ use syscalls::Sysno;
 use self::boot::{Boot, ProcessGuard};
 use self::limits::{ENFORCED, UNLIMITED, of_program, on_host};
 use self::refusal::refusal;
+use self::stdio::{BUFFER_SIZE, HostTerminal, Stdio};
 use self::tracer::Tracer;
 use crate::linux::tracing::memory::to_bytes;
 use crate::linux::tracing::status::Status;
@@ -225,22 +227,21 @@ impl Sandbox {
         while first.inject(Sysno::wait4, &any_child).is_ok_and(|reaped| reaped > 0) {}
     }
 
-    /// Starts a program under a seccomp filter. Returns it stopped in `execve`.
+    /// Starts a program under a seccomp filter. Returns it stopped in `execve`, and its terminal.
     pub(super) fn spawn(
         &mut self,
         command: &Command,
         directory: &str,
         filter: &[u8],
-        has_null_input: bool,
-    ) -> Result<Tracee, Error> {
+        stdio: Stdio,
+    ) -> Result<(Tracee, Option<HostTerminal>), Error> {
         let mut data = Scratch::new(self.scratch);
         let argv = data.add_list(std::iter::once(&command.program).chain(&command.args));
         let env = data.add_list(&command.env);
         let program = self.find_program(command, directory).unwrap_or_else(|| command.program.clone().into());
         let [program, directory] = [path(&program), path(directory)].map(|text| data.add(text));
         let filter = [filter.len() as u64 / 8, data.add(Arg::Data(filter))];
-        let [filter, pipe] = [to_bytes(&filter), vec![0; 8]].map(|bytes| data.add(Arg::Data(&bytes)));
-        let null = data.add(path("/dev/null"));
+        let [filter, buffer] = [to_bytes(&filter), vec![0; BUFFER_SIZE]].map(|bytes| data.add(Arg::Data(&bytes)));
         data.check_size()?;
 
         let boot = self.boot()?;
@@ -251,27 +252,23 @@ impl Sandbox {
             data.store(&child)?;
             child.inject(Sysno::setsid, &[])?;
             child.inject(Sysno::chdir, &[directory])?;
-            // Placeholders for the standard streams.
-            child.inject(Sysno::pipe, &[pipe])?;
-            child.inject(Sysno::dup, &[1])?;
-            if has_null_input {
-                child.inject(Sysno::close, &[0])?;
-                child.inject(Sysno::open, &[null, libc::O_RDWR as u64])?;
-            }
+            let terminal = stdio.open(&mut child, buffer)?;
             child.inject(Sysno::prctl, &[libc::PR_SET_NO_NEW_PRIVS as u64, 1])?;
             let filtered = child.inject(Sysno::seccomp, &[libc::SECCOMP_SET_MODE_FILTER.into(), 0, filter]);
             filtered.map_err(|error| refusal("installing the filter", error))?;
             match child.inject_until_event(Sysno::execve, &[program, argv, env])? {
-                Stop::Exec => Ok(sys::swap_signal_mask(pid, |_| 0)?),
+                Stop::Exec => Ok(sys::swap_signal_mask(pid, |_| 0).map(|_| terminal)?),
                 _ => Err(Error(Errno::from_raw(-child.result()? as i32).desc().to_owned())),
             }
         })();
-        if let Err(error) = started {
-            sys::send_signal(pid, None, libc::SIGKILL)?;
-            child.wait_until_gone()?;
-            return Err(Error(format!("cannot start {}: {error}", command.program)));
+        match started {
+            Ok(terminal) => Ok((child, terminal)),
+            Err(error) => {
+                sys::send_signal(pid, None, libc::SIGKILL)?;
+                child.wait_until_gone()?;
+                Err(Error(format!("cannot start {}: {error}", command.program)))
+            }
         }
-        Ok(child)
     }
 }
 

@@ -231,13 +231,14 @@ impl Kernel {
     }
 
     fn trap(&mut self, tid: Tid) -> Result<(), Error> {
+        let since = self.time.now;
         let thread = self.thread(tid);
         thread.faults = (0, 0);
         let id = thread.tracee.number();
         match Sysno::new(id as usize) {
             Some(number) => {
-                thread.call =
-                    Some(Call::new(tid, thread.process, thread.tracee.memory(), number, thread.tracee.args()));
+                let call = Call::new(tid, thread.process, thread.tracee.memory(), number, thread.tracee.args());
+                thread.call = Some(Call { since, ..call });
             }
             // It is newer than the kernel that guests see.
             None => thread.tracee.finish(-i64::from(ENOSYS.0)),

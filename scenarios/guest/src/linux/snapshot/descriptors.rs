@@ -164,7 +164,7 @@ impl OpenFiles {
             // Closing is not enough while another thread's child shares the descriptor.
             file.unlock()?;
             if is_locked && !self.locked.contains(&file.metadata()?.key()) {
-                return unsupported("a lock that only a mapping holds");
+                return unsupported("a lock that only a mapping holds, as in a JVM without `-XX:-UsePerfData`");
             }
         }
         Ok(())

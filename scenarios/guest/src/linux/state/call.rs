@@ -8,7 +8,7 @@ use syscalls::Sysno;
 use crate::Error;
 use crate::linux::data_directory::PendingSync;
 use crate::linux::tracing::memory::Memory;
-use crate::model::abi::Errno;
+use crate::model::abi::{Errno, Nanos};
 use crate::model::clock::Deadline;
 use crate::model::duplicate::duplicate;
 use crate::model::file::File;
@@ -29,6 +29,8 @@ pub(in crate::linux) struct Call {
     pub(in crate::linux) number: Sysno,
     /// The raw registers, for forwarding and tracing. Handlers get their arguments from the table.
     pub(in crate::linux) args: [u64; 6],
+    /// When the thread made the call.
+    pub(in crate::linux) since: Nanos,
     /// Whether this is a later attempt.
     pub(in crate::linux) retried: bool,
     /// Whether it takes no time and does not let another thread run. Calls that only read the file
@@ -53,8 +55,8 @@ pub(in crate::linux) struct Call {
 }
 
 duplicate! {
-    Call: deep [held] clone [tid, process, memory, number, args, retried, free, deadline, progress, woken, mask,
-        awaited, remainder, announced, sync]
+    Call: deep [held] clone [tid, process, memory, number, args, since, retried, free, deadline, progress, woken,
+        mask, awaited, remainder, announced, sync]
 }
 
 impl Call {
@@ -66,6 +68,7 @@ impl Call {
             memory,
             number,
             args,
+            since: 0,
             retried,
             free,
             deadline,

@@ -9,7 +9,7 @@ use crate::model::scheduler::Tid;
 use crate::{Job, Output};
 
 /// The supervisor empties the pipes at once, so that no write to them blocks.
-const CAPACITY: usize = usize::MAX / 2;
+pub(in crate::linux) const CAPACITY: usize = usize::MAX / 2;
 
 pub(in crate::linux) struct Console {
     pub(in crate::linux) stdin: Writer,
@@ -60,9 +60,11 @@ pub(in crate::linux) struct RunningJob {
     /// Its first process, until that ends.
     pub(in crate::linux) leader: Option<Tid>,
     pub(in crate::linux) console: Console,
+    /// Whether a user has started it to examine the machine.
+    pub(in crate::linux) is_attached: bool,
 }
 
-duplicate!(RunningJob: deep [console] clone [leader]);
+duplicate!(RunningJob: deep [console] clone [leader, is_attached]);
 
 impl RunningJob {
     pub(in crate::linux) fn drain(&mut self, job: Job, flush: bool, outputs: &mut Vec<Output>) -> u64 {

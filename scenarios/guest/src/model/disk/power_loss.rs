@@ -88,7 +88,11 @@ impl Disk {
             count: lost.len(),
             torn: lost.iter().any(|lost| lost.torn),
             promised: lost.iter().filter(|lost| lost.promised).count(),
-            from_startup: lost.iter().filter(|lost| Some(lost.sequence) <= self.startup_end).count(),
+            // The writes that a failed sync has dropped have no sequence number.
+            from_startup: lost
+                .iter()
+                .filter(|lost| (1..=self.startup_end.unwrap_or(0)).contains(&lost.sequence))
+                .count(),
             operations: lost.chunk_by(Lost::is_like).map(describe).collect(),
             unreached: None,
         }

@@ -1,8 +1,13 @@
 //! The state of a connection, as `TCP_INFO` reports it.
 
+use std::net::SocketAddr;
+
+use shaketable_sim::time::Instant;
+
 use super::{ACK_DELAY, Connection, INITIAL_WINDOW, MSS, State, segment_size};
 use crate::model::abi::{MICROSECOND, MILLISECOND, Nanos};
 use crate::model::options::Options;
+use crate::{TcpConnection, TcpState};
 
 pub(in crate::model) const ESTABLISHED: u8 = 1;
 const SYN_SENT: u8 = 2;
@@ -61,6 +66,26 @@ impl Info {
 }
 
 impl Connection {
+    pub(in crate::model) fn describe(&self, local: SocketAddr, peer: SocketAddr, is_server: bool) -> TcpConnection {
+        let state = match self.state {
+            State::SynSent | State::SynReceived => TcpState::Connecting,
+            State::Closed => TcpState::Closed,
+            State::Established if self.orphaned.is_some() => TcpState::Closed,
+            State::Established if self.receiver.is_complete() => TcpState::ClosedByPeer,
+            State::Established => TcpState::Open,
+        };
+        TcpConnection {
+            id: self.id.client,
+            local,
+            peer,
+            is_server,
+            state,
+            last_sent: Instant::nanos(self.counters.last_sent),
+            last_received: Instant::nanos(self.counters.last_received),
+            unread: self.receiver.buffer.len(),
+        }
+    }
+
     pub(in crate::model) fn info(&self, now: Nanos, options: &Options) -> Info {
         let (Connection { sender, receiver, counters, .. }, mss) = (self, segment_size(options));
         let mut info = Info::new(match (self.state, sender.fin, receiver.is_complete()) {

@@ -7,6 +7,7 @@ use syscalls::Sysno::*;
 
 use super::entry::{Entry, Test, call, native, refused, stub};
 use crate::linux::state::call::{Fd, Pointer};
+use crate::linux::tracing::memory::Data::Vector;
 use crate::model::abi::{ENOSYS, EPERM};
 
 const NO_LOCKING: &str = "A machine has no swap, so locks are neither recorded nor limited.";
@@ -35,7 +36,8 @@ pub(super) const MEMORY: &[Entry] = &[
         .partial("Every mapped page is resident."),
     call!(membarrier(command: u32, flags: u32) => membarrier(command, flags))
         .partial("Barriers succeed without registration."),
-    call!(process_vm_readv(target: i32) => copy_process_memory(target)).partial(OWN_PROCESS),
+    call!(process_vm_readv(target: i32, local: Pointer, locals: u64, remote: Pointer, remotes: u64)
+        => read_process_memory(target, Vector(local, locals), Vector(remote, remotes))).partial(OWN_PROCESS),
     call!(process_vm_writev(target: i32) => copy_process_memory(target)).partial(OWN_PROCESS),
     refused(process_madvise, ENOSYS),
     refused(process_mrelease, ENOSYS),

@@ -4,13 +4,17 @@ use nix::libc;
 use syscalls::Sysno;
 
 use crate::linux::kernel::Kernel;
-use crate::linux::state::call::{Call, OK, Outcome, Pointer, Reply, fail};
+use crate::linux::state::call::{Call, OK, Outcome, Pointer, Reply, count, fail};
+use crate::linux::tracing::memory::Data;
 use crate::linux::tracing::sys::PAGE;
 use crate::model::abi::{EINVAL, EPERM, ESRCH};
 use crate::model::scheduler::Tid;
 
 /// All commands of `membarrier` except those for restartable sequences.
 const BARRIERS: u32 = 0x7f;
+
+/// A longer read of another process is partial, which bounds the memory of the supervisor.
+const MAX_COPY: usize = 256 << 20;
 
 impl Kernel {
     /// Returns 0 if a range is mapped. An asynchronous `msync` does nothing but this check.
@@ -60,5 +64,18 @@ impl Kernel {
             Some(_) => fail(EPERM),
             None => fail(ESRCH),
         }
+    }
+
+    /// The supervisor copies for an attached command, so that tools such as py-spy work.
+    pub(super) fn read_process_memory(&mut self, call: &Call, target: Tid, local: Data, remote: Data) -> Reply {
+        let job = self.processes[&call.process].job.and_then(|job| self.jobs.get(&job));
+        let source = self.threads.get(&target).filter(|_| job.is_some_and(|job| job.is_attached));
+        let Some(source) = source.map(|thread| thread.tracee.memory()) else {
+            return self.copy_process_memory(call, target);
+        };
+        let (local, remote) = (call.memory.buffers(local)?, call.memory.buffers(remote)?);
+        let bytes = source.gather(&remote, local.len().min(remote.len()).min(MAX_COPY))?;
+        call.memory.scatter(&local, &bytes)?;
+        count(bytes.len())
     }
 }
