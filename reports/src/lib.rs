@@ -91,8 +91,11 @@ pub use {
     program::{call_program, command, limit_width, line_width},
     results::checks::{Check, CheckResult, Checklist, Stage, Verdicts, not_checked},
     results::evidence::Evidence,
+    results::needed_faults::{FindingDetails, NeededFaults},
     results::properties::{PropertyResult, add_properties_json},
+    results::replay::replayed_json,
     results::{blame::Told, check::Spot, replay::Left, statistics::Statistics, triage},
     text::hunt::hunted_text_with,
+    text::needed_faults::needed_faults_text,
     text::{also_in_lines, brief::FEW, check::wrong, columns, counted, grouped, shrink::headline, visible},
 };

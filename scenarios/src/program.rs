@@ -15,7 +15,7 @@ use shaketable_reports::{Exit, Style, call_program, human, limit_width};
 use shaketable_sim::faults::{FAULTS, FaultType, SCHEDULE};
 
 use crate::cases::case_format;
-use crate::commands::dispatch::{Cli, dispatch, grouped_command, restarts};
+use crate::commands::dispatch::{Cli, dispatch, grouped_command, restarts, without_maelstrom_help};
 use crate::debug::logs;
 use crate::execution::probe::serve_if_probe;
 use crate::guard::{self, Restarts, interrupt};
@@ -180,7 +180,8 @@ impl Program {
         let name: &'static str = called.leak();
         call_program(name.to_owned());
         terminal::width().into_iter().for_each(limit_width);
-        let matches = without_empty_variables(grouped_command()).name(name).bin_name(name).get_matches_from(words);
+        let command = without_maelstrom_help(grouped_command(), &words);
+        let matches = without_empty_variables(command).name(name).bin_name(name).get_matches_from(words);
         let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
         let supervised = || guard::supervise(restarts(&cli.command)?, cli.look.quiet);
         if let Some(code) = serve_if_probe(tables).or_else(supervised) {

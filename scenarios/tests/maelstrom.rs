@@ -159,3 +159,10 @@ fn final_reads_show_whether_a_program_converges() {
     let late = run("no-quiet-time", LOCAL_REGISTER, "lin-kv", &rest.replace("until = \"3s\"", "until = \"7s\""));
     assert_ends(&late, PASS, &["not checked consistency/eventual: the final reads start at 9.6s"]);
 }
+
+#[test]
+fn the_options_of_maelstrom_are_in_the_help_only_with_a_binary() {
+    let has_option = |args: &[&str]| crate::common::shaketable(args).stdout.contains("--node-count");
+    assert!(!has_option(&["run", "--help"]) && !has_option(&["hunt", "--help"]));
+    assert!(has_option(&["run", "--bin", "node", "--help"]));
+}

@@ -10,6 +10,7 @@ mod determinism;
 mod gallery;
 mod generated;
 mod hunt;
+mod json;
 mod layers;
 mod levels;
 mod maelstrom;

@@ -5,7 +5,8 @@ use shaketable_sim::sort::CompactSort;
 use super::coverage::exercised;
 use super::triage;
 use crate::documents::format::{Axis, Cell, Document, Part, Plot, Section, Series, Table, details_that_fit};
-use crate::results::hunt::{Canary, HuntFinding, Hunted, HuntedScenario};
+use crate::results::hunt::{Canary, Finding, Hunted, HuntedScenario};
+use crate::results::needed_faults::FindingDetails;
 use crate::results::triage::Triage;
 use crate::text::hunt::{finding_block, runs, sentence, unusable_runs};
 use crate::text::report_block::Block;
@@ -17,9 +18,9 @@ impl Hunted {
         self.document_with(&[], None)
     }
 
-    /// The same, with the cause of each finding and the sections for triage.
+    /// The same, with the details of each finding and the sections for triage.
     #[doc(hidden)]
-    pub fn document_with(&self, causes: &[&str], triage: Option<&Triage>) -> Document {
+    pub fn document_with(&self, details: &[FindingDetails], triage: Option<&Triage>) -> Document {
         let (tint, found) = sentence(self);
         let simulated =
             self.grounds.iter().fold(shaketable_sim::time::Span::ZERO, |sum, scenario| sum + scenario.simulated);
@@ -30,10 +31,10 @@ impl Hunted {
             fact("strategy", format!("{} from seed {}", self.strategy, self.base)),
             fact("resumes from", self.folder.clone()),
         ];
-        facts.extend(self.canaries.iter().map(|canary| fact("canary", canary_text(canary))));
+        facts.extend(self.shown_canaries().map(|canary| fact("canary", canary_text(canary))));
         facts.splice(0..0, triage.and_then(Triage::counts).map(|counts| fact("failures", counts)));
         let mut sections: Vec<Section> = triage.into_iter().flat_map(triage::sections).collect();
-        sections.extend(finds(self, causes, triage));
+        sections.extend(finds(self, details, triage));
         let captioned: Vec<_> =
             self.grounds.iter().map(|scenario| (scenario.name.clone(), &scenario.coverage)).collect();
         sections.extend(super::evidence::section(&captioned));
@@ -63,8 +64,8 @@ fn canary_text(canary: &Canary) -> String {
 }
 
 /// The violations as a table, unexpected ones first, followed by their details.
-fn finds(hunted: &Hunted, causes: &[&str], triage: Option<&Triage>) -> Option<Section> {
-    let mut findings: Vec<(&HuntFinding, &str)> = hunted.findings(causes).collect();
+fn finds(hunted: &Hunted, details: &[FindingDetails], triage: Option<&Triage>) -> Option<Section> {
+    let mut findings: Vec<Finding<'_>> = hunted.findings(details).collect();
     findings.compact_sort_by_key(|(finding, _)| finding.expected);
     let mut table = Table::new(["violation", "protocol", "#runs", "first found in", "#fewest events", "reproduce"]);
     let untriaged = findings.iter().filter(|(finding, _)| finding.expected || triage.is_none());

@@ -8,6 +8,7 @@ use shaketable_sim::time::Span;
 use super::evidence::Evidence;
 use super::exit::Exit;
 use super::json::numbers;
+use super::needed_faults::FindingDetails;
 use super::properties::add_properties_json;
 use super::summary::{Nondeterminism, Notice};
 use crate::text::grouped;
@@ -117,28 +118,45 @@ pub struct First {
     pub run: u64,
 }
 
+pub(crate) type Finding<'a> = (&'a HuntFinding, &'a FindingDetails);
+
 impl Hunted {
-    /// Pairs each finding with its cause, which may be empty.
-    pub(crate) fn findings<'a>(&'a self, causes: &[&'a str]) -> impl Iterator<Item = (&'a HuntFinding, &'a str)> {
-        self.prey.iter().zip(causes.iter().copied().chain(std::iter::repeat("")))
+    /// Pairs each finding with its details, if it has any.
+    pub(crate) fn findings<'a>(&'a self, details: &'a [FindingDetails]) -> impl Iterator<Item = Finding<'a>> {
+        static NONE: FindingDetails = FindingDetails { cause: String::new(), faults: None, blame: String::new() };
+        self.prey.iter().zip(details.iter().chain(std::iter::repeat(&NONE)))
+    }
+
+    /// Returns the canaries that a reader can act on. Programs have no bugs to plant.
+    pub(crate) fn shown_canaries(&self) -> impl Iterator<Item = &Canary> {
+        self.canaries.iter().filter(|canary| canary.protocol != "program")
     }
 
     /// Like [`hunted_json`], but findings that differ only in their cause share an item.
     #[doc(hidden)]
-    pub fn json_with(&self, causes: &[&str]) -> Value {
-        let all: Vec<_> = self.findings(causes).collect();
+    pub fn json_with(&self, details: &[FindingDetails]) -> Value {
+        let all: Vec<_> = self.findings(details).collect();
         let key = |finding: &HuntFinding| (finding.protocol.clone(), finding.signature.clone(), finding.expected);
-        let merge = |group: &[(&HuntFinding, &str)]| {
+        let with_faults = |(finding, details): Finding<'_>| {
+            let mut json = finding_json(finding);
+            if let Some(faults) = &details.faults {
+                json["faults"] = faults.json();
+            }
+            json
+        };
+        let merge = |group: &[Finding<'_>]| {
             let findings = || group.iter().map(|(finding, _)| *finding);
-            let mut json = finding_json(&HuntFinding {
+            let &(shortest, details) = group.iter().min_by_key(|(finding, _)| finding.events)?;
+            let merged = HuntFinding {
                 runs: findings().map(|finding| finding.runs).sum(),
                 first: findings().filter_map(|finding| finding.first.clone()).min_by_key(|first| first.run),
-                ..findings().min_by_key(|finding| finding.events)?.clone()
-            });
-            if group.iter().any(|(_, cause)| !cause.is_empty()) {
-                json["causes"] = findings().map(finding_json).collect();
-                for (index, (_, cause)) in group.iter().enumerate() {
-                    json["causes"][index]["cause"] = (!cause.is_empty()).then_some(*cause).into();
+                ..shortest.clone()
+            };
+            let mut json = with_faults((&merged, details));
+            if group.iter().any(|(_, details)| !details.cause.is_empty()) {
+                json["causes"] = group.iter().copied().map(with_faults).collect();
+                for (index, (_, FindingDetails { cause, .. })) in group.iter().enumerate() {
+                    json["causes"][index]["cause"] = (!cause.is_empty()).then_some(cause.as_str()).into();
                 }
             }
             Some(json)

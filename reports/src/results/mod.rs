@@ -17,6 +17,7 @@ pub(crate) mod exit;
 pub(crate) mod hunt;
 pub mod json;
 pub(crate) mod kill_matrix;
+pub(crate) mod needed_faults;
 pub(crate) mod nondeterminism;
 pub(crate) mod placement;
 pub(crate) mod properties;

@@ -1,5 +1,6 @@
 //! The result of `replay`: one run, and how it compares with the recorded one.
 
+use serde_json::{Value, json};
 use shaketable_sim::run::{Checkpoint, Verdict};
 use shaketable_sim::time::Instant;
 
@@ -149,6 +150,25 @@ impl Replayed {
             (_, Verdict::AssumptionExceeded(_)) => Exit::NothingTested,
         }
     }
+}
+
+/// The result as JSON. The keys that `regress run` also has mean the same.
+pub fn replayed_json(replayed: &Replayed) -> Value {
+    let past = replayed.recorded.as_ref();
+    json!({
+        "exit": replayed.exit().code(),
+        "name": replayed.scenario,
+        "protocol": replayed.protocol,
+        "seed": replayed.seed,
+        "signature": past.map(|past| &past.signature),
+        "result": replayed.judgement().name().replace(' ', "-"),
+        "verdict": replayed.verdict,
+        "faults": replayed.faults,
+        "digest": format!("{:016x}", replayed.digest),
+        "events": replayed.events,
+        "end": replayed.end,
+        "faithful": past.map(|past| past.faithful.json()),
+    })
 }
 
 /// The signature, without the line number if it is a panic: that changes with every edit above it.

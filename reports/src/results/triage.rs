@@ -12,6 +12,9 @@ use super::checks::{Check, CheckResult};
 const INDEX: &str = "<!-- shaketable-failures ";
 const INDEX_VERSION: &str = "1";
 
+/// The signature of a program's crash.
+const CRASH: &str = "invariant/no-unplanned-exit";
+
 /// The failures, properties and binaries of a sweep or a hunt.
 #[derive(Default)]
 pub struct Triage {
@@ -30,7 +33,7 @@ pub struct FailureKey {
     pub system: String,
     /// The signature of the violation.
     pub signature: String,
-    /// The log line that explains a crash. Empty for other failures.
+    /// The message of a crash or a failed test, or the service that has not recovered, if any.
     pub cause: String,
 }
 
@@ -124,10 +127,14 @@ pub struct Binary {
 }
 
 impl FailureKey {
-    /// A scenario has a longer path if the command ran in a parent directory.
+    /// Returns whether this key of a baseline stands for a failure.
     fn matches(&self, other: &FailureKey) -> bool {
+        // A scenario has a longer path if the command ran in a parent directory.
         let [one, two] = [self, other].map(|key| Path::new(key.system.trim_start_matches("./")));
-        self.signature == other.signature && self.cause == other.cause && (one.ends_with(two) || two.ends_with(one))
+        // Earlier releases recorded a cause only for crashes.
+        let lacks_cause = self.cause.is_empty() && self.signature != CRASH;
+        let has_same_cause = lacks_cause || self.cause == other.cause;
+        self.signature == other.signature && has_same_cause && (one.ends_with(two) || two.ends_with(one))
     }
 
     /// Reads the failures of a report in HTML or Markdown. Returns `None` if it has no list.
@@ -177,7 +184,7 @@ impl Triage {
     /// Returns the failures of earlier reports that did not occur.
     pub(crate) fn absent(&self) -> impl Iterator<Item = &KnownFailure> {
         let reported = self.baseline.iter().flatten().filter(|known| known.source == Source::Report);
-        reported.filter(|known| self.failures.iter().all(|failure| !failure.key.matches(&known.key)))
+        reported.filter(|known| self.failures.iter().all(|failure| !known.key.matches(&failure.key)))
     }
 
     /// Returns `1 new, 0 regressed, 2 known`, if there are failures and a baseline.
@@ -221,6 +228,8 @@ mod tests {
         let own = key("etcd/s.toml", "panic");
         assert!(own.matches(&key("./s.toml", "panic")) && own.matches(&key("/x/etcd/s.toml", "panic")));
         assert!(!own.matches(&key("nats/s.toml", "panic")) && !own.matches(&key("etcd/s.toml", "")));
+        let crash = |cause| FailureKey { signature: CRASH.into(), ..key("s.toml", cause) };
+        assert!(key("s.toml", "").matches(&own) && !crash("").matches(&crash("panic")));
         assert!(!key("raft", "").matches(&key("raft/votes-twice", "")));
     }
 }

@@ -3,7 +3,8 @@
 //! anything at all.
 
 use super::report_block::{Block, add_divergence};
-use crate::results::hunt::{Canary, First, HuntFinding, Hunted, HuntedScenario};
+use crate::results::hunt::{Canary, Finding, First, Hunted, HuntedScenario};
+use crate::results::needed_faults::FindingDetails;
 use crate::results::summary::Notice;
 use crate::text::{Cell, Style, Tint, counted, grouped, long_span, table};
 
@@ -12,13 +13,13 @@ pub fn hunted_text(hunted: &Hunted, style: Style) -> String {
     hunted_text_with(hunted, &[], style)
 }
 
-/// [`hunted_text`], with the cause of each finding.
-pub fn hunted_text_with(hunted: &Hunted, causes: &[&str], style: Style) -> String {
+/// [`hunted_text`], with the details of each finding.
+pub fn hunted_text_with(hunted: &Hunted, details: &[FindingDetails], style: Style) -> String {
     let coverage = hunted.grounds.iter().map(|scenario| (scenario.name.as_str(), &scenario.coverage));
     let mut parts = vec![grounds(hunted, style), super::properties::tables(coverage.clone(), style)];
     parts.retain(|part| !part.is_empty());
     parts.extend(hunted.grounds.iter().flat_map(|scenario| unusable_runs(scenario, style)).map(Block::text));
-    let (expected, unexpected): (Vec<_>, Vec<_>) = hunted.findings(causes).partition(|(finding, _)| finding.expected);
+    let (expected, unexpected): (Vec<_>, Vec<_>) = hunted.findings(details).partition(|(finding, _)| finding.expected);
     parts.extend(expected.into_iter().chain(unexpected).map(|finding| finding_block(finding, style).text()));
     let (tint, found) = sentence(hunted);
     let (found, base, folder) = (style.paint(tint, &found), hunted.base, &hunted.folder);
@@ -28,7 +29,7 @@ pub fn hunted_text_with(hunted: &Hunted, causes: &[&str], style: Style) -> Strin
         hunted.strategy
     );
     let evidence = super::evidence::lines(&coverage.collect::<Vec<_>>(), style);
-    parts.push(evidence + &canaries(&hunted.canaries, style) + &last);
+    parts.push(evidence + &canaries(hunted, style) + &last);
     parts.join("\n")
 }
 
@@ -81,13 +82,16 @@ pub(crate) fn unusable_runs(scenario: &HuntedScenario, style: Style) -> Vec<Bloc
 }
 
 /// The block of a violation.
-pub(crate) fn finding_block((finding, cause): (&HuntFinding, &str), style: Style) -> Block {
+pub(crate) fn finding_block((finding, details): Finding<'_>, style: Style) -> Block {
     let mut block = Block::new(style);
     let (tint, title) = if finding.expected { (Tint::Good, "found, as expected") } else { (Tint::Bad, "found") };
     let of = if finding.protocol == "program" { String::new() } else { format!(" of {}", finding.protocol) };
     block.title(tint, title, &format!("{}{of}", finding.signature));
-    if !cause.is_empty() {
-        block.line("cause", cause);
+    if !details.cause.is_empty() {
+        block.line("cause", &details.cause);
+    }
+    if let Some(faults) = details.faults.as_ref().filter(|_| !finding.expected) {
+        super::needed_faults::add(&mut block, faults, &format!("to find out: {}", details.blame));
     }
     match &finding.first {
         None => block.line("found in", "an existing case that still fails"),
@@ -103,7 +107,7 @@ pub(crate) fn finding_block((finding, cause): (&HuntFinding, &str), style: Style
     block
 }
 
-fn canaries(canaries: &[Canary], style: Style) -> String {
+fn canaries(hunted: &Hunted, style: Style) -> String {
     let told = |canary: &Canary| match &canary.found {
         Some((bug, signature)) => {
             let runs = counted(canary.runs, "run");
@@ -126,7 +130,7 @@ fn canaries(canaries: &[Canary], style: Style) -> String {
             style.paint(Tint::Bad, &text)
         }
     };
-    canaries.iter().map(|canary| told(canary) + "\n").collect()
+    hunted.shown_canaries().map(|canary| told(canary) + "\n").collect()
 }
 
 /// The result in one sentence.

@@ -23,6 +23,7 @@ pub(crate) mod evidence;
 pub(crate) mod failure;
 pub(crate) mod hunt;
 pub(crate) mod lanes;
+pub(crate) mod needed_faults;
 pub(crate) mod properties;
 pub(crate) mod regressions;
 pub(crate) mod replay;

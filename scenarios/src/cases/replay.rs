@@ -12,7 +12,7 @@ use crate::execution::run_once::{Attempt, Repetition, Subject, provenance};
 use crate::registry::AnyService;
 use crate::scenario::case_record::CaseRecord;
 use crate::scenario::{Expected, Scenario};
-use crate::trace::active_faults::faults_of;
+use crate::trace::active_faults::faults_to_show;
 
 /// A replay, compared with the record of its case.
 pub(crate) struct Comparison {
@@ -92,9 +92,7 @@ fn describe(subject: Subject<'_>, run: &Run<AnyService>, deterministic: bool, pa
 
 fn active_faults(scenario: &Scenario, run: &Run<AnyService>) -> Vec<String> {
     match &run.verdict {
-        Verdict::Violation(violation) => {
-            scenario.protocol.node_names.apply_all(&faults_of(violation, run, &scenario.plan))
-        }
+        Verdict::Violation(violation) => faults_to_show(scenario, violation, run),
         _ => Vec::new(),
     }
 }
@@ -192,6 +190,7 @@ mod tests {
         scenario.recorded = Some(CaseRecord {
             seed: 3,
             cause: None,
+            has_minimal_faults: false,
             digest: if matches!(known, Known::Exactly) { run.digest } else { !run.digest },
             version: "0.0.0".to_owned(),
             signature: signature.to_owned(),

@@ -33,7 +33,8 @@ const WORKLOADS: [&str; 10] = [
 pub(crate) struct MaelstromTest {
     /// Test this Maelstrom node instead of scenario files; positional arguments are passed to it
     ///
-    /// The options below are translated into a scenario file in the output directory.
+    /// `--bin FILE --help` lists the other options of `maelstrom test`. They are translated into a
+    /// scenario file in the output directory.
     #[arg(long, value_name = "FILE")]
     pub(crate) bin: Option<PathBuf>,
 

@@ -2,6 +2,7 @@
 
 use clap::builder::FalseyValueParser;
 use clap::{ArgAction, Args, ValueEnum};
+use serde_json::{Map, Value};
 
 use crate::output::progress::Show;
 use crate::output::terminal::When;
@@ -41,12 +42,40 @@ pub(crate) struct Details {
     pub(crate) details: bool,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Debug, Default)]
 pub(crate) enum Format {
     /// Human-readable text
+    #[default]
     Human,
     /// A single JSON object
     Json,
+}
+
+/// The format of a command that had only text in earlier releases. It ignores `SHAKETABLE_FORMAT`,
+/// because scripts that set that variable expect the text.
+#[derive(Args, Clone, Copy, Debug, Default)]
+pub(crate) struct OutputFormat {
+    /// Output format
+    #[arg(long, value_enum, default_value_t)]
+    format: Format,
+}
+
+impl OutputFormat {
+    pub(crate) fn is_json(self) -> bool {
+        self.format == Format::Json
+    }
+
+    /// Returns the text, or the object with the version of its format.
+    pub(crate) fn select(self, text: &str, json: Value) -> String {
+        match (self.format, json) {
+            (Format::Json, Value::Object(fields)) => {
+                let versioned: Value =
+                    [("v".to_owned(), 1.into())].into_iter().chain(fields).collect::<Map<_, _>>().into();
+                format!("{versioned:#}\n")
+            }
+            _ => text.to_owned(),
+        }
+    }
 }
 
 /// Selects one run of a file.

@@ -2,14 +2,15 @@
 
 use std::io;
 use std::num::NonZeroUsize;
-use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use clap::Args;
 use serde_json::Value;
 use shaketable_reports::{
-    Blamed, Exit, Length, Onset, Side, Style, Told, Turn, blamed_json, blamed_text, counted, describe_event,
+    Blamed, Exit, Length, NeededFaults, Onset, Side, Style, Told, Turn, blamed_json, blamed_text, command, counted,
+    describe_event, needed_faults_text,
 };
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict, Violation};
@@ -18,19 +19,25 @@ use shaketable_sim::sorted::Map;
 use shaketable_sim::time::{Instant, Span};
 use shaketable_sim::trace::json::{self, Object};
 
+use super::shrink::OUT;
+use crate::cases::case_format::{render, render_minimal};
 use crate::cli::number::{number, number_in};
 use crate::cli::{Format, Look, Which};
 use crate::execution::run_once::{Attempt, Subject};
 use crate::guard::{self, interrupt};
 use crate::input::selection::ComposeOptions;
 use crate::output::progress::{PAUSE, Show};
+use crate::output::shell::quoted;
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
-use crate::registry::AnyService;
-use crate::scenario::Scenario;
+use crate::registry::{AnyService, RunCost};
 use crate::scenario::files::read;
 use crate::scenario::tables::Tables;
+use crate::scenario::{Scenario, Strategy};
 use crate::search::blame::{Failure, Means, change_points, curve};
 use crate::search::nearest::near;
+use crate::search::necessary::{Reduced, reduce};
+use crate::search::shrink::Budget;
+use crate::sweep::case_store::{Cases, Exhibit};
 use crate::sweep::parallel::threads;
 use crate::trace::active_faults::faults_within;
 
@@ -45,13 +52,13 @@ pub(crate) struct Blame {
     #[command(flatten)]
     pub(crate) which: Which,
 
-    /// Number of continuations to run from each event
-    #[arg(long, default_value_t = 100, value_parser = number_in::<u64>(1..=1_000_000), value_name = "N")]
-    pub(crate) samples: u64,
+    /// Number of continuations to run from each event [default: 100; for programs, 8]
+    #[arg(long, value_parser = number_in::<u64>(1..=1_000_000), value_name = "N")]
+    pub(crate) samples: Option<u64>,
 
-    /// Maximum number of events at which to fork the run
-    #[arg(long, default_value_t = 64, value_parser = number::<usize>, value_name = "N")]
-    pub(crate) points: usize,
+    /// Maximum number of events at which to fork the run [default: 64; for programs, 6]
+    #[arg(long, value_parser = number::<usize>, value_name = "N")]
+    pub(crate) points: Option<usize>,
 
     /// Stop after this time, such as `30s`
     #[arg(long = "for", default_value = "2min", value_name = "TIME")]
@@ -71,6 +78,20 @@ pub(crate) struct Blame {
     pub(crate) compose: ComposeOptions,
 }
 
+/// The default numbers of samples and points. A run of programs takes seconds.
+const EFFORT: (u64, usize) = (100, 64);
+const PROGRAM_EFFORT: (u64, usize) = (8, 6);
+
+/// The number of further seeds with which a fault is tested before it counts as necessary.
+const OTHER_SEEDS: u64 = 3;
+
+/// The faults that a failure of programs needs, and where the run without the others was saved.
+struct Necessity {
+    faults: NeededFaults,
+    reproduce: Option<String>,
+    page: Option<String>,
+}
+
 /// Finds the events that made the failure likely, and prints them.
 ///
 /// # Errors
@@ -78,6 +99,7 @@ pub(crate) struct Blame {
 pub(super) fn blame(args: &Blame, look: &Look, tables: &Tables) -> io::Result<Exit> {
     let color = stderr_style(look.color) == Style::Color;
     let which = args.which;
+    let deadline = guard::deadline(Duration::from_nanos(args.lasting.as_nanos()));
     let failing =
         read(&args.path, tables, color).and_then(|scenario| scenario.by(which.strategy)).and_then(|scenario| {
             let (run, violation) = failing(&scenario, which.seed)?;
@@ -93,12 +115,54 @@ pub(super) fn blame(args: &Blame, look: &Look, tables: &Tables) -> io::Result<Ex
         }
     };
     let stop = interrupt::handle();
-    let report = report(&scenario, &run, &violation, args, look, stop);
+    let is_costly = scenario.protocol.policy.cost == RunCost::Seconds;
+    let (samples, points) = if is_costly { PROGRAM_EFFORT } else { EFFORT };
+    let (samples, points) = (args.samples.unwrap_or(samples), args.points.unwrap_or(points));
+    let means = Means { samples, points, deadline, threads: threads(args.jobs), stop };
+    let style = stdout_style(look.color);
+
+    let necessity = is_costly.then(|| necessity(&scenario, &run, &violation.signature(), means, tables));
+    if let (Some(Necessity { faults, reproduce, page }), Format::Human) = (&necessity, args.format) {
+        let saved = (reproduce.as_deref(), page.as_deref());
+        print(&(needed_faults_text(&violation.signature(), faults, saved, style) + "\n"))?;
+    }
+    let report = report(&scenario, &run, &violation, means, look);
+    let mut json = blamed_json(&report);
+    if let Some(Necessity { faults, reproduce, page }) = &necessity {
+        json["faults"] = faults.json();
+        (json["reproduce"], json["page"]) = (reproduce.clone().into(), page.clone().into());
+    }
     print(&match args.format {
-        Format::Human => blamed_text(&report, stdout_style(look.color)),
-        Format::Json => format!("{:#}\n", blamed_json(&report)),
+        Format::Human => blamed_text(&report, style),
+        Format::Json => format!("{json:#}\n"),
     })?;
-    Ok(report.exit())
+    // The necessary faults are a result even if no time was left for continuations.
+    let has_result = necessity.is_some_and(|necessity| necessity.faults.is_minimal);
+    Ok(if has_result && report.exit() == Exit::Inconclusive { Exit::Stopped } else { report.exit() })
+}
+
+/// Removes the unneeded faults, and saves the resulting case with its page.
+fn necessity(
+    scenario: &Scenario,
+    run: &Run<AnyService>,
+    signature: &str,
+    means: Means<'_>,
+    tables: &Tables,
+) -> Necessity {
+    let budget = Budget { runs: u64::MAX, deadline: means.deadline, threads: means.threads, stop: means.stop };
+    let Reduced { failing, faults, .. } = reduce(scenario, run, OTHER_SEEDS, budget);
+    let is_news = faults.removed > 0 || (faults.is_minimal && !scenario.has_minimal_faults(run));
+    if !is_news || run.applied.is_empty() {
+        return Necessity { faults, reproduce: None, page: None };
+    }
+    let mut cases = Cases::new(Path::new(OUT), if faults.is_minimal { render_minimal } else { render }, *tables);
+    let mut attempt = Attempt { run: failing.run, deterministic: true, abort: None, relies_on_snapshot: false };
+    cases.confirm(&failing.scenario, &mut attempt, signature);
+    let saved = cases.save(&failing.scenario, &attempt.run, signature);
+    let saved = saved.inspect_err(|why| tell(&format!("warning: {why}\n"))).ok();
+    let exhibit = Exhibit { side: Side::Own, signature, seed: attempt.run.seed.0, reproduce: None };
+    let page = saved.as_ref().and_then(|path| cases.draw_one(path, Strategy::File, &exhibit));
+    Necessity { faults, reproduce: saved.map(|path| command(&format!("replay {}", quoted(&path)))), page }
 }
 
 /// Runs the seed. Returns the run and its violation.
@@ -119,25 +183,12 @@ pub(super) fn failing(scenario: &Scenario, seed: Option<u64>) -> Result<(Run<Any
     }
 }
 
-fn report(
-    scenario: &Scenario,
-    run: &Run<AnyService>,
-    violation: &Violation,
-    args: &Blame,
-    look: &Look,
-    stop: &AtomicBool,
-) -> Blamed {
+fn report(scenario: &Scenario, run: &Run<AnyService>, violation: &Violation, means: Means<'_>, look: &Look) -> Blamed {
     let near = near(scenario, violation);
     let subject = Subject { scenario: &near, side: Side::Own };
     let signature = violation.signature();
-    let last = last_event(subject, run, violation.at);
-    let means = Means {
-        samples: args.samples,
-        points: args.points,
-        deadline: guard::deadline(Duration::from_nanos(args.lasting.as_nanos())),
-        threads: threads(args.jobs),
-        stop,
-    };
+    // Finding the last event takes a run.
+    let last = if means.is_spent() { 0 } else { last_event(subject, run, violation.at) };
     let failure = Failure { subject, seed: run.seed, signature: &signature, last };
     let mut reported = std::time::Instant::now();
     let (points, spent) = curve(failure, means, &mut |points| {
@@ -166,7 +217,7 @@ fn report(
         turns,
         signature,
         spent,
-        interrupted: stop.load(Ordering::Relaxed),
+        interrupted: means.stop.load(Ordering::Relaxed),
     }
 }
 
@@ -186,6 +237,9 @@ fn last_event(subject: Subject<'_>, run: &Run<AnyService>, seen_at: Instant) -> 
 
 /// Describes the later event of each turn.
 fn tell_events(subject: Subject<'_>, run: &Run<AnyService>, turns: &[Turn]) -> Vec<(u64, Told)> {
+    if turns.is_empty() {
+        return Vec::new();
+    }
     let mut lines: Map<u64, Option<Value>> = turns.iter().map(|turn| (turn.after.event, None)).collect();
     subject.run_traced(run.seed, &mut |line| {
         if let Some(wanted) = Object::split(line).and_then(|line| lines.get_mut(&line.number("id")?)) {

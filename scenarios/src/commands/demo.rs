@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use clap::Args;
+use serde_json::json;
 use shaketable_reports::{Exit, Side, command, counted, grouped, headline};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Verdict;
@@ -15,7 +16,7 @@ use shaketable_sim::run::Verdict;
 use super::replay::{self, Replay};
 use super::{refuse, shrink};
 use crate::cases::case_format;
-use crate::cli::{Look, Which};
+use crate::cli::{Look, OutputFormat, Which};
 use crate::execution::run_once::{Attempt, Subject};
 use crate::guard::interrupt;
 use crate::output::atomic_file::write_atomic;
@@ -37,6 +38,9 @@ pub(crate) struct Demo {
     /// Output directory for the saved case and its HTML page
     #[arg(long, default_value = "shaketable-out", env = "SHAKETABLE_OUT", value_name = "DIR")]
     pub(crate) out: PathBuf,
+
+    #[command(flatten)]
+    pub(crate) output: OutputFormat,
 }
 
 /// Scenarios that correct protocols survive, with the number of seeds to run of each.
@@ -63,14 +67,21 @@ pub(super) fn demo(args: &Demo, look: &Look, tables: &Tables) -> io::Result<Exit
         return Ok(Exit::Usage);
     }
     let stop = interrupt::handle();
-    print("Correct protocols under node crashes, network partitions and message loss:\n\n")?;
+    // JSON has only the replay of the planted bug.
+    let narrate = |text: &str| if args.output.is_json() { Ok(()) } else { print(text) };
+    narrate("Correct protocols under node crashes, network partitions and message loss:\n\n")?;
     for (path, seeds) in SURVIVED {
-        let exit = survives(Path::new(path), seeds, &args.out, stop, tables)?;
+        let (exit, line) = survives(Path::new(path), seeds, &args.out, stop, tables);
+        if exit == Exit::Pass {
+            narrate(&line)?
+        } else {
+            print(&args.output.select(&line, json!({ "exit": exit.code(), "name": path })))?
+        }
         if exit != Exit::Pass || stop.load(Ordering::Relaxed) {
             return Ok(if stop.load(Ordering::Relaxed) { Exit::Interrupted } else { exit });
         }
     }
-    print("\nRaft with a planted bug: the leader serves reads without confirming its leadership.\n\n")?;
+    narrate("\nRaft with a planted bug: the leader serves reads without confirming its leadership.\n\n")?;
     match catch(&args.out, look, stop, tables) {
         Ok(smallest) => {
             let which = Which { seed: None, strategy: Strategy::File };
@@ -82,21 +93,22 @@ pub(super) fn demo(args: &Demo, look: &Look, tables: &Tables) -> io::Result<Exit
                 page: Some(page.clone()),
                 history: None,
                 break_at: None,
+                output: args.output,
                 compose: Default::default(),
             };
             replay::replay(&args, look, tables)?;
-            print(&next_steps(&args.path, &page))?;
+            narrate(&next_steps(&args.path, &page))?;
             Ok(Exit::Pass)
         }
         Err(wrong) => Ok(refuse(&LoadError::Wrong(wrong))),
     }
 }
 
-/// Runs some seeds of a scenario, and prints a line with the result.
-fn survives(path: &Path, seeds: u64, out: &Path, stop: &AtomicBool, tables: &Tables) -> io::Result<Exit> {
+/// Runs some seeds of a scenario, and returns the result with a line that describes it.
+fn survives(path: &Path, seeds: u64, out: &Path, stop: &AtomicBool, tables: &Tables) -> (Exit, String) {
     let scenario = match read(path, tables, false) {
         Ok(scenario) => scenario,
-        Err(wrong) => return Ok(refuse(&LoadError::Wrong(wrong))),
+        Err(wrong) => return (refuse(&LoadError::Wrong(wrong)), String::new()),
     };
     let mut cases = Cases::new(out, case_format::render, *tables);
     let tasks = [Task::new(&scenario, &Choice::Range(0..seeds))];
@@ -105,11 +117,11 @@ fn survives(path: &Path, seeds: u64, out: &Path, stop: &AtomicBool, tables: &Tab
     let (operations, faults) = (grouped(tested.coverage.completed_ops), grouped(tested.coverage.faults_acted));
     let result = if exit == Exit::Pass { "held" } else { "did not hold" };
     let minutes = tested.simulated.as_nanos() / 60_000_000_000;
-    print(&format!(
+    let line = format!(
         "  {:<7} {seeds} runs, {minutes:>2} min of simulated time, {operations:>7} operations, {faults:>5} faults: {result}\n",
         scenario.protocol.name
-    ))?;
-    Ok(exit)
+    );
+    (exit, line)
 }
 
 /// Finds a run that shows the planted bug, and shrinks it. Returns the path of the smallest case.

@@ -6,13 +6,14 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use clap::Args;
+use serde_json::{Value, json};
 use shaketable_reports::page::annotated_comparison;
-use shaketable_reports::{Exit, Side, Style, command, counted, difference};
+use shaketable_reports::{Difference, Exit, Side, Style, command, counted, difference};
 use shaketable_sim::time::{Instant as SimulatedTime, Span};
 
 use super::blame::failing;
 use crate::cli::number::number;
-use crate::cli::{Look, Which};
+use crate::cli::{Look, OutputFormat, Which};
 use crate::execution::run_once::Subject;
 use crate::guard::interrupt;
 use crate::input::selection::{ComposeOptions, Selection};
@@ -62,6 +63,9 @@ pub(crate) struct Diff {
     /// Write an HTML page that shows both runs side by side to this file
     #[arg(long, value_name = "FILE")]
     pub(crate) page: Option<PathBuf>,
+
+    #[command(flatten)]
+    pub(crate) output: OutputFormat,
 
     #[command(flatten)]
     pub(crate) compose: ComposeOptions,
@@ -136,8 +140,36 @@ pub(super) fn diff(args: &Diff, look: &Look, tables: &Tables) -> io::Result<Exit
         text += &format!("{name}  {}, seed {}: {came}   {}\n", about.protocol, about.seed, run.reproduce);
     }
     text.extend(notes.iter().map(|note| format!("   {note}\n")));
-    print(&format!("{text}\n{}", found.shown(style)))?;
+    let text = format!("{text}\n{}", found.shown(style));
+    let runs = [0, 1].map(|side| side_json([&one, &other][side], &found, side));
+    let (common, shared) = (found.common, &found.shared);
+    let json = json!({
+        "exit": exit.code(),
+        "identical": found.at.is_none(),
+        "common-events": common,
+        "shared": shared,
+        "runs": runs,
+        "notes": notes,
+    });
+    print(&args.output.select(&text, json))?;
     Ok(exit)
+}
+
+/// Describes the first or the second run, and what only it has.
+fn side_json(run: &TracedRun, found: &Difference, side: usize) -> Value {
+    let recording = &run.recording;
+    let event = found.at.and_then(|places| recording.events.get(places[side].0 as usize));
+    let later = found.later.iter().map(|later| json!({ "about": later.about, "outcome": later.sides[side] }));
+    json!({
+        "protocol": recording.about.protocol,
+        "seed": recording.about.seed,
+        "verdict": recording.outcome.as_ref().map(|outcome| &outcome.verdict),
+        "signature": recording.violation().map(|violation| &violation.signature),
+        "reproduce": run.reproduce,
+        "event": event.map(|event| event.number),
+        "differences": found.sides[side],
+        "later": later.collect::<Vec<_>>(),
+    })
 }
 
 /// Finds a failing run, and the nearest one that passes.

@@ -2,8 +2,10 @@
 
 use std::io;
 
+use serde_json::json;
 use shaketable_reports::Exit;
 
+use crate::cli::OutputFormat;
 use crate::output::terminal::{print, tell};
 use crate::scenario::describe;
 use crate::scenario::tables::Tables;
@@ -12,9 +14,9 @@ use crate::scenario::tables::Tables;
 ///
 /// # Errors
 /// If the explanation cannot be printed.
-pub(super) fn explain(name: &str, tables: &Tables) -> io::Result<Exit> {
+pub(super) fn explain(name: &str, output: OutputFormat, tables: &Tables) -> io::Result<Exit> {
     match describe::explain(name, tables) {
-        Ok(text) => print(&text).map(|()| Exit::Pass),
+        Ok(text) => print(&output.select(&text, json!({ "name": name, "text": text }))).map(|()| Exit::Pass),
         Err(unknown) => {
             tell(&format!("error: {unknown}\n"));
             Ok(Exit::Usage)

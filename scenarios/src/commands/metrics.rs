@@ -95,6 +95,8 @@ pub(crate) enum Exposition {
     Prometheus,
     /// A test of your alert rules against this run, for `promtool test rules`
     RuleTest,
+    /// The whole run, as one JSON object
+    Json,
 }
 
 /// Systems whose names of metrics are known.
@@ -245,6 +247,7 @@ fn written(
     match args.format {
         Exposition::Openmetrics => metrics.openmetrics(interval, args.begin.unwrap_or(BEGIN)),
         Exposition::Prometheus => metrics.prometheus(args.at.map_or(metrics.end(), |at| Instant::ZERO + at)),
+        Exposition::Json => metrics.json(interval).map(|json| format!("{json}\n")),
         Exposition::RuleTest => {
             let test = metrics.rule_test(interval, rules, &args.expect)?;
             test.warnings.iter().for_each(|warning| warn(look, warning));

@@ -5,13 +5,14 @@ use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand, ValueEnum};
+use serde_json::json;
 use shaketable_reports::{Exit, Kept, Style, kept_json, kept_text, regressions, regressions_json};
 
 use super::refuse;
 use crate::cases::measure::DEFAULT_RUNS;
 use crate::cases::regress::{self, Accept, Added, REGRESSIONS, Renewed, read_cases, replay_all};
 use crate::cli::number::{number, number_in};
-use crate::cli::{Format, Look};
+use crate::cli::{Format, Look, OutputFormat};
 use crate::guard::interrupt;
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
 use crate::scenario::Scenario;
@@ -40,6 +41,9 @@ pub(crate) enum Regress {
 
         #[command(flatten)]
         measurement: Measurement,
+
+        #[command(flatten)]
+        output: OutputFormat,
     },
     /// List regression cases
     List {
@@ -81,6 +85,9 @@ pub(crate) enum Regress {
 
         #[command(flatten)]
         measurement: Measurement,
+
+        #[command(flatten)]
+        output: OutputFormat,
     },
 }
 
@@ -112,13 +119,15 @@ pub(super) fn regress(what: &Regress, look: &Look, tables: &Tables) -> io::Resul
             .inspect(|cases| cases.iter().for_each(|case| case.warn_of_changed_origin(tables)))
     };
     let done = match what {
-        Regress::Add { case, name, dir, measurement } => {
-            return add(case, dir, name.as_deref(), measurement.runs, tables, color);
+        Regress::Add { case, name, dir, measurement, output } => {
+            let added = read_case(case, tables, color)
+                .and_then(|case| regress::add(&case, dir, name.as_deref(), measurement.runs, tables));
+            return report_addition(added, name.as_deref(), *output);
         }
         Regress::List { paths, format } => read(paths).map(|cases| list(&cases, *format, look)),
         Regress::Run { paths, jobs, format } => read(paths).map(|cases| replay(&cases, threads(*jobs), *format, look)),
-        Regress::Refresh { paths, accept, measurement } => {
-            read(paths).map(|cases| refresh(&cases, *accept, measurement.runs, tables))
+        Regress::Refresh { paths, accept, measurement, output } => {
+            read(paths).map(|cases| refresh(&cases, *accept, measurement.runs, *output, tables))
         }
     };
     done.unwrap_or_else(|trouble| Ok(refuse(&trouble)))
@@ -143,54 +152,75 @@ fn replay(cases: &[Scenario], threads: NonZeroUsize, format: Format, look: &Look
     Ok(done.exit())
 }
 
-fn add(case: &Path, folder: &Path, name: Option<&str>, runs: u64, tables: &Tables, color: bool) -> io::Result<Exit> {
-    let read = read(case, tables, color).and_then(|case| match case.recorded {
-        Some(_) => Ok(case),
-        None => Err(format!("error: {} is not a saved case: it has no [recorded] table\n", case.path.display())),
-    });
-    let read = read.inspect(|case| case.warn_of_changed_origin(tables));
-    match read.and_then(|case| regress::add(&case, folder, name, runs, tables)) {
-        Ok(Added::New(path)) => print(&format!("added {}\n", path.display()))?,
+fn read_case(path: &Path, tables: &Tables, color: bool) -> Result<Scenario, String> {
+    let case = read(path, tables, color)?;
+    if case.recorded.is_none() {
+        return Err(format!("error: {} is not a saved case: it has no [recorded] table\n", case.path.display()));
+    }
+    case.warn_of_changed_origin(tables);
+    Ok(case)
+}
+
+fn report_addition(added: Result<Added, String>, name: Option<&str>, output: OutputFormat) -> io::Result<Exit> {
+    let (text, path, is_new) = match added {
+        Ok(Added::New(path)) => (format!("added {}\n", path.display()), path, true),
         Ok(Added::Known(path)) => {
             let unused = name.map_or(String::new(), |name| format!("; it was not added again as {name}"));
-            print(&format!("an identical regression case already exists: {}{unused}\n", path.display()))?;
+            (format!("an identical regression case already exists: {}{unused}\n", path.display()), path, false)
         }
         Err(why) => {
             tell(&why);
             return Ok(Exit::Usage);
         }
-    }
+    };
+    print(&output.select(&text, json!({ "case": path.display().to_string(), "added": is_new })))?;
     Ok(Exit::Pass)
 }
 
 /// Updates the records of cases as far as `accept` allows, and prints the result for each.
-fn refresh(cases: &[Scenario], accept: Option<Accepted>, runs: u64, tables: &Tables) -> io::Result<Exit> {
+fn refresh(
+    cases: &[Scenario],
+    accept: Option<Accepted>,
+    runs: u64,
+    output: OutputFormat,
+    tables: &Tables,
+) -> io::Result<Exit> {
     let accept = match accept {
         None => Accept::Nothing,
         Some(Accepted::Fixed) => Accept::Fixed,
         Some(Accepted::Diverged) => Accept::Diverged,
     };
-    let mut exit = Exit::Pass;
+    let (mut exit, mut results) = (Exit::Pass, Vec::new());
     for case in cases {
-        let path = case.path.display();
-        match regress::refresh(case, accept, runs, tables) {
-            Ok((_, Renewed::Same)) => print(&format!("up to date: {path}\n"))?,
-            Ok((judged, Renewed::Updated)) => print(&format!("updated: {path}\n  result: {}\n", judged.sentence()))?,
-            Ok((judged, Renewed::Closed)) => {
-                print(&format!("now expects a pass: {path}\n  result: {}\n", judged.sentence()))?
-            }
-            Ok((judged, Renewed::Refused)) => {
-                print(&format!("not updated: {path}\n  result: {}\n", judged.sentence()))?;
-                if let Some(advice) = judged.advice() {
-                    print(&format!("  {advice}\n"))?;
-                }
-                exit = exit.or(judged.exit());
-            }
+        let path = case.path.display().to_string();
+        let (judged, renewed) = match regress::refresh(case, accept, runs, tables) {
+            Ok(refreshed) => refreshed,
             Err(why) => {
                 tell(&why);
                 exit = exit.or(Exit::Usage);
+                results.push(json!({ "name": path, "update": "failed" }));
+                continue;
             }
+        };
+        let (update, mut text) = match renewed {
+            Renewed::Same => ("none", format!("up to date: {path}\n")),
+            Renewed::Updated => ("updated", format!("updated: {path}\n")),
+            Renewed::Closed => ("closed", format!("now expects a pass: {path}\n")),
+            Renewed::Refused => ("refused", format!("not updated: {path}\n")),
+        };
+        if !matches!(renewed, Renewed::Same) {
+            text += &format!("  result: {}\n", judged.sentence());
+        }
+        if matches!(renewed, Renewed::Refused) {
+            text.extend(judged.advice().map(|advice| format!("  {advice}\n")));
+            exit = exit.or(judged.exit());
+        }
+        results.push(json!({ "name": path, "update": update, "result": judged.sentence() }));
+        // Measuring a case can take minutes, so text is printed at once.
+        if !output.is_json() {
+            print(&text)?;
         }
     }
+    print(&output.select("", json!({ "exit": exit.code(), "cases": results })))?;
     Ok(exit)
 }

@@ -8,7 +8,8 @@ use serde_json::json;
 use shaketable_histories::drawn::contradiction;
 use shaketable_histories::export::{export, header};
 use shaketable_reports::{
-    Exit, Judgement, Side, Style, Tint, Verdicts, causal_slice, command, counted, not_checked, replayed, states,
+    Exit, Judgement, Side, Style, Tint, Verdicts, causal_slice, command, counted, not_checked, replayed, replayed_json,
+    states,
 };
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::rng::Seed;
@@ -18,7 +19,7 @@ use super::shrink::OUT;
 use crate::cases::case_format::render;
 use crate::cases::replay::{Comparison, compare};
 use crate::cli::number::number_in;
-use crate::cli::{Look, Which};
+use crate::cli::{Look, OutputFormat, Which};
 use crate::debug::breakpoint::break_at;
 use crate::execution::run_once::Subject;
 use crate::input::selection::ComposeOptions;
@@ -64,8 +65,11 @@ pub(crate) struct Replay {
     /// Stop in the debugger just before this event, such as `57`
     ///
     /// Start the program under gdb or lldb. The seed runs once, and only its verdict is printed.
-    #[arg(long, conflicts_with_all = ["trace", "page", "history"], value_parser = number_in::<u64>(1..=u64::MAX), value_name = "N")]
+    #[arg(long, conflicts_with_all = ["trace", "page", "history", "format"], value_parser = number_in::<u64>(1..=u64::MAX), value_name = "N")]
     pub(crate) break_at: Option<u64>,
+
+    #[command(flatten)]
+    pub(crate) output: OutputFormat,
 
     #[command(flatten)]
     pub(crate) compose: ComposeOptions,
@@ -115,7 +119,7 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
             return Ok(wrong(&format!("error: cannot write {}: {error}\n", path.display())));
         }
     }
-    let told = matches!(run.verdict, Verdict::Violation(_)) && !to_stdout;
+    let told = matches!(run.verdict, Verdict::Violation(_)) && !to_stdout && !args.output.is_json();
     let recorded = (args.page.is_some() || told).then(|| record_with(subject, Seed(seed), Keep::ForPage, tables));
     if let (Some(path), Some(recorded)) = (&args.page, &recorded) {
         let text = recorded.page();
@@ -123,8 +127,15 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
             return Ok(wrong(&format!("error: cannot write {}: {error}\n", path.display())));
         }
     }
+    let json = || {
+        let mut json = replayed_json(&result);
+        json["cause"] = subject.scenario.cause(&run).into();
+        json["minimal-faults"] = scenario.has_minimal_faults(&run).into();
+        json["not-checked"] = gaps(&scenario, &run).into();
+        json
+    };
     if to_stdout {
-        tell(&replayed(&result, stderr_style(look.color)));
+        tell(&args.output.select(&replayed(&result, stderr_style(look.color)), json()));
     } else {
         let style = stdout_style(look.color);
         let picture = recorded.filter(|_| told).map(|run| {
@@ -134,8 +145,10 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
             let states = shown.map(|event| states(recording, event, columns(None), style)).unwrap_or_default();
             [picture, states].into_iter().filter(|part| !part.is_empty()).map(|part| part + "\n").collect::<String>()
         });
-        let gaps = if run.verdict == Verdict::Pass { gaps(&scenario, &run, style) } else { String::new() };
-        print(&format!("{}{gaps}{}", picture.unwrap_or_default(), replayed(&result, style)))?;
+        let label = style.paint(Tint::Doubtful, "not checked");
+        let gaps: String = gaps(&scenario, &run).iter().map(|gap| format!("{label}  {gap}\n")).collect();
+        let text = format!("{}{gaps}{}", picture.unwrap_or_default(), replayed(&result, style));
+        print(&args.output.select(&text, json()))?;
     }
     if let (Some(found), Verdict::Violation(violation)) = (&found, &run.verdict) {
         match Cases::new(Path::new(OUT), render, *tables).save(found, &run, &violation.signature()) {
@@ -172,13 +185,15 @@ fn debug(subject: Subject<'_>, seed: Seed, event: u64) -> io::Result<Exit> {
 }
 
 /// Lists the properties that a passing run has not checked.
-fn gaps(scenario: &Scenario, run: &Run<AnyService>, style: Style) -> String {
+fn gaps(scenario: &Scenario, run: &Run<AnyService>) -> Vec<String> {
+    if run.verdict != Verdict::Pass {
+        return Vec::new();
+    }
     let runs =
         Verdicts { passed: true, violations: Vec::new(), excused: false, served: run.coverage.completed_ops > 0 };
-    let label = style.paint(Tint::Doubtful, "not checked");
     let mut gaps = not_checked(&scenario.checks(), &runs);
     gaps.extend(scenario.plan.disabled_properties().iter().map(|name| format!("{name}: disabled in [check]")));
-    gaps.iter().map(|gap| format!("{label}  {gap}\n")).collect()
+    gaps
 }
 
 /// Writes what the clients saw to a file, or to stdout if the path is `-`.

@@ -5,6 +5,7 @@ use std::fmt;
 use std::path::Path;
 use std::rc::Rc;
 
+use serde_json::{Value, json};
 use shaketable_guest::{FailedCall, FailureCause, Observe};
 use shaketable_sim::id::NodeId;
 use shaketable_sim::protocol::Setting;
@@ -44,6 +45,25 @@ impl Failures {
         self.count += 1;
         self.processes.entry(process).or_default().entry(cause).or_default().insert(subject, self.count);
     }
+
+    /// Returns all subjects, by process and cause.
+    pub(crate) fn json(&self) -> Value {
+        let mut json = json!({});
+        for (process, causes) in &self.processes {
+            for (&cause, subjects) in causes {
+                json[process][label(cause).replace(' ', "-")] = subjects.keys().cloned().collect();
+            }
+        }
+        json
+    }
+}
+
+fn label(cause: FailureCause) -> &'static str {
+    match cause {
+        FailureCause::Refused => "refused calls",
+        FailureCause::Denied => "denied paths",
+        FailureCause::Missing => "missing paths",
+    }
 }
 
 /// Selects what to show. Search paths cause most failures, and the last ones most likely matter.
@@ -63,9 +83,18 @@ fn select(cause: FailureCause, subjects: &Subjects) -> Vec<&String> {
 
 /// Returns whether nearly every process has this failure, and tolerates it.
 fn is_routine(path: &str) -> bool {
-    ["rseq ", "/etc/ld.so.preload", "/nscd/", "/locale", "/glibc-hwcaps/", "selinux", "__pycache__"]
-        .iter()
-        .any(|part| path.contains(part))
+    [
+        "rseq ",
+        "epoll_ctl (EPERM)",
+        "/etc/ld.so.preload",
+        "/nscd/",
+        "/locale",
+        "/glibc-hwcaps/",
+        "selinux",
+        "__pycache__",
+    ]
+    .iter()
+    .any(|part| path.contains(part))
 }
 
 impl fmt::Display for Failures {
@@ -73,11 +102,7 @@ impl fmt::Display for Failures {
         for (process, causes) in &self.processes {
             writeln!(f, "{}", printable(process))?;
             for (&cause, subjects) in causes {
-                let mut label = match cause {
-                    FailureCause::Refused => "refused calls",
-                    FailureCause::Denied => "denied paths",
-                    FailureCause::Missing => "missing paths",
-                };
+                let mut label = label(cause);
                 let shown = select(cause, subjects);
                 let more =
                     (subjects.len() > shown.len()).then(|| format!("and {} earlier", subjects.len() - shown.len()));

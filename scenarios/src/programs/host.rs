@@ -12,6 +12,7 @@ use shaketable_sim::protocol::internal::{DiskCounts, Outages, PowerLoss, Preempt
 use shaketable_sim::rng::Stream;
 use shaketable_sim::time::{Instant, Ppm};
 
+use super::config::Config;
 use super::log::printable;
 use super::overtime::Overtime;
 use super::peers::Peers;
@@ -49,6 +50,10 @@ impl HeadStart {
 pub(super) type Hosts = Rc<RefCell<BTreeMap<NodeId, Weak<Host>>>>;
 
 pub(super) struct Host {
+    pub(super) node: NodeId,
+    pub(super) config: Config,
+    /// How far its wall clock is ahead of its monotonic clock, in wrapping nanoseconds.
+    pub(super) wall_offset: Cell<u64>,
     others: RefCell<Hosts>,
     pub(super) machine: RefCell<Box<dyn Machine>>,
     faults: RefCell<Vec<DiskTrouble>>,
@@ -73,12 +78,15 @@ pub(super) struct Host {
 impl Host {
     pub(super) fn new(
         machine: Box<dyn Machine>,
+        (node, config): (NodeId, &Config),
         head_start: HeadStart,
-        overtime: Overtime,
         peers: Rc<RefCell<Peers>>,
     ) -> Host {
         let (faults, is_set_up, latent, is_corrupted) = Default::default();
         Host {
+            node,
+            config: config.clone(),
+            wall_offset: Cell::new(0),
             others: RefCell::default(),
             machine: RefCell::new(machine),
             peers,
@@ -91,12 +99,12 @@ impl Host {
             preemption: RefCell::default(),
             stalls: Cell::new(0),
             has_completed: Cell::new(false),
-            overtime: RefCell::new(overtime),
+            overtime: RefCell::new(Overtime::new(config, node)),
         }
     }
 
-    pub(super) fn register(self: &Rc<Host>, node: NodeId, hosts: &Hosts) {
-        hosts.borrow_mut().insert(node, Rc::downgrade(self));
+    pub(super) fn register(self: &Rc<Host>, hosts: &Hosts) {
+        hosts.borrow_mut().insert(self.node, Rc::downgrade(self));
         self.others.replace(Rc::clone(hosts));
     }
 

@@ -11,7 +11,7 @@ const TAIL: usize = 12;
 /// How the crash reports of Go, Java and .NET begin.
 const HEADLINES: [&str; 5] = ["panic: ", "fatal error: ", "SIGSEGV: ", "Exception in thread ", "Unhandled exception"];
 
-const HEADING: &str = "the end of its log:";
+pub(super) const HEADING: &str = "the end of its log:";
 
 /// Longer lines are cut.
 const LONGEST_LINE: usize = 1000;
@@ -31,9 +31,9 @@ pub(crate) fn printable(line: &str) -> String {
     start.replace(char::is_control, " ") + if rest.is_empty() { "" } else { "…" }
 }
 
-/// Returns the log lines that [`Log::after`] has put into a report.
-pub(super) fn excerpt(report: &[String]) -> Vec<&str> {
-    report.iter().skip_while(|line| *line != HEADING).skip(1).map_while(|line| line.strip_prefix("  ")).collect()
+/// Returns the indented lines below a heading of a report, such as those of [`Log::after`].
+pub(super) fn excerpt<'a>(report: &'a [String], heading: &str) -> Vec<&'a str> {
+    report.iter().skip_while(|line| *line != heading).skip(1).map_while(|line| line.strip_prefix("  ")).collect()
 }
 
 pub(super) struct Log {

@@ -16,6 +16,7 @@
 //! - `operations` holds the JSON form of the workloads, and their final reads. `revisions` and
 //!   `model_workloads` are only for programs; `checking` has what such workloads share.
 //! - `requests` is the built-in client, which performs operations from templates.
+//! - `diagnosis` explains a failure, and `branch` runs a user's command at any moment of a run.
 //! - `runtime` is the interface to sweeps and searches. It uses `controls` to confirm violations,
 //!   `inputs` and `provenance` to identify the tested system, and
 //!   `host_causes` to explain nondeterminism.
@@ -24,15 +25,16 @@ mod address_changes;
 mod agent;
 mod aims;
 pub(crate) mod boot;
+pub(crate) mod branch;
 mod checking;
 mod config;
 mod container;
 mod controls;
 mod descriptor;
+mod diagnosis;
 mod discovery;
 mod early_exits;
 mod execution_model;
-mod exit_cause;
 mod faults;
 mod guest;
 mod history;

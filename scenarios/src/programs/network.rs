@@ -89,7 +89,11 @@ impl Agent for NetworkAgent {
         let result = match *control {
             Control::Cancel(slot) | Control::Expire(slot) => {
                 self.on_timer(io);
-                self.guest.tests.kill(&self.guest.host, slot, *control == Control::Expire(slot), io)
+                let is_late = *control == Control::Expire(slot);
+                if is_late {
+                    self.guest.note_timeout(slot);
+                }
+                self.guest.tests.kill(&self.guest.host, slot, is_late, io)
             }
             Control::FinishTests => Ok(()),
             _ => self.guest.control(control, io),

@@ -7,15 +7,42 @@ use std::path::{Path, PathBuf};
 use std::rc::{Rc, Weak};
 
 use serde_json::Value;
-use shaketable_guest::{Observe, Output, Process};
+use shaketable_guest::{CrashId, Observe, Output, Process};
 use shaketable_sim::trace::Sink;
 
+use super::branch::Branch;
 use super::history::RecordedHistory;
 use super::host::Host;
 use super::inputs::Input;
 
 thread_local! {
     static OBSERVER: RefCell<Option<State>> = const { RefCell::new(None) };
+    static CRASH_HANDLER: RefCell<Option<CrashHandler>> = const { RefCell::new(None) };
+    static BRANCH_HANDLER: RefCell<Option<BranchHandler>> = const { RefCell::new(None) };
+}
+
+/// Receives the processes of a machine, which are stopped for a debugger.
+pub(crate) type CrashHandler = Box<dyn FnOnce(Result<Vec<Process>, String>)>;
+
+/// Receives the machines of a run that has ended.
+pub(crate) type BranchHandler = Box<dyn FnOnce(Branch)>;
+
+/// Calls `handler` at the [held crash](Observe::held_crash) of the next observed run.
+pub(crate) fn at_held_crash(handler: CrashHandler) {
+    CRASH_HANDLER.set(Some(handler));
+}
+
+/// Calls `handler` when the present run ends.
+pub(crate) fn at_end(handler: BranchHandler) {
+    BRANCH_HANDLER.set(Some(handler));
+}
+
+pub(super) fn take_crash_handler(crash: CrashId) -> Option<CrashHandler> {
+    (wanted().held_crash == Some(crash)).then(|| CRASH_HANDLER.take())?
+}
+
+pub(super) fn take_branch_handler() -> Option<BranchHandler> {
+    BRANCH_HANDLER.take()
 }
 
 #[derive(Default)]

@@ -17,7 +17,7 @@ use shaketable_sim::world::Watch;
 use super::config::Program;
 use super::redaction::Redaction;
 use super::requests::rehearsal;
-use super::{controls, exit_cause, maelstrom, provenance, snapshots, test_commands, trace_names, versions};
+use super::{controls, diagnosis, maelstrom, provenance, snapshots, test_commands, trace_names, versions};
 use crate::registry::{AnyService, Outcome, ProtocolType, Setting};
 use crate::runtime::identity::SystemIdentity;
 use crate::runtime::program::SYNC_STARTUP;
@@ -199,7 +199,7 @@ impl Runtime for Supervised {
     }
 
     fn cause(&self, violation: &Violation) -> Option<String> {
-        exit_cause::of(violation)
+        diagnosis::cause::of(violation)
     }
 
     fn statistics(&self, setting: &Setting<'_>, run: &Run<AnyService>) -> Option<Statistics> {

@@ -24,8 +24,10 @@ pub(crate) struct CaseRecord {
     pub(crate) version: String,
     /// The violation's signature.
     pub(crate) signature: String,
-    /// The log line that explains the crash of a program.
+    /// The text that distinguishes failures of programs with one signature.
     pub(crate) cause: Option<String>,
+    /// Whether experiments have shown that the failure needs each of its faults.
+    pub(crate) has_minimal_faults: bool,
     /// The file of the original scenario, as given on the command line; `None` for cases older than
     /// this key.
     pub(crate) scenario: Option<String>,
@@ -84,6 +86,7 @@ impl CaseRecord {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             signature,
             cause: None,
+            has_minimal_faults: false,
             scenario: None,
             shrunk_from: None,
             provenance: None,

@@ -123,7 +123,15 @@ impl Scenario {
         let advice = Remark::all(RemarkClass::Advice, &run.coverage);
         let needs_new_address = advice.iter().any(|remark| remark.kind == STALE_ADDRESS);
         let fault = needs_clock_fault.then_some("a clock fault").or(needs_new_address.then_some("a changed address"));
-        self.runtime.cause(violation).or(fault.map(str::to_owned))
+        match (fault, self.runtime.cause(violation)) {
+            (Some(fault), Some(message)) => Some(format!("{fault}: {message}")),
+            (fault, message) => message.or(fault.map(str::to_owned)),
+        }
+    }
+
+    /// Returns whether a run is the recorded one, and is known to need each of its faults.
+    pub(crate) fn has_minimal_faults(&self, run: &Run<AnyService>) -> bool {
+        self.recorded.as_ref().is_some_and(|recorded| recorded.has_minimal_faults && recorded.digest == run.digest)
     }
 
     /// Returns the scenario file from which runs of this scenario originate: its own file, or for a

@@ -275,7 +275,8 @@ static RECORDED: &[Param] = &[
         Shape::Count(1, 1_000_000),
         "the version of the execution model of programs; 1 by default",
     ),
-    optional("cause", Shape::Text, "the log line that explains the crash of a program"),
+    optional("cause", Shape::Text, "the message of a crash or a failed test, or the service that did not recover"),
+    optional("minimal-faults", Shape::Flag, "whether experiments have shown that the failure needs each fault"),
     optional("cpu", Shape::Text, "the processor that programs saw"),
     optional(
         "search-seeds",

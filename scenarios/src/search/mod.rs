@@ -3,4 +3,5 @@
 pub(crate) mod blame;
 pub(crate) mod hunt;
 pub(crate) mod nearest;
+pub(crate) mod necessary;
 pub(crate) mod shrink;

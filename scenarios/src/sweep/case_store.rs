@@ -34,7 +34,7 @@ pub(crate) type Render = fn(&Scenario, &Run<AnyService>) -> String;
 /// A store of failing runs.
 pub(crate) struct Cases {
     pub(crate) folder: PathBuf,
-    render: Render,
+    pub(crate) render: Render,
     tables: Tables,
     /// Files written before the last [`settle`](Cases::settle), which later runs do not replace.
     earlier: Vec<PathBuf>,
@@ -112,7 +112,7 @@ impl Cases {
             Side::Own => scenario.clone(),
             Side::Reference => without_bug(scenario),
         };
-        let text = match self.verified_text(&failing, run) {
+        let text = match self.verified_text(self.render, &failing, run) {
             Ok(text) => text,
             Err(trouble) => {
                 self.troubles.push(trouble);
@@ -258,20 +258,21 @@ impl Cases {
     /// # Errors
     /// If it cannot be written, or if the file would not reproduce the run.
     pub(crate) fn save(&self, scenario: &Scenario, run: &Run<AnyService>, signature: &str) -> Result<PathBuf, String> {
-        self.save_with(scenario, run, signature, &|_, _| ())
+        self.save_with(self.render, scenario, run, signature, &|_, _| ())
     }
 
-    /// Like [`save`](Cases::save), but first passes the preferred file name and the text to
-    /// `announce`.
+    /// Like [`save`](Cases::save), but with this format. First passes the preferred file name and
+    /// the text to `announce`.
     pub(crate) fn save_with(
         &self,
+        render: Render,
         scenario: &Scenario,
         run: &Run<AnyService>,
         signature: &str,
         announce: &dyn Fn(&str, &str),
     ) -> Result<PathBuf, String> {
         let name = stem(&scenario.path, Side::Own, signature, run.seed.0);
-        let text = self.verified_text(scenario, run)?;
+        let text = self.verified_text(render, scenario, run)?;
         announce(&format!("{name}.toml"), &text);
         let written = write_anew(&self.folder, &name, &text);
         let cannot = |error| format!("could not save {name} in {}: {error}", self.folder.display());
@@ -282,9 +283,14 @@ impl Cases {
     ///
     /// # Errors
     /// If it does not.
-    pub(crate) fn verified_text(&self, scenario: &Scenario, run: &Run<AnyService>) -> Result<String, String> {
+    pub(crate) fn verified_text(
+        &self,
+        render: Render,
+        scenario: &Scenario,
+        run: &Run<AnyService>,
+    ) -> Result<String, String> {
         let seed = run.seed;
-        let text = (self.render)(scenario, run);
+        let text = render(scenario, run);
         let back = load(&scenario.path, &text, &self.tables).map_err(|wrong| {
             format!("could not save seed {seed} as a case: the generated file does not load: {}", wrong.render(false))
         })?;

@@ -16,7 +16,7 @@ use crate::sweep::case_store::Cases;
 use crate::sweep::causes::{self, CauseCount, Causes};
 use crate::sweep::confirmation::deferred_signature;
 use crate::sweep::counts::{Counts, Part, Terms, ViolatingRun, ViolationGroup};
-use crate::trace::active_faults::faults_of;
+use crate::trace::active_faults::faults_to_show;
 
 /// The runs of one seed.
 pub(crate) struct Trial {
@@ -161,7 +161,7 @@ impl<'a> Tally<'a> {
             at: violation.at,
             events,
             story: violation.story.clone(),
-            faults: self.scenario.protocol.node_names.apply_all(&faults_of(violation, run, &self.scenario.plan)),
+            faults: faults_to_show(self.scenario, violation, run),
             // The expected violation needs no file: the scenario and seed reproduce it as long as
             // the scenario works as intended.
             again: match is_sought {

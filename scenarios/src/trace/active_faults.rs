@@ -8,6 +8,9 @@ use shaketable_sim::sort::CompactSort;
 use shaketable_sim::spec::Spec;
 use shaketable_sim::time::Instant;
 
+use crate::registry::AnyService;
+use crate::scenario::Scenario;
+
 /// Maximum number of faults to show that had ended before.
 const MAX_ENDED: usize = 3;
 
@@ -45,9 +48,35 @@ pub(crate) fn faults_within(from: Instant, to: Instant, applied: &[InjectedFault
     more.into_iter().chain(shown).collect()
 }
 
+/// Returns the faults to show with a violation, with the names of the services.
+pub(crate) fn faults_to_show(scenario: &Scenario, violation: &Violation, run: &Run<AnyService>) -> Vec<String> {
+    let faults = match scenario.protocol.hosted {
+        true => varied_faults(violation.at, &run.applied),
+        false => faults_of(violation, run, &scenario.plan),
+    };
+    scenario.protocol.node_names.apply_all(&faults)
+}
+
+/// Returns the effective faults until a time, because a program can fail long after the cause has
+/// ended. Of too many, repetitions of one fault give way to different ones.
+fn varied_faults(to: Instant, applied: &[InjectedFault]) -> Vec<String> {
+    let effective: Vec<&InjectedFault> = applied.iter().filter(|fault| fault.at <= to && fault.acted > 0).collect();
+    let is_alike = |one: &InjectedFault, other: &InjectedFault| {
+        one.kind == other.kind && one.args.get("node") == other.args.get("node")
+    };
+    let repetitions =
+        |index: usize| effective[index..].iter().filter(|later| is_alike(effective[index], later)).count();
+    let mut shown: Vec<usize> = (0..effective.len()).collect();
+    shown.compact_sort_by_key(|&index| (repetitions(index), std::cmp::Reverse(index)));
+    shown.truncate(MAX_SHOWN);
+    shown.compact_sort();
+    let more = (effective.len() > MAX_SHOWN).then(|| format!("… and {} more", effective.len() - MAX_SHOWN));
+    shown.into_iter().map(|index| told_briefly(effective[index])).chain(more).collect()
+}
+
 /// Returns the faults that matter to a violation: those from [the beginning](Run::began) of what it
 /// is about until it occurred. For a failure to recover, they are those that lasted until the heal.
-pub(crate) fn faults_of<S: Spec>(violation: &Violation, run: &Run<S>, plan: &Plan) -> Vec<String> {
+fn faults_of<S: Spec>(violation: &Violation, run: &Run<S>, plan: &Plan) -> Vec<String> {
     match plan.heal.filter(|heal| violation.check == "liveness" && heal.at <= violation.at) {
         Some(heal) => faults_at_heal(heal.at, violation.at, &run.applied, plan),
         None => faults_within(run.began(violation), violation.came.unwrap_or(violation.at), &run.applied, plan),
@@ -79,6 +108,13 @@ fn is_instantaneous(fault: &InjectedFault, plan: &Plan) -> bool {
 /// Returns all faults, each with its time and as a scenario file would have it.
 pub(crate) fn every_fault(applied: &[InjectedFault]) -> impl Iterator<Item = (Instant, String)> {
     applied.iter().map(|fault| (fault.at, told(fault)))
+}
+
+/// Like [`told`], but without the limit on stopped nodes: the target is already chosen.
+pub(crate) fn told_briefly(fault: &InjectedFault) -> String {
+    let mut fault = fault.clone();
+    fault.args.remove("max-down");
+    told(&fault)
 }
 
 /// Returns a fault as a scenario file would have it.
@@ -186,6 +222,16 @@ mod tests {
         let told = faults_at_heal(millis(100), millis(1_100), &faults, &plan);
         assert_eq!(told[0], "slow-link = { at = \"1ms\" } (ended by 1.1s)");
         assert_eq!(told[MAX_SHOWN..], ["… and 2 more with fewer effects"]);
+    }
+
+    #[test]
+    fn repeated_faults_of_programs_do_not_hide_an_earlier_one() {
+        let mut faults = vec![fault("pause", 1, None, false), fault("loss", 2, None, false)];
+        faults[1].acted = 0;
+        faults.extend((1..=9).map(|at| fault("kill", at * 10, None, false)));
+        let told = varied_faults(millis(100), &faults);
+        assert_eq!(told[..2], ["pause = { at = \"1ms\" }", "kill = { at = \"30ms\" }"]);
+        assert_eq!(told[MAX_SHOWN..], ["… and 2 more"]);
     }
 
     #[test]

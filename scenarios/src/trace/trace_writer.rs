@@ -15,6 +15,8 @@
 //!
 //! - `verdict`, `digest`, `events` and `end`
 //! - `checks`, if programs have reported properties: their results, as in the JSON of a sweep
+//! - `minimal-faults`, if experiments have shown that the violation needs each fault
+//! - `ineffective-faults`, for programs: the `number` of each fault that had no effect
 //! - `history`, if the violation is about operations of clients. Its `story` names these
 //!   operations. If the history is not linearizable, `culprit` is the operation whose result the
 //!   others exclude, and `order` is an order of operations on the same object that explains all
@@ -85,6 +87,14 @@ pub(super) fn footer(subject: Subject<'_>, run: &Run<AnyService>) -> String {
     let check = &subject.scenario.plan.check;
     if let Some(history) = involved(run, Budget { states: check.states, bytes: check.bytes }) {
         footer["history"] = history;
+    }
+    if subject.scenario.has_minimal_faults(run) {
+        footer["minimal-faults"] = true.into();
+    }
+    let ineffective = run.applied.iter().enumerate().filter(|(_, fault)| fault.acted == 0);
+    let ineffective: Vec<usize> = ineffective.map(|(number, _)| number).collect();
+    if subject.scenario.protocol.hosted && !ineffective.is_empty() {
+        footer["ineffective-faults"] = ineffective.into();
     }
     add_properties_json(&mut footer, &run.coverage);
     footer.to_string()

@@ -1,5 +1,6 @@
 //! Metrics as text: OpenMetrics for a whole run, the format of Prometheus for one moment.
 
+use serde_json::{Value, json};
 use shaketable_sim::time::{Instant, Span};
 
 use super::Metrics;
@@ -26,6 +27,24 @@ impl Metrics<'_> {
             return Err(format!("there is nothing to scrape at {at}: the run ends at {}", self.end()));
         }
         Ok(self.exposition(&[at], None))
+    }
+
+    /// Returns all scrapes. A series has a value for each time, or null if its node was down.
+    /// Values are decimal strings, as in the API of Prometheus.
+    ///
+    /// # Errors
+    /// If the interval is too short or too long for the run.
+    #[doc(hidden)]
+    pub fn json(&self, interval: Span) -> Result<Value, String> {
+        let times = self.times(interval)?;
+        let mut series = Vec::new();
+        for scraped in self.families.iter().flat_map(|family| self.scrape(family, &times, Decimal::to_string)) {
+            for (index, name) in scraped.names.iter().enumerate() {
+                let values = scraped.rows.iter().map(|row| row.as_ref().map(|row| row[index].to_string()));
+                series.push(json!({ "name": name, "values": values.collect::<Vec<_>>() }));
+            }
+        }
+        Ok(json!({ "v": 1, "times": times, "series": series }))
     }
 
     /// It is OpenMetrics if there is a `begin`.

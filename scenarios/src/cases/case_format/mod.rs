@@ -32,10 +32,19 @@ pub(crate) struct Larger {
 
 /// Writes `run`, a run of `scenario`, as a case.
 pub(crate) fn render(scenario: &Scenario, run: &Run<AnyService>) -> String {
+    render_with(scenario, run, scenario.has_minimal_faults(run))
+}
+
+/// Writes a run whose failure needs each of its faults.
+pub(crate) fn render_minimal(scenario: &Scenario, run: &Run<AnyService>) -> String {
+    render_with(scenario, run, true)
+}
+
+fn render_with(scenario: &Scenario, run: &Run<AnyService>, has_minimal_faults: bool) -> String {
     let mut text = String::new();
     opening(&mut text, scenario, run);
     body(&mut text, &scenario.drawn(run.seed), run.seed, &run.applied);
-    outcome(&mut text, scenario, run, None);
+    outcome(&mut text, run, &CaseRecord { has_minimal_faults, ..record(scenario, run) });
     text
 }
 
@@ -46,7 +55,7 @@ pub(crate) fn render_smaller(scenario: &Scenario, run: &Run<AnyService>, larger:
     comment(&mut text, &format!("{}, from {}.", larger.headline, larger.path.display()));
     comment(&mut text, &format!("To replay it, pass this file to {}.", replay_command()));
     body(&mut text, scenario, run.seed, &run.applied);
-    outcome(&mut text, scenario, run, Some(larger));
+    outcome(&mut text, run, &CaseRecord { shrunk_from: Some(larger.digest), ..record(scenario, run) });
     text
 }
 
@@ -104,20 +113,23 @@ fn paragraph(text: &mut String, words: &str) {
     wrap(words, 110).iter().for_each(|line| comment(text, line));
 }
 
-fn outcome(text: &mut String, scenario: &Scenario, run: &Run<AnyService>, larger: Option<&Larger>) {
-    let (expects, signature) = match &run.verdict {
-        Verdict::Violation(violation) => (Expects::Violation, violation.signature()),
-        verdict => (Expects::Pass, verdict.to_string()),
+fn record(scenario: &Scenario, run: &Run<AnyService>) -> CaseRecord {
+    let signature = match &run.verdict {
+        Verdict::Violation(violation) => violation.signature(),
+        verdict => verdict.to_string(),
     };
-    let recorded = CaseRecord {
+    CaseRecord {
         cause: scenario.cause(run),
         scenario: Some(scenario.origin()),
         scenario_digest: scenario.origin_digest(),
-        shrunk_from: larger.map(|larger| larger.digest),
         provenance: provenance(scenario, run),
         ..CaseRecord::of(run, signature, &run.applied)
-    };
-    *text += &expect_and_recorded(expects, &recorded);
+    }
+}
+
+fn outcome(text: &mut String, run: &Run<AnyService>, recorded: &CaseRecord) {
+    let expects = if matches!(run.verdict, Verdict::Violation(_)) { Expects::Violation } else { Expects::Pass };
+    *text += &expect_and_recorded(expects, recorded);
 }
 
 /// Returns the tables `[expect]` and `[recorded]`: the expected outcome, and the record of the run.
@@ -146,6 +158,9 @@ pub(crate) fn expect_and_recorded(expects: Expects, recorded: &CaseRecord) -> St
     }
     if let Some(cause) = &recorded.cause {
         args.set("cause", Value::Text(cause.clone()));
+    }
+    if recorded.has_minimal_faults {
+        args.set("minimal-faults", Value::Flag(true));
     }
     if let Some(larger) = shrunk_from {
         args.set("shrunk-from", Value::Text(format!("{larger:016x}")));

@@ -72,6 +72,7 @@ pub(crate) fn add(
         .ok_or_else(|| format!("error: {path} does not fail reproducibly\n"))?;
     let mut new = CaseRecord {
         cause: kept.cause(&run),
+        has_minimal_faults: case.has_minimal_faults(&run),
         scenario: old.scenario.clone(),
         scenario_digest: old.scenario_digest,
         shrunk_from: old.shrunk_from,

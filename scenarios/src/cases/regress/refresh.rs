@@ -66,6 +66,7 @@ pub(crate) fn refresh(case: &Scenario, accept: Accept, runs: u64, tables: &Table
         None => new,
     });
     let mut new = CaseRecord {
+        has_minimal_faults: case.has_minimal_faults(&run),
         cause: case.cause(&run).or_else(|| old.cause.clone()),
         scenario: old.scenario.clone(),
         scenario_digest: case.changed_origin(tables).or(old.scenario_digest),

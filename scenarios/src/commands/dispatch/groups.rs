@@ -1,6 +1,8 @@
 //! The top-level help, which lists the commands in groups. `clap` has only one heading for them.
 
-use clap::{Command, CommandFactory};
+use std::ffi::OsString;
+
+use clap::{Arg, Command, CommandFactory};
 use shaketable_reports::columns::{padded, wrap};
 use shaketable_reports::line_width;
 
@@ -36,6 +38,22 @@ pub(crate) fn grouped_command() -> Command {
     }
     template += &format!("\n{heading}Options:{heading:#}\n{{options}}{{after-help}}");
     command.help_template(template)
+}
+
+/// Hides the options of Maelstrom nodes, unless the command line has `--bin`.
+pub(crate) fn without_maelstrom_help(command: Command, words: &[OsString]) -> Command {
+    if words.iter().any(|word| word == "--bin" || word.as_encoded_bytes().starts_with(b"--bin=")) {
+        return command;
+    }
+    let hide = |command: Command| {
+        let bin = command.get_arguments().find(|option| option.get_id() == "bin");
+        let Some(heading) = bin.and_then(Arg::get_help_heading).map(str::to_owned) else { return command };
+        command.mut_args(|option| {
+            let is_hidden = option.get_help_heading() == Some(&heading) && option.get_id() != "bin";
+            if is_hidden { option.hide(true) } else { option }
+        })
+    };
+    command.mut_subcommands(hide)
 }
 
 fn about(command: &Command, name: &str) -> Option<String> {

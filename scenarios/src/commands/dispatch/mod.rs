@@ -9,7 +9,7 @@ use super::{
     blame, bugs, check, ci, completions, diff, explain, hunt, list, merge, metrics, new, regress, replay, run, schema,
     shrink, trace,
 };
-use crate::cli::Look;
+use crate::cli::{Look, OutputFormat};
 use crate::guard::Restarts;
 use crate::output::own_files;
 use crate::output::terminal::tell;
@@ -29,7 +29,7 @@ mod maelstrom_scenario;
 mod outputs;
 mod overwrite;
 
-pub(crate) use groups::grouped_command;
+pub(crate) use groups::{grouped_command, without_maelstrom_help};
 
 /// Deterministic simulation testing for distributed systems
 #[derive(Parser, Debug)]
@@ -86,7 +86,7 @@ pub(crate) enum Command {
     /// `dot` diagrams of a failing run show only the events that led to the violation.
     Trace(trace::Trace),
     #[cfg(feature = "programs")]
-    /// Boot or replay programs; export files, system calls or packets, or attach gdb
+    /// Boot or replay programs; run a command or gdb at any moment, or export files and packets
     Inspect(inspect::Inspect),
     /// Export a run's metrics for Prometheus, or generate a test for your alert rules
     Metrics(metrics::MetricsArgs),
@@ -108,7 +108,9 @@ pub(crate) enum Command {
         #[command(subcommand)]
         what: regress::Regress,
     },
-    /// Find the events that made a failure likely, and then certain
+    /// Find the faults that a failure needs, and the events that made it likely
+    ///
+    /// For programs, first removes the unneeded faults, and saves the result as a case.
     ///
     /// Forks the failing run at selected events and runs many continuations with different
     /// randomness. The failure probability at an event is the fraction of its continuations that
@@ -134,17 +136,24 @@ pub(crate) enum Command {
     Explain {
         /// Name to explain, such as `crash` or `raft/forgets-vote`
         name: String,
+        #[command(flatten)]
+        output: OutputFormat,
     },
     /// Print the JSON Schema of scenario files
     Schema {
         /// Print the schema for scenarios with `protocol = "program"`
         #[arg(long)]
         program: bool,
+        /// Output format; a schema is always JSON
+        #[arg(long, value_parser = ["json"], default_value = "json")]
+        format: String,
     },
     /// Print a shell completion script
     Completions {
         /// Shell to generate the script for
         shell: clap_complete::Shell,
+        #[command(flatten)]
+        output: OutputFormat,
         /// Also write the manual pages into this directory, for packaging
         #[cfg(feature = "protocols")]
         #[arg(long, hide = true, value_name = "DIR")]
@@ -202,15 +211,15 @@ pub(crate) fn dispatch(mut cli: Cli, tables: Tables) -> Exit {
         Command::Shrink(args) => shrink::shrink(args, &cli.look, &tables),
         Command::Blame(args) => blame::blame(args, &cli.look, &tables),
         Command::List(args) => list::list(args, &cli.look, &tables),
-        Command::Explain { name } => explain::explain(name, &tables),
-        Command::Schema { program } => schema::schema(&tables, *program),
+        Command::Explain { name, output } => explain::explain(name, *output, &tables),
+        Command::Schema { program, .. } => schema::schema(&tables, *program),
         #[cfg(feature = "protocols")]
         Command::Completions { man_pages: Some(directory), .. }
             if !completions::man_pages(Cli::command(), directory) =>
         {
             Ok(Exit::Usage)
         }
-        Command::Completions { shell, .. } => completions::completions(*shell, Cli::command()),
+        Command::Completions { shell, output, .. } => completions::completions(*shell, *output, Cli::command()),
     };
     done.unwrap_or_else(|error: io::Error| {
         tell(&format!("error: cannot write: {error}\n"));

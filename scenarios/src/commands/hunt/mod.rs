@@ -33,7 +33,7 @@ use crate::search::hunt::{Budget, Earlier, Hunt, Identity, Merged, State, Store,
 use crate::sweep::case_store::Cases;
 use crate::sweep::parallel::threads;
 use crate::triage::{Baseline, Collector};
-use results::{canaries, grounds, prey, span, write_pages};
+use results::{canaries, details, grounds, prey, span, write_pages};
 
 #[derive(Args, Debug)]
 pub(crate) struct HuntArgs {
@@ -277,7 +277,7 @@ fn run(
     let kept = hunt.run(&budget, |state| progress.say(|elapsed| progress_line(state, before, elapsed, lasting)));
     progress.finish();
     warn(&hunt.troubles);
-    let (yields, branches) = (hunt.yields.json(), hunt.branches());
+    let (yields, branches, removal_time) = (hunt.yields.json(), hunt.branches(), hunt.reductions.elapsed);
     let (state, clocks) = hunt.done();
     if let Some(changes) = state.changes(&scenarios) {
         tell(&format!(
@@ -297,23 +297,25 @@ fn run(
         canaries: canaries(&scenarios, &state),
         prey: state.finds.iter().zip(pages).map(|(find, page)| prey(find, &folder, search.strategy(), page)).collect(),
     };
-    let causes: Vec<&str> = state.finds.iter().map(|find| find.cause.as_str()).collect();
-    let document = || done.document_with(&causes, Some(&collector.hunt(&done, &state, &scenarios, &branches)));
+    let details: Vec<_> = state.finds.iter().map(|find| details(find, &folder, search.strategy())).collect();
+    let document = || done.document_with(&details, Some(&collector.hunt(&done, &state, &scenarios, &branches)));
     let written = output.report.write(document);
     let generated = scenarios.iter().zip(&state.lanes).filter(|(scenario, _)| scenario.samples_mechanisms());
     let unreached: Vec<Unreached> = generated.map(|(scenario, lane)| Unreached::new(scenario, lane)).collect();
     print(&match output.format {
         Format::Human => {
-            let mut text = hunted_text_with(&done, &causes, stdout_style(look.color));
+            let mut text = hunted_text_with(&done, &details, stdout_style(look.color));
             // The last paragraph has the canaries and the result.
             let last = text.rfind("\n\n").map_or(0, |index| index + 2);
             text.insert_str(last, &unreached.iter().map(Unreached::text).collect::<String>());
             text
         }
         Format::Json => {
-            let mut json = done.json_with(&causes);
+            let mut json = done.json_with(&details);
             if let Some((now, before)) = executions().zip(executed) {
                 json["speed"]["executions"] = (now - before).into();
+                json["speed"]["removal-ms"] = (span(removal_time).as_nanos() / 1_000_000).into();
+                json["speed"]["removal-runs"] = state.removal_runs.into();
             }
             for (index, lane) in state.lanes.iter().enumerate() {
                 if let Some(pass) = lane.sites.json() {

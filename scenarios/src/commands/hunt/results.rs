@@ -3,7 +3,9 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use shaketable_reports::{Canary, First, HuntFinding, HuntedScenario, Nondeterminism, Notice, Side, Split, command};
+use shaketable_reports::{
+    Canary, FindingDetails, First, HuntFinding, HuntedScenario, Nondeterminism, Notice, Side, Split, command,
+};
 use shaketable_sim::time::Span;
 
 use crate::execution::reproduce::from_seed;
@@ -87,14 +89,24 @@ fn first(first: &hunt::First) -> First {
     First { scenario: first.scenario.clone(), seed: first.seed, run: first.run }
 }
 
-pub(super) fn prey(find: &hunt::Find, folder: &Path, strategy: Strategy, page: Option<String>) -> HuntFinding {
+/// Returns the command line that applies a command to the saved run.
+fn command_for(name: &str, find: &hunt::Find, folder: &Path, strategy: Strategy) -> String {
     let (file, seed): (PathBuf, String) = match &find.kept.evidence {
         Evidence::Case(name) => (folder.join(name), String::new()),
         Evidence::Seed(scenario) => {
             (PathBuf::from(scenario), format!(" --seed {}{}", find.kept.seed, strategy.option()))
         }
     };
-    let command = |name: &str| command(&format!("{name} {}{seed}", Selection::of(&file).arguments()));
+    command(&format!("{name} {}{seed}", Selection::of(&file).arguments()))
+}
+
+pub(super) fn details(find: &hunt::Find, folder: &Path, strategy: Strategy) -> FindingDetails {
+    let blame = command_for("blame", find, folder, strategy);
+    FindingDetails { cause: find.cause.clone(), faults: find.kept.faults.clone(), blame }
+}
+
+pub(super) fn prey(find: &hunt::Find, folder: &Path, strategy: Strategy, page: Option<String>) -> HuntFinding {
+    let command = |name: &str| command_for(name, find, folder, strategy);
     HuntFinding {
         protocol: find.protocol.clone(),
         signature: find.signature.clone(),

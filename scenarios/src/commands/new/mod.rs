@@ -5,8 +5,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use serde_json::json;
 use shaketable_reports::{Exit, command};
 
+use crate::cli::OutputFormat;
 use crate::output::destination::create_folder;
 use crate::output::terminal::{print, tell};
 
@@ -24,6 +26,9 @@ pub(crate) struct New {
     /// Generate scenarios for an unmodified program instead of a crate
     #[arg(long, conflicts_with = "source")]
     pub(crate) program: bool,
+
+    #[command(flatten)]
+    pub(crate) output: OutputFormat,
 }
 
 mod source;
@@ -66,6 +71,11 @@ pub(super) fn new(args: &New) -> io::Result<Exit> {
     if args.path.exists() {
         return wrong(format!("{} already exists", args.path.display()));
     }
+    let report = |text: String, files: &[(&str, &str)]| {
+        let files: Vec<&str> = files.iter().map(|(file, _)| *file).collect();
+        let json = json!({ "directory": args.path.display().to_string(), "files": files });
+        print(&args.output.select(&text, json)).map(|()| Exit::Pass)
+    };
     if args.program {
         for (file, text) in PROGRAM_FILES {
             if let Err(error) = write(&args.path.join(file), text) {
@@ -73,15 +83,15 @@ pub(super) fn new(args: &New) -> io::Result<Exit> {
             }
         }
         let step = |verb, file| command(&format!("{verb} {}", crate::output::shell::quoted(&args.path.join(file))));
-        print(&format!(
+        let text = format!(
             "Created {name} with a small server, and scenarios whose operations are templates. These commands show \
              the requests, pass, and find a stale read:\n\n  {}\n  {}\n  {}\n\n\
              To test a client library as well, start from client.toml and client.py.\n",
             step("inspect --operations", "faults.toml"),
             step("run", "faults.toml"),
             step("run", "stale-cache.toml")
-        ))?;
-        return Ok(Exit::Pass);
+        );
+        return report(text, &PROGRAM_FILES);
     }
     let source = match source::dependency(args.source.as_deref()) {
         Ok(source) => source,
@@ -95,13 +105,13 @@ pub(super) fn new(args: &New) -> io::Result<Exit> {
             return wrong(format!("cannot write {}: {error}", args.path.join(file).display()));
         }
     }
-    print(&format!(
+    let text = format!(
         "Created {}. Its server is in src/lib.rs and has a planted bug. To see the bug lose a write:\n\n  cd {}\n  \
          cargo run -- replay scenarios/hasty.toml --seed 0\n",
         name,
         crate::output::shell::quoted(&args.path)
-    ))?;
-    Ok(Exit::Pass)
+    );
+    report(text, &FILES)
 }
 
 fn write(path: &PathBuf, text: &str) -> io::Result<()> {

@@ -4,7 +4,9 @@ use std::net::Ipv4Addr;
 
 use shaketable_guest::{Error, ExitStatus, Packet};
 use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::{ApplicationFault, FaultHandler, ProgramEvent};
+use shaketable_sim::protocol::internal::{ApplicationFault, FaultHandler, FinalState, ProgramEvent};
+use shaketable_sim::run::Verdict;
+use shaketable_sim::time::Instant;
 
 use super::life_cycle::MIN_BACKOFF;
 use super::{Cluster, Guest};
@@ -23,6 +25,10 @@ impl FaultHandler for Cluster {
 
     fn machines_to_wake(&self) -> Vec<NodeId> {
         self.faults.borrow().machines_with_tasks().collect()
+    }
+
+    fn explain(&self, verdict: &mut Verdict, end: Instant, machines: &[FinalState]) {
+        self.on_end(verdict, end, machines);
     }
 }
 

@@ -1,6 +1,7 @@
 //! A program on its machine, from one boot to the next crash.
 
 mod dependencies;
+mod evidence;
 mod faults;
 mod health;
 mod life_cycle;
@@ -24,11 +25,11 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::time::{Instant, Span};
 
 use super::config::{CommandLine, Config};
+use super::diagnosis::Evidence;
 use super::faults::Faults;
 use super::host::{HeadStart, Host, Hosts};
 use super::io::{Action, Io};
 use super::log::{Log, printable};
-use super::overtime::Overtime;
 use super::peers::Peers;
 use super::probes::Probes;
 use super::properties::is_sdk_banner;
@@ -55,6 +56,7 @@ pub(super) struct Cluster {
     pub(super) peers: Rc<RefCell<Peers>>,
     pub(super) ledger: RefCell<Ledger>,
     pub(super) faults: RefCell<Faults>,
+    evidence: RefCell<Evidence>,
     /// Each guest keeps the volumes of its run alive.
     volumes: RefCell<Weak<SharedVolumes>>,
     /// Empty unless a start-up precedes time 0.
@@ -70,6 +72,7 @@ impl Cluster {
         self.peers.take();
         self.ledger.take();
         self.faults.take();
+        self.evidence.take();
         self.hosts.take();
         self.volumes.take();
         self.setup_writer.take();
@@ -143,11 +146,11 @@ impl Guest {
             None => {
                 let machine = snapshots::create_machine(|| volumes.create(config.hardware(me), rng.clone()))?;
                 let head_start = cluster.head_starts.borrow().get(&me).copied().unwrap_or_default();
-                Rc::new(Host::new(machine, head_start, Overtime::new(config, me), Rc::clone(&cluster.peers)))
+                Rc::new(Host::new(machine, (me, config), head_start, Rc::clone(&cluster.peers)))
             }
         };
         cluster.machines.borrow_mut().remove(&me);
-        host.register(me, &cluster.hosts);
+        host.register(&cluster.hosts);
         cluster.faults.borrow_mut().on_boot(me);
         observer::note_host(config.name(me), &host);
         let now = host.head_start.get().apply(io.monotonic);
@@ -210,6 +213,7 @@ impl Guest {
         self.now = head_start.apply(io.monotonic);
         let offset = Span::secs(self.config.program.start_date.unix_seconds() - CLOCK_START_SECONDS);
         let wall = (self.now + offset).as_nanos().saturating_add_signed(io.clock_step);
+        self.host.wall_offset.set(wall.wrapping_sub(self.now.as_nanos()));
         self.host.machine.borrow_mut().set_time(self.now, Span::nanos(wall));
         self.cluster.peers.borrow_mut().set_clock_step(self.me, io.clock_step);
     }
@@ -359,6 +363,7 @@ impl Guest {
                 }
                 Output::Record { file, line, job } => self.on_record(&file, &line, job, io),
                 Output::Crashed { description, job } => self.on_child_crash(&printable(&description), job, io),
+                Output::FatalSignal(crash) => self.on_fatal_signal(*crash, io),
                 Output::LookupFailed(address) => self.on_failed_lookup(address, io),
                 Output::Failed(call) => io.actions.push(Action::Failed(call)),
                 Output::Spinning(process) => {

@@ -23,6 +23,10 @@ use crate::programs::printable;
 const HEAD: usize = 10;
 const TAIL: usize = 50;
 
+/// The parts of a failure's description by which its cause is found.
+pub(in crate::programs) const OUTPUT_HEADING: &str = "its output:";
+pub(in crate::programs) const TIMED_OUT: &str = "did not end within";
+
 /// The interval at which a postponed command's file is looked for.
 const RETRY: Span = Span::millis(100);
 
@@ -65,7 +69,7 @@ impl Running {
         if self.omitted > 0 {
             lines.insert(HEAD, format!("… (the trace has {} more)", self.omitted));
         }
-        let heading = if lines.is_empty() { "it has no output" } else { "its output:" };
+        let heading = if lines.is_empty() { "it has no output" } else { OUTPUT_HEADING };
         lines.iter().fold(format!("{}\n{heading}", self.summary(what)), |story, line| format!("{story}\n  {line}"))
     }
 
@@ -218,6 +222,11 @@ impl Jobs {
         self.running.values().next().map(|running| running.story("did not end"))
     }
 
+    pub(in crate::programs) fn job_in(&self, slot: ClientId) -> Option<Job> {
+        let found = self.running.iter().find(|(_, running)| running.request.is_some_and(|id| id.op.client == slot));
+        found.map(|(&job, _)| job)
+    }
+
     /// Kills the command in a slot. It counts only if it `is_late`.
     pub(in crate::programs) fn kill(
         &mut self,
@@ -230,19 +239,18 @@ impl Jobs {
             let why = format!("the command `{command}` was not installed again after a fault; add it to the image");
             io.actions.push(Action::Respond(id, json!(is_late.then_some(Ending::Unfinished(why)))));
         }
-        let found = self.running.iter().find(|(_, running)| running.request.is_some_and(|id| id.op.client == slot));
-        let Some((job, running)) = found.map(|(&job, _)| job).and_then(|job| self.running.remove_entry(&job)) else {
+        let Some((job, running)) = self.job_in(slot).and_then(|job| self.running.remove_entry(&job)) else {
             return Ok(());
         };
         match tests(&running.config).within {
             _ if !is_late => running.end("was killed for an `eventually_` command", None, io),
-            Some(within) => running.end(&format!("did not end within {within} of the heal"), Some(Ending::Failed), io),
+            Some(within) => running.end(&format!("{TIMED_OUT} {within} of the heal"), Some(Ending::Failed), io),
             None => {
                 let limit = match tests(&running.config).is_patient {
                     true => "the default time limit".to_owned(),
                     false => format!("{DEFAULT_WITHIN} of the heal"),
                 };
-                let what = format!("did not end within {limit}; set `within` in [program.test]");
+                let what = format!("{TIMED_OUT} {limit}; set `within` in [program.test]");
                 let ending = Ending::Unfinished(running.story(&what));
                 running.end(&what, Some(ending), io);
             }

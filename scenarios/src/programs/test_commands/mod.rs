@@ -24,7 +24,7 @@ use super::io::Action;
 use crate::runtime::Driver;
 
 pub(super) use completion::add_remarks;
-pub(super) use jobs::Jobs;
+pub(super) use jobs::{Jobs, OUTPUT_HEADING, TIMED_OUT};
 pub(super) use operation::Start;
 pub(super) use protocol::{protocol, workload};
 

@@ -128,6 +128,7 @@ impl Parser<'_> {
             version,
             signature,
             cause,
+            has_minimal_faults: args.get("minimal-faults") == Some(&Value::Flag(true)),
             scenario,
             shrunk_from,
             meaning,

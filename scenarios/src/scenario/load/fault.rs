@@ -11,6 +11,7 @@ use shaketable_sim::time::{Instant, Span};
 use super::sections::Sections;
 use super::{Parser, span};
 use crate::runtime::search_keys::has_crash_sites;
+use crate::scenario::render::TARGET_KEYS;
 
 /// The keys that say when a fault is injected. Each fault has exactly one of them, except that
 /// `when` may be combined with `after` or `on-message`.
@@ -80,6 +81,11 @@ impl Parser<'_> {
         {
             let groups = entries.iter_mut().filter(|entry| entry.key == "groups");
             groups.for_each(|groups| resolve_services(&mut groups.value, sections));
+            if self.root.get("recorded").is_some() {
+                let targets =
+                    entries.iter_mut().filter(|entry| entry.key != "groups" && TARGET_KEYS.contains(&&*entry.key));
+                targets.for_each(|target| resolve_nodes(&mut target.value, sections));
+            }
         }
         let args = self.table_naming(kind.name, &[kind.params, SCHEDULE], &written, &own);
         self.validate_endpoints(kind.params, raw, sections);
@@ -302,6 +308,21 @@ fn with_position_of_key(entry: &Entry) -> Raw {
     match &entry.value.kind {
         RawKind::Table(_) => Raw { at: entry.at.clone(), ..entry.value.clone() },
         _ => entry.value.clone(),
+    }
+}
+
+/// Replaces the names of nodes by their ids. A case must inject exactly the recorded fault, whereas
+/// the name of a group would be a random choice, even of one node.
+fn resolve_nodes(target: &mut Raw, sections: &Sections) {
+    let names = sections.protocol.map_or(&[][..], |protocol| protocol.node_names.0);
+    match &mut target.kind {
+        RawKind::List(items) => items.iter_mut().for_each(|item| resolve_nodes(item, sections)),
+        RawKind::Text(name) => {
+            if let Some(index) = names.iter().position(|known| known == name) {
+                *name = NodeId::at(index).to_string();
+            }
+        }
+        _ => {}
     }
 }
 

@@ -13,6 +13,9 @@ use crate::runtime::Driver;
 use crate::scenario::{Scenario, Strategy};
 use sections::{heal_args, host_limit_args, network_args, sections, since_start};
 
+/// The keys of faults whose values name nodes.
+pub(super) const TARGET_KEYS: [&str; 4] = ["node", "from", "to", "groups"];
+
 /// Writes what a seed draws before its run: the duration, the network, the protocol's parameters,
 /// the heal, and the planned faults.
 pub(crate) fn render_drawn(scenario: &Scenario, seed: Seed) -> String {
@@ -40,7 +43,7 @@ pub(crate) fn render_drawn(scenario: &Scenario, seed: Seed) -> String {
     drawn.plan.heal.iter().for_each(|heal| table(&mut text, "heal", &heal_args(heal)));
     for fault in &drawn.plan.faults {
         text += "\n[[fault]]\n";
-        keys(&mut text, &Args::new(vec![(fault.kind.name, Value::Table(non_default_args(fault)))]));
+        text += &fault_line(&drawn, fault.kind.name, &non_default_args(fault));
     }
     text
 }
@@ -96,7 +99,7 @@ pub(crate) fn body(text: &mut String, scenario: &Scenario, seed: Seed, faults: &
             script(text, scenario);
         }
     }
-    faults.iter().for_each(|applied| fault(text, applied));
+    faults.iter().for_each(|applied| fault(text, scenario, applied));
 }
 
 /// Writes the script with one operation per line, because there may be hundreds.
@@ -116,7 +119,20 @@ pub(crate) fn comment(text: &mut String, line: &str) {
     *text += "\n";
 }
 
-fn fault(text: &mut String, applied: &InjectedFault) {
+/// Returns the line of a fault, with the names of the services that it targets.
+fn fault_line(scenario: &Scenario, kind: &str, args: &Args) -> String {
+    let names = scenario.protocol.node_names;
+    let entry = |(key, value): (&str, &Value)| match TARGET_KEYS.contains(&key) {
+        true => format!("{key} = {}", names.apply(&value.to_string())),
+        false => format!("{key} = {value}"),
+    };
+    match names.0.is_empty() {
+        true => format!("{kind} = {}\n", Value::Table(args.clone())),
+        false => format!("{kind} = {{ {} }}\n", args.iter().map(entry).collect::<Vec<_>>().join(", ")),
+    }
+}
+
+fn fault(text: &mut String, scenario: &Scenario, applied: &InjectedFault) {
     let mut args = applied.args.clone();
     args.set("at", Value::Span(since_start(applied.at)));
     if let Some(lasting) = applied.lasting {
@@ -126,7 +142,7 @@ fn fault(text: &mut String, applied: &InjectedFault) {
         args.set("permanent", Value::Flag(true));
     }
     *text += "\n[[fault]]\n";
-    keys(text, &Args::new(vec![(applied.kind, Value::Table(args))]));
+    *text += &fault_line(scenario, applied.kind, &args);
 }
 
 pub(crate) fn table(text: &mut String, name: &str, args: &Args) {

@@ -48,7 +48,7 @@ pub(crate) struct Means<'a> {
 }
 
 impl Means<'_> {
-    fn is_spent(&self) -> bool {
+    pub(crate) fn is_spent(&self) -> bool {
         self.stop.load(Ordering::Relaxed) || self.deadline.is_some_and(|deadline| WallClock::now() >= deadline)
     }
 }
@@ -73,11 +73,13 @@ pub(crate) fn curve(failure: Failure<'_>, means: Means<'_>, told: &mut dyn FnMut
     // Measure both ends first, so that there is a result however soon time runs out.
     let ends = vec![0, failure.last];
     let mut next = ends.clone();
+    // With few points, a third of them is left for locating a change.
+    let parts = if means.points as u64 > GRID { GRID } else { (means.points as u64 * 2 / 3).saturating_sub(1).max(1) };
     while !next.is_empty() && !means.is_spent() {
         measure(&mut curve, &next, failure, means);
         told(curve.len());
         next = match next {
-            next if next == ends => (1..GRID).map(|part| failure.last * part / GRID).collect(),
+            next if next == ends => (1..parts).map(|part| failure.last * part / parts).collect(),
             _ if curve.len() < means.points => change_points::next(&curve).into_iter().collect(),
             _ => Vec::new(),
         };
@@ -107,7 +109,8 @@ fn measure(curve: &mut Curve, events: &[u64], failure: Failure<'_>, means: Means
             let mut point = None;
             subject.fork(seed, event, |moment, rest| {
                 let mut seen = Point { event, at: moment.at, failing: 0, undecided: 0, of: 0 };
-                for place in places.clone() {
+                // One continuation of programs can take longer than a block of others.
+                for place in places.clone().take_while(|_| !means.is_spent()) {
                     let other = seed.stream(format_args!("future {place} of event {event}")).next();
                     let run = rest(Some(Seed(other)));
                     seen.of += 1;
@@ -119,7 +122,8 @@ fn measure(curve: &mut Curve, events: &[u64], failure: Failure<'_>, means: Means
             point.expect("a fork hands its moment over")
         },
         |_, seen: Point| {
-            let point = match so_far {
+            // The deadline may have left the previous event incomplete.
+            let point = match so_far.filter(|before| before.event == seen.event) {
                 None => seen,
                 Some(before) => Point {
                     failing: before.failing + seen.failing,

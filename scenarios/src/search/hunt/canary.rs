@@ -89,7 +89,7 @@ impl Hunt<'_> {
             !matches!(&without.verdict, Verdict::Violation(other) if other.signature() == violation.signature());
         if shows_itself
             && attempt.deterministic
-            && self.cases.verified_text(&with_bug(scenario, bug), &attempt.run).is_ok()
+            && self.cases.verified_text(self.cases.render, &with_bug(scenario, bug), &attempt.run).is_ok()
         {
             canary.found = Some((bug.name.to_owned(), violation.signature()));
         }

@@ -1,10 +1,11 @@
-//! The violations found. For each protocol, signature and cause, the run with the fewest events is
-//! saved as a case.
+//! The violations found. For each protocol, signature and cause, the simplest run is saved as a
+//! case: the one with the fewest events or, for programs, the fewest faults.
 
+use std::cmp::Ordering;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use shaketable_reports::{Side, Sought};
+use shaketable_reports::{NeededFaults, Side, Sought};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Violation};
 use shaketable_sim::sort::CompactSort;
@@ -19,6 +20,8 @@ use crate::scenario::case_record::CaseRecord;
 use crate::scenario::files::read;
 use crate::scenario::tables::Tables;
 use crate::scenario::{Expected, Scenario};
+use crate::search::necessary::untested;
+use crate::sweep::case_store::Render;
 use crate::sweep::causes::MAX_CAUSES;
 use crate::sweep::confirmation::deferred_signature;
 
@@ -47,7 +50,7 @@ impl Hunt<'_> {
         let (subject, signature) = (one.subject(self.scenarios), violation.signature());
         let (protocol, expected) = (subject.protocol(), expects(subject.scenario, &signature));
         let name = subject.scenario.path.display().to_string();
-        let first = Some(First { scenario: name.clone(), seed: run.seed.0, run: one.place + 1 });
+        let first = Some(First { scenario: name, seed: run.seed.0, run: one.place + 1 });
         let cause = cause(&self.state, subject.scenario, run);
         let known = self.state.find((&protocol, &signature, expected, &cause));
         if let Ok(place) = known {
@@ -56,30 +59,54 @@ impl Hunt<'_> {
             find.runs += 1;
             find.first = find.first.take().or(first);
             if replaces(subject.scenario, run, &find.kept) {
-                let kept = self.save_run(subject, run, &signature, name);
+                let kept = self.save_new_run(subject, run, &signature);
                 let find = &mut self.state.finds[place];
                 remove_case(&self.store.folder, &find.kept, &kept);
                 find.kept = kept;
             }
             return before;
         }
-        let kept = self.save_run(subject, run, &signature, name);
+        let kept = self.save_new_run(subject, run, &signature);
         let find = Find { protocol, signature, expected, cause, runs: 1, first, kept };
         insert(&mut self.state, find);
         0
     }
 
-    /// Saves a run immediately.
-    fn save_run(&mut self, subject: Subject<'_>, run: &Run<AnyService>, signature: &str, scenario: String) -> Kept {
+    /// Saves a run immediately. Its unneeded faults are removed later.
+    fn save_new_run(&mut self, subject: Subject<'_>, run: &Run<AnyService>, signature: &str) -> Kept {
+        let kept = self.save_run(subject, run, signature, self.cases.render);
+        if !expects(subject.scenario, signature) {
+            self.reductions.add(&kept, subject.scenario, run);
+        }
+        kept
+    }
+
+    pub(super) fn save_run(
+        &mut self,
+        subject: Subject<'_>,
+        run: &Run<AnyService>,
+        signature: &str,
+        render: Render,
+    ) -> Kept {
         let claim = |name: &str, text: &str| ledger::claim(&self.store.folder, name, text);
-        let evidence = match self.cases.save_with(subject.scenario, run, signature, &claim) {
+        let evidence = match self.cases.save_with(render, subject.scenario, run, signature, &claim) {
             Ok(path) => Evidence::Case(file_name(&path)),
             Err(trouble) => {
                 self.troubles.push(trouble);
-                Evidence::Seed(scenario)
+                Evidence::Seed(subject.scenario.path.display().to_string())
             }
         };
-        Kept { events: run.coverage.events, seed: run.seed.0, evidence }
+        Kept::new(subject.scenario, run, evidence)
+    }
+}
+
+impl Kept {
+    fn new(scenario: &Scenario, run: &Run<AnyService>, evidence: Evidence) -> Kept {
+        let faults = (scenario.protocol.policy.cost == RunCost::Seconds).then(|| {
+            let faults = untested(scenario, run);
+            NeededFaults { is_minimal: faults.is_minimal || scenario.has_minimal_faults(run), ..faults }
+        });
+        Kept { events: run.coverage.events, seed: run.seed.0, evidence, faults }
     }
 }
 
@@ -103,7 +130,7 @@ pub(crate) fn recall(state: &mut State, scenarios: &[Scenario], store: &Store, t
                 // The state of an earlier release has the case without a cause.
                 let listed = state.finds.iter().find(|find| find.kept.evidence == evidence);
                 let cause = listed.map_or_else(|| cause(state, &case, &run), |find| find.cause.clone());
-                let kept = Kept { events: run.coverage.events, seed: run.seed.0, evidence };
+                let kept = Kept::new(&case, &run, evidence);
                 valid.insert(file_name(&path));
                 let protocol = Subject { scenario: &case, side: Side::Own }.protocol();
                 add_known(state, &store.folder, Find::known(protocol, recorded.signature, expected, cause, kept));
@@ -151,7 +178,7 @@ fn replay_case(
     Ok((expects(scenario, &recorded.signature), run))
 }
 
-/// Adds a violation that is known from a case, unless a run with fewer events is known.
+/// Adds a violation that is known from a case, unless a simpler run is known.
 fn add_known(state: &mut State, folder: &Path, find: Find) {
     match state.find(find.key()) {
         Err(_) => insert(state, find),
@@ -166,11 +193,17 @@ fn add_known(state: &mut State, folder: &Path, find: Find) {
     }
 }
 
-/// Returns whether a run is short enough to replace the saved one, which costs another run.
+/// Returns whether a run is simple enough to replace the saved one, which costs another run.
 fn replaces(scenario: &Scenario, run: &Run<AnyService>, kept: &Kept) -> bool {
-    match scenario.protocol.policy.cost {
-        RunCost::Milliseconds => (run.coverage.events, run.seed.0) < kept.cost(),
-        RunCost::Seconds => run.coverage.events < kept.events / 2,
+    if scenario.protocol.policy.cost == RunCost::Milliseconds {
+        return (run.coverage.events, run.seed.0) < (kept.events, kept.seed);
+    }
+    let is_shorter = run.coverage.events < kept.events / 2;
+    let Some(faults) = &kept.faults else { return is_shorter };
+    match run.coverage.faults_acted.cmp(&(faults.remaining.len() as u64)) {
+        Ordering::Less => true,
+        Ordering::Equal => is_shorter && !faults.is_minimal,
+        Ordering::Greater => false,
     }
 }
 
@@ -180,7 +213,7 @@ fn insert(state: &mut State, find: Find) {
     }
 }
 
-/// Removes the case of a run that was replaced by one with fewer events, if a hunt wrote it.
+/// Removes the case of a run that was replaced by a simpler one, if a hunt wrote it.
 fn remove_case(folder: &Path, old: &Kept, new: &Kept) {
     if let (Evidence::Case(old), true) = (&old.evidence, old.evidence != new.evidence) {
         ledger::remove(folder, old);

@@ -9,6 +9,7 @@ use std::path::Path;
 
 use shaketable_sim::digest::digest_of;
 
+use crate::output::atomic_file::write_atomic;
 use crate::output::own_files::HUNT_LEDGER;
 
 fn entry(name: &str, text: &str) -> String {
@@ -19,22 +20,42 @@ fn has(folder: &Path, entry: &str) -> bool {
     fs::read_to_string(folder.join(HUNT_LEDGER)).is_ok_and(|ledger| ledger.contains(entry))
 }
 
+fn add(folder: &Path, entry: &str) {
+    let ledger = File::options().create(true).append(true).open(folder.join(HUNT_LEDGER));
+    // After a failure, the case is merely never deleted.
+    let _ = ledger.and_then(|mut ledger| ledger.write_all(entry.as_bytes()));
+}
+
+/// Returns whether a case is still as a hunt wrote it.
+fn owns(folder: &Path, name: &str) -> bool {
+    let path = folder.join(name);
+    let is_regular = fs::symlink_metadata(&path).is_ok_and(|found| found.is_file());
+    is_regular && fs::read_to_string(&path).is_ok_and(|text| has(folder, &entry(name, &text)))
+}
+
 /// Records a case that is about to be written, unless a file already has its name.
 pub(super) fn claim(folder: &Path, name: &str, text: &str) {
     let entry = entry(name, text);
     if fs::symlink_metadata(folder.join(name)).is_err() && !has(folder, &entry) {
-        let ledger = File::options().create(true).append(true).open(folder.join(HUNT_LEDGER));
-        // After a failure, the case is merely never deleted.
-        let _ = ledger.and_then(|mut ledger| ledger.write_all(entry.as_bytes()));
+        add(folder, &entry);
     }
 }
 
 /// Deletes a case if it is still as a hunt wrote it.
 pub(super) fn remove(folder: &Path, name: &str) {
-    let path = folder.join(name);
-    let is_regular = fs::symlink_metadata(&path).is_ok_and(|found| found.is_file());
-    if is_regular && fs::read_to_string(&path).is_ok_and(|text| has(folder, &entry(name, &text))) {
+    if owns(folder, name) {
         // The file may already be gone.
-        let _ = fs::remove_file(path);
+        let _ = fs::remove_file(folder.join(name));
     }
+}
+
+/// Moves a new case over one that is still as a hunt wrote it. Returns whether it has.
+pub(super) fn replace(folder: &Path, old: &str, new: &str) -> bool {
+    let Some(text) = fs::read_to_string(folder.join(new)).ok().filter(|_| owns(folder, old)) else { return false };
+    add(folder, &entry(old, &text));
+    let is_replaced = write_atomic(&folder.join(old), &text).is_ok();
+    if is_replaced {
+        remove(folder, new);
+    }
+    is_replaced
 }

@@ -112,6 +112,7 @@ impl Merged {
             }
             own.merge(other, shard);
         }
+        self.state.removal_runs += record.state.removal_runs;
         for find in record.state.finds {
             self.add_find(find, &folder);
         }

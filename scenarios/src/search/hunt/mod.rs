@@ -11,7 +11,8 @@
 //! The modules:
 //!
 //! - `scheduling` divides the budget among scenarios; `finds` keeps the cheapest case of each
-//!   signature, and `known_failures` lets later runs continue past it.
+//!   signature, `reduction` removes its unneeded faults, and `known_failures` lets later runs
+//!   continue past it.
 //! - `canary` plants bugs into some of the runs: a hunt that finds none of them would find nothing
 //!   else either.
 //! - `guide` keeps the runs that reached new states, and `mutate` changes them. For
@@ -34,6 +35,7 @@ mod merge;
 mod mutate;
 mod prepared;
 mod programs;
+mod reduction;
 mod restart;
 mod scheduling;
 mod sites;
@@ -44,8 +46,8 @@ mod yields;
 
 use std::num::NonZeroUsize;
 use std::ops::ControlFlow;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, RwLock};
 use std::time::{Duration, Instant};
 
 use shaketable_sim::rng::Seed;
@@ -60,6 +62,7 @@ use crate::sweep::case_store::Cases;
 use crate::sweep::parallel::run_ordered;
 use guide::Corpus;
 use prepared::{Finished, PreparedRun};
+use reduction::Reductions;
 use scheduling::TURN;
 use state::DueRun;
 use yields::Yields;
@@ -102,6 +105,7 @@ pub(crate) struct Hunt<'a> {
     /// Set when a run has run away unexpectedly.
     ran_away: bool,
     pub(crate) yields: Yields,
+    pub(crate) reductions: Reductions,
     /// Messages about what could not be saved.
     pub(crate) troubles: Vec<String>,
 }
@@ -139,6 +143,7 @@ impl<'a> Hunt<'a> {
             audit: Audit::new(scenarios.iter()),
             ran_away: false,
             yields: Yields::new(),
+            reductions: Reductions::default(),
             troubles: Vec::new(),
         }
     }
@@ -212,12 +217,16 @@ impl<'a> Hunt<'a> {
         let tries: Vec<PreparedRun> = due.iter().map(|due| self.prepare(due)).collect();
         let halt = AtomicBool::new(false);
         let scenarios = self.scenarios;
-        let mut taken = 0;
+        // The search pauses for a reduction, which can then use its threads and snapshots.
+        let (mut taken, pause) = (0, RwLock::new(()));
         run_ordered(
             &[tries.len() as u64],
             budget.threads,
             &halt,
-            |item| tries[item.place as usize].attempt(scenarios),
+            |item| {
+                let _running = pause.read();
+                tries[item.place as usize].attempt(scenarios)
+            },
             |item, Finished { mut attempt, pairs, diagnosis, busy }| {
                 taken += 1;
                 let one = &tries[item.place as usize];
@@ -232,6 +241,10 @@ impl<'a> Hunt<'a> {
                     }
                 }
                 watch(&self.state);
+                if self.reductions.is_due() {
+                    let _paused = pause.write();
+                    self.reduce_cases(budget, busy);
+                }
                 halt.store(budget.is_spent() || self.is_hopeless() || self.audit.has_failed(), Ordering::Relaxed);
                 // The remaining runs were prepared without a failure that has just become known.
                 let is_current = known == self.known_failures(one.lane, one.place);

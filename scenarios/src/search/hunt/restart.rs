@@ -10,6 +10,7 @@ impl Hunt<'_> {
     pub(crate) fn run(&mut self, budget: &Budget<'_>, mut watch: impl FnMut(&State)) -> std::io::Result<()> {
         // Earlier starts have had their own audits.
         let audited = self.state.clone();
+        self.reductions.set_deadline(budget.deadline);
         self.run_rounds(budget, &mut watch)?;
         if std::mem::take(&mut self.audit).finish() {
             return Ok(());

@@ -31,6 +31,9 @@ pub(crate) struct State {
     /// The number of runs that came from shards.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub(super) merged_runs: u64,
+    /// The number of runs that have tested which faults a failure needs.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub(crate) removal_runs: u64,
 }
 
 /// A run that is due.
@@ -151,14 +154,14 @@ pub(crate) struct Find {
     pub(crate) signature: String,
     /// Whether the scenarios that cause it expect it.
     pub(crate) expected: bool,
-    /// The log line that explains the exit of a program. Empty for all other violations.
+    /// The text that distinguishes failures of programs with one signature. Empty otherwise.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) cause: String,
     /// Number of runs that caused it.
     pub(crate) runs: u64,
     /// The first run that caused it; `None` if it is only known from an existing case.
     pub(crate) first: Option<First>,
-    /// The run with the fewest events.
+    /// The simplest run.
     pub(crate) kept: Kept,
 }
 
@@ -173,7 +176,7 @@ pub(crate) struct First {
     pub(crate) run: u64,
 }
 
-/// The run with the fewest events that caused a violation.
+/// The simplest run that caused a violation.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct Kept {
     /// Number of events.
@@ -182,6 +185,9 @@ pub(crate) struct Kept {
     pub(crate) seed: u64,
     /// How to reproduce it.
     pub(crate) evidence: Evidence,
+    /// Its faults, if it is a run of programs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) faults: Option<reports::NeededFaults>,
 }
 
 /// How to reproduce a run.
@@ -226,9 +232,10 @@ impl Find {
 }
 
 impl Kept {
-    /// Returns the cost of the run. Fewer events are better, then a lower seed.
-    pub(crate) fn cost(&self) -> (u64, u64) {
-        (self.events, self.seed)
+    /// Returns the cost of the run. Fewer faults of programs are better, then fewer events, then a
+    /// lower seed.
+    pub(crate) fn cost(&self) -> (usize, u64, u64) {
+        (self.faults.as_ref().map_or(usize::MAX, |faults| faults.remaining.len()), self.events, self.seed)
     }
 }
 
@@ -253,6 +260,7 @@ impl State {
             canaries,
             rest: Vec::new(),
             merged_runs: 0,
+            removal_runs: 0,
         }
     }
 
@@ -284,6 +292,7 @@ impl State {
             && self.rest.iter().all(|due| due.place < MOST && can_be_made(due))
             && self.finds.is_sorted_by(|one, next| one.key() < next.key())
             && self.finds.iter().all(|find| find.runs < MOST)
+            && self.removal_runs < MOST
             && self.canaries.iter().all(|canary| canary.runs < MOST)
     }
 

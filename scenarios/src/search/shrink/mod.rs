@@ -59,7 +59,7 @@ pub(crate) struct Budget<'a> {
 }
 
 impl Budget<'_> {
-    fn is_spent(&self, runs: u64) -> bool {
+    pub(super) fn is_spent(&self, runs: u64) -> bool {
         runs >= self.runs
             || self.stop.load(Ordering::Relaxed)
             || self.deadline.is_some_and(|deadline| WallClock::now() >= deadline)
@@ -171,7 +171,7 @@ fn conditions_of(scenario: &Scenario, signature: &str) -> Vec<Conditional> {
 }
 
 /// Returns the seed of an attempt. If possible it has the same start-up, and so the same leader.
-fn retry_seed(Seed(seed): Seed, attempt: u64, seeds_per_startup: u64) -> Seed {
+pub(super) fn retry_seed(Seed(seed): Seed, attempt: u64, seeds_per_startup: u64) -> Seed {
     let index = seed % seeds_per_startup;
     let offset = if attempt < seeds_per_startup { (index + attempt) % seeds_per_startup } else { attempt };
     Seed((seed - index).wrapping_add(offset) % u64::MAX)

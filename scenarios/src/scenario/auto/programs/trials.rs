@@ -18,9 +18,9 @@ pub(crate) const OPERATOR_COMMAND: &str = "exec";
 /// How long a node is down in a trial.
 const DOWNTIME: Span = Span::millis(100);
 
-/// The time from a disk error to the power loss that reveals its damage. The program must have
+/// The time from a disk error to the stop that reveals its damage. The program must have
 /// acknowledged more writes by then, but not yet have rewritten its files.
-const ERROR_TO_POWER_LOSS: Span = Span::millis(250);
+const ERROR_TO_STOP: Span = Span::millis(250);
 
 /// The percentages of the fault window at which a replica leaves and returns in the second listing.
 const ABSENCE: (u64, u64) = (10, 65);
@@ -139,6 +139,13 @@ impl Scenario {
         self.site_fault(SiteFault::Blackout, node).or_else(|| self.site_fault(SiteFault::PowerLoss(0), node))
     }
 
+    fn widest_kill(&self, node: NodeId) -> Option<PlannedFault> {
+        let is_allowed =
+            |kill: &PlannedFault| self.site_fault(SiteFault::Blackout, node).is_some() && self.may_generate(kill);
+        let of_all = planned("kill", "all", &[]).filter(is_allowed).map(|kill| kill.lasting(DOWNTIME, DOWNTIME));
+        of_all.or_else(|| self.site_fault(SiteFault::Kill, node))
+    }
+
     /// Returns the run of a trial.
     pub(crate) fn site_trial(&self, trial: SiteTrial) -> Option<Scenario> {
         let mut run = self.site_listing().filter(|_| trial.node < self.plan.nodes)?;
@@ -149,9 +156,11 @@ impl Scenario {
         match trial.fault {
             SiteFault::None => last_start = self.fault_window() - DOWNTIME.times(2),
             SiteFault::FailedSync | SiteFault::FullDisk => {
-                last_start = visit + ERROR_TO_POWER_LOSS;
+                last_start = visit + ERROR_TO_STOP;
                 faults.push(self.site_fault(trial.fault, node)?.at(visit));
-                faults.extend(self.widest_power_loss(node).map(|loss| loss.at(last_start)));
+                // A power loss could undo the rename of a file whose write has failed.
+                let kill = self.widest_kill(node).filter(|_| trial.fault == SiteFault::FullDisk);
+                faults.extend(kill.or_else(|| self.widest_power_loss(node)).map(|stop| stop.at(last_start)));
             }
             _ => faults.push(self.site_fault(trial.fault, node)?.at(last_start)),
         }

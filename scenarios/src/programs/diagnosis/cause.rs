@@ -1,9 +1,12 @@
-//! Distinguishes the crashes of a program, which all violate one invariant, by their logs.
+//! Distinguishes unrelated failures with one signature: crashes by their logs, tests by their
+//! messages, and missed recoveries by their services.
 
 use shaketable_sim::run::Violation;
 
-use super::log::excerpt;
-use crate::runtime::program::NO_UNPLANNED_EXIT;
+use super::message;
+use crate::programs::log::{self, excerpt};
+use crate::programs::test_commands::{OUTPUT_HEADING, TIMED_OUT};
+use crate::runtime::program::{NO_UNPLANNED_EXIT, READY_AFTER_HEAL};
 
 /// The first line with one of these begins a crash report.
 const CRASH_WORDS: [&str; 5] = ["panic", "fatal", "assertion", "exception", "sigsegv"];
@@ -13,9 +16,22 @@ const ERROR_WORDS: [&str; 6] = ["error", "fail", "cannot", "can't", "invalid", "
 
 const MAX_LENGTH: usize = 160;
 
-/// Returns the log line that best explains an unplanned exit, without the parts that vary.
-pub(super) fn of(violation: &Violation) -> Option<String> {
-    (violation.property == NO_UNPLANNED_EXIT).then(|| select(&excerpt(&violation.story)).map(template))?
+/// Returns the line that best explains a failure, without the parts that vary between runs.
+pub(in crate::programs) fn of(violation: &Violation) -> Option<String> {
+    let story = &violation.story;
+    let summary = story.first()?;
+    match (&*violation.check, violation.property.as_str()) {
+        ("invariant", NO_UNPLANNED_EXIT) => select(&excerpt(story, log::HEADING)).map(template),
+        ("invariant", name) if name == READY_AFTER_HEAL.0 => summary.split(" (").next().map(template),
+        ("command", _) => {
+            let message = message::of_test(&excerpt(story, OUTPUT_HEADING));
+            // The output of a command that was killed ends with whatever it was doing.
+            let has_exited = !summary.contains(TIMED_OUT);
+            let message = message.filter(|_| has_exited).map(|message| template(&message));
+            Some(message.filter(|message| !message.is_empty()).unwrap_or_else(|| summary.clone()))
+        }
+        _ => None,
+    }
 }
 
 fn select<'a>(lines: &[&'a str]) -> Option<&'a str> {

@@ -1,0 +1,41 @@
+//! The faults that a failure of programs needs, for a terminal.
+
+use super::report_block::Block;
+use crate::cause::faults::without_defaults;
+use crate::results::needed_faults::NeededFaults;
+use crate::text::{Style, Tint, counted};
+
+/// A longer list of untested faults explains nothing.
+const MAX_UNTESTED: usize = 4;
+
+/// Adds the faults to a block. `remedy` says how to finish an incomplete search.
+pub(super) fn add(block: &mut Block, faults: &NeededFaults, remedy: &str) {
+    let lines: Vec<String> = faults.remaining.iter().map(|fault| without_defaults(fault)).collect();
+    let removed = (faults.removed > 0).then(|| format!("{} removed", counted(faults.removed, "unneeded fault")));
+    if !faults.is_minimal {
+        let remaining = format!("{}, not all of which may be needed", counted(lines.len() as u64, "fault"));
+        block.line("faults", &removed.map_or(remaining.clone(), |removed| format!("{remaining}; {removed}")));
+        block.lines_below(if lines.len() <= MAX_UNTESTED { &lines } else { &[] });
+        return block.line("", remedy);
+    }
+    match lines.is_empty() {
+        true => block.line("needs", "no fault"),
+        false => block.lines("needs", &lines),
+    }
+    block.lines_below(removed.as_slice());
+}
+
+/// The first result of `blame` for programs. `reproduce` and `page` refer to the reduced case.
+pub fn needed_faults_text(
+    signature: &str,
+    faults: &NeededFaults,
+    (reproduce, page): (Option<&str>, Option<&str>),
+    style: Style,
+) -> String {
+    let mut block = Block::new(style);
+    block.title(Tint::Bad, "necessary faults", signature);
+    add(&mut block, faults, "the search was stopped; raise its time limit with `--for`");
+    reproduce.into_iter().for_each(|command| block.reproduce(command));
+    page.into_iter().for_each(|page| block.page(page));
+    block.text()
+}

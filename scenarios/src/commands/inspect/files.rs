@@ -1,0 +1,79 @@
+//! Writes the system calls, packets, logs and data directories of a run.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+use std::fs;
+use std::io::{self, BufWriter, Write};
+use std::path::Path;
+
+use shaketable_guest::Output;
+use shaketable_sim::id::ClientId;
+
+use super::{Inspect, cannot_write};
+use crate::output::terminal::unless_closed;
+use crate::output::{destination, own_files};
+use crate::programs::StartDate;
+use crate::programs::observer::Event;
+
+/// The header of a capture file with nanosecond timestamps, whose packets start with an IP header.
+const PCAP_HEADER: [u32; 6] = [0xa1b2_3c4d, 0x0004_0002, 0, 0, 0x1_0000, 101];
+
+pub(super) struct Files<'a> {
+    args: &'a Inspect,
+    start: StartDate,
+    syscalls: Box<dyn Write>,
+    pcap: Box<dyn Write>,
+    logs: BTreeMap<String, String>,
+}
+
+fn create(path: Option<&Path>) -> Result<Box<dyn Write>, String> {
+    Ok(match path {
+        None => Box::new(io::sink()),
+        Some(path) => Box::new(BufWriter::new(destination::create(path).map_err(|error| cannot_write(path, &error))?)),
+    })
+}
+
+impl Files<'_> {
+    pub(super) fn new(args: &Inspect, start: StartDate) -> Result<Files<'_>, String> {
+        let (syscalls, mut pcap) = (create(args.syscalls.as_deref())?, create(args.pcap.as_deref())?);
+        pcap.write_all(&PCAP_HEADER.map(u32::to_le_bytes).concat()).map_err(|error| error.to_string())?;
+        Ok(Files { args, start, syscalls, pcap, logs: BTreeMap::new() })
+    }
+
+    pub(super) fn record(&mut self, event: &Event, id: u64, time: u64) -> io::Result<()> {
+        let (seconds, nanos) = (time / 1_000_000_000, time % 1_000_000_000);
+        for (name, output) in &event.outputs {
+            let stamp = format_args!("{seconds}.{:06} #{id}", nanos / 1000);
+            match output {
+                Output::Call(call) => writeln!(self.syscalls, "{stamp} {name} {call}")?,
+                Output::Stdout(line) | Output::Stderr(line) | Output::JobLine(_, line) => {
+                    let _ = writeln!(self.logs.entry(name.clone()).or_default(), "{stamp} {line}");
+                }
+                Output::Packet(packet) if self.args.pcap.is_some() => {
+                    let bytes = packet.to_ipv4();
+                    let header = [self.start.unix_seconds() + seconds, nanos, bytes.len() as u64, bytes.len() as u64];
+                    self.pcap.write_all(&[header.map(|word| (word as u32).to_le_bytes()).concat(), bytes].concat())?;
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Completes the files with the state after this event.
+    pub(super) fn finish(&mut self, event: &Event) -> Result<(), String> {
+        unless_closed(self.syscalls.flush().and(self.pcap.flush()))
+            .map_err(|error| format!("cannot write: {error}"))?;
+        let Some(to) = &self.args.export else { return Ok(()) };
+        destination::create_folder(to).map_err(|error| cannot_write(to, &error))?;
+        own_files::mark_export(to).map_err(|error| cannot_write(to, &error))?;
+        for (name, log) in &self.logs {
+            fs::write(to.join(format!("{name}.log")), log).map_err(|error| cannot_write(to, &error))?;
+        }
+        for name in event.machines().filter(|name| name.parse::<ClientId>().is_err()) {
+            fs::create_dir(to.join(name)).map_err(|error| cannot_write(to, &error))?;
+            event.export(name, &to.join(name))?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,123 @@
+//! Explains a failure of programs by its message, a stack or the blocked calls.
+//!
+//! Stacks and calls are added after the run, so they change neither its events nor its digest.
+
+pub(super) mod cause;
+mod message;
+mod waits;
+
+use std::rc::Rc;
+
+use shaketable_guest::{Crash, Job};
+use shaketable_sim::id::NodeId;
+use shaketable_sim::protocol::internal::FinalState;
+use shaketable_sim::run::{Verdict, Violation};
+use shaketable_sim::time::{Instant, Span};
+
+use self::waits::Observed;
+use super::host::{Host, Hosts};
+use super::log::printable;
+use crate::runtime::program::{NO_UNPLANNED_EXIT, READY_AFTER_HEAL};
+
+/// An event at most this long before the end of a run has caused that end. A machine's clock may
+/// be ahead by a slice.
+const IMMEDIATE: Span = Span::millis(1);
+
+/// Evidence that is gone when a run ends, with the machine and the time of its capture.
+struct Capture<T> {
+    machine: NodeId,
+    at: Instant,
+    value: T,
+}
+
+/// The evidence of one run.
+#[derive(Default)]
+pub(super) struct Evidence {
+    crash: Option<Capture<Crash>>,
+    /// A test command that ran out of time, and the calls of all machines before it was killed.
+    timeout: Option<Capture<(Job, Vec<Observed>)>>,
+}
+
+/// The machines at the end of a run.
+#[derive(Clone, Copy)]
+pub(super) struct End<'a> {
+    pub(super) hosts: &'a Hosts,
+    pub(super) at: Instant,
+    pub(super) machines: &'a [FinalState],
+}
+
+impl End<'_> {
+    /// Returns the machines that have power.
+    pub(super) fn running(self) -> Vec<Rc<Host>> {
+        let mut hosts = all_hosts(self.hosts);
+        hosts.retain(|host| self.machines[host.node.index()].is_up);
+        hosts
+    }
+
+    /// Returns the present monotonic time of a machine.
+    pub(super) fn clock(self, host: &Host) -> Instant {
+        host.head_start.get().apply(self.machines[host.node.index()].now)
+    }
+
+    fn host(self, node: NodeId) -> Option<Rc<Host>> {
+        self.hosts.borrow().get(&node)?.upgrade()
+    }
+
+    fn has_just_captured<T>(self, capture: &Capture<T>) -> bool {
+        self.host(capture.machine).is_some_and(|host| self.clock(&host) <= capture.at + IMMEDIATE)
+    }
+}
+
+fn all_hosts(hosts: &Hosts) -> Vec<Rc<Host>> {
+    hosts.borrow().values().filter_map(|host| host.upgrade()).collect()
+}
+
+/// A test that fails may have given up waiting, so its failure counts as a hang too.
+fn may_be_hang(violation: &Violation) -> bool {
+    matches!(&*violation.check, "liveness" | "command") || violation.property == READY_AFTER_HEAL.0
+}
+
+impl Evidence {
+    pub(super) fn note_crash(&mut self, machine: NodeId, at: Instant, crash: Crash) {
+        self.crash = Some(Capture { machine, at, value: crash });
+    }
+
+    pub(super) fn note_timeout(&mut self, machine: NodeId, at: Instant, job: Job, hosts: &Hosts) {
+        self.timeout = Some(Capture { machine, at, value: (job, waits::observe(&all_hosts(hosts))) });
+    }
+
+    pub(super) fn explain(&self, verdict: &mut Verdict, end: End<'_>) {
+        match verdict {
+            Verdict::Violation(violation) => self.explain_violation(violation, end),
+            Verdict::Inconclusive(why) => {
+                let lines = self.timeout.iter().flat_map(|timeout| describe_timeout(timeout, end));
+                why.extend(lines.map(|line| format!("\n{line}")));
+            }
+            Verdict::Pass | Verdict::AssumptionExceeded(_) => {}
+        }
+    }
+
+    fn explain_violation(&self, violation: &mut Violation, end: End<'_>) {
+        let may_be_crash = violation.property == NO_UNPLANNED_EXIT || violation.check == "command";
+        // The clocks continue between the start-up and the first event.
+        let is_last = |crash: &&Capture<Crash>| end.at == Instant::ZERO || end.has_just_captured(crash);
+        if let Some(crash) = self.crash.as_ref().filter(|_| may_be_crash).filter(is_last) {
+            let after_summary = violation.story.len().min(1);
+            violation.story.splice(after_summary..after_summary, describe_stack(&crash.value));
+        } else if let Some(timeout) = self.timeout.as_ref().filter(|timeout| end.has_just_captured(timeout)) {
+            violation.story.extend(describe_timeout(timeout, end));
+        } else if may_be_hang(violation) {
+            violation.story.extend(waits::describe(&waits::observe(&end.running()), None, end));
+        }
+    }
+}
+
+fn describe_stack(crash: &Crash) -> Vec<String> {
+    let frames = crash.frames.iter().map(|frame| printable(&format!("  at {frame}")));
+    [printable(&format!("the stack of {}:", crash.thread))].into_iter().chain(frames).collect()
+}
+
+fn describe_timeout(timeout: &Capture<(Job, Vec<Observed>)>, end: End<'_>) -> Vec<String> {
+    let (job, observed) = &timeout.value;
+    waits::describe(observed, Some((timeout.machine, *job)), end)
+}

@@ -1,0 +1,201 @@
+//! Finds the faults that a failure of programs needs, by runs without the others.
+//!
+//! Unlike shrinking, this changes nothing but the list of faults, and so takes about ten runs. It
+//! removes ever smaller chunks, as delta debugging does. The last chunk goes first, because its run
+//! shares the longest prefix with the failing one.
+
+use std::ops::{ControlFlow, Range};
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use shaketable_reports::{NeededFaults, Side};
+use shaketable_sim::faults::{PlannedFault, Start};
+use shaketable_sim::run::{Run, Verdict};
+
+use super::shrink::{Budget, Failing, retry_seed};
+use crate::execution::run_once::{Subject, fails_by, provenance};
+use crate::registry::AnyService;
+use crate::runtime::provenance::Provenance;
+use crate::scenario::Scenario;
+use crate::sweep::parallel::run_ordered;
+use crate::trace::active_faults::told_briefly;
+
+/// A failure without its unneeded faults.
+pub(crate) struct Reduced {
+    pub(crate) failing: Failing,
+    pub(crate) faults: NeededFaults,
+    /// The number of experiments.
+    pub(crate) runs: u64,
+}
+
+/// Describes the faults of a run, none of which has been removed.
+pub(crate) fn untested(scenario: &Scenario, run: &Run<AnyService>) -> NeededFaults {
+    let effective = run.applied.iter().filter(|fault| fault.acted > 0);
+    let remaining = effective.map(|fault| scenario.protocol.node_names.apply(&told_briefly(fault))).collect();
+    NeededFaults { remaining, removed: 0, is_minimal: run.applied.is_empty() }
+}
+
+/// Removes the faults without which a run still fails with the same signature and cause.
+///
+/// Removing a fault shifts later events, which can hide a failure that does not depend on it. So
+/// the last faults are also tested with up to `other_seeds` further seeds.
+pub(crate) fn reduce(scenario: &Scenario, run: &Run<AnyService>, other_seeds: u64, budget: Budget<'_>) -> Reduced {
+    let mut search = Search::new(scenario, run, budget);
+    search.remove_ineffective();
+    let mut size = search.len().div_ceil(2);
+    while size > 1 {
+        search.remove_chunks(size, 0);
+        size = size.min(search.len()).div_ceil(2);
+    }
+    // A removal can make a fault unneeded that was tested before it.
+    while search.remove_chunks(1, 0) || (search.len() > 1 && search.remove_chunks(1, other_seeds)) {}
+
+    let Search { current, runs, is_cut_short, .. } = search;
+    let removed = run.applied.len().saturating_sub(current.run.applied.len()) as u64;
+    let faults = NeededFaults { removed, is_minimal: !is_cut_short, ..untested(&current.scenario, &current.run) };
+    Reduced { failing: current, faults, runs }
+}
+
+/// One run without some of the current faults.
+#[derive(Clone, PartialEq)]
+struct Experiment {
+    /// The indices of the faults that stay.
+    kept: Vec<usize>,
+    /// Whether the faults after the first removed one wait for their milestones again.
+    is_aimed: bool,
+    /// 0 for the seed of the failing run.
+    attempt: u64,
+}
+
+struct Search<'a> {
+    current: Failing,
+    signature: String,
+    cause: Option<String>,
+    /// The original faults, with the milestones that they followed.
+    original: Vec<PlannedFault>,
+    provenance: Option<Provenance>,
+    /// The experiments on the current faults in which the failure was absent.
+    absent: Vec<Experiment>,
+    budget: Budget<'a>,
+    runs: u64,
+    is_cut_short: bool,
+}
+
+impl<'a> Search<'a> {
+    fn new(scenario: &Scenario, run: &Run<AnyService>, budget: Budget<'a>) -> Search<'a> {
+        let mut drawn = scenario.drawn(run.seed).into_owned();
+        drawn.plan.faults = drawn.as_struck(&run.applied);
+        let record = scenario.recorded.as_ref().filter(|recorded| recorded.digest == run.digest);
+        let recorded = record.and_then(|recorded| recorded.provenance.clone());
+        Search {
+            signature: match &run.verdict {
+                Verdict::Violation(violation) => violation.signature(),
+                _ => String::new(),
+            },
+            cause: scenario.cause(run),
+            original: drawn.plan.faults.clone(),
+            provenance: recorded.or_else(|| provenance(scenario, run)).filter(Provenance::has_immediate_aims),
+            current: Failing { scenario: drawn, run: run.clone() },
+            absent: Vec::new(),
+            budget,
+            runs: 0,
+            is_cut_short: false,
+        }
+    }
+
+    fn len(&self) -> usize {
+        self.current.run.applied.len()
+    }
+
+    fn remove_ineffective(&mut self) {
+        let kept: Vec<usize> = (0..self.len()).filter(|&index| self.current.run.applied[index].acted > 0).collect();
+        if kept.len() < self.len() {
+            self.try_each(&[Experiment { kept, is_aimed: false, attempt: 0 }]);
+        }
+    }
+
+    /// Tries to remove each chunk of this size once. Returns whether any was removed.
+    fn remove_chunks(&mut self, size: usize, other_seeds: u64) -> bool {
+        let (mut end, before) = (self.len(), self.len());
+        loop {
+            let ends = (1..=end.min(self.len())).rev().step_by(size);
+            // Most failures need some fault, so a run without any is the last experiment.
+            let chunks =
+                ends.map(|end| end.saturating_sub(size)..end).filter(|chunk| size == 1 || chunk.len() < self.len());
+            let (starts, experiments): (Vec<usize>, Vec<Experiment>) = chunks
+                .flat_map(|chunk| self.variations(&chunk, other_seeds).into_iter().map(move |one| (chunk.start, one)))
+                .filter(|(_, experiment)| !self.absent.contains(experiment))
+                .unzip();
+            match self.try_each(&experiments) {
+                Some(index) => end = starts[index],
+                None => return self.len() < before,
+            }
+        }
+    }
+
+    fn variations(&self, chunk: &Range<usize>, other_seeds: u64) -> Vec<Experiment> {
+        let kept: Vec<usize> = (0..self.len()).filter(|index| !chunk.contains(index)).collect();
+        let experiment = |is_aimed, attempt| Experiment { kept: kept.clone(), is_aimed, attempt };
+        let mut all = vec![experiment(false, 0)];
+        let aimed = experiment(true, 0);
+        let waits = |fault: &PlannedFault| !matches!(fault.start, Start::At(_));
+        all.extend(self.scenario_of(&aimed).plan.faults.iter().any(waits).then_some(aimed));
+        all.extend((1..=other_seeds).map(|attempt| experiment(true, attempt)));
+        all
+    }
+
+    fn scenario_of(&self, experiment: &Experiment) -> Scenario {
+        let mut scenario = self.current.scenario.clone();
+        let all = std::mem::take(&mut scenario.plan.faults);
+        scenario.plan.faults = experiment.kept.iter().map(|&index| all[index].clone()).collect();
+        if let Some(provenance) = self.provenance.as_ref().filter(|_| experiment.is_aimed) {
+            let unchanged = experiment.kept.iter().enumerate().take_while(|(position, index)| position == *index);
+            let first = if experiment.attempt == 0 { unchanged.count() } else { 0 };
+            provenance.aim(&mut scenario.plan.faults[first..], &self.original, experiment.attempt);
+        }
+        scenario
+    }
+
+    /// Runs an experiment. Returns it if it has the same failure.
+    fn run(&self, experiment: &Experiment) -> Option<Failing> {
+        let mut scenario = self.scenario_of(experiment);
+        if !scenario.misfits(&scenario.config, &scenario.plan).is_empty() {
+            return None;
+        }
+        let seeds_per_startup = scenario.runtime.seeds_per_startup(&scenario.config);
+        let seed = retry_seed(self.current.run.seed, experiment.attempt, seeds_per_startup);
+        let run = Subject { scenario: &scenario, side: Side::Own }.run(seed, None);
+        scenario.plan.faults = scenario.as_struck(&run.applied);
+        (fails_by(&run, &self.signature) && scenario.cause(&run) == self.cause).then_some(Failing { scenario, run })
+    }
+
+    /// Keeps the first of these experiments that fails, and returns its index. Their order decides,
+    /// so the result does not depend on the number of threads.
+    fn try_each(&mut self, experiments: &[Experiment]) -> Option<usize> {
+        let allowed = self.budget.runs.saturating_sub(self.runs).min(experiments.len() as u64);
+        let (is_over, mut taken, mut found) = (AtomicBool::new(self.budget.is_spent(self.runs)), 0, None);
+        run_ordered(
+            &[allowed],
+            self.budget.threads,
+            &is_over,
+            |item| {
+                let failing = self.run(&experiments[item.place as usize]);
+                is_over.fetch_or(failing.is_some() || self.budget.is_spent(self.runs), Ordering::Relaxed);
+                failing
+            },
+            |_, failing| {
+                taken += 1;
+                found = failing;
+                if found.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+            },
+        );
+        self.runs += taken as u64;
+        let Some(failing) = found else {
+            self.absent.extend_from_slice(&experiments[..taken]);
+            self.is_cut_short |= taken < experiments.len();
+            return None;
+        };
+        self.current = failing;
+        self.absent.clear();
+        Some(taken - 1)
+    }
+}

@@ -1,0 +1,152 @@
+//! The faults that a failure needs, and the messages that distinguish failures.
+
+use std::fs;
+
+use serde_json::{Value, json};
+
+use super::project::Project;
+use crate::common::{file, folder};
+
+/// Fails if a sleep of one second takes three. Only the pause can cause that.
+const LATE: &str = r#"
+while :; do
+    before=$(date +%s); sleep 1
+    [ $(($(date +%s) - before)) -ge 3 ] && touch /data/late
+    [ -e /data/late ] && [ $((before % 100)) -ge 17 ] && echo "lease expired"
+done
+"#;
+
+const ONE_PAUSE: &str = r#"
+protocol = "program"
+duration = "30s"
+
+[program]
+log.never = { expired = "lease expired" }
+groups.app = { role = "service", command = "sh late.sh" }
+groups.other = { role = "service", command = "sleep 1000" }
+test.after = "true"
+
+[[fault]]
+pause = { node = "app", at = "1s", for = "3s" }
+
+[[fault]]
+kill = { node = "other", since = "5s", every = "1s", for = "100ms", times = 8 }
+"#;
+
+const PAUSE: &str = r#"pause = { node = "app", at = "1s", for = "3s" }"#;
+
+fn project(name: &str, scenario: &str) -> Project {
+    let project = Project(folder(name));
+    file(&project.0, "late.sh", LATE);
+    file(&project.0, "s.toml", scenario);
+    project
+}
+
+fn json_of(project: &Project, line: &str, code: i32) -> Value {
+    let output = project.command(&[&line.split(' ').collect::<Vec<_>>()[..], &["--format=json"]].concat());
+    assert_eq!(output.code, Some(code), "{}{}", output.stdout, output.stderr);
+    serde_json::from_str(&output.stdout).expect("JSON")
+}
+
+fn case_of(result: &Value) -> &str {
+    result["reproduce"].as_str().and_then(|command| command.rsplit(' ').next()).expect("a command")
+}
+
+#[test]
+fn a_hunt_saves_a_case_with_only_the_necessary_faults() {
+    let project = project("needed-hunt", ONE_PAUSE);
+    let hunt = "hunt s.toml --strategy=file --from=0 --runs=30 --out=out";
+    let result = json_of(&project, hunt, 1);
+    let found = &result["found"][0];
+    assert_eq!(found["faults"], json!({ "remaining": [PAUSE], "removed": 8, "minimal": true }));
+    assert!((3..=10).contains(&result["speed"]["removal-runs"].as_u64().expect("a count")), "{result}");
+
+    let files = fs::read_dir(project.0.join("out")).expect("a folder").flatten();
+    let cases: Vec<_> = files.filter(|file| file.path().extension().is_some_and(|end| end == "toml")).collect();
+    assert_eq!(cases.len(), 1, "the reduced case replaces the original");
+    let text = fs::read_to_string(cases[0].path()).expect("a case");
+    assert!(text.contains("pause = { node = \"app\"") && !text.contains("kill = "), "{text}");
+    let replayed = json_of(&project, &format!("replay {}", case_of(found)), 1);
+    assert_eq!((&replayed["faithful"]["exact"], &replayed["minimal-faults"]), (&json!(true), &json!(true)));
+
+    let resumed = project.expect(&hunt.split(' ').collect::<Vec<_>>(), 1);
+    assert!(resumed.contains(&format!("needs       {PAUSE}")) && !resumed.contains("canary"), "{resumed}");
+}
+
+#[test]
+fn a_short_hunt_keeps_its_budget_and_claims_nothing() {
+    let project = project("needed-budget", ONE_PAUSE);
+    let hunt = "hunt s.toml --strategy=file --from=0 --runs=7";
+    let result = json_of(&project, hunt, 1);
+    let faults = &result["found"][0]["faults"];
+    assert_eq!((&faults["minimal"], &result["speed"]["removal-runs"]), (&json!(false), &json!(2)), "{result}");
+    assert_eq!(faults["remaining"][0], PAUSE);
+    let text = project.expect(&hunt.split(' ').collect::<Vec<_>>(), 1);
+    assert!(text.contains("not all of which may be needed") && text.contains(" blame shaketable-out/"), "{text}");
+}
+
+#[test]
+fn blame_names_the_necessary_faults_first_and_keeps_its_limits() {
+    let project = project("needed-blame", ONE_PAUSE);
+    let result = json_of(&project, "blame s.toml --seed=0 --samples=2 --points=3", 0);
+    assert_eq!(result["faults"], json!({ "remaining": [PAUSE], "removed": 8, "minimal": true }));
+    assert!((2..=3).contains(&result["points"].as_array().expect("points").len()), "{result}");
+    assert!(project.0.join(result["page"].as_str().expect("a page")).is_file());
+    assert_eq!(json_of(&project, &format!("replay {}", case_of(&result)), 1)["faults"], json!([PAUSE]));
+
+    let stopped = json_of(&project, "blame s.toml --seed=0 --for=1ms", 3);
+    assert_eq!((&stopped["faults"]["minimal"], &stopped["points"]), (&json!(false), &json!([])));
+    // Without experiments, the repeated kills must not hide the pause either.
+    assert!(project.expect(&["run", "s.toml", "--seed=0"], 1).contains(PAUSE));
+}
+
+/// The message says how often the service has started.
+const COUNTED_STARTS: &str = r#"
+protocol = "program"
+duration = "10s"
+
+[program]
+groups.app = { role = "service", command = "sh -c 'printf I >>/data/n; echo starts $(cat /data/n); sleep 1000'" }
+groups.other = { role = "service", command = "sleep 1000" }
+log.never = { third = "starts III" }
+test.after = "true"
+
+[[fault]]
+kill = { node = "app", at = "1s", for = "100ms" }
+
+[[fault]]
+kill = { node = "other", at = "2s", for = "100ms" }
+
+[[fault]]
+kill = { node = "app", at = "3s", for = "100ms" }
+"#;
+
+#[test]
+fn faults_that_are_needed_together_both_stay() {
+    let result = json_of(&project("needed-pair", COUNTED_STARTS), "blame s.toml --seed=0 --samples=1 --points=2", 0);
+    let kill = |at| format!(r#"kill = {{ node = "app", at = "{at}", for = "100ms" }}"#);
+    assert_eq!(result["faults"], json!({ "remaining": [kill("1s"), kill("3s")], "removed": 1, "minimal": true }));
+}
+
+const TWO_MESSAGES: &str = r#"
+protocol = "program"
+duration = "5s"
+
+[program]
+groups.app = { role = "service", command = "sleep 1000" }
+test.after = "sh check.sh"
+"#;
+
+#[test]
+fn failed_tests_are_grouped_by_their_messages() {
+    let project = project("needed-messages", TWO_MESSAGES);
+    let check = "n=$(od -An -N1 -tu1 /dev/urandom)\n\
+                 [ $((n % 2)) = 0 ] && echo order $n was lost || echo order $n was charged twice\nexit 1\n";
+    file(&project.0, "check.sh", check);
+    let text = project.expect(&["hunt", "s.toml", "--from=0", "--runs=12", "--report=r.md"], 1);
+    let report = fs::read_to_string(project.0.join("r.md")).expect("a report");
+    for message in ["was lost", "was charged twice"] {
+        assert!(text.contains(&format!("cause       order * {message}")) && report.contains(message), "{text}{report}");
+    }
+    assert!(text.contains("2 failures found") && !report.contains("panic") && !report.contains("canary"), "{report}");
+}
