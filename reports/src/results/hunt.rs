@@ -123,7 +123,7 @@ pub(crate) type Finding<'a> = (&'a HuntFinding, &'a FindingDetails);
 impl Hunted {
     /// Pairs each finding with its details, if it has any.
     pub(crate) fn findings<'a>(&'a self, details: &'a [FindingDetails]) -> impl Iterator<Item = Finding<'a>> {
-        static NONE: FindingDetails = FindingDetails { cause: String::new(), faults: None, blame: String::new() };
+        static NONE: FindingDetails = FindingDetails { cause: String::new(), summary: None, faults: None, blame: String::new() };
         self.prey.iter().zip(details.iter().chain(std::iter::repeat(&NONE)))
     }
 
@@ -141,6 +141,9 @@ impl Hunted {
             let mut json = finding_json(finding);
             if let Some(faults) = &details.faults {
                 json["faults"] = faults.json();
+            }
+            if let Some(summary) = &details.summary {
+                json["violation"] = summary.as_str().into();
             }
             json
         };

@@ -19,6 +19,8 @@ pub struct NeededFaults {
 pub struct FindingDetails {
     /// The text that distinguishes it from other findings with its signature, if any.
     pub cause: String,
+    /// The first line of the violation, if programs have failed.
+    pub summary: Option<String>,
     /// `None` unless programs have failed.
     pub faults: Option<NeededFaults>,
     /// The command that removes the unneeded faults.

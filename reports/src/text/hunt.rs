@@ -89,6 +89,8 @@ pub(crate) fn finding_block((finding, details): Finding<'_>, style: Style) -> Bl
     block.title(tint, title, &format!("{}{of}", finding.signature));
     if !details.cause.is_empty() {
         block.line("cause", &details.cause);
+    } else if let Some(summary) = &details.summary {
+        block.line("violation", summary);
     }
     if let Some(faults) = details.faults.as_ref().filter(|_| !finding.expected) {
         super::needed_faults::add(&mut block, faults, &format!("to find out: {}", details.blame));

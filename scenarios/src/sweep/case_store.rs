@@ -329,7 +329,9 @@ fn stem(scenario: &Path, side: Side, signature: &str, seed: u64) -> String {
         Side::Own => "",
         Side::Reference => "right-",
     };
-    format!("{name}-{side}{}-{seed}", slug(signature))
+    let suffix = format!("-{side}{}-{seed}", slug(signature));
+    // The scenario may be a case of the same failure, whose name has the suffix already.
+    format!("{}{suffix}", name.strip_suffix(&suffix).unwrap_or(&name))
 }
 
 /// Converts a text to lower-case letters, digits and single hyphens.

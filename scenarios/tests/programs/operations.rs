@@ -147,7 +147,7 @@ fn a_replica_that_never_serves_again_violates_liveness() {
     let text = scenario("plain", &templates, &format!("reads = 0\n{SHORT_HEAL}\n{kill}"));
     file(&project.0, "once.sh", "mkdir /tmp/started && exec ./api \"$@\"; echo listening; exec sleep 999");
     let text = text.replace("nodes = 1", "nodes = 2").replace("./api", "sh once.sh");
-    shows(&project.run(&text, 1), &["liveness/service", "reads from n2"]);
+    shows(&project.run(&text, 1), &["liveness/service", "reads from n2", "the last operation failed: line 12"]);
 }
 
 #[test]

@@ -24,7 +24,20 @@ impl Cluster {
                 // A violation would be followed by its control runs.
                 *verdict = Verdict::Inconclusive(INSPECTED.to_owned());
             }
-            None => self.evidence.borrow().explain(verdict, end),
+            None => {
+                self.add_last_error(verdict);
+                self.evidence.borrow().explain(verdict, end);
+            }
+        }
+    }
+
+    /// The error tells a server that does not respond from a template that rejects its responses.
+    fn add_last_error(&self, verdict: &mut Verdict) {
+        if let Verdict::Violation(violation) = verdict
+            && violation.check == "liveness"
+            && let Some(error) = &self.ledger.borrow().last_error
+        {
+            violation.story.push(format!("the last operation failed: {error}"));
         }
     }
 }

@@ -339,6 +339,7 @@ impl Client {
         };
         let error = printable(&format!("{} at {node}: {why}", step.name));
         self.actions.push(Action::Log(error.clone()));
+        self.cluster.ledger.borrow_mut().last_error = Some(format!("line {}: {error}", step.line));
         self.respond(id, json!({ "type": kind, "error": error, "line": step.line }));
     }
 
@@ -346,6 +347,7 @@ impl Client {
         let templates = self.templates();
         let disruptions = self.disruptions();
         let mut ledger = self.cluster.ledger.borrow_mut();
+        ledger.last_error = None;
         let key = operation.values["key"].as_str().unwrap_or_default().to_owned();
         let number = operation.values["value"].as_u64().unwrap_or(0);
         let mut response = json!({ "type": "ok", "value": value, "line": template.steps[operation.step].line });

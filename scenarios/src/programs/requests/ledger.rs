@@ -18,6 +18,8 @@ pub(in crate::programs) struct Ledger {
     /// The acknowledged elements that have not had `durable-within` without a fault. Each has the
     /// number of disruptions before its request, or `None` if one was in progress.
     pub(super) volatile: BTreeMap<(String, u64), Option<u64>>,
+    /// The error of the last operation that has ended, unless it succeeded.
+    pub(in crate::programs) last_error: Option<String>,
     /// What a rehearsal shows of the current operation. Runs record nothing.
     pub(super) transcript: Option<Vec<String>>,
 }

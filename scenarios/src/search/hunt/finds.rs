@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use shaketable_reports::{NeededFaults, Side, Sought};
 use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Violation};
+use shaketable_sim::run::{Run, Verdict, Violation};
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::sorted::Set;
 
@@ -106,7 +106,11 @@ impl Kept {
             let faults = untested(scenario, run);
             NeededFaults { is_minimal: faults.is_minimal || scenario.has_minimal_faults(run), ..faults }
         });
-        Kept { events: run.coverage.events, seed: run.seed.0, evidence, faults }
+        let summary = match &run.verdict {
+            Verdict::Violation(violation) if faults.is_some() => violation.story.first().cloned(),
+            _ => None,
+        };
+        Kept { events: run.coverage.events, seed: run.seed.0, evidence, faults, summary }
     }
 }
 
