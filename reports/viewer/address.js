@@ -14,6 +14,7 @@ function initialState(traces, shifts) {
     hiddenKinds: [], hiddenLabels: [], hiddenLanes: bystanders(traces[violated].run), routine: false,
     theme: "auto", main: traces.length === 1 && traces[0].run.cause ? "cause" : "lanes", side: "story", hops: null, pins: [], query: "",
     hiddenLogs: [], logOptions: [], logExclude: "", logLine: null, hiddenOperations: [], plotFrom: null, plotTo: null,
+    connection: "", requestOptions: [], request: null,
   };
 }
 
@@ -86,10 +87,11 @@ const ADDRESS = [
   ["runs", "runs", oneOf("0", "1", "both")], ["from", "from", NUMBER], ["to", "to", NUMBER], ["c", "cursor", NUMBER],
   ["s", "selected", refTo((trace) => trace.count)], ["lane", "lane", refTo((trace) => trace.run.lanes.length)],
   ["kinds", "hiddenKinds", LIST], ["labels", "hiddenLabels", LIST], ["lanes", "hiddenLanes", LIST], ["routine", "routine", FLAG],
-  ["theme", "theme", oneOf("auto", "light", "dark")], ["main", "main", oneOf("cause", "lanes", "table", "log", "plots")],
+  ["theme", "theme", oneOf("auto", "light", "dark")], ["main", "main", oneOf("cause", "lanes", "table", "requests", "log", "plots")],
   ["side", "side", oneOf("story", "event", "state", "filters")], ["k", "hops", NUMBER], ["pins", "pins", LIST], ["q", "query", TEXT],
   ["logs", "hiddenLogs", LIST], ["log", "logOptions", LIST], ["exclude", "logExclude", TEXT], ["line", "logLine", NUMBER],
   ["operations", "hiddenOperations", LIST], ["plot-from", "plotFrom", NUMBER], ["plot-to", "plotTo", NUMBER],
+  ["connection", "connection", TEXT], ["requests", "requestOptions", LIST], ["request", "request", NUMBER],
 ];
 
 /** Only what differs from the initial state is written, so that links stay short. @param {ViewState} state @param {ViewState} initial */
@@ -116,6 +118,8 @@ function readAddress(hash, initial, traces) {
   if (traces.length < 2) state.runs = "0";
   if (state.main === "cause" && !traces.some((trace) => trace.run.cause)) state.main = "lanes";
   if (state.main === "log" && !hasLog(traces)) state.main = "lanes";
+  if (state.main === "requests" && !hasRequests(traces)) state.main = "lanes";
+  if (!traces.some(({ traffic }) => traffic.passing(state.connection).includes(true))) state.connection = "";
   if (state.hops !== null) state.hops = Math.min(SLICE_HOPS, Math.max(1, state.hops));
   return state;
 }

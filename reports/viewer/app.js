@@ -69,7 +69,7 @@ class App {
     if (keys.length === 0) return false;
     if (this.changed.size === 0) requestAnimationFrame(() => this.draw());
     for (const key of keys) this.changed.add(key);
-    const filters = keys.some((key) => key === "hiddenKinds" || key === "hiddenLabels" || key === "routine");
+    const filters = keys.some((key) => key === "hiddenKinds" || key === "hiddenLabels" || key === "routine" || key === "connection");
     if (filters) this.shown = this.traces.map((trace) => this.filtered(trace));
     if (filters || keys.includes("query") || keys.includes("main")) this.hits = this.search();
     if (keys.includes("selected") || keys.includes("hops")) this.slice = this.sliced();
@@ -115,17 +115,20 @@ class App {
 
   /** @param {Trace} trace */
   filtered(trace) {
-    const { hiddenKinds, hiddenLabels, routine } = this.view;
+    const { hiddenKinds, hiddenLabels, routine, connection } = this.view;
     const kinds = trace.run.kinds.map((kind) => !hiddenKinds.includes(kind));
     const labels = trace.run.labels.map((label) => !hiddenLabels.includes(label));
-    return new Shown(trace, (i) => kinds[trace.kind[i]] && (trace.label[i] < 0 || labels[trace.label[i]]) && (routine || !(trace.flags[i] & ROUTINE)));
+    const passing = trace.traffic.passing(connection);
+    // Faults stay, because they explain what happens to the connection.
+    const isConnected = (/** @type {number} */ i) => connection === "" || trace.run.lanes[trace.lane[i]].kind === "world" || trace.traffic.connectionsOf(i).some((other) => passing[other]);
+    return new Shown(trace, (i) => kinds[trace.kind[i]] && (trace.label[i] < 0 || labels[trace.label[i]]) && (routine || !(trace.flags[i] & ROUTINE)) && isConnected(i));
   }
 
-  /** The shown events whose kind, label, details or log lines contain the words. The Log tab has its own search. */
+  /** The shown events whose kind, label, details or log lines contain the words. The Log and Requests tabs have their own search. */
   search() {
     const pattern = patternOf(this.view.query);
     return this.traces.map((trace, i) => {
-      if (!pattern || this.view.main === "log") return [];
+      if (!pattern || this.view.main === "log" || this.view.main === "requests") return [];
       const { run, kind, label, detail, log, isProgram } = trace;
       const names = run.kinds.map((key) => `${key}\n${kindName(key)}`);
       const [kinds, labels, details] = [names, run.labels, run.details].map((texts) => texts.map((text) => pattern.test(text)));
@@ -156,7 +159,7 @@ class App {
   /** Selects an event and brings it into the window. @param {Ref | null} selected @param {Partial<ViewState>} more */
   select(selected, more = {}) {
     if (!selected) {
-      this.change({ selected, logLine: null, ...more }, true);
+      this.change({ selected, logLine: null, request: null, ...more }, true);
       return;
     }
     const [run, event] = selected;
@@ -164,7 +167,7 @@ class App {
     const cursor = trace.time[event] + this.shifts[run];
     const runs = this.runs.includes(run) ? this.view.runs : run === 0 ? "0" : "1";
     const side = this.view.side === "state" ? "state" : "event";
-    this.change({ selected, cursor, lane: [run, trace.lane[event]], runs, hops: null, logLine: null, side, ...this.windowOver(cursor), ...more }, true);
+    this.change({ selected, cursor, lane: [run, trace.lane[event]], runs, hops: null, logLine: null, request: null, side, ...this.windowOver(cursor), ...more }, true);
     announce(`${trace.words(event)} on ${trace.laneName(event)} at ${clock(trace.time[event])}`);
   }
 

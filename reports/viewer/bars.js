@@ -62,10 +62,10 @@ class Toolbar extends Pane {
   box = one("#search");
   showMain = bindTabs(this.app, "main");
 
-  /** @param {App} app @param {HTMLElement} place @param {LogView} log */
-  constructor(app, place, log) {
+  /** @param {App} app @param {HTMLElement} place @param {Partial<Record<MainTab, LogView | RequestsView>>} searchers the tabs with their own search */
+  constructor(app, place, searchers) {
     super(app, place);
-    this.log = log;
+    this.searchers = searchers;
   }
 
   start() {
@@ -73,6 +73,7 @@ class Toolbar extends Pane {
     one("#to-violation").hidden = !app.traces.some((trace) => trace.run.violation);
     one("#tab-cause").hidden = !app.traces.some((trace) => trace.run.cause);
     one("#to-divergence").hidden = !app.header.diverges;
+    one("#connection-filter").onclick = () => app.change({ connection: "" });
     box.oninput = () => app.change({ query: box.value });
     box.onkeydown = (key) => {
       if (key.key === "Enter") this.hit(key.shiftKey ? -1 : 1);
@@ -84,8 +85,9 @@ class Toolbar extends Pane {
   /** Selects the next hit, seen from the selection or the cursor. @param {number} step */
   hit(step) {
     const { app } = this;
-    if (app.view.main === "log") {
-      this.log.hit(step);
+    const searcher = this.searchers[app.view.main];
+    if (searcher) {
+      searcher.hit(step);
       return;
     }
     const run = [app.active, ...app.runs].find((r) => app.hits[r].length > 0);
@@ -103,12 +105,13 @@ class Toolbar extends Pane {
     this.showMain();
     one("#main").dataset.main = app.view.main;
     if (this.box.value !== app.view.query) this.box.value = app.view.query;
-    this.box.placeholder = this.box.ariaLabel = app.view.main === "log" ? "Search the log" : "Search labels and details";
-    if (app.view.main === "log" || !app.touched("main", "query", "selected", "runs", "hiddenKinds", "hiddenLabels", "routine")) return;
+    this.box.placeholder = this.box.ariaLabel = app.view.main === "log" ? "Search the log" : app.view.main === "requests" ? "Search the requests" : "Search labels and details";
+    Object.assign(one("#connection-filter"), { hidden: app.view.connection === "", textContent: `${app.view.connection} ✕` });
+    if (app.view.main === "log" || !app.touched("main", "query", "selected", "runs", "hiddenKinds", "hiddenLabels", "routine", "connection")) return;
     const [run, event] = app.view.selected ?? [0, -1];
     const all = app.runs.reduce((sum, r) => sum + app.hits[r].length, 0);
     const at = app.hits[run].indexOf(event);
-    one("#hits").textContent = app.view.query.trim() === "" ? "" : matchCount(at, all);
+    one("#hits").textContent = app.view.query.trim() === "" || app.view.main === "requests" ? "" : matchCount(at, all);
   }
 }
 

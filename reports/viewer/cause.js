@@ -10,6 +10,8 @@ const LANES_WIDTH = 400;
 const LANE_WIDTHS = [54, 110];
 /** Longer names get a smaller font, to fit the narrowest lane. */
 const SHORT_NAME = 5;
+/** The lines at the beginning and the end of a violation's details that are never collapsed. An error often comes last. */
+const [DETAIL_HEAD, DETAIL_TAIL] = [9, 3];
 
 /** The run whose slice is shown: the active one, or else the other. -1 if none has a slice. @param {App} app */
 function explainedRun(app) {
@@ -89,8 +91,21 @@ function drawCause(app, cause, violation) {
         actual === null && broken?.doc ? h("div", { class: "property" }, h("dt", {}, "Property"), h("dd", {}, broken.doc)) : null,
         fact("Faults", faults.length === 0 ? "none" : faults.join("; ") + others),
         notation.length > 0 ? fact("Notation", ...notation.flatMap(([example, meaning], i) => [i > 0 ? "; " : "", h("code", {}, example), ` ${meaning}`])) : null)),
+    drawSuspects(app, cause.requests ?? []),
+    app.traces[app.active].isProgram ? drawDetails(violation.story) : null,
     section("Decisive events", h("ol", { class: "decisive-list" }, ...rows.filter((row) => row.step !== null).map(step))),
   ];
+}
+
+/** The lines of a program's violation after the first: its output, stacks and blocked calls. @param {string[]} story */
+function drawDetails(story) {
+  const lines = story.flatMap((line) => line.split("\n"));
+  const block = (/** @type {string[]} */ some) => h("pre", { class: "detail" }, some.join("\n"));
+  // Collapsing one or two lines would save no room.
+  if (lines.length <= DETAIL_HEAD + DETAIL_TAIL + 2) return lines.length === 0 ? null : section("Details", block(lines));
+  const middle = lines.slice(DETAIL_HEAD, -DETAIL_TAIL);
+  return section("Details", block(lines.slice(0, DETAIL_HEAD)),
+    h("details", { class: "more" }, h("summary", { "data-key": "more-details" }, `${grouped(middle.length)} more lines`), block(middle)), block(lines.slice(-DETAIL_TAIL)));
 }
 
 /** @param {Cause["operations"]} operations */

@@ -56,21 +56,25 @@ async function readBlock(base64) {
   return { header: JSON.parse(new TextDecoder().decode(bytes.subarray(4, 4 + length))), columns: bytes.subarray(4 + length) };
 }
 
-/** @param {string} data the block of the runs; then a comma and the block of their logs, if they have any */
+/** @param {string} data the block of the runs; then, after commas, those of their logs and their traffic, if they have any */
 async function readPage(data) {
   const blocks = await Promise.all(data.split(",").map(readBlock));
   /** @type {{header: PageHeader, columns: Uint8Array}} */
   const { header, columns } = blocks[0];
   if (header.page !== FORMAT) throw new Error(`The data has format ${header.page}; this page reads format ${FORMAT}.`);
   const traces = header.runs.map((run, i) => {
-    /** @type {Record<string, Float64Array>} */
-    const read = {};
-    for (const [name, [offset, size, count]] of Object.entries(run.columns)) {
-      read[name] = varints(columns, offset, size, count, name);
-    }
-    return new Trace(run, read, blocks[1]?.header[i]);
+    const trace = new Trace(run, readColumns(run.columns, columns), blocks[1]?.header[i]);
+    /** @type {TrafficHeader | undefined} */
+    const traffic = blocks[2]?.header[i];
+    if (traffic) trace.traffic = Traffic.read(traffic, readColumns(traffic.columns, blocks[2].columns), trace.time);
+    return trace;
   });
   return { header, traces };
+}
+
+/** @param {RunHeader["columns"]} places @param {Uint8Array} bytes @returns {Record<string, Float64Array>} */
+function readColumns(places, bytes) {
+  return Object.fromEntries(Object.entries(places).map(([name, [offset, size, count]]) => [name, varints(bytes, offset, size, count, name)]));
 }
 
 /**
@@ -167,6 +171,7 @@ class Trace {
     this.log = { ...log, events: summed(log.events) };
     if (log.events.length !== log.lines.length || log.events.some((event) => event >= count)) throw new Error("The log does not match the events.");
     this.isProgram = run.protocol === "program";
+    this.traffic = new Traffic();
     /** The results of `captionOf`; sparse. @type {string[]} */
     this.captions = [];
     if (this.isProgram) adaptToPrograms(this);

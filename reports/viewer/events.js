@@ -76,6 +76,35 @@ const drawEvents = (pen, scene, panel) => {
     else if (name !== "other" && points.length < 6000) drawHeads(pen, points, styles[name].stroke, alpha);
   }
   drawMarks(pen, scene, panel);
+  drawCaptions(pen, scene, panel);
+};
+
+/** The most messages in view that get labels, the longest label in characters, and a label's height in pixels. */
+const [MOST_CAPTIONED, CAPTION_LENGTH, CAPTION_HEIGHT] = [600, 36, 13];
+/** The labels of packets without a payload. The Table tab has them. */
+const CONTROL_PACKET = /^(ACK|keep-alive|connect to|accept \(|close \()/;
+
+/** Labels the lines of packets wherever no other label is. @type {Paint} */
+const drawCaptions = (pen, { ink, frame }, panel) => {
+  const { trace, shown, slice, from, to } = panel;
+  const events = trace.traffic.captions.size === 0 ? [] : shown.lines(from, to);
+  if (events.length > MOST_CAPTIONED) return;
+  /** @type {number[][]} */
+  const taken = [];
+  // The events around the selected one come first.
+  for (const event of events.sort((a, b) => Number(slice?.has(b)) - Number(slice?.has(a)) || a - b)) {
+    const [caption, line] = [trace.traffic.captions.get(event), lineOf(panel, event)?.line];
+    if (!caption || !line || trace.kindOf(event) === "timer" || CONTROL_PACKET.test(caption)) continue;
+    const words = caption.length > CAPTION_LENGTH ? `${caption.slice(0, CAPTION_LENGTH - 1)}…` : caption;
+    // A label lies beside the beginning of its line, so a request and its response are at different heights.
+    const share = Math.min(0.5, 2 * CAPTION_HEIGHT / Math.max(1, Math.abs(line[3] - line[1])));
+    const [left, y] = [line[0] + (line[2] - line[0]) * share + 4, line[1] + (line[3] - line[1]) * share];
+    const right = left + pen.measure(words, 11) + 6;
+    if (left < frame.left || right > frame.width || taken.some(([a, b, at]) => left < b && a < right && Math.abs(at - y) < CAPTION_HEIGHT)) continue;
+    taken.push([left, right, y]);
+    pen.rects([left - 1, y - CAPTION_HEIGHT / 2, right - left - 4, CAPTION_HEIGHT], { fill: ink.back, alpha: 0.8 });
+    pen.text(left, y, words, { fill: ink.text, size: 11, alpha: slice && !slice.has(event) ? 0.6 : 1 });
+  }
 };
 
 /** @param {number[]} points */

@@ -31,6 +31,7 @@ function drawEvent(app) {
       fact("effects", ...links, effects.length === 0 ? "none" : ""),
       lost.length > 0 ? fact("lost", ...lost.map((i) => h("span", {}, `${labels[lostLabel[i]] ?? "message"} to ${lanes[lostTo[i]].name}: ${labels[lostWhy[i]] ?? "lost"}`))) : null)),
     h("div", { class: "group steps" }, act("← cause", "["), act("effect →", "]"), act("◂ lane", "p"), act("lane ▸", "n"), act("Clear", "Escape")),
+    drawRequestsAt(app, selected),
     drawChanges(app, run, event),
     drawLog(app, selected),
     drawDetail(trace, event),
@@ -129,6 +130,8 @@ function drawState(app) {
     h("section", {}, h("p", { class: "hops" }, h("label", { for: "lane" }, "Lane"), choose, h("span", { class: "muted" }, `at ${exactly(app.view.cursor - app.shifts[run])}`)),
       last < 0 ? aside("This lane has no events yet.") : h("p", {}, "Last event: ", eventLink(app, [run, last], "last", `${trace.words(last)}, ${clock(trace.time[last])}`))),
     two ? compareStates(app, trace.run.lanes[lane].name) : ownState(app, run, lane, last),
+    trace.isProgram ? drawOpenRequests(app, run, lane) : null,
+    trace.isProgram && last >= 0 ? drawLog(app, [run, last]) : null,
   ];
 }
 
@@ -147,7 +150,7 @@ function pinCell(app, name) {
 function ownState(app, run, lane, last) {
   const [before, after] = [app.states[run].at(lane, last - 1), app.states[run].at(lane, last)];
   const names = app.traces[run].run.fields.filter((name) => before.has(name) || after.has(name));
-  if (names.length === 0) return aside(app.traces[run].isProgram ? "No state is known. A program's role and epoch come from the log patterns of its scenario." : "This lane has no state at this time.");
+  if (names.length === 0) return app.traces[run].isProgram ? null : aside("This lane has no state at this time.");
   return stateTable(["field", "before", "after", "plot"], names.map((name) => stateRow(name, before.get(name), after.get(name), false, pinCell(app, name))));
 }
 
@@ -155,7 +158,7 @@ function ownState(app, run, lane, last) {
 function compareStates(app, name) {
   const [a, b] = app.traces.map((trace, run) => app.states[run].at(trace.run.lanes.findIndex((lane) => lane.name === name), app.now(run)));
   const fields = [...new Set(app.traces.flatMap((trace) => trace.run.fields))].filter((field) => a.has(field) || b.has(field));
-  if (fields.length === 0) return aside("This lane has no state at this time.");
+  if (fields.length === 0) return app.traces[0].isProgram ? null : aside("This lane has no state at this time.");
   const different = fields.filter((field) => a.get(field) !== b.get(field)).length;
   return h("section", {}, h("p", {}, different === 0 ? `${name} is in the same state in both runs.` : `${different} of ${fields.length} fields differ between the runs.`),
     stateTable(["field", ...app.traces.map((trace, run) => `${"AB"[run]}: ${trace.run.name}`), "plot"],

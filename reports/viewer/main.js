@@ -64,7 +64,8 @@ function assemble(app) {
   one("#page").hidden = false;
   const header = new Header(app, one("#top")).start();
   const log = new LogView(app, one("#log")).start();
-  const toolbar = new Toolbar(app, one("#toolbar"), log).start();
+  const requests = new RequestsView(app, one("#requests")).start();
+  const toolbar = new Toolbar(app, one("#toolbar"), { log, requests }).start();
   new Overview(app, one("#overview")).start();
   new CauseView(app, one("#cause"));
   new Stage(app, one("#stage")).start();

@@ -26,7 +26,7 @@ class Overview extends Pane {
   }
 
   update() {
-    if (this.app.touched("runs", "theme", "query", "main", "hiddenKinds", "hiddenLabels", "routine")) this.paint();
+    if (this.app.touched("runs", "theme", "query", "main", "hiddenKinds", "hiddenLabels", "routine", "connection")) this.paint();
     this.showWindow();
   }
 

@@ -27,22 +27,7 @@ function isIdle(detail) {
   return detail.effects.every((/** @type {any} */ effect) => (typeof effect === "string" ? INTERNAL_EFFECT.test(effect) : effect?.routine));
 }
 
-/** Shortens `tcp 40362>2379 ACK seq 1 ack 5 len 544` to `tcp 40362→2379, 544 B`. @param {string} packet */
-function packetLabel(packet) {
-  const [, protocol, from, to, flag, length] = /^(\w+) (\d+)>(\d+)(?: (\w+) seq \d+ ack \d+)? len (\d+)$/.exec(packet) ?? [];
-  if (!protocol) return packet.replace(">", "→");
-  const showsFlag = flag && (flag !== "ACK" || length === "0");
-  return `${protocol} ${from}→${to}${showsFlag ? ` ${flag}` : ""}, ${length} B`;
-}
-
-/** Describes the packet that an event delivers, or the work of a wake-up. Empty if there is neither. @param {Trace} trace @param {number} event */
+/** Describes the packet of an event, or the work of a wake-up. Empty if there is neither. @param {Trace} trace @param {number} event */
 function programLabel(trace, event) {
-  const text = trace.run.details[trace.detail[event]] ?? "";
-  const kind = trace.kindOf(event);
-  // The body of a delivery precedes its effects. Parsing all details would slow down searches.
-  const packet = /"body":\{"packet":"([^"]*)"/.exec(text)?.[1];
-  if (kind === "message") return packet ? packetLabel(packet) : "";
-  if (kind !== "timer") return "";
-  if (packet) return `sends ${packetLabel(packet)}`;
-  return trace.logOf(event).length > 0 ? "Wakeup (logs)" : "";
+  return trace.traffic.captions.get(event) ?? (trace.kindOf(event) === "timer" && trace.logOf(event).length > 0 ? "Wakeup (logs)" : "");
 }

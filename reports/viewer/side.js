@@ -4,9 +4,9 @@
 /** What each tab is drawn from. @type {Record<SideTab, Key[]>} */
 const SOURCES = {
   story: ["runs", "cursor", "selected", "main"],
-  event: ["runs", "selected", "hops"],
+  event: ["runs", "selected", "hops", "request"],
   state: ["runs", "selected", "cursor", "lane", "pins"],
-  filters: ["runs", "hiddenKinds", "hiddenLabels", "hiddenLanes", "routine"],
+  filters: ["runs", "hiddenKinds", "hiddenLabels", "hiddenLanes", "routine", "connection"],
 };
 
 class Side extends Pane {
@@ -36,7 +36,7 @@ class Side extends Pane {
 
 /** @param {App} app @returns {(Node | null)[]} */
 function drawStory(app) {
-  const { run, count } = app.traces[app.active];
+  const { run, count, isProgram } = app.traces[app.active];
   const { violation, cause } = run;
   const { diverges, tool } = app.header;
   const events = run.events && run.events > count ? `${grouped(run.events)} events (${grouped(count)} recorded; the others had no effect)` : `${grouped(count)} events`;
@@ -45,7 +45,7 @@ function drawStory(app) {
       act("Go to the first difference", "d"))) : null,
     ...(violation && cause ? drawCause(app, cause, violation) : []),
     violation
-      ? (cause && /^(invariant|linearizability)\//.test(violation.property) ? folded : section)("Counterexample", ...drawViolation(app, violation))
+      ? (cause && (isProgram || /^(invariant|linearizability)\//.test(violation.property)) ? folded : section)("Counterexample", ...drawViolation(app, violation))
       : section("Result", h("p", {}, run.verdict === "pass" ? "No checked property was violated." : "No violation was found, but the check was inconclusive.")),
     run.bugDoc ? folded("Planted bug", h("p", {}, run.bugDoc)) : null,
     drawProperties(run.properties, app.view.main === "cause" ? Infinity : app.view.cursor - app.shifts[app.active]),
@@ -63,7 +63,7 @@ function folded(title, ...children) {
 /** The checker's own report. @param {App} app @param {Violation} violation */
 function drawViolation(app, { property, message, story, against }) {
   // The story of a program's property is its output, whose layout matters.
-  const isOutput = ["assertion", "log", "command"].includes(property.split("/")[0]);
+  const isOutput = app.traces[app.active].isProgram || ["assertion", "log", "command"].includes(property.split("/")[0]);
   return [
     h("p", { class: "message" }, message), h("ol", { class: isOutput ? "story output" : "story" }, ...story.map((line) => h("li", {}, line))),
     against.length > 0 ? h("p", {}, "Conflicts with: ", ...against.flatMap((event, i) => [i > 0 ? " and " : "", eventLink(app, [app.active, event], `against-${i}`)])) : null,
@@ -112,10 +112,11 @@ function drawFilters(app) {
   const lanes = new Set(traces.flatMap((trace) => trace.run.lanes.map((lane) => lane.name)));
   return [
     section("Routine", chip(traces[0].isProgram ? "Idle wake-ups and empty ACKs" : "Heartbeats and other routine events", heartbeats, routine, () => app.change({ routine: !routine }))),
+    hasRequests(traces) ? section("Connection", connectionChooser(app)) : null,
     chips(app, "Event types", "hiddenKinds", counted("kind", "kinds")),
     chips(app, "Labels", "hiddenLabels", counted("label", "labels")),
     chips(app, "Lanes", "hiddenLanes", [...lanes].map((name) => [name, null])),
-    hiddenKinds.length + hiddenLabels.length + hiddenLanes.length > 0 ? h("p", { class: "spaced" }, act("Show all", "a")) : null,
+    hiddenKinds.length + hiddenLabels.length + hiddenLanes.length + app.view.connection.length > 0 ? h("p", { class: "spaced" }, act("Show all", "a")) : null,
     aside("Alt-click a filter to show only that one. Messages to a hidden lane are drawn as dashed stubs."),
   ];
 }

@@ -5,7 +5,8 @@ const COLUMNS = ["time", "id", "lane", "type", "label", "cause", "details"];
 /** The padding of a cell and the maximum width of a column, in pixels. */
 const CELL_PADDING = 16;
 const MAX_COLUMN_WIDTH = 320;
-const LONGEST_PACKET = "sends tcp6 00000→00000 SYNACK, 0 B";
+/** The label column of programs is as wide as this text. */
+const LONGEST_PACKET = "sends INSERT INTO orders VALUES (1, 2) ON CONFLICT";
 
 class EventTable extends VirtualGrid {
   start() {
@@ -44,7 +45,7 @@ class EventTable extends VirtualGrid {
     if (this.place.hidden) return;
     one(".caption").textContent = `${grouped(events.length)} of ${grouped(app.traces[app.active].count)} recorded events${ofRun(app)}`;
     this.resize();
-    if (app.touched("selected", "main", "cursor", "hiddenKinds", "hiddenLabels", "routine", "runs")) {
+    if (app.touched("selected", "main", "cursor", "hiddenKinds", "hiddenLabels", "routine", "connection", "runs")) {
       this.go(lowerBound(events, app.now(app.active) + 1) - 1);
     } else this.fill();
   }
@@ -62,7 +63,7 @@ class EventTable extends VirtualGrid {
     const { selected } = app.view;
     const near = selected?.[0] === app.active && app.slice?.has(event);
     return h("div", { "aria-selected": String(near && selected[1] === event), class: near ? "near" : null },
-      ...cells.map((words, i) => h("div", { role: "gridcell", class: "td", "data-column": COLUMNS[i] }, words)));
+      ...cells.map((words, i) => h("div", { role: "gridcell", class: "td", "data-column": COLUMNS[i], title: COLUMNS[i] === "label" && words.length > LONGEST_PACKET.length / 2 ? words : null }, words)));
   }
 
   /** @param {number} at */

@@ -1,7 +1,7 @@
 // The data that the page carries, as its header says it. Times are nanoseconds of simulated time.
 
 type Theme = "auto" | "light" | "dark";
-type MainTab = "cause" | "lanes" | "table" | "log" | "plots";
+type MainTab = "cause" | "lanes" | "table" | "requests" | "log" | "plots";
 type SideTab = "story" | "event" | "state" | "filters";
 type Ref = [run: number, index: number];
 
@@ -29,7 +29,10 @@ interface CauseRow {
   /** One for each lane of the slice. */
   lifelines: ("up" | "leader" | "paused" | "down")[];
 }
+/** A request that may explain the violation. `index` is that of its exchange. */
+interface SuspectRequest { index: number; title: string; route: string; time: string; text: string; why: string }
 interface Cause {
+  requests?: SuspectRequest[];
   anomaly: string; expected: string | null; actual: string | null; faults: string[]; otherFaults: number;
   operations: { id: string; asked: string; result: string; start: string; end: string | null; culprit: boolean }[];
   notation: [example: string, meaning: string][]; lanes: number[]; rows: CauseRow[];
@@ -56,6 +59,25 @@ interface Log {
   /** Whether an unknown number of lines may be missing. */
   hasGaps: boolean;
 }
+/**
+ * The header of the third block is a list of these, one for each run. Its columns are:
+ * - `caption_event` (differences) and `caption_text`: the labels of events;
+ * - `packet_event` (differences) and `packet_connection`: the connections of events;
+ * - for each exchange: `start` (differences of events), `connection`, `outcome`; `request` and `response`, which count texts from 1;
+ *   `received`, `responded`, `answered` and `ended`, which count events from 1 at `start`. In these, 0 is none.
+ */
+interface TrafficHeader {
+  connections: [client: string, clientPort: number, server: string, serverPort: number, protocol: string][];
+  texts: string[]; outcomes: string[]; omitted: number; columns: RunHeader["columns"];
+}
+/** `name` has both ports, and `route` only the server's. */
+interface Connection { client: string; server: string; protocol: string; name: string; route: string }
+/** A request with its response. A message that a server sent on its own has no request. */
+interface Exchange {
+  index: number; connection: number; request: string | null; response: string | null; outcome: string; latency: number | null;
+  /** The events that sent and delivered the request and the response, and the one that cut them short. -1 is none. */
+  start: number; received: number; responded: number; answered: number; ended: number;
+}
 interface LogEntry { type: "line" | "fault" | "recovery" | "violation"; time: number; event: number; text: string }
 interface Sample { operation: Operation; type: string; outcome: Operation["outcome"] | "pending"; latency: number }
 /** `completions` and `messages` hold sorted times, by series. */
@@ -81,6 +103,8 @@ interface ViewState {
   query: string;
   /** The log: lanes whose lines are hidden, keys of `LOG_OPTIONS`, text that hides a line, and the index of the selected entry. */
   hiddenLogs: string[]; logOptions: string[]; logExclude: string; logLine: number | null;
+  /** The only connection or route that is shown, keys of `REQUEST_OPTIONS`, and the index of the selected exchange. */
+  connection: string; requestOptions: string[]; request: number | null;
   /** The plots: hidden operation types, and the time range. Null is the start or the end of the run. */
   hiddenOperations: string[]; plotFrom: number | null; plotTo: number | null;
 }

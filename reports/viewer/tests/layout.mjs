@@ -22,8 +22,8 @@ export function layoutDefects() {
       const visible = common(line, box);
       const isClamped = style.webkitLineClamp !== "none" && !hasArea(visible);
       if (style.overflowY === "hidden" && exceedsHeight(line, box) && !isClamped) defects.add(`clipped: ${quote(node)}`);
-      // Only the last column of the table may be truncated: the Event tab shows it in full.
-      const mayTruncate = style.textOverflow === "ellipsis" && !parent.matches("[role=row] > :not(:last-child)");
+      // Only the last column of a table may be truncated, which the Event tab shows in full, or a cell with a tooltip.
+      const mayTruncate = style.textOverflow === "ellipsis" && !parent.matches("[role=row] > :not(:last-child, [title])");
       if (style.overflowX === "hidden" && exceedsWidth(line, box) && !mayTruncate && !isClamped) defects.add(`clipped: ${quote(node)}`);
       line = visible;
       const header = [...parent.querySelectorAll(".heads, .actors")].find((sticky) => isShown(sticky) && !sticky.contains(node));

@@ -67,7 +67,7 @@ test("search and filters combine, and a link restores them", async () => {
   assert.deepEqual(await page.locator("#log .rows mark").allTextContents(), ["(term"]);
   await toggle(page, "Regex");
   assert.equal((await cells(page)).length, 6);
-  assert.match(await page.textContent(".problem"), /^Invalid regular expression/);
+  assert.match(await page.textContent("#log .problem"), /^Invalid regular expression/);
   assert.equal(await page.textContent(":focus"), "✓Regex");
   await page.fill("#search", "^term \\d|listen");
   assert.deepEqual(await cells(page), ["listening", "term 1", "Term 2"]);
@@ -91,12 +91,12 @@ test("each run of a comparison has its log, and reports omitted lines", async ()
   const cut = { ...run, log: { ...run.log, omittedBefore: 1200, omittedAfter: 30 } };
   const page = await browser.open(browser.file("two", pack([cut, programRun([[0, "boot", 0]])])).url, { hash: "#main=log" });
   const notice = /The first 1,200 lines were omitted. The last 30 lines were omitted/;
-  assert.match(await page.textContent(".problem"), notice);
+  assert.match(await page.textContent("#log .problem"), notice);
   assert.match(await saved(page, "#log-save"), notice);
   await page.click('[data-tab="1"]');
   await page.focus("#log .grid");
   await press(page, "End", "Enter", "g");
-  assert.deepEqual([await cells(page, ""), await page.textContent(".problem"), page.complaints], [[], "", []]);
+  assert.deepEqual([await cells(page, ""), await page.textContent("#log .problem"), page.complaints], [[], "", []]);
 });
 
 test("a run without a log has no Log tab", async () => {

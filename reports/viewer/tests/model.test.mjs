@@ -182,6 +182,7 @@ test("an address restores all that is looked at", async () => {
     hiddenKinds: ["timer", "a,b%c&d"], hiddenLabels: ["Append=x"], hiddenLanes: ["n1"], routine: true,
     theme: "dark", main: "table", side: "state", hops: 7, pins: ["log.last"], query: "get k & ü",
     hiddenLogs: ["n2"], logOptions: ["regex", "context"], logExclude: "a|b+", logLine: 0, hiddenOperations: ["get"], plotFrom: 3, plotTo: 8000,
+    connection: "", requestOptions: ["errors"], request: 0,
   };
   const address = viewer.writeAddress(state, initial);
   assert.deepEqual(viewer.readAddress(`#${address}`, initial, page.traces), state);

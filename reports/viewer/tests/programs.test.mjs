@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Browser, press } from "./browser.mjs";
 import { load } from "./load.mjs";
-import { WORLD, pack, programRun } from "./synthetic.mjs";
+import { WORLD, pack, programRun, withTraffic } from "./synthetic.mjs";
 
 const viewer = load();
 const body = { packet: "tcp 40362>2379 ACK seq 1 ack 5 len 544" };
@@ -26,21 +26,16 @@ test("only programs lose their default state and their idle wake-ups", async () 
   assert.deepEqual([program.flags.join(""), raft.flags.join("")], ["01000000", "00000000"]);
 });
 
-test("a packet is labelled with its ports and size", () => {
-  assert.deepEqual(["tcp6 1>2 SYN seq 0 ack 0 len 0", "tcp 1>2 ACK seq 3 ack 4 len 0", "udp 1>53 len 40", "udp 53>1 unreachable"].map(viewer.packetLabel),
-    ["tcp6 1→2 SYN, 0 B", "tcp 1→2 ACK, 0 B", "udp 1→53, 40 B", "udp 53→1 unreachable"]);
-});
-
 test("the table shows the displayed names, while links use the keys", async (t) => {
   const browser = await Browser.launch();
   t.after(() => browser.close());
-  const page = await browser.open(browser.file("programs", pack([programRun(EVENTS)])).url, { hash: "#main=table&kinds=ask,timer&labels=peer&side=filters" });
+  const page = await browser.open(browser.file("programs", withTraffic(programRun(EVENTS), { captions: [[2, "sends GET /a"], [3, "GET /a"]] })).url, { hash: "#main=table&kinds=ask,timer&labels=peer&side=filters" });
   const column = (name) => page.locator(`#table .rows [data-column=${name}]`).allTextContents();
   assert.deepEqual(await column("type"), ["boot", "return"]);
   assert.equal(await page.textContent('[data-key="hiddenKinds-ask"]'), "invoke1");
   await press(page, "a");
-  assert.deepEqual((await column("label")).filter(Boolean), ["sends tcp 40362→2379, 544 B", "tcp 40362→2379, 544 B", "Wakeup", "Wakeup (logs)"]);
-  for (const [query, count] of [["544 B", 2], ["invoke", 1], ["ask", 1], ["omitted", 1]]) {
+  assert.deepEqual((await column("label")).filter(Boolean), ["sends GET /a", "GET /a", "Wakeup", "Wakeup (logs)"]);
+  for (const [query, count] of [["GET /a", 2], ["invoke", 1], ["ask", 1], ["omitted", 1]]) {
     await page.fill("#search", query);
     await press(page, "Enter");
     assert.equal(await page.textContent("#hits"), `1 of ${count}`, query);

@@ -80,20 +80,21 @@ export function encode(cluster, { name = "as found", seed = 17, bug = "read-with
   return { run, columns };
 }
 
+/** Appends columns to `blocks`, and returns their places. @param {Record<string, number[]>} columns @param {Uint8Array[]} blocks */
+function placeColumns(columns, blocks) {
+  const places = {};
+  for (const [name, numbers] of Object.entries(columns)) {
+    const block = Uint8Array.from(leb128(numbers));
+    places[name] = [blocks.reduce((offset, { length }) => offset + length, 0), block.length, numbers.length];
+    blocks.push(block);
+  }
+  return places;
+}
+
 /** The container, as base64. @param {{run: object, columns: Record<string, number[]>}[]} encoded */
 export function pack(encoded, { title = "Stale read", diverges = null } = {}) {
   const blocks = [];
-  let offset = 0;
-  const runs = encoded.map(({ run, columns }) => {
-    const places = {};
-    for (const [name, numbers] of Object.entries(columns)) {
-      const block = Uint8Array.from(leb128(numbers));
-      places[name] = [offset, block.length, numbers.length];
-      offset += block.length;
-      blocks.push(block);
-    }
-    return { ...run, columns: places };
-  });
+  const runs = encoded.map(({ run, columns }) => ({ ...run, columns: placeColumns(columns, blocks) }));
   const main = packBlock({ page: 1, tool: "0.1.0", title, runs, diverges }, blocks);
   return encoded.some(({ log }) => log) ? `${main},${packBlock(encoded.map(({ log }) => log ?? encodeLog([])))}` : main;
 }
@@ -138,6 +139,23 @@ export function programRun(list, header = {}) {
   const encoded = encode({ events, lost: [], violation: null, faults: [], down: [], operations: [] }, { bug: null });
   Object.assign(encoded.run, { protocol: "program" }, header);
   return { ...encoded, log: encodeLog(events.flatMap(({ log = [] }, i) => log.map((line) => [i, line]))) };
+}
+
+/** The data of a run with its traffic. An exchange has the fields of `Exchange`, and a packet is `[event, connection]`. */
+export function withTraffic(encoded, { connections = [], captions = [], packets = [], exchanges = [] }) {
+  const [texts, outcomes] = [new Texts(), new Texts()];
+  const text = (key) => exchanges.map((exchange) => (exchange[key] ? texts.of(exchange[key]) + 1 : 0));
+  const event = (key) => exchanges.map((exchange) => (key in exchange ? exchange[key] - exchange.start + 1 : 0));
+  const numbers = {
+    caption_event: increases(captions.map(([at]) => at)), caption_text: captions.map(([, caption]) => texts.of(caption)),
+    packet_event: increases(packets.map(([at]) => at)), packet_connection: packets.map(([, connection]) => connection),
+    start: increases(exchanges.map(({ start }) => start)), connection: exchanges.map(({ connection }) => connection),
+    outcome: exchanges.map(({ outcome }) => outcomes.of(outcome)), request: text("request"), response: text("response"),
+    received: event("received"), responded: event("responded"), answered: event("answered"), ended: event("ended"),
+  };
+  const blocks = [];
+  const header = { connections, texts: texts.all, outcomes: outcomes.all, omitted: 0, columns: placeColumns(numbers, blocks) };
+  return `${pack([encoded])},${packBlock([header], blocks)}`;
 }
 
 export const WORLD = LANES.length - 1;
