@@ -39,6 +39,8 @@ pub mod recording;
 mod renamed;
 mod results;
 mod text;
+#[doc(hidden)]
+pub mod traffic;
 
 pub use cause::Annotations;
 pub use documents::format::{Document, Pace};

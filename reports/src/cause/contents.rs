@@ -17,6 +17,9 @@ const PAIRS: [(&str, &str, char); 4] =
 
 /// The contents of the message of a line or an effect, in at most `longest` characters.
 pub(crate) fn body(message: &Value, longest: usize) -> String {
+    if let Some(says) = message["says"].as_str() {
+        return cut(says, longest);
+    }
     let name = message["msg"].as_str().unwrap_or_default().split('/').next().unwrap_or_default();
     cut(&compact(&message["body"], name), longest)
 }
@@ -74,8 +77,8 @@ fn name_group(message: &mut Map<String, Value>, several: bool) {
 }
 
 /// A word or two for the arrow of a message. A call to a group is named by its operation.
-pub(super) fn label(message: &Value) -> String {
-    let name = message["msg"].as_str().unwrap_or_default();
+pub(crate) fn label(message: &Value) -> String {
+    let name = message["says"].as_str().or(message["msg"].as_str()).unwrap_or_default();
     let mut operation = &message["body"]["call"]["op"];
     while let Some(inner) = WRAPPERS.iter().find_map(|wrapper| operation.get(wrapper)) {
         operation = inner;

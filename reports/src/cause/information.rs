@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::decisive::Chosen;
-use super::{Failure, notes, writes};
+use super::{Failure, logs, writes};
 use crate::recording::{Event, Name, Part, Place};
 
 /// Closeness of a decisive event.
@@ -29,12 +29,6 @@ const GROUP_BODY: &str = "\"body\":{\"group\":[";
 
 /// A milestone is rare if it is reached at most this often.
 const RARE: usize = 2;
-
-/// Words of a log line that report trouble.
-const ALARMS: [&str; 9] = ["panic", "fatal", "corrupt", "error", "fail", "lost", "mismatch", "truncat", "assert"];
-
-/// Words of a log line that report the state that a program has recovered.
-const RECOVERY: [&str; 7] = ["restart", "recover", "replay", "restor", "redo", "commit", "snapshot"];
 
 /// Estimates how much events say.
 pub(super) struct Information<'a> {
@@ -83,7 +77,7 @@ impl<'a> Information<'a> {
         };
         let mut group_labels = BTreeSet::new();
         group_labels.extend(recording.events.iter().filter(of_group).filter_map(|event| event.label));
-        let (begin, logged) = (begin(failure, chosen), logged(failure));
+        let (begin, logged) = (begin(failure, chosen), logs::ranks(failure));
         Information { failure, names, milestones: reached, begin, logged, group_labels }
     }
 
@@ -153,7 +147,8 @@ impl<'a> Information<'a> {
             return 0;
         }
         let of_program = self.failure.recording.about.protocol == "program";
-        let opaque = has("\"packet\":") || of_program && (kind == "timer" || recording.passes(event));
+        let opaque =
+            has("\"packet\":") || of_program && (matches!(kind, "timer" | "command") || recording.passes(event));
         let bystander =
             event.operation.is_some() && (of_program || closeness < FULL / 2) && !self.failure.involves(event);
         if opaque || bystander || kind == "ask" || kind == "boot" && has("\"life\":1,") {
@@ -203,41 +198,4 @@ impl<'a> Information<'a> {
             && !event.detail.contains("\"reply ")
             && !self.has_rare_milestone(place)
     }
-}
-
-/// Ranks the events in which programs log. Causal links say little here, because each packet
-/// follows from all earlier ones. A line counts if it reports trouble or a recovery, if it is new
-/// after the first fault, or if it is among the last before the violation.
-fn logged(failure: &Failure<'_>) -> BTreeMap<Place, u64> {
-    let recording = failure.recording;
-    let logs = |place: &Place| recording.event(*place).detail.contains("\"log: ");
-    let places: Vec<Place> = (0..=failure.shown.0).map(Place).filter(logs).collect();
-    let first_fault = recording.faults.first().map_or(failure.shown, |band| band.event);
-    let (mut usual, mut ranks) = (BTreeSet::new(), BTreeMap::new());
-    for (index, place) in places.iter().enumerate() {
-        let line = failure.line(*place);
-        let rank = |logged: &str| {
-            let lower = logged.to_lowercase();
-            let any = |words: &[&str]| u64::from(words.iter().any(|word| lower.contains(word)));
-            // A function such as `GetSnapshot` reports no recovery.
-            let mut words = lower.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
-            let recovers = u64::from(words.any(|word| RECOVERY.iter().any(|stem| word.starts_with(stem))));
-            let new = u64::from(!usual.contains(&template(logged)));
-            if *place < first_fault { 1 + 4 * any(&ALARMS) } else { 3 + new * (22 + 24 * any(&ALARMS) + 40 * recovers) }
-        };
-        let best = notes(&line, "log: ").map(rank).max().unwrap_or(0);
-        let recent = 12_u64.saturating_sub(2 * (places.len() - index) as u64);
-        let changes = 10 * u64::from(!recording.changes_of(*place).is_empty());
-        // Lines that a program always logs would only bury the others.
-        ranks.insert(*place, if best + recent + changes > 10 { (best + recent + changes) * FULL } else { 0 });
-        if *place < first_fault {
-            usual.extend(notes(&line, "log: ").map(template));
-        }
-    }
-    ranks
-}
-
-/// A log line without the words that contain digits.
-pub(super) fn template(line: &str) -> String {
-    line.split(' ').filter(|word| !word.contains(|letter: char| letter.is_ascii_digit())).collect()
 }

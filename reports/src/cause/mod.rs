@@ -4,7 +4,8 @@
 //!
 //! - [`decisive`] finds the events that are always shown, each with its reason.
 //! - [`ranking`] fills the remaining rows with the events that are causally closest to these
-//!   and carry the most [`information`].
+//!   and carry the most [`information`]; [`logs`] ranks the output of programs.
+//! - [`requests`] adds the suspect requests of programs.
 //! - [`senders`] adds the events that sent the offending messages.
 //! - [`rows`] and [`steps`] describe the events; [`contents`] shortens messages and records.
 //! - [`summary`], [`faults`] and [`lanes`] name the anomaly, the faults and the nodes.
@@ -14,7 +15,9 @@ mod decisive;
 pub(crate) mod faults;
 mod information;
 pub(crate) mod lanes;
+mod logs;
 mod ranking;
+mod requests;
 mod rows;
 mod senders;
 mod steps;
@@ -28,8 +31,11 @@ use serde_json::Value;
 use shaketable_sim::time::{Instant, Span};
 
 use crate::recording::{Event, LaneAt, Omitted, Operation, Origin, Place, Recording, Violation};
+use crate::traffic::Traffic;
+use crate::traffic::suspects::{self, Suspect};
 use decisive::Reason;
 pub(crate) use lanes::Lifeline;
+pub(crate) use requests::Request;
 pub(crate) use summary::Summary;
 
 /// Facts about a run that a [`Recording`] has no field for.
@@ -48,9 +54,16 @@ pub struct Annotations {
     node_kinds: Vec<(String, String)>,
     /// The events whose details the reader dropped.
     pub(crate) omitted: Omitted,
+    pub(crate) traffic: Traffic,
 }
 
 impl Annotations {
+    /// The requests that programs have exchanged.
+    #[doc(hidden)]
+    pub fn traffic(&self) -> &Traffic {
+        &self.traffic
+    }
+
     /// Reads the header of a trace. It has no node kinds if the protocol declares none.
     pub(crate) fn read_header(&mut self, header: &Value) {
         for (kind, nodes) in header["node-kinds"].as_object().into_iter().flatten() {
@@ -124,10 +137,12 @@ struct Failure<'a> {
     hosts_groups: bool,
     /// Whether an event without details may have lost them.
     lacks_details: bool,
+    traffic: &'a Traffic,
+    suspects: Vec<Suspect<'a>>,
 }
 
 impl<'a> Failure<'a> {
-    fn new(recording: &'a Recording) -> Option<Failure<'a>> {
+    fn new(recording: &'a Recording, traffic: &'a Traffic) -> Option<Failure<'a>> {
         let violation = recording.violation()?;
         let (shown, operations) = (violation.event?, decisive::involved(recording));
         let hosts_groups = recording.events.iter().any(|event| event.detail.contains("{\"write\":{\"group\":["));
@@ -139,12 +154,21 @@ impl<'a> Failure<'a> {
             operations,
             hosts_groups,
             lacks_details: false,
+            traffic,
+            suspects: suspects::find(recording, traffic, shown),
         })
     }
 
     /// The events of the slice, each decisive one with its reasons.
     fn slice(&self) -> BTreeMap<Place, Vec<Reason>> {
-        ranking::fill(self, decisive::find(self))
+        ranking::fill(self, self.decisive())
+    }
+
+    /// The events that are always shown.
+    fn decisive(&self) -> BTreeMap<Place, Vec<Reason>> {
+        let mut chosen = decisive::find(self);
+        requests::choose(self, &mut chosen);
+        chosen
     }
 
     fn kind(&self, place: Place) -> &'a str {
@@ -196,31 +220,37 @@ impl<'a> Failure<'a> {
 }
 
 /// The events of the causal slice, in order. Empty if there is no violation.
-pub(crate) fn events(recording: &Recording) -> Vec<Place> {
-    Failure::new(recording).map_or(Vec::new(), |failure| failure.slice().into_keys().collect())
+pub(crate) fn events(recording: &Recording, traffic: &Traffic) -> Vec<Place> {
+    Failure::new(recording, traffic).map_or(Vec::new(), |failure| failure.slice().into_keys().collect())
 }
 
 /// The events that a slice is built around, in order. Finding them needs few details.
-pub(crate) fn landmarks(recording: &Recording) -> Vec<Place> {
-    let Some(failure) = Failure::new(recording) else { return Vec::new() };
-    let decisive = decisive::find(&failure);
+pub(crate) fn landmarks(recording: &Recording, traffic: &Traffic) -> Vec<Place> {
+    let Some(failure) = Failure::new(recording, traffic) else { return Vec::new() };
+    let decisive = failure.decisive();
     let is_landmark = |(place, event): &(Place, &Event)| decisive.contains_key(place) || failure.involves(event);
     recording.placed().filter(is_landmark).map(|(place, _)| place).collect()
 }
 
 /// Explains the violation of a run, if it has one.
 pub(crate) fn explain(recording: &Recording, annotations: &Annotations) -> Option<Explanation> {
-    let failure = Failure { lacks_details: annotations.omitted.count > 0, ..Failure::new(recording)? };
+    let failure =
+        Failure { lacks_details: annotations.omitted.count > 0, ..Failure::new(recording, &annotations.traffic)? };
     let slice = failure.slice();
     let steps = steps::Steps::new(&failure, annotations, &slice);
     let mut rows: Vec<Row> = slice.keys().map(|place| rows::row(&failure, *place)).collect();
+    for row in &mut rows {
+        row.step = steps.of(row);
+        if let Some((why, step)) = requests::describe(&failure, row).zip(row.step.as_mut()) {
+            step.1 = why;
+        }
+    }
     let mut lanes = shaketable_sim::sorted::Set::new();
     for lane in rows.iter().flat_map(|row| row.on.iter().chain(&row.from)) {
         lanes.insert(*lane);
     }
     let lanes: Vec<LaneAt> = lanes.iter().copied().collect();
     for row in &mut rows {
-        row.step = steps.of(row);
         row.lifelines = lanes.iter().map(|lane| lanes::lifeline(&failure, *lane, row.event)).collect();
     }
     Some(Explanation { summary: summary::summarize(&failure, annotations, &rows), lanes, rows })

@@ -10,7 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use shaketable_sim::sort::CompactSort;
 
 use super::decisive::{Chosen, Reason};
-use super::information::{FULL, Information, begin, lasts, template};
+use super::information::{FULL, Information, begin, lasts};
+use super::logs::template;
 use super::{Failure, contents, effects, notes, senders};
 use crate::recording::{LaneAt, LaneKind, Place};
 

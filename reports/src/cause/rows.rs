@@ -85,7 +85,8 @@ fn of_node(failure: &Failure<'_>, line: &Value, row: &mut Row) -> String {
             let sent = failure.sender(row.event).filter(|_| event.held).map(|sent| failure.recording.event(sent).at);
             let delayed = sent.map(|at| format!(" (delayed, sent at {})", rounded(at))).unwrap_or_default();
             let duplicate = if event.again { " (duplicate)" } else { "" };
-            let head = format!("{} → {node} {message}{duplicate}{delayed}", text(line, "from"));
+            let message = if line.get("says").is_some() { String::new() } else { format!(" {message}") };
+            let head = format!("{} → {node}{message}{duplicate}{delayed}", text(line, "from"));
             return with_contents(head, &body(line, CONTENTS));
         }
         "own" => return with_contents(format!("{node} → itself {message}"), &body(line, CONTENTS)),
@@ -120,6 +121,10 @@ fn of_network(failure: &Failure<'_>, line: &Value, row: &mut Row) -> String {
     let held = failure.kind(row.event) == "held";
     row.mark = if held { Mark::Held } else { Mark::Dropped };
     let fate = if held { "is held in the network".to_owned() } else { format!("is dropped ({})", text(line, "why")) };
+    if let Some(says) = line["says"].as_str() {
+        row.label = says.to_owned();
+        return format!("{from} → {to} {fate}: {says}");
+    }
     if message.is_empty() {
         return format!("A notification to {to} {fate}");
     }

@@ -1,7 +1,7 @@
 //! The summary of a violation: the anomaly's name, the values, the faults and the notation.
 
 use super::decisive::{before_violation, reads};
-use super::{Annotations, Failure, Row, faults, rounded};
+use super::{Annotations, Failure, Request, Row, faults, requests, rounded};
 use crate::recording::{Fate, Operation, Part};
 
 pub(crate) struct Summary {
@@ -17,6 +17,8 @@ pub(crate) struct Summary {
     pub(crate) faults: Vec<String>,
     /// The number of other faults before the violation.
     pub(crate) other_faults: usize,
+    /// The requests of programs that most likely explain the violation, the best first.
+    pub(crate) requests: Vec<Request>,
     /// Examples of the notation that the rows use, each with its meaning.
     pub(crate) notation: Vec<(&'static str, &'static str)>,
 }
@@ -60,6 +62,7 @@ pub(super) fn summarize(failure: &Failure<'_>, annotations: &Annotations, rows: 
         operations: failure.operations.iter().map(|operation| (*operation).clone()).collect(),
         other_faults: before().count() - faults.len(),
         faults,
+        requests: requests::summarize(failure),
         notation: notation(failure, rows),
     }
 }

@@ -1,6 +1,7 @@
 //! The selected events, and what all formats need to know about them.
 
 use serde_json::Value;
+use shaketable_sim::trace::json::{self, Object};
 
 use crate::recording::{Change, Event, LaneAt, LaneKind, Lost, Origin, Place, Recording, Violation};
 use crate::text::event_text::{content, event_sentence};
@@ -80,6 +81,8 @@ impl<'r> View<'r> {
     /// Name of an event: `Vote`, `timer Election`, `boot`.
     pub(super) fn name(&self, event: &Event) -> String {
         let label = event.label.map(|label| self.recording.labels.word(label));
+        let says = Object::split(&event.detail).and_then(|detail| json::string(detail.get("says")?));
+        let label = says.as_deref().or(label);
         match (self.kind(event), label) {
             ("message" | "own", Some(label)) => label.to_owned(),
             // With this answer the client invokes its next operation.
@@ -108,12 +111,14 @@ impl<'r> View<'r> {
     pub(super) fn message(&self, event: &Event) -> String {
         let line = self.recording.line(event);
         let text = |name: &str| line.get(name).and_then(Value::as_str).unwrap_or_default();
+        let name = line["says"].as_str().unwrap_or(text("msg"));
         match self.kind(event) {
             "request" => format!("{} ({})", text("op"), text("request")),
             "answer" | "ask" => format!("{} ({})", text("ret"), text("request")),
             "dropped" if event.label.is_none() => self.happened(event),
-            "dropped" => format!("{} dropped: {}", text("msg"), text("why")),
-            "held" => format!("{} held", text("msg")),
+            "dropped" => format!("{name} dropped: {}", text("why")),
+            "held" => format!("{name} held"),
+            _ if line.get("says").is_some() => name.to_owned(),
             _ => format!("{}: {}", text("msg"), content(line.get("body"))),
         }
     }

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::cause::{Annotations, Explanation, Lifeline, Mark, Row, explain, rounded};
+use crate::cause::{Annotations, Explanation, Lifeline, Mark, Request, Row, explain, rounded};
 use crate::recording::{Fate, Operation, Part, Recording};
 
 pub(super) fn cause(recording: &Recording, annotations: &Annotations) -> Option<Value> {
@@ -25,10 +25,15 @@ pub(super) fn cause(recording: &Recording, annotations: &Annotations) -> Option<
         "operations": summary.operations.iter().map(operation).collect::<Vec<_>>(),
         "faults": summary.faults,
         "otherFaults": summary.other_faults,
+        "requests": summary.requests.iter().map(request).collect::<Vec<_>>(),
         "notation": summary.notation,
         "lanes": lanes.iter().map(|lane| lane.0).collect::<Vec<_>>(),
         "rows": rows.iter().map(row).collect::<Vec<_>>(),
     }))
+}
+
+fn request(Request { index, title, route, time, text, why }: &Request) -> Value {
+    json!({ "index": index, "title": title, "route": route, "time": time, "text": text, "why": why })
 }
 
 fn row(row: &Row) -> Value {

@@ -11,6 +11,7 @@ mod log;
 mod run;
 #[cfg(test)]
 mod tests;
+mod traffic;
 
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -23,7 +24,8 @@ use columns::Columns;
 use log::Log;
 
 /// Maximum size of a page, in bytes. To reach it, details are left out of events that are far from
-/// the violation. A run with very many events exceeds it all the same. The log does not count.
+/// the violation. A run with very many events exceeds it all the same. The log and the requests do
+/// not count.
 const MOST_BYTES: usize = 1_000_000;
 
 /// The usual compression ratio of details. Compressing more than can fit would waste time.
@@ -126,9 +128,17 @@ fn build(one: &Shown<'_>, annotations: [&Annotations; 2], other: Option<(&Shown<
     let share = runs.iter().map(|shown| size(shown.recording)).max().unwrap_or(0).min(likely);
     let mut data = fitted(&packed, share, room);
     let logs: Vec<Log> = runs.iter().zip(annotations).map(|(run, of)| Log::new(run.recording, of)).collect();
-    if !logs.iter().all(Log::is_empty) {
+    let annotations = &annotations[..runs.len()];
+    let has_traffic = annotations.iter().any(|of| !of.traffic.connections.is_empty());
+    if has_traffic || !logs.iter().all(Log::is_empty) {
         data.push(',');
         data.push_str(&Columns::default().packed(&logs));
+    }
+    if has_traffic {
+        let mut columns = Columns::default();
+        let headers: Vec<Value> = annotations.iter().map(|of| traffic::traffic(&of.traffic, &mut columns)).collect();
+        data.push(',');
+        data.push_str(&columns.packed(&headers));
     }
     assets::inlined(&title, &data)
 }

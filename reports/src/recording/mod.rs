@@ -10,6 +10,7 @@
 //! - what each event changed in the state of its node,
 //! - which events are routine.
 
+mod commands;
 mod lane_order;
 mod names;
 mod origin;

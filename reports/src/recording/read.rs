@@ -19,6 +19,7 @@ use super::{
 use crate::cause::Annotations;
 use crate::collect::CollectSorted;
 use crate::program::command;
+use crate::traffic::{Moment, Tap};
 
 /// The version of the trace format that this module reads.
 const VERSION: u64 = 1;
@@ -66,6 +67,8 @@ pub struct Reader {
     annotations: Annotations,
     /// Deliveries by cause, receiver and content, to recognise duplicates.
     delivered: sorted::Set<(Place, LaneAt, u64)>,
+    /// Decodes the packets of programs.
+    pub(super) tap: Tap,
 }
 
 /// How much a reader derives from the lines.
@@ -113,12 +116,24 @@ impl Reader {
             return Ok(());
         }
         match (line.number("t"), line.number("id")) {
-            (Some(at), Some(number)) => self.event(&line, Instant::nanos(at), number),
+            (Some(at), Some(number)) => {
+                let decoded = self.decode(text, &line, Instant::nanos(at));
+                self.event(&decoded.as_deref().and_then(Object::split).unwrap_or(line), Instant::nanos(at), number)
+            }
             _ => Err(unreadable(
                 "an event without `t` or `id`",
                 "each event needs a time in nanoseconds and a sequence number",
             )),
         }
+    }
+
+    /// Returns the line of a program's event with its packets labelled, if it has any.
+    fn decode(&mut self, text: &str, line: &Object<'_>, at: Instant) -> Option<String> {
+        if self.recording.about.protocol != "program" {
+            return None;
+        }
+        let cause = line.number("cause").and_then(|cause| self.place(cause));
+        self.tap.line(text, Moment { event: Place(self.numbers.len() as u32), at }, cause)
     }
 
     fn header(&mut self, line: &Value) -> Result<(), Unreadable> {
@@ -233,8 +248,9 @@ impl Reader {
         let effects: Vec<&str> = json::items(line.get("effects").unwrap_or_default()).collect();
         for pair in effects.windows(2).filter(|pair| pair[1] == "\"…lost\"") {
             let (sent, answer) = (Object::split(pair[0]).unwrap_or_default(), json::string(pair[0]));
+            let says = sent.get("says").and_then(json::string);
             let (to, label) = match (&answer, sent.text("send"), sent.text("request")) {
-                (_, Some(to), _) => (to, sent.text("msg").unwrap_or_default()),
+                (_, Some(to), _) => (to, says.as_deref().or(sent.text("msg")).unwrap_or_default()),
                 (_, _, Some(to)) => (to, sent.text("op").and_then(|op| op.split(' ').next()).unwrap_or_default()),
                 (Some(answer), ..) => {
                     let request = answer.split(' ').nth(1).unwrap_or_default();
@@ -380,6 +396,7 @@ impl Reader {
     pub fn annotations(&self) -> Annotations {
         let mut annotations = self.annotations.clone();
         annotations.omitted = self.window.as_ref().map(Window::omitted).unwrap_or_default();
+        annotations.traffic = self.tap.traffic();
         annotations
     }
 
@@ -396,6 +413,7 @@ impl Reader {
         (self.recording.faults, self.recording.down) = (faults, down);
         mark_involved(&mut self.recording.operations, &self.history);
         find_event(&mut self.recording);
+        super::commands::mark_failed(&mut self.recording);
         self.recording.sort_lanes();
         Ok(self.recording)
     }

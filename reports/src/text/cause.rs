@@ -2,7 +2,7 @@
 
 use super::spacetime::{arrow, put, stacked_heading};
 use super::{Style, Tint, counted, visible, width};
-use crate::cause::{self, Annotations, Explanation, Lifeline, Mark, Row, contents, lanes};
+use crate::cause::{self, Annotations, Explanation, Lifeline, Mark, Request, Row, contents, lanes};
 use crate::recording::{LaneAt, Recording};
 
 /// Width of a step's number and of the time, in columns.
@@ -63,6 +63,13 @@ pub fn causal_slice(recording: &Recording, annotations: &Annotations, columns: u
         text += &format!("{head}{}\n", lines.join(&format!("\n{}", " ".repeat(width(head)))));
     };
     rows.iter().filter_map(|row| row.step.as_ref()).for_each(|(number, why)| item(&format!("{number:>3}. "), why));
+    for (nth, Request { title, route, time, text, why, .. }) in summary.requests.iter().enumerate() {
+        if nth == 0 {
+            item("     ", "Suspect requests:");
+        }
+        item("     - ", &format!("{route} at {time}, {title}: {text}"));
+        item("       ", why);
+    }
     let kinds = lanes::kinds(recording, annotations);
     let kind = |lane: &LaneAt| Some(&kinds[lane.0 as usize]).filter(|kind| !matches!(kind.as_str(), "" | "client"));
     let kinds = lanes.iter().filter_map(|lane| Some(format!("{}: {}", recording.lane(*lane).name, kind(lane)?)));

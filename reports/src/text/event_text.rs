@@ -56,7 +56,13 @@ fn event_sentence_at(line: &Value, length: Length) -> String {
     let content = |body| content_at(body, length);
     // The machine of a hosted client has the events of a node.
     let of = |key| text(line, if key == "node" && line.get(key).is_none() { "client" } else { key });
+    let is_packet = line.get("says").is_some();
     match of("kind").as_str() {
+        "message" if is_packet => format!("{} receives from {}: {}", of("node"), of("from"), packet(line, length)),
+        "dropped" if is_packet => {
+            format!("a packet from {} to {} is dropped ({}): {}", of("from"), of("to"), of("why"), of("says"))
+        }
+        "held" if is_packet => format!("a packet from {} to {} is held: {}", of("from"), of("to"), of("says")),
         "message" => {
             format!("{} receives {} from {}: {}", of("node"), of("msg"), of("from"), content(line.get("body")))
         }
@@ -141,10 +147,23 @@ fn effect_sentence_at(effect: &Value, length: Length) -> String {
         return format!("→ {} loses {}", plain(node), loss_text(effect, length));
     }
     match (fields.get("send"), fields.get("write"), fields.get("request")) {
+        (Some(to), _, _) if fields.contains_key("says") => format!("→ sends {}: {}", plain(to), packet(effect, length)),
         (Some(to), _, _) => format!("→ sends {} {}: {}", plain(to), text(effect, "msg"), content(fields.get("body"))),
         (_, Some(record), _) => format!("→ writes {}", record_at(record, length)),
         (_, _, Some(to)) => format!("→ sends {} request {} ({})", plain(to), text(effect, "op"), text(effect, "id")),
         _ => format!("→ {}", content(Some(effect))),
+    }
+}
+
+/// The label of a packet with its ports. The full length adds its header and payload.
+fn packet(message: &Value, length: Length) -> String {
+    let (says, header) = (text(message, "says"), text(&message["body"], "packet"));
+    match message["body"]["data"].as_str() {
+        _ if length.content < usize::MAX => {
+            format!("{says}  [{}]", header.split(' ').take(2).collect::<Vec<_>>().join(" "))
+        }
+        Some(data) => format!("{says}  [{header}] {data}"),
+        None => format!("{says}  [{header}]"),
     }
 }
 

@@ -263,6 +263,9 @@ impl<'a> Picture<'a> {
                     (_, None) => label.to_owned(),
                 }
             }
+            ("message", _) if line.get("says").is_some() => {
+                format!("{}{}", contents::label(&line), if event.again { ", duplicate" } else { "" })
+            }
             ("message" | "own", _) => {
                 let contents = contents::body(&line, CONTENTS_MAX);
                 let contents = if contents.is_empty() { contents } else { format!(" ({contents})") };

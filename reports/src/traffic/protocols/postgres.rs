@@ -1,0 +1,258 @@
+//! Version 3 of PostgreSQL's protocol, with simple and extended queries.
+//!
+//! A request is a `Query`, or the messages up to an `Execute`, `Flush` or `Sync`.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use super::{MAX_OPEN, Output, Role, Side, Step, number};
+use crate::traffic::preview::{self, MASK, MAX_TEXT, SAMPLE};
+
+const CANCEL: u64 = 80_877_102;
+const SSL: u64 = 80_877_103;
+const GSS: u64 = 80_877_104;
+
+/// Maximum number of values of a row or of parameters in a label, and their length in characters.
+const VALUES: (u64, usize) = (6, 32);
+
+/// Recognizes the first message of a connection, a query, or a password.
+pub(super) fn detect(sender: Side, input: &[u8]) -> bool {
+    let ends_with = |size: &[u8], next: &[u8]| {
+        let end = 1 + number(size) as usize;
+        // The last packet of a long query is not known yet.
+        end > 5 && input.get(end).map_or(end == input.len() || input.len() > SAMPLE, |kind| next.contains(kind))
+    };
+    sender == Side::Client
+        && match input {
+            [0, 0, _, _, 0, 3, 0, _, ..] | [0, 0, 0, _, 4, 210, 22, 46..=48, ..] => true,
+            [b'Q', 0, _, _, _, text @ ..] => ends_with(&input[1..5], b"QX") && preview::is_text(string(&mut &*text)),
+            [b'P' | b'B', 0, _, _, _, ..] => ends_with(&input[1..5], b"PBDESH"),
+            [b'p', 0, 0, _, _, ..] => ends_with(&input[1..5], b""),
+            _ => false,
+        }
+}
+
+/// The message that completes a response.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Until {
+    /// `ReadyForQuery`.
+    Ready,
+    /// The end of one statement.
+    Executed,
+    /// `ParseComplete` or `BindComplete`.
+    Prepared,
+    /// One byte, which accepts or declines encryption.
+    Negotiated,
+}
+
+#[derive(Default)]
+pub(super) struct Postgres {
+    /// The expected responses. That to a `Sync` after an `Execute` has no request.
+    waiting: VecDeque<(Until, Option<u64>)>,
+    requests: u64,
+    /// The request that further messages of the extended protocol belong to, and its text.
+    open: Option<(u64, String)>,
+    statements: BTreeMap<Vec<u8>, String>,
+    /// The first row of the current statement, and the result of the last one.
+    row: Option<String>,
+    result: Option<String>,
+}
+
+impl Postgres {
+    pub(super) fn step(&mut self, sender: Side, input: &[u8], out: &mut Output) -> Step {
+        if sender == Side::Server
+            && let Some((_, Some(id))) = self.waiting.pop_front_if(|(until, _)| *until == Until::Negotiated)
+        {
+            let is_declined = input[0] == b'N';
+            out.add(Role::Response, id, if is_declined { "declined" } else { "accepted" }.to_owned());
+            return if is_declined { Step::Took(1) } else { Step::Upgraded(1) };
+        }
+        // The first message has no type, and its length begins with 0.
+        let (kind, start) = (input[0], if input[0] == 0 { 4 } else { 5 });
+        let Some(length) = input.get(start - 4..start).map(number) else { return Step::NeedsMore };
+        if !(4..1 << 30).contains(&length)
+            || kind != 0 && !kind.is_ascii_alphanumeric()
+            || self.waiting.len() >= MAX_OPEN
+        {
+            return Step::Invalid;
+        }
+        let size = start as u64 + length - 4;
+        if matches!((sender, kind), (Side::Client, b'p') | (Side::Server, b'R' | b'K')) {
+            out.conceal(start as u64..size);
+        }
+        let Some(body) = input.get(start..size.min(2 * SAMPLE as u64) as usize) else { return Step::NeedsMore };
+        match (sender, kind) {
+            (Side::Client, 0) => self.startup(body, out),
+            (Side::Client, _) => self.frontend(kind, body, size, out),
+            (Side::Server, _) => self.backend(kind, body, out),
+        }
+        Step::Took(size)
+    }
+
+    fn request(&mut self, text: String, until: Until, out: &mut Output) {
+        self.requests += 1;
+        self.waiting.push_back((until, Some(self.requests)));
+        out.add(Role::Request, self.requests, text);
+    }
+
+    fn startup(&mut self, body: &[u8], out: &mut Output) {
+        let (code, mut rest) = body.split_at(body.len().min(4));
+        match number(code) {
+            SSL => self.request("SSLRequest".to_owned(), Until::Negotiated, out),
+            GSS => self.request("GSSENCRequest".to_owned(), Until::Negotiated, out),
+            CANCEL => {
+                out.conceal(8..4 + body.len() as u64);
+                out.control("CancelRequest");
+            }
+            _ => {
+                let mut text = "startup".to_owned();
+                while let (name @ [_, ..], value) = (string(&mut rest), string(&mut rest)) {
+                    if name == b"user" || name == b"database" {
+                        text = preview::joined(&text, " ", &preview::text(&[name, b"=", value].concat(), MAX_TEXT));
+                    }
+                }
+                self.request(text, Until::Ready, out);
+            }
+        }
+    }
+
+    fn frontend(&mut self, kind: u8, mut body: &[u8], size: u64, out: &mut Output) {
+        match kind {
+            b'Q' => self.request(preview::text(string(&mut body), MAX_TEXT), Until::Ready, out),
+            b'F' => self.request("FunctionCall".to_owned(), Until::Ready, out),
+            b'P' => {
+                let (name, sql) = (string(&mut body), preview::text(string(&mut body), MAX_TEXT));
+                if self.statements.len() == MAX_OPEN {
+                    self.statements.pop_first();
+                }
+                self.extend(Some(preview::joined("PREPARE", " ", &sql)), out);
+                self.statements.insert(name.to_vec(), sql);
+            }
+            b'B' => {
+                let (_portal, name) = (string(&mut body), string(&mut body));
+                let unknown = || preview::joined("EXECUTE", " ", &preview::text(name, MAX_TEXT));
+                let sql = self.statements.get(name).cloned().unwrap_or_else(unknown);
+                let is_secret = sql.to_ascii_lowercase().contains("password");
+                if is_secret {
+                    out.conceal(5..size);
+                }
+                let formats = body.split_off(..2).map_or(0, number) as usize;
+                let values =
+                    if is_secret { MASK.to_owned() } else { values(body.get(2 * formats..).unwrap_or_default()) };
+                self.extend(Some(preview::joined(&sql, " with ", &values)), out);
+            }
+            b'E' => {
+                let id = self.extend(None, out);
+                self.waiting.push_back((Until::Executed, Some(id)));
+                self.open = None;
+            }
+            b'S' | b'H' => {
+                let id = self.open.take().map(|(id, _)| id);
+                if kind == b'S' || id.is_some() {
+                    self.waiting.push_back((if kind == b'S' { Until::Ready } else { Until::Prepared }, id));
+                }
+                out.control(if kind == b'S' { "Sync" } else { "Flush" });
+            }
+            b'p' => out.control(&format!("password {MASK}")),
+            b'X' => out.control("Terminate"),
+            b'd' | b'c' | b'f' => out.control("COPY data"),
+            _ => out.control(if kind == b'D' { "Describe" } else { "Close" }),
+        }
+    }
+
+    /// Continues the open request, or opens one. Returns its id.
+    fn extend(&mut self, text: Option<String>, out: &mut Output) -> u64 {
+        self.requests += u64::from(self.open.is_none());
+        let (id, known) = self.open.get_or_insert_with(|| (self.requests, "EXECUTE".to_owned()));
+        let is_complete = text.is_none();
+        *known = text.unwrap_or_else(|| known.clone());
+        out.add(Role::Request, *id, known.clone()).is_complete = is_complete;
+        *id
+    }
+
+    fn backend(&mut self, kind: u8, mut body: &[u8], out: &mut Output) {
+        match kind {
+            b'D' => _ = self.row.get_or_insert_with(|| values(body)),
+            b'C' | b'I' | b's' => {
+                let tag = match kind {
+                    b'C' => preview::text(string(&mut body), MAX_TEXT),
+                    _ => if kind == b'I' { "empty query" } else { "suspended" }.to_owned(),
+                };
+                self.result = Some(preview::joined(&tag, ": ", &self.row.take().unwrap_or_default()));
+                self.respond(Until::Executed, out);
+            }
+            b'1' | b'2' => self.respond(Until::Prepared, out),
+            b'E' => {
+                let id = self.waiting.front().map_or(self.open.as_ref().map(|(id, _)| *id), |(_, id)| *id);
+                out.add(if id.is_some() { Role::Response } else { Role::Push }, id.unwrap_or(0), notice(body))
+                    .is_error = true;
+                if self.waiting.pop_front_if(|(until, _)| *until != Until::Ready).is_none() {
+                    self.waiting.iter_mut().take(1).for_each(|(_, id)| *id = None);
+                }
+                (self.row, self.result) = (None, None);
+            }
+            b'Z' => {
+                // After an error, the server skips all messages up to `Sync`.
+                while let Some((_, id)) = self.waiting.pop_front_if(|(until, _)| *until != Until::Ready) {
+                    out.add(Role::Response, id.unwrap_or(0), "skipped after an error".to_owned()).is_error = true;
+                }
+                self.respond(Until::Ready, out);
+                self.result = None;
+                out.control("ready");
+            }
+            b'A' => {
+                body = body.get(4..).unwrap_or_default();
+                let words = [b"NOTIFY", string(&mut body), string(&mut body)].join(&b' ');
+                out.add(Role::Push, 0, preview::text(&words, MAX_TEXT));
+            }
+            b'N' => out.control(&notice(body)),
+            b'R' => out.control(if body == [0; 4] { "authenticated" } else { "authentication challenge" }),
+            b'G' | b'W' => {
+                if let Some((_, Some(id))) = self.waiting.front() {
+                    out.add(Role::Response, *id, "ready for COPY".to_owned()).is_complete = false;
+                }
+            }
+            b'd' => out.control("COPY data"),
+            _ => {}
+        }
+    }
+
+    /// Completes the next response, if it has waited for this message.
+    fn respond(&mut self, reached: Until, out: &mut Output) {
+        if let Some((_, Some(id))) = self.waiting.pop_front_if(|(until, _)| *until == reached) {
+            out.add(Role::Response, id, self.result.take().unwrap_or_else(|| "ready".to_owned()));
+        }
+    }
+}
+
+/// Splits off a string that ends with a zero, or with the input.
+fn string<'a>(input: &mut &'a [u8]) -> &'a [u8] {
+    let (text, rest) = input.split_at(input.iter().position(|byte| *byte == 0).unwrap_or(input.len()));
+    *input = rest.get(1..).unwrap_or_default();
+    text
+}
+
+/// The first values of a row or of parameters. Short binary ones are most likely integers.
+fn values(mut input: &[u8]) -> String {
+    let (count, mut shown) = (input.split_off(..2).map_or(0, number), Vec::new());
+    while let Some(length) = input.split_off(..4).map(number).filter(|_| (shown.len() as u64) < count.min(VALUES.0)) {
+        let is_null = length == u64::from(u32::MAX);
+        let value = input.split_off(..if is_null { 0 } else { input.len().min(length as usize) }).unwrap_or_default();
+        shown.push(match value {
+            _ if is_null => "NULL".to_owned(),
+            [] => "''".to_owned(),
+            _ if preview::is_text(value) => preview::text(value, VALUES.1),
+            [0, ..] | [0 | 1] if length <= 8 => number(value).to_string(),
+            _ => format!("<{length} bytes>"),
+        });
+    }
+    shown.join(", ") + if count > shown.len() as u64 { ", …" } else { "" }
+}
+
+/// The severity, the code and the message of an error or notice.
+fn notice(mut body: &[u8]) -> String {
+    let mut words = Vec::new();
+    while let [kind, text @ ..] = string(&mut body) {
+        words.extend(b"SCM".contains(kind).then_some(text));
+    }
+    preview::text(&words.join(&b' '), MAX_TEXT)
+}

@@ -1,0 +1,50 @@
+//! No label or detail has a credential, however its message is split.
+
+use super::{PREFACE, STARTUP, Script, command, field, frame, typed};
+use crate::recording::Reader;
+use crate::traffic::preview::text;
+
+#[test]
+fn credentials_are_found_by_their_names() {
+    for (given, shown) in [
+        ("/a?user=ann&access_token=x1&key=x2&keys=3", "/a?user=ann&access_token=***&key=***&keys=3"),
+        ("redis://ann:p@ss@db:6379/0 http://db:80", "redis://***@db:6379/0 http://db:80"),
+        (r#"{"key": 7, "Password": "a\"b", "token":"", "n":1}"#, r#"{"key": 7, "Password": "***", "token":"", "n":1}"#),
+        (r#""{\"api_key\":\"x\"}""#, r#""{\"api_key\":\"***"}""#),
+        ("ALTER USER a PASSWORD 'it''s' VALID", "ALTER USER a PASSWORD '***' VALID"),
+        ("X-Api-Key: a b\r\nCookie:c=d\r\nHost: db", "X-Api-Key: *** Cookie:*** Host: db"),
+        ("GET token:7 secret", "GET token:7 secret"),
+    ] {
+        assert_eq!(text(given.as_bytes(), 100), shown);
+    }
+}
+
+#[test]
+fn no_part_of_a_credential_is_shown() {
+    let http = "GET /?token=~~~~ HTTP/1.1\r\nAuthorization: Basic ~~~~\r\nCookie: a=~~~~\r\n\r\n";
+    let headers = [field(":path", "/a.Auth/Login"), field("x-tenant", "~~~~")].concat();
+    for (request, label) in [
+        (http.as_bytes().to_vec(), "GET /?token=***"),
+        (command("AUTH ann ~~~~").into_bytes(), "AUTH ***"),
+        (command("hello 3 auth ann ~~~~").into_bytes(), "HELLO 3 auth ***"),
+        (command("CONFIG SET requirepass ~~~~").into_bytes(), "CONFIG SET requirepass ***"),
+        (b"PING\r\nauth ~~~~\r\n".to_vec(), "AUTH ***"),
+        ([STARTUP, &typed(b'p', b"SCRAM\0\0\0\0\x04~~~~")].concat(), "p....****"),
+        ([STARTUP, &typed(b'Q', b"ALTER USER a PASSWORD '~~~~'\0")].concat(), "PASSWORD '***'"),
+        ([PREFACE.as_bytes(), &frame(1, 4, 1, &headers), &frame(0, 1, 1, b"~~~~")].concat(), "/a.Auth/Login"),
+        (b"CONNECT {\"auth_token\":\"~~~~\"}\r\n".to_vec(), "auth_token"),
+    ] {
+        for split in 1..request.len() {
+            let mut script = Script::connected();
+            for part in [&request[..split], &request[split..]] {
+                let flight = script.send("api", part);
+                let again = script.resend(&flight);
+                script.deliver(&again);
+            }
+            let (recording, annotations) = script.read_with(Reader::new());
+            let all = format!("{:?} {:?}", recording.events, annotations.traffic());
+            assert!(!all.contains('~') && !all.contains("dots"), "{label} at {split}: {all}");
+            assert!(split > 1 || all.contains(label), "{label}: {all}");
+        }
+    }
+}
