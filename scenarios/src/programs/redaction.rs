@@ -33,6 +33,17 @@ impl Redaction {
         text.len() < before
     }
 
+    /// Overwrites the secrets in a packet. Its length stays, so that it can still be decoded.
+    pub(super) fn mask_payload(&self, payload: &mut [u8]) {
+        for secret in self.0.iter().map(String::as_bytes) {
+            for start in 0..payload.len() {
+                if payload[start..].starts_with(secret) {
+                    payload[start..start + secret.len()].fill(b'*');
+                }
+            }
+        }
+    }
+
     pub(super) fn mask_verdict(&self, verdict: &mut Verdict) {
         let texts = match verdict {
             Verdict::Violation(violation) => &mut violation.story[..],
