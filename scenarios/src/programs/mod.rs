@@ -55,6 +55,7 @@ mod operations;
 mod overtime;
 mod params;
 mod paths;
+mod payloads;
 mod peers;
 mod probes;
 mod properties;

@@ -65,10 +65,12 @@ impl Runtime for Supervised {
         let run = || match trace {
             Some(sink) => {
                 let mut named = |line: &str| {
+                    let line = &*super::payloads::complete(line, self.0.redaction.get());
                     let line = self.0.redaction.get().map_or(line.into(), |redaction| redaction.mask_event(line));
                     sink(&trace_names::apply(protocol.node_names, &line));
                 };
-                protocol.execute(setting, watch, Some(&mut |line| shaketable_guest::unrestricted(&mut || named(line))))
+                let mut sink = |line: &str| shaketable_guest::unrestricted(&mut || named(line));
+                super::payloads::capture(|| protocol.execute(setting, watch, Some(&mut sink)))
             }
             None => protocol.execute(setting, watch, None),
         };

@@ -35,6 +35,8 @@ impl Guest {
         }
         if self.admit_packet(to, &packet, io) {
             io.actions.push(Action::Send(to, Wire::Packet { kind, packet }));
+        } else {
+            crate::programs::payloads::note_discarded(|| self.config.name(to), kind, &packet);
         }
     }
 }
