@@ -4,6 +4,7 @@ use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
 use serde_json::Value;
 use shaketable_guest::{FailedCall, Packet};
+use shaketable_reports::traffic::dotted;
 use shaketable_sim::id::{NodeId, RequestId};
 use shaketable_sim::node::{Message, Milestone};
 use shaketable_sim::protocol::internal::{ProgramEvent, PropertyEvent};
@@ -40,13 +41,13 @@ impl Serialize for Wire {
             }
             Wire::Packet { packet, .. } => packet,
         };
-        let payload = packet.payload();
+        let (header, payload) = (packet.to_string(), packet.payload());
         let mut map = serializer.serialize_map(None)?;
-        map.serialize_entry("packet", &packet.to_string())?;
+        map.serialize_entry("packet", &header)?;
         if !payload.is_empty() {
             // One character for each byte, so that bandwidth limits see the real size.
-            let visible = |&byte: &u8| if byte == b' ' || byte.is_ascii_graphic() { char::from(byte) } else { '.' };
-            map.serialize_entry("data", &payload.iter().map(visible).collect::<String>())?;
+            map.serialize_entry("data", &dotted(payload))?;
+            super::payloads::note_written(&header, payload);
         }
         map.end()
     }
