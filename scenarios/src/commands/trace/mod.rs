@@ -1,15 +1,16 @@
 //! `shaketable trace`: shows a run event by event, completely or in part.
 
+mod filters;
+
 use std::io;
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
 use shaketable_reports::export::{self, Limit};
-use shaketable_reports::recording::{Filter, LaneAt, Name, Place, Recording, Slice, Stream, Table};
+use shaketable_reports::recording::{Filter, Place, Recording, Stream};
+use shaketable_reports::traffic::{Selection, requests_json, requests_text};
 use shaketable_reports::{Exit, Length, Side, Style, causal_slice, describe_event, grouped, spacetime, visible};
-use shaketable_sim::id::Key;
-use shaketable_sim::param::nearest;
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::time::Span;
 
 use crate::cli::number::{number, number_in};
 use crate::cli::{Look, Which};
@@ -20,6 +21,7 @@ use crate::output::destination::is_stream;
 use crate::output::terminal::{NARROWEST, WIDEST, columns, print, stderr_style, stdout_style, tell};
 use crate::scenario::tables::Tables;
 use crate::trace::traced_run::{Keep, Source, TracedRun};
+use filters::{by_name_and_time, filter, ordered, selection};
 
 #[derive(Args, Debug)]
 pub(crate) struct Trace {
@@ -49,6 +51,10 @@ pub(crate) struct Trace {
     /// Print messages, records and effects in full (text output only)
     #[arg(long)]
     pub(crate) full: bool,
+
+    /// List the requests of programs with their responses, instead of events (text or JSON output)
+    #[arg(long, conflicts_with_all = ["kinds", "labels", "operation", "cause", "full"])]
+    pub(crate) requests: bool,
 
     #[command(flatten)]
     pub(crate) filter: Wanted,
@@ -96,6 +102,15 @@ pub(crate) struct Wanted {
     #[arg(long, value_parser = number::<u32>, value_name = "N", requires = "cause")]
     pub(crate) hops: Option<u32>,
 
+    /// Show only the packets or requests of connections with this end, such as `redis:6379`,
+    /// `50711` or `api`
+    #[arg(long = "connection", value_delimiter = ',', value_name = "END")]
+    pub(crate) connections: Vec<String>,
+
+    /// With `--requests`, show only those without a response
+    #[arg(long, requires = "requests")]
+    pub(crate) unanswered: bool,
+
     /// Include periodic background traffic, such as heartbeats
     #[arg(long)]
     pub(crate) routine: bool,
@@ -135,8 +150,21 @@ impl Shape {
 impl Wanted {
     /// Returns whether no filter is set.
     pub(crate) fn is_everything(&self) -> bool {
-        let Wanted { lanes, kinds, labels, from, to, operation, cause, hops: _, routine: _ } = self;
+        let Wanted {
+            lanes,
+            kinds,
+            labels,
+            from,
+            to,
+            operation,
+            cause,
+            connections,
+            hops: _,
+            unanswered: _,
+            routine: _,
+        } = self;
         lanes.is_empty()
+            && connections.is_empty()
             && kinds.is_empty()
             && labels.is_empty()
             && from.or(*to).is_none()
@@ -153,12 +181,19 @@ const CHUNK: usize = 64 << 10;
 /// # Errors
 /// If it cannot be printed.
 pub(super) fn trace(args: &Trace, look: &Look, tables: &Tables) -> io::Result<Exit> {
+    if args.requests && !matches!(args.format, Shape::Text | Shape::Json) {
+        tell("error: `--requests` writes only text or JSON\n   = help: pass `--format text` or `--format json`\n");
+        return Ok(Exit::Usage);
+    }
     let color = stderr_style(look.color) == Style::Color;
     let mut source = Source::open(&args.path, args.which.run(), Side::Own, tables, color);
     if let Some(warning) = source.as_mut().ok().and_then(Source::rehearse).filter(|_| !look.quiet) {
         tell(&warning);
     }
-    let needs_later_events = args.filter.operation.is_some() || args.filter.cause.is_some();
+    let needs_later_events = args.filter.operation.is_some()
+        || args.filter.cause.is_some()
+        || args.requests
+        || !args.filter.connections.is_empty();
     if let (Ok(source), Shape::Text | Shape::Json, false) = (&source, args.format, needs_later_events) {
         return match stream(source, args) {
             Ok(()) => Ok(Exit::Pass),
@@ -168,11 +203,11 @@ pub(super) fn trace(args: &Trace, look: &Look, tables: &Tables) -> io::Result<Ex
             }
         };
     }
-    let keep = if args.format == Shape::Page { Keep::ForPage } else { Keep::All };
+    let keep = if args.format == Shape::Page || args.requests { Keep::ForPage } else { Keep::All };
     let found = source
         .and_then(|source| source.record(keep, tables))
-        .and_then(|run| filter(&run.recording, args).map(|filter| (run, filter)));
-    let (run, filter) = match found {
+        .and_then(|run| Ok((filter(&run.recording, args)?, selection(run.annotations.traffic(), args)?, run)));
+    let (filter, selection, run) = match found {
         Ok(found) => found,
         Err(wrong) => {
             tell(&wrong);
@@ -181,15 +216,17 @@ pub(super) fn trace(args: &Trace, look: &Look, tables: &Tables) -> io::Result<Ex
     };
     // Files have no colours.
     let style = if args.out.is_some() { Style::Plain } else { stdout_style(look.color) };
-    // A diagram of all events would be unreadable.
-    let telling =
-        if args.format.is_picture() && args.filter.is_everything() { run.recording.telling() } else { Vec::new() };
-    let places = if telling.is_empty() { run.recording.select(&filter) } else { telling };
-    let (places, warning) = within_limit(&run.recording, places, args);
-    if let Some(warning) = warning.filter(|_| !look.quiet) {
-        tell(&warning);
-    }
-    let text = shown(&run, &places, args, style);
+    let text = match (args.requests, args.format) {
+        (true, Shape::Json) => requests_json(run.annotations.traffic(), &selection),
+        (true, _) => requests_text(run.annotations.traffic(), &selection, style),
+        (false, _) => {
+            let (places, warning) = within_limit(&run.recording, select(&run, &filter, &selection, args), args);
+            if let Some(warning) = warning.filter(|_| !look.quiet) {
+                tell(&warning);
+            }
+            shown(&run, &places, args, style)
+        }
+    };
     match &args.out {
         None => print(&text)?,
         Some(path) => {
@@ -200,6 +237,19 @@ pub(super) fn trace(args: &Trace, look: &Look, tables: &Tables) -> io::Result<Ex
         }
     }
     Ok(Exit::Pass)
+}
+
+/// Returns the events to show.
+fn select(run: &TracedRun, filter: &Filter, selection: &Selection, args: &Trace) -> Vec<Place> {
+    // A diagram of all events would be unreadable.
+    let is_slice = args.format.is_picture() && args.filter.is_everything();
+    let telling = if is_slice { run.recording.telling_with(&run.annotations) } else { Vec::new() };
+    let mut places = if telling.is_empty() { run.recording.select(filter) } else { telling };
+    if !selection.connections.is_empty() {
+        let events = run.annotations.traffic().events_of(&selection.connections);
+        places.retain(|place| events.binary_search(place).is_ok());
+    }
+    places
 }
 
 /// Writes each selected event as soon as it is read, without recording the run.
@@ -310,99 +360,4 @@ fn line(recording: &Recording, place: Place, cause: Option<u64>, length: Length)
     }
     words.for_each(|word| text += &format!("{:>26}{word}\n", ""));
     text
-}
-
-/// Converts the command line's filters into those of the recording.
-///
-/// # Errors
-/// If the recording does not have something that they name. The message is for people.
-fn filter(recording: &Recording, args: &Trace) -> Result<Filter, String> {
-    ordered(args)?;
-    let wanted = &args.filter;
-    let (filter, unknown) = by_name_and_time(recording, args);
-    unknown.map_or(Ok(()), Err)?;
-    let operation = wanted.operation.as_ref().map(|id| {
-        let known = recording.operations.iter().any(|operation| operation.id == *id);
-        let ids = || recording.operations.iter().map(|operation| operation.id.as_str()).collect::<Vec<_>>();
-        if known { Ok(id.clone()) } else { Err(no("operation", id, &ids())) }
-    });
-    let slice = wanted.cause.as_ref().map(|event| cause(recording, event)).map(|of| {
-        let of = of?;
-        let around = Slice::around(of);
-        Ok::<_, String>(Slice { hops: wanted.hops.unwrap_or(around.hops), ..around })
-    });
-    Ok(Filter { operation: operation.transpose()?, slice: slice.transpose()?, ..filter })
-}
-
-/// Checks that the time range is not empty.
-fn ordered(args: &Trace) -> Result<(), String> {
-    match (args.filter.from, args.filter.to) {
-        (Some(from), Some(to)) if from > to => Err(format!(
-            "error: the time range from {from} to {to} is empty\n   = help: `--from` must not be later than `--to`\n"
-        )),
-        _ => Ok(()),
-    }
-}
-
-/// Converts the filters that look at one event at a time. A name that the recording lacks matches
-/// nothing; the error for the first of them is returned too.
-fn by_name_and_time(recording: &Recording, args: &Trace) -> (Filter, Option<String>) {
-    let (wanted, mut unknown) = (&args.filter, None);
-    let mut find = |what: &str, word: &str, known: &[&str]| {
-        let index = known.iter().position(|other| *other == word);
-        if index.is_none() && unknown.is_none() {
-            unknown = Some(no(what, word, known));
-        }
-        index.map_or(u32::MAX, |index| index as u32)
-    };
-    let lanes: Vec<&str> = recording.lanes.iter().map(|lane| lane.name.as_str()).collect();
-    let (kinds, labels) = (words(&recording.kinds), words(&recording.labels));
-    let key = |word: &String| word.parse::<Key>().ok().filter(|_| recording.labels.find(word).is_none());
-    let instant = |span: Option<Span>| span.map(|span| Instant::ZERO + span);
-    let filter = Filter {
-        lanes: wanted.lanes.iter().map(|name| LaneAt(find("node or client", name, &lanes))).collect(),
-        kinds: wanted.kinds.iter().map(|kind| Name(find("event type", kind, &kinds))).collect(),
-        labels: wanted
-            .labels
-            .iter()
-            .filter(|word| key(word).is_none())
-            .map(|word| Name(find("name", word, &labels)))
-            .collect(),
-        keys: wanted.labels.iter().filter_map(key).map(|key| key.to_string()).collect(),
-        from: instant(wanted.from),
-        to: instant(wanted.to),
-        routine: wanted.routine,
-        ..Filter::default()
-    };
-    (filter, unknown)
-}
-
-fn words(table: &Table) -> Vec<&str> {
-    table.words().iter().map(String::as_str).collect()
-}
-
-/// Returns the event with this number, or the one that shows the violation.
-fn cause(recording: &Recording, event: &str) -> Result<Place, String> {
-    if event == "violation" {
-        let shown = recording.violation().and_then(|violation| violation.event);
-        return shown.ok_or_else(|| "error: this run has no violation: specify an event by its number\n".to_owned());
-    }
-    let number: Option<u64> = event.trim_start_matches('#').parse().ok();
-    let place = number.and_then(|number| recording.events.iter().position(|event| event.number == number));
-    place.map(|place| Place(place as u32)).ok_or_else(|| {
-        let last = recording.events.last().map_or(0, |event| event.number);
-        format!(
-            "error: there is no event `{event}` in this run\n   = help: events are numbered up to {last}, but not \
-             all are recorded\n"
-        )
-    })
-}
-
-/// Creates the error for an unknown name. It suggests the nearest one, or lists them.
-fn no(what: &str, given: &str, allowed: &[&str]) -> String {
-    let help = match nearest(given, allowed.iter().copied()) {
-        Some(near) => format!("did you mean `{near}`?"),
-        None => format!("available: {}", allowed.iter().take(40).copied().collect::<Vec<_>>().join(", ")),
-    };
-    format!("error: there is no {what} `{given}` in this run\n   = help: {help}\n")
 }
