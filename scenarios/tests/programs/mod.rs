@@ -39,6 +39,7 @@ mod snapshots;
 mod storms;
 mod test_commands;
 mod tools;
+mod traffic;
 mod triage;
 mod workloads;
 
