@@ -10,8 +10,8 @@ const LANES_WIDTH = 400;
 const LANE_WIDTHS = [54, 110];
 /** Longer names get a smaller font, to fit the narrowest lane. */
 const SHORT_NAME = 5;
-/** The lines at the beginning and the end of a violation's details that are never collapsed. An error often comes last. */
-const [DETAIL_HEAD, DETAIL_TAIL] = [9, 3];
+/** The lines at the beginning and the end of each part of the details that are never collapsed. An error often comes last. */
+const [DETAIL_HEAD, DETAIL_TAIL] = [4, 3];
 
 /** The run whose slice is shown: the active one, or else the other. -1 if none has a slice. @param {App} app */
 function explainedRun(app) {
@@ -64,7 +64,7 @@ function drawActors({ from, on, label, mark, lifelines }, lanes) {
   if (from === null && columns.length > 0) {
     const last = Math.max(...columns);
     const flipped = last === lanes.length - 1 && last > 0;
-    parts.push(h("span", { class: `tag beside${flipped ? " flipped" : ""}`, style: at(last) }, label));
+    parts.push(h("span", { class: `tag beside${flipped ? " flipped" : ""}`, style: `${at(last)};--room:${(flipped ? last : lanes.length - 1 - last) + 0.5}` }, label));
   }
   return h("span", { class: "drawing", "aria-hidden": "true" }, ...parts);
 }
@@ -89,7 +89,7 @@ function drawCause(app, cause, violation) {
       operations.length > 0 ? operationTable(operations) : null,
       h("dl", { class: "brief" },
         actual === null && broken?.doc ? h("div", { class: "property" }, h("dt", {}, "Property"), h("dd", {}, broken.doc)) : null,
-        fact("Faults", faults.length === 0 ? "none" : faults.join("; ") + others),
+        fact(cause.hasMinimalFaults ? "Necessary faults" : "Faults", faults.length === 0 ? "none" : faults.join("; ") + others),
         notation.length > 0 ? fact("Notation", ...notation.flatMap(([example, meaning], i) => [i > 0 ? "; " : "", h("code", {}, example), ` ${meaning}`])) : null)),
     drawSuspects(app, cause.requests ?? []),
     app.traces[app.active].isProgram ? drawDetails(violation.story) : null,
@@ -99,13 +99,19 @@ function drawCause(app, cause, violation) {
 
 /** The lines of a program's violation after the first: its output, stacks and blocked calls. @param {string[]} story */
 function drawDetails(story) {
-  const lines = story.flatMap((line) => line.split("\n"));
+  // An indented line belongs to the heading above it.
+  const parts = story.length === 0 ? [] : story.join("\n").split(/\n(?=\S)/);
+  return parts.length === 0 ? null : section("Details", ...parts.flatMap((part, index) => drawDetailPart(part.split("\n"), index)));
+}
+
+/** @param {string[]} lines @param {number} index */
+function drawDetailPart(lines, index) {
   const block = (/** @type {string[]} */ some) => h("pre", { class: "detail" }, some.join("\n"));
   // Collapsing one or two lines would save no room.
-  if (lines.length <= DETAIL_HEAD + DETAIL_TAIL + 2) return lines.length === 0 ? null : section("Details", block(lines));
+  if (lines.length <= DETAIL_HEAD + DETAIL_TAIL + 2) return [block(lines)];
   const middle = lines.slice(DETAIL_HEAD, -DETAIL_TAIL);
-  return section("Details", block(lines.slice(0, DETAIL_HEAD)),
-    h("details", { class: "more" }, h("summary", { "data-key": "more-details" }, `${grouped(middle.length)} more lines`), block(middle)), block(lines.slice(-DETAIL_TAIL)));
+  const summary = h("summary", { "data-key": `more-details-${index}` }, `${grouped(middle.length)} more lines`);
+  return [block(lines.slice(0, DETAIL_HEAD)), h("details", { class: "more" }, summary, block(middle)), block(lines.slice(-DETAIL_TAIL))];
 }
 
 /** @param {Cause["operations"]} operations */

@@ -151,10 +151,11 @@ fn add_operation(failure: &Failure<'_>, index: usize, operation: &Operation, cho
     }
 }
 
-/// The faults before the violation. A `campaign` only replaces an election timeout.
+/// The effective faults before the violation. A `campaign` only replaces an election timeout.
 pub(super) fn before_violation<'a>(failure: &Failure<'a>) -> impl Iterator<Item = &'a Band> {
-    let shown = failure.shown;
-    failure.recording.faults.iter().filter(move |band| band.event <= shown && band.kind != "campaign")
+    let (shown, ineffective) = (failure.shown, failure.ineffective_faults);
+    let faults = failure.recording.faults.iter().filter(move |band| band.event <= shown && band.kind != "campaign");
+    faults.filter(|band| !ineffective.contains(&band.event))
 }
 
 /// The faults of the slice. If there are too many, those stay that were active since the
@@ -174,6 +175,15 @@ fn faults<'a>(failure: &Failure<'a>, first: Place, lanes: &[LaneAt]) -> Vec<&'a 
         2 * u8::from(active) + 2 * u8::from(hits) + u8::from(destroys) + 3 * u8::from(restarts)
     };
     bands.compact_sort_by_key(|band| std::cmp::Reverse((weight(band), band.event)));
+    if recording.about.protocol == "program" {
+        // A series of restarts would otherwise displace the only pause.
+        let is_first = |band: &&Band| {
+            let alike = bands.iter().find(|other| other.kind == band.kind && other.on == band.on);
+            alike.is_some_and(|first| first.event == band.event)
+        };
+        let (distinct, repeated): (Vec<_>, Vec<_>) = bands.iter().copied().partition(is_first);
+        bands = [distinct, repeated].concat();
+    }
     bands.truncate(FAULTS);
     bands
 }

@@ -52,6 +52,10 @@ pub struct Annotations {
     conflicts: Vec<(u64, String)>,
     /// The nodes that have a declared kind, each with that kind.
     node_kinds: Vec<(String, String)>,
+    /// Whether experiments have shown that the violation needs each fault that had an effect.
+    has_minimal_faults: bool,
+    /// The events that injected faults without an effect.
+    pub(crate) ineffective_faults: Vec<Place>,
     /// The events whose details the reader dropped.
     pub(crate) omitted: Omitted,
     pub(crate) traffic: Traffic,
@@ -77,6 +81,7 @@ impl Annotations {
         let list = |path: &str| footer.pointer(path).and_then(Value::as_array).into_iter().flatten();
         let conflict = |earlier: &Value| Some((earlier["event"].as_u64()?, earlier["what"].as_str()?.to_owned()));
         self.events = footer["events"].as_u64();
+        self.has_minimal_faults = footer["minimal-faults"] == true;
         self.expected = list("/history/expected").filter_map(Value::as_str).map(str::to_owned).collect();
         self.conflicts = list("/verdict/violation/against").filter_map(conflict).collect();
     }
@@ -137,12 +142,14 @@ struct Failure<'a> {
     hosts_groups: bool,
     /// Whether an event without details may have lost them.
     lacks_details: bool,
+    ineffective_faults: &'a [Place],
     traffic: &'a Traffic,
     suspects: Vec<Suspect<'a>>,
 }
 
 impl<'a> Failure<'a> {
-    fn new(recording: &'a Recording, traffic: &'a Traffic) -> Option<Failure<'a>> {
+    fn new(recording: &'a Recording, annotations: &'a Annotations) -> Option<Failure<'a>> {
+        let Annotations { traffic, ineffective_faults, .. } = annotations;
         let violation = recording.violation()?;
         let (shown, operations) = (violation.event?, decisive::involved(recording));
         let hosts_groups = recording.events.iter().any(|event| event.detail.contains("{\"write\":{\"group\":["));
@@ -154,6 +161,7 @@ impl<'a> Failure<'a> {
             operations,
             hosts_groups,
             lacks_details: false,
+            ineffective_faults,
             traffic,
             suspects: suspects::find(recording, traffic, shown),
         })
@@ -220,13 +228,13 @@ impl<'a> Failure<'a> {
 }
 
 /// The events of the causal slice, in order. Empty if there is no violation.
-pub(crate) fn events(recording: &Recording, traffic: &Traffic) -> Vec<Place> {
-    Failure::new(recording, traffic).map_or(Vec::new(), |failure| failure.slice().into_keys().collect())
+pub(crate) fn events(recording: &Recording, annotations: &Annotations) -> Vec<Place> {
+    Failure::new(recording, annotations).map_or(Vec::new(), |failure| failure.slice().into_keys().collect())
 }
 
 /// The events that a slice is built around, in order. Finding them needs few details.
-pub(crate) fn landmarks(recording: &Recording, traffic: &Traffic) -> Vec<Place> {
-    let Some(failure) = Failure::new(recording, traffic) else { return Vec::new() };
+pub(crate) fn landmarks(recording: &Recording, annotations: &Annotations) -> Vec<Place> {
+    let Some(failure) = Failure::new(recording, annotations) else { return Vec::new() };
     let decisive = failure.decisive();
     let is_landmark = |(place, event): &(Place, &Event)| decisive.contains_key(place) || failure.involves(event);
     recording.placed().filter(is_landmark).map(|(place, _)| place).collect()
@@ -234,8 +242,7 @@ pub(crate) fn landmarks(recording: &Recording, traffic: &Traffic) -> Vec<Place> 
 
 /// Explains the violation of a run, if it has one.
 pub(crate) fn explain(recording: &Recording, annotations: &Annotations) -> Option<Explanation> {
-    let failure =
-        Failure { lacks_details: annotations.omitted.count > 0, ..Failure::new(recording, &annotations.traffic)? };
+    let failure = Failure { lacks_details: annotations.omitted.count > 0, ..Failure::new(recording, annotations)? };
     let slice = failure.slice();
     let steps = steps::Steps::new(&failure, annotations, &slice);
     let mut rows: Vec<Row> = slice.keys().map(|place| rows::row(&failure, *place)).collect();

@@ -17,6 +17,8 @@ pub(crate) struct Summary {
     pub(crate) faults: Vec<String>,
     /// The number of other faults before the violation.
     pub(crate) other_faults: usize,
+    /// Whether the violation is known to need each fault.
+    pub(crate) has_minimal_faults: bool,
     /// The requests of programs that most likely explain the violation, the best first.
     pub(crate) requests: Vec<Request>,
     /// Examples of the notation that the rows use, each with its meaning.
@@ -62,6 +64,7 @@ pub(super) fn summarize(failure: &Failure<'_>, annotations: &Annotations, rows: 
         operations: failure.operations.iter().map(|operation| (*operation).clone()).collect(),
         other_faults: before().count() - faults.len(),
         faults,
+        has_minimal_faults: annotations.has_minimal_faults,
         requests: requests::summarize(failure),
         notation: notation(failure, rows),
     }

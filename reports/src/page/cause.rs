@@ -25,6 +25,7 @@ pub(super) fn cause(recording: &Recording, annotations: &Annotations) -> Option<
         "operations": summary.operations.iter().map(operation).collect::<Vec<_>>(),
         "faults": summary.faults,
         "otherFaults": summary.other_faults,
+        "hasMinimalFaults": summary.has_minimal_faults,
         "requests": summary.requests.iter().map(request).collect::<Vec<_>>(),
         "notation": summary.notation,
         "lanes": lanes.iter().map(|lane| lane.0).collect::<Vec<_>>(),

@@ -383,6 +383,8 @@ impl Reader {
             }
         });
         self.annotations.read_footer(line);
+        let ineffective = line["ineffective-faults"].as_array().into_iter().flatten().filter_map(Value::as_u64);
+        self.annotations.ineffective_faults = ineffective.filter_map(|number| self.spans.injection(number)).collect();
         self.history = line.get("history").and_then(Value::as_object).cloned().unwrap_or_default();
         self.recording.outcome = Some(Outcome {
             violation,

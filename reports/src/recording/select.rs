@@ -81,7 +81,7 @@ impl Recording {
     /// The causal slice with the suspect requests of programs, which the annotations have.
     #[doc(hidden)]
     pub fn telling_with(&self, annotations: &Annotations) -> Vec<Place> {
-        crate::cause::events(self, annotations.traffic())
+        crate::cause::events(self, annotations)
     }
 
     /// The events of an operation, in order. Empty if there is no such operation. They lie between

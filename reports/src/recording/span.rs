@@ -64,6 +64,12 @@ impl Spans {
         self.faults.push(band);
     }
 
+    /// Returns the event that injected the fault with this number.
+    pub(super) fn injection(&self, number: u64) -> Option<Place> {
+        let index = self.numbers.iter().rposition(|other| *other == number)?;
+        Some(self.faults[index].event)
+    }
+
     /// Ends the fault with this number.
     pub(super) fn ended(&mut self, number: u64, at: Instant) {
         if let Some(place) = self.numbers.iter().rposition(|other| *other == number) {

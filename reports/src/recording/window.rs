@@ -85,7 +85,7 @@ impl Reader {
     #[doc(hidden)]
     pub fn for_violation(first: &Recording, annotations: &Annotations, bytes: usize) -> Option<Reader> {
         let (dropped, shown) = (annotations.omitted.last?, first.violation()?.event?);
-        let landmarks = cause::landmarks(first, &annotations.traffic);
+        let landmarks = cause::landmarks(first, annotations);
         let is_affected = landmarks.first()?.0.saturating_sub(NEAR) <= dropped.0;
         is_affected.then(|| Reader::with_window(bytes, Place(shown.0.saturating_add(10 * NEAR)), landmarks))
     }

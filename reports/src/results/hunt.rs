@@ -123,7 +123,8 @@ pub(crate) type Finding<'a> = (&'a HuntFinding, &'a FindingDetails);
 impl Hunted {
     /// Pairs each finding with its details, if it has any.
     pub(crate) fn findings<'a>(&'a self, details: &'a [FindingDetails]) -> impl Iterator<Item = Finding<'a>> {
-        static NONE: FindingDetails = FindingDetails { cause: String::new(), summary: None, faults: None, blame: String::new() };
+        static NONE: FindingDetails =
+            FindingDetails { cause: String::new(), summary: None, faults: None, blame: String::new() };
         self.prey.iter().zip(details.iter().chain(std::iter::repeat(&NONE)))
     }
 

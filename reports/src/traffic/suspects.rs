@@ -37,6 +37,9 @@ const RECENT: Span = Span::millis(5_000);
 /// A word that more requests have does not identify a key or value.
 const MAX_MENTIONS: usize = 3;
 
+/// A message with more words shares one with some earlier request by chance.
+const MAX_WORDS: usize = 8;
+
 /// The faults in which a server loses its memory.
 const RESTARTS: [&str; 6] = ["crash", "kill", "terminate", "wipe", "change-address", "rolling-restart"];
 
@@ -300,7 +303,8 @@ impl<'a> Search<'a> {
         let is_restart = |band: &&Band| RESTARTS.contains(&band.kind.as_str()) && band.event < last.start().event;
         let restarts: Vec<&Band> = self.recording.faults.iter().filter(is_restart).collect();
         let mut mentions: BTreeMap<&str, Vec<(usize, &Band)>> = BTreeMap::new();
-        mentions.extend(words(&last.request).chain(words(&last.response)).map(|word| (word, Vec::new())));
+        let specific = [&last.request, &last.response].into_iter().filter(|part| words(part).count() <= MAX_WORDS);
+        mentions.extend(specific.flat_map(words).map(|word| (word, Vec::new())));
         for &(other, exchange) in self.requests.iter().filter(|(_, it)| !it.is_error && it.verb() != last.verb()) {
             let hits = |band: &&&Band| {
                 exchange.answered().is_some_and(|answered| answered.event < band.event)

@@ -6,7 +6,7 @@ import { layoutDefects } from "./layout.mjs";
 import { WORLD, programRun, withTraffic } from "./synthetic.mjs";
 
 const MARKUP = "<img src=x onerror=alert(1)>";
-const STORY = Array.from({ length: 20 }, (_, i) => `  line ${i}`);
+const STORY = Array.from({ length: 20 }, (_, i) => (i === 15 ? "blocked calls:" : `  line ${i}`));
 const EVENTS = [
   [1, "timer", 0], [2, "message", 1, { cause: 0 }], [4, "message", 0, { cause: 1 }],
   [5, "timer", 0], [6, "message", 2, { cause: 3 }], [7, "fault", WORLD],
@@ -15,7 +15,7 @@ const EVENTS = [
 const SUSPECT = { index: 1, title: "no response", route: "n1 → n3", time: "5ms", text: "BRPOP jobs 0", why: "The connection was reset." };
 const run = programRun(EVENTS, {
   verdict: "violation", violation: { property: "command/after", message: "it failed", event: 8, t: 600e6, lane: 0, story: [STORY.slice(0, 2).join("\n"), ...STORY.slice(2)], against: [] },
-  cause: { anomaly: "Test command failed", expected: null, actual: null, faults: [], otherFaults: 0, operations: [], notation: [], lanes: [0], rows: [], requests: [SUSPECT] },
+  cause: { anomaly: "Test command failed", expected: null, actual: null, faults: ["pause n3 at 4ms"], otherFaults: 0, hasMinimalFaults: true, operations: [], notation: [], lanes: [0], rows: [], requests: [SUSPECT] },
 });
 const DATA = withTraffic(run, {
   connections: [["n1", 40000, "n2", 80, "HTTP/1"], ["n1", 40002, "n3", 6379, "Redis"], ["n1", 40004, "n2", 80, "HTTP/1"]],
@@ -75,11 +75,12 @@ test("a connection filters the requests and the events, but not the faults", asy
   assert.equal((await column(page, "id", "table")).length, EVENTS.length);
 });
 
-test("the first screen names the suspect request, and collapses the middle of long details", async () => {
+test("the first screen names the suspect request, and collapses the middle of each long detail", async () => {
   const page = await browser.open(url);
   assert.deepEqual(await page.locator(".suspects li > *").allTextContents(), ["no response n1 → n3 at 5ms", SUSPECT.text, SUSPECT.why]);
-  assert.deepEqual(await page.locator(".detail:visible").allTextContents(), [STORY.slice(0, 9).join("\n"), STORY.slice(17).join("\n")]);
-  await click(page, '[data-key="more-details"]');
+  assert.deepEqual(await page.locator(".detail:visible").allTextContents(), [[0, 4], [12, 15], [15, 20]].map((range) => STORY.slice(...range).join("\n")));
+  assert.match(await page.textContent(".brief") ?? "", /Necessary faults.*pause n3/);
+  await click(page, '[data-key="more-details-0"]');
   assert.equal((await page.locator(".detail:visible").allTextContents()).join("\n"), STORY.join("\n"));
   await click(page, '[data-key="suspect-1"]');
   assert.equal(await page.textContent('#requests .suspect[aria-selected="true"] [data-column=request]'), SUSPECT.text);

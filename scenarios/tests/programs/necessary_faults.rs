@@ -100,6 +100,14 @@ fn blame_names_the_necessary_faults_first_and_keeps_its_limits() {
     assert!(project.expect(&["run", "s.toml", "--seed=0"], 1).contains(PAUSE));
 }
 
+#[test]
+fn the_causal_view_prefers_distinct_faults_and_omits_ineffective_ones() {
+    let no_traffic = "[[fault]]\ncut = { from = 'app', to = 'other', at = '15s', for = '1s' }";
+    let project = project("needed-view", &format!("{ONE_PAUSE}{no_traffic}"));
+    let text = project.expect(&["replay", "s.toml", "--seed=0"], 1);
+    assert!(text.contains("Fault: pause app") && !text.contains("Fault: cut"), "{text}");
+}
+
 /// The message says how often the service has started.
 const COUNTED_STARTS: &str = r#"
 protocol = "program"
@@ -148,5 +156,7 @@ fn failed_tests_are_grouped_by_their_messages() {
     for message in ["was lost", "was charged twice"] {
         assert!(text.contains(&format!("cause       order * {message}")) && report.contains(message), "{text}{report}");
     }
+    let replayed = project.expect(&["replay", "s.toml", "--seed=0"], 1);
+    assert!(replayed.contains("exited with code 1: order "), "{replayed}");
     assert!(text.contains("2 failures found") && !report.contains("panic") && !report.contains("canary"), "{report}");
 }

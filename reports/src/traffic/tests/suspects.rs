@@ -83,6 +83,15 @@ fn a_write_that_a_restart_may_have_lost_is_found_by_its_value() {
 }
 
 #[test]
+fn a_long_response_implicates_no_write() {
+    let mut script = Script::connected();
+    script.client(command("LPUSH jobs 7")).server(":1\r\n").fault("kill");
+    script.client(command("SMEMBERS done")).server(command("0 1 2 3 4 5 6 7 8 9")).fail("api");
+    let titles: Vec<_> = explained(&script).summary.requests.into_iter().map(|it| it.title).collect();
+    assert_eq!(titles, ["last request"]);
+}
+
+#[test]
 fn start_up_lines_and_quoted_output_do_not_fill_the_slice() {
     let mut script = Script::midway();
     let log = |script: &mut Script, node: &str, line: &str| {

@@ -24,14 +24,18 @@ pub(in crate::programs) fn of(violation: &Violation) -> Option<String> {
         ("invariant", NO_UNPLANNED_EXIT) => select(&excerpt(story, log::HEADING)).map(template),
         ("invariant", name) if name == READY_AFTER_HEAL.0 => summary.split(" (").next().map(template),
         ("command", _) => {
-            let message = message::of_test(&excerpt(story, OUTPUT_HEADING));
-            // The output of a command that was killed ends with whatever it was doing.
-            let has_exited = !summary.contains(TIMED_OUT);
-            let message = message.filter(|_| has_exited).map(|message| template(&message));
+            let message = message::of_test(&final_output(violation)).map(|message| template(&message));
             Some(message.filter(|message| !message.is_empty()).unwrap_or_else(|| summary.clone()))
         }
         _ => None,
     }
+}
+
+/// Returns the output of a failed test. That of a killed one ends with whatever it was doing, and
+/// is omitted.
+pub(super) fn final_output(violation: &Violation) -> Vec<&str> {
+    let has_exited = violation.story.first().is_some_and(|summary| !summary.contains(TIMED_OUT));
+    if violation.check == "command" && has_exited { excerpt(&violation.story, OUTPUT_HEADING) } else { Vec::new() }
 }
 
 fn select<'a>(lines: &[&'a str]) -> Option<&'a str> {

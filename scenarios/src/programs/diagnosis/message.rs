@@ -39,6 +39,11 @@ pub(super) fn of_test(output: &[&str]) -> Option<String> {
     Some(masked.unwrap_or_else(|| message.into_owned()))
 }
 
+/// Returns the message as the test printed it.
+pub(super) fn verbatim<'a>(output: &[&'a str]) -> Option<&'a str> {
+    find(output).map(|(_, message)| message.trim())
+}
+
 fn find<'a>(output: &[&'a str]) -> Option<(usize, &'a str)> {
     let marked = MESSAGES.iter().find_map(|pattern| {
         // The last failure has the last block of such lines, and its message comes first.

@@ -98,6 +98,10 @@ impl Evidence {
     }
 
     fn explain_violation(&self, violation: &mut Violation, end: End<'_>) {
+        // Pages and hunts show the first line most prominently.
+        if let Some(message) = message::verbatim(&cause::final_output(violation)) {
+            violation.story[0] = format!("{}: {message}", violation.story[0]);
+        }
         let may_be_crash = violation.property == NO_UNPLANNED_EXIT || violation.check == "command";
         // The clocks continue between the start-up and the first event.
         let is_last = |crash: &&Capture<Crash>| end.at == Instant::ZERO || end.has_just_captured(crash);
