@@ -3,11 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::decisive::Chosen;
-use super::{Failure, logs, writes};
+use super::{FULL, Failure, logs, writes};
 use crate::recording::{Event, Name, Part, Place};
-
-/// Closeness of a decisive event.
-pub(super) const FULL: u64 = 1_000;
 
 /// Whether an event leaves something behind on its node.
 pub(super) fn lasts(failure: &Failure<'_>, place: Place) -> bool {

@@ -10,8 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::{Instant, Span};
 
-use super::information::FULL;
-use super::{Failure, notes};
+use super::{FULL, Failure, notes};
 use crate::recording::{LaneAt, Place};
 
 /// Words of a log line that report trouble.

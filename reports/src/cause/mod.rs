@@ -38,6 +38,9 @@ pub(crate) use lanes::Lifeline;
 pub(crate) use requests::Request;
 pub(crate) use summary::Summary;
 
+/// Closeness of a decisive event.
+const FULL: u64 = 1_000;
+
 /// Facts about a run that a [`Recording`] has no field for.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]

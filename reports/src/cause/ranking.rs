@@ -10,9 +10,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use shaketable_sim::sort::CompactSort;
 
 use super::decisive::{Chosen, Reason};
-use super::information::{FULL, Information, begin, lasts};
+use super::information::{Information, begin, lasts};
 use super::logs::template;
-use super::{Failure, contents, effects, notes, senders};
+use super::{FULL, Failure, contents, effects, notes, senders};
 use crate::recording::{LaneAt, LaneKind, Place};
 
 /// Number of rows that fit on a screen.

@@ -179,7 +179,8 @@ impl Subject<'_> {
     /// drawn from the seed it is given.
     pub(crate) fn fork(self, seed: Seed, events: u64, mut then: impl FnMut(Checkpoint, Continuation<'_, AnyService>)) {
         let drawn = self.scenario.drawn(seed);
-        if drawn.runtime.has_snapshots() {
+        // A thread that holds machines cannot read the clock, as `then` does for its deadline.
+        if drawn.protocol.hosted {
             return Subject { scenario: &drawn, ..self }.fork_on_workers(seed, events, &mut then);
         }
         let guard = Guard::new(&drawn, self.bug(), seed, false);
@@ -198,7 +199,7 @@ impl Subject<'_> {
         });
     }
 
-    /// Forks a drawn scenario. Each continuation is a whole run, whose prefix the cache supplies.
+    /// Forks a drawn scenario. Each continuation is a whole run, whose prefix the cache may supply.
     fn fork_on_workers(self, seed: Seed, events: u64, then: &mut dyn FnMut(Checkpoint, Continuation<'_, AnyService>)) {
         let moment = self.on_worker(move |subject| {
             let (setting, mut reached) = (subject.scenario.setting(subject.bug(), seed), None);

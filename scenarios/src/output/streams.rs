@@ -5,6 +5,7 @@
 
 use std::fs::File;
 use std::io::{self, IsTerminal, Write};
+use std::process::Stdio;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -21,6 +22,11 @@ static ORIGINAL: OnceLock<Original> = OnceLock::new();
 /// Returns the stream for results.
 pub(crate) fn stdout() -> Box<dyn Write> {
     ORIGINAL.get().map_or_else(|| Box::new(io::stdout().lock()) as _, |original| Box::new(&original.stdout) as _)
+}
+
+/// Returns the stream for results, for a child process.
+pub(crate) fn child_stdout() -> io::Result<Stdio> {
+    ORIGINAL.get().map_or(Ok(Stdio::inherit()), |original| original.stdout.try_clone().map(Stdio::from))
 }
 
 /// Returns the stream for diagnostics.

@@ -42,7 +42,7 @@ fn a_clock_keeps_running_after_a_step_of_a_day() {
 fn applications_get_long_outages_that_spare_the_clients() {
     let project = script("outages", "", "");
     let runs: Vec<_> = generated(&project, SERVICES, "auto", 60).iter().map(|run| faults(run)).collect();
-    let is_outage = |run: &&Vec<(String, Value)>| matches!(&run[..], [only] if only.1["node"] == "n1" && duration(only) >= Some(Span::secs(5)));
+    let is_outage = |run: &&Vec<(String, Value)>| matches!(&run[..], [only] if only.1["node"] == "db" && duration(only) >= Some(Span::secs(5)));
     assert!(runs.iter().filter(is_outage).count() >= 4);
     let count = |kind: &str| runs.iter().filter(|run| run.iter().any(|(other, _)| other == kind)).count();
     assert!((11..=19).contains(&count("clock-jump")), "{}", count("clock-jump"));

@@ -3,7 +3,7 @@ use shaketable_sim::time::Span;
 
 use super::*;
 use crate::results::exit::Exit;
-use crate::results::hunt::hunted_json;
+use crate::results::hunt::{HuntFinding, hunted_json};
 
 fn ground() -> HuntedScenario {
     HuntedScenario {

@@ -6,6 +6,7 @@ use std::sync::atomic::AtomicBool;
 
 use shaketable_guest::Process;
 
+use crate::output::streams::child_stdout;
 use crate::output::terminal::tell;
 use crate::programs::printable;
 
@@ -36,7 +37,8 @@ impl Debugger {
         let _ = signal_hook::flag::register(signal_hook::consts::SIGINT, Arc::new(AtomicBool::new(false)));
         let mut gdb = process::Command::new("gdb");
         gdb.args(["-q", "-iex", &format!("set sysroot /proc/{host_id}/root"), &format!("/proc/{host_id}/exe")]);
-        let status = gdb.args(["-p", &host_id.to_string()]).args(&self.arguments).status();
+        gdb.args(["-p", &host_id.to_string()]).args(&self.arguments);
+        let status = child_stdout().and_then(|stdout| gdb.stdout(stdout).status());
         let status = status.map_err(|error| format!("cannot start gdb: {error}"))?;
         if status.success() { Ok(()) } else { Err(format!("gdb has failed with {status}")) }
     }

@@ -20,7 +20,7 @@ const MAX_LENGTH: usize = 160;
 pub(in crate::programs) fn of(violation: &Violation) -> Option<String> {
     let story = &violation.story;
     let summary = story.first()?;
-    match (&*violation.check, violation.property.as_str()) {
+    match (violation.check, violation.property.as_str()) {
         ("invariant", NO_UNPLANNED_EXIT) => select(&excerpt(story, log::HEADING)).map(template),
         ("invariant", name) if name == READY_AFTER_HEAL.0 => summary.split(" (").next().map(template),
         ("command", _) => {

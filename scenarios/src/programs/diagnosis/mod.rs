@@ -74,7 +74,7 @@ fn all_hosts(hosts: &Hosts) -> Vec<Rc<Host>> {
 
 /// A test that fails may have given up waiting, so its failure counts as a hang too.
 fn may_be_hang(violation: &Violation) -> bool {
-    matches!(&*violation.check, "liveness" | "command") || violation.property == READY_AFTER_HEAL.0
+    matches!(violation.check, "liveness" | "command") || violation.property == READY_AFTER_HEAL.0
 }
 
 impl Evidence {

@@ -71,6 +71,7 @@ fn written(scenario: &Scenario) -> String {
     let recorded = scenario.recorded.clone().unwrap_or(CaseRecord {
         seed: scenario.seeds.start,
         digest: 7,
+        has_minimal_faults: false,
         cause: None,
         version: "1".to_owned(),
         signature: String::new(),

@@ -49,13 +49,18 @@ pub(super) fn remove(folder: &Path, name: &str) {
     }
 }
 
-/// Moves a new case over one that is still as a hunt wrote it. Returns whether it has.
+/// Moves a case that was just saved over one that is still as a hunt wrote it. Returns whether it
+/// has.
 pub(super) fn replace(folder: &Path, old: &str, new: &str) -> bool {
     let Some(text) = fs::read_to_string(folder.join(new)).ok().filter(|_| owns(folder, old)) else { return false };
+    if old == new {
+        return true;
+    }
     add(folder, &entry(old, &text));
     let is_replaced = write_atomic(&folder.join(old), &text).is_ok();
     if is_replaced {
-        remove(folder, new);
+        // Its name has a number if `old` had the preferred one, and then it was never claimed.
+        let _ = fs::remove_file(folder.join(new));
     }
     is_replaced
 }
