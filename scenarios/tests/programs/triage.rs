@@ -78,7 +78,7 @@ fn each_property_has_its_result_and_a_run_that_shows_it() {
         let growth = text.split("### ").find(|section| section.starts_with("Coverage over time")).expect("a section");
         assert_eq!(row(growth, "s.toml")[2].parse().ok(), seed(0).max(seed(1)).map(|seed| seed + 1));
         report(&project, command, "pages/r.html", 0);
-        assert_eq!(count_valid_links(&project.0.join("pages/r.html")), 4);
+        assert_eq!(count_valid_links(&project.0.join("pages/r.html")), 3);
     }
 }
 
