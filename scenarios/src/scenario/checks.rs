@@ -84,8 +84,7 @@ impl Scenario {
             check.skipped = check.skipped.or_else(|| (!self.fault_model().leaders).then(|| NO_LEADERS.to_owned()));
             checks.push(check);
         }
-        // Only Rust nodes can panic. A program that does so exits.
-        checks.extend((!protocol.hosted).then(|| check("panic".to_owned(), Stage::Event, false)));
+        checks.push(check("panic".to_owned(), Stage::Event, false));
         checks
     }
 }
