@@ -196,8 +196,8 @@ impl Collector {
             true => CheckResult::Violated,
             false => check.result(&verdicts),
         };
-        // Only Rust nodes can panic. Released JSON and JUnit output still has the check for programs.
-        let applies = |check: &&Check| protocol != "program" || check.name != "panic";
+        // Only Rust nodes can panic. JSON and JUnit output keep the check, for compatibility.
+        let applies = |check: &&Check| protocol != PROGRAM || check.name != "panic";
         let checks = checks.iter().filter(applies).map(|check| (check.clone(), result(check))).collect();
         let has_example = self.triage.scenarios.iter().any(|other| other.system == system && other.passing.is_some());
         let passing = first.passed.and_then(|index| self.examples.of_run(runs, index, !has_example));
