@@ -1,4 +1,4 @@
-//! One direction of a TCP connection: what was sent, what arrived, and where its credentials are.
+//! One direction of a TCP connection: its sent and delivered bytes, and its credentials.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;

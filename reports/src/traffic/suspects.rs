@@ -68,7 +68,7 @@ struct Candidate {
 /// The client, the server and the verb.
 type Kind<'a> = (&'a str, &'a str, &'a str);
 
-/// What is usual for similar requests.
+/// The count and the latencies of similar requests.
 #[derive(Default)]
 struct Habit {
     count: usize,

@@ -151,7 +151,7 @@ impl Parser {
 #[derive(Default)]
 struct Input {
     buffer: Vec<u8>,
-    /// The position up to which the parser is done. It may be beyond what was sent.
+    /// The offset of the parser in the stream. It may exceed the number of sent bytes.
     done: u64,
     /// The text of the latest message, and whether more of it follows.
     last: Option<(String, bool)>,

@@ -1,4 +1,4 @@
-//! `shaketable inspect`: replays a run of programs up to an event, and shows what is inside.
+//! `shaketable inspect`: replays a run of programs up to an event, and shows its state.
 
 mod exec;
 mod files;
