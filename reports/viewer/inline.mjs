@@ -9,10 +9,15 @@ export function scripts() {
   return [...readFileSync(here("page.html"), "utf8").matchAll(/<script src="([^"]+)"><\/script>/g)].map((match) => match[1]);
 }
 
-/** Reads a file without indentation and comment lines, as the page writer does. @param {string} name */
+/** A string, or a character that needs no spaces around it. */
+const PUNCTUATION = new Map([["js", /("[^"]*")| ?([=,;:?{}()[\]<>&|*]) ?/g], ["css", /("[^"]*")| ?([,;{}>]) ?|(?<=:) /g]]);
+
+/** Reads a file without comment lines and needless whitespace, as the page writer does. @param {string} name */
 function compact(name) {
-  return readFileSync(here(name), "utf8").replace(/^ *(\/\/.*|\/\*((?!\*\/)[^])*\*\/)$/gm, "").replace(/^\s+|\/\*\* @type .*?\*\/ */gm, "")
-    .replace(/^(?!.*\/\/)(.*[;{])\n/gm, "$1");
+  const text = readFileSync(here(name), "utf8").replace(/^ *(\/\/.*|\/\*((?!\*\/)[^])*\*\/)$/gm, "").replace(/^\s+|\/\*\* @type .*?\*\/ */gm, "");
+  const punctuation = PUNCTUATION.get(name.split(".")[1]);
+  if (!punctuation) return text.replace(/^(?!.*\/\/)(.*[;{])\n/gm, "$1");
+  return text.replace(/^([^"'`/\n]|"[^"\\\n]*")+/gm, (code) => code.replace(punctuation, "$1$2")).replace(/^(?!.*\/\/)(.*[;{},])\n/gm, "$1");
 }
 
 /** @param {string} base64 the data */

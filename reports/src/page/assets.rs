@@ -30,8 +30,20 @@ pub(super) fn bytes() -> usize {
     inlined("", "").len()
 }
 
+/// Where a file's whitespace has no meaning.
+struct Syntax {
+    no_space_before: &'static str,
+    no_space_after: &'static str,
+    no_newline_after: &'static str,
+}
+
+const HTML: Syntax = Syntax { no_space_before: "", no_space_after: "", no_newline_after: ";{" };
+const CSS: Syntax = Syntax { no_space_before: ",;{}>", no_space_after: ",;{}>:", no_newline_after: ";{}," };
+const OPERATORS: &str = "=,;:?{}()[]<>&|*";
+const SCRIPT: Syntax = Syntax { no_space_before: OPERATORS, no_space_after: OPERATORS, no_newline_after: ";{}," };
+
 /// Removes whitespace, comment lines and type annotations. No string in the viewer spans lines.
-fn compact(source: &str) -> String {
+fn compact(source: &str, syntax: &Syntax) -> String {
     let is_comment = |line: &str| {
         line.starts_with("//") || line.starts_with("/*") && line.find("*/").is_none_or(|end| end + 2 == line.len())
     };
@@ -41,9 +53,10 @@ fn compact(source: &str) -> String {
             in_comment = (in_comment || line.starts_with("/*")) && !line.ends_with("*/");
         } else {
             let mut pieces = line.split("/** @type ");
-            text.extend(pieces.next());
-            text.extend(pieces.filter_map(|piece| Some(piece.split_once("*/")?.1.trim_start())));
-            if !line.ends_with([';', '{']) || line.contains("//") {
+            let mut untyped = pieces.next().unwrap_or_default().to_owned();
+            untyped.extend(pieces.filter_map(|piece| Some(piece.split_once("*/")?.1.trim_start())));
+            push_without_spaces(&mut text, &untyped, syntax);
+            if !line.ends_with(|last| syntax.no_newline_after.contains(last)) || line.contains("//") {
                 text.push('\n');
             }
         }
@@ -51,13 +64,37 @@ fn compact(source: &str) -> String {
     text
 }
 
+/// Appends a line without the needless spaces outside of its strings.
+///
+/// From an escape, a template, a comment or a regular expression on, the line stays as it is:
+/// only a parser could tell where they end.
+fn push_without_spaces(text: &mut String, line: &str, syntax: &Syntax) {
+    let mut in_string = false;
+    for (at, character) in line.char_indices() {
+        match character {
+            '\\' => return text.push_str(&line[at..]),
+            '\'' | '`' | '/' if !in_string => return text.push_str(&line[at..]),
+            '"' => in_string = !in_string,
+            ' ' if !in_string => {
+                let follows = line[..at].ends_with(|before| syntax.no_space_after.contains(before));
+                let precedes = line[at + 1..].starts_with(|after| syntax.no_space_before.contains(after));
+                if follows || precedes {
+                    continue;
+                }
+            }
+            _ => {}
+        }
+        text.push(character);
+    }
+}
+
 /// The page with all files and the data in it.
 pub(super) fn inlined(title: &str, data: &str) -> String {
-    let mut page =
-        compact(asset!("page.html")).replace(STYLE, &format!("<style>\n{}</style>", compact(asset!("style.css"))));
+    let style = format!("<style>\n{}</style>", compact(asset!("style.css"), &CSS));
+    let mut page = compact(asset!("page.html"), &HTML).replace(STYLE, &style);
     for (name, script) in SCRIPTS {
-        page = page
-            .replace(&format!("<script src=\"{name}\"></script>"), &format!("<script>\n{}</script>", compact(script)));
+        let element = format!("<script>\n{}</script>", compact(script, &SCRIPT));
+        page = page.replace(&format!("<script src=\"{name}\"></script>"), &element);
     }
     let title = title.replace('&', "&amp;").replace('<', "&lt;");
     page.replace("<title>Shaketable</title>", &format!("<title>{title} · Shaketable</title>"))
@@ -71,7 +108,15 @@ mod tests {
     #[test]
     fn only_comments_and_whitespace_are_removed() {
         let source = "/**\n * a\n */\n  * { b }\n\n  // c\n/* d */\n/** e */ (/** @type {T} */ f) /* g */\n";
-        assert_eq!(compact(source), "* { b }\n/** e */ (f) /* g */\n");
+        assert_eq!(compact(source, &HTML), "* { b }\n/** e */ (f) /* g */\n");
+    }
+
+    #[test]
+    fn spaces_stay_where_they_have_a_meaning() {
+        let script = "const a = f(\"b, c\", d - -1, / , /);\nreturn `e, ${f}`;\ng(\"\\\", \", 1)\n";
+        assert_eq!(compact(script, &SCRIPT), "const a=f(\"b, c\",d - -1,/ , /);return `e, ${f}`;g(\"\\\", \", 1)\n");
+        let style = ".a :is(b, c) > d { width: calc(1px * 2); content: \": \"; }\n";
+        assert_eq!(compact(style, &CSS), ".a :is(b,c)>d{width:calc(1px * 2);content:\": \";}");
     }
 
     #[test]
@@ -82,7 +127,7 @@ mod tests {
         }
         assert!(page.contains("<title>a &lt; b · Shaketable</title>") && page.contains(">QUJD</script>"));
         for (name, script) in SCRIPTS {
-            assert!(page.contains(&compact(script)), "{name}");
+            assert!(page.contains(&compact(script, &SCRIPT)), "{name}");
             assert!(script.lines().all(|line| line.matches('`').count() % 2 == 0), "a string spans lines in {name}");
             // It would end the script element.
             assert!(!script.contains("</script"), "{name}");

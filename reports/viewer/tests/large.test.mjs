@@ -7,7 +7,7 @@ import { oneRun } from "./synthetic.mjs";
 
 const EVENTS = 100_000;
 /** The page writer omits details to reach 1 MB. This run has a fixed share of them. */
-const MOST_BYTES = 1_030_000;
+const MOST_BYTES = 1_000_000;
 
 /** @type {Browser} */
 let browser;
