@@ -5,24 +5,20 @@
 
 use std::ops::Range;
 
+/// These mark a credential anywhere in a name, as in `password_confirmation`.
+const PARTS: [&str; 5] = ["password", "passwd", "passphrase", "secret", "credential"];
+
 /// Endings of the names of credentials, without case and punctuation.
-const NAMES: [&str; 18] = [
+const NAMES: [&str; 11] = [
     "authorization",
     "cookie",
-    "password",
-    "passwd",
-    "passphrase",
     "pwd",
-    "secret",
     "token",
     "apikey",
     "accesskey",
-    "secretkey",
     "privatekey",
     "authkey",
     "signature",
-    "credential",
-    "credentials",
     "sessionid",
     "jwt",
 ];
@@ -31,7 +27,7 @@ const NAMES: [&str; 18] = [
 const PARAMETERS: [&str; 6] = ["key", "sig", "code", "auth", "pass", "session"];
 
 /// The longest name that is compared, in bytes. Of a longer one, only the end matters.
-const MAX_NAME: usize = 24;
+const MAX_NAME: usize = 32;
 
 /// Returns the values of credentials, in order and without overlaps.
 pub(super) fn find(text: &[u8]) -> Vec<Range<usize>> {
@@ -78,7 +74,8 @@ fn value(text: &[u8], name: Range<usize>) -> Option<Range<usize>> {
     let word: String =
         letters.iter().filter(|byte| byte.is_ascii_alphanumeric()).map(|it| it.to_ascii_lowercase() as char).collect();
     let is_parameter = matches!(before, Some(b'?' | b'&')) && PARAMETERS.contains(&word.as_str());
-    if !is_parameter && !NAMES.iter().any(|known| word.ends_with(known)) {
+    let is_credential = PARTS.iter().any(|part| word.contains(part)) || NAMES.iter().any(|name| word.ends_with(name));
+    if !is_parameter && !is_credential {
         return None;
     }
     let skip = |from: usize, bytes: &[u8]| until(text, from, &|byte| !bytes.contains(&byte));
@@ -99,6 +96,7 @@ fn value(text: &[u8], name: Range<usize>) -> Option<Range<usize>> {
         // JSON within a JSON string.
         [b'\\', b'"', ..] => start + 2..until(text, start + 2, &|byte| byte == b'"'),
         [quote @ (b'"' | b'\''), ..] => start + 1..closing(text, start + 1, quote),
+        [b'{' | b'[', ..] => start + 1..closing_bracket(text, start + 1),
         _ => start..until(text, start, &|byte| !byte.is_ascii_graphic() || b"&;,\"'}".contains(&byte)),
     })
 }
@@ -114,4 +112,20 @@ fn closing(text: &[u8], mut at: usize, quote: u8) -> usize {
             _ => at += 1,
         }
     }
+}
+
+/// The position of the bracket that ends a JSON object or array.
+fn closing_bracket(text: &[u8], mut at: usize) -> usize {
+    let mut depth = 0_usize;
+    while let Some(byte) = text.get(at) {
+        match byte {
+            b'"' => at = closing(text, at + 1, b'"'),
+            b'{' | b'[' => depth += 1,
+            b'}' | b']' if depth == 0 => return at,
+            b'}' | b']' => depth -= 1,
+            _ => {}
+        }
+        at += 1;
+    }
+    text.len()
 }

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use super::{MAX_OPEN, Message, Output, Role, Side, Step, length, line};
 use crate::traffic::preview::{self, MAX_TEXT};
 
-const MAX_HEADERS: usize = 128;
+const MAX_HEADERS: usize = 200;
 
 /// Maximum length of the preview of a body, in characters.
 const BODY: usize = 100;
@@ -81,7 +81,11 @@ impl Http1 {
             current.text = preview::joined(&current.text, " ", &preview::text(content, BODY));
         }
         current.phase = next;
-        if is_first || next == Phase::Head {
+        // A server may respond before the body of the request has ended.
+        let is_answered = sender == Side::Client && self.waiting.back().map(|(id, _)| *id) != current.id;
+        if is_answered {
+            out.control("request body");
+        } else if is_first || next == Phase::Head {
             current.report(sender, out);
         }
         Step::Took(took)

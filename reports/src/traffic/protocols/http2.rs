@@ -36,8 +36,10 @@ const PRIORITY: u8 = 0x20;
 /// Maximum length of the preview of a body, in characters.
 const BODY: usize = 80;
 
-/// The bodies of requests with one of these in their path are credentials.
-const SENSITIVE: [&str; 4] = ["auth", "login", "password", "token"];
+const UNKNOWN_PATH: &str = "(path unknown)";
+
+/// The bodies of requests with one of these in their path may be credentials.
+const SENSITIVE: [&str; 5] = ["auth", "login", "password", "token", UNKNOWN_PATH];
 
 const GRPC_CODES: [&str; 17] = [
     "OK",
@@ -142,8 +144,9 @@ impl Http2 {
         let Some(frame) = Frame::read(input) else { return Step::NeedsMore };
         let (size, body) = ((HEADER + frame.length) as u64, &input[HEADER..input.len().min(HEADER + frame.length)]);
         let has_headers = matches!(frame.kind, HEADERS | PUSH_PROMISE | CONTINUATION);
-        let name = self.calls.get(&frame.stream).map(|call| call.name.to_ascii_lowercase()).unwrap_or_default();
-        let is_secret = has_headers || frame.kind == DATA && SENSITIVE.iter().any(|word| name.contains(word));
+        let name = self.calls.get(&frame.stream).map(|call| call.name.to_ascii_lowercase());
+        let is_sensitive = name.is_none_or(|name| SENSITIVE.iter().any(|word| name.contains(word)));
+        let is_secret = has_headers || frame.kind == DATA && is_sensitive;
         if is_secret {
             out.conceal(HEADER as u64..size);
         }
@@ -193,7 +196,7 @@ impl Http2 {
             return out.control("HTTP/2 trailers");
         }
         let is_grpc = field(fields, "content-type").is_some_and(|kind| kind.starts_with("application/grpc"));
-        let path = field(fields, ":path").unwrap_or_else(|| "(path unknown)".to_owned());
+        let path = field(fields, ":path").unwrap_or_else(|| UNKNOWN_PATH.to_owned());
         let name = match field(fields, ":method") {
             _ if is_grpc => preview::joined("gRPC", " ", path.trim_start_matches('/')),
             method => preview::joined(method.as_deref().unwrap_or("HTTP/2"), " ", &path),

@@ -207,6 +207,12 @@ impl Postgres {
             b'N' => out.control(&notice(body)),
             b'R' => out.control(if body == [0; 4] { "authenticated" } else { "authentication challenge" }),
             b'G' | b'W' => {
+                // During the copy, the server ignores the `Sync` that has followed the `Execute`.
+                if self.waiting.front().is_some_and(|(until, _)| *until == Until::Executed)
+                    && self.waiting.get(1) == Some(&(Until::Ready, None))
+                {
+                    self.waiting.remove(1);
+                }
                 if let Some((_, Some(id))) = self.waiting.front() {
                     out.add(Role::Response, *id, "ready for COPY".to_owned()).is_complete = false;
                 }

@@ -17,10 +17,12 @@ const HAVE_SECRETS: [&str; 6] = ["AUTH", "HELLO", "MIGRATE", "CONFIG", "ACL", "S
 
 pub(super) fn detect(sender: Side, input: &[u8]) -> bool {
     let Some((first, size)) = line(input) else { return false };
-    let inline = [&b"PING"[..], b"AUTH", b"HELLO"];
+    let name = first.split(|byte| *byte == b' ').next().unwrap_or_default();
+    // In lower case, the other names are common in text protocols.
+    let is_inline = name == b"PING" || name == b"HELLO" || name.eq_ignore_ascii_case(b"AUTH");
     match first {
         [b'*' | b'>', count @ ..] => length(count, 10).is_some() && input.get(size as usize) == Some(&b'$'),
-        _ => sender == Side::Client && inline.iter().any(|name| first.split(|it| *it == b' ').next() == Some(name)),
+        _ => sender == Side::Client && is_inline,
     }
 }
 

@@ -18,6 +18,14 @@ fn http_pairs_pipelined_requests_with_all_kinds_of_bodies() {
 }
 
 #[test]
+fn the_rest_of_an_answered_request_is_no_new_request() {
+    let mut script = Script::connected();
+    script.client("PUT /a HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n");
+    script.server("HTTP/1.1 413 Too Large\r\nContent-Length: 0\r\n\r\n").client("1\r\nx\r\n0\r\n\r\n");
+    assert_eq!(script.exchanges(), ["PUT /a ⇒ 413 Too Large: error"]);
+}
+
+#[test]
 fn an_upgrade_ends_http() {
     let mut script = Script::connected();
     script
@@ -108,6 +116,20 @@ fn postgres_pairs_each_execution_of_a_pipeline() {
         "INSERT $1 with 4 ⇒ INSERT 0 1: ok",
     ];
     assert_eq!(script.exchanges(), expected);
+}
+
+#[test]
+fn postgres_ignores_the_sync_before_copy_data() {
+    let run = |sql: &str| {
+        let parse = typed(b'P', format!("\0{sql}\0\0\0").as_bytes());
+        [parse, typed(b'B', &[0; 8]), typed(b'E', &[0; 5]), typed(b'S', b"")].concat()
+    };
+    let done = |tag: &[u8]| [typed(b'C', tag), typed(b'Z', b"I")].concat();
+    let mut script = Script::midway();
+    script.client(run("COPY t FROM STDIN")).server(typed(b'G', &[0; 3]));
+    script.client([typed(b'd', b"1\n"), typed(b'c', b""), typed(b'S', b"")].concat()).server(done(b"COPY 1\0"));
+    script.client(run("DELETE FROM t")).server(done(b"DELETE 1\0"));
+    assert_eq!(script.exchanges(), ["COPY t FROM STDIN ⇒ COPY 1: ok", "DELETE FROM t ⇒ DELETE 1: ok"]);
 }
 
 #[test]

@@ -13,6 +13,8 @@ fn credentials_are_found_by_their_names() {
         (r#""{\"api_key\":\"x\"}""#, r#""{\"api_key\":\"***"}""#),
         ("ALTER USER a PASSWORD 'it''s' VALID", "ALTER USER a PASSWORD '***' VALID"),
         ("X-Api-Key: a b\r\nCookie:c=d\r\nHost: db", "X-Api-Key: *** Cookie:*** Host: db"),
+        ("password1=a&password_confirmation=b&n=1", "password1=***&password_confirmation=***&n=1"),
+        (r#"{"credentials":{"a":["}"]},"token":["x"],"n":1}"#, r#"{"credentials":{***},"token":[***],"n":1}"#),
         ("GET token:7 secret", "GET token:7 secret"),
     ] {
         assert_eq!(text(given.as_bytes(), 100), shown);
@@ -29,6 +31,7 @@ fn no_part_of_a_credential_is_shown() {
         (command("hello 3 auth ann ~~~~").into_bytes(), "HELLO 3 auth ***"),
         (command("CONFIG SET requirepass ~~~~").into_bytes(), "CONFIG SET requirepass ***"),
         (b"PING\r\nauth ~~~~\r\n".to_vec(), "AUTH ***"),
+        ([PREFACE.as_bytes(), &frame(1, 4, 1, &[0x83]), &frame(0, 1, 1, b"~~~~")].concat(), "(path unknown)"),
         ([STARTUP, &typed(b'p', b"SCRAM\0\0\0\0\x04~~~~")].concat(), "p....****"),
         ([STARTUP, &typed(b'Q', b"ALTER USER a PASSWORD '~~~~'\0")].concat(), "PASSWORD '***'"),
         ([PREFACE.as_bytes(), &frame(1, 4, 1, &headers), &frame(0, 1, 1, b"~~~~")].concat(), "/a.Auth/Login"),
@@ -47,4 +50,9 @@ fn no_part_of_a_credential_is_shown() {
             assert!(split > 1 || all.contains(label), "{label}: {all}");
         }
     }
+}
+
+#[test]
+fn an_inline_auth_is_masked_as_the_first_command() {
+    assert_eq!(Script::connected().client("auth hunter2\r\n").captions(), ["AUTH ***"]);
 }
