@@ -87,6 +87,8 @@ impl Kernel {
                 Box::new(move |kernel: &mut Kernel, copier: &mut Copier| {
                     $(kernel.$deep = $deep.duplicate(copier);)*
                     $(kernel.$plain = Clone::clone(&$plain);)*
+                    // These are derived from the configuration, whose address may have changed.
+                    kernel.proc_entries.take();
                 })
             }};
         }

@@ -190,6 +190,7 @@ impl Machine for Kernel {
         self.config.hosts.clone_from(&addressing.hosts);
         self.config.network.hosts_file = Some(addressing.hosts_file.clone());
         self.network.set_addressing(addressing);
+        self.proc_entries.take();
         // A program may have removed the file, or made it read-only.
         let _ = self.sandbox.update_hosts_file(&old, &self.config);
     }
