@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use super::layers::{Definition, Sections};
+use super::layers::{Definition, Sections, is_remote};
 use super::reader::{Keys, Reader, get, items};
 use super::resources::{GRANT, find, last};
 use super::yaml::{Node, Value};
@@ -24,10 +24,6 @@ struct Draft {
     dockerfile: Option<String>,
     /// The services whose images it may start from.
     after: Vec<String>,
-}
-
-fn is_remote(context: &str) -> bool {
-    context.contains("://") || context.starts_with("git@")
 }
 
 impl Reader<'_> {

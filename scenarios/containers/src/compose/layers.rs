@@ -93,6 +93,10 @@ fn prune(layers: &mut Vec<Layer>, later: &Node) {
     layers.retain_mut(|layer| pruned(&layer.node, Some(later)).map(|node| layer.node = node).is_some());
 }
 
+pub(super) fn is_remote(path: &str) -> bool {
+    path.contains("://") || path.starts_with("git@")
+}
+
 impl Reader<'_> {
     pub(super) fn documents(&mut self, file: &Spanned<PathBuf>, sections: &mut Sections) -> Result<Rc<[Node]>, Error> {
         if let Some(known) = sections.documents.get(&file.value) {
@@ -239,7 +243,7 @@ impl Reader<'_> {
     /// Reads the path of a local file, and returns it relative to [`Reader::directory`].
     pub(super) fn path(&mut self, node: &Node) -> Result<PathBuf, Error> {
         let path = self.text(node)?.value;
-        if path.contains("://") || path.starts_with("git@") {
+        if is_remote(&path) {
             return Err(Error::new(&node.at, "remote files are not fetched").help("download it, and write its path"));
         }
         Ok(clean(&self.host_path(&path)))

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::layers::{Definition, Layer};
 use super::reader::{Keys, Reader, get, suggest};
+use super::resources::Naming;
 use super::yaml::{Node, Value};
 use super::{Condition, Error, Service, Spanned};
 
@@ -120,17 +121,10 @@ impl Reader<'_> {
 
     /// Returns Docker's name for a network.
     fn network_name(&mut self, definition: &Definition, project: &str) -> Result<String, Error> {
-        let mut name = None;
-        let mut is_external = false;
-        for Layer { node, scope } in &definition.layers {
+        for Layer { node, .. } in &definition.layers {
             self.keys(node, &DEFINITION)?;
-            let legacy = get(node, "external").filter(|external| matches!(external.value, Value::Map(_)));
-            is_external =
-                legacy.is_some() || self.within(scope, |reader| reader.flag(node, "external", is_external))?;
-            if let Some(written) = get(node, "name").or_else(|| get(legacy?, "name")) {
-                name = self.within(scope, |reader| reader.optional_text(written))?.map(|name| name.value);
-            }
         }
+        let Naming { name, is_external } = self.naming(definition)?;
         let key = &definition.name.value;
         if is_external {
             self.warn(&definition.name.at, &format!("the external network `{key}` has only this project's services"));

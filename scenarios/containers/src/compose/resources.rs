@@ -46,6 +46,12 @@ pub(super) fn find<'a>(sections: &'a Sections, kind: &str, name: &Spanned<&Strin
     found.ok_or_else(|| undefined(kind, name, known.iter().map(|known| &known.name.value)))
 }
 
+/// How a top-level network, volume, config or secret is known outside the project.
+pub(super) struct Naming {
+    pub(super) name: Option<String>,
+    pub(super) is_external: bool,
+}
+
 impl Reader<'_> {
     /// Checks the keys of the resources. The variable of a secret is secret in all its uses.
     pub(super) fn declare_resources(&mut self, sections: &Sections) -> Result<(), Error> {
@@ -98,7 +104,7 @@ impl Reader<'_> {
             let definition = find(sections, grant.kind, &grant.source.with(&grant.source.value))?;
             let Some((key, node, layer)) = last(definition, &["file", "environment", "content"]) else {
                 let subject = format!("{} `{}`", grant.kind, grant.source.value);
-                if !self.is_external(definition)? {
+                if !self.naming(definition)?.is_external {
                     return Err(Error::new(
                         &definition.name.at,
                         format!("the {subject} has no `file`, `environment` or `content`"),
@@ -149,17 +155,24 @@ impl Reader<'_> {
         Ok(Some(MountSource::File(FileContent { text, uid: grant.uid, gid: grant.gid, mode: grant.mode })))
     }
 
-    fn is_external(&mut self, definition: &Definition) -> Result<bool, Error> {
-        match last(definition, &["external"]) {
-            None => Ok(false),
-            Some((_, Node { value: Value::Map(_), .. }, _)) => Ok(true),
-            Some((key, _, layer)) => self.within(&layer.scope, |reader| reader.flag(&layer.node, key, false)),
+    /// Reads `name` and `external`, also in the legacy form `external: {name: …}`.
+    pub(super) fn naming(&mut self, definition: &Definition) -> Result<Naming, Error> {
+        let (mut name, mut is_external) = (None, false);
+        for Layer { node, scope } in &definition.layers {
+            let legacy = get(node, "external").filter(|external| matches!(external.value, Value::Map(_)));
+            is_external =
+                legacy.is_some() || self.within(scope, |reader| reader.flag(node, "external", is_external))?;
+            if let Some(written) = get(node, "name").or_else(|| get(legacy?, "name")) {
+                name = self.within(scope, |reader| reader.optional_text(written))?.map(|name| name.value);
+            }
         }
+        Ok(Naming { name, is_external })
     }
 
     fn volume(&mut self, definition: &Definition) -> Result<MountSource, Error> {
         let Spanned { at, value: key } = &definition.name;
-        if self.is_external(definition)? {
+        let Naming { name, is_external } = self.naming(definition)?;
+        if is_external {
             self.warn(at, &format!("the external volume `{key}` is new in each run, without Docker's data"));
         }
         if let Some((_, options, layer)) = last(definition, &["driver_opts"]) {
@@ -176,11 +189,7 @@ impl Reader<'_> {
             }
             self.warn_ignored(&options.at, "`driver_opts`");
         }
-        let name = match last(definition, &["name"]) {
-            Some((_, name, layer)) => self.within(&layer.scope, |reader| reader.optional_text(name))?,
-            None => None,
-        };
-        Ok(MountSource::Volume(name.map_or_else(|| key.clone(), |name| name.value)))
+        Ok(MountSource::Volume(name.unwrap_or_else(|| key.clone())))
     }
 
     /// Reads `volumes_from`.

@@ -11,7 +11,7 @@ use super::socket::message::Outgoing;
 use super::tcp::{Connection, State};
 
 /// The source ports are above the ephemeral ones, which the machine's processes use.
-const FIRST_PORT: u16 = 61_000;
+pub(super) const FIRST_PORT: u16 = 61_000;
 const PORTS: u32 = 4_000;
 
 /// The client's end of a connection.
@@ -75,6 +75,11 @@ impl TcpClient {
     /// Closes the connection as `close` does: data in the send buffer is still delivered.
     pub fn close(&mut self, now: Instant) {
         self.connection.close(now.as_nanos(), false);
+    }
+
+    /// Resets the connection.
+    pub(super) fn abort(&mut self, now: Instant) {
+        self.connection.close(now.as_nanos(), true);
     }
 
     /// Adds the packets that are due.

@@ -17,7 +17,7 @@ use nix::libc;
 
 use crate::Error;
 use crate::linux::kernel::Kernel;
-use crate::linux::state::call::{Call, Failure, Fd, OK, Outcome, Pointer, Reply};
+use crate::linux::state::call::{Call, Failure, Fd, OK, Outcome, Pointer, Reply, descriptor_path};
 use crate::linux::tracing::memory::i32_at;
 use crate::model::abi::{EBADF, EINVAL};
 use crate::model::clock::Clock;
@@ -127,7 +127,7 @@ impl Kernel {
 
     /// Fails with `EBADF` if a descriptor is not open.
     pub(in crate::linux) fn check_open(&self, call: &Call, fd: i32) -> Result<(), Failure> {
-        let is_real = || std::path::Path::new(&format!("/proc/{}/fd/{fd}", call.memory.0)).is_symlink();
+        let is_real = || std::path::Path::new(&descriptor_path(call, fd)).is_symlink();
         if self.file(call, fd).is_some() || is_real() { Ok(()) } else { Err(EBADF.into()) }
     }
 }

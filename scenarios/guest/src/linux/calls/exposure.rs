@@ -11,7 +11,7 @@ use syscalls::Sysno;
 
 use crate::Error;
 use crate::linux::kernel::Kernel;
-use crate::linux::state::call::{Call, Failure};
+use crate::linux::state::call::{Call, Failure, descriptor_path};
 use crate::linux::state::exposure::Exposure;
 
 /// `FIOGETOWN` and `SIOCGPGRP`.
@@ -41,7 +41,7 @@ impl Kernel {
         let [fd, command, argument, ..] = call.args.map(|argument| argument as i32);
         // A restore reopens only the machine's own files and directories.
         let if_kept = || {
-            let file = fs::metadata(format!("/proc/{}/fd/{fd}", call.memory.0)).ok()?;
+            let file = fs::metadata(descriptor_path(call, fd)).ok()?;
             let is_reopened = self.root.devices.contains(&file.dev()) && (file.is_file() || file.is_dir());
             (!is_reopened).then_some("the locks and modes of files outside the machine's file systems")
         };

@@ -8,7 +8,7 @@ use std::rc::Rc;
 use nix::libc;
 
 use crate::linux::kernel::Kernel;
-use crate::linux::state::call::{Call, Outcome, Reply};
+use crate::linux::state::call::{Call, Outcome, Reply, descriptor_path};
 use crate::model::device::sink::Sink;
 use crate::model::file::{File, Kind};
 use crate::model::scheduler::Tid;
@@ -34,7 +34,7 @@ impl Kernel {
             Outcome::Pass if existing.is_some_and(|link| output_name(&link).is_some()) => self.forward(call)?,
             _ => return Ok(opened),
         };
-        let Some(name) = output_name(format!("/proc/{}/fd/{fd}", call.memory.0).as_ref()) else {
+        let Some(name) = output_name(descriptor_path(call, fd as i32).as_ref()) else {
             return Ok(Outcome::Return(fd));
         };
         // The name of an `O_TMPFILE` file holds the host's inode number.

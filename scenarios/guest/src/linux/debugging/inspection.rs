@@ -8,7 +8,7 @@ use nix::libc;
 use nix::sys::ptrace;
 use syscalls::Sysno;
 
-use super::threads::command_line;
+use super::threads::{self, command_line};
 use crate::linux::calls::table;
 use crate::linux::calls::table::entry::DEFAULT_TRACE;
 use crate::linux::kernel::Kernel;
@@ -117,7 +117,7 @@ impl Kernel {
             }
             _ => return,
         };
-        let process = fs::read_to_string(format!("/proc/{}/comm", process.host)).unwrap_or_default().trim().to_owned();
+        let process = threads::name(process.host);
         self.outputs.extend(subject.map(|subject| Output::Failed(FailedCall { process, cause, subject })));
     }
 

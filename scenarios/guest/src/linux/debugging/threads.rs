@@ -11,7 +11,7 @@ use crate::linux::x86_64::stack::backtrace;
 use crate::model::scheduler::Tid;
 use crate::{BlockedCall, Crash, CrashId, Error, Output, WaitingProcess, Waits};
 
-fn name(tid: Pid) -> String {
+pub(super) fn name(tid: Pid) -> String {
     let name = fs::read(format!("/proc/{tid}/comm")).unwrap_or_default();
     String::from_utf8_lossy(&name).trim_end().escape_debug().to_string()
 }

@@ -1,6 +1,5 @@
 //! Runs a command whose standard streams belong to the user of a machine.
 
-use std::fs;
 use std::rc::Rc;
 
 use nix::unistd::{Pid, getpgid};
@@ -9,6 +8,7 @@ use crate::attached::Streams;
 use crate::linux::kernel::Kernel;
 use crate::linux::sandbox::stdio::{HostTerminal, Stdio};
 use crate::linux::state::console::{CAPACITY, Console, RunningJob};
+use crate::linux::tracing::status::stat_field;
 use crate::model::device::terminal::TerminalEnd;
 use crate::model::file::{File, Kind};
 use crate::model::pipe::pipe;
@@ -23,10 +23,7 @@ fn pipes() -> (Streams, [Rc<File>; 3]) {
 
 /// Returns the foreground process group of a process's terminal, as the host knows it.
 fn foreground_group(process: Pid) -> Option<Pid> {
-    let stat = fs::read(format!("/proc/{process}/stat")).ok()?;
-    let stat = String::from_utf8_lossy(&stat);
-    let (_, after_name) = stat.rsplit_once(") ")?;
-    after_name.split(' ').nth(5)?.parse().ok().map(Pid::from_raw)
+    stat_field(process, 8).ok().map(Pid::from_raw)
 }
 
 impl Kernel {

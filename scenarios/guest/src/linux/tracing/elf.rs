@@ -53,8 +53,9 @@ impl<'a> Elf<'a> {
 
     /// Returns the demangled name of the function at an address.
     pub(in crate::linux) fn function_name(&self, address: u64) -> Option<String> {
-        let symbol = self.function_symbols().find(|one| span(one.address(), one.size()).contains(&address))?;
-        symbol.name().ok().map(demangle)
+        let aliases = self.function_symbols().filter(|one| span(one.address(), one.size()).contains(&address));
+        // The shortest is usually the public name, and the one that breakpoints use.
+        aliases.filter_map(|one| one.name().ok()).min_by_key(|name| name.len()).map(demangle)
     }
 
     /// Returns the addresses and the mangled name of each function that has a symbol.

@@ -2,6 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, Read};
+use std::str::FromStr;
 
 use nix::unistd::Pid;
 
@@ -43,14 +44,19 @@ impl Status {
     }
 }
 
-/// Returns the standard signals that have a handler. This is faster than reading the [`Status`].
-pub(in crate::linux) fn caught_signals(tid: Pid) -> io::Result<u64> {
+/// Returns a numeric field of a thread's `stat`, by its number in proc_pid_stat(5).
+pub(in crate::linux) fn stat_field<T: FromStr>(tid: Pid, number: usize) -> io::Result<T> {
     let mut bytes = [0; 1024];
     let len = File::open(format!("/proc/{tid}/task/{tid}/stat"))?.read(&mut bytes)?;
-    // The thread's name may contain spaces. It is field 2, and the set is field 34.
+    // The thread's name is field 2, and may contain spaces.
     let after_name = bytes[..len].rsplit(|&byte| byte == b')').next().unwrap_or_default();
-    let field = after_name.split(|&byte| byte == b' ').nth(32).unwrap_or_default();
-    String::from_utf8_lossy(field).parse().map_err(io::Error::other)
+    let field = after_name.split(|&byte| byte == b' ').nth(number - 2).unwrap_or_default();
+    String::from_utf8_lossy(field).parse().map_err(|_| io::ErrorKind::InvalidData.into())
+}
+
+/// Returns the standard signals that have a handler. This is faster than reading the [`Status`].
+pub(in crate::linux) fn caught_signals(tid: Pid) -> io::Result<u64> {
+    stat_field(tid, 34)
 }
 
 /// Returns the bytes of anonymous memory that a process has touched.

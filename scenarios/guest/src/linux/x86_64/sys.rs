@@ -13,9 +13,7 @@ const NT_X86_XSTATE: usize = 0x202;
 /// Returns the x87, SSE and AVX registers of a tracee.
 pub(in crate::linux) fn vector_registers(tid: Pid) -> Result<Vec<u8>> {
     let mut area = [0_u8; 832];
-    let mut buffer = libc::iovec { iov_base: area.as_mut_ptr().cast(), iov_len: area.len() };
-    // SAFETY: The kernel writes at most `iov_len` bytes to `area`, and the length to `buffer`.
-    Errno::result(unsafe { libc::ptrace(libc::PTRACE_GETREGSET, tid.as_raw(), NT_X86_XSTATE, &raw mut buffer) })?;
+    read_xsave(tid, &mut area)?;
     // The rest of the `xsave` area holds control words and describes the host.
     Ok([&area[32..416], &area[576..]].concat())
 }
@@ -23,10 +21,16 @@ pub(in crate::linux) fn vector_registers(tid: Pid) -> Result<Vec<u8>> {
 /// Returns the `xsave` area of a tracee.
 pub(in crate::linux) fn extended_state(tid: Pid) -> Result<Vec<u8>> {
     let mut area = vec![0_u8; 4 * PAGE];
+    let len = read_xsave(tid, &mut area)?;
+    Ok(area[..len].to_vec())
+}
+
+/// Reads the start of a tracee's `xsave` area. Returns the number of bytes.
+fn read_xsave(tid: Pid, area: &mut [u8]) -> Result<usize> {
     let mut buffer = libc::iovec { iov_base: area.as_mut_ptr().cast(), iov_len: area.len() };
     // SAFETY: The kernel writes at most `iov_len` bytes to `area`, and the length to `buffer`.
     Errno::result(unsafe { libc::ptrace(libc::PTRACE_GETREGSET, tid.as_raw(), NT_X86_XSTATE, &raw mut buffer) })?;
-    Ok(area[..buffer.iov_len].to_vec())
+    Ok(buffer.iov_len)
 }
 
 pub(in crate::linux) fn set_extended_state(tid: Pid, area: &[u8]) -> Result<()> {

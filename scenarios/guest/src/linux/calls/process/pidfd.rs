@@ -7,7 +7,7 @@ use nix::libc;
 use syscalls::Sysno;
 
 use crate::linux::kernel::{INIT, Kernel};
-use crate::linux::state::call::{Call, Fd, Pointer, Reply, fail};
+use crate::linux::state::call::{Call, Fd, Pointer, Reply, descriptor_path, fail};
 use crate::model::abi::{EBADF, EINVAL, Edges, Events, IN, Result, when};
 use crate::model::device::Device;
 use crate::model::duplicate::{Copier, Duplicate, duplicate};
@@ -86,6 +86,6 @@ impl Kernel {
 
 /// Returns the process whose directory in `/proc` a descriptor refers to.
 fn process_of_directory(call: &Call, fd: Fd) -> Option<Tid> {
-    let path = std::fs::read_link(format!("/proc/{}/fd/{fd}", call.memory.0)).ok()?;
+    let path = std::fs::read_link(descriptor_path(call, fd)).ok()?;
     path.to_str()?.strip_prefix("/proc/")?.parse().ok().filter(|&pid| pid > 0)
 }
