@@ -23,9 +23,10 @@ SIMULATOR = everything_except(*MANUAL, *TESTS, *PROGRAMS)
 # The debug build has assertions, and must give the same digests. A filter that matches no test would succeed.
 DEBUG_TESTS = r"""
 unset SHAKETABLE_TESTED
-for filter in determinism:: a_client_may_recover; do
-    cargo test --workspace --test integration $filter | tee target/ci/filtered.txt
-    grep -q 'ok\. [1-9]' target/ci/filtered.txt
+filters="determinism:: a_client_may_recover"
+cargo test --workspace --test integration -- $filters | tee target/ci/filtered.txt
+for filter in $filters; do
+    grep -q "^test .*$filter.* ok$" target/ci/filtered.txt
 done
 """
 
