@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::Value;
+use shaketable_sim::protocol::groups::ends_processes;
 use shaketable_sim::sort::CompactSort;
 
 use super::{Failure, effects};
@@ -169,9 +170,7 @@ fn faults<'a>(failure: &Failure<'a>, first: Place, lanes: &[LaneAt]) -> Vec<&'a 
         let hits = super::faults::targets(recording, band).iter().any(|lane| lanes.contains(lane));
         let destroys = recording.event(band.event).detail.contains("\"loses\":");
         // A program loses its memory for good, and a test may notice that much later.
-        let restarts = recording.about.protocol == "program"
-            && ["crash", "kill", "terminate", "wipe", "change-address", "rolling-restart", "kill-child"]
-                .contains(&band.kind.as_str());
+        let restarts = recording.about.protocol == "program" && ends_processes(&band.kind);
         2 * u8::from(active) + 2 * u8::from(hits) + u8::from(destroys) + 3 * u8::from(restarts)
     };
     bands.compact_sort_by_key(|band| std::cmp::Reverse((weight(band), band.event)));

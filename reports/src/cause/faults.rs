@@ -6,7 +6,7 @@ use shaketable_sim::protocol::internal::HOSTED_FAULTS;
 
 use crate::recording::{Band, LaneAt, Recording};
 
-fn built_in(kind: &str) -> Option<&'static FaultType> {
+pub(crate) fn built_in(kind: &str) -> Option<&'static FaultType> {
     FAULTS.iter().chain(&HOSTED_FAULTS).find(|known| known.name == kind)
 }
 

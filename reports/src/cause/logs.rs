@@ -107,5 +107,18 @@ fn thin_bursts(failure: &Failure<'_>, ranks: &mut BTreeMap<Place, u64>) {
 
 /// A log line without the words that contain digits.
 pub(super) fn template(line: &str) -> String {
-    line.split(' ').filter(|word| !word.contains(|letter: char| letter.is_ascii_digit())).collect()
+    let words = line.split(|letter: char| letter.is_whitespace() || letter == '"');
+    words.filter(|word| !word.contains(|letter: char| letter.is_ascii_digit())).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::template;
+
+    #[test]
+    fn a_compact_json_line_keeps_its_message() {
+        let line = |time: u32, message: &str| template(&format!(r#"{{"ts":{time},"msg":"{message}"}}"#));
+        assert_eq!(line(1, "panic"), line(2, "panic"));
+        assert_ne!(line(1, "panic"), line(1, "ready"));
+    }
 }

@@ -3,11 +3,10 @@
 //! A summary may be merged from shards, and so holds only the text of each violation and no trace.
 //! The times are therefore read from that text. Lines without a time are left out.
 
-use shaketable_sim::faults::FAULTS;
-use shaketable_sim::protocol::internal::HOSTED_FAULTS;
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::{Instant, Span};
 
+use crate::cause::faults::built_in;
 use crate::documents::format::{Interval, Kind, Part, Timeline};
 use crate::results::summary::{Found, Tested};
 
@@ -49,7 +48,7 @@ fn fault(line: &str) -> Option<Interval> {
     let value = |key: &str| Some(args.split_once(&format!(" {key} = \""))?.1.split_once('"')?.0);
     let from = instant(value("at")?)?;
     let lasting = value("for").and_then(|span| span.parse::<Span>().ok());
-    let is_instant = FAULTS.iter().chain(&HOSTED_FAULTS).any(|known| known.name == kind && known.instantaneous);
+    let is_instant = built_in(kind).is_some_and(|known| known.instantaneous);
     // A remark after the table says that the fault has ended. Without a duration the heal ended it,
     // at a time that the text does not give, so only its injection is drawn.
     let is_healed = lasting.is_none() && !is_instant && !args.ends_with('}');

@@ -13,7 +13,7 @@ pub(super) fn add(block: &mut Block, faults: &NeededFaults, remedy: &str) {
     let lines: Vec<String> = faults.remaining.iter().map(|fault| without_defaults(fault)).collect();
     let removed = (faults.removed > 0).then(|| format!("{} removed", counted(faults.removed, "unneeded fault")));
     if !faults.is_minimal {
-        let remaining = format!("{}, not all of which may be needed", counted(lines.len() as u64, "fault"));
+        let remaining = format!("{}, not yet shown to be necessary", counted(lines.len() as u64, "fault"));
         block.line("faults", &removed.map_or(remaining.clone(), |removed| format!("{remaining}; {removed}")));
         block.lines_below(if lines.len() <= MAX_UNTESTED { &lines } else { &[] });
         return block.line("", remedy);

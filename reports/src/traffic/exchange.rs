@@ -98,7 +98,7 @@ impl Exchange {
         let response = self.response.as_ref()?;
         let suffices = |head: &Moment| match self.ending {
             Some((Outcome::ClientClosed, closed)) => {
-                head.event <= closed.event && between(head.at, closed.at) < MAX_GLANCE
+                head.event <= closed.event && closed.at.since(head.at) < MAX_GLANCE
             }
             _ => false,
         };
@@ -106,7 +106,7 @@ impl Exchange {
     }
 
     pub(crate) fn latency(&self) -> Option<Span> {
-        Some(between(self.request.as_ref()?.sent.at, self.answered()?.at))
+        Some(self.answered()?.at.since(self.request.as_ref()?.sent.at))
     }
 
     /// The event after which the client no longer waited.
@@ -116,11 +116,11 @@ impl Exchange {
 
     /// The outcome in a run that ended at `end`.
     pub(crate) fn outcome(&self, end: Instant) -> Outcome {
-        let is_lost = |part: &Part| part.delivered.is_none() && between(part.sent.at, end) >= MAX_TRANSIT;
+        let is_lost = |part: &Part| part.delivered.is_none() && end.since(part.sent.at) >= MAX_TRANSIT;
         // A client that leaves while its response is in flight has not lost it.
         let has_left = |response: &Part, outcome: Outcome, ended: Moment| {
             matches!(outcome, Outcome::ClientClosed | Outcome::ClientCrashed | Outcome::Cancelled)
-                && between(response.sent.at, ended.at) < MAX_TRANSIT
+                && ended.at.since(response.sent.at) < MAX_TRANSIT
         };
         match (&self.response, self.ending) {
             (Some(push), _) if self.request.is_none() && !is_lost(push) => Outcome::Push,
@@ -146,10 +146,6 @@ impl Exchange {
         let text = self.request.as_ref().map_or("", |request| &request.text);
         text.strip_prefix("gRPC ").unwrap_or(text).split(' ').next().unwrap_or_default()
     }
-}
-
-pub(super) fn between(from: Instant, to: Instant) -> Span {
-    Span::nanos(to.as_nanos().saturating_sub(from.as_nanos()))
 }
 
 /// Rounds a duration down to three significant digits.

@@ -10,10 +10,11 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use shaketable_sim::protocol::groups::ends_processes;
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::{Instant, Span};
 
-use super::exchange::{CONNECT, between, rough};
+use super::exchange::{CONNECT, rough};
 use super::{Exchange, Outcome, Part, Traffic};
 use crate::cause::{faults, rounded};
 use crate::recording::{self, Band, Place, Recording};
@@ -39,9 +40,6 @@ const MAX_MENTIONS: usize = 3;
 
 /// A message with more words shares one with some earlier request by chance.
 const MAX_WORDS: usize = 8;
-
-/// The faults in which a server loses its memory.
-const RESTARTS: [&str; 6] = ["crash", "kill", "terminate", "wipe", "change-address", "rolling-restart"];
 
 const LATE_RESPONSE: &str = "late response";
 
@@ -176,7 +174,7 @@ impl<'a> Search<'a> {
 
     /// The weight and the title of an abnormal request.
     fn symptom(&self, exchange: &Exchange, habit: &Habit) -> Option<(u32, &'static str)> {
-        let hangs = habit.is_exceeded(between(exchange.start().at, self.now), HANGS);
+        let hangs = habit.is_exceeded(self.now.since(exchange.start().at), HANGS);
         let is_late = exchange.latency().is_some_and(|latency| habit.is_exceeded(latency, LATE));
         Some(match self.outcome(exchange) {
             Outcome::Pending | Outcome::RequestLost if !hangs => return None,
@@ -201,7 +199,7 @@ impl<'a> Search<'a> {
         let ends_series = habit.last == index
             && habit.count >= SERIES
             && self.outcome(exchange).is_unanswered()
-            && finish.is_some_and(|finish| habit.is_exceeded(between(finish.at, self.now), HANGS));
+            && finish.is_some_and(|finish| habit.is_exceeded(self.now.since(finish.at), HANGS));
         let fault = self.fault(exchange).map_or(0, |(_, is_active)| if is_active { 25 } else { 15 });
         let delay = exchange.latency().filter(|_| title == LATE_RESPONSE);
         // What went wrong for a client after the related request may link that to the last one.
@@ -245,13 +243,13 @@ impl<'a> Search<'a> {
             let (client, server, _) = self.kind(exchange);
             let arrival = exchange.request.as_ref()?.delivered.filter(|_| server == node);
             // A client that is about to fail may still send requests, to clean up.
-            let waited = Some(exchange.start()).filter(|start| between(start.at, self.now) >= LATE.0);
+            let waited = Some(exchange.start()).filter(|start| self.now.since(start.at) >= LATE.0);
             let known = exchange.answered().filter(|it| it.event <= self.shown).or(waited);
             arrival.or(known.filter(|_| client == node)).filter(|moment| moment.event <= self.shown)
         };
         let last = self.requests.iter().filter_map(|&(index, exchange)| Some((seen(exchange)?, index)));
         let last = last.max_by_key(|(moment, index)| (moment.event, *index));
-        let Some((_, index)) = last.filter(|(moment, _)| between(moment.at, self.now) <= RECENT) else {
+        let Some((_, index)) = last.filter(|(moment, _)| self.now.since(moment.at) <= RECENT) else {
             return Vec::new();
         };
         let suspect = |index: usize, title: &'static str, remark: String| {
@@ -300,7 +298,7 @@ impl<'a> Search<'a> {
             text.split(|letter: char| !letter.is_alphanumeric() && !"-_".contains(letter)).filter(|it| !it.is_empty())
         };
         let last = &self.traffic.exchanges[index];
-        let is_restart = |band: &&Band| RESTARTS.contains(&band.kind.as_str()) && band.event < last.start().event;
+        let is_restart = |band: &&Band| ends_processes(&band.kind) && band.event < last.start().event;
         let restarts: Vec<&Band> = self.recording.faults.iter().filter(is_restart).collect();
         let mut mentions: BTreeMap<&str, Vec<(usize, &Band)>> = BTreeMap::new();
         let specific = [&last.request, &last.response].into_iter().filter(|part| words(part).count() <= MAX_WORDS);
@@ -325,7 +323,7 @@ impl<'a> Search<'a> {
         let (client, server, _) = self.kind(exchange);
         let response = exchange.response.as_ref().filter(|it| it.sent.event <= self.shown).map(|it| &it.text);
         let at = exchange.finish().map(|finish| format!(" at {}", rounded(finish.at))).unwrap_or_default();
-        let age = rough(between(exchange.start().at, self.now));
+        let age = rough(self.now.since(exchange.start().at));
         let (outcome, habit) = (self.outcome(exchange), &self.habits[&self.kind(exchange)]);
         let is_late =
             exchange.latency().filter(|latency| habit.is_exceeded(*latency, LATE) && !outcome.is_unanswered());
@@ -347,7 +345,7 @@ impl<'a> Search<'a> {
             (Outcome::ServerCrashed, _) => format!("{server} went down{at}"),
             (Outcome::Unknown, _) => "The response could not be decoded".to_owned(),
             (Outcome::RequestLost, _) => format!("It has not reached {server} in {age}"),
-            _ if between(exchange.start().at, self.now) < LATE.0 => "It is in progress".to_owned(),
+            _ if self.now.since(exchange.start().at) < LATE.0 => "It is in progress".to_owned(),
             _ => format!("It still waits after {age}{}", usual.unwrap_or_default()),
         };
         let is_abnormal = outcome != Outcome::Ok && text != "It is in progress" || is_late.is_some();

@@ -9,6 +9,7 @@ use shaketable_sim::run::{Run, Verdict};
 
 use super::measure::can_confirm_fix;
 use super::variations::{Variations, Workers};
+use crate::execution::evidence::is_served;
 use crate::execution::run_once::{fails_by, provenance};
 use crate::output::shell::quoted;
 use crate::registry::{Abort, AnyService, Outcome};
@@ -173,6 +174,7 @@ impl Search<'_> {
             && !has_missed_aim
             && effective_faults(run) >= self.faults.of
             && run.coverage.completed_ops >= operations as u64
+            && (!needs_history || is_served(self.variations.case, run))
             && run.coverage.property(signature).is_none_or(|row| PropertyResult::of(&row) == PropertyResult::Held)
     }
 

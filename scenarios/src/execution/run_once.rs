@@ -322,6 +322,24 @@ pub(crate) fn fails_by(run: &Run<AnyService>, signature: &str) -> bool {
     matches!(&run.verdict, Verdict::Violation(violation) if violation.signature() == signature)
 }
 
+/// What a changed run must keep to show the same failure.
+pub(crate) struct FailureKey {
+    pub(crate) signature: String,
+    cause: Option<String>,
+}
+
+impl FailureKey {
+    /// Returns `None` for a run without a violation.
+    pub(crate) fn of(scenario: &Scenario, run: &Run<AnyService>) -> Option<FailureKey> {
+        let Verdict::Violation(violation) = &run.verdict else { return None };
+        Some(FailureKey { signature: violation.signature(), cause: scenario.cause(run) })
+    }
+
+    pub(crate) fn matches(&self, scenario: &Scenario, run: &Run<AnyService>) -> bool {
+        fails_by(run, &self.signature) && scenario.cause(run) == self.cause
+    }
+}
+
 pub(super) fn is_panic(run: &Run<AnyService>) -> bool {
     matches!(&run.verdict, Verdict::Violation(violation) if violation.check == PANIC)
 }

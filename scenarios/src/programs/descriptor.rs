@@ -181,7 +181,7 @@ fn messages(program: &Program) -> &'static [&'static str] {
 }
 
 fn node_names(program: &Program) -> NodeNames {
-    let nodes = program.groups.iter().map(|group| group.nodes).sum();
+    let nodes = program.node_count();
     let names: Vec<_> = (0..nodes).map(|node| intern(&program.name(node, nodes))).collect();
     let has_names = NodeId::all(nodes).any(|node| names[node.index()] != node.to_string());
     NodeNames(if has_names { Vec::leak(names) } else { &[] })

@@ -6,34 +6,47 @@
 /// # Errors
 /// If a word has no value. Returns the word.
 pub(super) fn expand(template: &str, value: &dyn Fn(&str) -> Option<String>) -> Result<String, String> {
-    let (mut text, mut rest) = (String::new(), template);
-    while let Some((before, after)) = rest.split_once('{') {
-        text += before;
-        let escaped =
-            after.strip_prefix('{').and_then(word).and_then(|(word, tail)| Some((word, tail.strip_prefix('}')?)));
-        rest = match (escaped, word(after).filter(|_| !before.ends_with('$'))) {
-            (Some((word, tail)), _) => {
-                text += &format!("{{{word}}}");
-                tail
-            }
-            (None, Some((word, tail))) => {
-                text += &value(word).ok_or(word)?;
-                tail
-            }
-            (None, None) => {
-                text.push('{');
-                after
-            }
-        };
+    let mut text = String::new();
+    for token in tokens(template, is_name) {
+        match token {
+            Token::Literal(literal) => text += literal,
+            Token::Placeholder(word) => text += &value(word).ok_or(word)?,
+        }
     }
-    Ok(text + rest)
+    Ok(text)
+}
+
+/// A part of a template.
+pub(super) enum Token<'a> {
+    Literal(&'a str),
+    /// The text between the braces.
+    Placeholder(&'a str),
+}
+
+/// Splits a template. `is_placeholder` decides about the text between two braces.
+pub(super) fn tokens(mut rest: &str, is_placeholder: fn(&str) -> bool) -> Vec<Token<'_>> {
+    let mut tokens = Vec::new();
+    while let Some((before, after)) = rest.split_once('{') {
+        tokens.push(Token::Literal(before));
+        let escaped = after.strip_prefix('{').and_then(|inner| enclosed(inner, is_placeholder));
+        let placeholder = enclosed(after, is_placeholder).filter(|_| !before.ends_with('$'));
+        let (token, tail) = match (escaped.filter(|(_, tail)| tail.starts_with('}')), placeholder) {
+            (Some((inside, tail)), _) => (Token::Literal(&after[..inside.len() + 2]), &tail[1..]),
+            (None, Some((inside, tail))) => (Token::Placeholder(inside), tail),
+            (None, None) => (Token::Literal("{"), after),
+        };
+        tokens.push(token);
+        rest = tail;
+    }
+    tokens.push(Token::Literal(rest));
+    tokens
 }
 
 /// Returns the template that expands to this text.
 pub(crate) fn escape(text: &str) -> String {
     let mut parts = text.split('{');
     let first = parts.next().unwrap_or_default().to_owned();
-    parts.fold(first, |template, part| match word(part) {
+    parts.fold(first, |template, part| match enclosed(part, is_name) {
         Some((word, tail)) => format!("{template}{{{{{word}}}}}{tail}"),
         None => format!("{template}{{{part}"),
     })
@@ -44,10 +57,10 @@ pub(crate) fn unescape(template: &str) -> Option<String> {
     expand(template, &|_| None).ok()
 }
 
-/// Splits `word}tail`.
-fn word(text: &str) -> Option<(&str, &str)> {
-    let (word, tail) = text.split_at(text.find(|letter| !is_name_letter(letter))?);
-    Some((word, tail.strip_prefix('}')?)).filter(|_| is_name(word))
+/// Splits `inside}tail`.
+fn enclosed(text: &str, is_placeholder: fn(&str) -> bool) -> Option<(&str, &str)> {
+    let (inside, tail) = text.split_at(text.find(['{', '}'])?);
+    Some((inside, tail.strip_prefix('}')?)).filter(|_| is_placeholder(inside))
 }
 
 fn is_name_letter(letter: char) -> bool {

@@ -9,10 +9,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use shaketable_reports::{NeededFaults, Side};
 use shaketable_sim::faults::{PlannedFault, Start};
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::run::Run;
 
 use super::shrink::{Budget, Failing, retry_seed};
-use crate::execution::run_once::{Subject, fails_by, provenance};
+use crate::execution::run_once::{FailureKey, Subject, provenance};
 use crate::registry::AnyService;
 use crate::runtime::provenance::Provenance;
 use crate::scenario::Scenario;
@@ -68,8 +68,7 @@ struct Experiment {
 
 struct Search<'a> {
     current: Failing,
-    signature: String,
-    cause: Option<String>,
+    failure: Option<FailureKey>,
     /// The original faults, with the milestones that they followed.
     original: Vec<PlannedFault>,
     provenance: Option<Provenance>,
@@ -87,11 +86,7 @@ impl<'a> Search<'a> {
         let record = scenario.recorded.as_ref().filter(|recorded| recorded.digest == run.digest);
         let recorded = record.and_then(|recorded| recorded.provenance.clone());
         Search {
-            signature: match &run.verdict {
-                Verdict::Violation(violation) => violation.signature(),
-                _ => String::new(),
-            },
-            cause: scenario.cause(run),
+            failure: FailureKey::of(scenario, run),
             original: drawn.plan.faults.clone(),
             provenance: recorded.or_else(|| provenance(scenario, run)).filter(Provenance::has_immediate_aims),
             current: Failing { scenario: drawn, run: run.clone() },
@@ -165,7 +160,7 @@ impl<'a> Search<'a> {
         let seed = retry_seed(self.current.run.seed, experiment.attempt, seeds_per_startup);
         let run = Subject { scenario: &scenario, side: Side::Own }.run(seed, None);
         scenario.plan.faults = scenario.as_struck(&run.applied);
-        (fails_by(&run, &self.signature) && scenario.cause(&run) == self.cause).then_some(Failing { scenario, run })
+        self.failure.as_ref()?.matches(&scenario, &run).then_some(Failing { scenario, run })
     }
 
     /// Keeps the first of these experiments that fails, and returns its index. Their order decides,

@@ -86,14 +86,12 @@ impl Confirmations {
 fn draft(scenario: &Scenario, run: &Run<AnyService>, signature: &str) -> String {
     let mut text = String::new();
     body(&mut text, &scenario.drawn(run.seed), run.seed, &run.applied);
-    let mut record = vec![
+    let record = vec![
         ("seed", Value::Count(run.seed.0)),
         ("digest", Value::Text(format!("{:016x}", run.digest))),
         ("version", Value::Text(VERSION.to_owned())),
         ("signature", Value::Text(signature.to_owned())),
     ];
-    // A case without a version counts as one of an older release, and gets that release's defaults.
-    record.extend(scenario.runtime.execution_model().map(|model| ("execution-model", Value::Count(model))));
     table(&mut text, "recorded", &Args::new(record));
     text
 }

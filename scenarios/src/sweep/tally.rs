@@ -145,7 +145,7 @@ impl<'a> Tally<'a> {
             self.counts.caught.get_or_insert(seed);
         }
         let events = run.coverage.events;
-        let cause = self.scenario.protocol.hosted.then(|| self.scenario.runtime.cause(violation).unwrap_or_default());
+        let cause = self.scenario.protocol.hosted.then(|| self.scenario.cause(run).unwrap_or_default());
         let own: Causes =
             cause.map(|cause| (cause, CauseCount { seeds: 1, shortest: (events, seed) })).into_iter().collect();
         if let Some(known) = self.counts.violation_group(side, &signature) {

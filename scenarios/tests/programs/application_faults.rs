@@ -127,6 +127,18 @@ fn names_follow_a_changed_address_unless_the_scenario_fixes_it() {
 }
 
 #[test]
+fn sysfs_follows_a_changed_address() {
+    let service = "protocol = 'program'\nduration = '4s'\n[program.groups.app]\nrole = 'service'\n\
+                   command = \"sh -c 'while sleep 0.3; do echo mac $(cat /sys/class/net/eth0/address); done'\"\n";
+    let project = Project::new("calls", "sysfs-address");
+    let trace = project.trace(&(service.to_owned() + &fault("change-address", "node = 'app', for = '500ms'")));
+    let effects = trace.iter().filter_map(|event| event["effects"].as_array()).flatten();
+    let mut addresses: Vec<&str> = effects.filter_map(|effect| effect.as_str()?.strip_prefix("log: mac ")).collect();
+    addresses.dedup();
+    assert_eq!(addresses.len(), 2, "{addresses:?}");
+}
+
+#[test]
 fn a_failure_names_the_changed_address_only_if_it_needs_it() {
     let project = Project::new("calls", "stale-address");
     let change = fault("change-address", "node = 'server', for = '500ms'");
@@ -135,6 +147,8 @@ fn a_failure_names_the_changed_address_only_if_it_needs_it() {
         let report = project.expect(&["hunt", "s.toml", "--strategy=file", "--runs=1", "--out", defect], 1);
         assert_eq!(report.contains("cause       a changed address"), needs_address, "{report}");
         assert_eq!(report.contains("keeps the old address"), needs_address, "{report}");
+        let swept = project.expect(&["run", "s.toml", "--seeds=0..2", "--format=json"], 1);
+        assert_eq!(swept.contains("\"a changed address"), needs_address, "{swept}");
     }
 }
 

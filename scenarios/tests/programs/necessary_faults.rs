@@ -82,7 +82,7 @@ fn a_short_hunt_keeps_its_budget_and_claims_nothing() {
     assert_eq!((&faults["minimal"], &result["speed"]["removal-runs"]), (&json!(false), &json!(2)), "{result}");
     assert_eq!(faults["remaining"][0], PAUSE);
     let text = project.expect(&hunt.split(' ').collect::<Vec<_>>(), 1);
-    assert!(text.contains("not all of which may be needed") && text.contains(" blame shaketable-out/"), "{text}");
+    assert!(text.contains("not yet shown to be necessary") && text.contains(" blame shaketable-out/"), "{text}");
 }
 
 #[test]
@@ -98,6 +98,18 @@ fn blame_names_the_necessary_faults_first_and_keeps_its_limits() {
     assert_eq!((&stopped["faults"]["minimal"], &stopped["points"]), (&json!(false), &json!([])));
     // Without experiments, the repeated kills must not hide the pause either.
     assert!(project.expect(&["run", "s.toml", "--seed=0"], 1).contains(PAUSE));
+}
+
+/// Both searches read the host's clock between their runs.
+#[test]
+fn blame_and_diff_need_no_snapshots() {
+    let one_pause = ONE_PAUSE.split("[[fault]]\nkill").next().expect("a scenario");
+    let project = project("needed-no-snapshots", &one_pause.replace("30s", "6s"));
+    file(&project.0, "late.sh", "sleep 2; [ $(($(date +%s) % 100)) -ge 4 ] && echo lease expired; sleep 1000");
+    let blamed = json_of(&project, "blame s.toml --seed=0 --samples=1 --points=2 --snapshot-memory=0", 0);
+    assert_eq!(blamed["faults"]["remaining"], json!([PAUSE]));
+    let compared = project.expect(&["diff", "s.toml", "--seed=0", "--nearest", "--snapshot-memory=0"], 0);
+    assert!(compared.contains("B is the same run without pause"), "{compared}");
 }
 
 #[test]
@@ -159,4 +171,25 @@ fn failed_tests_are_grouped_by_their_messages() {
     let replayed = project.expect(&["replay", "s.toml", "--seed=0"], 1);
     assert!(replayed.contains("exited with code 1: order "), "{replayed}");
     assert!(text.contains("2 failures found") && !report.contains("panic") && !report.contains("canary"), "{report}");
+}
+
+/// The test always fails, but with another message if the service has restarted.
+const MESSAGE_AFTER_RESTART: &str = r#"
+protocol = "program"
+duration = "4s"
+
+[program]
+groups.app = { role = "service", command = "sh -c 'printf I >>/data/n; sleep 0.1; [ $(cat /data/n) = I ] && sleep 3 && echo fatal: first || echo fatal: restarted; exit 1'" }
+test.after = "true"
+
+[[fault]]
+kill = { node = "app", at = "1s", for = "100ms" }
+"#;
+
+#[test]
+fn shrinking_keeps_the_cause() {
+    let project = project("needed-shrink", MESSAGE_AFTER_RESTART);
+    project.expect(&["shrink", "s.toml", "--seed=0", "--runs=12", "--out=small.toml"], 0);
+    let replayed = project.expect(&["replay", "small.toml"], 1);
+    assert!(replayed.contains("fatal: restarted"), "{replayed}");
 }

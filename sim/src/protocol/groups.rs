@@ -32,6 +32,11 @@ pub const FAULT_CLASSES: [(&str, &[&str]); 7] = [
     ("disk", &["slow-disk", "fail-sync", "full-disk", "ignore-sync", "misdirected-write", "rot", "wipe"]),
 ];
 
+/// Returns whether a fault type ends processes, which then lose their memory.
+pub fn ends_processes(fault: &str) -> bool {
+    FAULT_CLASSES.iter().any(|(class, types)| ["crash", "kill", "terminate"].contains(class) && types.contains(&fault))
+}
+
 /// How faults and the heal treat the nodes of a kind.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct GroupRules {

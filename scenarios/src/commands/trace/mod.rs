@@ -220,7 +220,7 @@ pub(super) fn trace(args: &Trace, look: &Look, tables: &Tables) -> io::Result<Ex
         (true, Shape::Json) => requests_json(run.annotations.traffic(), &selection),
         (true, _) => requests_text(run.annotations.traffic(), &selection, style),
         (false, _) => {
-            let (places, warning) = within_limit(&run.recording, select(&run, &filter, &selection, args), args);
+            let (places, warning) = within_limit(&run, select(&run, &filter, &selection, args), args);
             if let Some(warning) = warning.filter(|_| !look.quiet) {
                 tell(&warning);
             }
@@ -306,7 +306,8 @@ fn length(args: &Trace) -> Length {
 
 /// Cuts a whole run to what the reader of the format can take. Events that filters have chosen all
 /// stay. Returns a warning in both cases if they are too many.
-fn within_limit(recording: &Recording, places: Vec<Place>, args: &Trace) -> (Vec<Place>, Option<String>) {
+fn within_limit(run: &TracedRun, places: Vec<Place>, args: &Trace) -> (Vec<Place>, Option<String>) {
+    let recording = &run.recording;
     let limit = match args.format {
         Shape::Mermaid => Limit::Mermaid,
         Shape::Shiviz => Limit::Shiviz,
@@ -321,7 +322,7 @@ fn within_limit(recording: &Recording, places: Vec<Place>, args: &Trace) -> (Vec
     if !args.filter.is_everything() {
         return (places, Some(format!("warning: {reason}: the {all} selected events are too many\n{help}\n")));
     }
-    let places = limit.fit(recording, &places);
+    let places = limit.fit_with(recording, &run.annotations, &places);
     let (count, last) = (grouped(places.len() as u64), places.last().map(|place| recording.event(*place).at));
     let kept = format!("wrote {count} of {all} events, up to {}", last.unwrap_or_default());
     (places, Some(format!("warning: {reason}: {kept}\n{help}; `--from 0s` writes all events\n")))

@@ -34,6 +34,11 @@ impl Program {
         self.groups.iter().filter(|group| group.nodes > 0).map(|group| &group.software.service)
     }
 
+    /// Returns the number of nodes in all groups.
+    pub(in crate::programs) fn node_count(&self) -> usize {
+        self.groups.iter().map(|group| group.nodes).sum()
+    }
+
     /// Returns the nodes of the group with this index.
     pub(in crate::programs) fn members(&self, group: usize) -> Range<usize> {
         let start = self.groups[..group].iter().map(|earlier| earlier.nodes).sum();

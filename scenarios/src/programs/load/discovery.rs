@@ -24,12 +24,8 @@ const KEY: &str = "discovery";
 /// The scenario's loader refuses a larger cluster, but only afterwards.
 const MAX_NODES: usize = 100;
 
-fn node_count(program: &Program) -> usize {
-    program.groups.iter().map(|group| group.nodes).sum()
-}
-
 fn node_names(program: &Program) -> Vec<String> {
-    let nodes = node_count(program);
+    let nodes = program.node_count();
     (0..nodes.min(MAX_NODES)).map(|node| program.name(node, nodes)).collect()
 }
 
@@ -116,7 +112,7 @@ impl Reader {
         let program = &self.program;
         program.supports_harness()
             && program.has_services()
-            && node_count(program) <= MAX_NODES
+            && program.node_count() <= MAX_NODES
             && root.get("recorded").is_none()
     }
 

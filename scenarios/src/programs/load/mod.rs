@@ -325,7 +325,7 @@ impl Reader {
             self.program.groups.push(Group { name, nodes: group.count("nodes") as usize, duty, software });
         }
         let Some(place @ &Raw { kind: RawKind::Int(nodes), .. }) = root.get("nodes") else { return };
-        let grouped: usize = self.program.groups.iter().map(|group| group.nodes).sum();
+        let grouped = self.program.node_count();
         match usize::try_from(nodes).unwrap_or(0).checked_sub(grouped) {
             None => self.errors.push(place.error(format!("the groups have {grouped} nodes, more than the cluster"))),
             Some(rest) => self.program.groups[0].nodes = rest,

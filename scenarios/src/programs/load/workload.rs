@@ -2,12 +2,12 @@
 
 use shaketable_sim::id::NodeId;
 use shaketable_sim::param::{Args, Raw, Value};
-use shaketable_sim::protocol::groups::{FAULT_CLASSES, GroupRules};
+use shaketable_sim::protocol::groups::{FAULT_CLASSES, GroupRules, ends_processes};
 
 use super::properties::items;
 use super::{Reader, text};
 use crate::programs::discovery::Discovery;
-use crate::programs::test_commands::{STOPS, TestCommand};
+use crate::programs::test_commands::TestCommand;
 
 pub(super) const PROTECT_COMMANDS: &str = "protect-commands";
 
@@ -47,11 +47,12 @@ impl Reader {
     pub(super) fn protect_commands(&mut self, table: &mut Args, root: &Raw) {
         let program = &self.program;
         let Some(tests) = &program.tests else { return };
-        let nodes: usize = program.groups.iter().map(|group| group.nodes).sum();
+        let nodes = program.node_count();
         let can_stop = |node: NodeId| {
-            let is_allowed =
-                |stop: &&str| program.group_of(node.index(), nodes).software.service.rules.exemption(stop).is_none();
-            node.index() < nodes && !program.discovery.workload.contains(&node) && STOPS.iter().any(is_allowed)
+            let rules = || &program.group_of(node.index(), nodes).software.service.rules;
+            let mut faults = FAULT_CLASSES.iter().flat_map(|(_, types)| *types);
+            let can_end = |fault: &&str| ends_processes(fault) && rules().exemption(fault).is_none();
+            node.index() < nodes && !program.discovery.workload.contains(&node) && faults.any(can_end)
         };
         let is_at_risk = |command: &TestCommand| {
             command.kind.is_workload()
@@ -59,7 +60,7 @@ impl Reader {
                 && command.places.iter().any(|(node, _)| can_stop(*node))
         };
         let is_stated =
-            table.get(PROTECT_COMMANDS).is_some() || stated_faults(root).any(|(kind, _)| STOPS.contains(&kind));
+            table.get(PROTECT_COMMANDS).is_some() || stated_faults(root).any(|(kind, _)| ends_processes(kind));
         if !is_stated && tests.commands.iter().any(is_at_risk) {
             table.set(PROTECT_COMMANDS, Value::Flag(true));
             self.program.discovery.protects_commands = true;

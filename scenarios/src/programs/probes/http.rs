@@ -1,6 +1,7 @@
 //! The HTTP request of a probe, and the meaning of its response.
 
-const VERSION: &str = "HTTP/1.";
+use crate::programs::requests::http;
+
 const HOST: &str = "localhost";
 const MAX_PATH: usize = 200;
 
@@ -24,15 +25,15 @@ pub(super) fn request(port: u16, path: &str) -> String {
 }
 
 pub(super) fn parse(port: u16, bytes: &[u8]) -> Response {
-    let text = String::from_utf8_lossy(bytes).replace("\r\n", "\n");
-    if !text.starts_with(VERSION) && !VERSION.starts_with(&text) {
-        return Response::OtherProtocol;
-    }
-    let Some((head, _)) = text.split_once("\n\n") else { return Response::Incomplete };
-    let Some(Ok(status)) = head.split_whitespace().nth(1).map(str::parse) else { return Response::OtherProtocol };
-    let mut headers = head.lines().filter_map(|line| line.split_once(':'));
-    let location = headers.find(|(name, _)| name.eq_ignore_ascii_case("location"));
-    let redirect = location.filter(|_| status / 100 == 3).and_then(|(_, url)| local_path(port, url.trim()));
+    // The head of the final response decides, so this reads no body.
+    let response = match http::Response::parse(bytes, "HEAD") {
+        Ok(Some(response)) => response,
+        Ok(None) => return Response::Incomplete,
+        Err(_) => return Response::OtherProtocol,
+    };
+    let status = response.status;
+    let location = response.header("location").filter(|_| status / 100 == 3);
+    let redirect = location.and_then(|url| local_path(port, url));
     Response::Status(status, redirect)
 }
 
@@ -56,6 +57,9 @@ mod tests {
             ("HTT", Response::Incomplete),
             ("HTTP/1.1 200 OK\r\nA: b\r\n", Response::Incomplete),
             ("HTTP/1.0 503\n\n", Response::Status(503, None)),
+            ("HTTP/1.1 103 Early Hints\r\n\r\n", Response::Incomplete),
+            ("HTTP/1.1 103 Early Hints\r\n\r\nHTTP/1.1 500 Error\r\n\r\n", Response::Status(500, None)),
+            ("HTTP/1.1 302 Found\r\nLocation: /Login\r\n\r\n", redirect("/Login")),
             ("HTTP/1.1 OK\r\n\r\n", Response::OtherProtocol),
             ("-ERR unknown command\r\n", Response::OtherProtocol),
             ("HTTP/1.1 302 Found\r\nlocation: /login?next=1\r\n\r\n", redirect("/login")),

@@ -18,8 +18,8 @@ pub(super) enum Extent {
     Unframed,
 }
 
-pub(super) struct Response {
-    status: u16,
+pub(in crate::programs) struct Response {
+    pub(in crate::programs) status: u16,
     headers: Vec<(String, String)>,
     body: Vec<u8>,
     pub(super) extent: Extent,
@@ -52,7 +52,7 @@ fn join_chunks(mut rest: &[u8]) -> Result<(Vec<u8>, Extent), Failure> {
 
 impl Response {
     /// Returns `None` until the headers of the final response have arrived.
-    pub(super) fn parse(mut bytes: &[u8], method: &str) -> Result<Option<Response>, Failure> {
+    pub(in crate::programs) fn parse(mut bytes: &[u8], method: &str) -> Result<Option<Response>, Failure> {
         loop {
             let mut fields = [httparse::EMPTY_HEADER; MAX_HEADERS];
             let mut head = httparse::Response::new(&mut fields);
@@ -76,13 +76,17 @@ impl Response {
         }
     }
 
-    fn header(&self, wanted: &str) -> Option<String> {
+    pub(in crate::programs) fn header(&self, wanted: &str) -> Option<&str> {
         let found = self.headers.iter().find(|(name, _)| name.eq_ignore_ascii_case(wanted));
-        found.map(|(_, value)| value.trim().to_ascii_lowercase())
+        found.map(|(_, value)| value.trim())
+    }
+
+    fn encoding(&self, header: &str) -> Option<String> {
+        self.header(header).map(str::to_ascii_lowercase)
     }
 
     fn frame(&self, bytes: &[u8]) -> Result<(Vec<u8>, Extent), Failure> {
-        match (self.header("transfer-encoding").as_deref(), self.header("content-length")) {
+        match (self.encoding("transfer-encoding").as_deref(), self.header("content-length")) {
             (Some("chunked"), _) => join_chunks(bytes),
             (Some(other), _) => Err(Failure::Fatal(format!("the transfer encoding `{other}` is not supported"))),
             (None, None) => Ok((bytes.to_vec(), Extent::Unframed)),
@@ -102,7 +106,7 @@ impl Response {
 
     /// Returns the response with its decompressed body.
     pub(super) fn decode(&self) -> Result<Reply, Failure> {
-        let reader: Box<dyn Read> = match self.header("content-encoding").as_deref() {
+        let reader: Box<dyn Read> = match self.encoding("content-encoding").as_deref() {
             _ if self.body.is_empty() => return Ok(self.head()),
             None | Some("identity") => Box::new(&self.body[..]),
             Some("gzip" | "x-gzip") => Box::new(MultiGzDecoder::new(&self.body[..])),

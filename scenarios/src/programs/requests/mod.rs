@@ -183,7 +183,7 @@ pub(super) struct Reply {
 
 /// Why a step has no response.
 #[derive(PartialEq, Eq, Debug)]
-enum Failure {
+pub(super) enum Failure {
     /// The request was not sent.
     Unsent(String),
     /// The request may have had an effect.

@@ -7,7 +7,7 @@ use regex_lite::Regex;
 use serde_json::Value;
 use shaketable_sim::param::suggest;
 
-use crate::programs::template::is_name;
+use crate::programs::template::{Token, is_name, tokens};
 
 /// All but the unreserved characters of RFC 3986.
 const URL_VALUE: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
@@ -57,13 +57,6 @@ enum Piece {
 #[derive(Default)]
 pub(in crate::programs) struct Text(Vec<Piece>);
 
-/// Splits `name|filter}tail`.
-fn placeholder(text: &str) -> Option<(&str, &str)> {
-    let end = text.find(|letter: char| !letter.is_ascii_alphanumeric() && !"-_|".contains(letter))?;
-    let (inside, tail) = text.split_at(end);
-    Some((inside, tail.strip_prefix('}')?)).filter(|_| inside.split('|').all(is_name))
-}
-
 /// Returns a value as text: a string without its quotes, and anything else as JSON.
 pub(super) fn plain(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
@@ -74,27 +67,21 @@ impl Text {
     ///
     /// # Errors
     /// If a filter is unknown: the message, and help.
-    pub(in crate::programs) fn parse(mut rest: &str) -> Result<Text, (String, String)> {
+    pub(in crate::programs) fn parse(template: &str) -> Result<Text, (String, String)> {
         let mut pieces = Vec::new();
         let mut literal = String::new();
-        while let Some((before, after)) = rest.split_once('{') {
-            literal += before;
-            let doubled = after.strip_prefix('{').and_then(placeholder);
-            if let Some((inside, tail)) = doubled.and_then(|(inside, tail)| Some((inside, tail.strip_prefix('}')?))) {
-                literal += &format!("{{{inside}}}");
-                rest = tail;
-            } else if let Some((inside, tail)) = placeholder(after).filter(|_| !before.ends_with('$')) {
-                let mut words = inside.split('|');
-                let name = words.next().unwrap_or_default().to_owned();
-                let filters = words.map(Filter::named).collect::<Result<_, _>>()?;
-                pieces.extend([Piece::Literal(std::mem::take(&mut literal)), Piece::Placeholder(name, filters)]);
-                rest = tail;
-            } else {
-                literal.push('{');
-                rest = after;
+        for token in tokens(template, |inside| inside.split('|').all(is_name)) {
+            match token {
+                Token::Literal(text) => literal += text,
+                Token::Placeholder(inside) => {
+                    let mut words = inside.split('|');
+                    let name = words.next().unwrap_or_default().to_owned();
+                    let filters = words.map(Filter::named).collect::<Result<_, _>>()?;
+                    pieces.extend([Piece::Literal(std::mem::take(&mut literal)), Piece::Placeholder(name, filters)]);
+                }
             }
         }
-        pieces.push(Piece::Literal(literal + rest));
+        pieces.push(Piece::Literal(literal));
         Ok(Text(pieces))
     }
 

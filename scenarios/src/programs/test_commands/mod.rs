@@ -31,10 +31,6 @@ pub(super) use protocol::{protocol, workload};
 /// The directory of the templates in a container.
 pub(super) const IMAGE_TEMPLATES: &str = "/opt/antithesis/test/v1";
 
-/// The faults that kill the commands on a machine.
-pub(super) const STOPS: [&str; 7] =
-    ["crash", "wipe", "kill", "terminate", "change-address", "rolling-restart", "kill-child"];
-
 /// The default time limit for a command that may need long.
 const LONG_WITHIN: Span = Span::secs(600);
 

@@ -6,12 +6,13 @@ use shaketable_sim::history::{History, Operation, Outcome};
 use shaketable_sim::id::ClientId;
 use shaketable_sim::param::Value;
 use shaketable_sim::protocol::Setting;
+use shaketable_sim::protocol::groups::ends_processes;
 use shaketable_sim::protocol::internal::{CommandSchedule, CommandStep, CommandView, Control};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::time::{Instant, Ppm, Span};
 
 use super::operation::{Commands, Ending, Start};
-use super::{DEFAULT_WITHIN, Kind, LONG_WITHIN, Launch, STOPS, Tests, stated_template};
+use super::{DEFAULT_WITHIN, Kind, LONG_WITHIN, Launch, Tests, stated_template};
 use crate::programs::config::Program;
 use crate::runtime::search_keys::COMMAND_WINDOW;
 
@@ -94,7 +95,7 @@ impl Schedule {
 
 impl CommandSchedule<Commands> for Schedule {
     fn protects_from(&self, fault: &str) -> bool {
-        self.protects_commands && STOPS.contains(&fault)
+        self.protects_commands && ends_processes(fault)
     }
 
     fn next(&self, view: &CommandView, history: &History<Commands>) -> Step {

@@ -47,29 +47,41 @@ impl Hunt<'_> {
     /// Counts a violation. Returns how many runs had caused it before.
     pub(super) fn count_violation(&mut self, one: &PreparedRun, run: &Run<AnyService>, violation: &Violation) -> u64 {
         self.state.lanes[one.lane].finding += 1;
+        let find = self.save_violation(one, run, violation);
+        find.runs += 1;
+        find.runs - 1
+    }
+
+    /// Saves a violation if it is new, or simpler than the known case. Returns its entry.
+    pub(super) fn save_violation(
+        &mut self,
+        one: &PreparedRun,
+        run: &Run<AnyService>,
+        violation: &Violation,
+    ) -> &mut Find {
         let (subject, signature) = (one.subject(self.scenarios), violation.signature());
         let (protocol, expected) = (subject.protocol(), expects(subject.scenario, &signature));
         let name = subject.scenario.path.display().to_string();
         let first = Some(First { scenario: name, seed: run.seed.0, run: one.place + 1 });
         let cause = cause(&self.state, subject.scenario, run);
-        let known = self.state.find((&protocol, &signature, expected, &cause));
-        if let Ok(place) = known {
-            let find = &mut self.state.finds[place];
-            let before = find.runs;
-            find.runs += 1;
-            find.first = find.first.take().or(first);
-            if replaces(subject.scenario, run, &find.kept) {
+        let place = match self.state.find((&protocol, &signature, expected, &cause)) {
+            Ok(place) if replaces(subject.scenario, run, &self.state.finds[place].kept) => {
                 let kept = self.save_new_run(subject, run, &signature);
-                let find = &mut self.state.finds[place];
-                remove_case(&self.store.folder, &find.kept, &kept);
-                find.kept = kept;
+                remove_case(&self.store.folder, &self.state.finds[place].kept, &kept);
+                self.state.finds[place].kept = kept;
+                place
             }
-            return before;
-        }
-        let kept = self.save_new_run(subject, run, &signature);
-        let find = Find { protocol, signature, expected, cause, runs: 1, first, kept };
-        insert(&mut self.state, find);
-        0
+            Ok(place) => place,
+            Err(place) => {
+                let kept = self.save_new_run(subject, run, &signature);
+                let find = Find { protocol, signature, expected, cause, runs: 0, first: None, kept };
+                self.state.finds.insert(place, find);
+                place
+            }
+        };
+        let find = &mut self.state.finds[place];
+        find.first = find.first.take().or(first);
+        find
     }
 
     /// Saves a run immediately. Its unneeded faults are removed later.

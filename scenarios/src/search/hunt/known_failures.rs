@@ -75,9 +75,7 @@ impl Hunt<'_> {
         if scenario.plan.disabled_properties().len() >= stated + MAX_KNOWN.min(known + MAX_REPETITIONS) {
             return None;
         }
-        self.count_violation(one, &attempt.run, violation);
-        self.find_of(&signature)?.runs -= 1;
-        self.state.lanes[one.lane].finding -= 1;
+        self.save_violation(one, &attempt.run, violation);
 
         let mut continued = scenario.clone();
         continued.plan.disable_properties(std::slice::from_ref(&signature));

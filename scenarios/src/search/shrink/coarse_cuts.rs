@@ -67,7 +67,7 @@ const PAIRS: usize = 16;
 /// Turns off the check of the clients' history if the failure does not need it. Checking the
 /// history at the end of every run takes long.
 pub(super) fn checks(shrinker: &mut Shrinker<'_>) {
-    if shrinker.scenario().plan.check.linearizable && !is_of_history(&shrinker.signature) {
+    if shrinker.scenario().plan.check.linearizable && !is_of_history(&shrinker.failure.signature) {
         let change = changed(shrinker.scenario(), |scenario| scenario.plan.check.linearizable = false);
         shrinker.try_one(change, FEW);
     }

@@ -1,7 +1,7 @@
 //! Shrinking: makes a failing run smaller, until a person can read it.
 //!
-//! - The case is changed and run again. If it still fails with the same signature, the change is
-//!   kept.
+//! - The case is changed and run again. If it still fails with the same signature and cause, the
+//!   change is kept.
 //! - A change can shift later events, for example the outcome of an election, and so hide a failure
 //!   that does not depend on it. Therefore each change is also tried with some other seeds.
 //! - After each change, the case is normalized: faults that were not injected and operations that
@@ -24,7 +24,7 @@ use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::sorted::Set;
 use shaketable_sim::time::{Instant, Span};
 
-use crate::execution::run_once::{Subject, fails_by, provenance};
+use crate::execution::run_once::{FailureKey, Subject, provenance};
 use crate::registry::{AnyService, RunCost, ShrinkOrder};
 use crate::runtime::Driver;
 use crate::runtime::provenance::Provenance;
@@ -102,11 +102,10 @@ pub(crate) fn shrink(
     budget: Budget<'_>,
     keep: &mut dyn FnMut(&Failing, u64),
 ) -> (Failing, u64, bool) {
-    let Verdict::Violation(violation) = &failing.run.verdict else { return (failing, 0, false) };
-    let signature = violation.signature();
+    let Some(failure) = FailureKey::of(&failing.scenario, &failing.run) else { return (failing, 0, false) };
     let right = ReferenceVerdict::of(&failing.scenario, failing.run.seed);
     let mut shrinker = Shrinker {
-        signature,
+        failure,
         right,
         budget,
         keep,
@@ -151,8 +150,13 @@ impl ReferenceVerdict {
 }
 
 /// Returns whether a run shows the wanted failure, and how many runs it took to find out.
-fn reproduces(scenario: &Scenario, run: &Run<AnyService>, signature: &str, right: ReferenceVerdict) -> (bool, u64) {
-    match (fails_by(run, signature), right) {
+fn reproduces(
+    scenario: &Scenario,
+    run: &Run<AnyService>,
+    failure: &FailureKey,
+    right: ReferenceVerdict,
+) -> (bool, u64) {
+    match (failure.matches(scenario, run), right) {
         (true, ReferenceVerdict::NoViolation) => {
             (ReferenceVerdict::of(scenario, run.seed) != ReferenceVerdict::NotChecked, 2)
         }
@@ -185,7 +189,7 @@ fn fingerprint(scenario: &Scenario, seed: Seed) -> u64 {
 }
 
 struct Shrinker<'a> {
-    signature: String,
+    failure: FailureKey,
     right: ReferenceVerdict,
     budget: Budget<'a>,
     keep: &'a mut dyn FnMut(&Failing, u64),
@@ -261,8 +265,8 @@ impl Shrinker<'_> {
             scenario
         };
         let (over, budget, runs) = (AtomicBool::new(self.is_over()), self.budget, &mut self.runs);
-        let (signature, right, mut found) = (&self.signature, self.right, None);
-        let conditions = conditions_of(&smallest.scenario, signature);
+        let (failure, right, mut found) = (&self.failure, self.right, None);
+        let conditions = conditions_of(&smallest.scenario, &failure.signature);
         let (known, rejected) = (self.rejected.clone(), &mut self.rejected);
         run_ordered(
             seeds,
@@ -280,7 +284,7 @@ impl Shrinker<'_> {
                         return (None, 0, key);
                     }
                     let run = Subject { scenario: &scenario, side: Side::Own }.run(seed, None);
-                    let (fails, cost) = reproduces(&scenario, &run, signature, right);
+                    let (fails, cost) = reproduces(&scenario, &run, failure, right);
                     // All earlier items have begun, and later ones are no longer needed.
                     over.fetch_or(fails, Ordering::Relaxed);
                     (fails.then_some(run), cost, key)
@@ -327,7 +331,7 @@ impl Shrinker<'_> {
     fn keep_change(&mut self, failing: Failing) {
         let scenario = normalize::normalized(&failing);
         let run = Subject { scenario: &scenario, side: Side::Own }.run(failing.run.seed, None);
-        let (fails, cost) = reproduces(&scenario, &run, &self.signature, self.right);
+        let (fails, cost) = reproduces(&scenario, &run, &self.failure, self.right);
         self.runs += cost;
         self.smallest = if fails { Failing { scenario, run } } else { failing };
         // Finding the aims costs a run from the start, and no change adds one.

@@ -115,14 +115,10 @@ impl Reader {
         }
     }
 
-    fn node_count(&self) -> usize {
-        self.program.groups.iter().map(|group| group.nodes).sum()
-    }
-
     /// Returns the nodes that a `node` key names.
     fn nodes_named(&mut self, place: &Raw) -> Option<Vec<NodeId>> {
         let name = text(Some(place)).unwrap_or_default();
-        let (program, count) = (&self.program, self.node_count());
+        let (program, count) = (&self.program, self.program.node_count());
         let names =
             |node: NodeId| [program.name(node.index(), count), program.group_of(node.index(), count).name.to_owned()];
         let nodes: Vec<NodeId> = NodeId::all(count).filter(|node| names(*node).iter().any(|own| own == name)).collect();
@@ -138,7 +134,7 @@ impl Reader {
 
     /// Returns the nodes of steps that name none: the replicas, or the only group.
     fn default_nodes(&mut self, table: &Raw, root: &Raw) -> Option<Vec<NodeId>> {
-        let count = self.node_count();
+        let count = self.program.node_count();
         if count == 0 {
             self.errors.push(
                 root.get("nodes").unwrap_or(table).error("templates need at least one node").help("write `nodes`"),
@@ -161,6 +157,6 @@ impl Reader {
 
     /// Commands run in the image of the node, which usually has the system's own tools.
     fn client_machine(&self, node: NodeId) -> Software {
-        self.machine_like(self.program.group_of(node.index(), self.node_count()))
+        self.machine_like(self.program.group_of(node.index(), self.program.node_count()))
     }
 }

@@ -236,8 +236,8 @@ impl<'a> StepReader<'a> {
         let string = self.string(place);
         let words = self.reader.split_words(place, &string)?;
         self.reader.program.paths.mention(&string);
-        let of_node =
-            node.map(|node| self.reader.program.group_of(node.index(), self.reader.node_count()).software.clone());
+        let of_node = node
+            .map(|node| self.reader.program.group_of(node.index(), self.reader.program.node_count()).software.clone());
         let found =
             self.reader.executable(of_node.as_ref().unwrap_or(self.software), words.first().map_or("", String::as_str));
         let executable = found.map_err(|(message, help)| self.fail(place, message, help)).ok()?;

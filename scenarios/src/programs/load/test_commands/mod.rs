@@ -57,7 +57,7 @@ impl Reader {
     }
 
     fn read_tests(&mut self, args: &Args, raw: &Raw) -> Tests {
-        let machine = NodeId::at(self.program.groups.iter().map(|group| group.nodes).sum());
+        let machine = NodeId::at(self.program.node_count());
         let mut tests = Tests { within: raw.get("within").map(|_| args.span("within")), ..Tests::default() };
         tests.is_patient = tests.within.is_none() && self.program.supports_harness();
         if let Some(place) = raw.get("within").filter(|_| tests.within == Some(Span::ZERO)) {
