@@ -81,12 +81,12 @@ impl Response {
         found.map(|(_, value)| value.trim())
     }
 
-    fn encoding(&self, header: &str) -> Option<String> {
+    fn lowercase_header(&self, header: &str) -> Option<String> {
         self.header(header).map(str::to_ascii_lowercase)
     }
 
     fn frame(&self, bytes: &[u8]) -> Result<(Vec<u8>, Extent), Failure> {
-        match (self.encoding("transfer-encoding").as_deref(), self.header("content-length")) {
+        match (self.lowercase_header("transfer-encoding").as_deref(), self.header("content-length")) {
             (Some("chunked"), _) => join_chunks(bytes),
             (Some(other), _) => Err(Failure::Fatal(format!("the transfer encoding `{other}` is not supported"))),
             (None, None) => Ok((bytes.to_vec(), Extent::Unframed)),
@@ -106,7 +106,7 @@ impl Response {
 
     /// Returns the response with its decompressed body.
     pub(super) fn decode(&self) -> Result<Reply, Failure> {
-        let reader: Box<dyn Read> = match self.encoding("content-encoding").as_deref() {
+        let reader: Box<dyn Read> = match self.lowercase_header("content-encoding").as_deref() {
             _ if self.body.is_empty() => return Ok(self.head()),
             None | Some("identity") => Box::new(&self.body[..]),
             Some("gzip" | "x-gzip") => Box::new(MultiGzDecoder::new(&self.body[..])),
@@ -122,7 +122,7 @@ impl Response {
             return Err(Failure::too_large());
         } else if !is_valid {
             return Err(malformed("the body cannot be decompressed"));
-        } else if self.header("content-type").is_some_and(|kind| kind.contains("utf-16")) {
+        } else if self.lowercase_header("content-type").is_some_and(|kind| kind.contains("utf-16")) {
             return Err(Failure::Fatal("the response is in UTF-16, which is not supported".to_owned()));
         }
         let text = String::from_utf8_lossy(body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&body));
