@@ -25,7 +25,9 @@ pub(in crate::programs) fn of(violation: &Violation) -> Option<String> {
         ("invariant", name) if name == READY_AFTER_HEAL.0 => summary.split(" (").next().map(template),
         ("command", _) => {
             let message = message::of_test(&final_output(violation)).map(|message| template(&message));
-            Some(message.filter(|message| !message.is_empty()).unwrap_or_else(|| summary.clone()))
+            // A message that has only values, such as `40 !== 30`, follows the colon of the summary.
+            let ending = summary.split(": ").next().map(str::to_owned);
+            message.filter(|message| !message.is_empty()).or(ending)
         }
         _ => None,
     }
@@ -68,6 +70,14 @@ mod tests {
     fn values_are_replaced() {
         let line = "2025-01-01T00:00:07.5Z panic: página 0x1f of n2 (10.0.0.2:80) is free";
         assert_eq!(template(line), "panic: página * of *) is free");
+    }
+
+    #[test]
+    fn a_message_of_only_values_makes_no_new_cause() {
+        let story = ["the command `a` exited with code 1: 40 !== 30", OUTPUT_HEADING, "  40 !== 30"];
+        let at = shaketable_sim::time::Instant::ZERO;
+        let violation = Violation::new("command", "a", at, story.map(str::to_owned).to_vec());
+        assert_eq!(of(&violation).as_deref(), Some("the command `a` exited with code 1"));
     }
 
     #[test]

@@ -9,12 +9,13 @@ fn pattern(text: &str) -> Regex {
 }
 
 /// Lines whose group 1 is the message, wherever they are. The first pattern that matches decides.
-static MESSAGES: LazyLock<[Regex; 5]> = LazyLock::new(|| {
+static MESSAGES: LazyLock<[Regex; 6]> = LazyLock::new(|| {
     [
         r"^((?:panic|fatal error): .*?)(?: \[recovered.*)?$", // Go
         r"^E +(\S.*)",                                        // pytest
         r"^ +\w+_test\.go:\d+: (\S.*)",                       // go test
         r"^ +=> (\S.*)",                                      // JUnit's console
+        r"^ *AssertionError \[ERR_ASSERTION\]: (\S.*)",       // Node.js
         r#"^Exception in thread ".*?" (\S.*)"#,               // Java
     ]
     .map(pattern)
@@ -31,9 +32,19 @@ static TRAILER: LazyLock<Regex> = LazyLock::new(|| {
 /// Values in quotes or brackets.
 static LITERAL: LazyLock<Regex> = LazyLock::new(|| pattern(r#""[^"]*"|\B'[^']*'|\[[^\]]*\]|<[^<>]*>|\{[^}]*\}"#));
 
+/// What Python prints for an assertion without a message: nothing, or only its values.
+static BARE_ASSERTION: LazyLock<Regex> =
+    LazyLock::new(|| pattern(r"^(?:AssertionError$|(?:AssertionError: )?assert )"));
+
 /// Returns the message, with `*` for the values that may differ between runs.
 pub(super) fn of_test(output: &[&str]) -> Option<String> {
     let (index, message) = find(output)?;
+    let mut source = output[..index].iter().rev().map(|line| line.trim_start_matches(['>', ' ']));
+    if BARE_ASSERTION.is_match(message.trim())
+        && let Some(statement) = source.find(|line| line.starts_with("assert "))
+    {
+        return Some(statement.to_owned());
+    }
     let message = LITERAL.replace_all(message.trim(), "*");
     let masked = output[..index].iter().rev().find_map(|line| mask_by_source(&message, line));
     Some(masked.unwrap_or_else(|| message.into_owned()))
@@ -94,6 +105,9 @@ mod tests {
                 "AssertionError: lost",
             ),
             ("F\nE   Error: one\n__\nE   Error: two\nE   assert not [2]\nFAILED t.py\n2 failed in 1s", "Error: two"),
+            ("t.py:3: in test\n    assert paid == orders\nE   assert [1, 1] == [1]", "assert paid == orders"),
+            ("    assert a\n>   assert b == 'x'\nE   AssertionError: assert 'y' == 'x'", "assert b == 'x'"),
+            ("Traceback:\n  File \"a.py\"\n    assert ok\nAssertionError", "assert ok"),
             ("--- FAIL: TestA\n    a_test.go:9: retrying\n    a_test.go:12: got \"x\"\nFAIL", "got *"),
             ("panic: boom [recovered]\n\ngoroutine 1:\nmain.f()\n /a.go:3\nexit status 2", "panic: boom"),
             (
@@ -101,6 +115,7 @@ mod tests {
                 "java.lang.Error: expected *",
             ),
             ("  => AssertionFailedError: lost\nTest run finished\n[ 1 tests failed ]", "AssertionFailedError: lost"),
+            ("AssertionError [ERR_ASSERTION]: paid twice\n\n40 !== 30\n\n    at f (a.js:1)", "paid twice"),
             ("Error: lost\n    at f (a.js:1) {\n  code: 'X'\n}\n\nNode.js v20.1.0", "Error: lost"),
             (
                 "thread 'a' panicked at a.rs:1:\nit's lost\nnote: run\nfailures:\n    a\ntest result: FAILED",
