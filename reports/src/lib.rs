@@ -43,6 +43,8 @@ mod text;
 pub mod traffic;
 
 pub use cause::Annotations;
+#[doc(hidden)]
+pub use cause::suspects_json;
 pub use documents::format::{Document, Pace};
 pub use documents::kill_matrix::markdown;
 pub use documents::placement::survey_markdown;

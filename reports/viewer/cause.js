@@ -11,7 +11,7 @@ const LANE_WIDTHS = [54, 110];
 /** Longer names get a smaller font, to fit the narrowest lane. */
 const SHORT_NAME = 5;
 /** The lines at the beginning and the end of each part of the details that are never collapsed. An error often comes last. */
-const [DETAIL_HEAD, DETAIL_TAIL] = [4, 3];
+const [DETAIL_HEAD, DETAIL_TAIL] = [6, 3];
 
 /** The run whose slice is shown: the active one, or else the other. -1 if none has a slice. @param {App} app */
 function explainedRun(app) {

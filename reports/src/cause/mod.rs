@@ -36,6 +36,7 @@ use crate::traffic::suspects::{self, Suspect};
 use decisive::Reason;
 pub(crate) use lanes::Lifeline;
 pub(crate) use requests::Request;
+pub use requests::suspects_json;
 pub(crate) use summary::Summary;
 
 /// Closeness of a decisive event.

@@ -1,8 +1,10 @@
 //! The rows of the suspect requests of programs: where each was sent, and where it was answered.
 
+use serde_json::{Value, json};
+
 use super::decisive::{Chosen, Reason};
-use super::{Failure, Mark, Row, logs, notes};
-use crate::recording::{LaneAt, Place};
+use super::{Annotations, Failure, Mark, Row, explain, logs, notes};
+use crate::recording::{LaneAt, Place, Recording};
 use crate::traffic::suspects::Suspect;
 use crate::traffic::{Endpoints, Part};
 
@@ -17,6 +19,19 @@ pub(crate) struct Request {
     pub(crate) time: String,
     pub(crate) text: String,
     pub(crate) why: String,
+}
+
+impl Request {
+    pub(crate) fn json(&self) -> Value {
+        let Request { index, title, route, time, text, why } = self;
+        json!({ "index": index, "title": title, "route": route, "time": time, "text": text, "why": why })
+    }
+}
+
+/// Returns the requests that most likely explain a violation of programs, as a JSON array.
+pub fn suspects_json(recording: &Recording, annotations: &Annotations) -> Value {
+    let requests = explain(recording, annotations).map(|explanation| explanation.summary.requests);
+    requests.iter().flatten().map(Request::json).collect()
 }
 
 /// A request or response as a row.

@@ -26,15 +26,11 @@ pub(super) fn cause(recording: &Recording, annotations: &Annotations) -> Option<
         "faults": summary.faults,
         "otherFaults": summary.other_faults,
         "hasMinimalFaults": summary.has_minimal_faults,
-        "requests": summary.requests.iter().map(request).collect::<Vec<_>>(),
+        "requests": summary.requests.iter().map(Request::json).collect::<Vec<_>>(),
         "notation": summary.notation,
         "lanes": lanes.iter().map(|lane| lane.0).collect::<Vec<_>>(),
         "rows": rows.iter().map(row).collect::<Vec<_>>(),
     }))
-}
-
-fn request(Request { index, title, route, time, text, why }: &Request) -> Value {
-    json!({ "index": index, "title": title, "route": route, "time": time, "text": text, "why": why })
 }
 
 fn row(row: &Row) -> Value {

@@ -3,6 +3,7 @@
 //! - A request got no response, a late one, or an error that the run did not have before its first
 //!   fault. It weighs more if a fault was active on its client or server, and most if it ended a
 //!   series: the client had sent such requests repeatedly, and never sent another.
+//! - If the best of these lost its response, the client's retry is named too.
 //! - The last request of the node on which the violation shows is always named. So is an earlier
 //!   one that it apparently repeats across a fault, or one about the same key or value that a
 //!   server acknowledged before it lost its memory.
@@ -40,6 +41,9 @@ const MAX_MENTIONS: usize = 3;
 
 /// A message with more words shares one with some earlier request by chance.
 const MAX_WORDS: usize = 8;
+
+/// Libraries probe for features with these on each connection, and the start-up's are not traced.
+const GREETINGS: [&str; 2] = ["CLIENT", "HELLO"];
 
 const LATE_RESPONSE: &str = "late response";
 
@@ -113,9 +117,15 @@ pub(crate) fn find<'a>(recording: &'a Recording, traffic: &'a Traffic, shown: Pl
     let mut last = search.last_requests();
     let related = last.first().filter(|_| last.len() > 1).map(|first| first.exchange);
     let mut suspects = search.abnormal(related);
+    let retry = suspects.first().and_then(|best| search.retry(best));
+    // After a request that ran twice, an earlier one about the same thing is the best evidence.
+    let is_related_first = related.is_some() && retry.is_none();
+    if let Some(retry) = retry {
+        suspects.retain(|other| other.index != retry.index);
+        suspects.insert(1, retry);
+    }
     last.retain(|suspect| suspects.iter().all(|other| other.index != suspect.index));
-    // An earlier request about the same thing is the most specific evidence.
-    let at = if related.is_some() { 0 } else { suspects.len() };
+    let at = if is_related_first { 0 } else { suspects.len() };
     suspects.splice(at..at, last);
     suspects
 }
@@ -184,9 +194,30 @@ impl<'a> Search<'a> {
             Outcome::ClientCrashed => (40, "no response"),
             outcome if outcome.is_unanswered() => (55, "no response"),
             Outcome::Ok | Outcome::Error if is_late && self.fault(exchange)?.1 => (55, LATE_RESPONSE),
+            Outcome::Error if GREETINGS.contains(&exchange.verb()) => return None,
             Outcome::Error if !self.usual_errors.contains(&error(exchange)) => (45, "error response"),
             _ => return None,
         })
+    }
+
+    /// Whether the client opens a later connection to the server. Only a failed one is a request.
+    fn connects_again(&self, exchange: &Exchange) -> bool {
+        let ends = self.traffic.endpoints(exchange);
+        let later = &self.traffic.connections[exchange.connection + 1..];
+        later.iter().any(|other| other.client.node == ends.client.node && other.server.node == ends.server.node)
+    }
+
+    /// The next similar request after a lost response, if it is the same and reached the server.
+    fn retry(&self, first: &Suspect<'a>) -> Option<Suspect<'a>> {
+        let text = |exchange: &'a Exchange| exchange.request.as_ref().map(|request| &request.text);
+        let kind @ (_, server, _) = self.kind(first.exchange);
+        let &(index, exchange) =
+            self.requests.iter().find(|(other, it)| *other > first.index && self.kind(it) == kind)?;
+        let is_retry = self.outcome(first.exchange) == Outcome::ResponseLost
+            && text(exchange) == text(first.exchange)
+            && exchange.request.as_ref()?.delivered.is_some();
+        let why = format!("{} It repeats the request above, so {server} received it twice.", self.fate(exchange));
+        is_retry.then_some(Suspect { index, exchange, title: "retry", why })
     }
 
     /// Rates a request. Returns `None` if it is normal, or was over before the first fault.
@@ -199,6 +230,7 @@ impl<'a> Search<'a> {
         let ends_series = habit.last == index
             && habit.count >= SERIES
             && self.outcome(exchange).is_unanswered()
+            && !(exchange.verb() == CONNECT && self.connects_again(exchange))
             && finish.is_some_and(|finish| habit.is_exceeded(self.now.since(finish.at), HANGS));
         let fault = self.fault(exchange).map_or(0, |(_, is_active)| if is_active { 25 } else { 15 });
         let delay = exchange.latency().filter(|_| title == LATE_RESPONSE);

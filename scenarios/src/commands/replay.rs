@@ -9,7 +9,7 @@ use shaketable_histories::drawn::contradiction;
 use shaketable_histories::export::{export, header};
 use shaketable_reports::{
     Exit, Judgement, Side, Style, Tint, Verdicts, causal_slice, command, counted, not_checked, replayed, replayed_json,
-    states,
+    states, suspects_json,
 };
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::rng::Seed;
@@ -119,8 +119,11 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
             return Ok(wrong(&format!("error: cannot write {}: {error}\n", path.display())));
         }
     }
-    let told = matches!(run.verdict, Verdict::Violation(_)) && !to_stdout && !args.output.is_json();
-    let recorded = (args.page.is_some() || told).then(|| record_with(subject, Seed(seed), Keep::ForPage, tables));
+    let has_failed = matches!(run.verdict, Verdict::Violation(_));
+    let told = has_failed && !to_stdout && !args.output.is_json();
+    let lists_suspects = has_failed && args.output.is_json() && scenario.protocol.hosted;
+    let recorded = (args.page.is_some() || told || lists_suspects)
+        .then(|| record_with(subject, Seed(seed), Keep::ForPage, tables));
     if let (Some(path), Some(recorded)) = (&args.page, &recorded) {
         let text = recorded.page();
         if let Err(error) = write_atomic(path, &text) {
@@ -131,6 +134,9 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
         let mut json = replayed_json(&result);
         json["cause"] = subject.scenario.cause(&run).into();
         json["minimal-faults"] = scenario.has_minimal_faults(&run).into();
+        if let Some(run) = recorded.as_ref().filter(|_| lists_suspects) {
+            json["suspect-requests"] = suspects_json(&run.recording, &run.annotations);
+        }
         json["not-checked"] = gaps(&scenario, &run).into();
         json
     };
@@ -138,7 +144,7 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
         tell(&args.output.select(&replayed(&result, stderr_style(look.color)), json()));
     } else {
         let style = stdout_style(look.color);
-        let picture = recorded.filter(|_| told).map(|run| {
+        let picture = recorded.as_ref().filter(|_| told).map(|run| {
             let recording = &run.recording;
             let picture = causal_slice(recording, &run.annotations, columns(None), style);
             let shown = recording.violation().and_then(|violation| violation.event);

@@ -68,6 +68,10 @@ fn the_requests_of_a_failed_test_are_decoded_and_explained() {
     }
     let report = project.expect(&["replay", "s.toml", "--seed=0", "--trace=t.jsonl"], 1);
     assert!(report.contains("lost response: GET /order?again"), "{report}");
+    let replayed: Value =
+        project.command(&["replay", "s.toml", "--seed=0", "--format=json"]).stdout.parse().expect("JSON");
+    let suspect = &replayed["suspect-requests"][0];
+    assert_eq!([&suspect["title"], &suspect["text"]], ["lost response", "GET /order?again"], "{replayed}");
     let all = requests(&project, &[]);
     let first = [
         "web:7000 GET /order?token=*** 200 OK paid ok",

@@ -83,6 +83,37 @@ fn a_write_that_a_restart_may_have_lost_is_found_by_its_value() {
 }
 
 #[test]
+fn a_retry_follows_its_lost_response() {
+    let titles = |again: &str| {
+        let mut script = Script::connected();
+        script.fault("lose-response").client(command("INCRBY a 10")).send("db", b":10\r\n");
+        script.wait(2_000).flag("db", "RESET").connect(40_001);
+        script.client(command("CLIENT SETINFO a b")).server("-ERR unknown\r\n");
+        script.client(command(again)).server(":20\r\n").client(command("GET b")).server("_\r\n").fail("api");
+        explained(&script).summary.requests.into_iter().map(|it| it.title).collect::<Vec<_>>()
+    };
+    assert_eq!(titles("INCRBY a 10"), ["lost response", "retry", "last request"]);
+    assert_eq!(titles("INCRBY c 10"), ["lost response", "last request"]);
+}
+
+#[test]
+fn a_client_that_reconnects_has_not_given_up() {
+    let gives_up = |reconnects: bool| {
+        let mut script = Script::midway();
+        script.fault("kill");
+        for port in [40_001, 40_002] {
+            script.port = port;
+            script.flag("api", "SYN").flag("db", "RESET");
+        }
+        if reconnects {
+            script.connect(40_003);
+        }
+        suspects(script.wait(9_000).fail("other"))[0].contains("never did again")
+    };
+    assert_eq!((gives_up(false), gives_up(true)), (true, false));
+}
+
+#[test]
 fn a_long_response_implicates_no_write() {
     let mut script = Script::connected();
     script.client(command("LPUSH jobs 7")).server(":1\r\n").fault("kill");
