@@ -1,14 +1,16 @@
 //! Finds the faults that a failure of programs needs, by runs without the others.
 //!
-//! Unlike shrinking, this changes nothing but the list of faults, and so takes about ten runs. It
-//! removes ever smaller chunks, as delta debugging does. The last chunk goes first, because its run
-//! shares the longest prefix with the failing one.
+//! Unlike shrinking, this changes nothing but the list of faults and their targets, and so takes
+//! about ten runs. It removes ever smaller chunks, as delta debugging does. The last chunk goes
+//! first, because its run shares the longest prefix with the failing one.
 
 use std::ops::{ControlFlow, Range};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use shaketable_reports::{NeededFaults, Side};
+use shaketable_sim::faults::target::Target;
 use shaketable_sim::faults::{PlannedFault, Start};
+use shaketable_sim::param::{Args, Value};
 use shaketable_sim::run::Run;
 
 use super::shrink::{Budget, Failing, retry_seed};
@@ -46,8 +48,14 @@ pub(crate) fn reduce(scenario: &Scenario, run: &Run<AnyService>, other_seeds: u6
         search.remove_chunks(size, 0);
         size = size.min(search.len()).div_ceil(2);
     }
-    // A removal can make a fault unneeded that was tested before it.
-    while search.remove_chunks(1, 0) || (search.len() > 1 && search.remove_chunks(1, other_seeds)) {}
+    search.remove_single_faults(other_seeds);
+    let was_cut_short = search.is_cut_short;
+    if search.narrow_targets() && search.len() > 1 {
+        search.remove_single_faults(other_seeds);
+    } else {
+        // Each fault is necessary, even if there was no time to test each of its targets.
+        search.is_cut_short = was_cut_short;
+    }
 
     let Search { current, runs, is_cut_short, .. } = search;
     let removed = run.applied.len().saturating_sub(current.run.applied.len()) as u64;
@@ -55,7 +63,30 @@ pub(crate) fn reduce(scenario: &Scenario, run: &Run<AnyService>, other_seeds: u6
     Reduced { failing: current, faults, runs }
 }
 
-/// One run without some of the current faults.
+/// Returns a fault with fewer of its targets: each half of them, and then all but one.
+fn narrower(fault: &PlannedFault) -> Vec<Args> {
+    let mut all = Vec::new();
+    for param in fault.kind.params {
+        let Some(Value::Target(Target::Each(targets))) = fault.args.get(param.name) else { continue };
+        let (first, second) = targets.split_at(targets.len() / 2);
+        let all_but_one = (0..targets.len()).map(|index| [&targets[..index], &targets[index + 1..]].concat());
+        for mut subset in [first.to_vec(), second.to_vec()].into_iter().chain(all_but_one) {
+            let target = match subset.len() {
+                0 => continue,
+                1 => subset.remove(0),
+                _ => Target::Each(subset),
+            };
+            let mut args = fault.args.clone();
+            args.set(param.name, Value::Target(target));
+            if args != fault.args && !all.contains(&args) {
+                all.push(args);
+            }
+        }
+    }
+    all
+}
+
+/// One run without some of the current faults, or without some targets of one.
 #[derive(Clone, PartialEq)]
 struct Experiment {
     /// The indices of the faults that stay.
@@ -64,6 +95,8 @@ struct Experiment {
     is_aimed: bool,
     /// 0 for the seed of the failing run.
     attempt: u64,
+    /// The index of a fault, and its new arguments.
+    narrowed: Option<(usize, Args)>,
 }
 
 struct Search<'a> {
@@ -104,8 +137,29 @@ impl<'a> Search<'a> {
     fn remove_ineffective(&mut self) {
         let kept: Vec<usize> = (0..self.len()).filter(|&index| self.current.run.applied[index].acted > 0).collect();
         if kept.len() < self.len() {
-            self.try_each(&[Experiment { kept, is_aimed: false, attempt: 0 }]);
+            self.try_each(&[Experiment { kept, is_aimed: false, attempt: 0, narrowed: None }]);
         }
+    }
+
+    /// Repeats its passes, because a removal can make a fault unneeded that was tested before it.
+    fn remove_single_faults(&mut self, other_seeds: u64) {
+        while self.remove_chunks(1, 0) || (self.len() > 1 && self.remove_chunks(1, other_seeds)) {}
+    }
+
+    /// Removes the unneeded targets of each fault. Returns whether any was removed.
+    fn narrow_targets(&mut self) -> bool {
+        let (mut index, mut has_narrowed) = (0, false);
+        while let Some(fault) = self.current.scenario.plan.faults.get(index) {
+            let kept: Vec<usize> = (0..self.len()).collect();
+            let experiment =
+                |args| Experiment { kept: kept.clone(), is_aimed: false, attempt: 0, narrowed: Some((index, args)) };
+            let experiments: Vec<Experiment> = narrower(fault).into_iter().map(experiment).collect();
+            match self.try_each(&experiments) {
+                Some(_) => has_narrowed = true,
+                None => index += 1,
+            }
+        }
+        has_narrowed
     }
 
     /// Tries to remove each chunk of this size once. Returns whether any was removed.
@@ -129,7 +183,7 @@ impl<'a> Search<'a> {
 
     fn variations(&self, chunk: &Range<usize>, other_seeds: u64) -> Vec<Experiment> {
         let kept: Vec<usize> = (0..self.len()).filter(|index| !chunk.contains(index)).collect();
-        let experiment = |is_aimed, attempt| Experiment { kept: kept.clone(), is_aimed, attempt };
+        let experiment = |is_aimed, attempt| Experiment { kept: kept.clone(), is_aimed, attempt, narrowed: None };
         let mut all = vec![experiment(false, 0)];
         let aimed = experiment(true, 0);
         let waits = |fault: &PlannedFault| !matches!(fault.start, Start::At(_));
@@ -140,7 +194,10 @@ impl<'a> Search<'a> {
 
     fn scenario_of(&self, experiment: &Experiment) -> Scenario {
         let mut scenario = self.current.scenario.clone();
-        let all = std::mem::take(&mut scenario.plan.faults);
+        let mut all = std::mem::take(&mut scenario.plan.faults);
+        if let Some((index, args)) = &experiment.narrowed {
+            all[*index].args = args.clone();
+        }
         scenario.plan.faults = experiment.kept.iter().map(|&index| all[index].clone()).collect();
         if let Some(provenance) = self.provenance.as_ref().filter(|_| experiment.is_aimed) {
             let unchanged = experiment.kept.iter().enumerate().take_while(|(position, index)| position == *index);

@@ -147,8 +147,9 @@ fn a_failure_names_the_changed_address_only_if_it_needs_it() {
         let report = project.expect(&["hunt", "s.toml", "--strategy=file", "--runs=1", "--out", defect], 1);
         assert_eq!(report.contains("cause       a changed address"), needs_address, "{report}");
         assert_eq!(report.contains("keeps the old address"), needs_address, "{report}");
-        let swept = project.expect(&["run", "s.toml", "--seeds=0..2", "--format=json"], 1);
-        assert_eq!(swept.contains("\"a changed address"), needs_address, "{swept}");
+        project.expect(&["run", "s.toml", "--seeds=0..1", "--report=r.md"], 1);
+        let swept = std::fs::read_to_string(project.0.join("r.md")).expect("a report");
+        assert_eq!(swept.contains("<br>a changed address"), needs_address, "{swept}");
     }
 }
 

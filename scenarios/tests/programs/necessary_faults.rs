@@ -105,7 +105,7 @@ fn blame_names_the_necessary_faults_first_and_keeps_its_limits() {
 fn blame_and_diff_need_no_snapshots() {
     let one_pause = ONE_PAUSE.split("[[fault]]\nkill").next().expect("a scenario");
     let project = project("needed-no-snapshots", &one_pause.replace("30s", "6s"));
-    file(&project.0, "late.sh", "sleep 2; [ $(($(date +%s) % 100)) -ge 4 ] && echo lease expired; sleep 1000");
+    file(&project.0, "late.sh", &LATE.replace(" && [ $((before % 100)) -ge 17 ]", ""));
     let blamed = json_of(&project, "blame s.toml --seed=0 --samples=1 --points=2 --snapshot-memory=0", 0);
     assert_eq!(blamed["faults"]["remaining"], json!([PAUSE]));
     let compared = project.expect(&["diff", "s.toml", "--seed=0", "--nearest", "--snapshot-memory=0"], 0);
@@ -140,6 +140,20 @@ kill = { node = "other", at = "2s", for = "100ms" }
 [[fault]]
 kill = { node = "app", at = "3s", for = "100ms" }
 "#;
+
+#[test]
+fn a_fault_keeps_only_the_necessary_targets() {
+    let scenario = COUNTED_STARTS.replace(r#"node = "app", at = "3s""#, r#"node = "all", max-down = "any", at = "3s""#);
+    let result = json_of(&project("needed-targets", &scenario), "blame s.toml --seed=0 --samples=1 --points=2", 0);
+    let kill = |at| format!(r#"kill = {{ node = "app", at = "{at}", for = "100ms" }}"#);
+    assert_eq!(result["faults"], json!({ "remaining": [kill("1s"), kill("3s")], "removed": 1, "minimal": true }));
+}
+
+#[test]
+fn a_variable_before_a_command_gets_advice() {
+    let project = project("needed-variable", &COUNTED_STARTS.replace("\"sleep 1000", "\"URL=a://b sleep 1000"));
+    assert!(project.expect(&["run", "s.toml"], 2).contains("`env.URL = "));
+}
 
 #[test]
 fn faults_that_are_needed_together_both_stay() {
@@ -189,7 +203,8 @@ kill = { node = "app", at = "1s", for = "100ms" }
 #[test]
 fn shrinking_keeps_the_cause() {
     let project = project("needed-shrink", MESSAGE_AFTER_RESTART);
-    project.expect(&["shrink", "s.toml", "--seed=0", "--runs=12", "--out=small.toml"], 0);
+    // The budget ends after the faults have been tested.
+    project.expect(&["shrink", "s.toml", "--seed=0", "--runs=12", "--to=small.toml"], 75);
     let replayed = project.expect(&["replay", "small.toml"], 1);
     assert!(replayed.contains("fatal: restarted"), "{replayed}");
 }

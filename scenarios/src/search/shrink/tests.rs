@@ -9,6 +9,7 @@ use super::edit::{
     Names, shorter_transactions, since, times, with_small_names, without_idle_clients, without_node, without_operations,
 };
 use super::*;
+use crate::execution::run_once::fails_by;
 use crate::scenario::tables::Tables;
 use crate::testing::stand_ins;
 
@@ -156,7 +157,7 @@ fn after(failing: Failing, pass: impl FnOnce(&mut Shrinker<'_>)) -> Failing {
     let (threads, stop) = (NonZeroUsize::new(2).unwrap(), AtomicBool::new(false));
     let mut shrinker = Shrinker {
         provenance: None,
-        signature: signature.clone(),
+        failure: FailureKey::of(&failing.scenario, &failing.run).expect("it fails"),
         budget: Budget { runs: u64::MAX, deadline: None, threads, stop: &stop },
         keep: &mut |_, _| {},
         right: ReferenceVerdict::of(&failing.scenario, failing.run.seed),
