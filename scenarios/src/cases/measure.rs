@@ -24,7 +24,7 @@ const TRIAL_RUNS: u64 = 32;
 /// programs have none.
 pub(super) fn measure(case: &Scenario, recorded: &CaseRecord, limit: u64) -> Vec<FailureRate> {
     let Some(variations) = Variations::of(case, recorded).filter(|_| limit > 0) else { return Vec::new() };
-    tell(&format!("measuring how often variations of {} fail\n", case.path.display()));
+    tell(&format!("measuring how often variations of {} fail, in up to {limit} runs\n", case.path.display()));
     let mut rates: Vec<FailureRate> =
         variations.measured().map(|variation| FailureRate { variation, failures: 0, runs: 0 }).collect();
     let trial = TRIAL_RUNS.min(limit / rates.len() as u64);
@@ -35,8 +35,9 @@ pub(super) fn measure(case: &Scenario, recorded: &CaseRecord, limit: u64) -> Vec
     {
         extend(best, variations, remaining);
     }
-    tell(&format!("  {}\n", rates.iter().map(FailureRate::to_string).collect::<Vec<_>>().join(", ")));
-    if !can_confirm_fix(&rates) {
+    if let Some(passes) = rates.iter().filter_map(|rate| rate.passes_needed()).min() {
+        tell(&format!("confirming a fix will take at least {passes} passing runs\n"));
+    } else {
         let longer = command("regress refresh --runs N");
         tell(&format!("warning: too few fail to confirm a fix; shrink the case, or measure longer with `{longer}`\n"));
     }
@@ -49,9 +50,13 @@ pub(super) fn can_confirm_fix(rates: &[FailureRate]) -> bool {
 
 /// Continues a measurement for at most this many runs.
 fn extend(rate: &mut FailureRate, variations: Variations<'_>, runs: u64) {
+    if runs == 0 {
+        return;
+    }
     variations.run(rate.variation, rate.runs..rate.runs + runs, Workers::default(), &mut |_, outcome| {
         rate.runs += 1;
         rate.failures += u64::from(fails_by(&outcome.run, &variations.recorded.signature));
         if rate.failures < ENOUGH_FAILURES { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
     });
+    tell(&format!("  {rate} failed\n"));
 }

@@ -7,6 +7,7 @@ use std::{env, fs};
 use shaketable_guest::container::PathFilter;
 use shaketable_guest::{PRIVATE, SCENARIO};
 
+use super::template::is_name;
 use crate::input::selection::Selection;
 
 /// A directory with more entries is shown as a whole.
@@ -121,6 +122,10 @@ impl Paths {
     /// # Errors
     /// If there is no such executable: the message, and help.
     pub(super) fn executable(&mut self, name: &str) -> Result<String, (String, String)> {
+        if let Some((variable, _)) = name.split_once('=').filter(|(variable, _)| is_name(variable)) {
+            let help = format!("a command is not run by a shell; set the variable with `env.{variable} = \"…\"`");
+            return Err((format!("`{variable}=…` is no program"), help));
+        }
         let found = if name.contains('/') {
             let path = self.base.join(name);
             if !path.exists() {

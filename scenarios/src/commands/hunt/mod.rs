@@ -363,7 +363,10 @@ fn progress_line(state: &State, before: u64, elapsed: Duration, lasting: Option<
     let found = state.finds.iter().filter(|find| !find.expected).count() as u64;
     let blind = state.canaries.iter().any(|canary| canary.found.is_none() && canary.runs > 0);
     let canary = if blind { ", canary not found yet" } else { "" };
-    let left = lasting
-        .map_or(String::new(), |lasting| format!(", {} left", Span::secs(lasting.saturating_sub(elapsed).as_secs())));
+    let left = match lasting.map(|lasting| lasting.checked_sub(elapsed)) {
+        Some(Some(left)) => format!(", {} left", Span::secs(left.as_secs())),
+        Some(None) => ", finishing the current runs".to_owned(),
+        None => String::new(),
+    };
     format!("{}, {rate} per second, {} found{canary}{left}", counted(state.runs(), "run"), counted(found, "failure"))
 }

@@ -47,7 +47,7 @@ fn look_up(name: &str, all: &[Meaning]) -> Result<String, String> {
             let names = all.iter().flat_map(|meaning| meaning.names.iter().map(String::as_str));
             Err(match nearest(bare, names) {
                 Some(near) => format!("unknown name `{bare}`; did you mean `{near}`?"),
-                None => format!("unknown name `{bare}`; `{}` shows the available names", command("list")),
+                None => format!("unknown name `{bare}`; `{}` shows the lists of names", command("list --help")),
             })
         }
     }
@@ -157,6 +157,9 @@ fn add_keys(tables: &Tables, all: &mut Vec<Meaning>) {
     for protocol in tables.protocols {
         add(format!("a key of `[{}]`", protocol.name), protocol.params);
     }
+    for (table, params) in PROGRAM_TABLES {
+        add(format!("a key of {table}, for programs"), params);
+    }
     for workload in tables.workloads {
         add(format!("a key of `[clients]`, with `workload = \"{}\"`", workload.name), workload.params);
     }
@@ -194,18 +197,25 @@ fn write_protocol(page: &mut Page, protocol: &ProtocolType) {
     write_names(page, "Planted bugs", protocol.bugs.iter().map(|bug| (bug.name, bug.doc)));
 }
 
+/// The tables of scenarios of programs, each with its description.
+const PROGRAM_TABLES: [(&str, &[Param]); 10] = [
+    ("`[program]`", program::PARAMS),
+    ("`[program.maelstrom]`", program::MAELSTROM_KEYS),
+    ("`[program.groups.NAME]`", program::GROUP),
+    ("a group's `healthcheck`", program::HEALTHCHECK),
+    ("`[program.test]`", program::TEST),
+    ("`[program.operations]`, beside the operations", operations::SETTINGS),
+    ("a step of an operation", operations::STEP),
+    ("a condition that is a table", operations::CONDITION),
+    ("a list, `NAME = { each = … }`", program::LIST),
+    ("`[clients]`", program::PROGRAM_CLIENTS),
+];
+
 fn write_program(page: &mut Page) {
     page.paragraph(2, program::DOC);
-    write_params(page, "Keys of `[program]`", program::PARAMS);
-    write_params(page, "Keys of `[program.maelstrom]`", program::MAELSTROM_KEYS);
-    write_params(page, "Keys of `[program.groups.NAME]`", program::GROUP);
-    write_params(page, "Keys of a group's `healthcheck`", program::HEALTHCHECK);
-    write_params(page, "Keys of `[program.test]`", program::TEST);
-    write_params(page, "Keys of `[program.operations]`, beside the operations", operations::SETTINGS);
-    write_params(page, "Keys of a step of an operation", operations::STEP);
-    write_params(page, "Keys of a condition that is a table", operations::CONDITION);
-    write_params(page, "Keys of a list, `NAME = { each = … }`", program::LIST);
-    write_params(page, "Keys of `[clients]`", program::PROGRAM_CLIENTS);
+    for (table, params) in PROGRAM_TABLES {
+        write_params(page, &format!("Keys of {table}"), params);
+    }
 }
 
 fn write_bug(page: &mut Page, protocol: &ProtocolType, bug: &Bug) {
@@ -350,8 +360,9 @@ mod tests {
     fn an_unknown_name_is_met_with_the_nearest() {
         let unknown = |name| explain(name, &tables()).expect_err("unknown");
         assert_eq!(unknown("forget-vote"), "unknown name `forget-vote`; did you mean `forgets-vote`?");
-        assert_eq!(unknown("zebra"), "unknown name `zebra`; `shaketable list` shows the available names");
-        assert_eq!(unknown(""), "unknown name ``; `shaketable list` shows the available names");
+        assert!(explain("env", &tables()).is_ok_and(|text| text.contains("`[program.groups.NAME]`")));
+        assert_eq!(unknown("zebra"), "unknown name `zebra`; `shaketable list --help` shows the lists of names");
+        assert_eq!(unknown(""), "unknown name ``; `shaketable list --help` shows the lists of names");
     }
 
     #[test]
