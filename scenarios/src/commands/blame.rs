@@ -150,8 +150,8 @@ fn necessity(
     tables: &Tables,
 ) -> Necessity {
     let budget = Budget { runs: u64::MAX, deadline: means.deadline, threads: means.threads, stop: means.stop };
-    let Reduced { failing, faults, .. } = reduce(scenario, run, OTHER_SEEDS, budget);
-    let is_news = faults.removed > 0 || (faults.is_minimal && !scenario.has_minimal_faults(run));
+    let Reduced { failing, faults, is_smaller, .. } = reduce(scenario, run, OTHER_SEEDS, budget);
+    let is_news = is_smaller || (faults.is_minimal && !scenario.has_minimal_faults(run));
     if !is_news || run.applied.is_empty() {
         return Necessity { faults, reproduce: None, page: None };
     }

@@ -25,6 +25,8 @@ use crate::trace::active_faults::told_briefly;
 pub(crate) struct Reduced {
     pub(crate) failing: Failing,
     pub(crate) faults: NeededFaults,
+    /// Whether a fault or a target was removed.
+    pub(crate) is_smaller: bool,
     /// The number of experiments.
     pub(crate) runs: u64,
 }
@@ -50,7 +52,8 @@ pub(crate) fn reduce(scenario: &Scenario, run: &Run<AnyService>, other_seeds: u6
     }
     search.remove_single_faults(other_seeds);
     let was_cut_short = search.is_cut_short;
-    if search.narrow_targets() && search.len() > 1 {
+    let has_narrowed = search.narrow_targets();
+    if has_narrowed && search.len() > 1 {
         search.remove_single_faults(other_seeds);
     } else {
         // Each fault is necessary, even if there was no time to test each of its targets.
@@ -60,7 +63,8 @@ pub(crate) fn reduce(scenario: &Scenario, run: &Run<AnyService>, other_seeds: u6
     let Search { current, runs, is_cut_short, .. } = search;
     let removed = run.applied.len().saturating_sub(current.run.applied.len()) as u64;
     let faults = NeededFaults { removed, is_minimal: !is_cut_short, ..untested(&current.scenario, &current.run) };
-    Reduced { failing: current, faults, runs }
+    let is_smaller = removed > 0 || has_narrowed;
+    Reduced { failing: current, faults, is_smaller, runs }
 }
 
 /// Returns a fault with fewer of its targets: each half of them, and then all but one.

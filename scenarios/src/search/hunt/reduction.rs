@@ -67,7 +67,7 @@ impl Hunt<'_> {
             let share = shrink::Budget { runs, deadline, threads: budget.threads, stop: budget.stop };
             let reduced = reduce(&failing.scenario, &failing.run, OTHER_SEEDS, share);
             self.state.removal_runs += reduced.runs;
-            if reduced.faults.is_minimal || reduced.failing.run.digest != failing.run.digest {
+            if reduced.faults.is_minimal || reduced.is_smaller {
                 self.state.removal_runs += 1;
                 self.replace_case(&name, reduced);
             }
