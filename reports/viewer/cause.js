@@ -11,7 +11,7 @@ const LANE_WIDTHS = [54, 110];
 /** Longer names get a smaller font, to fit the narrowest lane. */
 const SHORT_NAME = 5;
 /** The lines at the beginning and the end of each part of the details that are never collapsed. An error often comes last. */
-const [DETAIL_HEAD, DETAIL_TAIL] = [6, 3];
+const DETAIL_TAIL = 3;
 
 /** The run whose slice is shown: the active one, or else the other. -1 if none has a slice. @param {App} app */
 function explainedRun(app) {
@@ -107,11 +107,13 @@ function drawDetails(story) {
 /** @param {string[]} lines @param {number} index */
 function drawDetailPart(lines, index) {
   const block = (/** @type {string[]} */ some) => h("pre", { class: "detail" }, some.join("\n"));
+  // The output comes first, and ends with its point. Stacks and blocked calls begin with theirs.
+  const head = index === 0 ? 4 : 6;
   // Collapsing one or two lines would save no room.
-  if (lines.length <= DETAIL_HEAD + DETAIL_TAIL + 2) return [block(lines)];
-  const middle = lines.slice(DETAIL_HEAD, -DETAIL_TAIL);
+  if (lines.length <= head + DETAIL_TAIL + 2) return [block(lines)];
+  const middle = lines.slice(head, -DETAIL_TAIL);
   const summary = h("summary", { "data-key": `more-details-${index}` }, `${grouped(middle.length)} more lines`);
-  return [block(lines.slice(0, DETAIL_HEAD)), h("details", { class: "more" }, summary, block(middle)), block(lines.slice(-DETAIL_TAIL))];
+  return [block(lines.slice(0, head)), h("details", { class: "more" }, summary, block(middle)), block(lines.slice(-DETAIL_TAIL))];
 }
 
 /** @param {Cause["operations"]} operations */

@@ -3,7 +3,7 @@
 //! - A request got no response, a late one, or an error that the run did not have before its first
 //!   fault. It weighs more if a fault was active on its client or server, and most if it ended a
 //!   series: the client had sent such requests repeatedly, and never sent another.
-//! - If the best of these lost its response, the client's retry is named too.
+//! - It also weighs more if the server received it, and then its retry, which is named too.
 //! - The last request of the node on which the violation shows is always named. So is an earlier
 //!   one that it apparently repeats across a fault, or one about the same key or value that a
 //!   server acknowledged before it lost its memory.
@@ -44,6 +44,9 @@ const MAX_WORDS: usize = 8;
 
 /// Libraries probe for features with these on each connection, and the start-up's are not traced.
 const GREETINGS: [&str; 2] = ["CLIENT", "HELLO"];
+
+/// Repeating these is harmless.
+const READS: [&str; 5] = ["GET", "HEAD", "SELECT", "PING", "DNS"];
 
 const LATE_RESPONSE: &str = "late response";
 
@@ -117,7 +120,12 @@ pub(crate) fn find<'a>(recording: &'a Recording, traffic: &'a Traffic, shown: Pl
     let mut last = search.last_requests();
     let related = last.first().filter(|_| last.len() > 1).map(|first| first.exchange);
     let mut suspects = search.abnormal(related);
-    let retry = suspects.first().and_then(|best| search.retry(best));
+    let retry = suspects.first().and_then(|best| search.retry(best.index)).map(|index| {
+        let exchange = &traffic.exchanges[index];
+        let server = search.kind(exchange).1;
+        let why = format!("{} It repeats the request above, so {server} received it twice.", search.fate(exchange));
+        Suspect { index, exchange, title: "retry", why }
+    });
     // After a request that ran twice, an earlier one about the same thing is the best evidence.
     let is_related_first = related.is_some() && retry.is_none();
     if let Some(retry) = retry {
@@ -207,17 +215,18 @@ impl<'a> Search<'a> {
         later.iter().any(|other| other.client.node == ends.client.node && other.server.node == ends.server.node)
     }
 
-    /// The next similar request after a lost response, if it is the same and reached the server.
-    fn retry(&self, first: &Suspect<'a>) -> Option<Suspect<'a>> {
-        let text = |exchange: &'a Exchange| exchange.request.as_ref().map(|request| &request.text);
-        let kind @ (_, server, _) = self.kind(first.exchange);
-        let &(index, exchange) =
-            self.requests.iter().find(|(other, it)| *other > first.index && self.kind(it) == kind)?;
-        let is_retry = self.outcome(first.exchange) == Outcome::ResponseLost
-            && text(exchange) == text(first.exchange)
-            && exchange.request.as_ref()?.delivered.is_some();
-        let why = format!("{} It repeats the request above, so {server} received it twice.", self.fate(exchange));
-        is_retry.then_some(Suspect { index, exchange, title: "retry", why })
+    /// The retry of a write without a response, if the server has received both.
+    fn retry(&self, index: usize) -> Option<usize> {
+        let first = &self.traffic.exchanges[index];
+        let (kind, delivered) =
+            (self.kind(first), |it: &'a Exchange| it.request.as_ref().filter(|it| it.delivered.is_some()));
+        let is_long_poll = self.habits[&kind].median().is_some_and(|usual| usual >= LATE.0);
+        if is_long_poll || READS.contains(&first.verb()) || !self.outcome(first).is_unanswered() {
+            return None;
+        }
+        let later = &self.requests[self.requests.partition_point(|(other, _)| *other <= index)..];
+        let &(next, exchange) = later.iter().find(|(_, it)| self.kind(it) == kind)?;
+        (first.verb() != CONNECT && delivered(first)?.text == delivered(exchange)?.text).then_some(next)
     }
 
     /// Rates a request. Returns `None` if it is normal, or was over before the first fault.
@@ -238,7 +247,8 @@ impl<'a> Search<'a> {
         let explains = |first: &'a Exchange| {
             self.kind(first).0 == self.kind(exchange).0 && first.start().event < exchange.start().event
         };
-        let score = weight + fault + 35 * u32::from(ends_series) + 25 * u32::from(related.is_some_and(explains));
+        let is_telling = ends_series || self.retry(index).is_some();
+        let score = weight + fault + 35 * u32::from(is_telling) + 25 * u32::from(related.is_some_and(explains));
         Some(Candidate { score, delay, index, title, ends_series })
     }
 

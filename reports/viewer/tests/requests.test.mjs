@@ -78,7 +78,7 @@ test("a connection filters the requests and the events, but not the faults", asy
 test("the first screen names the suspect request, and collapses the middle of each long detail", async () => {
   const page = await browser.open(url);
   assert.deepEqual(await page.locator(".suspects li > *").allTextContents(), ["no response n1 → n3 at 5ms", SUSPECT.text, SUSPECT.why]);
-  assert.deepEqual(await page.locator(".detail:visible").allTextContents(), [[0, 6], [12, 15], [15, 20]].map((range) => STORY.slice(...range).join("\n")));
+  assert.deepEqual(await page.locator(".detail:visible").allTextContents(), [[0, 4], [12, 15], [15, 20]].map((range) => STORY.slice(...range).join("\n")));
   assert.match(await page.textContent(".brief") ?? "", /Necessary faults.*pause n3/);
   await click(page, '[data-key="more-details-0"]');
   assert.equal((await page.locator(".detail:visible").allTextContents()).join("\n"), STORY.join("\n"));

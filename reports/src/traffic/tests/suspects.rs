@@ -97,6 +97,18 @@ fn a_retry_follows_its_lost_response() {
 }
 
 #[test]
+fn a_retry_after_a_crash_is_suspect_unless_it_reads() {
+    let titles = |request: &str| {
+        let mut script = Script::connected();
+        script.client(command(request)).fault("crash").connect(40_001);
+        script.client(command(request)).server(":20\r\n").client(command("TTL b")).server("_\r\n").fail("api");
+        explained(&script).summary.requests.into_iter().map(|it| it.title).collect::<Vec<_>>()
+    };
+    assert_eq!(titles("INCRBY a 10"), ["no response", "retry", "last request"]);
+    assert_eq!(titles("GET a"), ["no response", "last request"]);
+}
+
+#[test]
 fn a_client_that_reconnects_has_not_given_up() {
     let gives_up = |reconnects: bool| {
         let mut script = Script::midway();
