@@ -25,7 +25,7 @@ pub(in crate::programs) fn of(violation: &Violation) -> Option<String> {
         ("invariant", name) if name == READY_AFTER_HEAL.0 => summary.split(" (").next().map(template),
         ("command", _) => {
             let message = message::of_test(&final_output(violation)).map(|message| template(&message));
-            // A message that has only values, such as `40 !== 30`, follows the colon of the summary.
+            // The summary ends with the message, which may have only values, as in `40 !== 30`.
             let ending = summary.split(": ").next().map(str::to_owned);
             message.filter(|message| !message.is_empty()).or(ending)
         }
