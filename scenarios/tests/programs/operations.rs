@@ -177,6 +177,8 @@ fn a_wrong_template_is_an_error_with_its_line() {
     shows(&project.run(&wrong("absent = 200"), 3), &["line 12: `read` returned [] instead of 1000001 and 1000002"]);
     let transcript = project.expect(&["inspect", "--operations", "s.toml"], 3);
     shows(&transcript, &["request  POST /1000001 HTTP/1.1", "\"all\": [1000001,1000002]}", "failed: s.toml, line 12"]);
+    // The other jobs have begun their runs by then.
+    shows(&project.expect(&["hunt", "s.toml", "--runs=8", "--jobs=4"], 3), &["no verdict in 1 run"]);
     let right = file(&project.0, "s.toml", &set("plain", "", ""));
     shows(&project.expect(&["inspect", "--operations", &right], 0), &["result   [1000001,1000002]"]);
     // The other operations would pass without it.

@@ -248,7 +248,8 @@ impl<'a> Hunt<'a> {
                 halt.store(budget.is_spent() || self.is_hopeless() || self.audit.has_failed(), Ordering::Relaxed);
                 // The remaining runs were prepared without a failure that has just become known.
                 let is_current = known == self.known_failures(one.lane, one.place);
-                if is_current { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+                // How many later runs have already begun depends on timing, so none of them counts.
+                if is_current && !self.is_hopeless() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
             },
         );
         taken
