@@ -113,16 +113,6 @@ fn the_variable_compose_file_selects_the_application() {
 }
 
 #[test]
-fn the_cases_in_the_output_directory_are_no_inputs() {
-    let project = application("own-output", &[]);
-    let line = "run . --profile tools --duration 3s --seeds 0..1 --out results";
-    expect(&project, line, 1);
-    assert!(saved_case(&project.0.join("results")).is_some());
-    let again = expect(&project, &format!("{line} --format json"), 1);
-    assert_eq!(again.matches("\"protocol\"").count(), 1, "{again}");
-}
-
-#[test]
 fn a_volume_has_the_name_in_the_legacy_form_of_external() {
     let more = "services: {db: {volumes: ['v:/v']}}\nvolumes: {v: {external: {name: legacy}}}";
     let project = application("legacy-volume", &[("compose.override.yaml", more)]);

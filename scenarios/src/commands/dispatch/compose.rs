@@ -1,9 +1,9 @@
 //! Finds the Compose file of a directory, and joins the Compose options to a command's inputs.
 
 use std::path::{Path, PathBuf};
-use std::{env, slice};
+use std::slice;
 
-use super::{Cli, Command, outputs};
+use super::{Cli, Command};
 use crate::input::selection::{ComposeOptions, Selection};
 use crate::output::own_files::{HUNT_LEDGER, HUNT_LOCK};
 use crate::output::shell::quoted;
@@ -18,9 +18,7 @@ use crate::scenario::tables::Tables;
 /// If the options apply to no input, or `--build` fails.
 pub(super) fn select(cli: &mut Cli, tables: &Tables) -> Result<(), String> {
     let takes_cases = !matches!(cli.command, Command::Hunt(_) | Command::Shrink(_));
-    let out = outputs::directory(&cli.command).and_then(|out| out.canonicalize().ok());
-    let out = out.filter(|out| !env::current_dir().is_ok_and(|current| current.starts_with(out)));
-    let selector = Selector { tables, takes_cases, out, quiet: cli.look.quiet };
+    let selector = Selector { tables, takes_cases, quiet: cli.look.quiet };
     match &mut cli.command {
         // With `--bin`, the arguments belong to that program.
         #[cfg(feature = "programs")]
@@ -52,8 +50,6 @@ struct Selector<'a> {
     tables: &'a Tables,
     /// Whether a directory's regression cases accompany its Compose file.
     takes_cases: bool,
-    /// The output directory, if it exists and does not contain the working directory.
-    out: Option<PathBuf>,
     quiet: bool,
 }
 
@@ -62,15 +58,14 @@ fn text(path: &Path) -> String {
     files::read_text(path).unwrap_or_default()
 }
 
-impl Selector<'_> {
-    fn is_output(&self, file: &Path) -> bool {
-        file.ancestors().skip(1).any(|directory| {
-            directory.ends_with("shaketable-out")
-                || [HUNT_LEDGER, HUNT_LOCK].iter().any(|name| directory.join(name).exists())
-                || self.out.as_ref().is_some_and(|out| directory.canonicalize().is_ok_and(|real| real == *out))
-        })
-    }
+fn is_output(file: &Path) -> bool {
+    file.ancestors().skip(1).any(|directory| {
+        directory.ends_with("shaketable-out")
+            || [HUNT_LEDGER, HUNT_LOCK].iter().any(|name| directory.join(name).exists())
+    })
+}
 
+impl Selector<'_> {
     fn note(&self, text: &str) {
         if !self.quiet {
             tell(&format!("note: {text}\n"));
@@ -100,7 +95,7 @@ impl Selector<'_> {
                 continue;
             }
             let scenarios = self.scenarios_in(&path);
-            let kept = || scenarios.iter().filter(|file| !self.is_output(file));
+            let kept = || scenarios.iter().filter(|file| !is_output(file));
             match application {
                 Some(_) if !kept().any(|file| is_scenario(&text(file))) => {
                     inputs.extend(kept().filter(|file| self.takes_cases && is_saved_case(&text(file))).cloned());
