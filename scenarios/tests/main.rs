@@ -26,6 +26,8 @@ mod recorded;
 mod regress;
 mod reports;
 mod saved;
+#[path = "../../sim/tests/scale.rs"]
+mod scale;
 mod scenarios;
 mod seeing;
 mod selection;

@@ -7,6 +7,7 @@ mod linearizability;
 mod own_protocol;
 mod physics;
 mod replicated_log;
+mod scale;
 mod tasks;
 mod transactions;
 mod world;
