@@ -41,8 +41,8 @@ programs: ## A few seeds of the examples with real servers. Needs etcd, Redis, N
 
 snapshots: ## Digests and CPU time of the examples, with and without snapshots.
 	cargo build --release -p shaketable
-	.ci/snapshots 50
-	.ci/snapshots --branches
+	.ci/bench/snapshots.py 50
+	.ci/bench/snapshots.py --branches
 
 harnesses: ## The examples with containers, tests and assertions, with all their seeds.
 	cargo build --release -p shaketable
@@ -66,7 +66,7 @@ verdicts: ## 20,000 fresh scenarios for the correct protocols, every planted bug
 	SHAKETABLE_TESTED=$(CURDIR)/target/release/shaketable VERDICT_SCENARIOS=$(or $(COUNT),20000) VERDICT_PROGRAMS=$(or $(COUNT),3000) VERDICT_SEED=$(or $(SEED),$$(date +%s)) cargo test --workspace --test integration generated::$(ONLY) -- --nocapture
 
 build-times: ## CPU time of three first builds, beside the last release.
-	.ci/build-times 4a6fc866
+	.ci/bench/build_times.py 4a6fc866
 
 rebuilds: ## Regression cases of ten bugs in programs, after changes of timing and after their fixes. `SEED=1000` hunts other cases.
 	REBUILD_BUGS="$(or $(ONLY),all)" REBUILD_SEED=$(or $(SEED),0) cargo test -p shaketable --test integration rebuilds::matrix -- --nocapture
@@ -80,23 +80,23 @@ bench: ## Every benchmark beside its reference, in one call, and the ratios at i
 
 growth: ## CPU time and memory at 1, 10 and 100 times the duration. `make growth ONLY="raft zab/lists"` measures some rows.
 	cargo build --release -p shaketable
-	.ci/growth.py $(ONLY)
+	.ci/bench/growth.py $(ONLY)
 
 detection: ## CPU time that a hunt needs for each planted bug, from a minimal scenario. `make detection ONLY=^zab` selects bugs.
 	cargo build --release -p shaketable
-	.ci/detection/benchmark.py --only '$(ONLY)'
+	.ci/bench/detection.py --only '$(ONLY)'
 
 defects: ## CPU time that a hunt needs for published defects of real servers. `make defects ONLY=etcd FOR=120` measures a part.
 	cargo build --release -p shaketable
-	.ci/defects/benchmark.py --only '$(or $(ONLY),^(?!raft ))' --for $(or $(FOR),1800) $(if $(SET),--set $(SET))
+	.ci/bench/defects.py --only '$(or $(ONLY),^(?!raft ))' --for $(or $(FOR),1800) $(if $(SET),--set $(SET))
 
 planted: ## The same for defects planted in a small replicated server. `make planted SET=tuning FOR=20` measures a part.
 	cargo build --release -p shaketable
-	.ci/defects/benchmark.py --only '^raft $(ONLY)' --for $(or $(FOR),60) $(if $(SET),--set $(SET))
+	.ci/bench/defects.py --only '^raft $(ONLY)' --for $(or $(FOR),60) $(if $(SET),--set $(SET))
 
 maze: ## How many successive rare events a hunt can chain in 600 runs.
 	cargo build --release -p shaketable
-	.ci/defects/maze.py
+	.ci/bench/maze.py
 
 clock-steps: ## 200 runs each of four correct servers with clock steps. Needs etcd, Redis, PostgreSQL and NATS 2.10 on PATH.
 	cargo build --release -p shaketable
@@ -104,11 +104,11 @@ clock-steps: ## 200 runs each of four correct servers with clock steps. Needs et
 
 mechanisms: ## What the hunt would find without each mechanism of its generator.
 	cargo build --release -p shaketable
-	.ci/detection/mechanisms.py --only '$(ONLY)'
+	.ci/bench/mechanisms.py --only '$(ONLY)'
 
 clean-hunts: ## Ten CPU minutes of the default hunt for each correct protocol. `make clean-hunts ONLY="raft zab"` selects protocols.
 	cargo build --release -p shaketable
-	.ci/detection/correct.py $(ONLY)
+	.ci/bench/clean_hunts.py $(ONLY)
 
 peers: ## Shaketable beside published simulators and implementations of consensus, in one run.
 	cd protocols/benches/peers && cargo run --release

@@ -12,8 +12,9 @@ import sys
 from functools import partial
 from pathlib import Path
 
+from common import Error, run_script
 from hunts import Finding, Hunt, Options, Result
-from manifest import BINARY, SEED_DISTANCE, STORE, Defect, Error, Selection, System, catalog, select
+from manifest import SEED_DISTANCE, STORE, Defect, Selection, System, catalog, select
 
 Hunts = dict[tuple[str, str, str], Hunt]
 """The hunts from one first seed, by system, version and scenario."""
@@ -161,7 +162,6 @@ def print_hunts(seed: int, hunts: Hunts) -> None:
 
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", type=Path, default=BINARY)
     parser.add_argument("--store", type=Path, default=STORE, help="the directory for packages and results")
     parser.add_argument("--for", dest="budget", type=float, default=1800, help="CPU seconds for each hunt")
     seeds = [0, SEED_DISTANCE, 2 * SEED_DISTANCE]
@@ -182,10 +182,7 @@ def main() -> int:
     args = parse_arguments()
     sets = select(catalog(), args.only, args.set)
     selection = [entry for members in sets.values() for entry in members]
-    seeds = {
-        seed: plan_hunts(selection, Options(args.binary.resolve(), args.store.resolve(), args.strategy, seed))
-        for seed in args.seeds
-    }
+    seeds = {seed: plan_hunts(selection, Options(args.store.resolve(), args.strategy, seed)) for seed in args.seeds}
     chosen = [hunts[key] for hunts in seeds.values() for key in hunt_keys(selection, args.controls)]
     chosen = [hunt for hunt in chosen if re.search(args.hunts, hunt.name)]
     if not chosen:
@@ -210,9 +207,4 @@ def main() -> int:
 if __name__ == "__main__":
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.default_int_handler)
-    try:
-        sys.exit(main())
-    except (Error, OSError, re.error) as error:
-        sys.exit(f"error: {error}")
-    except KeyboardInterrupt:
-        sys.exit("interrupted; repeat the command to resume")
+    run_script(main, "interrupted; repeat the command to resume")

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S python3 -B
 """Compiles a sample of cargo-mutants' mutants of the protocols into one program.
 
 It rewrites the checkout in the current directory, so run it in a copy. The environment variable

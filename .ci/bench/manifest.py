@@ -7,18 +7,14 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
-ROOT = Path(__file__).resolve().parents[2]
+from common import ROOT, Error
+
 SYSTEMS = ROOT / "docs/examples/programs/benchmark"
 STORE = ROOT / "target/defects"
-BINARY = ROOT / "target/release/shaketable"
 SEED_DISTANCE = 1_000_000
 """The distance between default first seeds. A hunt uses consecutive seeds, so nearby ones would share runs."""
 CORRECT = "correct"
 """The version into which defects are planted."""
-
-
-class Error(Exception):
-    """A problem that is reported without a stack trace."""
 
 
 @dataclass(frozen=True)

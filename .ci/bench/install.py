@@ -9,27 +9,16 @@ import hashlib
 import os
 import re
 import shutil
-import subprocess
-import sys
 import tempfile
 from functools import cache
 from pathlib import Path
 
-from manifest import STORE, SYSTEMS, Error, System, Version, load
+from common import Error, run, run_script
+from manifest import STORE, SYSTEMS, System, Version, load
 
 KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
 PYTHON = "/usr/bin/python3"
 """The interpreter that the scenarios use."""
-
-
-def run(*command: str | Path, cwd: Path | None = None, env: dict[str, str] | None = None) -> str:
-    try:
-        result = subprocess.run(command, cwd=cwd, env=env, capture_output=True, text=True, check=False)
-    except OSError as error:
-        raise Error(f"cannot run {command[0]}: {error}") from error
-    if result.returncode != 0:
-        raise Error(f"`{' '.join(map(str, command))}` failed: {(result.stderr or result.stdout).strip()}")
-    return result.stdout
 
 
 def mirror(label: str) -> str:
@@ -180,7 +169,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    try:
-        main()
-    except Error as error:
-        sys.exit(f"error: {error}")
+    run_script(main)

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S python3 -B
 """Measure how the CPU time and the peak memory of a run grow with its duration.
 
 Runs every protocol with every workload that it supports, with faults, and prints a Markdown table.
@@ -9,15 +9,14 @@ does not pass. See docs/results/growth.md.
 import argparse
 import itertools
 import json
-import os
 import statistics
-import subprocess
 import sys
 import tempfile
 from dataclasses import dataclass
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parent.parent
+from common import USAGE_ERROR, binary, run, run_script
+from timing import Measurement, measure
 
 # Each multiple of the base duration, with the number of runs whose CPU times are averaged.
 REPEATS = {1: 3, 10: 2, 100: 1}
@@ -56,7 +55,7 @@ class RunFailedError(Exception):
 
 @dataclass(frozen=True)
 class Cost:
-    """The resources that one run has used."""
+    """The resources of one run, over its repetitions."""
 
     seconds: float
     megabytes: float
@@ -83,33 +82,29 @@ def scenario(protocol: str, workload: str, duration: int, crashes: int | None) -
     return text
 
 
-def measure(binary: Path, text: str, workload: str) -> Cost:
+def run_once(text: str, workload: str) -> Measurement:
     """Run a scenario in a new process."""
     with tempfile.TemporaryDirectory() as directory:
-        file, log = Path(directory, "scenario.toml"), Path(directory, "log")
+        file = Path(directory, "scenario.toml")
         file.write_text(text)
-        with log.open("w") as output:
-            command = [str(binary), "run", str(file), "--jobs=1", "--quiet", f"--out={directory}"]
-            process = subprocess.Popen(command, stdout=output, stderr=output)
-            _, status, usage = os.wait4(process.pid, 0)
-            process.returncode = os.waitstatus_to_exitcode(status)
-        if process.returncode == 2 and f"workload `{workload}`" in log.read_text():
-            raise UnsupportedWorkloadError
-        if process.returncode != 0:
-            raise RunFailedError(f"exit code {process.returncode} for\n{text}\n{log.read_text()}")
-    unit = 1 if sys.platform == "darwin" else 1024
-    return Cost(usage.ru_utime + usage.ru_stime, usage.ru_maxrss * unit / 1e6)
+        result = measure([binary(), "run", file, "--jobs=1", "--quiet", f"--out={directory}"])
+    log = result.stdout + result.stderr
+    if result.code == USAGE_ERROR and f"workload `{workload}`" in log:
+        raise UnsupportedWorkloadError
+    if result.code != 0:
+        raise RunFailedError(f"exit code {result.code} for\n{text}\n{log}")
+    return result
 
 
-def average(binary: Path, text: str, workload: str, repeats: int) -> Cost:
-    costs = [measure(binary, text, workload) for _ in range(repeats)]
-    return Cost(statistics.mean(cost.seconds for cost in costs), max(cost.megabytes for cost in costs))
+def average(text: str, workload: str, repeats: int) -> Cost:
+    results = [run_once(text, workload) for _ in range(repeats)]
+    seconds = statistics.mean(result.cpu_seconds for result in results)
+    return Cost(seconds, max(result.peak_megabytes for result in results))
 
 
-def names(binary: Path, what: str) -> list[str]:
+def names(what: str) -> list[str]:
     """Return the names of all protocols or workloads."""
-    listing = subprocess.run([binary, "list", what, "--format=json"], capture_output=True, check=True)
-    return [item["name"] for item in json.loads(listing.stdout)]
+    return [item["name"] for item in json.loads(run(binary(), "list", what, "--format=json"))]
 
 
 def cells(values: list[float], digits: int) -> tuple[list[str], bool]:
@@ -122,16 +117,12 @@ def cells(values: list[float], digits: int) -> tuple[list[str], bool]:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("only", nargs="*", metavar="PROTOCOL[/WORKLOAD]", help="rows to measure (default: all)")
-    parser.add_argument("--binary", type=Path, default=ROOT / "target/release/shaketable", help="the build to measure")
     parser.add_argument("--base", type=int, default=5, metavar="SECONDS", help="the shortest duration (default: 5)")
     parser.add_argument("--crashes", type=int, metavar="N", help="crash N times per run instead of at a constant rate")
     args = parser.parse_args()
-    if not args.binary.is_file():
-        parser.error(f"{args.binary} does not exist; run `cargo build --release -p shaketable`")
     if args.base < 1 or (args.crashes is not None and args.crashes < 1):
         parser.error("--base and --crashes must be at least 1")
-    binary = args.binary.resolve()
-    pairs = list(itertools.product(names(binary, "protocols"), names(binary, "workloads")))
+    pairs = list(itertools.product(names("protocols"), names("workloads")))
     selected = {name: [pair for pair in pairs if name in (pair[0], "/".join(pair))] for name in args.only}
     for name, matches in selected.items():
         if not matches:
@@ -145,7 +136,7 @@ def main() -> int:
     for protocol, workload in itertools.chain(*selected.values()) if selected else pairs:
         try:
             costs = [
-                average(binary, scenario(protocol, workload, args.base * factor, args.crashes), workload, repeats)
+                average(scenario(protocol, workload, args.base * factor, args.crashes), workload, repeats)
                 for factor, repeats in REPEATS.items()
             ]
         except UnsupportedWorkloadError:
@@ -164,4 +155,4 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    run_script(main, error_code=2)

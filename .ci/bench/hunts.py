@@ -3,8 +3,6 @@
 import fcntl
 import hashlib
 import json
-import os
-import signal
 import subprocess
 import sys
 import tempfile
@@ -16,10 +14,11 @@ from dataclasses import asdict, dataclass, field
 from functools import cache
 from pathlib import Path
 
-from install import prepare, run, sources
-from manifest import Error, System
+from common import VIOLATION, Error, binary, hunt_command, run
+from install import prepare, sources
+from manifest import System
+from timing import Process
 
-VIOLATION = 1
 POLL_SECONDS = 0.25
 POLL_SHARE = 0.002
 """The share of a core that polling may use. It visits every thread of the programs."""
@@ -27,7 +26,6 @@ POLL_SHARE = 0.002
 
 @dataclass(frozen=True)
 class Options:
-    binary: Path
     store: Path
     strategy: str | None
     first_seed: int
@@ -60,18 +58,6 @@ class Result:
     error: str = ""
 
 
-def cpu_seconds(pid: int) -> float:
-    """Returns the CPU time of a process and its descendants, including those that have ended."""
-    try:
-        ticks = Path(f"/proc/{pid}/stat").read_text(errors="replace").rsplit(")", 1)[1].split()[11:15]
-        children = [
-            child for path in Path(f"/proc/{pid}/task").glob("*/children") for child in path.read_text().split()
-        ]
-    except OSError:  # It has just ended, and counts towards its parent.
-        return 0
-    return sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK") + sum(cpu_seconds(int(child)) for child in children)
-
-
 def write_atomically(path: Path, text: str) -> None:
     path.with_suffix(".partial").write_text(text)
     path.with_suffix(".partial").replace(path)
@@ -82,14 +68,14 @@ def file_digest(path: Path) -> bytes:
     return hashlib.sha256(path.read_bytes()).digest()
 
 
-def evidence_of(case: Path, binary: Path, directory: Path) -> str:
+def evidence_of(case: Path, directory: Path) -> str:
     """Replays a case of the harness in `directory`, and returns its text, its report and its logs."""
-    replay = subprocess.run([binary, "replay", case], cwd=directory, capture_output=True, text=True)
+    replay = subprocess.run([binary(), "replay", case], cwd=directory, capture_output=True, text=True)
     if replay.returncode != VIOLATION:
         raise Error(f"{case} does not replay: {replay.stderr.strip()}")
     with tempfile.TemporaryDirectory(dir=case.parent) as temporary:
         export = Path(temporary) / "export"
-        run(binary, "inspect", case, "--export", export, cwd=directory)
+        run(binary(), "inspect", case, "--export", export, cwd=directory)
         logs = [path.read_text(errors="replace") for path in sorted(export.glob("*.log"))]
     return "\n".join([case.read_text(), replay.stdout, *logs])
 
@@ -99,7 +85,7 @@ class Hunt:
         self.system, self.version, self.scenario, self.options = system, version, scenario, options
         self.name = f"{system.name} {version} {Path(scenario).stem}"
         inputs = sources(system, version), system.versions[version], system.build, options.strategy, options.first_seed
-        digest = hashlib.sha256(file_digest(options.binary) + repr(inputs).encode()).hexdigest()[:10]
+        digest = hashlib.sha256(file_digest(binary()) + repr(inputs).encode()).hexdigest()[:10]
         self.directory = options.store / "hunts" / f"{self.name.replace(' ', '-')}-{digest}"
         # Programs cannot see a directory with this name, so results do not affect later runs.
         self.out = self.directory / "shaketable-out"
@@ -130,13 +116,12 @@ class Hunt:
 
     def search(self, is_done: Callable[[Result], bool]) -> None:
         command = ["setpriv", "--pdeathsig", "INT"]  # The hunt must not outlive a killed driver.
-        command += [str(self.options.binary), "hunt", self.scenario, "--for", "1000h", "--jobs", "1", "--quiet"]
-        command += ["--format", "json", "--out", "shaketable-out/hunt", "--from", str(self.options.first_seed)]
-        command += ["--strategy", self.options.strategy] if self.options.strategy else []
+        command += hunt_command(self.scenario, "shaketable-out/hunt", self.options.first_seed, self.options.strategy)
+        command += ["--for", "1000h"]
         result, before = self.result, self.result.seconds
         result.error = "the hunt was killed"  # Until its summary has been read.
         with (self.out / "summary.json").open("w") as stdout, (self.out / "stderr").open("w") as stderr:
-            process = subprocess.Popen(command, cwd=self.directory, stdout=stdout, stderr=stderr, process_group=0)
+            process = Process(command, cwd=self.directory, stdout=stdout, stderr=stderr, own_group=True)
 
         # Replays must not delay the polling. `run` repeats a failed one, and reports its error.
         replays = ThreadPoolExecutor(1)
@@ -146,7 +131,7 @@ class Hunt:
             nonlocal pause
             time.sleep(pause)
             began = time.thread_time()
-            result.seconds = max(result.seconds, before + cpu_seconds(process.pid))
+            result.seconds = before + process.cpu_seconds()
             known = len(result.findings)
             self.collect()
             if len(result.findings) > known:
@@ -156,14 +141,14 @@ class Hunt:
 
         try:
             observe()
-            while process.poll() is None and not is_done(result):
+            while process.is_running() and not is_done(result):
                 observe()
         finally:
-            process.send_signal(signal.SIGINT)  # It finishes its run, and saves its state.
-            while process.poll() is None:
+            process.interrupt()  # It finishes its run, and saves its state.
+            while process.is_running():
                 observe()
             self.collect()
-            self.summarize(process.returncode)
+            self.summarize(process.wait())
             self.save()
             replays.shutdown(cancel_futures=True)
 
@@ -211,4 +196,4 @@ class Hunt:
             if not needed or not finding.case or finding.evidence() is not None:
                 continue
             case = Path(finding.case)
-            write_atomically(case.with_suffix(".txt"), evidence_of(case, self.options.binary, self.directory))
+            write_atomically(case.with_suffix(".txt"), evidence_of(case, self.directory))

@@ -9,7 +9,6 @@ import itertools
 import json
 import signal
 import subprocess
-import sys
 import tempfile
 import time
 from collections.abc import Callable
@@ -17,8 +16,8 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-from install import run
-from manifest import BINARY, SEED_DISTANCE, STORE, SYSTEMS, Error
+from common import Error, hunt_command, run, run_script
+from manifest import SEED_DISTANCE, STORE, SYSTEMS
 
 MAZE = SYSTEMS / "maze"
 GATES = ["restart", "request", "durable", "entropy"]
@@ -65,8 +64,7 @@ def hunt(args: argparse.Namespace, directory: Path, gate: str, signal_kind: str,
     """Hunts until the first saved case, and returns the number of runs if there is one."""
     (directory / "scenario.toml").write_text(scenario(gate, signal_kind, stage))
     out = Path(tempfile.mkdtemp(dir=directory / "shaketable-out"))
-    command = [str(args.binary.resolve()), "hunt", "scenario.toml", "--runs", str(args.runs), "--from", str(seed)]
-    command += ["--jobs", "1", "--quiet", "--format", "json", "--out", str(out / "hunt"), *args.options]
+    command = [*hunt_command("scenario.toml", out / "hunt", seed), "--runs", str(args.runs), *args.options]
     with (out / "summary.json").open("w") as stdout, (out / "stderr").open("w") as stderr:
         process = subprocess.Popen(command, cwd=directory, stdout=stdout, stderr=stderr)
     try:
@@ -95,7 +93,6 @@ def print_table(args: argparse.Namespace, directory: Path) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", type=Path, default=BINARY)
     parser.add_argument("--gates", nargs="+", choices=GATES, default=GATES)
     parser.add_argument("--signals", nargs="+", choices=SIGNALS, default=SIGNALS)
     seeds = [0, SEED_DISTANCE, 2 * SEED_DISTANCE]
@@ -115,9 +112,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    try:
-        main()
-    except (Error, OSError) as error:
-        sys.exit(f"error: {error}")
-    except KeyboardInterrupt:
-        sys.exit("interrupted")
+    run_script(main)

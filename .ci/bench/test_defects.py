@@ -1,14 +1,17 @@
 """Tests attribution, controls and manifests. Run with `python3 -m unittest` in this directory."""
 
+import os
 import tempfile
 import unittest
 from dataclasses import replace
 from pathlib import Path
+from unittest.mock import patch
 
-from benchmark import attribute, control_cell, time_to_find
+from common import Error
+from defects import attribute, control_cell, time_to_find
 from hunts import Finding, Hunt, Options, Result
 from install import matches_pin, sources
-from manifest import SYSTEMS, Defect, Error, System, Version, load
+from manifest import SYSTEMS, Defect, System, Version, load
 
 LOST = Defect("lost", "", "", "1", ["assertion/durable"], control="2")
 CLEAN = Result(seconds=10, runs=5, passed=5)
@@ -17,6 +20,7 @@ FOUND = replace(CLEAN, findings=[Finding("assertion/durable", 7, "")])
 
 class Benchmark(unittest.TestCase):
     def setUp(self) -> None:
+        self.enterContext(patch.dict(os.environ, SHAKETABLE_TESTED=os.path.abspath(__file__)))
         self.store = Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.system = System(self.store / "system", {"1": Version("bookworm", [])}, [LOST], "")
         self.system.directory.mkdir()
@@ -53,14 +57,15 @@ class Benchmark(unittest.TestCase):
             self.assertEqual(control_cell(defect, result, 60), cell)
 
     def test_results_are_resumed_only_with_the_same_inputs(self) -> None:
-        options = Options(Path(__file__), self.store, None, 0)
+        options = Options(self.store, None, 0)
         hunt = Hunt(self.system, "1", LOST.scenario, options)
         hunt.out.mkdir(parents=True)
         hunt.result = FOUND
         hunt.save()
         self.assertEqual(Hunt(self.system, "1", LOST.scenario, options).result, FOUND)
-        for other in replace(options, strategy="swarm"), replace(options, binary=hunt.out / "result.json"):
-            self.assertEqual(Hunt(self.system, "1", LOST.scenario, other).result, Result())
+        self.assertEqual(Hunt(self.system, "1", LOST.scenario, replace(options, strategy="swarm")).result, Result())
+        with patch.dict(os.environ, SHAKETABLE_TESTED=str(hunt.out / "result.json")):
+            self.assertEqual(Hunt(self.system, "1", LOST.scenario, options).result, Result())
         (self.system.directory / "workload.py").touch()
         self.assertEqual(Hunt(self.system, "1", LOST.scenario, options).result, Result())
 

@@ -5,25 +5,21 @@ The exit code is 1 if a witness does not expose its defect, or if the control do
 """
 
 import argparse
-import re
 import subprocess
-import sys
 import tomllib
 from dataclasses import dataclass
 from pathlib import Path
 
-from hunts import VIOLATION, evidence_of
+from common import USAGE_ERROR, VIOLATION, Error, binary, run_script
+from hunts import evidence_of
 from install import prepare
-from manifest import BINARY, STORE, Defect, Error, System, Witness, catalog, full_name, select
-
-USAGE_ERROR = 2
+from manifest import STORE, Defect, System, Witness, catalog, full_name, select
 
 
 @dataclass(frozen=True)
 class Trial:
     """A copy of a harness whose scenario states the faults of a plan."""
 
-    binary: Path
     directory: Path
 
     def create(self, system: System, version: str, scenario: str, plan: str, store: Path) -> None:
@@ -33,7 +29,7 @@ class Trial:
         (self.directory / "aimed.toml").write_text(f"{text}\n{faults}")
 
     def run(self, seed: int) -> int:
-        command = [str(self.binary), "run", "aimed.toml", "--seeds", f"{seed}..{seed + 1}", "--jobs", "1"]
+        command = [str(binary()), "run", "aimed.toml", "--seeds", f"{seed}..{seed + 1}", "--jobs", "1"]
         command += ["--out", f"shaketable-out/{seed}"]
         result = subprocess.run(command, cwd=self.directory, capture_output=True, text=True)
         if result.returncode == USAGE_ERROR:
@@ -45,7 +41,7 @@ class Trial:
             return False
         for case in self.directory.glob(f"shaketable-out/{seed}/*.toml"):
             signature = tomllib.loads(case.read_text())["recorded"]["signature"]
-            evidence = evidence_of(case, self.binary, self.directory) if defect.evidence else None
+            evidence = evidence_of(case, self.directory) if defect.evidence else None
             if defect.explains(signature, evidence):
                 return True
         return False
@@ -56,7 +52,7 @@ def verify(system: System, defect: Defect, witness: Witness, args: argparse.Name
     store = args.store.resolve()
 
     def trial(version: str) -> Trial:
-        created = Trial(args.binary.resolve(), store / "witnesses" / f"{system.name}-{version}-{witness.plan}")
+        created = Trial(store / "witnesses" / f"{system.name}-{version}-{witness.plan}")
         created.create(system, version, defect.scenario, witness.plan, store)
         return created
 
@@ -74,7 +70,6 @@ def verify(system: System, defect: Defect, witness: Witness, args: argparse.Name
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", type=Path, default=BINARY)
     parser.add_argument("--store", type=Path, default=STORE, help="the directory for packages and results")
     parser.add_argument("--only", default="", help="a regular expression that selects defects")
     parser.add_argument("--set", choices=["tuning", "held-out"], help="select the defects of one set")
@@ -93,7 +88,4 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    try:
-        sys.exit(main())
-    except (Error, OSError, re.error) as error:
-        sys.exit(f"error: {error}")
+    run_script(main)

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S python3 -B
 """Hunts each correct protocol from a minimal scenario for a CPU budget, and prints a Markdown table.
 
 Exits with 1 unless every hunt ends clean. The hunts' folders keep the cases of any failures.
@@ -8,14 +8,14 @@ import argparse
 import json
 import os
 import shutil
-import signal
 import subprocess
-import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from benchmark import ROOT, cpu_seconds, planted_bugs
+from common import ROOT, hunt_command, run_script
+from detection import planted_bugs
+from timing import Process
 
 # Seconds that a hunt gets to finish its current run.
 GRACE = 120
@@ -27,24 +27,18 @@ def hunt(protocol: str, args: argparse.Namespace) -> tuple[str, bool]:
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
     (folder / "minimal.toml").write_text(f'protocol = "{protocol}"\n')
-    command = [args.binary, "hunt", "minimal.toml", "--for", "100h", "--jobs", "1", "--out", "found", "--quiet"]
-    command += ["--from", str(args.first_seed), "--format", "json"]
+    command = [*hunt_command("minimal.toml", "found", args.first_seed), "--for", "100h"]
     seconds = 0.0
     with (
         (folder / "report.json").open("w") as output,
-        subprocess.Popen(command, cwd=folder, stdout=output, stderr=subprocess.DEVNULL, process_group=0) as process,
+        Process(command, cwd=folder, stdout=output, stderr=subprocess.DEVNULL, own_group=True) as process,
     ):
-        try:
-            while process.poll() is None and seconds < args.budget and not any(folder.glob("found/*.toml")):
-                time.sleep(0.5)
-                seconds = max(seconds, cpu_seconds(process.pid))
-            process.send_signal(signal.SIGINT)
-            process.wait(GRACE)
-        except subprocess.TimeoutExpired:
+        while process.is_running() and seconds < args.budget and not any(folder.glob("found/*.toml")):
+            time.sleep(0.5)
+            seconds = process.cpu_seconds()
+        process.interrupt()
+        if not process.ends_within(GRACE):
             return f"| `{protocol}` | {seconds:.0f} | | | a run did not end |", False
-        finally:
-            if process.poll() is None:
-                os.killpg(process.pid, signal.SIGKILL)
     report = json.loads((folder / "report.json").read_text())
     scenario = report["scenarios"][0]
     problems = [f"`{finding['signature']}`" for finding in report["found"]]
@@ -59,13 +53,12 @@ def hunt(protocol: str, args: argparse.Namespace) -> tuple[str, bool]:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("protocols", nargs="*", help="the protocols to hunt (default: all)")
-    parser.add_argument("--binary", type=os.path.abspath, default=str(ROOT / "target/release/shaketable"))
     parser.add_argument("--for", dest="budget", type=float, default=600, help="CPU seconds for each protocol")
     parser.add_argument("--from", dest="first_seed", type=int, default=0, help="the first seed of each hunt")
     parser.add_argument("--out", type=Path, default=ROOT / "target/detection", help="the parent of the hunts' folders")
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
     args = parser.parse_args()
-    known = list(dict.fromkeys(bug.name.split("/")[0] for bug in planted_bugs(args.binary)))
+    known = list(dict.fromkeys(bug.name.split("/")[0] for bug in planted_bugs()))
     for unknown in set(args.protocols) - set(known):
         parser.error(f"unknown protocol `{unknown}`")
     print("| protocol | CPU seconds | runs | beyond the fault model | result |\n|---|--:|--:|--:|---|", flush=True)
@@ -78,4 +71,4 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    run_script(main)

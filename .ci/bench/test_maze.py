@@ -3,7 +3,7 @@
 import json
 import unittest
 
-from manifest import Error
+from common import Error
 from maze import SIGNATURE, Depth, deepest, read_summary, scenario
 
 

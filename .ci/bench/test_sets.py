@@ -1,16 +1,19 @@
 """Tests planted defects, the held-out set, and measurements from several first seeds."""
 
 import io
+import os
 import tempfile
 import unittest
 from contextlib import redirect_stdout
 from dataclasses import replace
 from pathlib import Path
+from unittest.mock import patch
 
-from benchmark import hunt_keys, is_done, measure, plan_hunts, print_set
+from common import Error
+from defects import hunt_keys, is_done, measure, plan_hunts, print_set
 from hunts import Finding, Options, Result
 from install import prepare, sources
-from manifest import CORRECT, Error, catalog, full_name, load, select, split
+from manifest import CORRECT, catalog, full_name, load, select, split
 
 MANIFEST = """
 build = "cp code built"
@@ -26,6 +29,7 @@ FOUND = replace(CLEAN, findings=[Finding("liveness/service", 7, "")])
 
 class Planted(unittest.TestCase):
     def setUp(self) -> None:
+        self.enterContext(patch.dict(os.environ, SHAKETABLE_TESTED=os.path.abspath(__file__)))
         self.store = Path(self.enterContext(tempfile.TemporaryDirectory()))
         directory = self.store / "system"
         directory.mkdir()
@@ -33,7 +37,7 @@ class Planted(unittest.TestCase):
             (directory / name).write_text(text)
         self.system = load(directory)
         self.selection = [(self.system, defect) for defect in self.system.defects]
-        options = {seed: Options(Path(__file__), self.store, None, seed) for seed in (0, 1)}
+        options = {seed: Options(self.store, None, seed) for seed in (0, 1)}
         self.seeds = {seed: plan_hunts(self.selection, options[seed]) for seed in options}
 
     def record(self, seed: int, version: str, result: Result) -> None:

@@ -1,9 +1,9 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S python3 -B
 """Estimates what the hunt would find with each mechanism of the `auto` strategy disabled.
 
 Each seed selects its mechanisms at random, so the runs of a hunt that lack one mechanism form a hunt
 without it. One long hunt per planted bug therefore measures all mechanisms, and counts every failure
-instead of only the first. Mechanisms that every run uses need `benchmark.py --without`.
+instead of only the first. Mechanisms that every run uses need `detection.py --without`.
 """
 
 import argparse
@@ -12,7 +12,6 @@ import math
 import os
 import re
 import statistics
-import subprocess
 import sys
 import tempfile
 from collections import Counter
@@ -20,7 +19,9 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from benchmark import ROOT, planted_bugs
+from common import Error, hunt_command, run_script
+from detection import planted_bugs
+from timing import measure
 
 # A hunt ends once it has this many failures without each mechanism.
 ENOUGH = 4
@@ -67,13 +68,12 @@ def hunt(bug: str, args: argparse.Namespace) -> Sample:
     with tempfile.TemporaryDirectory() as folder:
         Path(folder, "minimal.toml").write_text(f'protocol = "{bug}"\n')
         while True:
-            command = [args.binary, "hunt", "minimal.toml", "--runs", str(runs), "--from", str(args.first_seed)]
-            command += ["--jobs", "1", "--out", "found", "--quiet", "--format", "json"]
-            with subprocess.Popen(command, cwd=folder, stdout=subprocess.PIPE) as process:
-                assert process.stdout is not None
-                report = json.load(process.stdout)
-                usage = os.wait4(process.pid, 0)[2]
-            sample.seconds += usage.ru_utime + usage.ru_stime
+            command = [*hunt_command("minimal.toml", "found", args.first_seed), "--runs", str(runs)]
+            result = measure(command, cwd=Path(folder))
+            if not result.stdout:
+                raise Error(f"the hunt for {bug} ended with code {result.code}: {result.stderr.strip()}")
+            report = json.loads(result.stdout)
+            sample.seconds += result.cpu_seconds
             for name, totals in report["speed"]["mechanisms"].items():
                 sample.runs[name] += totals["runs"]
                 sample.failures[name] += totals["failures"]
@@ -102,7 +102,6 @@ def summarize(samples: list[Sample], budget: float) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", type=os.path.abspath, default=str(ROOT / "target/release/shaketable"))
     parser.add_argument("--for", dest="budget", type=float, default=10, help="the CPU seconds of the estimated hunts")
     parser.add_argument("--limit", type=float, default=20, help="the most CPU seconds to spend on one bug")
     parser.add_argument("--from", dest="first_seed", type=int, default=1_000_000, help="the first seed of each hunt")
@@ -110,7 +109,7 @@ def main() -> None:
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
     parser.add_argument("--json", type=Path, help="also write the totals to this file")
     args = parser.parse_args()
-    bugs = [bug.name for bug in planted_bugs(args.binary) if re.search(args.only, bug.name)]
+    bugs = [bug.name for bug in planted_bugs() if re.search(args.only, bug.name)]
     if not bugs:
         sys.exit("error: no bug is selected")
     samples = []
@@ -124,4 +123,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    run_script(main)

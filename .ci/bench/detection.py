@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S python3 -B
 """Measures how much CPU time `shaketable hunt` needs to find each defect from a minimal scenario.
 
 The defects are the planted bugs, or the mutants in a build made by mutants.py. Each hunt is a
@@ -9,7 +9,6 @@ import argparse
 import json
 import os
 import re
-import signal
 import statistics
 import subprocess
 import sys
@@ -19,8 +18,9 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-VIOLATION = 1
+from common import ROOT, VIOLATION, binary, hunt_command, run, run_script
+from timing import Process
+
 SPEEDUP = 10
 
 
@@ -42,8 +42,8 @@ class Result:
     false_alarms: list[str]
 
 
-def planted_bugs(binary: str) -> list[Defect]:
-    schema = json.loads(subprocess.check_output([binary, "schema"]))
+def planted_bugs() -> list[Defect]:
+    schema = json.loads(run(binary(), "schema"))
     return [Defect(name, name) for name in schema["properties"]["protocol"]["enum"] if "/" in name]
 
 
@@ -69,24 +69,10 @@ def scenario(defect: Defect, args: argparse.Namespace) -> str:
     return text
 
 
-def cpu_seconds(pid: int) -> float:
-    """Returns the CPU time of a process and its descendants: the program supervises a worker."""
-    try:
-        fields = Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
-        ended = (int(fields[13]) + int(fields[14])) / os.sysconf("SC_CLK_TCK")
-        children = [
-            child for path in Path(f"/proc/{pid}/task").glob("*/children") for child in path.read_text().split()
-        ]
-        # The CPU clock of a process has a finer resolution than /proc.
-        return time.clock_gettime((~pid << 3) | 2) + ended + sum(cpu_seconds(int(child)) for child in children)
-    except OSError:  # It has just ended, and counts towards its parent.
-        return 0
-
-
-def fails_without_defect(binary: str, case: str, folder: Path) -> bool:
+def fails_without_defect(case: str, folder: Path) -> bool:
     text = re.sub(r'^(protocol = "[^/"]+)/[^"]*"', r'\1"', case.split("\n[expect]")[0], flags=re.MULTILINE)
     (folder / "control.toml").write_text(text)
-    command = [binary, "run", "control.toml", "--quiet", "--jobs", "1", "--out", "control"]
+    command = [str(binary()), "run", "control.toml", "--quiet", "--jobs", "1", "--out", "control"]
     return subprocess.run(command, cwd=folder, capture_output=True, check=False).returncode == VIOLATION
 
 
@@ -95,34 +81,27 @@ def hunt(defect: Defect, budget: float, args: argparse.Namespace) -> Result:
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         (folder / "minimal.toml").write_text(scenario(defect, args))
-        command = [args.binary, "hunt", "minimal.toml", "--for", "10h", "--jobs", "1", "--out", "found", "--quiet"]
-        command += ["--from", str(args.first_seed), *(["--strategy", args.strategy] if args.strategy else [])]
+        command = [*hunt_command("minimal.toml", "found", args.first_seed, args.strategy), "--for", "10h"]
         environment = {**os.environ, "SHAKETABLE_MUTANT": defect.mutant}
         seen: set[Path] = set()
         seconds = 0.0
-        with subprocess.Popen(
-            command, cwd=folder, env=environment, stdout=subprocess.DEVNULL, process_group=0
-        ) as process:
-            try:
-                while process.poll() is None and (seconds := cpu_seconds(process.pid)) < budget:
-                    for path in sorted(set(folder.glob("found/*.toml")) - seen):
-                        try:
-                            case = path.read_text()
-                        except FileNotFoundError:  # The hunt has replaced it with a shorter one.
-                            continue
-                        seen.add(path)
-                        signature = re.findall(r'^signature = "(.*)"', case, re.MULTILINE)[0]
-                        if not fails_without_defect(args.binary, case, folder):
-                            return Result(defect.name, seconds, signature, false_alarms)
-                        false_alarms.append(signature)
-                    time.sleep(min(0.1, 0.004 + seconds / 20))
-                if process.returncode == VIOLATION:  # Runaway code ends a hunt.
-                    return Result(defect.name, seconds, "runaway", false_alarms)
-                if process.returncode is not None:
-                    return Result(defect.name, None, f"ended with exit code {process.returncode}", false_alarms)
-            finally:
-                if process.poll() is None:
-                    os.killpg(process.pid, signal.SIGKILL)
+        with Process(command, cwd=folder, env=environment, stdout=subprocess.DEVNULL, own_group=True) as process:
+            while process.is_running() and (seconds := process.cpu_seconds()) < budget:
+                for path in sorted(set(folder.glob("found/*.toml")) - seen):
+                    try:
+                        case = path.read_text()
+                    except FileNotFoundError:  # The hunt has replaced it with a shorter one.
+                        continue
+                    seen.add(path)
+                    signature = re.findall(r'^signature = "(.*)"', case, re.MULTILINE)[0]
+                    if not fails_without_defect(case, folder):
+                        return Result(defect.name, seconds, signature, false_alarms)
+                    false_alarms.append(signature)
+                time.sleep(min(0.1, 0.004 + seconds / 20))
+            if process.code == VIOLATION:  # Runaway code ends a hunt.
+                return Result(defect.name, seconds, "runaway", false_alarms)
+            if process.code is not None:
+                return Result(defect.name, None, f"ended with exit code {process.code}", false_alarms)
     return Result(defect.name, None, "", false_alarms)
 
 
@@ -175,7 +154,6 @@ def report(result: Result) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--binary", type=os.path.abspath, default=str(ROOT / "target/release/shaketable"))
     parser.add_argument("--for", dest="budget", type=float, default=60, help="CPU seconds for each defect")
     parser.add_argument("--from", dest="first_seed", type=int, default=0, help="the first seed of each hunt")
     parser.add_argument("--only", default="", help="a regular expression that selects defects by name")
@@ -187,7 +165,7 @@ def main() -> None:
     parser.add_argument("--json", type=Path, help="also write the results to this file")
     parser.add_argument("--compare", type=Path, help="compare with the hardest quarter of these --json results")
     args = parser.parse_args()
-    defects = mutants(args.mutants) if args.mutants else planted_bugs(args.binary)
+    defects = mutants(args.mutants) if args.mutants else planted_bugs()
     defects = [defect for defect in defects if re.search(args.only, defect.name)]
     if not defects:
         sys.exit("error: no defect is selected")
@@ -205,4 +183,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    run_script(main)
