@@ -1,126 +1,134 @@
-# Each target is one or two cargo lines.
+# The entry points for development. `make help` lists them: `##@` starts a group, and `##` describes a target.
 
-.PHONY: check book dist dist-test portability test lint doc api viewer programs snapshots defects planted maze clock-steps harnesses suites check-ext4 demo hunt verdicts build-times rebuilds shrink-table bench growth detection mechanisms clean-hunts peers instructions fuzz ci scale-test
+.DEFAULT_GOAL := check
 
 # No check may reach the container engine of the host.
 export SHAKETABLE_ENGINE = none
 
-check: lint test doc api ## Everything that a commit must pass.
+##@ Everyday
+.PHONY: help check lint test doc api binary book dist
 
-lint:
+help: ## List the targets.
+	@awk -f .ci/help.awk $(MAKEFILE_LIST)
+
+check: lint test doc api ## Run lint, test, doc and api, which every commit must pass. This is the default target.
+
+lint: ## Check formatting, and run clippy.
 	cargo fmt --all --check
 	cargo clippy --workspace --all-targets --features benchmarks --quiet --keep-going -- -D warnings
 
-test:
+test: ## Run the tests and doctests.
 	cargo test --workspace
 
-doc:
+doc: ## Build the API documentation, with private items.
 	RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --document-private-items --quiet
 
-api: ## Compares the public API with every release. Needs Python 3.11.
+api: ## Compare the public API with every release. Needs Python 3.11.
 	.ci/api
 
-book: ## The manual as a searchable book in target/book, with its links checked. Needs mdBook 0.5 or micromamba.
+binary: ## Build target/release/shaketable.
+	cargo build --release -p shaketable
+
+book: ## Build the manual in target/book, and check its links. Needs mdBook 0.5 or micromamba.
 	.ci/book
 
-dist: ## A static binary as a tarball, a Debian package and a Python wheel, in target/dist. Needs Debian or Ubuntu, and python3-venv.
+dist: ## Package a static binary as a tarball, a Debian package and a Python wheel in target/dist. Needs Debian or Ubuntu, and python3-venv.
 	.ci/dist/build
 
-dist-test: dist ## Installs and uses each package, without Rust and without privileges.
-	.ci/dist/test
+##@ Long checks
+.PHONY: ci samples demo hunt verdicts fuzz programs harnesses clock-steps suites check-ext4
+.PHONY: instructions viewer portability dist-test scale-test
 
-portability: ## Type-checks the workspace for macOS and Windows.
-	.ci/portability
+ci: ## Run every step of CI, even those that have passed with the same inputs.
+	bash .ci/run --force
 
-viewer: ## The page that shows runs: types, lint, and tests in a real browser. Needs Node.js and Chromium.
-	bash .ci/viewer
+samples: binary ## Run the tests that sample, at their full size.
+	.ci/samples
 
-programs: ## A few seeds of the examples with real servers. Needs etcd, Redis, Node.js, Go and a JDK.
-	cargo build --release -p shaketable
+demo: ## Run every file in scenarios/ with all its seeds. This is not `shaketable demo`.
+	cargo run --release -- run scenarios
+
+hunt: ## Hunt the correct protocols with new seeds for 8 hours. It resumes after an interruption.
+	cargo run --release -- hunt scenarios/raft scenarios/paxos scenarios/synod scenarios/ring scenarios/dynamo scenarios/two-phase scenarios/three-phase scenarios/shards scenarios/transactions scenarios/files scenarios/registry scenarios/queue scenarios/zab scenarios/partitioned-log scenarios/stream-checkpoints scenarios/stream-acks scenarios/mapreduce --for 8h
+
+verdicts: binary ## Check the verdicts of 20,000 generated scenarios of correct protocols, every planted bug with every harmless fault, and 3,000 scenarios of programs. Example: SEED=1 COUNT=500 ONLY=programs
+	SHAKETABLE_TESTED=$(CURDIR)/target/release/shaketable VERDICT_SCENARIOS=$(or $(COUNT),20000) VERDICT_PROGRAMS=$(or $(COUNT),3000) VERDICT_SEED=$(or $(SEED),$$(date +%s)) cargo test --workspace --test integration generated::$(ONLY) -- --nocapture
+
+fuzz: ## Run each fuzz target with libFuzzer for 60 s, from the saved corpus. Needs a C++ compiler. Example: FOR=600 ONLY=histories
+	bash .ci/fuzz $(or $(FOR),60) $(ONLY)
+
+programs: binary ## Run a few seeds of the examples with real servers. Needs etcd, Redis, Node.js, Go and a JDK.
 	.ci/programs
 
-snapshots: ## Digests and CPU time of the examples, with and without snapshots.
-	cargo build --release -p shaketable
-	.ci/bench/snapshots.py 50
-	.ci/bench/snapshots.py --branches
-
-harnesses: ## The examples with containers, tests and assertions, with all their seeds.
-	cargo build --release -p shaketable
+harnesses: binary ## Run the examples with containers, test commands and assertions, with all their seeds.
 	.ci/harnesses --full
 
-suites: ## CPython's and Go's tests, natively and simulated. Needs libpython3.11-testsuite and Go.
+clock-steps: binary ## Run four correct servers with clock steps, 200 seeds each. Needs etcd, Redis, PostgreSQL and NATS 2.10 on PATH. Example: ONLY=redis
+	.ci/clock-steps $(ONLY)
+
+suites: ## Run CPython's and Go's tests natively and in the simulator. Needs libpython3.11-testsuite and Go.
 	cargo build --release -p shaketable-guest --example run
 	.ci/suites target/release/examples/run
 
-check-ext4: ## The durability model against ext4 on a loop device. Needs root and e2fsprogs.
+check-ext4: ## Compare the durability model with ext4 on a loop device. Needs root and e2fsprogs. Example: EXT4_SEEDS=0..50
 	EXT4_SEEDS=$(or $(EXT4_SEEDS),0..500) cargo test -p shaketable-guest --test integration agrees_with_ext4 -- --nocapture
 
-demo: ## The main job: every scenario over its seeds.
-	cargo run --release -- run scenarios
+instructions: ## Compare instruction counts and code size with the recorded figures. Needs valgrind.
+	.ci/instructions
 
-hunt: ## Hours of fresh seeds of every right protocol: for a night, not for a commit. It can be stopped, and goes on where it was.
-	cargo run --release -- hunt scenarios/raft scenarios/paxos scenarios/synod scenarios/ring scenarios/dynamo scenarios/two-phase scenarios/three-phase scenarios/shards scenarios/transactions scenarios/files scenarios/registry scenarios/queue scenarios/zab scenarios/partitioned-log scenarios/stream-checkpoints scenarios/stream-acks scenarios/mapreduce --for 8h
+viewer: ## Type-check and lint the HTML viewer, and test it in a browser. Needs Node.js and Chromium.
+	bash .ci/viewer
 
-verdicts: ## 20,000 fresh scenarios for the correct protocols, every planted bug with every harmless fault, and 3,000 combinations for programs. `make verdicts SEED=1 COUNT=500` repeats a part, and `ONLY=programs` selects one.
-	cargo build --release -p shaketable
-	SHAKETABLE_TESTED=$(CURDIR)/target/release/shaketable VERDICT_SCENARIOS=$(or $(COUNT),20000) VERDICT_PROGRAMS=$(or $(COUNT),3000) VERDICT_SEED=$(or $(SEED),$$(date +%s)) cargo test --workspace --test integration generated::$(ONLY) -- --nocapture
+portability: ## Type-check the workspace for macOS and Windows.
+	.ci/portability
 
-build-times: ## CPU time of three first builds, beside the last release.
-	.ci/bench/build_times.py 4a6fc866
+dist-test: dist ## Install and use each package, without Rust or root.
+	.ci/dist/test
 
-rebuilds: ## Regression cases of ten bugs in programs, after changes of timing and after their fixes. `SEED=1000` hunts other cases.
-	REBUILD_BUGS="$(or $(ONLY),all)" REBUILD_SEED=$(or $(SEED),0) cargo test -p shaketable --test integration rebuilds::matrix -- --nocapture
+scale-test: ## Run the Slurm and Dask recipes on this machine. It names any packages that are missing.
+	bash .ci/try-recipes slurm dask
 
-shrink-table: ## How small the failures of all planted bugs become, and how fast.
-	cargo run --release -- shrink scenarios/negative/*.toml --table --for 30s
+##@ Benchmarks
+.PHONY: bench peers growth snapshots build-times detection mechanisms clean-hunts defects planted maze
+.PHONY: shrink-table rebuilds
 
-bench: ## Every benchmark beside its reference, in one call, and the ratios at its end.
+bench: ## Run the microbenchmarks and their references, and print the ratios.
 	cargo bench -p shaketable-sim -p shaketable-protocols --features benchmarks
 	cargo run --quiet --release -p shaketable-sim --example ratios
 
-growth: ## CPU time and memory at 1, 10 and 100 times the duration. `make growth ONLY="raft zab/lists"` measures some rows.
-	cargo build --release -p shaketable
-	.ci/bench/growth.py $(ONLY)
-
-detection: ## CPU time that a hunt needs for each planted bug, from a minimal scenario. `make detection ONLY=^zab` selects bugs.
-	cargo build --release -p shaketable
-	.ci/bench/detection.py --only '$(ONLY)'
-
-defects: ## CPU time that a hunt needs for published defects of real servers. `make defects ONLY=etcd FOR=120` measures a part.
-	cargo build --release -p shaketable
-	.ci/bench/defects.py --only '$(or $(ONLY),^(?!raft ))' --for $(or $(FOR),1800) $(if $(SET),--set $(SET))
-
-planted: ## The same for defects planted in a small replicated server. `make planted SET=tuning FOR=20` measures a part.
-	cargo build --release -p shaketable
-	.ci/bench/defects.py --only '^raft $(ONLY)' --for $(or $(FOR),60) $(if $(SET),--set $(SET))
-
-maze: ## How many successive rare events a hunt can chain in 600 runs.
-	cargo build --release -p shaketable
-	.ci/bench/maze.py
-
-clock-steps: ## 200 runs each of four correct servers with clock steps. Needs etcd, Redis, PostgreSQL and NATS 2.10 on PATH.
-	cargo build --release -p shaketable
-	.ci/clock-steps $(ONLY)
-
-mechanisms: ## What the hunt would find without each mechanism of its generator.
-	cargo build --release -p shaketable
-	.ci/bench/mechanisms.py --only '$(ONLY)'
-
-clean-hunts: ## Ten CPU minutes of the default hunt for each correct protocol. `make clean-hunts ONLY="raft zab"` selects protocols.
-	cargo build --release -p shaketable
-	.ci/bench/clean_hunts.py $(ONLY)
-
-peers: ## Shaketable beside published simulators and implementations of consensus, in one run.
+peers: ## Compare speed with published simulators and consensus libraries.
 	cd protocols/benches/peers && cargo run --release
 
-instructions: ## Instruction counts and code size, compared with the recorded figures. Needs valgrind.
-	.ci/instructions
+growth: binary ## Measure CPU time and memory at 1, 10 and 100 times the duration of a run. Example: ONLY="raft zab/lists"
+	.ci/bench/growth.py $(ONLY)
 
-fuzz: ## Every parser against what libFuzzer comes up with: `make fuzz`, or `make fuzz FOR=600 ONLY=histories`. Goes on where it was.
-	bash .ci/fuzz $(or $(FOR),60) $(ONLY)
+snapshots: binary ## Compare the digests and CPU time of the examples with and without snapshots.
+	.ci/bench/snapshots.py 50
+	.ci/bench/snapshots.py --branches
 
-ci: ## Every step of CI, including those that have passed with the same inputs.
-	bash .ci/run --force
+build-times: ## Compare the CPU time of three clean builds with the last release.
+	.ci/bench/build_times.py e4426be2
 
-scale-test: ## The recipes for clusters, run for real: a Slurm and a Dask of this machine alone. Needs packages; says which.
-	bash .ci/try-recipes slurm dask
+detection: binary ## Measure the CPU time that a hunt needs for each planted bug of the protocols. Example: ONLY=^zab
+	.ci/bench/detection.py --only '$(ONLY)'
+
+mechanisms: binary ## Estimate how many planted bugs a hunt finds without each mechanism of its generator. Example: ONLY=^zab
+	.ci/bench/mechanisms.py --only '$(ONLY)'
+
+clean-hunts: binary ## Count false alarms in a hunt of ten CPU minutes for each correct protocol. Example: ONLY="raft zab"
+	.ci/bench/clean_hunts.py $(ONLY)
+
+defects: binary ## Measure the CPU time that a hunt needs for published defects of real servers. Example: ONLY=etcd SET=tuning FOR=120
+	.ci/bench/defects.py --only '$(or $(ONLY),^(?!raft ))' --for $(or $(FOR),1800) $(if $(SET),--set $(SET))
+
+planted: binary ## Measure the CPU time that a hunt needs for defects planted in a small Raft server. ONLY selects defects. Example: SET=tuning FOR=20
+	.ci/bench/defects.py --only '^raft $(ONLY)' --for $(or $(FOR),60) $(if $(SET),--set $(SET))
+
+maze: binary ## Measure how many successive rare events a hunt reaches in 600 runs.
+	.ci/bench/maze.py
+
+shrink-table: ## Measure the size and time of shrinking a failure of each planted bug.
+	cargo run --release -- shrink scenarios/negative/*.toml --table --for 30s
+
+rebuilds: ## Run the regression cases of ten bugs in programs after timing changes, and after their fixes. Example: ONLY=lease SEED=1000
+	REBUILD_BUGS="$(or $(ONLY),all)" REBUILD_SEED=$(or $(SEED),0) cargo test -p shaketable --test integration rebuilds::matrix -- --nocapture
