@@ -1,8 +1,8 @@
 //! The command-line options for Compose files, and the search for those files.
 
 use std::fs;
-use std::process::Command;
 
+use super::compiler::compile;
 use super::compose::{assert_contains, project, saved_case};
 use super::project::Project;
 use crate::common::{self, file};
@@ -21,9 +21,7 @@ services:
 fn application(name: &str, files: &[(&str, &str)]) -> Project {
     let project = project(name, &[&[("compose.yaml", COMPOSE), ("root/app.c", SOURCE)], files].concat());
     fs::remove_file(project.0.join("s.toml")).expect("the scenario");
-    let mut compiler = Command::new("cc");
-    compiler.args(["-static", "-s", "-o", "root/app", "root/app.c"]).current_dir(&project.0);
-    assert!(compiler.status().expect("a compiler").success());
+    compile(project.0.join("root/app.c"), &["-static", "-s"], &project.0.join("root/app"));
     project
 }
 

@@ -8,6 +8,7 @@ use std::process::{Command, Stdio};
 
 use serde_json::json;
 
+use super::compiler::compile;
 use super::compose::{assert_contains, project, saved_case};
 use crate::common::{self, file};
 
@@ -56,7 +57,8 @@ impl Host {
             ("bin/docker", stopped),
         ];
         let host = Host(project(&format!("engine-{name}"), &files).0);
-        host.shell("rm s.toml; chmod +x bin/*; cc -w -static -s -o base/app app.c; ln base/app base/twin; tar -cf base.tar -C base .");
+        compile(host.0.join("app.c"), &["-w", "-static", "-s"], &host.0.join("base/app"));
+        host.shell("rm s.toml; chmod +x bin/*; ln base/app base/twin; tar -cf base.tar -C base .");
         host
     }
 

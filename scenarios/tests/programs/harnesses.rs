@@ -6,6 +6,7 @@ use std::process::Command;
 
 use serde_json::json;
 
+use super::compiler::compile;
 use super::project::{Project, machines_with};
 use crate::common::file;
 
@@ -14,7 +15,6 @@ const IMAGE: &str = r"
 mkdir -p images/tiny/bin images/tiny/usr/lib staged/main
 cp reporter /bin/sh /bin/sleep /bin/mkdir /bin/cp /bin/rm /bin/date /bin/sync images/tiny/bin
 cp --parents -L $(ldd images/tiny/bin/* | grep -o '/[^ ]*\.so[^ ]*' | sort -u) images/tiny
-echo 'void fuzz_json_data(void) {}' | cc -shared -fPIC -xc - -o stub.so
 cp stub.so images/tiny/usr/lib/libvoidstar.so";
 
 pub(super) const SCENARIO: &str = "protocol = 'program'\nseeds = '0..1'\n[program]\ncompose = 'compose.yaml'\n";
@@ -28,6 +28,8 @@ pub(super) struct Harness(pub(super) Project);
 impl Harness {
     pub(super) fn new(name: &str) -> Harness {
         let project = Project::new("reporter", name);
+        let stub = file(&project.0, "stub.c", "void fuzz_json_data(void) {}");
+        compile(stub, &["-shared", "-fPIC"], &project.0.join("stub.so"));
         assert!(Command::new("sh").args(["-ec", IMAGE]).current_dir(&project.0).status().expect("sh").success());
         Harness(project)
     }

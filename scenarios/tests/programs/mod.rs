@@ -8,6 +8,7 @@ mod assertions;
 mod binds;
 mod branches;
 mod changed_files;
+pub(crate) mod compiler;
 mod compose;
 mod compose_files;
 mod compose_options;

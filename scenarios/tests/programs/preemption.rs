@@ -1,17 +1,14 @@
 //! The fault `preempt`, `libvoidstar.so` and function coverage.
 
 use std::fs;
-use std::path::Path;
-use std::process::Command;
 
+use super::compiler;
 use super::project::Project;
-use crate::common::{self, file, folder};
+use crate::common::{file, folder};
 
 fn compile(source: &str, name: &str) -> Project {
     let project = Project(folder(&format!("programs-preemption-{name}")));
-    let mut compiler = Command::new("cc");
-    compiler.arg(Path::new(common::ROOT).join(source)).args(["-pthread", "-ldl", "-o"]).arg(project.0.join("p"));
-    assert!(compiler.status().expect("the compiler that Rust links with").success());
+    compiler::compile(source, &["-pthread", "-ldl"], &project.0.join("p"));
     project
 }
 

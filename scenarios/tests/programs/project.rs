@@ -1,10 +1,10 @@
 //! Compiles a test program, and runs the command line beside it.
 
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::path::PathBuf;
 
 use serde_json::Value;
 
+use super::compiler::{STRICT, compile};
 use crate::common::{self, Output, file, folder};
 
 /// A folder with a compiled program in it.
@@ -18,10 +18,7 @@ impl Project {
     }
 
     pub(crate) fn build(&self, program: &str, flags: &[&str]) {
-        let source = Path::new(common::ROOT).join(format!("scenarios/tests/programs/{program}.c"));
-        let mut compiler = Command::new("cc");
-        compiler.args(["-Wall", "-Wextra", "-Werror"]).args(flags).arg("-o").arg(self.0.join(program)).arg(source);
-        assert!(compiler.status().expect("the compiler that Rust links with").success());
+        compile(format!("scenarios/tests/programs/{program}.c"), &[STRICT, flags].concat(), &self.0.join(program));
     }
 
     pub(crate) fn command(&self, args: &[&str]) -> Output {

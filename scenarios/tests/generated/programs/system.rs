@@ -2,13 +2,12 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
-use std::path::{Path, PathBuf};
-use std::process::Command;
-use std::sync::{LazyLock, Mutex};
+use std::path::PathBuf;
 
 use shaketable_sim::rng::{Seed, Stream};
 
-use crate::common::{ROOT, file, folder};
+use crate::common::file;
+use crate::programs::compiler::{STRICT, compile};
 
 pub(super) const CORRECT: &str = "NONE";
 
@@ -81,21 +80,11 @@ impl System {
         system
     }
 
-    /// Replaces the program. Each variant is compiled once.
+    /// Replaces the program.
     pub(super) fn install(&self, bug: &str, delay_ms: u64) {
-        static BUILDS: LazyLock<Mutex<PathBuf>> = LazyLock::new(|| Mutex::new(folder("program-builds")));
-        let builds = BUILDS.lock().expect("no build has failed");
-        let binary = builds.join(format!("{bug}-{delay_ms}"));
-        if !binary.exists() {
-            let mut compiler = Command::new("cc");
-            compiler.args(["-Wall", "-Wextra", "-Werror", "-static", "-s", "-o"]).arg(&binary);
-            compiler.args([format!("-DBUG={bug}"), format!("-DDELAY={delay_ms}")]);
-            compiler.arg(Path::new(ROOT).join("scenarios/tests/generated/programs/counter.c"));
-            assert!(compiler.status().expect("a C compiler").success());
-        }
-        // A child of another thread could inherit our descriptor, and cause ETXTBSY.
-        let copied = Command::new("cp").arg(binary).arg(self.directory.join(PROGRAM)).status();
-        assert!(copied.expect("cp").success());
+        let (bug, delay) = (format!("-DBUG={bug}"), format!("-DDELAY={delay_ms}"));
+        let flags = [STRICT, &["-static", "-s", &bug, &delay]].concat();
+        compile("scenarios/tests/generated/programs/counter.c", &flags, &self.directory.join(PROGRAM));
     }
 
     fn pick(&mut self, choices: &[&'static str]) -> &'static str {

@@ -3,12 +3,11 @@
 mod matrix;
 
 use std::fs;
-use std::path::Path;
-use std::process::Command;
 
 use serde_json::Value;
 
-use crate::common::{ROOT, file, folder};
+use crate::common::{file, folder};
+use crate::programs::compiler::{STRICT, compile};
 use crate::programs::project::Project;
 
 const CASE: &str = "case.toml";
@@ -50,10 +49,8 @@ groups.app = {{ role = "service", command = "./app {name}" }}
     }
 
     fn build(&self, project: &Project, flags: &[&str]) {
-        let source = Path::new(ROOT).join(format!("scenarios/tests/programs/rebuilds/{}.c", self.program));
-        let mut compiler = Command::new("cc");
-        compiler.args(["-Wall", "-Wextra", "-Werror"]).args(flags).arg("-o").arg(project.0.join("app")).arg(source);
-        assert!(compiler.status().expect("a C compiler").success());
+        let source = format!("scenarios/tests/programs/rebuilds/{}.c", self.program);
+        compile(source, &[STRICT, flags].concat(), &project.0.join("app"));
     }
 
     /// Saves the case of kills at these times.
