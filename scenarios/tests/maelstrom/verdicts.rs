@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::{INCONCLUSIVE, LIBRARY, LOCAL_REGISTER, PASS, USAGE, VIOLATION, assert_ends};
 use crate::common::{Output, file, folder, shaketable};
+use crate::scale::scaled;
 
 /// A folder with a node and a scenario.
 struct Setup(PathBuf);
@@ -142,7 +143,9 @@ fn the_default_heal_waits_for_service() {
 
 #[test]
 fn a_lost_reply_in_a_short_run_is_no_violation() {
+    // Few seeds lose a reply late enough to need an extension.
+    let seeds = scaled("--seeds=11..14", "--seeds=0..20");
     let rest = "pause = \"100ms\"\n[network]\nloss = \"5%\"";
-    let result = Setup::new("lossy", "", (1, "1500ms"), "echo", rest).run_with(&["--seeds=0..20", "--details"]);
+    let result = Setup::new("lossy", "", (1, "1500ms"), "echo", rest).run_with(&[seeds, "--details"]);
     assert_ends(&result, PASS, &["recovery-extensions"]);
 }

@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 
 use super::{in_parallel, variable};
 use crate::common::{command, folder};
+use crate::scale::scaled;
 use system::{BUGS, CORRECT, System};
 
 /// Each system runs in this many modes.
@@ -83,7 +84,7 @@ fn examine(system: &System) -> (Vec<i64>, Vec<String>) {
 
 #[test]
 fn programs_get_the_correct_verdict_in_every_mode() {
-    let systems = variable("VERDICT_PROGRAMS").map_or(BUGS.len() as u64, |count| count.div_ceil(MODES));
+    let systems = variable("VERDICT_PROGRAMS").map_or(scaled(2, BUGS.len() as u64), |count| count.div_ceil(MODES));
     let first = variable("VERDICT_SEED").unwrap_or(0);
     let root = folder("programs");
     let results = in_parallel(systems as usize, |index| {

@@ -5,6 +5,7 @@
 use std::env;
 
 use super::{Bug, CASE, COMPACTION, RECORD, result};
+use crate::scale::scaled;
 
 const BUGS: [Bug; 10] = [
     RECORD,
@@ -18,8 +19,6 @@ const BUGS: [Bug; 10] = [
     Bug { program: "counter", name: "unsynced", fault: "crash" },
     Bug { program: "counter", name: "stale", fault: "pause" },
 ];
-
-const SAMPLE: &str = "compaction backlog";
 
 const CHANGES: [&str; 5] = ["-DSTART=11", "-DSTART=450", "-DPACE=135", "-DPACE=75", "-DSTEP=30"];
 
@@ -50,7 +49,7 @@ fn replay_rebuilds(bug: &Bug, is_shrunk: bool) -> (Vec<String>, bool) {
 
 #[test]
 fn a_change_of_timing_is_no_fix_and_a_real_fix_is_accepted() {
-    let selected = env::var("REBUILD_BUGS").unwrap_or_else(|_| SAMPLE.to_owned());
+    let selected = env::var("REBUILD_BUGS").unwrap_or_else(|_| scaled("backlog", "compaction backlog").to_owned());
     let mut results = Vec::new();
     let mut rejected = Vec::new();
     for (index, bug) in BUGS.iter().enumerate().filter(|(_, bug)| selected == "all" || selected.contains(bug.name)) {
