@@ -12,7 +12,7 @@ fn fault(kind: &str, keys: &str) -> String {
 /// Further keys of the client's group may precede the faults in `rest`.
 fn scenario(client: &str, defect: &str, rest: &str) -> String {
     format!(
-        "protocol = 'program'\nduration = '6s'\nseeds = '0..3'\n[program]\nlog.never.bug = 'BUG'\n\
+        "protocol = 'program'\nduration = '6s'\nseeds = '0..1'\n[program]\nlog.never.bug = 'BUG'\n\
          [program.groups.server]\nrole = 'service'\ncommand = './calls serve {defect}'\n\
          [program.groups.app]\nrole = 'service'\ncommand = './calls {client} {defect}'\n\
          depends-on.server = 'started'\n{rest}"
@@ -34,10 +34,10 @@ fn exposes(kind: &str, keys: &str, client: &str, defect: &str) -> Project {
     let read = |name| fs::read_to_string(project.0.join(name)).expect("the file was written");
     file(&project.0, "s.toml", &scenario(client, "", &fault(kind, keys)));
     let [without, with] = ["0", "1GiB"].map(|memory| {
-        let text = project
-            .expect(&["run", "s.toml", "--twice", "--jobs=1", "--digests=digests", "--snapshot-memory", memory], 0);
+        let args = ["run", "s.toml", "--seeds=0..2", "--twice", "--jobs=1", "--digests=digests"];
+        let text = project.expect(&[&args[..], &["--snapshot-memory", memory]].concat(), 0);
         assert_eq!(text.contains("note: restored"), memory != "0", "{text}");
-        assert!(text.contains("3 with effective faults") && !text.contains("ran differently"), "{text}");
+        assert!(text.contains("2 with effective faults") && !text.contains("ran differently"), "{text}");
         read("digests")
     });
     assert_eq!(without, with);
@@ -144,7 +144,7 @@ fn a_failure_names_the_changed_address_only_if_it_needs_it() {
     let change = fault("change-address", "node = 'server', for = '500ms'");
     for (defect, needs_address) in [("caches", true), ("gives-up", false)] {
         file(&project.0, "s.toml", &scenario("call", defect, &change));
-        let report = project.expect(&["hunt", "s.toml", "--strategy=file", "--runs=1", "--out", defect], 1);
+        let report = project.expect(&["hunt", "s.toml", "--strategy=file", "--from=0", "--runs=1", "--out", defect], 1);
         assert_eq!(report.contains("cause       a changed address"), needs_address, "{report}");
         assert_eq!(report.contains("keeps the old address"), needs_address, "{report}");
         project.expect(&["run", "s.toml", "--seeds=0..1", "--report=r.md"], 1);

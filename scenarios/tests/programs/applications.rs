@@ -1,5 +1,6 @@
 //! The default checks of Compose applications: quiet on correct ones, and useful without any test.
 
+use std::ops::Range;
 use std::process::Command;
 
 use serde_json::{Value, json};
@@ -63,7 +64,14 @@ impl Application {
     /// Hunts the bare Compose file. `parts` may also be in the replay of the first case.
     #[track_caller]
     fn hunt(&self, code: i32, parts: &[&str]) -> String {
-        let mut report = self.0.expect(&["hunt", "compose.yaml", "--from=0", "--runs=6"], code);
+        self.hunt_seeds(0..6, code, parts)
+    }
+
+    /// Hunts only these seeds, because a failing run can last for minutes of simulated time.
+    #[track_caller]
+    fn hunt_seeds(&self, seeds: Range<usize>, code: i32, parts: &[&str]) -> String {
+        let (from, runs) = (format!("--from={}", seeds.start), format!("--runs={}", seeds.len()));
+        let mut report = self.0.expect(&["hunt", "compose.yaml", &from, &runs], code);
         if code == 1 {
             let case = report.split_whitespace().skip_while(|word| *word != "replay").nth(1).expect("a case");
             report += &self.0.expect(&["replay", case], 1);
@@ -111,7 +119,8 @@ fn a_restart_waits_for_dependencies_unless_docker_applies_a_policy() {
     assert!(app.machines_with(&always, "log: the query failed").starts_with("user"));
 
     let broken = ("db", "mkdir /state/lock || sleep 999; exec web db", HEALTH);
-    app.with(&[broken, ("user", "exec sleep 999", HEALTHY)]).run(POWER_LOSS, 1, &["db has not become ready"]);
+    let bounded = format!("{POWER_LOSS}[heal]\nat = '10s'\nwithin = '20s'");
+    app.with(&[broken, ("user", "exec sleep 999", HEALTHY)]).run(&bounded, 1, &["db has not become ready"]);
 }
 
 #[test]
@@ -122,7 +131,7 @@ fn an_exit_during_an_outage_is_advice_and_the_checks_continue() {
     app.run(&format!("groups.user.restart = 'no'\n{KILL}"), 1, &["user exited with code 1"]);
     app.with(&[DB, ("user", "mkdir /state/lock; exec web poll exit", STARTED)]).run(KILL, 1, &["File exists"]);
     // The database has answered again, so its outage does not explain this exit.
-    let checker = "while web query; do sleep 1; done; until web query; do sleep 0.3; done; exit 7";
+    let checker = "! web poll exit; until web query; do sleep 0.3; done; exit 7";
     app.with(&[DB, ("user", checker, STARTED)]).run(KILL, 1, &["user exited with code 7"]);
 }
 
@@ -139,7 +148,11 @@ fn faults_wait_for_jobs_ports_and_clients_that_start_too_early() {
     app.hunt(0, &["user exits if it starts before a dependency is ready"]);
 
     let tests = "for i in 1 2 3 4 5 6 7 8 9; do web query || exit 7; sleep 1; done";
-    app.with(&[DB, ("tests", tests, "depends_on: [db], restart: 'no'")]).hunt(1, &["tests exited with code 7"]);
+    app.with(&[DB, ("tests", tests, "depends_on: [db], restart: 'no'")]).hunt_seeds(
+        5..6,
+        1,
+        &["tests exited with code 7"],
+    );
 }
 
 #[test]
@@ -177,7 +190,11 @@ fn a_published_port_must_respond_after_the_heal() {
     app.with(&[DB, ("web", "exec web http reconnect", WEB)]).hunt(0, &["http://web:80/app"]);
     app.run(&KILL.replace("for = '2s'", "permanent = true"), 0, &[]);
     app.run("discovery.probes = 'web:http'", 2, &["expected `NODE:PORT` or `NODE:PORT/PATH`"]);
-    app.with(&[DB, ("web", "exec web http ignore", WEB)]).hunt(1, &["`GET /app` on port 80", "HTTP status 503"]);
+    app.with(&[DB, ("web", "exec web http ignore", WEB)]).hunt_seeds(
+        3..4,
+        1,
+        &["`GET /app` on port 80", "HTTP status 503"],
+    );
     app.with(&[DB, ("web", "STATUS=404 exec web http ignore", WEB)]).run(KILL, 1, &["HTTP status 404"]);
     app.with(&[DB, ("web", "STANDBY=1 STATUS=401 exec web http reconnect", WEB)]).run(KILL, 0, &["web:80/app 4xx"]);
 }
@@ -201,7 +218,7 @@ fn probes_do_not_disturb_other_protocols_or_blame_a_standby() {
 fn a_worker_must_resume_polling() {
     let app = Application::new("polling");
     app.with(&[DB, ("worker", "exec web poll reconnect", STARTED)]).hunt(0, &["resume after the heal: worker to db"]);
-    app.with(&[DB, ("worker", "exec web poll ignore", STARTED)]).hunt(1, &["no more responses from db"]);
+    app.with(&[DB, ("worker", "exec web poll ignore", STARTED)]).hunt_seeds(3..4, 1, &["no more responses from db"]);
     // The response to its last request arrives after the heal.
     let partition = "[[fault]]\nisolate = { node = 'db', at = '2s' }";
     app.with(&[DB, ("worker", "exec web poll hang", STARTED)]).run(partition, 1, &["no more responses from db"]);

@@ -71,7 +71,7 @@ static void on_stall(int number) {
 
 static void call(int reconnects) {
     signal(SIGALRM, on_stall);
-    for (int fd = -1, request = 1, response;; usleep(200000)) {
+    for (int fd = -1, request = 1, response;; usleep(400000)) {
         if (fd < 0) fd = dial();
         int ok = fd >= 0 && write(fd, &request, sizeof request) > 0 && read(fd, &response, sizeof response) > 0;
         if (ok) {

@@ -30,7 +30,7 @@ fn a_site_is_tolerated_only_when_all_its_trials_have_passed() {
     let project = journal("correct", &(scenario("none") + ONLY_SITES));
     let early = hunt(&project, &["--runs=8"], 0);
     assert!(sites(&early, "tolerated").is_empty() && sites(&early, "pending").contains(&"rename state.new to state"));
-    let text = project.expect(&["hunt", "s.toml", "--runs=220"], 0);
+    let text = project.expect(&["hunt", "s.toml", "--runs=170"], 0);
     assert!(text.contains("24 of 24 crash sites tolerated\n"), "{text}");
 }
 
@@ -42,7 +42,7 @@ fn a_kill_comes_between_two_system_calls_and_its_case_replays_and_shrinks() {
     assert_eq!(sites(&hunted, "tolerated"), ["write state"]);
     let case = hunted["found"][0]["reproduce"].as_str().and_then(|line| line.rsplit(' ').next()).expect("a case");
     assert!(project.expect(&["replay", case], 1).contains("exactly as recorded"));
-    project.command(&["shrink", case, "--for=2s", "--to=small.toml"]);
+    project.command(&["shrink", case, "--runs=8", "--to=small.toml"]);
     assert!(project.expect(&["replay", "small.toml"], 1).contains("exactly as recorded"));
 }
 

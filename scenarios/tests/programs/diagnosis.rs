@@ -60,7 +60,7 @@ fn a_debugger_finds_the_process_at_its_fatal_signal() {
     project.build("stuck", &["-no-pie"]);
     // The last word of `syscall` is the address of the instruction.
     let script = "#!/bin/sh\nwhile [ \"$1\" != -p ]; do shift; done\n\
-                  for _ in $(seq 100); do grep -q '^State:.T' /proc/$2/status && break; sleep 0.1; done\n\
+                  for _ in $(seq 1200); do grep -q '^State:.T' /proc/$2/status && break; sleep 0.1; done\n\
                   addr2line -f -e /proc/$2/exe $(cut -d' ' -f3 /proc/$2/syscall)\n";
     let gdb = file(&project.0, "gdb", script);
     fs::set_permissions(gdb, fs::Permissions::from_mode(0o755)).expect("a file");

@@ -103,7 +103,7 @@ fn a_server_that_rejects_every_write_does_not_pass() {
     let clients = "[clients]\ncommand = 'sh client.sh'\nworkload = 'set'\nreads = 0\ncount = 1\npause = '700ms'\n";
     let scenario = format!("{HEAD}{IDLE}{clients}");
     assert!(project.run(&scenario, 1).contains("liveness/service"));
-    hunt(&project, &scenario, 1);
+    json(&project, &scenario, &["hunt", "--runs=1", "--from=0"], 1);
     let unhealed = json(&project, &format!("{HEAD}{IDLE}heal = false\n{clients}"), &["run"], 4);
     assert_eq!(gaps(&unhealed), ["incomplete-workload"]);
 }

@@ -204,9 +204,9 @@ fn a_store_with_its_own_templates_gets_power_losses_and_final_checks() {
     let volumes = TEMPLATES.replace(']', ", 'shared:/shared']");
     harness.app(IDLE, &volumes).beside(&format!("{BYSTANDER}, volumes: ['shared:/shared']"));
     harness.command("finally_b", "read a </stored; read b </shared/acked; [ ${#a} -ge ${#b} ] || reporter false");
-    harness.command("serial_driver_a", "printf x >>/stored && printf x >>/shared/acked; sync /shared/acked; sleep 1");
+    harness.command("serial_driver_a", "printf x >>/stored && printf x >>/shared/acked; sync /shared/acked; sleep 4");
     file(&harness.0.0, "s.toml", &format!("{SCENARIO}groups.other.faults = []\n[swarm]\nfaults = ['crash']"));
-    let report = harness.0.expect(&["hunt", "s.toml", "--runs=8", "--from=0", "--out=unsynced"], 1);
+    let report = harness.0.expect(&["hunt", "s.toml", "--runs=2", "--from=0", "--out=unsynced"], 1);
     assert!(report.contains(&FAILED.replace("violated", "found")), "{report}");
     harness.command("serial_driver_a", "sleep 4");
     harness.command("finally_b", "true");

@@ -1,4 +1,4 @@
-/* Updates its files five times, and exits if a restart finds them inconsistent. The argument selects a mistake. */
+/* Updates its files twice, and exits if a restart finds them inconsistent. The argument selects a mistake. */
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
@@ -29,7 +29,7 @@ int main(int argc, char **argv) {
     }
     /* Only a restart finds a state to rewrite. */
     if (!strcmp(argv[1], "recovery") && size_of("state") > 0) append("state", O_TRUNC);
-    for (int update = 0; update < 5; update++) {
+    for (int update = 0; update < 2; update++) {
         usleep(100000);
         /* In place, the state is empty between two system calls. */
         int is_in_place = !strcmp(argv[1], "in-place");

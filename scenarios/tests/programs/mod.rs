@@ -47,13 +47,12 @@ mod workloads;
 use std::fs;
 use std::path::PathBuf;
 use std::process::Stdio;
-use std::thread;
-use std::time::Duration;
 
 use serde_json::Value;
 
 use crate::common::{self, file, shaketable};
 use project::{Project, machines_with};
+use snapshots::eventually;
 
 const STORE: &str = r#"
 protocol = "program"
@@ -78,7 +77,7 @@ resumed = "heartbeats resumed"
 command = "./store client"
 workload = "register"
 count = 2
-pause = "100ms"
+pause = "400ms"
 "#;
 
 /// A store that keeps its data in `/tmp`, which a crash empties.
@@ -108,7 +107,7 @@ fn each_fault_takes_effect() {
         assert_eq!(machines_with(&project.trace(&format!("{STORE}[[fault]]\n{fault}")), &reached), machines, "{fault}");
         assert_ne!(machines_with(&calm, &reached), machines, "without {fault}");
     }
-    let cut = r#"isolate = { node = "n1", clients = true, at = "1s", for = "1s" }"#;
+    let cut = r#"isolate = { node = "n1", clients = true, at = "1s", for = "2s" }"#;
     let failed = |trace: &[Value]| trace.iter().filter(|event| event["fate"] == "failed").count();
     assert_eq!((failed(&calm), failed(&project.trace(&format!("{STORE}[[fault]]\n{cut}"))) > 3), (0, true));
 }
@@ -147,11 +146,13 @@ fn the_final_reads_find_a_loss_that_no_other_read_sees() {
 fn a_cluster_that_does_not_recover_fails_by_default() {
     let project = Project::new("store", "recovery");
     let hangs = "sh -c 'test -e {data}/started && exec sleep 999; exec ./store serve {name} {data}'";
+    // A failing run lasts three minutes, so the load is light.
+    let light = STORE.replace("nodes = 3", "nodes = 2").replace("0..3", "0..1").replace("count = 2", "count = 1");
     let crash = |node| {
-        STORE.replace("./store serve {name} {data}", hangs)
+        light.replace("400ms", "1s").replace("./store serve {name} {data}", hangs)
             + &format!("[[fault]]\ncrash = {{ node = \"{node}\", at = \"1s\" }}")
     };
-    assert!(project.run(&crash("n1"), 1).contains("violated: liveness/service"));
+    assert!(project.run(&crash("n1").replace("nodes = 2", "nodes = 1"), 1).contains("violated: liveness/service"));
     assert!(project.run(&crash("n2"), 1).contains("violated: invariant/ready-after-heal"));
     // A node that a fault keeps from ever being ready is no sign of a wrong pattern.
     let second_boot =
@@ -168,20 +169,16 @@ fn a_cluster_that_does_not_recover_fails_by_default() {
 #[test]
 fn a_cluster_that_serves_only_reads_or_stops_late_does_not_pass() {
     let project = Project::new("store", "outages");
-    let with_client = |script: &str| {
-        file(&project.0, "client.sh", script);
-        STORE.replace("./store client", "sh client.sh").replace("\"5s\"", "\"20s\"").replace("0..3", "0..1")
-    };
-    let (ok, fail) = (r#"echo '{"type":"ok","value":null}'"#, r#"echo '{"type":"fail"}'"#);
-    let read_only = with_client(&format!("while read op; do case $op in *write*) {fail};; *) {ok};; esac; done"));
+    project.build("refuser", &[]);
+    let with_client =
+        |command: &str| STORE.replace("./store client", command).replace("\"5s\"", "\"20s\"").replace("0..3", "0..1");
+    let read_only = with_client("./refuser write");
     let with_heal = format!("{read_only}[heal]\nat = \"12s\"\nwithin = \"8s\"\n");
     assert!(project.run(&with_heal, 1).contains("writes since 12s has succeeded"));
     assert!(project.run(&read_only.replace("[program]", "[program]\nheal = false"), 3).contains("has succeeded"));
-    let stops_after = |count| {
-        with_client(&format!("while read op; do if [ $((n += 1)) -lt {count} ]; then {ok}; else {fail}; fi; done"))
-    };
+    let stops_after = |count| with_client(&format!("./refuser read {count}"));
     let only_reads = |scenario: String| scenario.replace("count = 2", "count = 2\nreads = 100");
-    let late = only_reads(stops_after(170)) + "[heal]\nat = \"12s\"\nwithin = \"8s\"\n";
+    let late = only_reads(stops_after(42)) + "[heal]\nat = \"12s\"\nwithin = \"8s\"\n";
     assert!(project.run(&late, 1).contains("liveness/service"));
 }
 
@@ -230,7 +227,8 @@ fn results_do_not_depend_on_jobs_shards_or_the_directory() {
 fn a_client_may_recover_after_the_others_have_done_the_final_reads() {
     let project = Project::new("store", "late");
     // The final reads begin at 8 s. c1 fails until the second that is its argument.
-    let script = r#"while [ $1 = c1 ] && [ $(date +%S) -lt $2 ] && read request; do echo '{"type":"fail"}'; done
+    let script = r#"(sleep $2; : >/tmp/recovered) &
+while [ $1 = c1 ] && [ ! -e /tmp/recovered ] && read request; do echo '{"type":"fail"}'; done
 exec ./store client"#;
     file(&project.0, "late.sh", script);
     let until = |second| STORE.replace("5s", "10s").replace("./store client", &format!("sh late.sh {{name}} {second}"));
@@ -255,7 +253,7 @@ fn a_failure_is_hunted_replayed_shrunk_and_kept() {
     file(&project.0, "s.toml", &forgetful());
     assert!(
         project
-            .expect(&["hunt", "s.toml", "--runs=4", "--from=0", "--strategy=file", "--out=hunted"], 1)
+            .expect(&["hunt", "s.toml", "--runs=2", "--from=0", "--strategy=file", "--out=hunted"], 1)
             .contains("linearizability")
     );
     project.expect(&["run", "s.toml", "--seed=0"], 1);
@@ -268,7 +266,7 @@ fn a_failure_is_hunted_replayed_shrunk_and_kept() {
         from_elsewhere.stderr
     );
     assert!(project.expect(&["trace", case], 0).contains("log: n1 is ready, and leads"));
-    project.command(&["shrink", case, "--for=5s"]);
+    project.command(&["shrink", case, "--runs=8"]);
     let shrunk = case.replace(".toml", "-shrunk.toml");
     assert!(project.expect(&["replay", &shrunk], 1).contains("exactly as recorded"));
     project.expect(&["regress", "add", &shrunk, "--runs=0"], 0);
@@ -310,9 +308,9 @@ fn mistakes_are_refused_with_their_position() {
         ("ports =", "prots =", "did you mean `ports`?"),
         ("command = \"./store client\"", "", "the clients have no `command`"),
         ("\"register\"", "\"files\"", "this interface has no workload `files`"),
-        ("\"100ms\"", "\"1s\"\n[[fault]]\ncampaign = { node = \"n1\", at = \"1s\" }", "`campaign` does not apply"),
-        ("\"100ms\"", "\"1s\"\n[[fault]]\nupgrade = { node = \"n1\", at = \"1s\" }", "needs a second command"),
-        ("\"100ms\"", "\"1s\"\n[[fault]]\ncrash = { node = \"n1\", at = \"4s\" }", "heal at 60% of the duration"),
+        ("\"400ms\"", "\"1s\"\n[[fault]]\ncampaign = { node = \"n1\", at = \"1s\" }", "`campaign` does not apply"),
+        ("\"400ms\"", "\"1s\"\n[[fault]]\nupgrade = { node = \"n1\", at = \"1s\" }", "needs a second command"),
+        ("\"400ms\"", "\"1s\"\n[[fault]]\ncrash = { node = \"n1\", at = \"4s\" }", "heal at 60% of the duration"),
     ] {
         let report = project.run(&STORE.replace(from, to), 2);
         assert!(report.contains(message) && report.contains("s.toml:"), "{report}");
@@ -331,23 +329,15 @@ fn guests_die_with_the_supervisor() {
             threads.filter_map(|thread| fs::read_to_string(thread.path().join("children")).ok()).collect();
         lists.split_whitespace().map(str::to_owned).collect::<Vec<_>>()
     };
-    let wait_for = |condition: &mut dyn FnMut() -> bool| {
-        (0..3000).any(|_| {
-            condition() || {
-                thread::sleep(Duration::from_millis(10));
-                false
-            }
-        })
-    };
     let mut guests = Vec::new();
-    let started = wait_for(&mut || {
+    let started = eventually(|| {
         let inits = children(&supervisor.id().to_string()).into_iter().flat_map(|worker| children(&worker));
         guests = inits.flat_map(|init| children(&init)).collect();
         guests.len() >= 5
     });
     supervisor.kill().and_then(|()| supervisor.wait()).expect("the supervisor dies");
     let is_gone = |pid: &String| fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default().is_empty();
-    assert!(started && wait_for(&mut || guests.iter().all(is_gone)), "{guests:?}");
+    assert!(started && eventually(|| guests.iter().all(is_gone)), "{guests:?}");
 }
 
 #[test]

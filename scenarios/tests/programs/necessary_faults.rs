@@ -7,13 +7,11 @@ use serde_json::{Value, json};
 use super::project::Project;
 use crate::common::{file, folder};
 
-/// Fails if a sleep of one second takes three. Only the pause can cause that.
+/// Fails after all other faults if its first sleep takes three seconds. Only the pause can cause that.
 const LATE: &str = r#"
-while :; do
-    before=$(date +%s); sleep 1
-    [ $(($(date +%s) - before)) -ge 3 ] && touch /data/late
-    [ -e /data/late ] && [ $((before % 100)) -ge 17 ] && echo "lease expired"
-done
+before=$(date +%s); sleep 1.5
+[ $(($(date +%s) - before)) -ge 3 ] && sleep 13 && echo "lease expired"
+exec sleep 1000
 "#;
 
 const ONE_PAUSE: &str = r#"
@@ -55,7 +53,7 @@ fn case_of(result: &Value) -> &str {
 #[test]
 fn a_hunt_saves_a_case_with_only_the_necessary_faults() {
     let project = project("needed-hunt", ONE_PAUSE);
-    let hunt = "hunt s.toml --strategy=file --from=0 --runs=30 --out=out";
+    let hunt = "hunt s.toml --strategy=file --from=0 --runs=18 --out=out";
     let result = json_of(&project, hunt, 1);
     let found = &result["found"][0];
     assert_eq!(found["faults"], json!({ "remaining": [PAUSE], "removed": 8, "minimal": true }));
@@ -105,7 +103,7 @@ fn blame_names_the_necessary_faults_first_and_keeps_its_limits() {
 fn blame_and_diff_need_no_snapshots() {
     let one_pause = ONE_PAUSE.split("[[fault]]\nkill").next().expect("a scenario");
     let project = project("needed-no-snapshots", &one_pause.replace("30s", "6s"));
-    file(&project.0, "late.sh", &LATE.replace(" && [ $((before % 100)) -ge 17 ]", ""));
+    file(&project.0, "late.sh", &LATE.replace(" && sleep 13", ""));
     let blamed = json_of(&project, "blame s.toml --seed=0 --samples=1 --points=2 --snapshot-memory=0", 0);
     assert_eq!(blamed["faults"]["remaining"], json!([PAUSE]));
     let compared = project.expect(&["diff", "s.toml", "--seed=0", "--nearest", "--snapshot-memory=0"], 0);

@@ -279,7 +279,7 @@ fn every_workload_has_templates() {
             "bank",
             &[
                 "transfer = <echo $(($(cat {from} 2>&-) - {amount})) >{from}; echo $(($(cat {to} 2>&-) + {amount})) >{to}>",
-                "read = <for k in k1 k2 k3 k4; do echo $k $(($(cat $k 2>&-) + 0)); done>, each = '(k.) (.*)'",
+                "read = <for k in k1 k2 k3 k4; do n=0; read n 2>&- <$k; echo $k $n; done>, each = '(k.) (.*)'",
             ],
             ["echo $(($(cat {to} 2>&-) + {amount})) >{to}", "true"],
         ),
@@ -305,7 +305,8 @@ fn every_workload_has_templates() {
             )
         };
         project.run(&scenario(&templates), 0);
-        let late = format!("echo >>calls; if [ $(wc -l <calls) -gt 3 ]; then {wrong}; else {right}; fi");
+        let late =
+            format!("read c 2>&- <calls; echo $((c += 1)) >calls; if [ $c -gt 3 ]; then {wrong}; else {right}; fi");
         project.run(&scenario(&templates.replace(right, &late)), 1);
     }
 }

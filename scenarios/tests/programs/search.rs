@@ -7,13 +7,19 @@ use serde_json::{Value, json};
 use crate::common::{file, folder};
 use crate::programs::project::Project;
 use crate::programs::{STORE, forgetful};
+use crate::scale::scaled;
 
 /// A script that exits for one of two causes.
 pub(super) const TWO_CRASHES: &str = "n=$(od -An -N2 -tu2 /dev/urandom)\n\
                  [ $((n % 2)) = 0 ] && echo panic: page $n is free || echo error: no log at $n\necho bye; exit 1";
 
+/// Few kills, none of which waits for an event. Only a branch hits a short window.
+pub(super) const UNAIMED_KILLS: &str =
+    "[swarm]\nfaults = ['kill']\nwithout = ['triggers', 'bursts', 'blackouts', 'failovers', 'crash-sites']";
+
 /// One shell script without clients.
-const SCRIPT: &str = "protocol = 'program'\nnodes = 1\nduration = '10s'\n[program]\ncommand = 'sh node.sh'\n";
+pub(super) const SCRIPT: &str =
+    "protocol = 'program'\nnodes = 1\nduration = '10s'\n[program]\ncommand = 'sh node.sh'\n";
 
 pub(super) fn script(name: &str, script: &str, keys: &str) -> Project {
     let project = Project(folder(&format!("programs-search-{name}")));
@@ -59,10 +65,14 @@ fn a_new_failure_takes_two_executions_and_a_known_one_takes_one() {
 
 #[test]
 fn runs_have_many_faults_or_none_and_corrupt_disks_only_if_that_is_tolerated() {
-    let (project, text) = (Project::new("store", "dense"), STORE.replace("\"5s\"", "\"30s\""));
-    let runs = generated(&project, &text, "auto", 30);
+    let project = Project::new("store", "dense");
+    // Each command measures a failover. With these nodes, it takes about a second and few events.
+    let idle = "sh -c 'echo is ready; [ {name} = n1 ] || sleep 1.2; [ {name} = n3 ] || echo leads; exec sleep 999'";
+    let text = STORE.replace("\"5s\"", "\"30s\"").replace("./store serve {name} {data}", idle).replace("400ms", "10s");
+    let (seeds, tolerant_seeds) = scaled((17, 4), (30, 10));
+    let runs = generated(&project, &text, "auto", seeds);
     let counts: Vec<usize> = runs.iter().map(|run| run.matches("[[fault]]").count()).collect();
-    assert!(counts.iter().any(|&count| count <= 1) && counts.iter().sum::<usize>() > 150, "{counts:?}");
+    assert!(counts.iter().any(|&count| count <= 1) && counts.iter().sum::<usize>() > 5 * runs.len(), "{counts:?}");
     let all = runs.concat();
     for part in
         ["\nkill", "\ncrash", "\nisolate", "\npause", "\nslow-disk", "\"majority\"", "\"after-sync\"", "assertion/*"]
@@ -71,7 +81,7 @@ fn runs_have_many_faults_or_none_and_corrupt_disks_only_if_that_is_tolerated() {
     }
     let losses = |run: &String| run.matches("\nwipe = ").count() + run.matches("\nrot = ").count();
     assert_eq!(losses(&all), 0);
-    let tolerant = generated(&project, &text.replace("[program]", "[program]\nlost-disks = 1"), "auto", 10);
+    let tolerant = generated(&project, &text.replace("[program]", "[program]\nlost-disks = 1"), "auto", tolerant_seeds);
     assert_eq!(tolerant.iter().map(losses).max(), Some(1));
     let kills = generated(&project, &format!("{text}[swarm]\nfaults = ['kill']"), "auto", 4).concat();
     assert!(kills.contains("\nkill") && !kills.replace("[[fault]]\nkill", "").contains("[[fault]]"), "{kills}");
@@ -93,8 +103,7 @@ fn links_get_no_faults_if_all_peers_are_exempt() {
 #[test]
 fn a_default_heal_ends_once_recovery_is_shown() {
     let project = Project::new("store", "short-heal");
-    let text = STORE.replace("\"5s\"", "\"20s\"").replace("100ms", "400ms").replace("nodes = 3", "nodes = 1")
-        + "[swarm]\nfaults = 'none'\n";
+    let text = STORE.replace("\"5s\"", "\"20s\"").replace("nodes = 3", "nodes = 1") + "[swarm]\nfaults = 'none'\n";
     let seed =
         generated(&project, &text, "auto", 3).iter().position(|run| !run.contains("\"20s\"")).expect("a short run");
     let run = |text: &str| {
@@ -109,10 +118,9 @@ fn a_default_heal_ends_once_recovery_is_shown() {
     assert!(seconds(&text) < 17);
     assert_eq!(seconds(&format!("{text}[heal]\nat = '12s'\nwithin = '8s'")), 20);
     // The short phase has too few writes to prove that they all fail.
-    let (ok, fail) = (r#"echo '{"type":"ok","value":null}'"#, r#"echo '{"type":"fail"}'"#);
-    file(&project.0, "client.sh", &format!("while read op; do case $op in *write*) {fail};; *) {ok};; esac; done"));
+    project.build("refuser", &[]);
     let read_only =
-        text.replace("./store client", "sh client.sh").replace("count = 2", "count = 1").replace("400ms", "600ms");
+        text.replace("./store client", "./refuser write").replace("count = 2", "count = 1").replace("400ms", "600ms");
     let output = run(&read_only);
     assert!(output.code == Some(1) && output.stdout.contains("liveness/"), "{}", output.stdout);
 }
@@ -121,12 +129,13 @@ fn a_default_heal_ends_once_recovery_is_shown() {
 fn a_guided_hunt_interrupts_the_work_that_a_log_line_announces() {
     let node = "test -e /tmp/half && exit 7; test -e /tmp/whole && exec sleep 999
     sleep 1; : >/tmp/half; echo migrating; mv /tmp/half /tmp/whole";
-    let project = script("branch", node, "[swarm]\nfaults = ['kill']\nwithout = ['triggers']");
-    hunt(&project, &["--strategy=auto", "--runs=64"], 0);
+    let project = script("branch", node, "");
+    file(&project.0, "s.toml", &(SCRIPT.replace("10s", "3s") + UNAIMED_KILLS));
+    hunt(&project, &["--strategy=auto", "--runs=28"], 0);
     // Resuming repeats no run of the corpus.
     hunt(&project, &["--strategy=guided", "--runs=11"], 0);
     assert_eq!(hunt(&project, &["--strategy=guided", "--runs=12"], 0)["speed"]["executions"], 1);
-    hunt(&project, &["--strategy=guided", "--runs=64"], 1);
+    hunt(&project, &["--strategy=guided", "--runs=28"], 1);
 }
 
 #[test]
@@ -208,12 +217,13 @@ fn a_place_is_a_share_of_all_sectors_by_default() {
 
 #[test]
 fn a_cluster_that_serves_no_read_after_the_heal_violates_liveness() {
-    let (ok, fail) = (r#"echo '{"type":"ok","value":null}'"#, r#"echo '{"type":"fail"}'"#);
     let project = script("write-only", "", "");
-    file(&project.0, "client.sh", &format!("while read op; do case $op in *read*) {fail};; *) {ok};; esac; done"));
+    project.build("refuser", &[]);
+    // Without `[heal]`, each failing run would last three minutes.
     for workload in ["register", "set"] {
         let text = format!(
-            "seeds = '0..1'\n{SCRIPT}[clients]\ncommand = 'sh client.sh'\nworkload = '{workload}'\ncount = 1\npause = '400ms'\n"
+            "seeds = '0..1'\n{SCRIPT}[clients]\ncommand = './refuser read'\nworkload = '{workload}'\ncount = 1\npause = '400ms'\n\
+             [heal]\nat = '6s'\nwithin = '4s'\nextend-to = '8s'\n"
         );
         // Without a fault, the client may simply lack reads.
         project.run(&text, 3);

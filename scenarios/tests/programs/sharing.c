@@ -39,7 +39,7 @@ static void request(int log) {
         while (write(server, "?", 1) == 1 && (len = read(server, response, sizeof response)) > 0) {
             printf("%.*s\n", len, response);
             append(log);
-            usleep(100000);
+            usleep(250000);
         }
         close(server);
     }

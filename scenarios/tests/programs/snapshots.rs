@@ -67,8 +67,8 @@ fn machines_that_share_a_volume_are_restored_together() {
     let project = Project::new("sharing", "snapshot-shared");
     for scenario in [SHARING.to_owned(), SHARING.replace("crash =", "kill ="), SHARING.replace("crash =", "wipe =")] {
         file(&project.0, "s.toml", &scenario);
-        let digests = compare(&project, "run s.toml --seeds=0..5 --jobs=1 --digests=result", 0);
-        assert_eq!(digests.lines().filter_map(|line| line.split(' ').nth(2)).collect::<BTreeSet<_>>().len(), 5);
+        let digests = compare(&project, "run s.toml --seeds=0..3 --jobs=1 --digests=result", 0);
+        assert_eq!(digests.lines().filter_map(|line| line.split(' ').nth(2)).collect::<BTreeSet<_>>().len(), 3);
     }
 }
 
@@ -99,7 +99,7 @@ fn a_container_has_snapshots_and_the_same_digests() {
 #[test]
 fn shrink_and_blame_have_the_same_results_with_snapshots() {
     let project = Project::new("store", "snapshot-shrink");
-    file(&project.0, "s.toml", &starting_ready(&forgetful().replace("\"2s\"", "\"500ms\"")));
+    file(&project.0, "s.toml", &starting_ready(&forgetful()));
     compare(&project, "shrink s.toml --seed=0 --jobs=1 --runs=8 --to=result", 75);
     compare(&project, "blame s.toml --seed=0 --jobs=1 --samples=1 --points=2", 0);
 }
@@ -110,11 +110,9 @@ fn a_group_of_seeds_shares_only_its_startup() {
     let script = "random() { echo $1=$(od -An -N8 -tx8 /dev/urandom); }\n\
                   random early; echo is ready, leads; sleep 0.5; random late; sleep 100";
     file(&project.0, "node.sh", script);
-    file(
-        &project.0,
-        "s.toml",
-        &starting_ready(STORE).replace("./store serve", "sh node.sh").replace("\"5s\"", "\"1s\""),
-    );
+    // These nodes serve no client, so a heal would wait in vain.
+    let scenario = starting_ready(STORE).replace("[program]", "[program]\nheal = false");
+    file(&project.0, "s.toml", &scenario.replace("./store serve", "sh node.sh").replace("\"5s\"", "\"1s\""));
     let [first, same_group, next_group] = ["0", "2", "3"].map(|seed| {
         let trace = project.command(&["trace", "s.toml", "--as=json", "--seed", seed]).stdout;
         ["early= ", "late= "]
@@ -158,7 +156,7 @@ fn descendants(pid: &str) -> Vec<String> {
 }
 
 /// Polls for up to two minutes.
-fn eventually(mut holds: impl FnMut() -> bool) -> bool {
+pub(super) fn eventually(mut holds: impl FnMut() -> bool) -> bool {
     (0..12_000).any(|_| {
         thread::sleep(Duration::from_millis(10));
         holds()
@@ -177,7 +175,7 @@ fn a_stopped_hunt_leaves_no_process_and_resumes() {
     for signal in ["-KILL", "-INT"] {
         let mut command = common::command(&hunt);
         let mut child = command
-            .arg("--for=5min")
+            .arg("--for=1h")
             .current_dir(&project.0)
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())

@@ -54,7 +54,7 @@ static void serve(const char *name, const char *directory) {
     printf("%s is ready, and %s\n", name, strcmp(name, "n1") ? "follows" : "leads");
     long last = milliseconds(CLOCK_MONOTONIC), offset = milliseconds(CLOCK_REALTIME) - last, heard = last;
     for (;;) {
-        int ready = poll(sockets, 2, 100);
+        int ready = poll(sockets, 2, 300);
         long now = milliseconds(CLOCK_MONOTONIC), new_offset = milliseconds(CLOCK_REALTIME) - now;
         if (now - last > 900) puts("was paused");
         if (labs(new_offset - offset) > 900) puts("clock jumped");

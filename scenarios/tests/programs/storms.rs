@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use crate::common::file;
 use crate::programs::project::Project;
+use crate::scale::scaled;
 
 /// Returns the result of a scenario. `rest` continues the table `[network]`.
 fn result(project: &Project, nodes: usize, mode: &str, duration: &str, rest: &str) -> Value {
@@ -23,11 +24,16 @@ fn reason(result: &Value) -> &str {
 #[test]
 fn a_storm_ends_the_scenario_early_at_any_growth_rate_and_latency() {
     let project = Project::new("rumors", "storms");
-    for (nodes, delay) in [(2, "5ms"), (2, "0ms"), (3, "100ms"), (3, "0ms")] {
-        let result = result(&project, nodes, "always", "20s", &format!("delay = \"{delay}\""));
+    // A lower limit makes a run cheaper, so the small scale has the default only once.
+    let (default, lower) = (("", 30_000), ("[limits]\nstorm = 500", 3_000));
+    let other = scaled(lower, default);
+    for (nodes, delay, (limit, events)) in
+        [(2, "5ms", other), (2, "0ms", other), (3, "100ms", default), (3, "0ms", other)]
+    {
+        let result = result(&project, nodes, "always", "20s", &format!("delay = \"{delay}\"\n{limit}"));
         let why = reason(&result);
         assert!(why.starts_with("message storm") && why.contains("`rumor`") && why.contains("n1, n2"), "{result}");
-        assert!(result["coverage"]["events"].as_u64() < Some(30_000), "{result}");
+        assert!(result["coverage"]["events"].as_u64() < Some(events), "{result}");
         assert_eq!(result["seeds"]["ran"], 1);
     }
 }

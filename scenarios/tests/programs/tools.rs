@@ -14,11 +14,11 @@ fn failing(name: &str) -> Project {
     let project = Project::new("durable", name);
     project.build("durable", &["-DSTYLE=\"rename-before-sync\""]);
     let faults = [
-        &crash("keep-unsynced", r#"at = "500ms""#),
-        r#"pause = { node = "n1", max-down = "any", at = "900ms", for = "50ms" }"#,
-        &crash("lose-unsynced", r#"after = "after-sync", since = "2s""#),
+        &crash("keep-unsynced", r#"at = "300ms""#),
+        r#"pause = { node = "n1", max-down = "any", at = "400ms", for = "50ms" }"#,
+        &crash("lose-unsynced", r#"after = "after-sync", since = "500ms""#),
     ];
-    project.run(&scenario("", "posix", &faults), 1);
+    project.run(&scenario("", "posix", &faults).replace("\"30ms\"", "\"100ms\"\nreads = 0"), 1);
     let saved = fs::read_dir(project.0.join("shaketable-out")).expect("a folder").flatten().map(|entry| entry.path());
     let case = saved.into_iter().find(|path| path.extension().is_some_and(|end| end == "toml")).expect("a case");
     fs::rename(case, project.0.join(CASE)).expect("a file");
@@ -69,7 +69,7 @@ fn inspect_exports_files_logs_calls_and_packets_without_changing_the_run() {
     let project = failing("inspect");
     // Exit code 0 says that the digest is the recorded one.
     project.expect(&["inspect", CASE, "--export=end", "--syscalls=calls", "--pcap=packets"], 0);
-    project.expect(&["inspect", CASE, "--export=early", "--at=400ms"], 0);
+    project.expect(&["inspect", CASE, "--export=early", "--at=290ms"], 0);
     let read = |path: &str| fs::read(project.0.join(path)).expect(path);
     let boots = |path| String::from_utf8_lossy(&read(path)).matches("ready: rename-before-sync").count();
     assert_eq!((boots("early/n1.log"), boots("end/n1.log")), (1, 3));
@@ -92,7 +92,7 @@ fn inspect_exports_files_logs_calls_and_packets_without_changing_the_run() {
     for (args, message) in [
         (&[CASE, "--export=end"][..], "end exists, and is not an empty directory"),
         (&[CASE, "--gdb=n2"], "`n2` is neither a node nor a client"),
-        (&[CASE, "--gdb=n1", "--at=505ms", "--", "-batch"], "n1 is down at this event"),
+        (&[CASE, "--gdb=n1", "--at=305ms", "--", "-batch"], "n1 is down at this event"),
         (&[CASE, "--pcap=late", "--at=1h"], "the run ends with event"),
         (&["raft.toml", "--seed=0", "--pcap=raft"], "does not run programs"),
     ] {

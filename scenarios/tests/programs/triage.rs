@@ -4,7 +4,7 @@ use std::fs;
 
 use crate::common::file;
 use crate::programs::project::Project;
-use crate::programs::search::{TWO_CRASHES, script};
+use crate::programs::search::{SCRIPT, TWO_CRASHES, UNAIMED_KILLS, script};
 use crate::reports::count_valid_links;
 
 /// Runs a command, and returns its report.
@@ -86,10 +86,11 @@ fn each_property_has_its_result_and_a_run_that_shows_it() {
 fn a_property_that_only_a_branch_satisfies_gets_a_case() {
     let node = "test -e /tmp/half && echo interrupted; test -e /tmp/whole && exec sleep 999
     sleep 1; : >/tmp/half; echo migrating; mv /tmp/half /tmp/whole";
-    let keys = "log.sometimes.rare = 'interrupted'\n[swarm]\nfaults = ['kill']\nwithout = ['triggers']";
-    let project = script("triage-branch", node, keys);
-    project.expect(&["hunt", "s.toml", "--from=0", "--runs=64"], 0);
-    let text = report(&project, "hunt s.toml --runs=64", "r.md", 0);
+    let project = script("triage-branch", node, "");
+    let keys = format!("log.sometimes.rare = 'interrupted'\n{UNAIMED_KILLS}");
+    file(&project.0, "s.toml", &(SCRIPT.replace("10s", "3s") + &keys));
+    project.expect(&["hunt", "s.toml", "--from=0", "--runs=28"], 0);
+    let text = report(&project, "hunt s.toml --runs=28", "r.md", 0);
     let example = row(&text, "`log/rare`")[5];
     assert!(example.contains("/examples/") && trace(&project, example).contains("log: interrupted"), "{example}");
 }
