@@ -11,6 +11,8 @@ mod gallery;
 mod generated;
 mod hunt;
 mod json;
+#[path = "../src/testing/json_schema.rs"]
+mod json_schema;
 mod layers;
 mod levels;
 mod maelstrom;

@@ -329,16 +329,13 @@ fn list_or_one(one: &Json) -> Json {
 mod tests {
     use std::path::{Path, PathBuf};
 
-    use jsonschema::Validator;
-
     use super::*;
     use crate::scenario::load::{GOOD, load, mistakes};
+    use crate::testing::json_schema::Validator;
     use crate::testing::stand_ins;
 
     fn validator(tables: &Tables) -> Validator {
-        let schema = schema(tables);
-        jsonschema::draft202012::meta::validate(&schema).expect("the schema is a schema");
-        jsonschema::validator_for(&schema).expect("the schema compiles")
+        Validator::new(schema(tables))
     }
 
     fn as_json(toml: &str) -> Option<Json> {
@@ -374,11 +371,7 @@ mod tests {
                 continue; // It tests an error message.
             }
             load(&path, &text, &Tables::shipped()).map(drop).unwrap_or_else(|wrong| panic!("{wrong}"));
-            let wrong: Vec<String> = validator
-                .iter_errors(&as_json(&text).expect("TOML"))
-                .map(|error| format!("{}: {error}", error.instance_path()))
-                .collect();
-            assert!(wrong.is_empty(), "{}: {wrong:#?}", path.display());
+            assert_eq!(validator.validate(&as_json(&text).expect("TOML")), Ok(()), "{}", path.display());
         }
     }
 

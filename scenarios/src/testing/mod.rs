@@ -1,8 +1,9 @@
-//! Test helpers: a scripted protocol, stand-ins for the shipped ones, and a runner of fuzz targets.
+//! Test helpers: a scripted protocol, stand-ins for the shipped ones, a fuzz runner and a validator.
 
 pub(crate) mod constants;
 pub(crate) mod fakes;
 pub(crate) mod fuzz;
+pub(crate) mod json_schema;
 pub(crate) mod stand_ins;
 
 use crate::scenario::tables::Tables;

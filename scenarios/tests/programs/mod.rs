@@ -343,7 +343,7 @@ fn guests_die_with_the_supervisor() {
 #[test]
 fn the_examples_obey_the_schema_of_programs() {
     let schema: Value = serde_json::from_str(&shaketable(&["schema", "--program"]).stdout).expect("JSON");
-    let validator = jsonschema::validator_for(&schema).expect("a valid schema");
+    let validator = crate::json_schema::Validator::new(schema);
     let is_valid = |text: &str| validator.is_valid(&toml::from_str(text).expect("TOML"));
     let mut scenarios: Vec<PathBuf> = crate::tidy::files(&["docs/examples/programs"], ".toml");
     scenarios.retain(|path| !path.ends_with("Cargo.toml") && !path.ends_with("defects.toml"));

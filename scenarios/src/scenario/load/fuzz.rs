@@ -20,6 +20,7 @@ use crate::scenario::schema::schema;
 use crate::scenario::tables::Tables;
 use crate::scenario::{Expected, Scenario, Strategy};
 use crate::testing::fuzz::{Fuzz, files};
+use crate::testing::json_schema::Validator;
 
 const PATH: &str = "spoilt.toml";
 
@@ -127,7 +128,7 @@ fn read_as_written(scenario: &Scenario, text: &str, tables: &Tables) {
 #[test]
 fn scenarios() {
     let tables = Tables::shipped();
-    let schema = jsonschema::validator_for(&schema(&tables)).expect("the schema compiles");
+    let schema = Validator::new(schema(&tables));
     let mut seeds = vec![GOOD.as_bytes().to_vec()];
     for folder in ["raft", "paxos", "synod", "ring", "dynamo", "regressions", "negative/directed"] {
         seeds.extend(files(folder, ".toml").into_iter().filter(|file| file.len() < 8_000).take(12));
