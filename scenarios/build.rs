@@ -19,6 +19,10 @@ fn main() -> io::Result<()> {
     println!("cargo::rustc-check-cfg=cfg(embeds_scenarios)");
     let is_development =
         option_env!("CARGO_PRIMARY_PACKAGE").is_some() && env::var("PROFILE").as_deref() == Ok("debug");
+    if is_development && env::var("TARGET").as_deref() == Ok("x86_64-unknown-linux-gnu") {
+        // Tests start the program thousands of times, and relocating it is a third of each start.
+        println!("cargo::rustc-link-arg-bins=-no-pie");
+    }
     if is_development || env::var_os("CARGO_FEATURE_PROTOCOLS").is_none() {
         return Ok(());
     }

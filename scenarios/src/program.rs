@@ -23,7 +23,7 @@ use crate::output::streams::{Diverted, with_stdout_path};
 use crate::output::terminal;
 use crate::registry::{ProtocolType, refuse_common};
 use crate::scenario::files::{self, LoadError, SCENARIOS};
-use crate::scenario::tables::{Tables, is_a_table};
+use crate::scenario::tables::{Embedded, Tables, is_a_table};
 use crate::sweep::case_store::Cases;
 use crate::sweep::parallel::threads;
 use crate::sweep::{Choice, Task, sweep};
@@ -42,7 +42,7 @@ pub struct Program {
     /// Number of protocols, from the first, that are shipped.
     pub(crate) shipped: usize,
     faults: Vec<FaultType>,
-    carried: &'static [(&'static str, &'static str)],
+    pub(crate) carried: Embedded,
     called: Option<String>,
 }
 
@@ -98,7 +98,7 @@ impl Program {
     /// there is no such file or folder.
     #[must_use]
     pub fn carrying(mut self, scenarios: &'static [(&'static str, &'static str)]) -> Program {
-        self.carried = scenarios;
+        self.carried = Embedded::Listed(scenarios);
         self
     }
 

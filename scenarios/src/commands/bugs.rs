@@ -84,7 +84,7 @@ const CHECKS: [Checks; 3] = [Checks::All, Checks::Invariants, Checks::History];
 pub(super) fn bugs(args: &Bugs, look: &Look, tables: &Tables) -> io::Result<Exit> {
     // Without a folder for planted bugs, they are among the other scenarios.
     let usual = Path::new(NEGATIVE);
-    let paths = if args.paths == [usual] && !usual.exists() && tables.carried.is_empty() {
+    let paths = if args.paths == [usual] && !usual.exists() && tables.carried.get().is_empty() {
         vec![PathBuf::from(SCENARIOS)]
     } else {
         args.paths.clone()

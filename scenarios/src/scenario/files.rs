@@ -52,7 +52,8 @@ pub(crate) fn read_all(paths: &[PathBuf], tables: &Tables, color: bool) -> Resul
 /// # Errors
 /// If the file cannot be read, or is invalid: all mistakes at once.
 pub(crate) fn read(path: &Path, tables: &Tables, color: bool) -> Result<Scenario, String> {
-    let carried = tables.carried.iter().find(|(name, _)| Path::new(name) == without_dot(path) && !path.exists());
+    let candidates = if path.exists() { &[] } else { tables.carried.get() };
+    let carried = candidates.iter().find(|(name, _)| Path::new(name) == without_dot(path));
     let text = match carried {
         Some((_, text)) => (*text).to_owned(),
         None => read_text(path).map_err(|error| cannot_read(path, &error))?,
@@ -101,7 +102,7 @@ fn without_dot(path: &Path) -> &Path {
 /// exist on disk.
 fn embedded(path: &Path, tables: &Tables) -> Vec<PathBuf> {
     let path = without_dot(path);
-    let below = tables.carried.iter().filter(|(name, _)| Path::new(name).starts_with(path));
+    let below = tables.carried.get().iter().filter(|(name, _)| Path::new(name).starts_with(path));
     below.map(|(name, _)| PathBuf::from(name)).collect()
 }
 

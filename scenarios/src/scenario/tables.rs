@@ -15,6 +15,30 @@ use shaketable_sim::swarm::SWARM;
 use crate::registry::{ProtocolType, WorkloadType, shipped_workloads};
 use crate::runtime::program::optional;
 
+/// The paths and texts of scenarios.
+pub(crate) type ScenarioTexts = &'static [(&'static str, &'static str)];
+
+/// The scenarios that a program uses if there is no such file or directory.
+#[derive(Clone, Copy, Default)]
+pub(crate) enum Embedded {
+    #[default]
+    None,
+    Listed(ScenarioTexts),
+    /// Most commands need none, so a debug build reads them only on demand.
+    #[cfg_attr(not(feature = "protocols"), expect(dead_code))]
+    Deferred(fn() -> ScenarioTexts),
+}
+
+impl Embedded {
+    pub(crate) fn get(self) -> ScenarioTexts {
+        match self {
+            Embedded::None => &[],
+            Embedded::Listed(scenarios) => scenarios,
+            Embedded::Deferred(load) => load(),
+        }
+    }
+}
+
 /// Everything that a scenario can name.
 #[derive(Clone, Copy)]
 pub(crate) struct Tables {
@@ -26,8 +50,8 @@ pub(crate) struct Tables {
     pub(crate) shipped: usize,
     /// The workloads.
     pub(crate) workloads: &'static [&'static WorkloadType],
-    /// Embedded scenarios: their paths and texts.
-    pub(crate) carried: &'static [(&'static str, &'static str)],
+    /// Embedded scenarios.
+    pub(crate) carried: Embedded,
     /// Whether a scenario of programs must name a client.
     #[cfg_attr(not(feature = "programs"), allow(dead_code))]
     pub(crate) needs_client: bool,
@@ -47,7 +71,7 @@ impl Tables {
             protocols,
             faults: Vec::leak(faults),
             workloads: Vec::leak(workloads),
-            carried: &[],
+            carried: Embedded::None,
             shipped: 0,
             needs_client: true,
         }

@@ -1,34 +1,39 @@
 //! The shipped program: registers the protocols of this repository, like users register theirs.
 
 use crate::program::Program;
+use crate::scenario::tables::{Embedded, ScenarioTexts};
 
 #[cfg(not(embeds_scenarios))]
 mod files;
 
 /// Returns the program with all protocols of this repository.
 pub fn shipped() -> Program {
-    let program = Program::new().called("shaketable").carrying(scenarios());
+    let program = Program::new().called("shaketable");
     let protocols = shaketable_protocols::all();
     let count = protocols.len();
     let mut program = protocols.into_iter().fold(program, Program::protocol);
     program.shipped = count;
+    program.carried = Embedded::Deferred(scenarios);
     program
 }
 
 /// Returns the scenarios of this repository, with their paths from its root.
 #[cfg(embeds_scenarios)]
-fn scenarios() -> &'static [(&'static str, &'static str)] {
+fn scenarios() -> ScenarioTexts {
     include!(concat!(env!("OUT_DIR"), "/scenarios.rs"))
 }
 
 /// Reads the scenarios from the checkout. A debug binary without its checkout has none.
 #[cfg(not(embeds_scenarios))]
-fn scenarios() -> &'static [(&'static str, &'static str)] {
-    let files = files::scenarios(env!("CARGO_MANIFEST_DIR").as_ref()).unwrap_or_default();
-    let texts = files
-        .into_iter()
-        .filter_map(|(name, file)| Some((&*name.leak(), &*std::fs::read_to_string(file).ok()?.leak())));
-    Vec::leak(texts.collect())
+fn scenarios() -> ScenarioTexts {
+    static TEXTS: std::sync::OnceLock<ScenarioTexts> = std::sync::OnceLock::new();
+    TEXTS.get_or_init(|| {
+        let files = files::scenarios(env!("CARGO_MANIFEST_DIR").as_ref()).unwrap_or_default();
+        let texts = files
+            .into_iter()
+            .filter_map(|(name, file)| Some((&*name.leak(), &*std::fs::read_to_string(file).ok()?.leak())));
+        Vec::leak(texts.collect())
+    })
 }
 
 #[cfg(test)]
