@@ -8,7 +8,7 @@ const DATA: &str = "<script type=\"application/octet-stream;base64\" id=\"data\"
 
 macro_rules! asset {
     ($name:literal) => {
-        include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/viewer/", $name))
+        include_str!(concat!("../../viewer/", $name))
     };
 }
 
