@@ -27,6 +27,9 @@ pub mod raft;
 pub mod registry;
 mod renamed;
 mod run;
+#[cfg(test)]
+#[path = "../../sim/tests/scale.rs"]
+mod scale;
 pub mod shards;
 mod shared;
 pub mod synod;

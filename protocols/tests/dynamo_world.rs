@@ -11,6 +11,8 @@ use shaketable_sim::spec::any::Any;
 use shaketable_sim::time::{Instant, Ppm, Span};
 use shaketable_sim::workload::WORKLOADS;
 
+use crate::scale::scaled;
+
 /// Returns a plan over thirteen seconds, with all faults healed for the last seven. `changes` sets
 /// parameters of the workload.
 fn plan(nodes: usize, workload: &str, changes: &[(&'static str, u64)]) -> Plan {
@@ -87,9 +89,10 @@ fn run(plan: &Plan, args: &Args, bug: Option<&str>, seed: u64) -> Run<Any> {
 }
 
 #[test]
-fn the_store_keeps_its_promises_under_what_it_claims_to_bear() {
+fn the_store_keeps_its_promises_under_what_it_claims_to_bear_sampled() {
     let mut reached = Coverage::default();
-    for seed in 0..200 {
+    let divisor = scaled(4, 1);
+    for seed in 0..200 / divisor {
         let (plan, args) = swarm(seed);
         let run = run(&plan, &args, None, seed);
         assert_eq!(run.verdict, Verdict::Pass, "seed {seed}");
@@ -104,11 +107,12 @@ fn the_store_keeps_its_promises_under_what_it_claims_to_bear() {
         (reached.held, 100),
     ];
     for (place, (count, least)) in least.into_iter().enumerate() {
+        let least = least / divisor;
         assert!(count >= least, "figure {place}: {count} of at least {least} in {:?}", reached.named());
     }
     let milestones = &reached.milestones;
     assert_eq!(milestones.len(), DYNAMO.milestones.len(), "{milestones:?}");
-    assert!(milestones.values().all(|&count| count >= 100), "{milestones:?}");
+    assert!(milestones.values().all(|&count| count >= 100 / divisor), "{milestones:?}");
 }
 
 #[test]

@@ -12,6 +12,7 @@ use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::spec::any::Any;
 
 use crate::common::{args, every, plan, run, target};
+use crate::scale::scaled;
 
 /// A plan in which leaders are cut off from the others, and clients mostly read.
 fn cut_off() -> Plan {
@@ -30,11 +31,11 @@ fn lasting_leader(protocol: &Protocol, plan: &Plan, bug: Option<&str>, seed: u64
 }
 
 #[test]
-fn isolation_is_judged_as_a_search_for_an_order_of_all_transactions_judges_it() {
+fn isolation_is_judged_as_a_search_for_an_order_of_all_transactions_judges_it_sampled() {
     let plan = cut_off();
     let mut violated = 0;
     for (protocol, bug) in [(&RAFT, None), (&PAXOS, None), (&RAFT, Some("local-reads"))] {
-        for seed in 0..80 {
+        for seed in 0..scaled(20, 80) {
             let run = lasting_leader(protocol, &plan, bug, seed);
             let searched = judge(&run.history, Budget { states: 10_000_000, bytes: 1 << 30 });
             match (&run.verdict, searched) {
@@ -46,7 +47,7 @@ fn isolation_is_judged_as_a_search_for_an_order_of_all_transactions_judges_it() 
             }
         }
     }
-    assert!(violated >= 5, "{violated} of 80 runs with the bug violate isolation");
+    assert!(violated >= scaled(1, 5), "{violated} runs with the bug violate isolation");
 }
 
 #[test]

@@ -12,6 +12,8 @@ mod raft_paper;
 mod raft_small;
 mod raft_world;
 mod ring_world;
+#[path = "../../sim/tests/scale.rs"]
+mod scale;
 mod shards_world;
 mod swarms;
 mod synod_small;

@@ -12,6 +12,7 @@ use shaketable_sim::time::{Ppm, Span};
 use shaketable_sim::workload::WORKLOADS;
 
 use crate::common::{args, assert_at_least, every, heal, plan, run, seeds_that_catch, survives, target};
+use crate::scale::scaled;
 
 /// Draws a mixture of faults, cluster size, workload, quorums and variant of the protocol from the
 /// seed.
@@ -68,8 +69,9 @@ fn swarm(seed: u64) -> (Plan, Args) {
 }
 
 #[test]
-fn paxos_survives_what_it_claims_to_bear() {
-    let reached = survives(&PAXOS, 300, swarm);
+fn paxos_survives_what_it_claims_to_bear_sampled() {
+    let divisor = scaled(4, 1);
+    let reached = survives(&PAXOS, 300 / divisor, swarm);
     let figures = [
         (reached.completed_ops, 100_000),
         (reached.ops_after_heal, 40_000),
@@ -82,7 +84,7 @@ fn paxos_survives_what_it_claims_to_bear() {
         (reached.commands, 500),
         (reached.reconfigurations, 500),
     ];
-    assert_at_least(&reached, figures);
+    assert_at_least(&reached, figures.map(|(count, least)| (count, least / divisor)));
 }
 
 #[test]

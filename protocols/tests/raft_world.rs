@@ -17,6 +17,7 @@ use shaketable_sim::workload::WORKLOADS;
 use shaketable_sim::world;
 
 use crate::common::{args, assert_at_least, every, heal, plan, run, seeds_that_catch, survives, target};
+use crate::scale::scaled;
 
 /// Draws a mixture of faults, cluster size, workload and variant of the protocol from the seed.
 fn swarm(seed: u64) -> (Plan, Args) {
@@ -72,8 +73,9 @@ fn swarm(seed: u64) -> (Plan, Args) {
 }
 
 #[test]
-fn raft_survives_what_it_claims_to_bear() {
-    let reached = survives(&RAFT, 400, swarm);
+fn raft_survives_what_it_claims_to_bear_sampled() {
+    let divisor = scaled(4, 1);
+    let reached = survives(&RAFT, 400 / divisor, swarm);
     let figures = [
         (reached.completed_ops, 150_000),
         (reached.ops_after_heal, 60_000),
@@ -85,7 +87,7 @@ fn raft_survives_what_it_claims_to_bear() {
         (reached.held, 100),
         (reached.reconfigurations, 250),
     ];
-    assert_at_least(&reached, figures);
+    assert_at_least(&reached, figures.map(|(count, least)| (count, least / divisor)));
 }
 
 /// In these worlds, the invariants catch the bugs within a few seeds. The correct protocol survives

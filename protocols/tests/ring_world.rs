@@ -11,6 +11,8 @@ use shaketable_sim::spec::any::Any;
 use shaketable_sim::time::{Instant, Ppm, Span};
 use shaketable_sim::workload::WORKLOADS;
 
+use crate::scale::scaled;
+
 /// Returns a plan over twelve seconds, with all faults healed for the last five. `changes` sets
 /// parameters of the workload.
 fn plan(nodes: usize, workload: &str, changes: &[(&'static str, u64)]) -> Plan {
@@ -69,9 +71,10 @@ fn run(plan: &Plan, args: &Args, bug: Option<&str>, seed: u64) -> Run<Any> {
 }
 
 #[test]
-fn the_store_survives_what_it_claims_to_bear() {
+fn the_store_survives_what_it_claims_to_bear_sampled() {
     let mut reached = Coverage::default();
-    for seed in 0..400 {
+    let divisor = scaled(4, 1);
+    for seed in 0..400 / divisor {
         let (plan, args) = swarm(seed);
         let run = run(&plan, &args, None, seed);
         assert_eq!(run.verdict, Verdict::Pass, "seed {seed}");
@@ -87,6 +90,7 @@ fn the_store_survives_what_it_claims_to_bear() {
         (reached.held, 300),
     ];
     for (place, (count, least)) in least.into_iter().enumerate() {
+        let least = least / divisor;
         assert!(count >= least, "figure {place}: {count} of at least {least} in {:?}", reached.named());
     }
 }

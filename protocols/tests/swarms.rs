@@ -13,6 +13,8 @@ use shaketable_sim::swarm::Swarm;
 use shaketable_sim::time::{Instant, Span};
 use shaketable_sim::workload::WORKLOADS;
 
+use crate::scale::scaled;
+
 /// Runs a protocol with faults and parameters drawn from a seed.
 fn run(protocol: &'static Protocol, seed: u64) -> Run<Any> {
     let mut plan = Plan::without_faults(5, Span::secs(11));
@@ -45,10 +47,10 @@ fn run(protocol: &'static Protocol, seed: u64) -> Run<Any> {
 }
 
 #[test]
-fn every_protocol_survives_what_it_says_it_bears_and_names_all_its_messages() {
+fn every_protocol_survives_what_it_says_it_bears_and_names_all_its_messages_sampled() {
     for protocol in CATALOGUE {
         let mut sent = BTreeSet::new();
-        for seed in 0..120 {
+        for seed in 0..scaled(15, 120) {
             let run = run(protocol, seed);
             assert_eq!(run.verdict, Verdict::Pass, "{} with seed {seed}", protocol.name);
             sent.extend(run.messages.iter().map(|sent| sent.kind));

@@ -36,6 +36,9 @@ mod registry;
 mod shipped;
 
 #[cfg(test)]
+#[path = "../../sim/tests/scale.rs"]
+mod scale;
+#[cfg(test)]
 mod testing;
 
 pub use program::Program;

@@ -5,6 +5,7 @@
 use serde_json::Value as Json;
 
 use crate::common::{self, ROOT, file, folder, shaketable};
+use crate::scale::scaled;
 
 /// Runs a scenario with this text. Returns its result.
 fn result(name: &str, text: &str) -> Json {
@@ -63,7 +64,6 @@ const LOCAL_READS: &str = r#"
 protocol = "raft/local-reads"
 nodes    = 5
 duration = "12s"
-seeds    = "0..30"
 
 [raft]
 read = "lease"
@@ -82,21 +82,23 @@ clock-jump = { node = "n1", by = "+1ms", at = "6s" }
 "#;
 
 #[test]
-fn answers_that_no_lease_gave_are_not_excused_by_a_clock() {
+fn answers_that_no_lease_gave_are_not_excused_by_a_clock_sampled() {
     let seeds = |result: &Json| {
         let violations = result["violations"].as_array().expect("violations");
         let wrong: u64 = violations.iter().filter_map(|violation| violation["seeds"].as_u64()).sum();
         (wrong, result["assumption-exceeded"]["seeds"].as_u64().unwrap_or(0))
     };
-    let end = result("set-late", LOCAL_READS);
+    let count = scaled(6, 30);
+    let scenario = format!("seeds = \"0..{count}\"{LOCAL_READS}");
+    let end = result("set-late", &scenario);
     let (wrong, excused) = seeds(&end);
     assert!(wrong > 0 && excused == 0, "{end}");
-    let once = result("set-late-at-once", &format!("{LOCAL_READS}\n[check]\nat-once = true\n"));
+    let once = result("set-late-at-once", &format!("{scenario}\n[check]\nat-once = true\n"));
     assert_eq!(seeds(&once), (wrong, excused), "{once}");
     // The diagram shows the reported operation, although there were further violations later.
     let path = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("assumptions/set-late/lease.toml");
     let mut drawn = 0;
-    for seed in 0..30 {
+    for seed in 0..count {
         let text = shaketable(&["replay", path.to_str().expect("text"), "--seed", &seed.to_string()]).stdout;
         let Some(told) = text.lines().skip_while(|line| *line != "  counterexample").nth(1) else { continue };
         let culprit = told.split_whitespace().skip(1).take(4).collect::<Vec<_>>().join(" ");

@@ -1,6 +1,8 @@
 //! Tests `shaketable check`: verdicts, diagrams, mistakes, exit codes, and histories of our runs.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program and reads its files.
 
+mod stdin;
+
 use std::fs;
 use std::io::Write;
 use std::path::Path;
@@ -11,6 +13,7 @@ use flate2::write::GzEncoder;
 use serde_json::Value as Json;
 
 use crate::common::{Output, ROOT, command, file, folder, shaketable};
+use crate::scale::scaled;
 
 const HISTORIES: &str = "scenarios/tests/histories";
 
@@ -280,27 +283,6 @@ fn of_a_folder_all_histories_below_it_are_checked() {
 }
 
 #[test]
-fn a_history_comes_from_stdin_compressed_or_not_whatever_its_name() {
-    let folder = folder("check-gzip");
-    for path in histories() {
-        let bytes = fs::read(Path::new(ROOT).join(&path)).expect("a history");
-        let plain = check(&[&path]);
-        let expected = plain.stdout.replace(&path, "stdin");
-        let packed = gzipped(&bytes);
-        for input in [&bytes, &packed, &[&b"\xef\xbb\xbf"[..], &bytes].concat()] {
-            let output = check_stdin(&[], input);
-            assert_eq!((&output.stdout, output.code), (&expected, plain.code), "{path}: {}", output.stderr);
-        }
-        let name = folder.join("history");
-        fs::write(&name, &packed).expect("a file");
-        assert_eq!(check(&[name.to_str().expect("text")]).code, plain.code, "{path}");
-        // A truncated file is an error, not a shorter history.
-        let cut = check_stdin(&[], &packed[..packed.len() - 12]);
-        assert!(cut.code == Some(2) && cut.stderr.contains("stdin:"), "{path}: {}{}", cut.stdout, cut.stderr);
-    }
-}
-
-#[test]
 fn format_model_and_keys_can_be_said() {
     let folder = folder("check-said");
     // As a map, the register was never written; as a string, it is empty at first.
@@ -361,7 +343,7 @@ fn a_picture_is_as_narrow_as_is_asked() {
 
 /// Histories of our runs, from files or from traces, have the same verdict as the run.
 #[test]
-fn a_run_and_its_history_have_the_same_verdict() {
+fn a_run_and_its_history_have_the_same_verdict_sampled() {
     let folder = folder("check-round-trip");
     let (history, trace) = (folder.join("history.ndjson"), folder.join("trace.ndjson"));
     let (history, trace) = (history.to_str().expect("text"), trace.to_str().expect("text"));
@@ -373,6 +355,12 @@ fn a_run_and_its_history_have_the_same_verdict() {
         ("scenarios/negative/dynamo-lww-not-linearizable.toml", 0..1),
         ("scenarios/synod/calm.toml", 0..2),
     ];
+    let short_runs = [
+        ("scenarios/negative/directed/raft-local-reads.toml", 0..2),
+        ("scenarios/negative/directed/ring-small-quorums.toml", 0..2),
+        ("scenarios/synod/calm.toml", 0..4),
+    ];
+    let runs = scaled(short_runs.to_vec(), runs.to_vec());
     let (mut passed, mut violated, mut same) = (0, 0, 0);
     for (scenario, seeds) in runs {
         for seed in seeds {
@@ -410,25 +398,6 @@ fn a_run_and_its_history_have_the_same_verdict() {
     assert_eq!(check_stdin(&[], to_stdout.stdout.as_bytes()).code, Some(0));
     let nowhere = shaketable(&["replay", "scenarios/raft/calm.toml", "--seed", "1", "--history", "missing/x"]);
     assert_eq!(nowhere.code, Some(2));
-}
-
-#[test]
-#[cfg(unix)]
-fn an_interrupt_keeps_what_was_found() {
-    use std::os::unix::process::ExitStatusExt;
-    let good = format!("{HISTORIES}/cas-ok.edn");
-    let mut command = command(&["check", &good, "-"]);
-    let mut child =
-        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the program runs");
-    let pipe = child.stdin.take(); // It stays open.
-    std::thread::sleep(std::time::Duration::from_millis(1_000));
-    let kill = std::process::Command::new("kill").args(["-INT", &child.id().to_string()]).status().expect("kill runs");
-    assert!(kill.success());
-    let output = child.wait_with_output().expect("it ends");
-    drop(pipe);
-    assert_eq!(output.status.signal(), Some(2));
-    let stdout = String::from_utf8(output.stdout).expect("text");
-    assert!(stdout.starts_with("linearizable "), "{stdout}");
 }
 
 #[test]

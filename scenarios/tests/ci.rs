@@ -7,7 +7,9 @@ use std::path::Path;
 
 use serde_json::Value as Json;
 
-use crate::common::{ROOT, command, file, folder, shaketable};
+use crate::common::waiting::growing_budgets;
+use crate::common::{Output, ROOT, command, file, folder, shaketable};
+use crate::scale::scaled;
 
 #[cfg(unix)]
 use std::process::Stdio;
@@ -65,7 +67,7 @@ fn replayed_cases(text: &str) -> std::collections::BTreeSet<String> {
 }
 
 #[test]
-fn every_case_that_is_told_is_there_and_no_other() {
+fn every_case_that_is_told_is_there_and_no_other_sampled() {
     let folder = folder("ci-cases");
     let broken = text(&Path::new(ROOT).join("scenarios/negative/raft-local-reads.toml"));
     let (broken, _) = broken.split_once("[expect]").expect("what it expects");
@@ -73,15 +75,23 @@ fn every_case_that_is_told_is_there_and_no_other() {
     let (head, rest) = broken.split_once("nodes").expect("a number of nodes");
     file(&folder, "mine.toml", &format!("{head}seeds = \"0..12\"\nnodes{rest}"));
     let (dir, out) = (folder.to_str().expect("text").to_owned(), folder.join("cases"));
-    for more in [&["--fresh", "60"][..], &["--for", "8s"]] {
+    let run = |more: &[&str]| {
         let _ = std::fs::remove_dir_all(&out);
         let fixed = ["ci", &dir, "--fresh-from", "abc", "--out", out.to_str().expect("text")];
-        let output = shaketable(&[&fixed[..], more].concat());
+        shaketable(&[&fixed[..], more].concat())
+    };
+    let by_count = || run(&["--fresh", scaled("12", "60")]);
+    let by_time = || {
+        let mut outputs = growing_budgets(scaled(2_000, 8_000)).map(|budget| run(&["--for", &budget]));
+        outputs.find(|output| output.stdout.contains("fresh seeds from")).expect("time for fresh seeds")
+    };
+    for (limit, run) in [("--fresh", &by_count as &dyn Fn() -> Output), ("--for", &by_time)] {
+        let output = run();
         assert_eq!(output.code, Some(1), "{}{}", output.stdout, output.stderr);
         let told = replayed_cases(&output.stdout);
         let files = std::fs::read_dir(&out).expect("cases").map(|file| file.expect("a file").path());
         let there = files.map(|path| path.to_str().expect("text").to_owned()).filter(|path| path.ends_with(".toml"));
-        assert_eq!(there.collect::<std::collections::BTreeSet<_>>(), told, "{more:?}: {}", output.stdout);
+        assert_eq!(there.collect::<std::collections::BTreeSet<_>>(), told, "{limit}: {}", output.stdout);
         assert!(!told.is_empty(), "{}", output.stdout);
     }
 }
@@ -121,7 +131,9 @@ fn a_failure_is_red_annotated_at_its_line_and_saved_as_a_case() {
 fn what_had_no_turn_is_said_and_is_not_green() {
     let (folder, dir) = project("late");
     file(&folder, "long.toml", &RIGHT.replace("0..6", "0..1000000"));
-    let output = shaketable(&["ci", &dir, "--for", "1s", "--fresh-from", "x", "--format", "json"]);
+    let run = |budget: String| shaketable(&["ci", &dir, "--for", &budget, "--fresh-from", "x", "--format", "json"]);
+    let has_begun = |output: &Output| json(&output.stdout)["own"][0]["seeds"]["ran"].as_u64() > Some(0);
+    let output = growing_budgets(1_000).map(run).find(has_begun).expect("time for a seed");
     assert_eq!(output.code, Some(3), "{}{}", output.stdout, output.stderr);
     let results = json(&output.stdout);
     assert!(results["left-out"].as_str().is_some_and(|left| left.starts_with("out of time")), "{results}");
@@ -133,10 +145,9 @@ fn what_had_no_turn_is_said_and_is_not_green() {
     // If there is time after its own seeds, it continues with fresh ones until the time is up, and
     // succeeds.
     std::fs::remove_file(folder.join("long.toml")).expect("it is there");
-    let output = shaketable(&["ci", &dir, "--for", "4s", "--fresh-from", "x", "--format", "json"]);
+    let fresh = |output: &Output| json(&output.stdout)["fresh"]["scenarios"][0]["seeds"]["ran"].as_u64();
+    let output = growing_budgets(1_000).map(run).find(|output| fresh(output) >= Some(20)).expect("20 fresh seeds");
     assert_eq!(output.code, Some(0), "{}{}", output.stdout, output.stderr);
-    let fresh = json(&output.stdout)["fresh"]["scenarios"][0]["seeds"]["ran"].as_u64();
-    assert!(fresh >= Some(20), "{fresh:?} fresh seeds");
 }
 
 #[test]
@@ -146,8 +157,8 @@ fn an_interrupt_keeps_what_is_known() {
     file(&folder, "long.toml", &RIGHT.replace("0..6", "0..1000000"));
     let junit = folder.join("junit.xml");
     let mut command = command(&["ci", &dir, "--junit", junit.to_str().expect("text")]);
-    let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the program runs");
-    std::thread::sleep(std::time::Duration::from_millis(1_500));
+    let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the program runs");
+    crate::common::waiting::wait_for_cpu_time(&mut child, std::time::Duration::from_millis(1500));
     let kill = std::process::Command::new("kill").args(["-INT", &child.id().to_string()]).status().expect("kill runs");
     assert!(kill.success());
     let output = child.wait_with_output().expect("it ends");

@@ -138,8 +138,8 @@ fn a_trace_is_json_lines_with_a_head_and_a_foot() {
 #[cfg(unix)]
 fn an_interrupt_keeps_what_is_done() {
     let mut command = command(&["run", "scenarios/raft/crashes.toml", "--seeds", "0..1000000", "--jobs", "2"]);
-    let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the program runs");
-    std::thread::sleep(std::time::Duration::from_millis(1_500));
+    let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the program runs");
+    crate::common::waiting::wait_for_cpu_time(&mut child, std::time::Duration::from_millis(700));
     let kill = std::process::Command::new("kill").args(["-INT", &child.id().to_string()]).status().expect("kill runs");
     assert!(kill.success());
     let output = child.wait_with_output().expect("it ends");

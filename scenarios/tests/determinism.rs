@@ -10,6 +10,7 @@
 #![allow(clippy::disallowed_methods)] // It runs the program and reads a file.
 
 use crate::common::{ROOT, shaketable};
+use crate::scale::scaled;
 
 const RUNS: [(&str, u64); 22] = [
     ("raft/calm", 1),
@@ -45,11 +46,13 @@ fn digest(scenario: &str, seed: u64) -> String {
 }
 
 #[test]
-fn digests_are_as_recorded_in_every_process_and_build() {
+fn digests_are_as_recorded_in_every_process_and_build_sampled() {
     let file = format!("{ROOT}/scenarios/tests/digests.txt");
     let line = |&(scenario, seed): &(&str, u64)| format!("{scenario} {seed} {}\n", digest(scenario, seed));
-    let (once, again): (String, String) = (RUNS.iter().map(line).collect(), RUNS.iter().map(line).collect());
-    assert_eq!(once, again, "two processes disagree");
+    let once: String = RUNS.iter().map(line).collect();
+    for run in RUNS.iter().step_by(scaled(11, 1)) {
+        assert!(once.contains(&line(run)), "two processes disagree on {run:?}");
+    }
     if std::env::var_os("UPDATE").is_some() {
         std::fs::write(&file, &once).expect("the file can be written");
     }
@@ -58,7 +61,7 @@ fn digests_are_as_recorded_in_every_process_and_build() {
 }
 
 #[test]
-fn results_do_not_depend_on_the_number_of_threads() {
+fn results_do_not_depend_on_the_number_of_threads_sampled() {
     for format in ["human", "json"] {
         let run = |jobs: &str| {
             let files = [
@@ -68,7 +71,7 @@ fn results_do_not_depend_on_the_number_of_threads() {
             ];
             let mut args = vec!["run", "--format", format, "--jobs", jobs];
             args.extend(files);
-            args.extend(["--seeds", if format == "json" { "3..9" } else { "0..50" }]);
+            args.extend(["--seeds", if format == "json" { "3..9" } else { scaled("0..10", "0..50") }]);
             let output = shaketable(&args);
             assert!(output.stdout.len() > 500, "{}{}", output.stdout, output.stderr);
             output.stdout

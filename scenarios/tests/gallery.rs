@@ -127,7 +127,7 @@ fn sweep() -> String {
 }
 
 fn placements() -> String {
-    report(&["placements", "--keys", "20000"])
+    report(&["placements", "--keys", "20000", "--nodes", "10,30,100"])
 }
 
 #[test]

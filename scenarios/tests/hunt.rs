@@ -13,6 +13,7 @@ use std::time::Duration;
 use serde_json::Value as Json;
 
 use crate::common::{command, file, folder, kill_after, shaketable};
+use crate::scale::scaled;
 
 /// Writes scenarios with short runs, in each of which violations occur occasionally.
 fn scenarios(folder: &Path) -> Vec<String> {
@@ -130,7 +131,7 @@ fn right_protocols_are_hunted_in_vain_and_the_canary_shows_that_they_were() {
     let folder = folder("hunt-vain");
     let out = folder.join("out");
     let hunt =
-        ["hunt", "scenarios/synod/crashes.toml", "--for", "2s", "--runs", "16", "--out", out.to_str().expect("text")];
+        ["hunt", "scenarios/synod/crashes.toml", "--for", "1h", "--runs", "16", "--out", out.to_str().expect("text")];
     let output = shaketable(&hunt);
     assert_eq!(output.code, Some(0), "{}{}", output.stdout, output.stderr);
     assert!(
@@ -142,17 +143,18 @@ fn right_protocols_are_hunted_in_vain_and_the_canary_shows_that_they_were() {
 }
 
 #[test]
-fn a_guided_hunt_is_the_same_whoever_does_its_runs_and_wherever_it_is_interrupted() {
+fn a_guided_hunt_is_the_same_whoever_does_its_runs_and_wherever_it_is_interrupted_sampled() {
     let folder = folder("hunt-guided");
     let scenarios = scenarios(&folder);
     let hunt = |name: &str, runs: &str, jobs: &str| {
         found(&scenarios, runs, &folder.join(name), &["--strategy", "guided", "--jobs", jobs])
     };
-    let expected = hunt("one", "512", "1");
-    assert_eq!(hunt("two", "512", "3"), expected);
-    hunt("three", "150", "2");
-    hunt("three", "384", "2");
-    assert_eq!(hunt("three", "512", "1"), expected);
+    let [first, second, all] = scaled(["70", "128", "192"], ["150", "384", "512"]);
+    let expected = hunt("one", all, "1");
+    assert_eq!(hunt("two", all, "3"), expected);
+    hunt("three", first, "2");
+    hunt("three", second, "2");
+    assert_eq!(hunt("three", all, "1"), expected);
     for case in cases(&folder.join("one")) {
         let replayed = shaketable(&["replay", case.to_str().expect("text")]);
         assert!(replayed.stdout.contains("still fails, exactly as recorded"), "{}", replayed.stdout);
@@ -192,10 +194,10 @@ const AIMED_AT: &[(&str, &str, &str)] = &[
 const LEASES: &str = "read = \"lease\"\nelection-timeout = [\"400ms\", \"500ms\"]\nheartbeat = \"40ms\"";
 
 #[test]
-fn aimed_faults_find_what_a_swarm_hardly_finds_and_blame_no_correct_protocol() {
+fn aimed_faults_find_what_a_swarm_hardly_finds_and_blame_no_correct_protocol_sampled() {
     let folder = folder("aimed");
     let out = folder.join("out").display().to_string();
-    for (bug, parameters, seeds) in AIMED_AT {
+    for (bug, parameters, seeds) in AIMED_AT.iter().skip(scaled(2, 0)) {
         let (protocol, name) = bug.split_once('/').expect("a protocol and its bug");
         let text = |protocol: &str| {
             format!(

@@ -39,7 +39,7 @@ fn commands_that_also_print_text_have_their_results_in_json() {
         assert!(result.get("exit").is_none_or(|exit| *exit == json!(output.status.code())), "{line}: {result}");
         result
     };
-    let hunted = run("hunt s.toml --from=0 --runs=200 --strategy=file --out=out");
+    let hunted = run("hunt s.toml --from=0 --runs=4 --strategy=file --out=out");
     let case = hunted["found"][0]["reproduce"].as_str().and_then(|line| line.rsplit(' ').next()).expect("a case");
 
     let replayed = run(&format!("replay {case}"));

@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use crate::common::{ROOT, file, folder, shaketable};
+use crate::common::{file, folder, shaketable};
+use crate::scale::scaled;
 
 const WITHOUT_HEAL: &str = r#"
 protocol = "dynamo"
@@ -116,16 +117,18 @@ fault = [
 
 /// A message type that is missing from a protocol's list would be refused in scenarios.
 #[test]
-fn protocols_list_all_their_message_types() {
+fn protocols_list_all_their_message_types_sampled() {
+    let files = crate::tidy::files(&["scenarios/negative/directed"], ".toml");
+    let texts: Vec<String> = files.iter().map(|file| std::fs::read_to_string(file).expect("text")).collect();
     for protocol in shaketable_protocols::all() {
         let mut sent = BTreeSet::new();
-        for file in std::fs::read_dir(format!("{ROOT}/scenarios/negative/directed")).expect("a folder") {
-            let text = std::fs::read_to_string(file.expect("a file").path()).expect("text");
-            // The long scenarios have no other messages.
-            if text.contains(&format!("\nprotocol = \"{}/", protocol.name)) && !text.contains("permanent") {
-                let messages = trace("message-types", &text).into_iter().filter(|line| line["kind"] == "message");
-                sent.extend(messages.filter_map(|line| line["msg"].as_str().map(str::to_owned)));
-            }
+        // The long scenarios have no other messages.
+        let is_own = |text: &&String| {
+            text.contains(&format!("\nprotocol = \"{}/", protocol.name)) && !text.contains("permanent")
+        };
+        for text in texts.iter().filter(is_own).step_by(scaled(8, 1)) {
+            let messages = trace("message-types", text).into_iter().filter(|line| line["kind"] == "message");
+            sent.extend(messages.filter_map(|line| line["msg"].as_str().map(str::to_owned)));
         }
         assert!(!sent.is_empty(), "{}", protocol.name);
         for kind in &sent {

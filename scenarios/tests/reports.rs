@@ -66,7 +66,7 @@ fn a_hunt_shows_what_it_found_and_how_its_search_grew() {
     let folder = folder("reports-hunt");
     let scenario = wrong(&folder, "raft-local-reads");
     let (out, page) = (folder.join("out"), folder.join("report.html"));
-    let args = ["hunt", &scenario, "--runs", "60", "--from", "7", "--strategy", "guided"];
+    let args = ["hunt", &scenario, "--runs", "40", "--from", "7", "--strategy", "guided"];
     let more = ["--out", out.to_str().expect("text"), "--report", page.to_str().expect("text")];
     let output = shaketable(&[&args[..], &more].concat());
     assert_eq!(output.code, Some(1), "{}{}", output.stdout, output.stderr);

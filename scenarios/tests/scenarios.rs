@@ -15,6 +15,8 @@ mod smallest;
 use shaketable_protocols::all;
 
 use crate::common::{ROOT, command, folder, shaketable};
+use crate::scale::scaled;
+use crate::tidy;
 
 /// The folder `scenarios` has the program's tests, too. Their inputs must not be taken along.
 #[test]
@@ -26,24 +28,36 @@ fn a_clone_has_the_scenarios_that_the_program_carries_and_no_others() {
 }
 
 #[test]
-fn right_protocols_pass_a_share_of_their_seeds() {
-    let folders: Vec<String> = all().iter().map(|protocol| format!("scenarios/{}", protocol.name)).collect();
-    let args = ["run"].into_iter().chain(folders.iter().map(String::as_str)).chain(["--seeds", "0..4"]);
+fn right_protocols_pass_a_share_of_their_seeds_sampled() {
+    let of_protocol = |name: &str| tidy::files(&[&format!("scenarios/{name}")], ".toml");
+    let step = scaled(10, 1);
+    let files: Vec<_> =
+        all().iter().flat_map(|protocol| of_protocol(protocol.name).into_iter().step_by(step)).collect();
+    let args =
+        ["run"].into_iter().chain(files.iter().map(|file| file.to_str().expect("text"))).chain(["--seeds", "0..4"]);
     let output = shaketable(&args.collect::<Vec<_>>());
     assert_eq!(output.code, Some(0), "{}{}", output.stdout, output.stderr);
 }
 
 #[test]
-fn every_planted_bug_is_caught_within_its_seeds() {
-    let output = shaketable(&["run", "scenarios/negative"]);
+fn every_planted_bug_is_caught_within_its_seeds_sampled() {
+    // The small sample has some bugs of each protocol. The next test has all directed scenarios.
+    let mut sample = Vec::new();
+    for protocol in all() {
+        let bugs = protocol.bugs.iter().step_by(16);
+        sample.extend(bugs.map(|bug| format!("scenarios/negative/{}-{}.toml", protocol.name, bug.name)));
+    }
+    let paths = scaled(sample, vec!["scenarios/negative".to_owned()]);
+    let args = ["run"].into_iter().chain(paths.iter().map(String::as_str));
+    let output = shaketable(&args.collect::<Vec<_>>());
     assert_eq!(output.code, Some(0), "{}{}", output.stdout, output.stderr);
 }
 
 /// Directed scenarios fix every step, so that a reader can see why they fail. The remaining
 /// randomness must not matter.
 #[test]
-fn every_directed_scenario_shows_its_bug_from_any_seed_and_the_right_protocol_survives_it() {
-    for seed in 1..=8 {
+fn every_directed_scenario_shows_its_bug_from_any_seed_and_the_right_protocol_survives_it_sampled() {
+    for seed in 1..=scaled(1, 8) {
         let seeds = format!("{seed}..{}", seed + 1);
         let output = shaketable(&["run", "scenarios/negative/directed", "--seeds", &seeds]);
         assert_eq!(output.code, Some(0), "seed {seed}: {}{}", output.stdout, output.stderr);

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use serde_json::Value as Json;
 
 use crate::common::{Output, command, file, folder, kill_after, shaketable};
+use crate::scale::scaled;
 
 #[cfg(unix)]
 use std::process::{Command, Stdio};
@@ -53,13 +54,13 @@ fn files(folder: &Path) -> Vec<(String, String)> {
 }
 
 #[test]
-fn merged_shards_print_and_leave_what_one_run_prints_and_leaves() {
+fn merged_shards_print_and_leave_what_one_run_prints_and_leaves_sampled() {
     let folder = folder("shards");
     let scenarios = scenarios(&folder);
     let (whole, out) = (folder.join("whole"), folder.join("merged"));
     let alone = shaketable(&["run", text(&scenarios), "--format", "json", "--out", text(&whole)]);
     assert_eq!(alone.code, Some(1), "{}", alone.stderr);
-    for count in [1, 3, 7] {
+    for &count in scaled(&[3][..], &[1, 3, 7]) {
         let sheets = folder.join(format!("sheets-{count}"));
         for number in (1..=count).rev() {
             let jobs = ["1", "2", "3"][number % 3];
@@ -217,8 +218,8 @@ fn a_shard_that_is_killed_leaves_the_file_of_before_or_its_own_and_never_half_of
 fn an_interrupted_shard_leaves_no_file() {
     let out = folder("interrupted");
     let args = ["run", "scenarios/raft/crashes.toml", "--seeds", "0..1000000", "--shard", "1/2", "--out", text(&out)];
-    let child = command(&args).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the program runs");
-    std::thread::sleep(Duration::from_millis(1_500));
+    let mut child = command(&args).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the program runs");
+    crate::common::waiting::wait_for_cpu_time(&mut child, Duration::from_millis(700));
     assert!(Command::new("kill").args(["-TERM", &child.id().to_string()]).status().expect("kill runs").success());
     let output = child.wait_with_output().expect("it ends");
     assert_eq!((output.status.code(), output.stdout.is_empty()), (Some(130), true));

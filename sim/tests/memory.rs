@@ -13,6 +13,7 @@ use shaketable_sim::time::Ppm;
 #[path = "linearizability/generate.rs"]
 #[allow(dead_code)] // The other tests use more of it.
 mod generate;
+mod scale;
 
 use generate::{Shape, history, spoil};
 
@@ -54,9 +55,8 @@ fn spoilt<S: Spec>(mut history: Vec<Operation<S>>, budget: Budget) -> Vec<Operat
 }
 
 fn long_histories_of_one_key_take_little() {
-    for (values, operations, most) in
-        [(None, 100_000, 64 * MEGABYTE), (Some(5), 100_000, 64 * MEGABYTE), (None, 1_000_000, 512 * MEGABYTE)]
-    {
+    let sizes = [(None, 100_000, 64 * MEGABYTE), (Some(5), 100_000, 64 * MEGABYTE), (None, 1_000_000, 512 * MEGABYTE)];
+    for (values, operations, most) in sizes.into_iter().take(scale::scaled(2, 3)) {
         let budget = Budget { states: 20_000_000, bytes: most as u64 / 2 };
         let shape = Shape { clients: 5, operations, unknown: Ppm::ZERO };
         let right = history::<Kv>(shape, &mut Seed(1).stream("memory"), |id, rng| kv(values, id, rng));
@@ -73,7 +73,7 @@ fn long_histories_of_one_key_take_little() {
 /// the memory.
 fn no_budget_is_exceeded<S: Spec>(name: &str, op: impl Fn(OpId, &mut Stream) -> S::Op + Copy) -> usize {
     let mut out_of_memory = 0;
-    for seed in 0..12 {
+    for seed in 0..scale::scaled(3, 12) {
         let mut rng = Seed(seed).stream(name);
         let clients = rng.between(16, 32) as usize;
         let shape = Shape { clients, operations: 300, unknown: Ppm::percent(8) };
@@ -95,7 +95,7 @@ fn no_budget_is_exceeded<S: Spec>(name: &str, op: impl Fn(OpId, &mut Stream) -> 
 
 /// All in one test, because memory that others take at the same time would count, too.
 #[test]
-fn a_check_takes_what_it_may_and_little_for_each_operation() {
+fn a_check_takes_what_it_may_and_little_for_each_operation_sampled() {
     long_histories_of_one_key_take_little();
     let of_values = no_budget_is_exceeded::<Kv>("memory: five values", |id, rng| kv(Some(5), id, rng));
     let of_lists = no_budget_is_exceeded::<List>("memory: lists", |_, rng| {
@@ -109,7 +109,7 @@ fn a_check_takes_what_it_may_and_little_for_each_operation() {
     });
     let needed = [of_values, of_lists, of_strings];
     assert!(
-        needed.iter().all(|count| *count > 0) && needed.iter().sum::<usize>() >= 30,
+        needed.iter().all(|count| *count > 0) && needed.iter().sum::<usize>() >= scale::scaled(7, 30),
         "{needed:?} histories needed all that they might take"
     );
 }

@@ -56,7 +56,8 @@ pub(crate) fn config(directory: &Path) -> Config {
             files: 4096,
             max_files: 65_536,
             output: 1 << 20,
-            compute: Span::secs(5),
+            // This is real CPU time, so it must be ample for a slow host.
+            compute: Span::secs(120),
         },
     }
 }

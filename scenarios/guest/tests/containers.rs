@@ -4,7 +4,7 @@ mod power_loss;
 
 use std::path::Path;
 use std::sync::{Arc, LazyLock};
-use std::{fs, process};
+use std::{fs, process, thread};
 
 use shaketable_guest::container::{Attributes, Container, Content, Image, Mount, SharedVolumes, Source, Volume};
 use shaketable_guest::{Command, Config, ExitStatus, Machine, Output};
@@ -32,7 +32,9 @@ const BUILD: &str = r#"
 "#;
 
 static IMAGE: LazyLock<Arc<Image>> = LazyLock::new(|| {
-    let directory = common::directory("image");
+    // Under nextest, each test has its own process, and must not replace the files of another.
+    let directory =
+        common::directory(&format!("image-{}", thread::current().name().expect("a test's thread")).replace(':', "-"));
     common::compile(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/probes/become.c"), &directory, &[]);
     on_host(&directory, BUILD);
     let files = [

@@ -12,7 +12,7 @@ use crate::common;
 pub(crate) fn program(name: &str, body: &str) -> Config {
     let directory = common::directory(name);
     let header = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/probes/probe.h");
-    let includes = ["arpa/inet", "pthread", "sys/mman", "sys/random", "sys/stat", "sys/syscall", "x86intrin"];
+    let includes = ["arpa/inet", "pthread", "sys/mman", "sys/random", "sys/stat", "sys/syscall"];
     let includes = includes.map(|name| format!("#include <{name}.h>\n")).concat();
     let source = format!("#include {header:?}\n{includes}int main(void) {{ setvbuf(stdout, 0, _IOLBF, 0); {body} }}");
     fs::write(directory.join("probe.c"), source).expect("a file");
@@ -59,7 +59,7 @@ fn entropy_addresses_and_time_follow_from_the_seed() {
     let body = r#"
         unsigned long random, device, *auxiliary = (void *)getauxval(AT_RANDOM);
         if (getrandom(&random, 8, 0) != 8 || read(open("/dev/urandom", O_RDONLY), &device, 8) != 8) return 1;
-        printf("%lx\n%lx\n%lx\n%p %p %llu %ld\n", random, device, *auxiliary, (void *)&random, malloc(1), __rdtsc(), time(0));"#;
+        printf("%lx\n%lx\n%lx\n%p %p %llu %ld\n", random, device, *auxiliary, (void *)&random, malloc(1), __builtin_ia32_rdtsc(), time(0));"#;
     let config =
         program("entropy-seed", &format!("unsigned long getauxval(unsigned long); enum {{ AT_RANDOM = 25 }}; {body}"));
     let [first, again, other] = [1, 1, 2].map(|seed| output(config.clone(), seed));

@@ -14,6 +14,8 @@ mod processes;
 mod processor;
 mod procfs;
 mod rings;
+#[path = "../../../sim/tests/scale.rs"]
+mod scale;
 mod snapshots;
 mod sockets;
 mod storage;

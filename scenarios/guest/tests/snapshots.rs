@@ -9,6 +9,7 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::time::{Instant, Ppm, Span};
 
 use crate::common;
+use crate::scale::scaled;
 
 /// The position of a run, and its lines so far.
 #[derive(Clone)]
@@ -97,9 +98,10 @@ fn processes_memory_locks_and_signals_are_restored() {
 }
 
 #[test]
-fn the_conformance_probes_do_not_notice() {
-    for name in
-        "aio fifo futex inotify locks metadata pipe poll process signal supervision tcp timer udp unix".split(' ')
+fn the_conformance_probes_do_not_notice_sampled() {
+    for name in "aio fifo futex inotify locks metadata pipe poll process signal supervision tcp timer udp unix"
+        .split(' ')
+        .step_by(scaled(4, 1))
     {
         survives_snapshots(name, 10);
     }

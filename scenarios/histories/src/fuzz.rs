@@ -227,32 +227,32 @@ fn run(name: &'static str, endings: &[&str], format: Option<Format>, inputs: u64
 }
 
 #[test]
-fn ndjson() {
+fn ndjson_sampled() {
     run("ndjson", &[".ndjson"], Some(Format::Ndjson), 3_000);
 }
 
 #[test]
-fn edn() {
+fn edn_sampled() {
     run("edn", &[".edn"], Some(Format::Edn), 4_000);
 }
 
 #[test]
-fn logs() {
+fn logs_sampled() {
     run("logs", &[".log", ".txt"], Some(Format::Log), 2_000);
 }
 
 #[test]
-fn tables() {
+fn tables_sampled() {
     run("tables", &[".csv"], Some(Format::Csv), 2_000);
 }
 
 #[test]
-fn any_format() {
+fn any_format_sampled() {
     run("any-format", &["-ok.ndjson", "-ok.edn", ".log", ".txt"], None, 2_000);
 }
 
 #[test]
-fn archives() {
+fn archives_sampled() {
     let pack = |bytes: &[u8]| {
         let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
         encoder.write_all(bytes).unwrap();

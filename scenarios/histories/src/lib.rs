@@ -64,6 +64,9 @@ mod fuzz;
 #[cfg(test)]
 #[path = "../../src/testing/fuzz/runner.rs"]
 mod fuzz_runner;
+#[cfg(test)]
+#[path = "../../../sim/tests/scale.rs"]
+mod scale;
 
 pub use check::model::CheckOptions;
 pub use formats::{export, source, typed, words};

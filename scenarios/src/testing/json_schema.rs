@@ -155,7 +155,11 @@ mod tests {
             (has_a.clone(), json!({ "a": 0 }), json!({ "b": 0 })),
             (json!({ "items": text }), json!(["a"]), json!(["a", 1])),
             (json!({ "properties": { "a": false } }), json!({ "b": 0 }), json!({ "a": 0 })),
-            (json!({ "properties": { "a": true }, "additionalProperties": text }), json!({ "a": 0 }), json!({ "b": 0 })),
+            (
+                json!({ "properties": { "a": true }, "additionalProperties": text }),
+                json!({ "a": 0 }),
+                json!({ "b": 0 }),
+            ),
             (json!({ "allOf": [has_a, has_b] }), json!({ "a": 0, "b": 0 }), json!({ "a": 0 })),
             (json!({ "anyOf": [text, number] }), json!(1), json!([])),
             (json!({ "oneOf": [has_a, has_b] }), json!({ "b": 0 }), json!({ "a": 0, "b": 0 })),

@@ -1,4 +1,4 @@
-//! Test helpers: a scripted protocol, stand-ins for the shipped ones, a fuzz runner and a validator.
+//! Test helpers: scripted protocols, a runner of fuzz targets and a schema validator.
 
 pub(crate) mod constants;
 pub(crate) mod fakes;

@@ -1,6 +1,8 @@
 //! Runs the program as a user does, from the root of the project.
 #![allow(dead_code, clippy::disallowed_methods)] // Each test file uses some of this, and it runs a program.
 
+pub(crate) mod waiting;
+
 use std::process::{Child, Command, ExitStatus, Stdio};
 
 pub(crate) const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");

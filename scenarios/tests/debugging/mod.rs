@@ -124,7 +124,8 @@ fn a_saved_panic_replays_with_a_backtrace_and_shrinks() {
     assert!(!frames.contains("panicking") && !frames.contains("world"), "{frames}");
     let saved = fs::read_to_string(project.folder.join(case)).expect("the case");
     assert!(!saved.contains("check_quota") && !output.stdout.contains("check_quota"));
-    assert_eq!(project.run(&format!("shrink {case} --for 20min")).code, 0);
+    // The limit ends the search, and the smallest case so far is saved.
+    assert_eq!(project.run(&format!("shrink {case} --runs 300")).code, 75);
     let shrunk = project.run(&format!("replay {}", case.replace(".toml", "-shrunk.toml")));
     has_all(&shrunk.stdout, &["exactly as recorded"]);
 

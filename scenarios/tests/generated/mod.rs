@@ -5,7 +5,7 @@
 //! - A planted bug is still caught when a harmless fault of any type is added to its scenario.
 //! - Both hold for generated programs, in every mode of execution.
 //!
-//! By default they run a fixed sample. `make verdicts` runs them in full, through these variables:
+//! By default they run a fixed sample. `make verdicts` runs many more, through these variables:
 //!
 //! | variable | meaning |
 //! |---|---|
@@ -27,6 +27,7 @@ use serde_json::Value;
 use shaketable_sim::faults::FAULTS;
 
 use crate::common::{file, folder, shaketable};
+use crate::scale::scaled;
 
 fn variable(name: &str) -> Option<u64> {
     std::env::var(name).ok().map(|text| text.parse().unwrap_or_else(|_| panic!("{name} must be an integer")))
@@ -60,8 +61,9 @@ fn run(path: &str, out: &std::path::Path) -> (Option<i32>, String) {
 }
 
 #[test]
-fn a_correct_protocol_is_never_blamed() {
-    let (count, first) = (variable("VERDICT_SCENARIOS").unwrap_or(260), variable("VERDICT_SEED").unwrap_or(0));
+fn a_correct_protocol_is_never_blamed_sampled() {
+    let (count, first) =
+        (variable("VERDICT_SCENARIOS").unwrap_or(scaled(68, 260)), variable("VERDICT_SEED").unwrap_or(0));
     let (mut protocols, folder) = (shaketable_protocols::all(), folder("generated"));
     if let Ok(names) = std::env::var("VERDICT_PROTOCOLS") {
         protocols.retain(|protocol| names.split(',').any(|name| name == protocol.name));
@@ -97,18 +99,18 @@ fn a_correct_protocol_is_never_blamed() {
     assert!(blamed.is_empty(), "\n{}", blamed.join("\n"));
     assert!(undecided.len() as u64 * 100 <= count * 3, "\n{}", undecided.join("\n"));
     assert!(ineffective.len() as u64 * 4 <= count, "\n{}", ineffective.join("\n"));
-    for kind in FAULTS {
-        assert!(results.iter().any(|(.., kinds)| kinds.contains(&kind.name)), "no scenario has `{}`", kind.name);
-    }
+    let missing = FAULTS.iter().filter(|kind| !results.iter().any(|(.., kinds)| kinds.contains(&kind.name)));
+    let missing: Vec<&str> = missing.map(|kind| kind.name).collect();
+    assert!(missing.len() <= scaled(3, 0), "no scenario has {missing:?}");
 }
 
 #[test]
-fn a_harmless_fault_hides_no_planted_bug() {
+fn a_harmless_fault_hides_no_planted_bug_sampled() {
     let (full, folder) = (variable("VERDICT_SCENARIOS").is_some(), folder("harmless"));
     let mut variants = harmless::variants();
     if !full {
-        // The step is a prime, so the sample covers all bugs and all fault types.
-        variants = variants.into_iter().step_by(11).collect();
+        // The steps are primes, so a sample covers all fault types. The full one covers all bugs.
+        variants = variants.into_iter().step_by(scaled(67, 11)).collect();
     }
     let results = in_parallel(variants.len(), |index| {
         let (name, text) = &variants[index];
@@ -116,7 +118,7 @@ fn a_harmless_fault_hides_no_planted_bug() {
     });
     // Protocols that rely on timely messages refuse some faults, however weak.
     let (refused, ran): (Vec<_>, Vec<_>) = results.iter().partition(|(code, _)| *code == Some(2));
-    assert!(refused.len() * 100 <= ran.len(), "{refused:#?}");
+    assert!(refused.len() * scaled(50, 100) <= ran.len(), "{refused:#?}");
     let hidden: Vec<&str> = ran.iter().filter(|(code, _)| *code != Some(0)).map(|(_, shown)| &**shown).collect();
     println!(
         "{} scenarios with a harmless fault: {} not as expected, {} refused",
@@ -125,5 +127,5 @@ fn a_harmless_fault_hides_no_planted_bug() {
         refused.len()
     );
     assert!(hidden.is_empty(), "\n{}", hidden.join("\n"));
-    assert!(results.len() > 300, "{}", results.len());
+    assert!(results.len() > scaled(50, 300), "{}", results.len());
 }

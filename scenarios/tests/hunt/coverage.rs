@@ -6,6 +6,7 @@ use std::path::Path;
 use serde_json::Value as Json;
 
 use crate::common::{file, folder, shaketable};
+use crate::scale::scaled;
 
 /// Continues the hunt in this folder up to a number of runs.
 fn hunt(folder: &Path, scenario: &str, runs: u64) -> Json {
@@ -37,8 +38,8 @@ fn case_of(report: &Json, check: &str) -> String {
 }
 
 #[test]
-fn the_default_hunt_reaches_every_milestone_of_every_protocol() {
-    for protocol in shaketable_protocols::all() {
+fn the_default_hunt_reaches_every_milestone_of_every_protocol_sampled() {
+    for protocol in shaketable_protocols::all().into_iter().step_by(scaled(5, 1)) {
         let scenario = format!("protocol = \"{}\"\n", protocol.name);
         let is_complete = |report: &Json| report["unreached"][0]["milestones"].as_array().is_some_and(Vec::is_empty);
         let report = hunt_until(&format!("milestones-{}", protocol.name), &scenario, is_complete);
@@ -57,12 +58,13 @@ fn a_leader_that_keeps_resigning_is_found() {
 
 /// With its invariants disabled, only the history can show the bug.
 #[test]
-fn the_history_of_a_queue_is_checked_and_shrinks_within_the_conditions() {
+fn the_history_of_a_queue_is_checked_and_shrinks_within_the_conditions_sampled() {
     let scenario = "protocol = \"queue/confirms-before-sync\"\n[check]\ninvariants = \"none\"\n";
     let report = hunt_until("queue-history", scenario, |report| finding(report, "linearizability").is_some());
     let small = folder("queue-history-shrunk").join("small.toml");
     let case = case_of(&report, "linearizability");
-    let shrunk = shaketable(&["shrink", &case, "--for", "20min", "-o", small.to_str().expect("text")]);
+    let runs = scaled("500", "1000000");
+    let shrunk = shaketable(&["shrink", &case, "--for", "20min", "--runs", runs, "-o", small.to_str().expect("text")]);
     let text = std::fs::read_to_string(&small).unwrap_or_else(|_| panic!("{}{}", shrunk.stdout, shrunk.stderr));
     let span = |key: &str| {
         let line = text.lines().find(|line| line.starts_with(key));

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value as Json;
 
 use crate::common::{Output, file, folder, shaketable};
+use crate::scale::scaled;
 
 fn hunt(name: &str, scenario: &str, runs: &str) -> (Json, Output) {
     let folder = folder(name);
@@ -27,7 +28,7 @@ fn sampled(name: &str, scenario: &str, key: &str) -> BTreeSet<String> {
 }
 
 #[test]
-fn every_correct_protocol_passes_generated_runs() {
+fn every_correct_protocol_passes_generated_runs_sampled() {
     let schema: Json = serde_json::from_str(&shaketable(&["schema"]).stdout).expect("JSON");
     let names = schema["properties"]["protocol"]["enum"].as_array().expect("protocols").iter();
     let names = names.filter_map(Json::as_str).filter(|name| !name.contains('/') && *name != "program");
@@ -36,7 +37,7 @@ fn every_correct_protocol_passes_generated_runs() {
         names.map(|name| file(&folder, &format!("{name}.toml"), &format!("protocol = \"{name}\"\n"))).collect();
     assert!(paths.len() >= 13, "{paths:?}");
     let out = folder.join("out");
-    for (strategy, seeds) in [("file", "0..1"), ("auto", "0..24")] {
+    for (strategy, seeds) in [("file", "0..1"), ("auto", scaled("0..6", "0..24"))] {
         let mut words = vec!["run", "--strategy", strategy, "--seeds", seeds, "--out", out.to_str().expect("text")];
         words.extend(paths.iter().map(String::as_str));
         let output = shaketable(&words);
@@ -54,7 +55,7 @@ fn a_finding_is_an_ordinary_case_that_replays_and_shrinks() {
     let replayed = shaketable(&["replay", case]);
     assert!(replayed.stdout.contains("invariant/"), "{}{}", replayed.stdout, replayed.stderr);
     let small = folder.join("small.toml");
-    let shrunk = shaketable(&["shrink", case, "-o", small.to_str().expect("text")]);
+    let shrunk = shaketable(&["shrink", case, "--runs=500", "-o", small.to_str().expect("text")]);
     assert!(small.exists(), "{}{}", shrunk.stdout, shrunk.stderr);
 }
 

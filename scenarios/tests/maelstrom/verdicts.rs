@@ -142,7 +142,7 @@ fn the_default_heal_waits_for_service() {
 }
 
 #[test]
-fn a_lost_reply_in_a_short_run_is_no_violation() {
+fn a_lost_reply_in_a_short_run_is_no_violation_sampled() {
     // Few seeds lose a reply late enough to need an extension.
     let seeds = scaled("--seeds=11..14", "--seeds=0..20");
     let rest = "pause = \"100ms\"\n[network]\nloss = \"5%\"";

@@ -9,7 +9,7 @@ use crate::common::ROOT;
 
 pub(crate) const STRICT: &[&str] = &["-Wall", "-Wextra", "-Werror"];
 
-/// Writes the binary of `source` to `target`. A relative `source` starts at the root of the project.
+/// Writes the binary of `source` to `target`. A relative `source` starts at the project's root.
 ///
 /// The binary comes from a cache, so `source` may include only system headers and those beside it.
 pub(crate) fn compile(source: impl AsRef<Path>, flags: &[&str], target: &Path) {

@@ -51,7 +51,7 @@ fn run(project: &Project, style: &str, file_system: &str, faults: &[String], cod
 }
 
 #[test]
-fn correct_stores_survive_power_losses_on_both_file_systems() {
+fn correct_stores_survive_power_losses_on_both_file_systems_sampled() {
     // Seed 1 loses unsynced writes, and exposes each store that lacks a sync.
     let (project, seeds) = (Project::new("durable", "correct"), scaled("1..2", "0..12"));
     for (style, file_system) in [("rename", "ext4"), ("rename", "posix"), ("o-sync", "posix"), ("msync", "posix")] {
@@ -77,7 +77,7 @@ fn a_missing_sync_is_caught_and_the_report_lists_what_was_lost() {
 }
 
 #[test]
-fn a_rename_before_the_sync_is_caught_and_needs_the_posix_model() {
+fn a_rename_before_the_sync_is_caught_and_needs_the_posix_model_sampled() {
     let (project, seeds) = (Project::new("durable", "rename"), scaled("1..2", "0..12"));
     let report = with_power_losses(&project, "rename-before-sync", "posix", "1..2", 1);
     assert!(report.contains("this needs the POSIX model; the same run passes on ext4"), "{report}");
@@ -187,7 +187,7 @@ fn a_crash_hits_exactly_its_point() {
 }
 
 #[test]
-fn a_hunt_aims_crashes_by_itself() {
+fn a_hunt_aims_crashes_by_itself_sampled() {
     let project = Project::new("durable", "hunt");
     let crashes = "[swarm]\nfaults = ['crash']";
     // The small hunt has the runs that find the mistake.

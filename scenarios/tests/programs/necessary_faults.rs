@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 use super::project::Project;
 use crate::common::{file, folder};
 
-/// Fails after all other faults if its first sleep takes three seconds. Only the pause can cause that.
+/// Fails after all other faults if its first sleep takes three seconds. Only the pause can
+/// cause that.
 const LATE: &str = r#"
 before=$(date +%s); sleep 1.5
 [ $(($(date +%s) - before)) -ge 3 ] && sleep 13 && echo "lease expired"

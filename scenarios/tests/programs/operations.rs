@@ -4,6 +4,7 @@ use std::fs;
 
 use super::project::Project;
 use crate::common::{file, folder};
+use crate::scale::scaled;
 
 const ADD: &str = "add = { http = 'POST /{value}' }";
 const READ: &str = "read = { http = 'GET /', each = '$.all[*]' }";
@@ -237,7 +238,7 @@ fn templates_reach_a_service_of_a_compose_file() {
 
 /// Each workload is a script on the node, with one operation that goes wrong later.
 #[test]
-fn every_workload_has_templates() {
+fn every_workload_has_templates_sampled() {
     let project = Project(folder("programs-operations-workloads"));
     let cases: [(&str, &[&str], [&str; 2]); 9] = [
         (
@@ -290,7 +291,7 @@ fn every_workload_has_templates() {
             ["{parts}", "rm -f k*; {parts}"],
         ),
     ];
-    for (workload, operations, [right, wrong]) in cases {
+    for (workload, operations, [right, wrong]) in cases.into_iter().step_by(scaled(4, 1)) {
         let template = |line: &&str| {
             let (name, rest) = line.split_once(" = <").expect("a name");
             let (script, keys) = rest.split_once(">, ").unwrap_or_else(|| (&rest[..rest.len() - 1], ""));

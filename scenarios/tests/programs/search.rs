@@ -64,7 +64,7 @@ fn a_new_failure_takes_two_executions_and_a_known_one_takes_one() {
 }
 
 #[test]
-fn runs_have_many_faults_or_none_and_corrupt_disks_only_if_that_is_tolerated() {
+fn runs_have_many_faults_or_none_and_corrupt_disks_only_if_that_is_tolerated_sampled() {
     let project = Project::new("store", "dense");
     // Each command measures a failover. With these nodes, it takes about a second and few events.
     let idle = "sh -c 'echo is ready; [ {name} = n1 ] || sleep 1.2; [ {name} = n3 ] || echo leads; exec sleep 999'";

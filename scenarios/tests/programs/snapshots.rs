@@ -10,6 +10,7 @@ use serde_json::Value;
 use crate::common::{self, file};
 use crate::programs::project::Project;
 use crate::programs::{STORE, forgetful};
+use crate::scale::scaled;
 
 fn starting_ready(scenario: &str) -> String {
     scenario.replace("[program]\n", "[program]\nstart = \"ready\"\nseeds-per-startup = 3\n")
@@ -63,12 +64,13 @@ crash = { node = "random", since = "200ms", every = "600ms", for = "100ms" }
 "#;
 
 #[test]
-fn machines_that_share_a_volume_are_restored_together() {
+fn machines_that_share_a_volume_are_restored_together_sampled() {
     let project = Project::new("sharing", "snapshot-shared");
+    let seeds = scaled(2, 5);
     for scenario in [SHARING.to_owned(), SHARING.replace("crash =", "kill ="), SHARING.replace("crash =", "wipe =")] {
         file(&project.0, "s.toml", &scenario);
-        let digests = compare(&project, "run s.toml --seeds=0..3 --jobs=1 --digests=result", 0);
-        assert_eq!(digests.lines().filter_map(|line| line.split(' ').nth(2)).collect::<BTreeSet<_>>().len(), 3);
+        let digests = compare(&project, &format!("run s.toml --seeds=0..{seeds} --jobs=1 --digests=result"), 0);
+        assert_eq!(digests.lines().filter_map(|line| line.split(' ').nth(2)).collect::<BTreeSet<_>>().len(), seeds);
     }
 }
 

@@ -22,7 +22,7 @@ fn reason(result: &Value) -> &str {
 }
 
 #[test]
-fn a_storm_ends_the_scenario_early_at_any_growth_rate_and_latency() {
+fn a_storm_ends_the_scenario_early_at_any_growth_rate_and_latency_sampled() {
     let project = Project::new("rumors", "storms");
     // A lower limit makes a run cheaper, so the small scale has the default only once.
     let (default, lower) = (("", 30_000), ("[limits]\nstorm = 500", 3_000));

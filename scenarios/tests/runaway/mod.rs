@@ -10,6 +10,7 @@ use std::{env, fs};
 
 use serde_json::Value;
 
+use crate::common::waiting::growing_budgets;
 use crate::common::{self, Output};
 
 /// Set if this target runs as the program of the example.
@@ -146,8 +147,16 @@ fn time_budgets_are_honoured() {
     let resumed = finish(&mut example(&folder, None, &hunt.replace("--for 1h", "--runs 1")), 1).stderr;
     assert!(resumed.contains("already completed") && !resumed.contains(", 0 runs"), "{resumed}");
     // This budget is over before the watchdog notices the loop.
-    common::file(&folder, "scenarios/bad.toml", &scenario("step", "", "compute = \"700ms\""));
-    assert_has(&stdout(&folder, "ci scenarios/bad.toml --for 300ms --jobs 1", 1), &["runaway/infinite-loop"]);
+    let run = |(budget, compute): (String, String)| {
+        common::file(&folder, "scenarios/bad.toml", &scenario("step", "", &format!("compute = \"{compute}\"")));
+        let line = format!("ci scenarios/bad.toml --for {budget} --jobs 1");
+        example(&folder, None, &line).output().expect("the program runs")
+    };
+    // On a loaded host, it can be over before the run begins, which exits with 3.
+    let mut outputs = growing_budgets(300).zip(growing_budgets(700)).take(2).map(run);
+    let output = outputs.find(|output| output.status.code() != Some(3)).expect("a verdict");
+    assert_eq!(output.status.code(), Some(1));
+    assert_has(&String::from_utf8_lossy(&output.stdout), &["runaway/infinite-loop"]);
 }
 
 fn results_do_not_depend_on_threads_or_restarts() {
@@ -195,8 +204,8 @@ fn a_storm_names_its_message() {
 fn an_interrupt_names_the_runs_in_progress() {
     let folder = folder("runaway-interrupt", &scenario("step", "", "compute = \"3s\""));
     let mut command = example(&folder, None, "run scenarios --jobs 1 --format json");
-    let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the program runs");
-    std::thread::sleep(std::time::Duration::from_secs(1));
+    let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the program runs");
+    common::waiting::wait_for_cpu_time(&mut child, std::time::Duration::from_millis(1000));
     assert!(Command::new("kill").arg(child.id().to_string()).status().expect("kill runs").success());
     let output = child.wait_with_output().expect("it ends");
     assert_has(&String::from_utf8_lossy(&output.stderr), &["in progress: scenarios/bad.toml seed 0"]);

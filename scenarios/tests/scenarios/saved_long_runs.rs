@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use crate::common::{ROOT, file, folder, shaketable};
+use crate::scale::scaled;
 
 const BOUNDED: &str = "long-runs = \"bounded\"\n";
 const UNBOUNDED: &str = "long-runs = \"unbounded\"\n";
@@ -50,8 +51,8 @@ fn earlier_cases_are_unbounded() {
 }
 
 #[test]
-fn new_cases_state_the_key() {
-    for name in ["minute", "list"] {
+fn new_cases_state_the_key_sampled() {
+    for name in scaled(&["minute"][..], &["minute", "list"]) {
         let earlier = earlier_case(name);
         let bounded = save("new-long-case", &earlier);
         assert!(bounded.contains(BOUNDED) && digest(&bounded) != digest(&earlier), "{bounded}");

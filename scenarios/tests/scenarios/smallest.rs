@@ -5,6 +5,7 @@ use std::path::Path;
 use shaketable_protocols::all;
 
 use crate::common::{Output, file, folder, shaketable};
+use crate::scale::scaled;
 
 /// Every protocol has a valid cluster of at most this size.
 const MAX_NODES: usize = 9;
@@ -32,7 +33,7 @@ fn passes(folder: &Path, protocol: &str, clients: &str) -> bool {
         assert!(error.contains(".toml:") && error.contains("help: "), "{protocol}\n{clients}{error}");
     }
     sizes.retain(|nodes| !errors.contains(&format!("nodes-{nodes}.toml:")));
-    sizes.truncate(3);
+    sizes.truncate(scaled(1, 3));
     if !sizes.is_empty() {
         let Output { stdout, stderr, code } = run(folder, protocol, &sizes, clients);
         assert!(
@@ -44,16 +45,20 @@ fn passes(folder: &Path, protocol: &str, clients: &str) -> bool {
 }
 
 #[test]
-fn every_protocol_and_workload_passes_or_is_refused_with_a_reason() {
+fn every_protocol_and_workload_passes_or_is_refused_with_a_reason_sampled() {
     let listing = shaketable(&["list", "workloads"]).stdout;
     let workloads = listing.lines().filter_map(|line| line.split(' ').next()).filter(|name| !name.is_empty());
     let tables: Vec<String> =
         workloads.map(|name| format!("[clients]\nworkload = \"{name}\"\n")).chain([String::new()]).collect();
     assert!(tables.len() > 10, "{listing}");
     let (folder, mut unserved) = (folder("smallest"), tables.clone());
-    for protocol in all() {
-        let served: Vec<&String> = tables.iter().filter(|table| passes(&folder, protocol.name, table)).collect();
-        assert!(!served.is_empty(), "{} refuses every scenario", protocol.name);
+    for (index, protocol) in all().iter().enumerate() {
+        // The small sample tries most protocols only with the workloads that none has served yet.
+        let is_complete = index % scaled(6, 1) == 0;
+        let is_tried = |table: &&String| is_complete || table.is_empty() || unserved.contains(table);
+        let served: Vec<&String> =
+            tables.iter().filter(is_tried).filter(|table| passes(&folder, protocol.name, table)).collect();
+        assert!(!is_complete || !served.is_empty(), "{} refuses every scenario", protocol.name);
         unserved.retain(|table| !served.contains(&table));
     }
     assert!(unserved.is_empty(), "{unserved:?}");

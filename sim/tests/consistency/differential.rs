@@ -5,6 +5,7 @@ use shaketable_sim::rng::{Seed, Stream};
 
 use crate::consistency::exhaustive::{Counts, compare};
 use crate::consistency::{AMPLE, brute, call, unanswered};
+use crate::scale::{sample, scaled};
 
 /// Parameters of random histories.
 pub(crate) struct Shape {
@@ -46,9 +47,9 @@ pub(crate) fn drawn(shape: &Shape, rng: &mut Stream) -> Vec<Call> {
 }
 
 #[test]
-fn random_histories_of_five_operations() {
+fn random_histories_of_five_operations_sampled() {
     let mut counts = Counts::default();
-    for seed in 0..4_000 {
+    for seed in 0..scaled(1_200, 4_000) {
         let mut rng = Seed(seed).stream("differential");
         let shape = Shape {
             size: 4 + rng.below(2),
@@ -62,15 +63,15 @@ fn random_histories_of_five_operations() {
             compare(&history, &mut counts);
         }
     }
-    counts.assert_both(100);
-    assert!(counts.1 > 10 && counts.0[3][2] > 100, "{counts:?}");
+    counts.assert_both(sample(100));
+    assert!(counts.1 > sample(10) && counts.0[3][2] > sample(100), "{counts:?}");
 }
 
 /// Only for sequential consistency: its reference can cope with more operations.
 #[test]
-fn random_histories_of_eight_operations() {
+fn random_histories_of_eight_operations_sampled() {
     let mut counts = [0; 2];
-    for seed in 0..6_000 {
+    for seed in 0..sample(6_000) {
         let mut rng = Seed(seed).stream("sequential");
         let (unique, swaps) = (rng.below(2) == 0, rng.below(2) == 0);
         let shape = Shape { size: 6 + rng.below(3), processes: 3, keys: 1 + rng.below(3), unique, swaps };
@@ -80,5 +81,5 @@ fn random_histories_of_eight_operations() {
         assert_eq!(holds, brute::holds(&history, Level::Sequential), "seed {seed}: {history:#?}");
         counts[usize::from(holds)] += 1;
     }
-    assert!(counts.iter().all(|&count| count > 500), "{counts:?}");
+    assert!(counts.iter().all(|&count| count > sample(500)), "{counts:?}");
 }

@@ -3,6 +3,7 @@
 use shaketable_sim::check::consistency::{Action, Call, Content, Guarantee, Guarantees, Level, Verdict, check};
 
 use crate::consistency::{AMPLE, brute, call, unanswered};
+use crate::scale::{sample, scaled};
 
 /// For each level, how often it holds, is violated and is undecided.
 #[derive(Default, Debug)]
@@ -134,9 +135,11 @@ fn advance(digits: &mut [usize], radix: impl Fn(usize) -> usize) -> bool {
 }
 
 /// Compares all histories of this many operations of these forms: by any processes, with any
-/// results, all returned or the last of the writes not.
-fn compare_all(size: usize, forms: &[Form]) -> (u64, Counts) {
+/// results, all returned or the last of the writes not. It takes one in `step` of the assignments
+/// of forms and processes.
+fn compare_all(size: usize, forms: &[Form], step: u64) -> (u64, Counts) {
     let (mut compared, mut counts) = (0, Counts::default());
+    let mut assignments = 0_u64;
     let mut chosen = vec![0; size];
     loop {
         let shape: Vec<Form> = chosen.iter().map(|&at| forms[at]).collect();
@@ -145,7 +148,10 @@ fn compare_all(size: usize, forms: &[Form]) -> (u64, Counts) {
             // The names of processes do not matter.
             let new = |at: usize| processes[..at].iter().map(|of| of + 1).max().unwrap_or(0);
             if (0..size).all(|at| processes[at] <= new(at)) {
-                compared += compare_answers(&shape, &processes, &mut counts);
+                assignments += 1;
+                if assignments.is_multiple_of(step) {
+                    compared += compare_answers(&shape, &processes, &mut counts);
+                }
             }
             if !advance(&mut processes, |_| size) {
                 break;
@@ -186,23 +192,23 @@ fn compare_answers(shape: &[Form], processes: &[usize], counts: &mut Counts) -> 
 }
 
 #[test]
-fn all_histories_of_three_operations() {
-    let (compared, counts) = compare_all(3, &[Write(1), Write(2), Read(1), Read(2), Swap(1)]);
-    assert!(compared > 5_000, "{compared}");
-    counts.assert_both(10);
+fn all_histories_of_three_operations_sampled() {
+    let (compared, counts) = compare_all(3, &[Write(1), Write(2), Read(1), Read(2), Swap(1)], scaled(7, 1));
+    assert!(compared > sample(5_000), "{compared}");
+    counts.assert_both(sample(10));
 }
 
 #[test]
 fn all_histories_of_four_operations_on_one_object() {
-    let (compared, counts) = compare_all(4, &[Write(1), Read(1)]);
+    let (compared, counts) = compare_all(4, &[Write(1), Read(1)], 1);
     assert_eq!(compared, 3_105);
     counts.assert_both(100);
     assert!(counts.1 > 50, "{counts:?}");
 }
 
 #[test]
-fn all_histories_of_four_operations_on_two_objects() {
-    let (compared, counts) = compare_all(4, &[Write(1), Write(2), Read(1), Read(2)]);
-    assert!(compared > 20_000, "{compared}");
-    counts.assert_both(100);
+fn all_histories_of_four_operations_on_two_objects_sampled() {
+    let (compared, counts) = compare_all(4, &[Write(1), Write(2), Read(1), Read(2)], scaled(7, 1));
+    assert!(compared > sample(20_000), "{compared}");
+    counts.assert_both(sample(100));
 }

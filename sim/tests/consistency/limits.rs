@@ -6,12 +6,13 @@ use shaketable_sim::rng::Seed;
 use crate::consistency::differential::{Shape, drawn};
 use crate::consistency::memory::memory;
 use crate::consistency::{AMPLE, read, write};
+use crate::scale::scaled;
 
 #[test]
-fn a_large_history_that_is_sequential_is_found_to_be() {
+fn a_large_history_that_is_sequential_is_found_to_be_sampled() {
     for (size, processes, keys) in [(20_000, 10, 5), (20_000, 4, 2_000), (2_000, 200, 3)] {
         let budget = Budget { states: 3_000_000, bytes: 100_000_000 };
-        let report = check(&memory(size, processes, keys, false), budget);
+        let report = check(&memory(size / scaled(4, 1), processes, keys, false), budget);
         assert_eq!(*report.verdict(Level::Sequential), Verdict::Holds, "{size} {processes} {keys}");
     }
 }

@@ -11,9 +11,10 @@ use shaketable_sim::spec::{Spec, queue, stack};
 use shaketable_sim::time::Ppm;
 
 use crate::linearizability::differential::{assert_both, compare};
-use crate::linearizability::exhaustive::{Fate, compare_all};
+use crate::linearizability::exhaustive::{Fate, SMALL_STEP, compare_all};
 use crate::linearizability::generate::{Shape, history, spoil};
 use crate::linearizability::{AMPLE, brute, is_linearizable, is_proved, moment, operation, verify};
+use crate::scale::{sample, scaled};
 
 /// A queue or a stack, as the tests of both see it.
 trait Buffer: Spec {
@@ -75,16 +76,16 @@ fn compare_all_small<S: Buffer>() {
     assert_eq!(answered.histories, 5_u64.pow(5) * 120);
     let unknown = [1, 2, 3, 4].map(|size| compare_all::<S>(size, &kinds::<S>(2, true)).histories);
     assert_eq!(unknown, [8, 8 * 13, 8 * 13 * 18, 8 * 13 * 18 * 23]);
-    assert!(answered.linearizable > 5_000, "{answered:?}");
+    assert!(answered.linearizable > 5_000 / scaled(SMALL_STEP, 1), "{answered:?}");
 }
 
 #[test]
-fn every_history_of_five_operations_on_a_queue_is_judged_as_by_the_slow_twin() {
+fn every_history_of_five_operations_on_a_queue_is_judged_as_by_the_slow_twin_sampled() {
     compare_all_small::<queue::Queue>();
 }
 
 #[test]
-fn every_history_of_five_operations_on_a_stack_is_judged_as_by_the_slow_twin() {
+fn every_history_of_five_operations_on_a_stack_is_judged_as_by_the_slow_twin_sampled() {
     compare_all_small::<stack::Stack>();
 }
 
@@ -192,31 +193,31 @@ fn compare_scattered<S: Buffer>(count: u64, mix: Mix, name: &str) -> (u64, u64, 
 /// history to the search, but hardly ever does.
 fn assert_decided<S: Buffer>(name: &str) {
     let answered = Mix { values: 4, empties: 2, unknown: Ppm::ZERO };
-    let (right, wrong, unclear) = compare_scattered::<S>(60_000, answered, name);
-    assert!(right > 5_000 && wrong > 5_000, "{right} right, {wrong} wrong");
+    let (right, wrong, unclear) = compare_scattered::<S>(sample(60_000), answered, name);
+    assert!(right.min(wrong) > sample(5_000), "{right} right, {wrong} wrong");
     assert_eq!(unclear, 0, "all is known");
     let unknown = Mix { unknown: Ppm::percent(20), ..answered };
-    let (right, wrong, unclear) = compare_scattered::<S>(30_000, unknown, &format!("{name}, unknown"));
-    assert!(right > 5_000 && wrong > 5_000, "{right} right, {wrong} wrong");
-    assert!(unclear < 15, "{unclear} of 30,000 were not decided by the monitor");
+    let (right, wrong, unclear) = compare_scattered::<S>(sample(30_000), unknown, &format!("{name}, unknown"));
+    assert!(right.min(wrong) > sample(5_000), "{right} right, {wrong} wrong");
+    assert!(unclear < scaled(3, 15), "{unclear} were not decided by the monitor");
 }
 
 #[test]
-fn the_monitor_of_queues_judges_as_the_slow_twin() {
+fn the_monitor_of_queues_judges_as_the_slow_twin_sampled() {
     assert_decided::<queue::Queue>("queue");
 }
 
 #[test]
-fn the_monitor_of_stacks_judges_as_the_slow_twin() {
+fn the_monitor_of_stacks_judges_as_the_slow_twin_sampled() {
     assert_decided::<stack::Stack>("stack");
 }
 
 /// If no operation finds the queue empty, a queue is always decided, whatever is unknown.
 #[test]
-fn the_monitor_of_queues_decides_all_histories_in_which_none_is_found_empty() {
+fn the_monitor_of_queues_decides_all_histories_in_which_none_is_found_empty_sampled() {
     let mix = Mix { values: 5, empties: 0, unknown: Ppm::percent(25) };
-    let (right, wrong, unclear) = compare_scattered::<queue::Queue>(20_000, mix, "queue, never empty");
-    assert!(right > 3_000 && wrong > 3_000, "{right} right, {wrong} wrong");
+    let (right, wrong, unclear) = compare_scattered::<queue::Queue>(sample(20_000), mix, "queue, never empty");
+    assert!(right.min(wrong) > sample(3_000), "{right} right, {wrong} wrong");
     assert_eq!(unclear, 0);
 }
 
@@ -229,7 +230,7 @@ fn any<S: Buffer>(values: u64, rng: &mut Stream) -> S::Op {
 }
 
 #[test]
-fn random_queues_and_stacks_are_judged_as_by_the_slow_twin() {
+fn random_queues_and_stacks_are_judged_as_by_the_slow_twin_sampled() {
     for values in [2, 50] {
         assert_both(compare::<queue::Queue>(4_000, "queue", |rng| any::<queue::Queue>(values, rng)));
         assert_both(compare::<stack::Stack>(4_000, "stack", |rng| any::<stack::Stack>(values, rng)));
@@ -237,7 +238,7 @@ fn random_queues_and_stacks_are_judged_as_by_the_slow_twin() {
 }
 
 #[test]
-fn random_queues_and_stacks_some_of_whose_answers_were_not_kept_are_judged_as_by_the_slow_twin() {
+fn random_queues_and_stacks_some_of_whose_answers_were_not_kept_are_judged_as_by_the_slow_twin_sampled() {
     assert_both(compare::<UnrecordedResults<queue::Queue>>(4_000, "unheard queue", |rng| unrecorded::Op {
         op: any::<queue::Queue>(50, rng),
         heard: rng.below(4) > 0,
@@ -252,7 +253,7 @@ fn random_queues_and_stacks_some_of_whose_answers_were_not_kept_are_judged_as_by
 /// explains a wrong one.
 fn assert_long<S: Buffer>(name: &str) {
     let mut unclear = 0;
-    for (seed, unknown) in (0..10).flat_map(|seed| [(seed, 0), (seed, 1)]) {
+    for (seed, unknown) in (0..scaled(2, 10)).flat_map(|seed| [(seed, 0), (seed, 1)]) {
         let shape = Shape { clients: 8, operations: 2_000, unknown: Ppm::percent(unknown) };
         let mut rng = Seed(seed).stream(name);
         let mut history = history::<S>(shape, &mut rng, |id, rng| match rng.below(2) {
@@ -270,11 +271,11 @@ fn assert_long<S: Buffer>(name: &str) {
         // So there must not be many others.
         assert!(unknown > 0 || !is_linearizable(&history), "{name}, seed {seed}");
     }
-    assert!(unclear < 5, "{unclear} of 20 right histories of {name} were not proved by the monitor");
+    assert!(unclear < scaled(2, 5), "{unclear} right histories of {name} were not proved by the monitor");
 }
 
 #[test]
-fn long_histories_of_queues_and_stacks_are_decided_by_the_monitors() {
+fn long_histories_of_queues_and_stacks_are_decided_by_the_monitors_sampled() {
     assert_long::<queue::Queue>("long queue");
     assert_long::<stack::Stack>("long stack");
 }

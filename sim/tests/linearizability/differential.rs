@@ -10,12 +10,13 @@ use shaketable_sim::time::Ppm;
 
 use crate::linearizability::generate::{Shape, history, key, spoil};
 use crate::linearizability::{AMPLE, brute, is_linearizable, is_proved};
+use crate::scale::sample;
 
-/// Compares `count` random histories of up to ten operations. Returns how many were linearizable,
-/// and how many were not.
+/// Compares a sample of `count` random histories of up to ten operations. Returns how many were
+/// linearizable, and how many were not.
 pub(crate) fn compare<S: Spec>(count: u64, name: &str, op: impl Fn(&mut Stream) -> S::Op) -> (u64, u64) {
     let (mut right, mut wrong) = (0, 0);
-    for seed in 0..count {
+    for seed in 0..sample(count) {
         let mut rng = Seed(seed).stream(name);
         let shape = Shape {
             clients: rng.between(2, 5) as usize,
@@ -35,7 +36,7 @@ pub(crate) fn compare<S: Spec>(count: u64, name: &str, op: impl Fn(&mut Stream) 
 
 /// Asserts that both verdicts occurred often enough to mean something.
 pub(crate) fn assert_both((right, wrong): (u64, u64)) {
-    assert!(right > 500 && wrong > 500, "{right} histories were linearizable, {wrong} were not");
+    assert!(right.min(wrong) > sample(500), "{right} histories were linearizable, {wrong} were not");
 }
 
 fn register(key: Key, values: u64, rng: &mut Stream) -> register::Op {
@@ -73,9 +74,9 @@ fn list(key: Key, rng: &mut Stream) -> list::Op {
 }
 
 #[test]
-fn long_histories_with_few_overlaps_are_judged_as_by_the_slow_twin() {
+fn long_histories_with_few_overlaps_are_judged_as_by_the_slow_twin_sampled() {
     let (mut right, mut wrong, mut unsearched) = (0, 0, 0);
-    for seed in 0..2_000 {
+    for seed in 0..sample(2_000) {
         let mut rng = Seed(seed).stream("sparse");
         let shape = Shape { clients: 3, operations: 600, unknown: Ppm::ZERO };
         let mut history = history::<kv::Kv>(shape, &mut rng, |_, rng| entry(key(14, rng), 3, rng));
@@ -92,47 +93,47 @@ fn long_histories_with_few_overlaps_are_judged_as_by_the_slow_twin() {
         }
     }
     assert_both((right, wrong));
-    assert!(unsearched > 100, "{unsearched} had to go back");
+    assert!(unsearched > sample(100), "{unsearched} had to go back");
 }
 
 #[test]
-fn random_registers_of_few_values_are_judged_as_by_the_slow_twin() {
+fn random_registers_of_few_values_are_judged_as_by_the_slow_twin_sampled() {
     assert_both(compare::<register::Register>(3_000, "few values", |rng| register(Key::at(0), 2, rng)));
 }
 
 #[test]
-fn random_registers_of_many_values_are_judged_as_by_the_slow_twin() {
+fn random_registers_of_many_values_are_judged_as_by_the_slow_twin_sampled() {
     assert_both(compare::<register::Register>(3_000, "many values", |rng| register(Key::at(0), 50, rng)));
 }
 
 #[test]
-fn random_map_entries_of_few_values_are_judged_as_by_the_slow_twin() {
+fn random_map_entries_of_few_values_are_judged_as_by_the_slow_twin_sampled() {
     assert_both(compare::<kv::Kv>(6_000, "kv", |rng| entry(Key::at(0), 2, rng)));
 }
 
 #[test]
-fn random_map_entries_of_some_values_are_judged_as_by_the_slow_twin() {
+fn random_map_entries_of_some_values_are_judged_as_by_the_slow_twin_sampled() {
     assert_both(compare::<kv::Kv>(6_000, "kv of some", |rng| entry(Key::at(0), 5, rng)));
 }
 
 #[test]
-fn random_counters_are_judged_as_by_the_slow_twin() {
+fn random_counters_are_judged_as_by_the_slow_twin_sampled() {
     assert_both(compare::<counter::Counter>(3_000, "counter", |rng| counter(Key::at(0), rng)));
 }
 
 #[test]
-fn random_lists_are_judged_as_by_the_slow_twin() {
+fn random_lists_are_judged_as_by_the_slow_twin_sampled() {
     assert_both(compare::<list::List>(3_000, "list", |rng| list(Key::at(0), rng)));
 }
 
 #[test]
-fn random_consensus_objects_are_judged_as_by_the_slow_twin() {
+fn random_consensus_objects_are_judged_as_by_the_slow_twin_sampled() {
     let propose = |rng: &mut Stream| consensus::Op { key: Key::at(0), propose: rng.below(4) };
     assert_both(compare::<consensus::Consensus>(3_000, "consensus", propose));
 }
 
 #[test]
-fn random_cells_are_judged_as_by_the_slow_twin() {
+fn random_cells_are_judged_as_by_the_slow_twin_sampled() {
     let held = |rng: &mut Stream| rng.below(3).checked_sub(1);
     assert_both(compare::<cell::Cell>(6_000, "cell", |rng| {
         let action = match rng.below(8) {
@@ -145,7 +146,7 @@ fn random_cells_are_judged_as_by_the_slow_twin() {
 }
 
 #[test]
-fn random_strings_are_judged_as_by_the_slow_twin() {
+fn random_strings_are_judged_as_by_the_slow_twin_sampled() {
     assert_both(compare::<string::Str>(6_000, "string", |rng| {
         let text = |rng: &mut Stream| ["", "a", "b", "ab"][rng.below(4) as usize].into();
         let action = match rng.below(8) {
@@ -158,7 +159,7 @@ fn random_strings_are_judged_as_by_the_slow_twin() {
 }
 
 #[test]
-fn random_objects_some_of_whose_answers_were_not_kept_are_judged_as_by_the_slow_twin() {
+fn random_objects_some_of_whose_answers_were_not_kept_are_judged_as_by_the_slow_twin_sampled() {
     let heard = |rng: &mut Stream| rng.below(3) > 0;
     assert_both(compare::<UnrecordedResults<counter::Counter>>(6_000, "unheard counter", |rng| {
         let op = counter(Key::at(0), rng);
@@ -175,7 +176,7 @@ fn random_objects_some_of_whose_answers_were_not_kept_are_judged_as_by_the_slow_
 }
 
 #[test]
-fn random_services_of_several_objects_of_any_kind_are_judged_as_by_the_slow_twin() {
+fn random_services_of_several_objects_of_any_kind_are_judged_as_by_the_slow_twin_sampled() {
     assert_both(compare::<Any>(6_000, "any", |rng| {
         let key = key(4, rng);
         match key.index() {
@@ -210,7 +211,7 @@ impl Spec for Taciturn {
 }
 
 #[test]
-fn random_objects_without_footprints_are_judged_as_by_the_slow_twin() {
+fn random_objects_without_footprints_are_judged_as_by_the_slow_twin_sampled() {
     let op = entry(Key::at(0), 2, &mut Seed(0).stream("one"));
     assert_eq!(Taciturn::footprint(&op, None), Footprint::Unclear);
     assert_both(compare::<Taciturn>(6_000, "taciturn", |rng| entry(Key::at(0), 2, rng)));

@@ -6,6 +6,7 @@ use shaketable_sim::spec::any::{self, Any};
 use shaketable_sim::spec::{Spec, consensus, counter, kv, list, register};
 
 use crate::linearizability::{brute, is_linearizable, is_proved, moment, operation};
+use crate::scale::scaled;
 
 /// The outcome of an operation, without its time.
 pub(crate) enum Fate<R> {
@@ -14,7 +15,13 @@ pub(crate) enum Fate<R> {
     Failed,
 }
 
-/// The number of histories that were compared, and of those that are linearizable.
+/// Above this number of histories, the small scale compares one in `SMALL_STEP`.
+const LARGE: usize = 60_000;
+
+/// A prime that divides no number of choices, so that the sample contains each choice.
+pub(crate) const SMALL_STEP: u64 = 37;
+
+/// The number of histories, and of the compared ones that are linearizable.
 #[derive(Debug, PartialEq, Eq, Default)]
 pub(crate) struct Compared {
     pub(crate) histories: u64,
@@ -37,17 +44,21 @@ pub(crate) fn compare_all<S: Spec>(size: usize, kinds: &[(S::Op, Fate<S::Ret>)])
             (0..kinds.len()).flat_map(|kind| gaps(kind).map(move |gap| (kind, gap))).collect()
         })
         .collect();
+    let total: usize = choices.iter().map(Vec::len).product();
+    let step = if total > LARGE { scaled(SMALL_STEP, 1) } else { 1 };
     let mut chosen = vec![0; size];
     loop {
-        let picks: Vec<(usize, usize)> = chosen.iter().zip(&choices).map(|(&at, of)| of[at]).collect();
-        let history = history::<S>(&picks, kinds);
-        let expected = brute::is_linearizable(&history);
-        assert_eq!(is_proved(&history), expected, "{history:#?}");
         compared.histories += 1;
-        compared.linearizable += u64::from(expected);
-        // Explaining takes longer than deciding, so a share is enough.
-        if !expected && compared.histories.is_multiple_of(41) {
-            assert!(!is_linearizable(&history));
+        if compared.histories.is_multiple_of(step) {
+            let picks: Vec<(usize, usize)> = chosen.iter().zip(&choices).map(|(&at, of)| of[at]).collect();
+            let history = history::<S>(&picks, kinds);
+            let expected = brute::is_linearizable(&history);
+            assert_eq!(is_proved(&history), expected, "{history:#?}");
+            compared.linearizable += u64::from(expected);
+            // Explaining takes longer than deciding, so a share is enough.
+            if !expected && compared.histories.is_multiple_of(41) {
+                assert!(!is_linearizable(&history));
+            }
         }
         let Some(place) = (0..size).find(|&place| chosen[place] + 1 < choices[place].len()) else {
             return compared;
@@ -86,7 +97,7 @@ fn registers() -> Vec<(register::Op, Fate<register::Ret>)> {
 }
 
 #[test]
-fn every_history_of_five_operations_on_a_register_is_judged_as_by_the_slow_twin() {
+fn every_history_of_five_operations_on_a_register_is_judged_as_by_the_slow_twin_sampled() {
     let compared = [1, 2, 3, 4, 5].map(|size| compare_all::<register::Register>(size, &registers()).histories);
     assert_eq!(compared, [7, 7 * 12, 7 * 12 * 17, 7 * 12 * 17 * 22, 7 * 12 * 17 * 22 * 27]);
 }
@@ -106,7 +117,7 @@ fn failed_and_unanswered_operations_of_every_kind_are_judged_as_by_the_slow_twin
 }
 
 #[test]
-fn every_history_of_four_operations_on_a_map_entry_is_judged_as_by_the_slow_twin() {
+fn every_history_of_four_operations_on_a_map_entry_is_judged_as_by_the_slow_twin_sampled() {
     use kv::{Action, Op, Ret};
     let op = |action| Op { key: Key::at(0), action };
     let mut kinds = vec![
@@ -128,7 +139,7 @@ fn every_history_of_four_operations_on_a_map_entry_is_judged_as_by_the_slow_twin
 }
 
 #[test]
-fn every_history_of_four_operations_on_a_counter_is_judged_as_by_the_slow_twin() {
+fn every_history_of_four_operations_on_a_counter_is_judged_as_by_the_slow_twin_sampled() {
     use counter::{Action, Op, Ret};
     let op = |action| Op { key: Key::at(0), action };
     let mut kinds = vec![(op(Action::Read), Fate::Answered(Ret(0)))];
@@ -148,7 +159,7 @@ fn every_history_of_four_operations_on_a_counter_is_judged_as_by_the_slow_twin()
 }
 
 #[test]
-fn every_history_of_four_operations_on_a_list_is_judged_as_by_the_slow_twin() {
+fn every_history_of_four_operations_on_a_list_is_judged_as_by_the_slow_twin_sampled() {
     use list::{Action, Op, Ret};
     let op = |action| Op { key: Key::at(0), action };
     let mut kinds: Vec<_> = [vec![], vec![1], vec![2], vec![1, 2], vec![2, 1], vec![1, 1]]

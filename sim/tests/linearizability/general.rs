@@ -18,6 +18,7 @@ use shaketable_sim::time::Ppm;
 use crate::linearizability::differential::Taciturn;
 use crate::linearizability::generate::{Shape, history, spoil};
 use crate::linearizability::{is_linearizable, is_proved, verify};
+use crate::scale::scaled;
 
 /// The budget of the general search. Few of these histories take more, and those prove nothing.
 const BUDGET: Budget = Budget { states: 20_000, bytes: 20_000_000 };
@@ -25,7 +26,7 @@ const BUDGET: Budget = Budget { states: 20_000, bytes: 20_000_000 };
 #[allow(clippy::disallowed_methods)] // How many are compared is no matter of any of them.
 pub(crate) fn histories() -> u64 {
     let told = std::env::var("SHAKETABLE_HISTORIES").ok();
-    told.map_or(2_500, |count| count.parse().expect("SHAKETABLE_HISTORIES is a number"))
+    told.map_or(scaled(400, 2_500), |count| count.parse().expect("SHAKETABLE_HISTORIES is a number"))
 }
 
 /// Returns the same history, of an object without footprints.
@@ -71,7 +72,7 @@ fn compare(name: &str, op: impl Fn(OpId, &mut Stream) -> Op) {
     }
     let all = histories();
     assert!(
-        right > all / 8 && wrong > all / 8 && undecided < all / 8,
+        right.min(wrong) > all / scaled(10, 8) && undecided < all / 8,
         "{right} right, {wrong} wrong, {undecided} unknown"
     );
     assert!(few > wrong / 2, "only {few} of {wrong} contradictions were found without a search");
@@ -87,7 +88,7 @@ fn recent(id: OpId, rng: &mut Stream) -> u64 {
 }
 
 #[test]
-fn values_that_tell_who_wrote_them_are_judged_as_by_the_general_search() {
+fn values_that_tell_who_wrote_them_are_judged_as_by_the_general_search_sampled() {
     compare("general: unique", |id, rng| {
         let action = if rng.below(2) == 0 { Action::Get } else { Action::Put(unique(id)) };
         Op { key: Key::at(0), action }
@@ -95,7 +96,7 @@ fn values_that_tell_who_wrote_them_are_judged_as_by_the_general_search() {
 }
 
 #[test]
-fn chains_of_compare_and_set_are_judged_as_by_the_general_search() {
+fn chains_of_compare_and_set_are_judged_as_by_the_general_search_sampled() {
     compare("general: chains", |id, rng| {
         let action = match rng.below(10) {
             0..3 => Action::Get,
@@ -107,7 +108,7 @@ fn chains_of_compare_and_set_are_judged_as_by_the_general_search() {
 }
 
 #[test]
-fn values_some_of_which_are_written_twice_are_judged_as_by_the_general_search() {
+fn values_some_of_which_are_written_twice_are_judged_as_by_the_general_search_sampled() {
     compare("general: some twice", |id, rng| {
         let value = if rng.below(4) == 0 { rng.below(3) } else { unique(id) };
         let action = match rng.below(10) {

@@ -15,6 +15,7 @@ use shaketable_sim::time::Ppm;
 use crate::linearizability::generate::{Shape, history, spoil};
 use crate::linearizability::structures::Opaque;
 use crate::linearizability::{AMPLE, assert_holds, moment, operation};
+use crate::scale::sample;
 
 /// The default budget of a run.
 const USUAL: Budget = Budget { states: 2_000_000, bytes: 64_000_000 };
@@ -108,9 +109,9 @@ fn sixty_four_clients_on_one_key_are_no_burden() {
 }
 
 #[test]
-fn thirty_writes_of_unknown_outcome_are_no_burden() {
+fn thirty_writes_of_unknown_outcome_are_no_burden_sampled() {
     let shape = Shape { clients: 5, operations: 1_000, unknown: Ppm::percent(4) };
-    for seed in 0..20 {
+    for seed in 0..sample(20) {
         for (op, most) in [(unique as fn(OpId, &mut Stream) -> Op, 2_000), (few, 200_000)] {
             let history = history::<Kv>(shape, &mut Seed(seed).stream("unknown"), op);
             let unknown = history.iter().filter(|operation| operation.outcome == Outcome::Unknown);

@@ -15,6 +15,7 @@ use crate::linearizability::differential::{assert_both, compare};
 use crate::linearizability::exhaustive::{Fate, compare_all};
 use crate::linearizability::generate::{Shape, history, key, spoil};
 use crate::linearizability::{is_linearizable, is_proved};
+use crate::scale::sample;
 
 fn set(key: Key, elements: u64, reads: bool, rng: &mut Stream) -> set::Op {
     let element = rng.below(elements);
@@ -28,7 +29,7 @@ fn set(key: Key, elements: u64, reads: bool, rng: &mut Stream) -> set::Op {
 }
 
 #[test]
-fn every_history_of_four_operations_on_a_set_is_judged_as_by_the_slow_twin() {
+fn every_history_of_four_operations_on_a_set_is_judged_as_by_the_slow_twin_sampled() {
     use set::{Action, Op, Ret};
     let op = |action| Op { key: Key::at(0), action };
     let mut kinds = Vec::new();
@@ -50,7 +51,7 @@ fn every_history_of_four_operations_on_a_set_is_judged_as_by_the_slow_twin() {
 }
 
 #[test]
-fn every_history_of_four_operations_on_a_semaphore_is_judged_as_by_the_slow_twin() {
+fn every_history_of_four_operations_on_a_semaphore_is_judged_as_by_the_slow_twin_sampled() {
     use semaphore::{Action, Op, Ret};
     let op = |action| Op { key: Key::at(0), action };
     let mut kinds = vec![(op(Action::Init(2)), Fate::Answered(Ret(true)))];
@@ -67,7 +68,7 @@ fn every_history_of_four_operations_on_a_semaphore_is_judged_as_by_the_slow_twin
 }
 
 #[test]
-fn random_sets_are_judged_as_by_the_slow_twin() {
+fn random_sets_are_judged_as_by_the_slow_twin_sampled() {
     for reads in [false, true] {
         assert_both(compare::<Set>(6_000, "set", |rng| set(key(2, rng), 3, reads, rng)));
         assert_both(compare::<UnrecordedResults<Set>>(6_000, "unheard set", |rng| {
@@ -78,7 +79,7 @@ fn random_sets_are_judged_as_by_the_slow_twin() {
 }
 
 #[test]
-fn random_priority_queues_are_judged_as_by_the_slow_twin() {
+fn random_priority_queues_are_judged_as_by_the_slow_twin_sampled() {
     assert_both(compare::<PriorityQueue>(6_000, "priority", |rng| {
         let action = match rng.below(2) {
             0 => priority::Action::Insert { priority: rng.below(3), value: rng.below(50) },
@@ -89,7 +90,7 @@ fn random_priority_queues_are_judged_as_by_the_slow_twin() {
 }
 
 #[test]
-fn random_semaphores_are_judged_as_by_the_slow_twin() {
+fn random_semaphores_are_judged_as_by_the_slow_twin_sampled() {
     assert_both(compare::<Semaphore>(6_000, "semaphore", |rng| {
         let action = match rng.below(9) {
             0 => semaphore::Action::Init(rng.below(4)),
@@ -111,7 +112,7 @@ fn transaction(steps: u64, rng: &mut Stream) -> map::Op {
 }
 
 #[test]
-fn random_transactions_are_judged_as_by_the_slow_twin() {
+fn random_transactions_are_judged_as_by_the_slow_twin_sampled() {
     for steps in [1, 3] {
         assert_both(compare::<Map>(6_000, "map", |rng| transaction(steps, rng)));
     }
@@ -129,18 +130,20 @@ fn an_object_is_split_only_if_all_that_is_asked_of_it_is_about_a_part() {
 }
 
 #[test]
-fn a_long_history_of_a_set_takes_few_states_and_is_explained_by_one_element() {
-    let shape = Shape { clients: 16, operations: 20_000, unknown: Ppm::percent(1) };
+fn a_long_history_of_a_set_takes_few_states_and_is_explained_by_one_element_sampled() {
+    let shape = Shape { clients: 16, operations: sample(20_000), unknown: Ppm::percent(1) };
     for (seed, elements) in [(0, 10), (1, 1_000), (2, 100_000)] {
         let mut rng = Seed(seed).stream("long set");
         let mut history = history::<Set>(shape, &mut rng, |_, rng| set(Key::at(0), elements, false, rng));
         assert!(is_proved(&history));
-        let ProofResult::Linearizable(proof) = decide(&history, Budget { states: 200_000, bytes: 4_000_000 }) else {
+        let ProofResult::Linearizable(proof) = decide(&history, Budget { states: sample(200_000), bytes: 4_000_000 })
+        else {
             panic!("{elements} elements do not fit the budget");
         };
-        assert!(proof.states >= 5_000, "{} states cannot have placed all changes", proof.states);
+        assert!(proof.states >= sample(5_000), "{} states cannot have placed all changes", proof.states);
         while is_proved(&history) {
-            spoil(&mut history[15_000..], &mut rng);
+            // Among many elements, few changes cause a violation, and each check takes long.
+            (0..30).for_each(|_| spoil(&mut history[sample(15_000)..], &mut rng));
         }
         assert!(!is_linearizable(&history), "{elements} elements");
     }

@@ -227,44 +227,44 @@ fn ranked<const PRIORITIES: u64, const VALUES: u64>(id: OpId, rng: &mut Stream) 
 const UNIQUE: u64 = u64::MAX;
 
 #[test]
-fn strings_agree_with_the_reference() {
+fn strings_agree_with_the_reference_sampled() {
     compare::<Str>("unique text", unique_text);
     compare::<Str>("cleared text", cleared_text);
     compare::<Str>("repeated text", repeated_text);
 }
 
 #[test]
-fn lists_agree_with_the_reference() {
+fn lists_agree_with_the_reference_sampled() {
     compare::<UnrecordedResults<List>>("unique list", listed::<UNIQUE>);
     compare::<UnrecordedResults<List>>("repeated list", listed::<3>);
 }
 
 #[test]
-fn sums_agree_with_the_reference() {
+fn sums_agree_with_the_reference_sampled() {
     compare::<UnrecordedResults<SignedCounter>>("signed", sum::<-2>);
     compare::<UnrecordedResults<SignedCounter>>("growing", sum::<0>);
 }
 
 #[test]
-fn maps_agree_with_the_reference() {
+fn maps_agree_with_the_reference_sampled() {
     compare::<Map>("unique map", transaction::<3, UNIQUE>);
     compare::<Map>("narrow map", transaction::<2, 3>);
     compare::<Map>("wide map", transaction::<5, 2>);
 }
 
 #[test]
-fn sets_agree_with_the_reference() {
+fn sets_agree_with_the_reference_sampled() {
     compare::<UnrecordedResults<Set>>("set", element::<3>);
 }
 
 #[test]
-fn directories_agree_with_the_reference() {
+fn directories_agree_with_the_reference_sampled() {
     compare::<Files>("unique files", file::<2, UNIQUE>);
     compare::<Files>("repeated files", file::<1, 2>);
 }
 
 #[test]
-fn priority_queues_agree_with_the_reference() {
+fn priority_queues_agree_with_the_reference_sampled() {
     compare::<PriorityQueue>("distinct priorities", ranked::<1_000, UNIQUE>);
     compare::<PriorityQueue>("ties", ranked::<3, UNIQUE>);
     compare::<PriorityQueue>("one priority", ranked::<1, UNIQUE>);

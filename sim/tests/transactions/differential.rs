@@ -5,6 +5,7 @@ use shaketable_sim::check::transactions::{Key, Level, ListOp, Outcome, Transacti
 use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::time::Ppm;
 
+use crate::scale::sample;
 use crate::transactions::Lists;
 use crate::transactions::engine::{Engine, Shape, read_all, run, spoil};
 use crate::transactions::judge::{Counts, compare};
@@ -41,16 +42,16 @@ pub(crate) fn small(rng: &mut Stream) -> Lists {
 }
 
 #[test]
-fn small_histories_are_judged_as_by_the_slow_twins() {
+fn small_histories_are_judged_as_by_the_slow_twins_sampled() {
     let mut counts = Counts::default();
-    for seed in 0..40_000 {
+    for seed in 0..sample(40_000) {
         let mut history = small(&mut Seed(seed).stream("small"));
         // A first transaction reads the initial value of every key. Otherwise all might have read
         // garbage that was there before.
         nothing_there(&mut history);
         counts.add(&compare(&history));
     }
-    counts.assert_both(900);
+    counts.assert_both(sample(900));
 }
 
 /// Adds a transaction at the beginning that reads empty lists.
@@ -89,9 +90,9 @@ fn final_state(history: &[Transaction<ListOp>], key: Key) -> Vec<Value> {
 }
 
 #[test]
-fn with_final_reads_every_level_is_decided() {
+fn with_final_reads_every_level_is_decided_sampled() {
     let mut counts = Counts::default();
-    for seed in 0..20_000 {
+    for seed in 0..sample(20_000) {
         let mut history = small(&mut Seed(seed).stream("final"));
         nothing_there(&mut history);
         let state: Vec<Vec<Value>> = (0..2).map(|key| final_state(&history, Key(key))).collect();
@@ -102,7 +103,7 @@ fn with_final_reads_every_level_is_decided() {
         }
         counts.add(&report);
     }
-    counts.assert_both(500);
+    counts.assert_both(sample(500));
 }
 
 /// Counts the levels of large histories of an engine.

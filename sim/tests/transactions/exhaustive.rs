@@ -2,6 +2,7 @@
 
 use shaketable_sim::check::transactions::{Key, ListOp, Outcome, Process, Transaction, TransactionId, Value};
 
+use crate::scale::{sample, scaled};
 use crate::transactions::Lists;
 use crate::transactions::judge::{Counts, compare};
 
@@ -40,9 +41,13 @@ fn lists(values: &[u64]) -> Vec<Vec<u64>> {
     all
 }
 
+/// A prime, so that the small scale has every combination of times and outcome.
+const SMALL_STEP: u64 = 11;
+
 /// Compares all histories of `count` transactions of these forms, with all results and all times;
-/// and each again with an unknown outcome for the last transaction.
-fn compare_all(count: usize, forms: &[&[Form]]) -> (u64, Counts) {
+/// and each again with an unknown outcome for the last transaction. It counts all of them, and
+/// compares one in `step`.
+fn compare_all(count: usize, forms: &[&[Form]], step: u64) -> (u64, Counts) {
     let (mut compared, mut counts) = (0, Counts::default());
     let mut chosen = vec![0; count];
     loop {
@@ -63,7 +68,9 @@ fn compare_all(count: usize, forms: &[&[Form]]) -> (u64, Counts) {
             let lists: Vec<&Vec<u64>> = answers.iter().zip(&choices).map(|(&at, of)| &of[at]).collect();
             for times in TIMES {
                 for unknown in [false, true] {
-                    counts.add(&compare(&build(&history, &lists, times, unknown)));
+                    if compared % step == 0 {
+                        counts.add(&compare(&build(&history, &lists, times, unknown)));
+                    }
                     compared += 1;
                 }
             }
@@ -118,12 +125,16 @@ fn build(history: &[&[Form]], lists: &[&Vec<u64>], times: Times, unknown: bool) 
 }
 
 #[test]
-fn all_histories_of_three_transactions_on_one_key() {
-    let (compared, counts) = compare_all(3, &[&[Append(0)], &[Read(0)], &[Read(0), Append(0)], &[Append(0), Read(0)]]);
+fn all_histories_of_three_transactions_on_one_key_sampled() {
+    let (compared, counts) = compare_all(
+        3,
+        &[&[Append(0)], &[Read(0)], &[Read(0), Append(0)], &[Append(0), Read(0)]],
+        scaled(SMALL_STEP, 1),
+    );
     assert_eq!(compared, 226_878);
     // With one key and such transactions, no list is read before it exists. So all levels occur,
     // but few of the weak ones.
-    assert!(counts.0.iter().all(|count| count.holds > 1_000), "{counts:?}");
+    assert!(counts.0.iter().all(|count| count.holds > sample(1_000)), "{counts:?}");
 }
 
 #[test]
@@ -131,13 +142,13 @@ fn all_histories_of_two_transactions_of_two_operations_on_two_keys() {
     let ops = [Append(0), Append(1), Read(0), Read(1)];
     let pairs: Vec<Vec<Form>> = ops.iter().flat_map(|&one| ops.iter().map(move |&other| vec![one, other])).collect();
     let forms: Vec<&[Form]> = pairs.iter().map(Vec::as_slice).collect();
-    let (compared, counts) = compare_all(2, &forms);
+    let (compared, counts) = compare_all(2, &forms, 1);
     assert!(compared > 3_000, "{compared}");
     counts.assert_both(50);
 }
 
 #[test]
-fn all_histories_of_three_transactions_on_two_keys() {
+fn all_histories_of_three_transactions_on_two_keys_sampled() {
     let forms: [&[Form]; 7] = [
         &[Read(0), Append(1)],
         &[Read(1), Append(0)],
@@ -147,7 +158,7 @@ fn all_histories_of_three_transactions_on_two_keys() {
         &[Read(0), Append(0)],
         &[Append(0)],
     ];
-    let (compared, counts) = compare_all(3, &forms);
+    let (compared, counts) = compare_all(3, &forms, scaled(SMALL_STEP, 1));
     assert!(compared > 20_000, "{compared}");
-    counts.assert_both(50);
+    counts.assert_both(sample(50));
 }

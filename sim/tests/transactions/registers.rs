@@ -10,6 +10,7 @@ use shaketable_sim::check::transactions::{
 use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::time::Ppm;
 
+use crate::scale::{sample, scaled};
 use crate::transactions::brute::{self, State, precedes};
 use crate::transactions::differential::{ENGINES, small};
 use crate::transactions::engine::{Engine, Shape, run, spoil};
@@ -120,9 +121,9 @@ fn compare(history: &[Transaction<RegisterOp>], assume: Assumptions) -> Option<R
 }
 
 #[test]
-fn what_is_reported_is_so() {
+fn what_is_reported_is_so_sampled() {
     let mut counts = Counts::default();
-    for seed in 0..30_000 {
+    for seed in 0..sample(30_000) {
         let history = history(&mut Seed(seed).stream("registers"));
         if let Some(report) = compare(&history, Assumptions::default()) {
             counts.add(&report);
@@ -130,18 +131,18 @@ fn what_is_reported_is_so() {
     }
     for level in EXECUTED {
         let count = counts.of(level);
-        assert!(count.holds > 3_000 && count.violated > 3_000 && count.open == 0, "{level}: {count:?}");
+        assert!(count.holds.min(count.violated) > sample(3_000) && count.open == 0, "{level}: {count:?}");
     }
 }
 
 #[test]
-fn what_is_reported_under_an_assumption_is_so_if_that_is() {
+fn what_is_reported_under_an_assumption_is_so_if_that_is_sampled() {
     for assume in [
         Assumptions { linearizable_keys: true, sequential_keys: false },
         Assumptions { linearizable_keys: false, sequential_keys: true },
     ] {
         let (mut reports, mut broken, mut more) = (0, 0, 0);
-        for seed in 0..20_000 {
+        for seed in 0..sample(20_000) {
             let history = history(&mut Seed(seed).stream("assumed"));
             match compare(&history, assume) {
                 Some(report) => {
@@ -152,7 +153,10 @@ fn what_is_reported_under_an_assumption_is_so_if_that_is() {
                 None => broken += 1,
             }
         }
-        assert!(reports > 5_000 && broken > 500 && more > 50, "{assume:?}: {reports} {broken} {more}");
+        assert!(
+            reports > sample(5_000) && broken > sample(500) && more > scaled(2, 50),
+            "{assume:?}: {reports} {broken} {more}"
+        );
     }
 }
 

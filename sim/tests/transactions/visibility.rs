@@ -8,6 +8,7 @@ use shaketable_sim::check::transactions::{
 };
 use shaketable_sim::rng::{Seed, Stream};
 
+use crate::scale::sample;
 use crate::transactions::brute::{Execute, State, precedes};
 use crate::transactions::evidence::{Fact, assert_cycles_are_true, values};
 use crate::transactions::{Lists, Registers, append, as_registers, committed, differential, read};
@@ -161,16 +162,17 @@ fn compare<O: Checkable + Execute + Fact>(history: &[Transaction<O>], counts: &m
 }
 
 #[test]
-fn small_histories_are_decided_as_by_the_definitions() {
+fn small_histories_are_decided_as_by_the_definitions_sampled() {
     let (mut lists, mut registers) = (Counts::default(), Counts::default());
-    for seed in 0..6_000 {
+    for seed in 0..sample(6_000) {
         let rng = &mut Seed(seed).stream("visibility");
         let history = if seed % 3 == 0 { differential::small(rng) } else { stale(rng) };
         compare(&history, &mut lists);
         compare(&as_registers(&history), &mut registers);
     }
     for counts in [lists, registers] {
-        let is_varied = |&[holds, violated, open]: &[u32; 3]| holds > 500 && violated > 150 && open < 400;
+        let is_varied =
+            |&[holds, violated, open]: &[u32; 3]| holds > sample(500) && violated > sample(150) && open < sample(400);
         assert!(counts.iter().all(is_varied), "{counts:?}");
         // Each level forbids more than the one before.
         assert!(counts[..4].is_sorted_by(|weaker, stronger| weaker[1] < stronger[1]), "{counts:?}");

@@ -9,6 +9,7 @@ use super::rendezvous::Rendezvous;
 use super::ring::Ring;
 use super::survey::Moved;
 use super::*;
+use crate::scale::scaled;
 use shaketable_sim::time::Ppm;
 
 fn members(count: usize) -> Vec<Member> {
@@ -159,8 +160,8 @@ fn a_member_of_weight_three_keeps_three_times_as_much() {
 }
 
 #[test]
-fn the_survey_keeps_what_the_papers_promise() {
-    for row in [survey(10, 20_000), survey(100, 20_000)].concat() {
+fn the_survey_keeps_what_the_papers_promise_sampled() {
+    for row in scaled(&[10][..], &[10, 100]).iter().flat_map(|&nodes| survey(nodes, 20_000)) {
         match row.placement {
             "bounded" => {
                 assert!(row.fullest <= 1_100_000 + row.nodes as u64 * 50, "{row:?}");
@@ -191,13 +192,12 @@ fn one_node_keeps_all_and_a_second_takes_half() {
 }
 
 #[test]
-fn the_survey_comes_out_as_it_did() {
-    let figures: Vec<_> = [survey(10, 4_000), survey(1_000, 4_000)]
-        .concat()
-        .iter()
-        .map(|row| (row.placement, row.nodes, row.fullest, row.join.moved, row.last_leaves.moved))
-        .collect();
-    assert_eq!(figures, GOLDEN);
+fn the_survey_comes_out_as_it_did_sampled() {
+    let sizes = scaled(&[10][..], &[10, 1_000]);
+    let rows = sizes.iter().flat_map(|&nodes| survey(nodes, 4_000));
+    let figures: Vec<_> =
+        rows.map(|row| (row.placement, row.nodes, row.fullest, row.join.moved, row.last_leaves.moved)).collect();
+    assert_eq!(figures, GOLDEN[..GOLDEN.len() / 2 * sizes.len()]);
 }
 
 /// Placement, nodes, fullest, moved on join, moved on leave.

@@ -5,6 +5,7 @@ use shaketable_sim::faults::DiskTrouble;
 use shaketable_sim::rng::Stream;
 
 use super::*;
+use crate::scale::scaled;
 
 fn modelled(mounts: &[(&str, Source)]) -> Config {
     let mut config = config(mounts);
@@ -44,9 +45,9 @@ fn random_command(rng: &mut Stream) -> String {
 
 /// A machine's own volume is the reference, because its model is compared with ext4.
 #[test]
-fn random_operations_leave_the_same_files_in_all_places() {
+fn random_operations_leave_the_same_files_in_all_places_sampled() {
     let show = "set +e; cd /var/db; set -- * */* */*/*; stat -c '%n %F %a %s %u' $@ 2>&-; cat $@ 2>&-; echo /.l*";
-    for seed in 0..12 {
+    for seed in 0..scaled(2, 12) {
         let file_system = [FileSystem::Ext4, FileSystem::Posix][seed as usize % 2];
         let mut nodes = places().map(|config| Node::new(Config { file_system, ..config }));
         let mut rng = Seed(seed).stream("commands");

@@ -2,6 +2,11 @@
 #include "probe.h"
 #include <stdatomic.h>
 
+/* Each loop takes a second or two to recognize, so the small scale has only the first ones. */
+#ifndef ARE_FEW
+#define ARE_FEW 0
+#endif
+
 static atomic_int step, lock;
 static _Atomic long queues[8];
 static volatile uint64_t state = 1, spins;
@@ -76,10 +81,12 @@ int main(void) {
     finish("time slice");
     WAIT(handshake);
     WAIT(handshake);
-    WAIT(stealing);
-    WAIT(back_off);
-    WAIT(adaptive);
-    WAIT(locking);
+    if (!ARE_FEW) {
+        WAIT(stealing);
+        WAIT(back_off);
+        WAIT(adaptive);
+        WAIT(locking);
+    }
     pthread_t waiter = start_thread(with_signals_blocked, NULL);
     reply(NULL), pthread_join(waiter, NULL), raise(SIGTRAP);
     finish("blocked");

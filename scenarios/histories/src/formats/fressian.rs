@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn no_input_takes_more_memory_than_it_is_worth() {
+    fn no_input_takes_more_memory_than_it_is_worth_sampled() {
         assert_eq!(Fressian::new(&[0xe5; 100_000]).all(), None);
         let doubling: Vec<u8> =
             [0xcd, 0].into_iter().chain((0x80..0x9f).flat_map(|last| [0xcd, 0xe6, last, last])).collect();

@@ -15,6 +15,7 @@ use shaketable_sim::script;
 use super::render;
 use crate::execution::run_once::Subject;
 use crate::registry::AnyService;
+use crate::scale::scaled;
 use crate::scenario::load::{load, load_unchecked};
 use crate::scenario::render::{render_drawn, render_planned};
 use crate::scenario::tables::Tables;
@@ -113,9 +114,10 @@ fn run(scenario: &Scenario, seed: u64) -> Run<AnyService> {
 }
 
 #[test]
-fn whatever_strikes_a_saved_case_replays_it() {
+fn whatever_strikes_a_saved_case_replays_it_sampled() {
     let (mut struck, mut scripts, mut kinds) = (0, 0, std::collections::BTreeSet::new());
-    for seed in 0..PLANS {
+    let plans = PLANS / scaled(5, 1);
+    for seed in 0..plans {
         let text = draw(seed);
         let scenario = read(&text);
         let first = run(&scenario, seed);
@@ -144,8 +146,8 @@ fn whatever_strikes_a_saved_case_replays_it() {
         struck += first.applied.len();
         kinds.extend(first.applied.iter().map(|fault| fault.kind));
     }
-    assert!(scripts > PLANS / 3, "only {scripts} plans had a closed loop");
-    assert!(struck > 1_000 && kinds.len() == FAULTS.len(), "{struck} faults of the kinds {kinds:?}");
+    assert!(scripts > plans / 3, "only {scripts} plans had a closed loop");
+    assert!(struck as u64 > 4 * plans && kinds.len() == FAULTS.len(), "{struck} faults of the kinds {kinds:?}");
 }
 
 /// Returns the file with the drawn keys and tables in place of its own.

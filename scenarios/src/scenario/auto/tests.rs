@@ -10,6 +10,7 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::time::Ppm;
 
 use super::{FAULTS, SETUP, UNUSED, WITHOUT, mechanisms};
+use crate::scale::scaled;
 use crate::scenario::Scenario;
 use crate::scenario::load::load;
 use crate::scenario::render::render_planned;
@@ -140,7 +141,7 @@ fn tolerated_types(run: &Scenario) -> Vec<&'static str> {
 }
 
 #[test]
-fn every_pair_of_tolerated_fault_types_occurs_together() {
+fn every_pair_of_tolerated_fault_types_occurs_together_sampled() {
     let tables = Tables::shipped();
     let pairs = |kinds: Vec<&'static str>| {
         let with_later = |(index, first): (usize, &&'static str)| {
@@ -148,7 +149,7 @@ fn every_pair_of_tolerated_fault_types_occurs_together() {
         };
         kinds.iter().enumerate().flat_map(with_later).collect::<Vec<_>>()
     };
-    for protocol in tables.protocols.iter().filter(|protocol| !protocol.bugs.is_empty()) {
+    for protocol in tables.protocols.iter().filter(|protocol| !protocol.bugs.is_empty()).step_by(scaled(8, 1)) {
         let scenario = minimal(protocol.name, &[], &tables);
         let mut missing: BTreeSet<_> = generated(&scenario, 50).flat_map(|run| pairs(tolerated_types(&run))).collect();
         // A run may lose only one disk.

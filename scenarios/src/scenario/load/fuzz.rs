@@ -126,7 +126,7 @@ fn read_as_written(scenario: &Scenario, text: &str, tables: &Tables) {
 }
 
 #[test]
-fn scenarios() {
+fn scenarios_sampled() {
     let tables = Tables::shipped();
     let schema = Validator::new(schema(&tables));
     let mut seeds = vec![GOOD.as_bytes().to_vec()];
@@ -166,7 +166,7 @@ fn scenarios() {
 }
 
 #[test]
-fn values() {
+fn values_sampled() {
     let seeds = [
         "flag = true\ncount = 7\ncounts = [1, 0x10]\ncounts = 3",
         "span = \"1.5s\"\nspans = [\"1ms\", \"2ms\"]\nshift = \"-3s\"\nshifts = [\"-3s\", \"+3s\"]\nodds = \"0.05%\"",

@@ -22,7 +22,7 @@ fn with_correct_digest(text: &str) -> Option<String> {
 }
 
 #[test]
-fn states() {
+fn states_sampled() {
     let scenarios = several();
     let identity = Identity::new(&scenarios, "file");
     let kept = |runs: u64| {

@@ -10,6 +10,7 @@ use super::edit::{
 };
 use super::*;
 use crate::execution::run_once::fails_by;
+use crate::scale::scaled;
 use crate::scenario::tables::Tables;
 use crate::testing::stand_ins;
 
@@ -42,12 +43,15 @@ fn smallest(name: &str, runs: u64, threads: usize) -> (Failing, u64, bool, Vec<S
 }
 
 #[test]
-fn what_is_left_is_small_and_fails_in_the_same_way_from_its_own_seed() {
+fn what_is_left_is_small_and_fails_in_the_same_way_from_its_own_seed_sampled() {
     for (name, faults, operations) in [
         ("raft-votes-twice.toml", 1, 0),
         ("synod-learner-mixes-ballots.toml", 2, 1),
         ("synod-answers-before-sync.toml", 1, 1),
-    ] {
+    ]
+    .into_iter()
+    .take(scaled(1, 3))
+    {
         let before = failing(name);
         let (after, _, spent, sizes) = smallest(name, u64::MAX, 2);
         assert!(!spent && signature(&after) == signature(&before));

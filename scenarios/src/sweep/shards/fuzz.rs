@@ -52,7 +52,7 @@ fn read_and_merge(text: &str) {
 }
 
 #[test]
-fn sheets() {
+fn sheets_sampled() {
     let words = &[
         "0",
         "18446744073709551615",

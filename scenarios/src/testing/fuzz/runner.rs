@@ -3,7 +3,7 @@
 //! - A target gets bytes and checks the parser's answer. There must be one, without a panic, in
 //!   time, and with a size bounded by the input. Mistakes must have a position in the input. If
 //!   there is a printer, its output must be read as the same value.
-//! - `cargo test` runs each target with its seeds and some thousand mutations of them, always the
+//! - `cargo test` runs each target with its seeds and a sample of their mutations, always the
 //!   same ones.
 //! - `make fuzz` runs it with inputs from libFuzzer, which looks for new coverage, for any length
 //!   of time.
@@ -18,7 +18,7 @@ pub(crate) struct Fuzz {
     pub(crate) seeds: Vec<Vec<u8>>,
     /// Tokens for building inputs.
     pub(crate) words: &'static [&'static str],
-    /// Number of mutated inputs that `cargo test` tries.
+    /// Number of mutated inputs that `cargo test` tries at the full scale.
     #[cfg_attr(fuzzing, expect(dead_code, reason = "libFuzzer tries as many as there is time for"))]
     pub(crate) inputs: u64,
 }
@@ -58,6 +58,7 @@ mod mutations {
     use shaketable_sim::rng::{Seed, Stream};
 
     use super::Fuzz;
+    use crate::scale::sample;
 
     impl Fuzz {
         /// Runs a target with its seeds and with mutated inputs, always the same ones.
@@ -71,7 +72,7 @@ mod mutations {
             for (place, seed) in self.seeds.iter().enumerate() {
                 tried(seed, &format!("seed {place}"));
             }
-            for number in 0..self.inputs {
+            for number in 0..sample(self.inputs) {
                 let rng = &mut Seed(number).stream(self.name);
                 let input = rng.pick(&self.seeds).expect("a target has seeds").clone();
                 tried(&mutate(input, &self.seeds, self.words, rng), &format!("input {number}"));

@@ -81,7 +81,7 @@ fn events(input: &[u8]) -> Vec<Value> {
 }
 
 #[test]
-fn conversations() {
+fn conversations_sampled() {
     let words = &[
         "\r\n",
         "*1\r\n",

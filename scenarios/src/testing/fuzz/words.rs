@@ -36,7 +36,7 @@ fn printed_again<T: Display + PartialEq + Debug>(text: &str, read: impl Fn(&str)
 }
 
 #[test]
-fn words() {
+fn words_sampled() {
     let seeds = [
         "150ms",
         "1.5s",
@@ -117,7 +117,7 @@ fn words() {
 }
 
 #[test]
-fn explained_names() {
+fn explained_names_sampled() {
     let seeds = ["election-timeout", "raft", "raft/commit-old-term", "crash", "leader", "150ms", "not(n1,leader)"];
     let words = &["→", "µ", "/", ".", "-", "_", "\u{85}", "\u{3000}"];
     let tables = Tables::shipped();
@@ -130,7 +130,7 @@ fn explained_names() {
 }
 
 #[test]
-fn command_lines() {
+fn command_lines_sampled() {
     let seeds = [
         "run scenarios --seeds 0..200 --jobs 4",
         "run x.toml --shard 3/16 --format json",

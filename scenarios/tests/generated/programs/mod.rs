@@ -83,7 +83,7 @@ fn examine(system: &System) -> (Vec<i64>, Vec<String>) {
 }
 
 #[test]
-fn programs_get_the_correct_verdict_in_every_mode() {
+fn programs_get_the_correct_verdict_in_every_mode_sampled() {
     let systems = variable("VERDICT_PROGRAMS").map_or(scaled(2, BUGS.len() as u64), |count| count.div_ceil(MODES));
     let first = variable("VERDICT_SEED").unwrap_or(0);
     let root = folder("programs");

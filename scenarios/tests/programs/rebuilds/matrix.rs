@@ -48,7 +48,7 @@ fn replay_rebuilds(bug: &Bug, is_shrunk: bool) -> (Vec<String>, bool) {
 }
 
 #[test]
-fn a_change_of_timing_is_no_fix_and_a_real_fix_is_accepted() {
+fn a_change_of_timing_is_no_fix_and_a_real_fix_is_accepted_sampled() {
     let selected = env::var("REBUILD_BUGS").unwrap_or_else(|_| scaled("backlog", "compaction backlog").to_owned());
     let mut results = Vec::new();
     let mut rejected = Vec::new();

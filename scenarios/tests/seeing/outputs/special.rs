@@ -22,6 +22,9 @@ const OUT: &str = "out.md";
 
 const TRACE: &str = "trace s.toml --seed 0 -o";
 
+/// A complete search takes thousands of runs. With this limit, it exits with 75.
+const SHRINK: &str = "shrink s.toml --seed 0 --runs 20 --to";
+
 /// Each option that names an output file, as the last word of a command. The tests of programs
 /// cover `inspect`. `placements` shares its `--report` with the other commands.
 const OPTIONS: [&str; 18] = [
@@ -32,7 +35,7 @@ const OPTIONS: [&str; 18] = [
     "replay s.toml --seed 0 --page",
     "diff s.toml --seed 0 --reference --page",
     "metrics s.toml --seed 0 -o",
-    "shrink s.toml --seed 0 --to",
+    SHRINK,
     "run s.toml --digests",
     "run s.toml --report",
     "ci s.toml --junit",
@@ -122,7 +125,7 @@ impl Project {
 fn succeeds(command: &mut Command) -> Output {
     let output = command.output().expect("the program runs");
     let stderr = String::from_utf8_lossy(&output.stderr);
-    assert!(matches!(output.status.code(), Some(0 | 1)) && !stderr.contains("error"), "{command:?}: {stderr}");
+    assert!(matches!(output.status.code(), Some(0 | 1 | 75)) && !stderr.contains("error"), "{command:?}: {stderr}");
     output
 }
 
@@ -208,7 +211,7 @@ fn stdout_holds_only_the_requested_output() {
             assert!(project.run(option, path).stdout == expected.as_bytes(), "{option} {path}");
         }
     }
-    let case = project.run("shrink s.toml --seed 0 --to", "stdout").stdout;
+    let case = project.run(SHRINK, "stdout").stdout;
     fs::write(project.0.join("case.toml"), case).expect("a file");
     assert!(String::from_utf8_lossy(&project.run("replay", "case.toml").stdout).contains("exactly as recorded"));
     // The reader of the pipe has already exited, like `head`.
@@ -349,7 +352,7 @@ fn a_file_that_cannot_be_replaced_is_overwritten_in_place() {
 fn no_option_changes_a_read_only_file() {
     let project = Project::new("read-only");
     // `shrink` resumes from this case.
-    project.run("shrink s.toml --seed 0 --to", OUT);
+    project.run(SHRINK, OUT);
     project.chmod(OUT, 0o444);
     let old = project.read(OUT);
     unprivileged(|| OPTIONS.iter().for_each(|option| project.refuses(option, OUT, "Permission denied")));

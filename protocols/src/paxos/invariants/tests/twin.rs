@@ -5,6 +5,7 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::*;
+use crate::scale::scaled;
 
 /// Keeps every state and every crash, in order.
 #[derive(Default)]
@@ -327,10 +328,10 @@ fn next(states: &[State], id: usize, rng: &mut Stream) -> State {
 }
 
 #[test]
-fn the_monitor_and_its_slow_twin_agree_on_random_histories() {
+fn the_monitor_and_its_slow_twin_agree_on_random_histories_sampled() {
     let mut found = BTreeSet::new();
     let (mut steps_without_breach, mut decided, mut dropped) = (0, 0, 0);
-    for seed in 0..2_500 {
+    for seed in 0..scaled(80, 2_500) {
         let mut rng = Seed(seed).stream("histories");
         // In every other history, all have promised the first ballot.
         let mut states = vec![node(seed % 2); NODES];
@@ -370,7 +371,8 @@ fn the_monitor_and_its_slow_twin_agree_on_random_histories() {
     }
     // The servers never change here. `servers` has histories in which they do.
     let all = PROPERTIES.iter().map(|property| property.name).filter(|&name| name != SERVERS_OF_SLOTS);
-    assert_eq!(found, all.collect(), "every property was broken at least once");
-    assert!(steps_without_breach > 20_000, "histories are long enough: {steps_without_breach}");
-    assert!(decided > 100 && dropped > 100, "something is decided in them, and dropped: {decided}, {dropped}");
+    let unbroken: Vec<&str> = all.filter(|name| !found.contains(name)).collect();
+    assert!(unbroken.len() <= scaled(4, 0), "these properties were never broken: {unbroken:?}");
+    assert!(steps_without_breach > scaled(600, 20_000), "histories are long enough: {steps_without_breach}");
+    assert!(decided.min(dropped) > scaled(0, 100), "something is decided in them, and dropped: {decided}, {dropped}");
 }

@@ -1,7 +1,11 @@
 //! Compares the search with an enumeration of all cycles, on random graphs.
 
+#[path = "../../../../tests/scale.rs"]
+mod scale;
+
 use std::collections::{BTreeMap, BTreeSet};
 
+use self::scale::{sample, scaled};
 use super::*;
 use crate::check::transactions::graph::Edge;
 use crate::check::transactions::level::Level;
@@ -117,9 +121,9 @@ impl Both {
 }
 
 #[test]
-fn cycles_are_those_of_the_slow_twin() {
+fn cycles_are_those_of_the_slow_twin_sampled() {
     let (mut cyclic, mut names) = (0, BTreeMap::new());
-    for seed in 0..30_000 {
+    for seed in 0..sample(30_000) {
         let both = random(&mut Seed(seed).stream("graph"));
         let all = both.all();
         let mut found: BTreeMap<Anomaly, usize> = BTreeMap::new();
@@ -146,14 +150,14 @@ fn cycles_are_those_of_the_slow_twin() {
             assert!(all.get(anomaly).is_some_and(|least| least <= length), "seed {seed}, {anomaly:?}: {all:?}");
         }
     }
-    assert!(cyclic > 5_000 && cyclic < 29_000, "{cyclic}");
-    assert!(names.len() == 15 && names.values().all(|count| *count > 100), "{names:?}");
+    assert!(cyclic > sample(5_000) && cyclic < sample(29_000), "{cyclic}");
+    assert!(names.len() == 15 && names.values().all(|count| *count > sample(100)), "{names:?}");
 }
 
 #[test]
-fn whether_there_is_a_cycle_of_a_class_is_decided_without_a_search() {
+fn whether_there_is_a_cycle_of_a_class_is_decided_without_a_search_sampled() {
     let mut decided = [[0; 2]; 4];
-    for seed in 0..20_000 {
+    for seed in 0..sample(20_000) {
         let both = random(&mut Seed(seed).stream("class"));
         let all = both.all();
         for scope in Scope::ALL {
@@ -174,7 +178,7 @@ fn whether_there_is_a_cycle_of_a_class_is_decided_without_a_search() {
             }
         }
     }
-    assert!(decided.iter().flatten().all(|count| *count > 2_000), "{decided:?}");
+    assert!(decided.iter().flatten().all(|count| *count > sample(2_000)), "{decided:?}");
 }
 
 #[test]
@@ -257,10 +261,10 @@ impl Both {
 }
 
 #[test]
-fn the_smallest_closed_walk_of_each_name_is_found_by_trying_all() {
+fn the_smallest_closed_walk_of_each_name_is_found_by_trying_all_sampled() {
     const SHAPES: [Shape; 5] = [Shape::G0, Shape::G1c, Shape::GSingle, Shape::GNonadjacent, Shape::G2Item];
     let mut lengths: BTreeMap<Anomaly, BTreeSet<usize>> = BTreeMap::new();
-    for seed in 0..3_000 {
+    for seed in 0..sample(3_000) {
         let both = random(&mut Seed(seed).stream("smallest"));
         for scope in Scope::ALL {
             let components = Components::new(&both.graph, scope);
@@ -275,7 +279,7 @@ fn the_smallest_closed_walk_of_each_name_is_found_by_trying_all() {
             }
         }
     }
-    assert!(lengths.len() == 15 && lengths.values().all(|lengths| lengths.len() > 1), "{lengths:?}");
+    assert!(lengths.len() == 15 && lengths.values().all(|lengths| lengths.len() > scaled(0, 1)), "{lengths:?}");
 }
 
 #[test]
