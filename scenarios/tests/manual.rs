@@ -1,6 +1,8 @@
 //! Tests the paths and commands that the manual shows.
 #![allow(clippy::disallowed_methods)] // It reads the manual and runs its commands.
 
+mod readme;
+
 use std::fs;
 use std::path::Path;
 

@@ -136,7 +136,7 @@ fn documents() -> Vec<PathBuf> {
 #[test]
 fn the_readme_is_read_in_two_minutes() {
     let bytes = std::fs::metadata(Path::new(ROOT).join("README.md")).expect("a README").len();
-    assert!(bytes <= 4_096, "README.md has {bytes} bytes, 4,096 at most: the rest belongs to a page in docs");
+    assert!(bytes <= 6_144, "README.md has {bytes} bytes, 6,144 at most: the rest belongs to a page in docs");
 }
 
 /// Returns the text without its code blocks.

@@ -1,0 +1,41 @@
+//! Runs the README's main command and its first example. `.ci/programs` runs the one with etcd.
+
+use super::{Block, arguments, blocks, follow, read};
+use crate::common::{folder, shaketable};
+use crate::scale::scaled;
+
+/// Returns the section of the first example.
+fn first_example() -> String {
+    read("README.md").split("\n## ").nth(1).expect("a section").to_owned()
+}
+
+#[test]
+fn the_main_command_passes_sampled() {
+    let commands: Vec<Vec<String>> = blocks(&read("README.md")).iter().flat_map(Block::commands).collect();
+    let mut words = arguments(&commands[0]).expect("the first command runs the program");
+    // The small sample omits the two largest directories.
+    let omitted = scaled(&["scenarios/paxos", "scenarios/raft"][..], &[]);
+    words.retain(|word| !omitted.contains(word));
+    let output = shaketable(&words);
+    assert_eq!(output.code, Some(0), "{}{}", output.stdout, output.stderr);
+    assert!(output.stdout.contains("scenarios/ring"), "{}", output.stdout);
+}
+
+#[test]
+fn the_first_example_works_as_shown() {
+    let directory = folder("manual-readme");
+    let ran = follow(&first_example(), &directory).unwrap_or_else(|error| panic!("{error}"));
+    assert_eq!(ran, 5);
+    let report = std::fs::read_to_string(directory.join("junit.xml")).expect("the report of `ci`");
+    assert!(report.contains("failures=\"0\""), "{report}");
+}
+
+#[test]
+fn the_excerpt_is_from_its_scenario() {
+    let section = first_example();
+    let excerpt = blocks(&section).into_iter().find(|block| block.language == "toml").expect("a scenario");
+    let scenario = read(excerpt.before.split('`').nth(1).expect("the scenario's path"));
+    for line in excerpt.body.lines() {
+        assert!(scenario.lines().any(|original| original == line), "the scenario has no line `{line}`");
+    }
+}
