@@ -10,18 +10,9 @@ from pathlib import Path
 
 from . import checkout, runner
 from .step import Passes, Step
-from .steps import BINARY, STEPS
+from .steps import STEPS
 
 ROOT = Path(__file__).resolve().parents[2]
-
-BUILD_SETTINGS = {
-    # Incremental builds are slower the first time, and fill the cache.
-    "CARGO_INCREMENTAL": "0",
-    # Line tables take time, and a panic names its line without them.
-    "CARGO_PROFILE_DEV_DEBUG": "none",
-    # Each further unit compiles the inlined functions again.
-    "CARGO_PROFILE_DEV_CODEGEN_UNITS": "2",
-}
 
 
 def with_dependencies(names: list[str]) -> list[Step]:
@@ -48,9 +39,9 @@ def main() -> int:
     # In a Git hook, these would direct the commands for the copy at the user's repository.
     for name in checkout.git(ROOT, "rev-parse", "--local-env-vars").decode().split():
         os.environ.pop(name, None)
-    os.environ.pop("CARGO_TARGET_DIR", None)
-    os.environ.update(BUILD_SETTINGS, SHAKETABLE_ENGINE="none", SHAKETABLE_TESTED=str(copy / BINARY))
-    os.environ["RUSTC_WORKSPACE_WRAPPER"] = str(copy / ".ci/rustc-wrapper")
+    for name in ("CARGO_TARGET_DIR", "SHAKETABLE_TESTED", "SHAKETABLE_TEST_SCALE"):
+        os.environ.pop(name, None)
+    os.environ["SHAKETABLE_ENGINE"] = "none"
 
     cache.mkdir(parents=True, exist_ok=True)
     with (cache / "lock").open("a") as lock:

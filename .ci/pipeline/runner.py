@@ -82,6 +82,7 @@ def start(step: Step, passes: Passes) -> Job:
         process = subprocess.Popen(
             [*priority, "bash", "-euo", "pipefail", "-c", step.script],
             cwd=passes.checkout,
+            env=step.environment(passes.checkout),
             stdin=subprocess.DEVNULL,
             stdout=output,
             stderr=output,

@@ -88,16 +88,25 @@ class PipelineTest(unittest.TestCase):
         self.assertTrue((self.copy / "target/built").exists())
         self.assertFalse((self.copy / "stray").exists())
 
+    def test_the_test_command_is_the_readmes_and_gets_no_settings(self) -> None:
+        tests = next(step for step in STEPS if step.name == "tests")
+        readme = (Path(__file__).parents[2] / "README.md").read_text()
+        self.assertIn(tests.script, [line.split("#")[0].strip() for line in readme.splitlines()])
+        script = 'test -z "${SHAKETABLE_TESTED:-}${CARGO_INCREMENTAL:-}"'
+        steps = (replace(tests, script=script, after=()), Step("other", script))
+        with mock.patch.dict(os.environ, SHAKETABLE_TESTED="", CARGO_INCREMENTAL=""):
+            self.assertEqual(self.statuses(*steps), [Status.PASSED, Status.FAILED])
+
     def test_the_real_steps_run_when_they_must(self) -> None:
         steps = [replace(step, script="true", tools=()) for step in STEPS]
         names = {step.name for step in steps}
-        always = {"release", "test-build", "debug-tests", "tests", "lint", "lint-scripts", "book"}
+        always = {"release", "test-build", "tests", "samples", "lint", "lint-scripts", "book"}
         for changed, expected in {
             ".ci/run": names,
             "sim/src/lib.rs": names - {"viewer"},
-            "scenarios/guest/src/lib.rs": always | {"servers", "harnesses", "podman", "packages", "portability"},
+            "scenarios/guest/src/lib.rs": always | {"servers", "harnesses", "podman", "packages", "portability", "schemas"},
             "docs/guides/alerts.md": always | {"packages", "metrics"},
-            "scenarios/tests/cli.rs": always,
+            "scenarios/tests/cli.rs": always | {"schemas"},
         }.items():
             self.write(changed, "")
             results = zip(steps, self.statuses(*steps), strict=True)

@@ -14,6 +14,18 @@ TOOLCHAIN = ("rustc -vV", "cargo -V", "cc --version", "ldd --version", "python3 
 # Prefixes of the environment variables that change builds or tests.
 VARIABLES = ("CARGO_", "RUST", "SHAKETABLE_", "CC", "CFLAGS", "CHROMIUM", "IMAGE_STORE", "SEEDS")
 
+# The release binary, at a path that the static link of the packages does not replace.
+BINARY = "target/ci/bin/shaketable"
+
+BUILD_SETTINGS = {
+    # Incremental builds are slower the first time, and fill the cache.
+    "CARGO_INCREMENTAL": "0",
+    # Line tables take time, and a panic names its line without them.
+    "CARGO_PROFILE_DEV_DEBUG": "none",
+    # Each further unit compiles the inlined functions again.
+    "CARGO_PROFILE_DEV_CODEGEN_UNITS": "2",
+}
+
 
 @dataclass(frozen=True)
 class Step:
@@ -28,6 +40,13 @@ class Step:
     tools: tuple[str, ...] = ()
     # Steps with timeouts must not be starved by those that only compute.
     has_timeouts: bool = False
+    # Whether it builds and tests as a user does: without `BUILD_SETTINGS` and the release binary.
+    as_user: bool = False
+
+    def environment(self, checkout: Path) -> dict[str, str]:
+        if self.as_user:
+            return dict(os.environ)
+        return os.environ | BUILD_SETTINGS | {"SHAKETABLE_TESTED": str(checkout / BINARY)}
 
 
 @dataclass(frozen=True)

@@ -1,9 +1,6 @@
 """The steps of CI. Earlier ones start first, so the longest chains lead the list."""
 
-from .step import Step
-
-# The release binary, at a path that the static link of the packages does not replace.
-BINARY = "target/ci/bin/shaketable"
+from .step import BINARY, Step
 
 MANUAL = ("docs/**/*.md", "docs/*.png", "*.md")
 TESTS = ("sim/tests/**", "protocols/tests/**", "reports/tests/**", "scenarios/tests/**", "scenarios/*/tests/**")
@@ -20,24 +17,20 @@ def everything_except(*patterns: str) -> tuple[str, ...]:
 CODE = everything_except(*MANUAL, *TESTS)
 SIMULATOR = everything_except(*MANUAL, *TESTS, *PROGRAMS)
 
-# The debug build has assertions, and must give the same digests. A filter that matches no test would succeed.
-DEBUG_TESTS = r"""
-unset SHAKETABLE_TESTED
-filters="determinism:: a_client_may_recover"
-cargo test --workspace --test integration -- $filters | tee target/ci/filtered.txt
-for filter in $filters; do
-    grep -q "^test .*$filter.* ok$" target/ci/filtered.txt
-done
-"""
-
 STEPS = [
     Step("release", f"cargo build --release -p shaketable; install -D target/release/shaketable {BINARY}"),
-    Step("test-build", "cargo test --workspace --no-run"),
+    Step("test-build", "cargo test --workspace --no-run", as_user=True),
     # In the build directory of the tests, it would make them wait for its lock.
     Step("lint", "CARGO_TARGET_DIR=$PWD/target/lint make --keep-going lint doc api"),
-    Step("debug-tests", DEBUG_TESTS, after=("test-build",), has_timeouts=True),
-    # Both sets of tests use the same temporary directories.
-    Step("tests", "cargo test --workspace --no-fail-fast", after=("release", "debug-tests"), has_timeouts=True),
+    Step("tests", "cargo test --workspace", after=("test-build",), has_timeouts=True, as_user=True),
+    # It reuses the build and the temporary directories of the tests.
+    Step(
+        "samples",
+        f"SHAKETABLE_TESTED={BINARY} .ci/samples",
+        after=("release", "tests"),
+        has_timeouts=True,
+        as_user=True,
+    ),
     Step("outside", "bash .ci/outside", after=("release",), inputs=SIMULATOR, has_timeouts=True),
     Step("lint-scripts", ".ci/lint-scripts; .ci/api --selftest"),
     Step("book", ".ci/book; .ci/book --selftest"),
@@ -85,6 +78,7 @@ STEPS = [
         inputs=everything_except(*MANUAL, *TESTS, *SUPERVISOR),
         tools=("valgrind --version",),
     ),
+    Step("schemas", ".ci/schemas", after=("release",), inputs=everything_except(*MANUAL)),
     Step("portability", ".ci/portability", inputs=CODE),
     Step("seeds", ".ci/seeds; bash .ci/try-recipes parallel", after=("release",), inputs=SIMULATOR),
     Step(
