@@ -101,10 +101,11 @@ class PipelineTest(unittest.TestCase):
         steps = [replace(step, script="true", tools=()) for step in STEPS]
         names = {step.name for step in steps}
         always = {"release", "test-build", "tests", "samples", "lint", "lint-scripts", "book"}
+        of_programs = {"servers", "harnesses", "podman", "packages", "portability", "schemas"}
         for changed, expected in {
             ".ci/run": names,
             "sim/src/lib.rs": names - {"viewer"},
-            "scenarios/guest/src/lib.rs": always | {"servers", "harnesses", "podman", "packages", "portability", "schemas"},
+            "scenarios/guest/src/lib.rs": always | of_programs,
             "docs/guides/alerts.md": always | {"packages", "metrics"},
             "scenarios/tests/cli.rs": always | {"schemas"},
         }.items():
