@@ -22,7 +22,6 @@ mod debug;
 mod guard;
 mod input;
 mod output;
-#[cfg(feature = "programs")]
 mod programs;
 mod scenario;
 mod search;

@@ -1,5 +1,5 @@
-//! The modules of the command-line crate and of the supervisor form layers, and import only from
-//! lower ones.
+//! The modules of the command-line crate, of its `programs` and of the supervisor form layers, and
+//! import only from lower ones.
 #![allow(clippy::disallowed_methods)] // It reads the sources.
 
 use std::fs;
@@ -33,6 +33,10 @@ const LAYERS: &[&str] = &[
     "registry",
 ];
 
+/// The subsystems of `programs`, from top to bottom. Its `mod.rs` describes them.
+const PROGRAM_LAYERS: &[&str] =
+    &["prepare", "runtime", "explain", "workload", "startup", "machine", "load", "spec", "keys"];
+
 /// The subsystems of the supervisor, from top to bottom. Its `mod.rs` describes them.
 const SUBSYSTEMS: &[&str] = &[
     "recording",
@@ -59,6 +63,7 @@ struct Layers {
 }
 
 const PROGRAM: Layers = Layers { directory: "src", prefix: "crate::", order: LAYERS };
+const PROGRAMS: Layers = Layers { directory: "src/programs", prefix: "crate::programs::", order: PROGRAM_LAYERS };
 const SUPERVISOR: Layers = Layers { directory: "guest/src/linux", prefix: "crate::linux::", order: SUBSYSTEMS };
 
 /// Returns the path at the start of a text, with its group in braces if it has one.
@@ -109,13 +114,13 @@ fn files_of(layers: &Layers) -> Vec<(PathBuf, String)> {
     let mut files: Vec<(PathBuf, String)> = sources(&root).into_iter().map(read).collect();
     let tests: Vec<PathBuf> = files.iter().flat_map(|(file, text)| test_modules(file, text)).collect();
     files.retain(|(file, _)| file != "mod.rs" && !tests.iter().any(|test| file.with_extension("").starts_with(test)));
-    assert!(files.len() > 150, "only {} files were checked", files.len());
+    assert!(files.len() > 100, "only {} files were checked", files.len());
     files
 }
 
 #[test]
 fn no_import_points_upwards() {
-    for layers in [PROGRAM, SUPERVISOR] {
+    for layers in [PROGRAM, PROGRAMS, SUPERVISOR] {
         let files = files_of(&layers);
         let found = files.iter().map(|(file, text)| (file, upward_imports(&layers, file, text)));
         let found: Vec<_> = found.filter(|(_, layers)| !layers.is_empty()).collect();
@@ -148,4 +153,7 @@ fn each_form_of_an_upward_import_is_detected() {
     }
     let imports = "use crate::linux::kernel::Kernel;\nuse crate::model::file::File;";
     assert_eq!(upward_imports(&SUPERVISOR, Path::new("state/task.rs"), imports), ["kernel"]);
+    // A re-export at the root would hide the subsystem that an item comes from.
+    let imports = "use crate::programs::printable;\nuse super::super::machine::config::Config;";
+    assert_eq!(upward_imports(&PROGRAMS, Path::new("load/binds.rs"), imports), ["printable", "machine"]);
 }

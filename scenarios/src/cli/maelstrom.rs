@@ -9,7 +9,7 @@ use shaketable_sim::plan::guarantee::ISOLATION_LEVELS;
 use shaketable_sim::time::Ppm;
 
 use super::number::{number, number_in};
-use crate::runtime::program::TOPOLOGIES;
+use crate::programs::keys::TOPOLOGIES;
 
 /// Decimal arguments are stored as multiples of the reciprocal of this.
 pub(crate) const MILLION: u64 = 1_000_000;

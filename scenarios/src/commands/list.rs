@@ -11,8 +11,9 @@ use super::refuse;
 use crate::cli::{Format, Look};
 use crate::input::selection::ComposeOptions;
 use crate::output::terminal::{print, stderr_style};
+use crate::scenario::Scenario;
 use crate::scenario::describe::{self, What};
-use crate::scenario::files::read_all;
+use crate::scenario::files::{LoadError, read_all};
 use crate::scenario::tables::Tables;
 
 #[derive(Args, Debug)]
@@ -78,7 +79,7 @@ impl ValueEnum for Listed {
 pub(super) fn list(args: &List, look: &Look, tables: &Tables) -> io::Result<Exit> {
     let (text, json) = match args.what {
         Listed::Tables(what) => (describe::list(what, tables), describe::list_json(what, tables)),
-        Listed::Scenarios => match read_all(&args.paths, tables, stderr_style(look.color) == Style::Color) {
+        Listed::Scenarios => match read_scenarios(&args.paths, look, tables) {
             Ok(scenarios) => (describe::list_scenarios(&scenarios), describe::list_scenarios_json(&scenarios)),
             Err(trouble) => return Ok(refuse(&trouble)),
         },
@@ -88,6 +89,13 @@ pub(super) fn list(args: &List, look: &Look, tables: &Tables) -> io::Result<Exit
         Format::Json => format!("{json:#}\n"),
     })?;
     Ok(Exit::Pass)
+}
+
+/// Reads scenarios without executing their services, unless a file is only valid with what their
+/// discovery adds, such as test templates.
+fn read_scenarios(paths: &[PathBuf], look: &Look, tables: &Tables) -> Result<Vec<Scenario>, LoadError> {
+    let color = stderr_style(look.color) == Style::Color;
+    read_all(paths, &Tables { needs_discovery: false, ..*tables }, color).or_else(|_| read_all(paths, tables, color))
 }
 
 #[cfg(test)]

@@ -7,8 +7,8 @@ use shaketable_sim::protocol::internal::EvidenceCounter as Counter;
 use shaketable_sim::run::{Coverage, Run, Verdict};
 use shaketable_sim::spec::Spec;
 
+use crate::programs::keys::MAELSTROM;
 use crate::registry::AnyService;
-use crate::runtime::program::MAELSTROM;
 use crate::runtime::{Completion, Driver};
 use crate::scenario::{Expected, Scenario, Strategy};
 

@@ -1,7 +1,9 @@
 //! The runtime of programs.
 
-use std::sync::Arc;
+use std::borrow::Cow;
+use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use shaketable_reports::Statistics;
 use shaketable_reports::triage::Binary;
@@ -14,13 +16,19 @@ use shaketable_sim::time::Span;
 use shaketable_sim::trace::TextSink;
 use shaketable_sim::world::Watch;
 
-use super::config::Program;
-use super::redaction::Redaction;
-use super::requests::rehearsal;
-use super::{controls, diagnosis, maelstrom, provenance, snapshots, test_commands, trace_names, versions};
+use super::explain::early_exits::ControlRuns;
+use super::explain::{cause, controls, provenance, trace_names, versions};
+use super::keys::SYNC_STARTUP;
+use super::keys::search::TEMPLATE_ERROR;
+use super::machine::inputs::{self, Tracker};
+use super::machine::redaction::Redaction;
+use super::machine::{observer, payloads, refusals, snapshots};
+use super::spec::program::Program;
+use super::startup::boot::{Ending, Failures, boot};
+use super::startup::rehearsal::{Problem, rehearse};
+use super::workload::{maelstrom, test_commands};
 use crate::registry::{AnyService, Outcome, ProtocolType, Setting};
 use crate::runtime::identity::SystemIdentity;
-use crate::runtime::program::SYNC_STARTUP;
 use crate::runtime::provenance::{FileHash, Provenance};
 use crate::runtime::{Completion, Driver, InProcess, Rerun, Runtime};
 
@@ -33,16 +41,65 @@ const UNSYNCED_INTERVAL: u64 = 4;
 static EXECUTIONS: AtomicU64 = AtomicU64::new(0);
 
 /// Nodes that are processes under the supervisor.
-pub(crate) struct Supervised(pub(super) Arc<Program>);
+pub(crate) struct Supervised {
+    program: Arc<Program>,
+    inputs: Arc<Tracker>,
+    redaction: OnceLock<Redaction>,
+    /// The result of the rehearsal of the operation templates.
+    template_error: OnceLock<Option<String>>,
+    control_runs: ControlRuns,
+}
 
 impl Supervised {
+    pub(super) fn new(program: Arc<Program>) -> Supervised {
+        let (inputs, redaction, template_error, control_runs) = Default::default();
+        Supervised { program, inputs, redaction, template_error, control_runs }
+    }
+
+    /// Runs the start-up alone. See [`boot`].
+    pub(crate) fn boot(
+        &self,
+        setting: &Setting<'_>,
+        export: Option<&Path>,
+        log: &mut dyn FnMut(Span, &str, &str),
+    ) -> Result<(Ending, Failures), Box<dyn std::error::Error>> {
+        boot(&self.program, setting, export, log)
+    }
+
+    /// Returns the transcript of a rehearsal, and its result; `None` without templates.
+    pub(crate) fn rehearse(&self, setting: &Setting<'_>) -> Option<(String, Result<(), Problem>)> {
+        self.program.operations.as_ref()?;
+        let mut transcript = String::new();
+        let mut result = rehearse(&self.program, setting, &mut |line| transcript.extend([line, "\n"]));
+        if let Some(redaction) = self.redaction.get() {
+            redaction.mask(&mut transcript);
+            if let Err(Problem::Template(why) | Problem::Cluster(why)) = &mut result {
+                redaction.mask(why);
+            }
+        }
+        Some((transcript, result))
+    }
+
+    /// Returns why a template does not work. The first call rehearses them. A cluster that does not
+    /// start is left to the runs, which report it.
+    fn template_error(&self, setting: &Setting<'_>) -> Option<String> {
+        self.program.operations.as_ref().filter(|templates| !templates.are_rehearsed)?;
+        let find = || match rehearse(&self.program, setting, &mut |_| {}) {
+            Err(Problem::Template(why)) => Some(format!(
+                "a template fails without faults, in {why}\n`inspect --operations` shows the requests and responses"
+            )),
+            Ok(()) | Err(Problem::Cluster(_)) => None,
+        };
+        self.template_error.get_or_init(find).clone()
+    }
+
     /// Declares the log properties that matched no line, and counts the run's final verdict.
     fn conclude_properties(&self, setting: &Setting<'_>, run: &mut Run<AnyService>) {
-        for property in self.0.log_properties() {
+        for property in self.program.log_properties() {
             run.coverage.declare_property(&property.event(PropertyState::Declared));
         }
-        self.0.catalog.declare(&mut run.coverage);
-        test_commands::add_remarks(&self.0, setting, run);
+        self.program.catalog.declare(&mut run.coverage);
+        test_commands::add_remarks(&self.program, setting, run);
         let has_verdict = matches!(run.verdict, Verdict::Pass | Verdict::Violation(_));
         let disabled = setting.plan.disabled_properties();
         run.coverage.conclude_properties(run.verdict == Verdict::Pass, has_verdict, disabled);
@@ -58,28 +115,32 @@ impl Runtime for Supervised {
         trace: Option<TextSink<'_>>,
     ) -> Outcome<AnyService> {
         #[cfg(unix)]
-        super::host_causes::note_start();
+        super::explain::host_causes::note_start();
         EXECUTIONS.fetch_add(1, Ordering::Relaxed);
-        rehearsal::prepare(&self.0, setting);
+        let mut args = Cow::Borrowed(setting.args);
+        if let Some(error) = self.inputs.track(|| self.template_error(setting)) {
+            args.to_mut().set(TEMPLATE_ERROR, Value::Text(error));
+        }
+        let setting = &Setting { args: &args, ..*setting };
         let usage = snapshots::Usage::begin();
         let run = || match trace {
             Some(sink) => {
                 let mut named = |line: &str| {
-                    let line = &*super::payloads::complete(line, self.0.redaction.get());
-                    let line = self.0.redaction.get().map_or(line.into(), |redaction| redaction.mask_event(line));
+                    let line = &*payloads::complete(line, self.redaction.get());
+                    let line = self.redaction.get().map_or(line.into(), |redaction| redaction.mask_event(line));
                     sink(&trace_names::apply(protocol.node_names, &line));
                 };
                 let mut sink = |line: &str| shaketable_guest::unrestricted(&mut || named(line));
-                super::payloads::capture(|| protocol.execute(setting, watch, Some(&mut sink)))
+                payloads::capture(|| protocol.execute(setting, watch, Some(&mut sink)))
             }
             None => protocol.execute(setting, watch, None),
         };
-        let mut outcome = super::refusals::explain(run, |outcome| &mut outcome.run.verdict);
-        controls::apply(&self.0, protocol, *setting, &mut outcome);
+        let mut outcome = refusals::explain(|| self.inputs.track(run), |outcome| &mut outcome.run.verdict);
+        self.inputs.track(|| controls::apply(&self.program, &self.control_runs, protocol, *setting, &mut outcome));
         outcome.diagnosis.is_restored = usage.end();
         maelstrom::name_n0(setting, &mut outcome.run.verdict);
         self.conclude_properties(setting, &mut outcome.run);
-        if let Some(redaction) = self.0.redaction.get() {
+        if let Some(redaction) = self.redaction.get() {
             redaction.mask_verdict(&mut outcome.run.verdict);
         }
         outcome
@@ -94,7 +155,7 @@ impl Runtime for Supervised {
     }
 
     fn seeds_per_startup(&self, args: &Args) -> u64 {
-        self.0.seeds_per_startup(args)
+        self.program.seeds_per_startup(args)
     }
 
     fn executions(&self) -> Option<u64> {
@@ -102,25 +163,25 @@ impl Runtime for Supervised {
     }
 
     fn driver(&self) -> Driver {
-        test_commands::driver(&self.0)
+        test_commands::driver(&self.program)
     }
 
     fn completion(&self, run: &Run<AnyService>) -> Completion {
-        self.0.tests.as_ref().map(|tests| tests.completion(run)).unwrap_or_default()
+        self.program.tests.as_ref().map(|tests| tests.completion(run)).unwrap_or_default()
     }
 
     fn can_continue_past(&self, signature: &str) -> bool {
-        self.0.supports_harness()
+        self.program.supports_harness()
             && match shaketable_sim::protocol::internal::split_property(signature) {
                 Some(("assertion" | "log", _)) => true,
                 // A failed set-up makes the rest meaningless, and little follows a final check.
-                Some(("command", name)) => self.0.tests.as_ref().is_some_and(|tests| tests.is_workload(name)),
+                Some(("command", name)) => self.program.tests.as_ref().is_some_and(|tests| tests.is_workload(name)),
                 _ => false,
             }
     }
 
     fn pin_choices(&self, args: &mut Args, seed: Seed) {
-        test_commands::pin_template(&self.0, args, seed);
+        test_commands::pin_template(&self.program, args, seed);
     }
 
     /// Many servers do not sync their first start. That shallow defect would hide all others.
@@ -129,8 +190,10 @@ impl Runtime for Supervised {
     }
 
     fn with_synced_startup(&self, args: &Args) -> Option<Args> {
-        let is_open =
-            self.0.model >= 3 && self.0.starts_ready && !self.0.has_services() && args.get(SYNC_STARTUP).is_none();
+        let is_open = self.program.model >= 3
+            && self.program.starts_ready
+            && !self.program.has_services()
+            && args.get(SYNC_STARTUP).is_none();
         is_open.then(|| {
             let mut varied = args.clone();
             varied.set(SYNC_STARTUP, Value::Flag(true));
@@ -139,7 +202,7 @@ impl Runtime for Supervised {
     }
 
     fn dependencies(&self, nodes: usize) -> Vec<NodeId> {
-        let program = &self.0;
+        let program = &self.program;
         let declared = || program.services().flat_map(|service| &service.depends_on);
         let is_dependency = |node: &NodeId| {
             let group = program.group_of(node.index(), nodes);
@@ -151,57 +214,58 @@ impl Runtime for Supervised {
     }
 
     fn recovery_bound(&self) -> Span {
-        if self.0.model < 3 || self.0.maelstrom.is_some() {
+        if self.program.model < 3 || self.program.maelstrom.is_some() {
             return InProcess.recovery_bound();
         }
         // A service may need as long for a restart as for its first start.
-        let start_periods = self.0.services().filter_map(|service| Some(service.health_check.as_ref()?.start_period));
+        let start_periods =
+            self.program.services().filter_map(|service| Some(service.health_check.as_ref()?.start_period));
         SERVER_RECOVERY + start_periods.max().unwrap_or(Span::ZERO)
     }
 
     fn images(&self) -> Vec<FileHash> {
-        super::inputs::images(&self.0)
+        inputs::images(&self.program)
     }
 
     fn provenance(&self, digest: u64, rerun: Rerun<'_>) -> Option<Provenance> {
-        Some(provenance::provenance(&self.0, digest, rerun))
+        Some(provenance::provenance(&self.program, digest, rerun))
     }
 
     #[cfg(unix)]
     fn nondeterminism_causes(&self, rerun: Rerun<'_>) -> Option<Vec<String>> {
-        Some(super::host_causes::find(rerun))
+        Some(super::explain::host_causes::find(rerun))
     }
 
     fn execution_model(&self) -> Option<u64> {
-        Some(self.0.model)
+        Some(self.program.model)
     }
 
     fn conceal(&self, secrets: Vec<String>) {
-        self.0.redaction.get_or_init(|| Redaction::new(&secrets));
+        self.redaction.get_or_init(|| Redaction::new(&secrets));
     }
 
     fn track_inputs(&self) {
-        self.0.track_inputs();
+        self.inputs.start(&self.program);
     }
 
     fn identity(&self) -> SystemIdentity {
-        self.0.identity()
+        self.inputs.identity()
     }
 
     fn changes_since(&self, earlier: &SystemIdentity) -> Option<String> {
-        earlier.difference(&self.0.present_identity(earlier))
+        earlier.difference(&self.program.present_identity(earlier))
     }
 
     fn binaries(&self, system: &SystemIdentity) -> Vec<Binary> {
-        versions::binaries(&self.0, system)
+        versions::binaries(&self.program, system)
     }
 
     fn recorded_history(&self, rerun: Rerun<'_>) -> Option<(&'static str, String)> {
-        Some((self.0.history?.model.name, super::observer::history(rerun)?.into_text()))
+        Some((self.program.history?.model.name, observer::history(rerun)?.into_text()))
     }
 
     fn cause(&self, violation: &Violation) -> Option<String> {
-        diagnosis::cause::of(violation)
+        cause::of(violation)
     }
 
     fn statistics(&self, setting: &Setting<'_>, run: &Run<AnyService>) -> Option<Statistics> {

@@ -1,11 +1,7 @@
 //! The interface between scenarios and nodes that depend on the host, such as programs.
 
 pub(crate) mod identity;
-mod keys;
-pub(crate) mod operations;
-pub(crate) mod program;
 pub(crate) mod provenance;
-pub(crate) mod search_keys;
 pub(crate) mod workers;
 
 use std::any::Any;

@@ -6,8 +6,9 @@ use shaketable_reports::{Check, Checklist, Stage};
 use shaketable_sim::param::Value;
 use shaketable_sim::plan::guarantee::{CONVERGENCE, EVENTUAL, LEADER_STABILITY};
 
-use crate::runtime::{Driver, program};
-use crate::scenario::Scenario;
+use super::Scenario;
+use crate::programs::keys;
+use crate::runtime::Driver;
 
 const NO_HEAL: &str = "the scenario has no [heal]";
 const NOT_CLAIMED: &str = "the protocol does not guarantee it in general";
@@ -27,9 +28,9 @@ impl Scenario {
         let (mut checks, has_clients) = (Vec::new(), self.runtime.driver() == Driver::Clients);
         // Maelstrom's own workloads check their history by properties, or by isolation.
         let of_maelstrom = protocol.hosted && has_clients && self.workload.reads_answers();
-        let is_availability = |name: &str| protocol.hosted && name == program::AVAILABILITY;
+        let is_availability = |name: &str| protocol.hosted && name == keys::AVAILABILITY;
         for name in protocol.properties.iter().map(|property| property.name) {
-            let of_history = (of_maelstrom && name != program::NO_UNPLANNED_EXIT) || is_availability(name);
+            let of_history = (of_maelstrom && name != keys::NO_UNPLANNED_EXIT) || is_availability(name);
             let at_rest = protocol.converges && name == CONVERGENCE;
             let stage = match at_rest || protocol.after_heal.contains(&name) {
                 true => Stage::Heal,
@@ -68,7 +69,7 @@ impl Scenario {
             let skipped = (!protocol.has_leases(&self.config, plan)).then(|| NO_LEASES.to_owned());
             checks.push(Check { name: "lease".to_owned(), stage: Stage::Event, skipped });
         }
-        checks.push(match self.config.get(program::MAELSTROM).filter(|_| protocol.hosted) {
+        checks.push(match self.config.get(keys::MAELSTROM).filter(|_| protocol.hosted) {
             Some(Value::Table(options)) if !options.flag("liveness") => {
                 Check { name: "liveness".to_owned(), stage: Stage::Heal, skipped: Some(NO_LIVENESS.to_owned()) }
             }

@@ -29,10 +29,10 @@ use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::swarm::{FaultModel, Swarm};
 
 use crate::guard::HostLimits;
+use crate::programs::keys::STALE_ADDRESS;
 use crate::registry::{AnyService, Bug, Line, ProtocolType, Setting, WorkloadType};
 use crate::runtime::Runtime;
-use crate::runtime::program::STALE_ADDRESS;
-use crate::scenario::case_record::CaseRecord;
+use case_record::CaseRecord;
 
 /// A valid scenario, as read from its file.
 #[derive(Clone)]

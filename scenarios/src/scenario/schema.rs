@@ -11,10 +11,10 @@ use shaketable_sim::param::{DefaultValue, Param, Shape};
 use shaketable_sim::plan::CLIENTS;
 use shaketable_sim::protocol::internal::HOSTED_FAULTS;
 
+use super::tables::{EXPECT, SECTIONS, TOP, Tables, milestones};
+use crate::programs::keys::operations::{self, OPERATIONS};
+use crate::programs::keys::{self, PROGRAM, PROGRAM_CLIENTS, is_open_table};
 use crate::registry::ProtocolType;
-use crate::runtime::operations::{self, OPERATIONS};
-use crate::runtime::program::{self, PROGRAM, PROGRAM_CLIENTS, is_open_table};
-use crate::scenario::tables::{EXPECT, SECTIONS, TOP, Tables, milestones};
 
 /// Returns the schema of scenario files that use the names in `tables`.
 pub(crate) fn schema(tables: &Tables) -> Json {
@@ -64,10 +64,10 @@ pub(crate) fn program_schema(tables: &Tables) -> Json {
     for kind in HOSTED_FAULTS.iter().chain(tables.faults) {
         properties["fault"]["items"]["properties"][kind.name] = fault(kind, &[ANY_GROUP]);
     }
-    let mut program = program_table(program::PARAMS);
+    let mut program = program_table(keys::PARAMS);
     program["properties"][OPERATIONS] = described(operations_table(), "templates of the clients' operations");
-    program["additionalProperties"] = table(&[program::LIST]);
-    properties[PROGRAM] = described(program, program::DOC);
+    program["additionalProperties"] = table(&[keys::LIST]);
+    properties[PROGRAM] = described(program, keys::DOC);
     schema
 }
 
@@ -98,15 +98,15 @@ fn program_table(params: &[Param]) -> Json {
         if is_open_table(param) {
             property["additionalProperties"] = match param.name {
                 "ports" => shape(&Shape::Count(1, u16::MAX.into())),
-                "groups" => program_table(program::GROUP),
-                program::MOUNTED_FILES => table(&[program::MOUNTED_FILE]),
-                "depends-on" => shape(&program::CONDITION),
+                "groups" => program_table(keys::GROUP),
+                keys::MOUNTED_FILES => table(&[keys::MOUNTED_FILE]),
+                "depends-on" => shape(&keys::CONDITION),
                 _ => text.clone(),
             };
         } else if let Shape::Table(keys) = param.shape {
             property["properties"] = program_table(keys)["properties"].take();
         }
-        for key in program::LOG_PROPERTIES.into_iter().filter(|_| param.name == "log") {
+        for key in keys::LOG_PROPERTIES.into_iter().filter(|_| param.name == "log") {
             property["properties"][key] = json!({ "type": ["string", "object"], "additionalProperties": text });
         }
     }

@@ -12,8 +12,8 @@ use shaketable_sim::protocol::internal::HOSTED_FAULTS;
 use shaketable_sim::run::Coverage;
 use shaketable_sim::swarm::SWARM;
 
+use crate::programs::keys::optional;
 use crate::registry::{ProtocolType, WorkloadType, shipped_workloads};
-use crate::runtime::program::optional;
 
 /// The paths and texts of scenarios.
 pub(crate) type ScenarioTexts = &'static [(&'static str, &'static str)];
@@ -55,6 +55,9 @@ pub(crate) struct Tables {
     /// Whether a scenario of programs must name a client.
     #[cfg_attr(not(feature = "programs"), allow(dead_code))]
     pub(crate) needs_client: bool,
+    /// Whether the services of a scenario are executed after it is loaded, to discover their roles.
+    #[cfg_attr(not(feature = "programs"), allow(dead_code))]
+    pub(crate) needs_discovery: bool,
 }
 
 impl Tables {
@@ -74,6 +77,7 @@ impl Tables {
             carried: Embedded::None,
             shipped: 0,
             needs_client: true,
+            needs_discovery: true,
         }
     }
 

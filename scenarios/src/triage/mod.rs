@@ -14,8 +14,8 @@ use shaketable_sim::run::Coverage;
 
 use crate::output::report_file::{Report, Written};
 use crate::output::terminal::tell;
+use crate::programs::keys::PROGRAM;
 use crate::runtime::identity::SystemIdentity;
-use crate::runtime::program::PROGRAM;
 use crate::scenario::Scenario;
 use crate::scenario::files::{LoadError, read};
 use crate::scenario::tables::Tables;

@@ -13,8 +13,8 @@ use shaketable_sim::param::Raw;
 
 use super::Reader;
 use crate::output::terminal::tell_once;
-use crate::programs::container::host_source;
-use crate::programs::log::printable;
+use crate::programs::spec::container::host_source;
+use crate::programs::spec::text::printable;
 
 impl Reader {
     /// The containers must have been read.

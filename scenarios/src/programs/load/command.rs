@@ -8,10 +8,11 @@ use shaketable_sim::param::Raw;
 
 use super::Reader;
 use super::container::Tables;
-use crate::programs::config::{CommandLine, Software};
-use crate::programs::container::DEFAULT_PATH;
-use crate::programs::paths::is_executable;
-use crate::programs::printable;
+use crate::programs::spec::container::DEFAULT_PATH;
+use crate::programs::spec::paths::is_executable;
+use crate::programs::spec::program::Software;
+use crate::programs::spec::template::CommandLine;
+use crate::programs::spec::text::printable;
 
 const SHELL_OPERATORS: [&str; 8] = ["|", "&&", "||", ">", ">>", "<", "2>&1", "&"];
 

@@ -12,8 +12,8 @@ use shaketable_sim::param::{ParamError, Raw, RawKind};
 
 use super::{Reader, setting, text};
 use crate::output::terminal::tell;
-use crate::programs::container::Container;
-use crate::programs::printable;
+use crate::programs::spec::container::Container;
+use crate::programs::spec::text::printable;
 
 pub(crate) const DEFAULT_IMAGES: &str = "images";
 

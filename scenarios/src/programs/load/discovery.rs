@@ -1,4 +1,4 @@
-//! Reads `[program.discovery]`, and completes it by running the services.
+//! Reads `[program.discovery]`, and completes it with the results of a discovery.
 
 use std::sync::Arc;
 
@@ -10,14 +10,13 @@ use shaketable_sim::time::Span;
 use super::test_commands::configures_clients;
 use super::test_commands::templates::kind_of;
 use super::workload::PROTECT_COMMANDS;
-use super::{Reader, setting, text};
-use crate::programs::config::{Config, Program};
-use crate::programs::discovery::Discovery;
-use crate::programs::paths::is_executable;
-use crate::programs::probes::Target;
-use crate::programs::startup::{self, Scope};
-use crate::programs::test_commands::{IMAGE_TEMPLATES, Tests};
-use crate::runtime::program::WAIT_FOR_WORKLOAD;
+use super::{Draft, Reader, setting, text};
+use crate::programs::keys::WAIT_FOR_WORKLOAD;
+use crate::programs::spec::discovery::{Discovery, Scope};
+use crate::programs::spec::paths::is_executable;
+use crate::programs::spec::probe_target::Target;
+use crate::programs::spec::program::Program;
+use crate::programs::spec::test_commands::{IMAGE_TEMPLATES, Tests};
 
 const KEY: &str = "discovery";
 
@@ -60,6 +59,17 @@ fn complete(stated: &Args, found: &Discovery, names: &[String]) -> Args {
         }
     }
     table
+}
+
+/// Runs a program without faults, and returns what its services do.
+type Observer<'a> = &'a dyn Fn(&Arc<Program>, &Args, &Plan, Scope) -> Discovery;
+
+impl Draft<'_> {
+    /// Adds the results of a discovery, if the scenario needs one.
+    pub(in crate::programs) fn discover(mut self, observe: Observer<'_>) -> Self {
+        self.reader = self.reader.discover(&mut self.args, &self.raw, self.root, observe);
+        self
+    }
 }
 
 impl Reader {
@@ -116,9 +126,8 @@ impl Reader {
             && root.get("recorded").is_none()
     }
 
-    /// Runs the services, and adds the results to the program and to `args`. Any errors so far must
-    /// be those of the test commands, which are read again.
-    pub(super) fn discover(mut self, args: &mut Args, raw: &Raw, root: &Raw) -> Reader {
+    /// The test commands are read again, so their errors so far are discarded.
+    fn discover(mut self, args: &mut Args, raw: &Raw, root: &Raw, observe: Observer<'_>) -> Reader {
         let is_enabled = |table: &Args| table.get("enabled") != Some(&Value::Flag(false));
         let Some(stated) = table(args).filter(|table| is_enabled(table) && self.needs_discovery(root)) else {
             return self;
@@ -143,16 +152,13 @@ impl Reader {
         // Only a further run shows what follows an unhealthy service, or an installed `first_`.
         for _ in 0..3 {
             let known = (self.program.discovery.unhealthy.len(), self.program.discovery.commands.len());
-            let program =
-                Arc::new(Program { mounts: self.program.paths.mounts(self.program.own_files()), ..self.program });
-            let config = Config::new(&program, args, &plan);
-            // The first real run reports why a machine cannot be simulated.
-            let mut found = startup::discover(&config, scope).unwrap_or_default();
+            let program = Arc::new(self.into_program());
+            let mut found = observe(&program, args, &plan, scope);
             found.commands.retain(|(node, id)| {
-                let in_image = config.software(*node).container.host_path(format!("{IMAGE_TEMPLATES}/{id}"));
+                let in_image =
+                    program.software(node.index(), plan.nodes).container.host_path(format!("{IMAGE_TEMPLATES}/{id}"));
                 kind_of(id).is_some() && !in_image.is_some_and(|path| is_executable(&path))
             });
-            drop(config);
             self = Reader { program: Arc::into_inner(program).expect("the run has ended"), errors: Vec::new() };
             self.keep_stated_faults(&mut found, raw, root);
             args.set(KEY, Value::Table(complete(&stated, &found, &names)));

@@ -4,7 +4,7 @@ use shaketable_histories::models;
 use shaketable_sim::param::{ParamError, Raw, suggest};
 
 use super::{setting, text};
-use crate::programs::checking::model::ModelCheck;
+use crate::programs::spec::model_check::ModelCheck;
 
 /// Returns the check of the recorded history, if `[program]` has one.
 pub(super) fn read(program: &Raw) -> Result<Option<ModelCheck>, ParamError> {

@@ -7,10 +7,10 @@ use shaketable_sim::param::{Args, Raw, RawKind, Value};
 use shaketable_sim::time::Span;
 
 use super::{Reader, entries, is_built_in_milestone, setting, text};
-use crate::programs::config::{CommandLine, READY, Software};
-use crate::programs::params::is_list;
-use crate::programs::service::Service;
-use crate::runtime::program::SYNC_STARTUP;
+use crate::programs::keys::{SYNC_STARTUP, is_list};
+use crate::programs::spec::program::{READY, Software};
+use crate::programs::spec::service::Service;
+use crate::programs::spec::template::CommandLine;
 
 pub(super) const START_TIMEOUT: Span = Span::secs(120);
 

@@ -1,8 +1,9 @@
-//! Reads `[program]`, and checks that its programs can run on this host.
+//! Reads and validates `[program]`. This executes nothing.
 
 mod binds;
 mod command;
 pub(super) mod container;
+mod declare;
 mod discovery;
 mod history;
 mod life_cycle;
@@ -15,29 +16,24 @@ mod volumes;
 mod workload;
 
 use std::path::{Component, Path, PathBuf};
-use std::sync::{Arc, OnceLock};
 
 use regex_lite::Regex;
 use shaketable_guest::Limits;
 use shaketable_sim::faults::target::Target;
-use shaketable_sim::id::NodeId;
 use shaketable_sim::param::{Args, ParamError, Raw, RawKind, Value, parse_table, suggest};
-use shaketable_sim::plan::Plan;
+use shaketable_sim::protocol::Duty;
 use shaketable_sim::protocol::internal::CrashPoint;
-use shaketable_sim::protocol::{Duty, ProtocolType};
-use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Coverage;
-use shaketable_sim::time::Span;
 
-use super::config::{Config, Group, HOST_PATH, List, OTHER_PORT, PLACEHOLDERS, Program, RESPONSES, Software};
-use super::faults::addresses::mentions_address;
-use super::maelstrom::{self, Options};
-use super::paths::Paths;
-use super::template::{expand, is_name};
-use super::{Supervised, descriptor, execution_model, model_workloads, params, revisions};
-use crate::runtime::program::MAELSTROM;
+use super::keys::{LIMITS, MAELSTROM, is_list};
+use super::spec::addresses::mentions_address;
+use super::spec::execution_model;
+use super::spec::maelstrom::Options;
+use super::spec::paths::Paths;
+use super::spec::program::{Group, HOST_PATH, List, OTHER_PORT, PLACEHOLDERS, Program, RESPONSES, Software};
+use super::spec::template::{expand, is_name};
 
-pub(super) use operations::declare::declare as declare_operations;
+pub(super) use test_commands::configures_clients;
 
 /// The name of the nodes that are in no group.
 const SERVER: &str = "server";
@@ -48,23 +44,23 @@ const OPEN_FILES: u64 = 4096;
 /// The default hard limit on open files.
 const MAX_OPEN_FILES: u64 = 65_536;
 
-/// A scenario's own protocol.
-pub(crate) struct Loaded {
-    pub(crate) protocol: &'static ProtocolType,
-    /// The values of `[program]`, for saved cases.
-    pub(crate) args: Args,
-    /// The workload's name in the descriptor.
-    pub(crate) workload: String,
-    pub(crate) runtime: &'static Supervised,
+/// A `[program]` table that has been read. A discovery may still add to it.
+pub(super) struct Draft<'a> {
+    root: &'a Raw,
+    /// The table, with numbered steps.
+    raw: Raw,
+    args: Args,
+    /// Any errors are those of the test commands, which may refer to undiscovered templates.
+    reader: Reader,
 }
 
-fn text(raw: Option<&Raw>) -> Option<&str> {
+pub(super) fn text(raw: Option<&Raw>) -> Option<&str> {
     if let RawKind::Text(text) = &raw?.kind { Some(text) } else { None }
 }
 
 /// Returns the value of a key, unless a list has its name.
 fn setting<'a>(raw: &'a Raw, key: &str) -> Option<&'a Raw> {
-    raw.get(key).filter(|_| !params::is_list(raw, key))
+    raw.get(key).filter(|_| !is_list(raw, key))
 }
 
 /// Returns the entries of a table in `args`, each with its place in the file.
@@ -82,12 +78,18 @@ pub(crate) fn base_directory(root: &Raw, file: &Path) -> PathBuf {
 /// Reads the program of the scenario `root`, which is in `file` and has the text `source`.
 ///
 /// # Errors
-/// All mistakes in `[program]` and in the client's command, or why the host cannot run programs.
-pub(crate) fn load(root: &Raw, file: &Path, source: &str, needs_client: bool) -> Result<Loaded, Vec<ParamError>> {
+/// All mistakes in `[program]` and in the client's command.
+pub(super) fn load<'a>(
+    root: &'a Raw,
+    file: &Path,
+    source: &str,
+    needs_client: bool,
+) -> Result<Draft<'a>, Vec<ParamError>> {
     let name = root.get("protocol").unwrap_or(root);
     let missing = || vec![name.error("the table `[program]` is missing").help("write `[program]`, and its `command`")];
-    let raw = &operations::declare::number_steps(root.get("program").ok_or_else(missing)?);
-    let (mut args, errors) = parse_table(&[params::declare(raw)], raw);
+    let numbered = operations::declare::number_steps(root.get("program").ok_or_else(missing)?);
+    let raw = &numbered;
+    let (mut args, errors) = parse_table(&[declare::declare(raw)], raw);
     if !errors.is_empty() {
         return Err(errors);
     }
@@ -116,63 +118,31 @@ pub(crate) fn load(root: &Raw, file: &Path, source: &str, needs_client: bool) ->
     reader.check_reseeds(raw);
     reader.client(root, raw, needs_client);
     reader.operations(&args, raw, root, source);
-    // `[program.test]` may refer to templates that have yet to be discovered.
-    if reader.errors.len() == test_errors {
-        reader = reader.discover(&mut args, raw, root);
-    }
-    if !reader.errors.is_empty() {
+    if reader.errors.len() > test_errors {
         return Err(reader.errors);
     }
-    reader.exempt_workload();
-    reader.scan_catalog();
-    let program =
-        Arc::new(Program { mounts: reader.program.paths.mounts(reader.program.own_files()), ..reader.program });
-    check_host(&program, &args).map_err(|why| vec![name.error(why)])?;
-    let written = root.get("clients").and_then(|clients| clients.get("workload"));
-    let has_clients = program.maelstrom.is_some() || test_commands::configures_clients(root, &program);
-    let usual = program.operations.as_ref().map_or("kv", |templates| templates.workload.name);
-    let workload = if has_clients { text(written).unwrap_or(usual) } else { super::test_commands::workload(&program) };
-    let workload = if program.maelstrom.is_some() { maelstrom::canonical_workload(workload) } else { workload };
-    let unused = raw.get(MAELSTROM).map_or_else(Vec::new, |table| Options::unused(&args, table, workload));
-    if !unused.is_empty() {
-        return Err(unused);
-    }
-    let protocol = if let Some(options) = program.maelstrom {
-        maelstrom::protocol(&program, options, workload)
-    } else if !has_clients {
-        Ok(super::test_commands::protocol(&program))
-    } else if workload == revisions::NAME {
-        Ok(revisions::protocol(&program))
-    } else if let Some(protocol) = model_workloads::protocol(&program, workload) {
-        Ok(protocol)
-    } else {
-        descriptor::network(&program, workload)
-    };
-    let unsupported =
-        |help| vec![written.unwrap_or(name).error(format!("this interface has no workload `{workload}`")).help(help)];
-    Ok(Loaded {
-        runtime: Box::leak(Box::new(Supervised(program))),
-        protocol: Box::leak(Box::new(protocol.map_err(unsupported)?)),
-        args,
-        workload: workload.to_owned(),
-    })
+    Ok(Draft { root, raw: numbered, args, reader })
 }
 
-/// Returns why this host cannot create machines. It tries once in each process.
-fn check_host(program: &Arc<Program>, args: &Args) -> Result<(), String> {
-    static RESULT: OnceLock<Result<(), String>> = OnceLock::new();
-    let create = || {
-        let hardware = Config::new(program, args, &Plan::without_faults(1, Span::ZERO)).hardware(NodeId::at(0));
-        let (mounts, writable, container) = Default::default();
-        let hardware = shaketable_guest::Config { mounts, writable, container, ..hardware };
-        shaketable_guest::create(hardware, Seed(0).stream("probe")).map(drop).map_err(|error| error.to_string())
-    };
-    RESULT.get_or_init(create).clone()
+impl Draft<'_> {
+    /// Returns the program, and the values of its table for saved cases.
+    ///
+    /// # Errors
+    /// The mistakes in the test commands.
+    pub(super) fn finish(self) -> Result<(Program, Args), Vec<ParamError>> {
+        let Draft { mut reader, args, .. } = self;
+        if !reader.errors.is_empty() {
+            return Err(reader.errors);
+        }
+        reader.exempt_workload();
+        reader.scan_catalog();
+        Ok((reader.into_program(), args))
+    }
 }
 
 /// Returns a program without software.
 fn settings(args: &Args, paths: Paths) -> Program {
-    let defaults = Args::defaults(params::LIMITS);
+    let defaults = Args::defaults(LIMITS);
     let limits = if args.get("limits").is_some() { args.table("limits") } else { &defaults };
     let model = execution_model::of(args);
     let default_memory = if model >= 3 { 8192 } else { 4096 };
@@ -185,7 +155,6 @@ fn settings(args: &Args, paths: Paths) -> Program {
         tests: None,
         catalog: Default::default(),
         discovery: Default::default(),
-        control_runs: Default::default(),
         history: None,
         starts_ready: false,
         start_timeout: life_cycle::START_TIMEOUT,
@@ -194,8 +163,6 @@ fn settings(args: &Args, paths: Paths) -> Program {
         ports: Vec::new(),
         lists: Vec::new(),
         paths,
-        inputs: Default::default(),
-        redaction: OnceLock::new(),
         mounts: Vec::new(),
         mentions_address: false,
         relies_on_clock: args.get("relies-on-clock") == Some(&Value::Flag(true)),
@@ -227,6 +194,10 @@ struct Reader {
 }
 
 impl Reader {
+    fn into_program(self) -> Program {
+        Program { mounts: self.program.paths.mounts(self.program.own_files()), ..self.program }
+    }
+
     fn check_name(&mut self, name: &str, raw: &Raw, is_taken: bool) {
         if !is_name(name) {
             self.errors.push(
@@ -247,7 +218,7 @@ impl Reader {
             }
         }
         let groups: Vec<&str> = entries(args, raw, "groups").iter().map(|(name, ..)| *name).chain([SERVER]).collect();
-        for (name, _) in args.iter().filter(|(name, _)| params::is_list(raw, name)) {
+        for (name, _) in args.iter().filter(|(name, _)| is_list(raw, name)) {
             let Some(list) = raw.get(name) else { continue };
             self.check_name(name, list, name != HOST_PATH && self.program.placeholder(name, 0, 1, true).is_some());
             let each = list.get("each").map(|each| self.template(each, true)).unwrap_or_default();

@@ -8,10 +8,10 @@ use shaketable_sim::param::{Args, Entry, ParamError, Raw, Value, suggest};
 use shaketable_sim::time::Span;
 
 use super::{Reader, text};
-use crate::programs::log::printable;
-use crate::programs::service::Process;
-use crate::programs::start_date::StartDate;
-use crate::runtime::program::START_DATE;
+use crate::programs::keys::START_DATE;
+use crate::programs::spec::service::Process;
+use crate::programs::spec::start_date::StartDate;
+use crate::programs::spec::text::printable;
 
 /// Docker's default.
 const STOP_GRACE_PERIOD: Span = Span::secs(10);

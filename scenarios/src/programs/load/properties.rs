@@ -5,9 +5,9 @@ use shaketable_sim::param::{Args, Raw, RawKind, Value, suggest};
 use shaketable_sim::protocol::internal::{PropertyKind, split_property};
 
 use super::{Reader, entries, text};
-use crate::programs::config::Software;
-use crate::programs::properties::{Catalog, LOG, LogProperty};
-use crate::runtime::search_keys::{RESEED, parse_reseed};
+use crate::programs::keys::search::{RESEED, parse_reseed};
+use crate::programs::spec::program::Software;
+use crate::programs::spec::properties::{Catalog, LOG, LogProperty};
 
 /// Returns the items of a list, or else the value itself.
 pub(super) fn items(raw: Option<&Raw>) -> &[Raw] {

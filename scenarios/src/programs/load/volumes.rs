@@ -11,9 +11,9 @@ use shaketable_sim::param::{Entry, ParamError, Raw, RawKind};
 
 use super::container::Tables;
 use super::{Reader, setting, text};
-use crate::programs::container::Container;
-use crate::programs::template::unescape;
-use crate::runtime::program::MOUNTED_FILES;
+use crate::programs::keys::MOUNTED_FILES;
+use crate::programs::spec::container::Container;
+use crate::programs::spec::template::unescape;
 
 /// Options for SELinux, for file sharing on macOS and for mount propagation, which machines lack.
 const HOST_OPTIONS: [&str; 7] = ["z", "Z", "cached", "delegated", "consistent", "private", "rprivate"];

@@ -6,8 +6,8 @@ use shaketable_sim::protocol::groups::{FAULT_CLASSES, GroupRules, ends_processes
 
 use super::properties::items;
 use super::{Reader, text};
-use crate::programs::discovery::Discovery;
-use crate::programs::test_commands::TestCommand;
+use crate::programs::spec::discovery::Discovery;
+use crate::programs::spec::test_commands::TestCommand;
 
 pub(super) const PROTECT_COMMANDS: &str = "protect-commands";
 

@@ -6,8 +6,9 @@ use shaketable_sim::id::NodeId;
 use shaketable_sim::time::Span;
 
 use super::Startup;
-use crate::programs::discovery::POLLING_INTERVAL;
-use crate::programs::probes::{Probes, Target};
+use crate::programs::machine::probes::Probes;
+use crate::programs::spec::discovery::POLLING_INTERVAL;
+use crate::programs::spec::probe_target::Target;
 
 /// A port that opens later than this after the start-up is not waited for.
 const LATEST_PORT: Span = Span::secs(60);

@@ -13,11 +13,11 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::time::Span;
 
 use super::Startup;
-use crate::programs::config::Config;
-use crate::programs::discovery::{Discovery, POLLING_INTERVAL};
-use crate::programs::io::Action;
-use crate::programs::service::Restart;
-use crate::programs::test_commands::IMAGE_TEMPLATES;
+use crate::programs::machine::config::Config;
+use crate::programs::machine::io::Action;
+use crate::programs::spec::discovery::{Discovery, POLLING_INTERVAL, Scope};
+use crate::programs::spec::service::Restart;
+use crate::programs::spec::test_commands::IMAGE_TEMPLATES;
 
 /// How long the services are observed after the start-up.
 #[derive(Clone, Copy)]
@@ -54,19 +54,6 @@ const FALSE_START: Span = Span::millis(500);
 
 /// The time that other seeds get for an early failure or restart.
 const RESTART_MARGIN: Span = Span::secs(2);
-
-/// What a scenario leaves for the discovery to decide.
-#[derive(Clone, Copy)]
-pub(in crate::programs) struct Scope {
-    /// The duration, unless runs may wait for their workload.
-    pub(in crate::programs) limit: Option<Span>,
-    /// Whether clients or local tests are the workload. They do not run here.
-    pub(in crate::programs) is_driven: bool,
-    /// Whether jobs may move into the start-up. A stated fault may be meant for them.
-    pub(in crate::programs) awaits_jobs: bool,
-    /// Whether runs have the same probes as this one, and enough time for any polling client.
-    pub(in crate::programs) checks_polls: bool,
-}
 
 /// The times are those since the boot.
 #[derive(Default)]

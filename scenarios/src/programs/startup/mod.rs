@@ -4,9 +4,12 @@
 //! its duration. Afterwards, the clocks of all machines stay ahead by that duration.
 
 mod baseline;
+pub(crate) mod boot;
 mod discovery;
+pub(super) mod launcher;
 mod operations;
 mod readiness;
+pub(super) mod rehearsal;
 mod sharing;
 mod workload;
 
@@ -19,13 +22,14 @@ use shaketable_sim::protocol::internal::{CrashPoint, ProgramEvent};
 use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::time::{Instant, Span};
 
-use super::config::{Config, READY};
-use super::guest::{Checking, Cluster, Guest};
-use super::io::{Action, Io, Wire};
-use super::service::Service;
-use super::test_commands::{self, Launch};
+use super::machine::config::Config;
+use super::machine::guest::{Checking, Cluster, Guest};
+use super::machine::io::{Action, Io, Wire};
+use super::spec::program::READY;
+use super::spec::service::Service;
+use super::spec::test_commands::{self, Launch};
 
-pub(super) use discovery::{Scope, discover};
+pub(super) use discovery::discover;
 
 /// How long a cluster runs if neither a pattern nor an `init` command shows when it is ready.
 const UNOBSERVED: Span = Span::secs(10);
@@ -85,7 +89,7 @@ impl<'a> Startup<'a> {
     pub(super) fn new(config: &'a Config, cluster: &'a Rc<Cluster>, seed: Seed) -> Result<Self, Error> {
         let (rng, now) = (sharing::shared_seed(config, seed).stream("start-up"), Span::ZERO);
         let (members, packets, sent, initialized, has_failed, ready_at, loads_clients) = Default::default();
-        let first = test_commands::first(config, seed);
+        let first = test_commands::first(&config.program, config.test_template, seed);
         let mut startup = Startup {
             config,
             cluster,

@@ -6,7 +6,7 @@ use shaketable_sim::id::{NodeId, RequestId};
 use shaketable_sim::time::Span;
 
 use super::{Startup, io};
-use crate::programs::io::Action;
+use crate::programs::machine::io::Action;
 
 impl Startup<'_> {
     pub(in crate::programs) fn add_client(&mut self) -> Result<(), Error> {

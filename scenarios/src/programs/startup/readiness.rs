@@ -4,7 +4,7 @@ use shaketable_guest::Error;
 use shaketable_sim::id::NodeId;
 
 use super::{INIT, Member, Startup, io};
-use crate::programs::service::Condition;
+use crate::programs::spec::service::Condition;
 
 impl Startup<'_> {
     fn satisfies(&self, (node, condition): (NodeId, Condition)) -> bool {

@@ -7,8 +7,8 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::time::{Instant, Span};
 
 use super::{Member, Startup};
-use crate::programs::config::Config;
-use crate::programs::host::HeadStart;
+use crate::programs::machine::config::Config;
+use crate::programs::machine::host::HeadStart;
 
 /// The longest wait for client programs to load. Slower ones continue after time 0.
 const MAX_LOADING: Span = Span::secs(1);

@@ -11,8 +11,8 @@ use shaketable_sim::id::NodeId;
 use shaketable_sim::time::Span;
 
 use super::Startup;
-use crate::programs::discovery::Discovery;
-use crate::programs::test_commands::Kind;
+use crate::programs::spec::discovery::Discovery;
+use crate::programs::spec::test_commands::Kind;
 
 /// A server may open its port after the start-up. It gets this much time, and this many steps.
 const PATIENCE: Span = Span::secs(30);

@@ -11,9 +11,8 @@ use shaketable_sim::protocol::internal::split_property;
 use shaketable_sim::run::Coverage;
 
 use super::layout::{Page, column, unbroken};
+use crate::programs::keys::{self, PROGRAM, operations};
 use crate::registry::{Bug, CHECKS, ProtocolType, WorkloadType};
-use crate::runtime::operations;
-use crate::runtime::program::{self, PROGRAM};
 use crate::scenario::tables::{SECTIONS, TOP, Tables};
 
 /// Returns what a name means in a scenario file: a protocol, a planted bug, a kind of fault, a
@@ -106,7 +105,7 @@ fn meanings(tables: &Tables) -> Vec<Meaning> {
     );
     if tables.protocol(PROGRAM).is_none() {
         all.push(Meaning::new(&[PROGRAM], "a protocol", write_program));
-        for (name, doc) in [(program::NO_UNPLANNED_EXIT, program::NO_UNPLANNED_EXIT_DOC), program::READY_AFTER_HEAL] {
+        for (name, doc) in [(keys::NO_UNPLANNED_EXIT, keys::NO_UNPLANNED_EXIT_DOC), keys::READY_AFTER_HEAL] {
             let names = [name, &format!("invariant/{name}")];
             all.push(Meaning::new(&names, "a property of programs", move |page| page.paragraph(2, doc)));
         }
@@ -199,20 +198,20 @@ fn write_protocol(page: &mut Page, protocol: &ProtocolType) {
 
 /// The tables of scenarios of programs, each with its description.
 const PROGRAM_TABLES: [(&str, &[Param]); 10] = [
-    ("`[program]`", program::PARAMS),
-    ("`[program.maelstrom]`", program::MAELSTROM_KEYS),
-    ("`[program.groups.NAME]`", program::GROUP),
-    ("a group's `healthcheck`", program::HEALTHCHECK),
-    ("`[program.test]`", program::TEST),
+    ("`[program]`", keys::PARAMS),
+    ("`[program.maelstrom]`", keys::MAELSTROM_KEYS),
+    ("`[program.groups.NAME]`", keys::GROUP),
+    ("a group's `healthcheck`", keys::HEALTHCHECK),
+    ("`[program.test]`", keys::TEST),
     ("`[program.operations]`, beside the operations", operations::SETTINGS),
     ("a step of an operation", operations::STEP),
     ("a condition that is a table", operations::CONDITION),
-    ("a list, `NAME = { each = … }`", program::LIST),
-    ("`[clients]`", program::PROGRAM_CLIENTS),
+    ("a list, `NAME = { each = … }`", keys::LIST),
+    ("`[clients]`", keys::PROGRAM_CLIENTS),
 ];
 
 fn write_program(page: &mut Page) {
-    page.paragraph(2, program::DOC);
+    page.paragraph(2, keys::DOC);
     for (table, params) in PROGRAM_TABLES {
         write_params(page, &format!("Keys of {table}"), params);
     }

@@ -10,7 +10,7 @@ use shaketable_sim::time::{Instant, Span};
 
 use super::sections::Sections;
 use super::{Parser, span};
-use crate::runtime::search_keys::has_crash_sites;
+use crate::programs::keys::search::has_crash_sites;
 use crate::scenario::render::TARGET_KEYS;
 
 /// The keys that say when a fault is injected. Each fault has exactly one of them, except that

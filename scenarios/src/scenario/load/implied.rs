@@ -6,14 +6,15 @@ use std::path::{Path, PathBuf};
 use shaketable_sim::param::{Entry, ParamError, Raw, RawKind};
 use toml::de::DeTable;
 
-#[cfg(feature = "programs")]
-use super::compose;
 use super::program::runs_programs;
 use super::raw;
 use super::variables::Variables;
 use crate::input::selection::{ComposeOptions, Selection};
-use crate::runtime::program::PROGRAM;
+use crate::programs::keys::PROGRAM;
 use crate::scenario::tables::Tables;
+
+#[cfg(feature = "programs")]
+use super::compose;
 
 /// The result of reading the Compose files of a scenario.
 #[derive(Default)]

@@ -12,15 +12,15 @@ use shaketable_sim::param::{Args, Param, ParamError, Raw, Value, parse_table_nam
 use shaketable_sim::swarm::Which;
 use shaketable_sim::time::Span;
 
+use super::auto::Freedom;
+use super::origin::digest_texts;
+use super::tables::Tables;
+use super::{Scenario, Strategy};
 use crate::guard::HostLimits;
 use crate::input::selection::Selection;
 use crate::output::terminal::tell_once;
-use crate::runtime::program::PROGRAM;
+use crate::programs::keys::PROGRAM;
 use crate::runtime::{InProcess, Runtime};
-use crate::scenario::auto::Freedom;
-use crate::scenario::origin::digest_texts;
-use crate::scenario::tables::Tables;
-use crate::scenario::{Scenario, Strategy};
 
 #[cfg(feature = "programs")]
 mod compose;

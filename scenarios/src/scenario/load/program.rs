@@ -7,10 +7,9 @@ use shaketable_sim::param::{Args, Entry, Param, ParamError, Raw, RawKind, Value,
 use shaketable_sim::protocol::internal::HOSTED_FAULTS;
 use shaketable_sim::time::Span;
 
-use crate::registry::ProtocolType;
-
 use super::{Parser, span};
-use crate::runtime::program::{MAELSTROM, PROGRAM, PROGRAM_CLIENTS, START_DATE, WAIT_FOR_WORKLOAD};
+use crate::programs::keys::{MAELSTROM, PROGRAM, PROGRAM_CLIENTS, START_DATE, WAIT_FOR_WORKLOAD};
+use crate::registry::ProtocolType;
 use crate::scenario::tables::Tables;
 
 /// Returns whether a scenario runs programs. A custom protocol may have the same name.
@@ -57,10 +56,10 @@ impl Parser<'_> {
 
     #[cfg(feature = "programs")]
     pub(super) fn program(&mut self, path: &Path, text: &str) -> Option<&'static ProtocolType> {
-        let loaded = crate::programs::load(self.root, path, text, self.tables.needs_client)
-            .map_err(|errors| self.errors.extend(errors))
-            .ok()?;
-        let crate::programs::Loaded { protocol, args, workload, runtime } = loaded;
+        use crate::programs::{Needs, Prepared, prepare};
+        let needs = Needs { client: self.tables.needs_client, discovery: self.tables.needs_discovery };
+        let prepared = prepare(self.root, path, text, needs).map_err(|errors| self.errors.extend(errors));
+        let Prepared { protocol, args, workload, runtime } = prepared.ok()?;
         self.runtime = runtime;
         self.program = Some((args, workload));
         Some(protocol)

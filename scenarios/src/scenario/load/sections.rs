@@ -8,8 +8,8 @@ use shaketable_sim::plan::safeguards::{ASSIGNMENT, EXTEND_TO, STORM};
 use shaketable_sim::plan::{CLIENTS, CheckPlan, ClientPlan, ClockPlan, DiskPlan, Heal, Limits, NetworkPlan, Plan};
 
 use super::Parser;
+use crate::programs::keys::{CLIENT_COMMAND, PROGRAM};
 use crate::registry::{Bug, Line, ProtocolType, WorkloadType};
-use crate::runtime::program::{CLIENT_COMMAND, PROGRAM};
 use crate::scenario::tables::{SECTIONS, TOP, milestones, section};
 
 /// The values of all tables. Values that could not be read are missing.

@@ -8,7 +8,7 @@ use shaketable_sim::plan::{CheckPlan, ClientPlan, ClockPlan, DiskPlan, Heal, LIM
 use shaketable_sim::time::{Instant, Span};
 
 use crate::guard::HostLimits;
-use crate::runtime::program::CLIENT_COMMAND;
+use crate::programs::keys::CLIENT_COMMAND;
 
 /// Returns an instant as files write it: the time since the start of the run.
 pub(super) fn since_start(at: Instant) -> Span {

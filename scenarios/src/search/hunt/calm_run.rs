@@ -9,8 +9,8 @@ use shaketable_sim::time::Instant;
 use super::scheduling::TURN;
 use super::sites::SitePass;
 use super::{Budget, Finished, Hunt, PreparedRun, count_doubt};
+use crate::programs::keys::{MAELSTROM, NO_UNPLANNED_EXIT};
 use crate::registry::Abort;
-use crate::runtime::program::{MAELSTROM, NO_UNPLANNED_EXIT};
 use crate::scenario::{Expected, Scenario, Strategy};
 
 /// An exit in this many different start-ups is not a race, which would deserve a case.

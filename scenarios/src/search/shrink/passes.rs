@@ -19,9 +19,9 @@ use super::edit::{
 use super::effort::{FEW, MANY, ONCE};
 use super::lists::{self, faults, operations};
 use super::{Failing, Shrinker, coarse_cuts, explicit_messages, thresholds};
+use crate::programs::keys::CLIENT_COMMAND;
 use crate::registry::{Line, ShrinkOrder};
 use crate::runtime::Driver;
-use crate::runtime::program::CLIENT_COMMAND;
 use crate::scenario::Scenario;
 
 /// Maximum number of rounds. Cosmetic changes may allow further reductions.

@@ -8,12 +8,12 @@ use serde_json::{Value, json};
 use shaketable_guest::ExitStatus;
 use shaketable_sim::time::Span;
 
-use self::terminal::Terminal;
 use super::Inspect;
 use crate::output::streams::{stderr, stdout};
 use crate::output::terminal::tell;
 use crate::programs::branch::{Branch, Execution, Written};
 use crate::programs::printable;
+use terminal::Terminal;
 
 /// Time stands still while a command waits for input, once it has been silent for this long. It may
 /// also wait for a response from the network.

@@ -2,10 +2,10 @@
 
 use shaketable_sim::param::{Entry, Param, Raw, RawKind, Shape};
 
-use crate::programs::config::intern;
-use crate::programs::requests::workloads::WORKLOADS;
-use crate::runtime::operations::{CONDITION, CONDITIONS, OPERATIONS, SETTINGS, STATUS, STEP};
-use crate::runtime::program::{is_open_table, optional};
+use crate::programs::keys::operations::{CONDITION, CONDITIONS, OPERATIONS, SETTINGS, STATUS, STEP};
+use crate::programs::keys::{is_open_table, optional};
+use crate::programs::spec::operations::workloads::WORKLOADS;
+use crate::programs::spec::program::intern;
 
 /// Replaces each list of steps in `[program]` by a table with the keys 1, 2, …. Saved cases have
 /// that form, because the values of parameters cannot be lists of tables.

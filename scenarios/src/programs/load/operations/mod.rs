@@ -3,7 +3,7 @@
 pub(in crate::programs) mod declare;
 mod step;
 
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use shaketable_sim::id::NodeId;
 use shaketable_sim::param::{Args, Entry, ParamError, Raw, Value, suggest};
@@ -11,10 +11,10 @@ use shaketable_sim::plan::CLIENTS;
 use shaketable_sim::protocol::Duty;
 
 use super::{Reader, setting, text};
-use crate::programs::config::Software;
-use crate::programs::requests::workloads::{BACKUP, RESTORE, WORKLOADS, WorkloadType};
-use crate::programs::requests::{Guarantees, Templates};
-use crate::runtime::operations::OPERATIONS;
+use crate::programs::keys::operations::OPERATIONS;
+use crate::programs::spec::operations::workloads::{BACKUP, RESTORE, WORKLOADS, WorkloadType};
+use crate::programs::spec::operations::{Guarantees, Templates};
+use crate::programs::spec::program::Software;
 use declare::is_operation;
 use step::StepReader;
 
@@ -86,7 +86,7 @@ impl Reader {
             nodes,
             guarantees,
             timeouts: (limit("timeout"), limit("give-up")),
-            mistake: root.get("recorded").map_or_else(OnceLock::new, |_| None.into()),
+            are_rehearsed: root.get("recorded").is_some(),
         };
         self.check_guarantees(&templates, table, root);
         self.program.client = Some(software);

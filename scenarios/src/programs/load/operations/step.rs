@@ -4,15 +4,14 @@ use shaketable_sim::id::NodeId;
 use shaketable_sim::param::{Raw, RawKind, suggest};
 
 use super::declare::is_numbered;
-use crate::programs::config::{PLACEHOLDERS, Software};
 use crate::programs::load::{Reader, text};
-use crate::programs::printable;
-use crate::programs::requests::http::is_token;
-use crate::programs::requests::select::{Condition, Selector};
-use crate::programs::requests::text::Text;
-use crate::programs::requests::workloads::{COMMON, FROM, OperationType, RESTORE, REVISION, Returns};
-use crate::programs::requests::{Extract, Parts, Socket, Step, Template, Transport};
-use crate::programs::template::is_name;
+use crate::programs::spec::operations::select::{Condition, Selector};
+use crate::programs::spec::operations::text::Text;
+use crate::programs::spec::operations::workloads::{COMMON, FROM, OperationType, RESTORE, REVISION, Returns};
+use crate::programs::spec::operations::{Extract, Parts, Socket, Step, Template, Transport, is_token};
+use crate::programs::spec::program::{PLACEHOLDERS, Software};
+use crate::programs::spec::template::is_name;
+use crate::programs::spec::text::printable;
 
 const TRANSPORTS: [&str; 4] = ["http", "tcp", "run", "exec"];
 

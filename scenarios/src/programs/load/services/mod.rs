@@ -10,10 +10,11 @@ use shaketable_sim::protocol::groups::FAULT_CLASSES;
 use shaketable_sim::time::Span;
 
 use super::{Reader, entries, text};
-use crate::programs::config::{CommandLine, READY, Software};
-use crate::programs::log::printable;
-use crate::programs::node::READY_AFTER_HEAL;
-use crate::programs::service::{Condition, HealthCheck, NetworkMode, Restart, Service};
+use crate::programs::keys::READY_AFTER_HEAL;
+use crate::programs::spec::program::{READY, Software};
+use crate::programs::spec::service::{Condition, HealthCheck, NetworkMode, Restart, Service};
+use crate::programs::spec::template::CommandLine;
+use crate::programs::spec::text::printable;
 
 /// A cluster has at most this many nodes.
 const MAX_GROUPS: usize = 100;
@@ -98,7 +99,7 @@ impl Reader {
             service.health_check = self.health_check(&software, args, raw.get("healthcheck"));
         }
         service.rules.checked_after_heal =
-            (is_container || service.health_check.is_some()).then_some(READY_AFTER_HEAL.name);
+            (is_container || service.health_check.is_some()).then_some(READY_AFTER_HEAL.0);
         service.restarts_after_outage = is_container && args.get("restart-after-outage") == Some(&Value::Flag(true));
         service.published = self.published_ports(raw.get("publish"));
         for key in ["publish", "restart-after-outage"].into_iter().filter(|_| !service.rules.is_service) {

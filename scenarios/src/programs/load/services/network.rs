@@ -6,8 +6,8 @@ use shaketable_sim::param::{ParamError, Raw, suggest};
 use shaketable_sim::protocol::groups::FAULT_CLASSES;
 
 use super::{MAX_HOSTNAME, MAX_LABEL, Reader, text, texts};
-use crate::programs::log::printable;
-use crate::programs::service::{NetworkMode, Networking};
+use crate::programs::spec::service::{NetworkMode, Networking};
+use crate::programs::spec::text::printable;
 
 const KEYS: [&str; 9] = [
     "networks",

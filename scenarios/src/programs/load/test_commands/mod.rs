@@ -9,9 +9,9 @@ use shaketable_sim::time::Span;
 
 use super::operations::has_templates;
 use super::{Reader, entries, setting, text};
-use crate::programs::config::{Group, Program, Software};
-use crate::programs::service::Service;
-use crate::programs::test_commands::{Kind, Start, TestCommand, Tests};
+use crate::programs::spec::program::{Group, Program, Software};
+use crate::programs::spec::service::Service;
+use crate::programs::spec::test_commands::{Kind, Start, TestCommand, Tests};
 
 const CONCURRENCY: u64 = 4;
 
@@ -19,7 +19,7 @@ const CONCURRENCY: u64 = 4;
 const HISTORY_KEYS: [&str; 4] = ["level", "model", "isolation", "sessions"];
 
 /// Returns whether `[clients]` has keys that only clients use, or there are operation templates.
-pub(super) fn configures_clients(root: &Raw, program: &Program) -> bool {
+pub(in crate::programs) fn configures_clients(root: &Raw, program: &Program) -> bool {
     let has_keys = root.get("clients").is_some_and(|table| !table.entries().is_empty());
     program.tests.is_none() && (has_keys || has_templates(root))
 }

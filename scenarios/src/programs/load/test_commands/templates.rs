@@ -6,11 +6,11 @@ use std::path::Path;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::param::{ParamError, Raw, suggest};
 
-use crate::programs::config::CommandLine;
 use crate::programs::load::{Reader, text};
-use crate::programs::paths::is_executable;
-use crate::programs::printable;
-use crate::programs::test_commands::{IMAGE_TEMPLATES, Kind, TestCommand, Tests};
+use crate::programs::spec::paths::is_executable;
+use crate::programs::spec::template::CommandLine;
+use crate::programs::spec::test_commands::{IMAGE_TEMPLATES, Kind, TestCommand, Tests};
+use crate::programs::spec::text::printable;
 
 /// The maximum number of commands in all templates.
 const MAX_COMMANDS: usize = 1000;

@@ -9,7 +9,7 @@ use shaketable_sim::time::{Instant, Span};
 
 use super::builder::Builder;
 use super::{AT_ONCE, earliest};
-use crate::runtime::search_keys::{reseeds, set_reseeds};
+use crate::programs::keys::search::{reseeds, set_reseeds};
 use crate::scenario::Scenario;
 use crate::scenario::auto::sample::percent;
 

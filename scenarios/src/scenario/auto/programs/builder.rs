@@ -9,7 +9,7 @@ use shaketable_sim::rng::{Delay, Stream};
 use shaketable_sim::swarm::FaultModel;
 use shaketable_sim::time::{Instant, Span};
 
-use crate::runtime::search_keys::has_crash_sites;
+use crate::programs::keys::search::has_crash_sites;
 use crate::scenario::Scenario;
 use crate::scenario::auto::disruption::loses_disk;
 use crate::scenario::auto::sample::{log_uniform, multiple, percent, scale};

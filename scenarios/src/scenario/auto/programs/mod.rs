@@ -33,9 +33,9 @@ use shaketable_sim::time::{Instant, Span};
 
 use super::disruption::loses_disk;
 use super::sample::percent;
+use crate::programs::keys::search::{self, COMMAND_WINDOW};
 use crate::registry::DefaultSearch;
 use crate::runtime::Driver;
-use crate::runtime::search_keys::{self, COMMAND_WINDOW};
 use crate::scenario::{Scenario, Strategy};
 use builder::Builder;
 
@@ -95,7 +95,7 @@ impl Scenario {
         }
         run.plan.faults.retain(|_| percent(rng, 50));
         if seed.0 % DETAILED_INTERVAL == 1 && self.may_use_crash_sites() {
-            search_keys::enable_crash_sites(&mut run.config);
+            search::enable_crash_sites(&mut run.config);
         }
         let mut builder = Builder::new(self, &run.config, rng);
         builder.fill(seed);

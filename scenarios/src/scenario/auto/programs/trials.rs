@@ -9,7 +9,7 @@ use shaketable_sim::time::{Instant, Ppm, Span};
 
 use super::builder::planned;
 use super::{AT_ONCE, earliest};
-use crate::runtime::search_keys::{enable_crash_sites, has_crash_sites};
+use crate::programs::keys::search::{enable_crash_sites, has_crash_sites};
 use crate::scenario::auto::sample::scale;
 use crate::scenario::{Scenario, Strategy};
 

@@ -8,8 +8,8 @@ use shaketable_sim::param::Raw;
 
 use super::as_path;
 use crate::input::selection::Selection;
+use crate::programs::keys::PROGRAM;
 use crate::programs::{DEFAULT_IMAGES, base_directory, engines, printable};
-use crate::runtime::program::PROGRAM;
 use crate::scenario::load::implied::is_compose;
 use crate::scenario::load::{Diagnostics, raw, tell_once};
 

@@ -17,8 +17,8 @@ use shaketable_sim::param::{ParamError, Raw, RawKind};
 
 use super::implied::{Included, set_default};
 use crate::input::selection::{ComposeOptions, Selection};
+use crate::programs::keys::{PROGRAM, WAIT_FOR_WORKLOAD};
 use crate::programs::printable;
-use crate::runtime::program::{PROGRAM, WAIT_FOR_WORKLOAD};
 use groups::{table, take, text};
 use host::Files;
 

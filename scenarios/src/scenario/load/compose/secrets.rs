@@ -6,8 +6,8 @@ use shaketable_containers::compose::{self, Host, SECRET_PREFIX, SECRETS_DIRECTOR
 use shaketable_sim::param::{ParamError, Raw, RawKind};
 
 use super::host::Files;
+use crate::programs::keys::{MOUNTED_FILES, PROGRAM};
 use crate::programs::{base_directory, escape, printable, unescape};
-use crate::runtime::program::{MOUNTED_FILES, PROGRAM};
 use crate::scenario::load::implied::Included;
 
 /// The keys of a group whose texts are commands.

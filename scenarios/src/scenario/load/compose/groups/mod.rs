@@ -11,8 +11,8 @@ use shaketable_containers::compose::{
 use shaketable_sim::faults::target::Target;
 use shaketable_sim::param::{Entry, ParamError, Raw, RawKind, suggest};
 
+use crate::programs::keys::MOUNTED_FILES;
 use crate::programs::{escape, is_name};
-use crate::runtime::program::MOUNTED_FILES;
 use crate::scenario::load::implied::set_default;
 
 /// Each fault class, with the exemptions that together exclude it. Disk faults need a crash, and a

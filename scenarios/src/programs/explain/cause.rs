@@ -1,0 +1,82 @@
+//! Distinguishes unrelated failures with one signature: crashes by their logs, tests by their
+//! messages, and missed recoveries by their services.
+
+use shaketable_sim::run::Violation;
+
+use crate::programs::keys::{NO_UNPLANNED_EXIT, READY_AFTER_HEAL};
+use crate::programs::machine::diagnosis::{final_output, message};
+use crate::programs::machine::log::{self, excerpt};
+use crate::programs::machine::test_jobs::OUTPUT_HEADING;
+
+/// The first line with one of these begins a crash report.
+const CRASH_WORDS: [&str; 5] = ["panic", "fatal", "assertion", "exception", "sigsegv"];
+
+/// Without a crash report, the last line with one of these is the likely reason for the exit.
+const ERROR_WORDS: [&str; 6] = ["error", "fail", "cannot", "can't", "invalid", "corrupt"];
+
+const MAX_LENGTH: usize = 160;
+
+/// Returns the line that best explains a failure, without the parts that vary between runs.
+pub(in crate::programs) fn of(violation: &Violation) -> Option<String> {
+    let story = &violation.story;
+    let summary = story.first()?;
+    match (violation.check, violation.property.as_str()) {
+        ("invariant", NO_UNPLANNED_EXIT) => select(&excerpt(story, log::HEADING)).map(template),
+        ("invariant", name) if name == READY_AFTER_HEAL.0 => summary.split(" (").next().map(template),
+        ("command", _) => {
+            let message = message::of_test(&final_output(violation)).map(|message| template(&message));
+            // The summary ends with the message, which may have only values, as in `40 !== 30`.
+            let ending = summary.split(": ").next().map(str::to_owned);
+            message.filter(|message| !message.is_empty()).or(ending)
+        }
+        _ => None,
+    }
+}
+
+fn select<'a>(lines: &[&'a str]) -> Option<&'a str> {
+    let has_any = |line: &str, words: &[&str]| words.iter().any(|word| line.to_ascii_lowercase().contains(word));
+    let crash = lines.iter().find(|line| has_any(line, &CRASH_WORDS));
+    crash.or_else(|| lines.iter().rfind(|line| has_any(line, &ERROR_WORDS))).copied()
+}
+
+/// Replaces each run of words with digits, such as a time, an address or an id, by `*`.
+fn template(line: &str) -> String {
+    let (mut text, mut wildcard) = (String::new(), None);
+    for piece in line.split_inclusive(|letter: char| !letter.is_alphanumeric()) {
+        let separator = piece.trim_start_matches(char::is_alphanumeric);
+        if piece.contains(|letter: char| letter.is_ascii_digit()) {
+            text.truncate(*wildcard.get_or_insert(text.len()));
+            text.extend(["*", separator]);
+        } else {
+            wildcard = wildcard.filter(|_| separator == piece);
+            text += piece;
+        }
+    }
+    text.trim_start_matches(['*', ' ']).chars().take(MAX_LENGTH).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn values_are_replaced() {
+        let line = "2025-01-01T00:00:07.5Z panic: página 0x1f of n2 (10.0.0.2:80) is free";
+        assert_eq!(template(line), "panic: página * of *) is free");
+    }
+
+    #[test]
+    fn a_message_of_only_values_makes_no_new_cause() {
+        let story = ["the command `a` exited with code 1: 40 !== 30", OUTPUT_HEADING, "  40 !== 30"];
+        let at = shaketable_sim::time::Instant::ZERO;
+        let violation = Violation::new("command", "a", at, story.map(str::to_owned).to_vec());
+        assert_eq!(of(&violation).as_deref(), Some("the command `a` exited with code 1"));
+    }
+
+    #[test]
+    fn a_crash_report_counts_more_than_an_error() {
+        assert_eq!(select(&["error: a", "PANIC: b", "runtime/panic.go", "error: c"]), Some("PANIC: b"));
+        assert_eq!(select(&["error: a", "failed: b", "bye"]), Some("failed: b"));
+        assert_eq!(select(&["serving"]), None);
+    }
+}

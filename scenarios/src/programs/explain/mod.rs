@@ -1,0 +1,19 @@
+//! Explains a run that has ended.
+//!
+//! - `controls` repeats it with one condition changed, `cause` distinguishes its failure from others,
+//!   and `remarks` lists the services that nothing has checked.
+//! - `provenance`, `aims` and `versions` identify the tested system and the events that faults
+//!   followed. `host_causes` explains nondeterminism.
+//! - `trace_names` gives a trace the names of services.
+
+mod address_changes;
+mod aims;
+pub(super) mod cause;
+pub(super) mod controls;
+pub(super) mod early_exits;
+#[cfg(unix)]
+pub(super) mod host_causes;
+pub(super) mod provenance;
+mod remarks;
+pub(super) mod trace_names;
+pub(super) mod versions;

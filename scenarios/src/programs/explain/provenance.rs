@@ -1,0 +1,79 @@
+//! Finds the [`Provenance`] of a run by repeating it under observation.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+
+use shaketable_guest::{AccessKind, Observe};
+
+use super::aims::AimFinder;
+use crate::programs::machine::inputs::{Input, MISSING, copies, hashes, images};
+use crate::programs::machine::observer::{Event, observe};
+use crate::programs::spec::program::Program;
+use crate::programs::spec::text::printable;
+use crate::runtime::Rerun;
+use crate::runtime::provenance::{FileHash, Provenance, SEARCH_SEEDS};
+
+/// The name of the one hash for the files that are not listed, such as an interpreter's modules.
+const OTHERS: &str = "(other files of the host)";
+
+/// The name of the one hash for the paths that were looked up, and the host's listings.
+const LOOKUPS: &str = "(the result of looking for files)";
+
+thread_local! {
+    /// The last result, by the digest of its run: shrinking asks twice for each.
+    static LAST: RefCell<Option<(u64, Provenance)>> = const { RefCell::new(None) };
+}
+
+/// Returns the provenance of the run with this digest.
+pub(in crate::programs) fn provenance(program: &Program, digest: u64, rerun: Rerun<'_>) -> Provenance {
+    if let Some((_, known)) = LAST
+        .with_borrow(Clone::clone)
+        .filter(|(last, known)| *last == digest && known.files.starts_with(&images(program)))
+    {
+        return known;
+    }
+    let found = find(program, rerun);
+    LAST.set(Some((digest, found.clone())));
+    found
+}
+
+/// Observes a run, and returns its provenance.
+fn find(program: &Program, rerun: Rerun<'_>) -> Provenance {
+    let mut files: BTreeMap<Input, (Option<String>, bool)> = BTreeMap::new();
+    let mut aims = AimFinder::default();
+    let mut watch = |event: Event| {
+        for (machine, input) in &event.inputs {
+            // Older cases record only contents, and must still match an unchanged system.
+            if input.kind == AccessKind::Content || program.model >= 3 {
+                let shown = Input { group: input.group.as_ref().map(|_| machine.clone()), ..input.clone() };
+                files.entry(shown).or_insert_with(|| (input.hash(program), input.is_notable(program)));
+            }
+        }
+        aims.observe(&event);
+    };
+    observe(Observe { files: true, ..Observe::default() }, &mut watch, rerun);
+
+    let mut listed = [images(program), copies(program)].concat();
+    let mut others = String::new();
+    let mut lookups = String::new();
+    for (input, (hash, is_notable)) in files {
+        let path = printable(&input.to_string());
+        match (hash, input.kind) {
+            (Some(sha256), _) if is_notable => listed.push(FileHash { sha256, path }),
+            (Some(sha256), AccessKind::Content) => others += &FileHash { sha256, path }.to_string(),
+            (None, AccessKind::Content) => {}
+            (hash, _) => lookups += &format!("{} {path}\n", hash.as_deref().unwrap_or(MISSING)),
+        }
+    }
+    listed.push(FileHash { sha256: hashes::text(&others), path: OTHERS.to_owned() });
+    if !lookups.is_empty() {
+        listed.push(FileHash { sha256: hashes::text(&lookups), path: LOOKUPS.to_owned() });
+    }
+    Provenance {
+        model: program.model,
+        cpu: shaketable_guest::processor(),
+        files: listed,
+        aims: aims.finish(),
+        search_seeds: SEARCH_SEEDS,
+    }
+}

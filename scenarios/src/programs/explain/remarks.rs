@@ -1,0 +1,66 @@
+//! Says which services the default checks cover, and which nothing checks.
+
+use shaketable_sim::id::NodeId;
+use shaketable_sim::protocol::Setting;
+use shaketable_sim::protocol::internal::{Remark, RemarkClass};
+use shaketable_sim::run::Coverage;
+
+use crate::programs::keys::READY_AFTER_HEAL;
+use crate::programs::spec::program::{Program, READY};
+
+/// Adds the remarks on a passing run.
+pub(in crate::programs) fn add(program: &Program, setting: &Setting<'_>, coverage: &mut Coverage) {
+    let plan = setting.plan;
+    if !program.tracks_peers() || plan.heal.is_none() || !plan.check.enables(READY_AFTER_HEAL.0) {
+        return;
+    }
+    let found = &program.discovery;
+    let name = |node: NodeId| program.name(node.index(), plan.nodes);
+    let software = |node: NodeId| &program.group_of(node.index(), plan.nodes).software;
+    let services = || NodeId::all(plan.nodes).filter(|node| software(*node).service.rules.is_service);
+    let servers =
+        || services().filter(|node| !found.jobs.contains(node) && !software(*node).service.rules.is_setup_job);
+    let has_workload = program.client.is_some() || program.tests.is_some() || !coverage.properties().is_empty();
+    let mut list = |class, kind, heading: &str, items: Vec<String>, remedy| {
+        if !items.is_empty() {
+            Remark::new(class, kind, &format!("{heading}: {}", items.join(", ")), remedy).add_to(coverage);
+        }
+    };
+
+    if plan.faults.iter().all(|fault| !fault.permanent) {
+        let probes = found.probes.iter().map(|(node, target)| {
+            format!("{}://{}:{target}", if target.path.is_some() { "http" } else { "tcp" }, name(*node))
+        });
+        list(RemarkClass::Checked, "probed-ports", "ports that must respond after the heal", probes.collect(), "");
+        let polls = found.polls.iter().map(|(client, server)| format!("{} to {}", name(*client), name(*server)));
+        list(RemarkClass::Checked, "polling", "connections that must resume after the heal", polls.collect(), "");
+    }
+
+    let is_unhealthy = |node: &NodeId| found.unhealthy.contains(node) || software(*node).service.lacks_health_command;
+    let unhealthy = servers().filter(is_unhealthy).map(name).collect();
+    let remedy = "correct them, or raise `start_period`";
+    list(RemarkClass::Gap, "unhealthy-services", "health checks that fail even without faults", unhealthy, remedy);
+
+    let published = servers().flat_map(|node| software(node).service.published.iter().map(move |port| (node, *port)));
+    let unprobed = published.filter(|&(node, port)| found.probes_of(node).iter().all(|target| target.port != port));
+    let unprobed = unprobed.map(|(node, port)| format!("{}:{port}", name(node))).collect();
+    let heading = "published ports that were not seen to listen steadily";
+    list(RemarkClass::Gap, "unprobed-ports", heading, unprobed, "`inspect --boot` shows the logs");
+
+    // A workload may exercise any service.
+    if has_workload {
+        return;
+    }
+    let is_checked = |node: &NodeId| {
+        (software(*node).service.health_check.is_some() && !is_unhealthy(node))
+            || software(*node).has_pattern(READY.name)
+            || !found.probes_of(*node).is_empty()
+            || found.polls.iter().any(|(client, server)| client == node || server == node)
+    };
+    let unchecked = servers().filter(|node| !is_checked(node)).map(name).collect();
+    let remedy = "add a health check, or publish a port";
+    list(RemarkClass::Gap, "unchecked-services", "services that are checked only for exits", unchecked, remedy);
+    let jobs = found.setup_jobs.iter().copied().map(name).collect();
+    let remedy = "to run them under faults, write `setup-jobs = []` in [program.discovery]";
+    list(RemarkClass::Gap, "setup-jobs", "jobs that end before the faults", jobs, remedy);
+}

@@ -1,0 +1,73 @@
+//! The keys of `[program.operations]`.
+
+use shaketable_sim::param::{Param, Shape};
+
+use super::params::{OPEN, optional};
+
+/// The key of `[program]` with the operation templates.
+pub(crate) const OPERATIONS: &str = "operations";
+
+/// The keys of a step whose value is a condition.
+pub(crate) const CONDITIONS: [&str; 5] = ["ok", "until", "rejected", "absent", "declined"];
+
+const NODE: Param = optional("node", Shape::Text, "the node or group that gets the request; by default any replica");
+const PORT: Param =
+    optional("port", Shape::Count(1, u16::MAX as u64), "the TCP port; by default the only one in [program.ports]");
+const TLS: Param = optional("tls", Shape::Flag, "use TLS, and accept any certificate");
+const HEADERS: Param = optional("headers", OPEN, "HTTP headers, by name");
+const END: Param =
+    optional("end", Shape::Text, "a regular expression for the end of a response; for `tcp`, a newline by default");
+const REJECTED: Param = optional("rejected", Shape::Text, "the condition for a request that certainly had no effect");
+
+/// The keys beside the operations. The first six are defaults for all steps.
+pub(crate) static SETTINGS: &[Param] = &[
+    NODE,
+    PORT,
+    TLS,
+    HEADERS,
+    END,
+    REJECTED,
+    optional("agree", Shape::Flag, "read each set at every replica in the end, and compare the results"),
+    optional("visible-within", Shape::Span, "the time for which reads may miss an acknowledged element"),
+    optional("durable-within", Shape::Span, "the time for which a fault may undo an acknowledged addition"),
+];
+
+/// The keys of a step. An operation is a step, or a list of steps.
+pub(crate) static STEP: &[Param] = &[
+    optional("http", Shape::Text, "an HTTP request, as `METHOD /PATH`"),
+    optional("tcp", Shape::Text, "the text to send over TCP"),
+    optional("run", Shape::Text, "a command that runs on the client's machine"),
+    optional("exec", Shape::Text, "a command that runs on the node"),
+    optional("body", Shape::Text, "the body of an HTTP request; in other steps, the value of {body}"),
+    HEADERS,
+    NODE,
+    PORT,
+    TLS,
+    END,
+    optional("ok", Shape::Text, "the condition for success; by default a status of 2xx, or exit code 0"),
+    optional("until", Shape::Text, "the step is repeated until this condition holds"),
+    REJECTED,
+    optional("absent", Shape::Text, "the condition for a key without a value"),
+    optional("declined", Shape::Text, "the condition for the result `false` of `cas`, `acquire` or `release`"),
+    optional("save", OPEN, "selectors, by the name of the placeholder that later steps use"),
+    optional("value", Shape::Text, "the selector of the result; by default the whole response"),
+    optional("each", Shape::Text, "the selector of each element of the result"),
+    optional("decode", Shape::Choice(&[("base64", "Base64 with padding")]), "the encoding of the result"),
+    optional("parts", Shape::Table(PARTS), "the texts that make up {parts} in `txn`"),
+];
+
+static PARTS: &[Param] = &[
+    optional("append", Shape::Text, "the text for each append, with {key} and {value}"),
+    optional("read", Shape::Text, "the text for each read, with {key}"),
+    optional("join", Shape::Text, "the separator; none by default"),
+];
+
+/// A condition that is a number.
+pub(crate) const STATUS: Shape = Shape::Count(0, 599);
+
+/// The keys of a condition that is a table. All must hold.
+pub(crate) static CONDITION: &[Param] = &[
+    optional("status", STATUS, "the HTTP status, or the exit code"),
+    optional("has", Shape::Text, "a selector that finds something"),
+    optional("lacks", Shape::Text, "a selector that finds nothing"),
+];

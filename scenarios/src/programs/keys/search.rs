@@ -1,0 +1,64 @@
+//! The keys of `[program]` that searches write into their runs, and so into saved cases.
+
+use shaketable_sim::param::{Args, Param, Shape, Value};
+use shaketable_sim::time::{Instant, Span};
+
+use super::params::optional;
+
+pub(crate) const CRASH_SITES: Param =
+    optional("crash-sites", Shape::Flag, "make each file operation a milestone, at which a fault can be injected");
+
+pub(crate) const RESEED: Param =
+    optional("reseed", Shape::Names, "the times from which a run makes new random choices: \"TIME with NUMBER\"");
+
+pub(crate) const COMMAND_WINDOW: Param = optional(
+    "command-window",
+    Shape::Span,
+    "the period that sets the pace of test commands; by default the time before the heal",
+);
+
+/// A time from which a run makes new random choices, and the salt that selects them.
+pub(crate) type Reseed = (Instant, u64);
+
+pub(crate) fn parse_reseed(text: &str) -> Option<Reseed> {
+    let [time, "with", salt] = text.split_whitespace().collect::<Vec<_>>()[..] else { return None };
+    // At time 0, the machines do not exist yet.
+    let time = time.parse().ok().filter(|time| *time > Span::ZERO)?;
+    Some((Instant::ZERO + time, salt.parse().ok()?))
+}
+
+pub(crate) fn reseeds(args: &Args) -> Vec<Reseed> {
+    let Some(Value::Names(texts)) = args.get(RESEED.name) else { return Vec::new() };
+    texts.iter().filter_map(|text| parse_reseed(text)).collect()
+}
+
+pub(crate) fn set_reseeds(args: &mut Args, reseeds: &[Reseed]) {
+    let text = |(at, salt): &Reseed| format!("{} with {salt}", at.since(Instant::ZERO));
+    set(args, &RESEED, Value::Names(reseeds.iter().map(text).collect()));
+}
+
+/// Sets a key, unless the scenario has a list with its name.
+pub(crate) fn set(args: &mut Args, key: &Param, value: Value) {
+    if !matches!(args.get(key.name), Some(Value::Table(_))) {
+        args.set(key.name, value);
+    }
+}
+
+/// Turns crash sites on, unless the scenario has turned them off.
+pub(crate) fn enable_crash_sites(args: &mut Args) {
+    if args.get(CRASH_SITES.name).is_none() {
+        args.set(CRASH_SITES.name, Value::Flag(true));
+    }
+}
+
+pub(crate) fn has_crash_sites(args: &Args) -> bool {
+    args.get(CRASH_SITES.name) == Some(&Value::Flag(true))
+}
+
+/// The node whose exit aborts a control run. No scenario can have this key.
+#[cfg(feature = "programs")]
+pub(in crate::programs) const SUSPECT: &str = "suspect of a control run";
+
+/// The error that a rehearsal of the templates has found. No scenario can have this key.
+#[cfg(feature = "programs")]
+pub(in crate::programs) const TEMPLATE_ERROR: &str = "error of a template";

@@ -1,0 +1,209 @@
+//! The programs in one run, and the hardware and commands of each machine.
+
+mod images;
+mod names;
+
+use std::cell::RefCell;
+use std::net::Ipv4Addr;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use shaketable_guest::{Command, DATA, FileSystem, OUTPUT, STOP_FAULTS, Tracking};
+use shaketable_sim::check::linearizable::Budget;
+use shaketable_sim::id::NodeId;
+use shaketable_sim::param::{Args, Value};
+use shaketable_sim::plan::{ClockPlan, Plan};
+use shaketable_sim::rng::Delay;
+use shaketable_sim::time::Span;
+
+use super::history::{self, RecordedHistory};
+use super::io::Action;
+use super::{inputs, observer};
+use crate::programs::keys::search::{Reseed, SUSPECT, TEMPLATE_ERROR, has_crash_sites, reseeds};
+use crate::programs::keys::{FILE_SYSTEM, NO_UNPLANNED_EXIT, READY_AFTER_HEAL, SYNC_STARTUP};
+use crate::programs::spec::program::{Program, Software, intern};
+use crate::programs::spec::service::Condition;
+use crate::programs::spec::template::{CommandLine, expand};
+use crate::programs::spec::test_commands::{Tests, stated_template};
+
+const DEFAULT_USER: u32 = 1000;
+
+/// The last directory of `PATH` is [`shaketable_guest::HOST_COMMANDS`].
+const DEFAULT_ENV: [(&str, &str); 4] = [
+    ("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/.path"),
+    ("HOME", DATA),
+    ("LANG", "C.UTF-8"),
+    ("TZ", "UTC"),
+];
+
+/// The programs in one run. Machines are numbered as nodes: those of clients follow the cluster's.
+#[derive(Clone)]
+pub(in crate::programs) struct Config {
+    pub(in crate::programs) program: Arc<Program>,
+    pub(in crate::programs) nodes: usize,
+    pub(in crate::programs) clients: usize,
+    pub(in crate::programs) workload: &'static str,
+    pub(in crate::programs) client_timeout: Span,
+    pub(in crate::programs) client_give_up: Span,
+    pub(in crate::programs) seeds_per_startup: u64,
+    pub(in crate::programs) test_template: Option<&'static str>,
+    /// In a control run, the service whose exit is in question.
+    pub(in crate::programs) suspect: Option<NodeId>,
+    /// The error with which the first operation ends the run, if a template does not work.
+    pub(in crate::programs) template_error: Option<String>,
+    pub(super) checks_restart_loops: bool,
+    pub(in crate::programs) syncs_startup: bool,
+    pub(in crate::programs) reseeds: Rc<[Reseed]>,
+    pub(in crate::programs) tracking: Tracking,
+    /// Whether nodes run their `upgrade` command.
+    pub(in crate::programs) upgraded: bool,
+    pub(in crate::programs) history: Rc<RefCell<RecordedHistory>>,
+    pub(in crate::programs) budget: Budget,
+    pub(in crate::programs) clock: ClockPlan,
+    pub(in crate::programs) network_delay: Delay,
+    /// The delay before a program that has exited restarts, unless an exit is a violation.
+    pub(in crate::programs) restart: Option<(Span, Span)>,
+    disabled_properties: Arc<[String]>,
+    sync_latency: Delay,
+    file_system: FileSystem,
+    writeback: Span,
+    corrupts_by_file: bool,
+}
+
+impl Config {
+    pub(in crate::programs) fn new(program: &Arc<Program>, args: &Args, plan: &Plan) -> Config {
+        Config {
+            program: Arc::clone(program),
+            nodes: plan.nodes,
+            // The slots of test commands share one machine.
+            clients: if program.tests.is_some() { 1 } else { plan.clients.count },
+            test_template: stated_template(args),
+            suspect: args.get(SUSPECT).map(|_| NodeId::at(args.count(SUSPECT) as usize)),
+            template_error: args.get(TEMPLATE_ERROR).map(|_| args.text(TEMPLATE_ERROR).to_owned()),
+            checks_restart_loops: program.checks_life_cycle()
+                && plan.heal.is_some()
+                && plan.check.enables(READY_AFTER_HEAL.0),
+            syncs_startup: match args.get(SYNC_STARTUP) {
+                Some(&Value::Flag(stated)) => stated,
+                _ => {
+                    program.model >= 3
+                        && (program.has_services() || program.tests.as_ref().is_some_and(Tests::has_image_templates))
+                }
+            },
+            reseeds: reseeds(args).into(),
+            // Breakpoints are expensive, so only the runs with the most detail have them.
+            tracking: Tracking { sites: has_crash_sites(args), functions: has_crash_sites(args) && plan.states },
+            workload: plan.clients.workload,
+            client_timeout: plan.clients.timeout,
+            client_give_up: plan.clients.give_up,
+            seeds_per_startup: program.seeds_per_startup(args),
+            sync_latency: plan.disk.sync,
+            upgraded: false,
+            disabled_properties: plan.disabled_properties().into(),
+            history: Rc::default(),
+            budget: Budget { states: plan.check.states, bytes: plan.check.bytes },
+            clock: plan.clock,
+            network_delay: plan.network.delay,
+            restart: (!plan.check.enables(NO_UNPLANNED_EXIT)).then_some(plan.disk.restart),
+            file_system: if args.choice(FILE_SYSTEM) == "posix" { FileSystem::Posix } else { FileSystem::Ext4 },
+            writeback: args.span("writeback"),
+            corrupts_by_file: args.get("corrupt-by-file") == Some(&Value::Flag(true)),
+        }
+    }
+
+    /// Returns the explanation if an action violates a property that the scenario checks.
+    pub(in crate::programs) fn violation<'a>(&self, action: &'a Action) -> Option<&'a str> {
+        let Action::Property(event) = action else { return None };
+        event.violation().filter(|_| self.disabled_properties.iter().all(|name| name != event.name()))
+    }
+
+    /// Returns the nodes that a node depends on, each with its condition.
+    pub(in crate::programs) fn dependencies(&self, node: NodeId) -> impl Iterator<Item = (NodeId, Condition)> {
+        let of_group = |&(group, condition): &(usize, Condition)| {
+            self.program.members(group).map(move |node| (NodeId::at(node), condition))
+        };
+        let is_node = !self.is_client(node);
+        self.software(node).service.depends_on.iter().filter(move |_| is_node).flat_map(of_group)
+    }
+
+    pub(in crate::programs) fn is_client(&self, machine: NodeId) -> bool {
+        machine.index() >= self.nodes
+    }
+
+    pub(in crate::programs) fn name(&self, machine: NodeId) -> String {
+        self.program.name(machine.index(), self.nodes)
+    }
+
+    pub(in crate::programs) fn machine_at(&self, address: Ipv4Addr) -> NodeId {
+        NodeId::at(self.program.machine_at(address, self.nodes))
+    }
+
+    pub(in crate::programs) fn software(&self, machine: NodeId) -> &Software {
+        self.program.software(machine.index(), self.nodes)
+    }
+
+    pub(in crate::programs) fn expand(&self, template: &str, machine: NodeId) -> String {
+        let value = |word: &str| self.program.placeholder(word, machine.index(), self.nodes, false);
+        expand(template, &value).expect("the loader has checked the placeholders")
+    }
+
+    pub(in crate::programs) fn command(&self, line: &CommandLine, machine: NodeId) -> Command {
+        let own = &self.software(machine).env;
+        let defaults =
+            self.image_env(machine).unwrap_or_else(|| DEFAULT_ENV.map(|(name, value)| (name, value.into())).into());
+        let defaults = defaults.iter().map(|(name, value)| (*name, value.as_str()));
+        let defaults = defaults.filter(|(name, _)| own.iter().all(|(own, _)| own != name));
+        // Each SDK reads only one of these variables. Users cannot replace them, or assertions
+        // would be lost.
+        let records = intern(&format!("{OUTPUT}/sdk.jsonl"));
+        let mut sdk = vec![("ANTITHESIS_OUTPUT_DIR", OUTPUT), ("ANTITHESIS_SDK_LOCAL_OUTPUT", records)];
+        sdk.extend(self.program.supports_harness().then_some(("ANTITHESIS_STOP_FAULTS", STOP_FAULTS)));
+        let own = own.iter().map(|(name, value)| (*name, value.as_str()));
+        let env = defaults
+            .chain(own.filter(|(name, _)| sdk.iter().all(|(fixed, _)| fixed != name)))
+            .chain(sdk.iter().copied());
+        let history = self.program.history.map(|_| (history::VARIABLE, intern(&format!("{OUTPUT}/{}", history::FILE))));
+        let env = env.chain(history);
+        Command {
+            program: line.executable.clone(),
+            args: shlex::Shlex::new(&self.expand(&line.template, machine)).skip(1).collect(),
+            env: env.map(|(name, value)| format!("{name}={}", self.expand(value, machine))).collect(),
+        }
+    }
+
+    pub(in crate::programs) fn hardware(&self, machine: NodeId) -> shaketable_guest::Config {
+        let (program, nodes, me) = (&self.program, self.nodes, machine.index());
+        let hosts = self.dns_records(me);
+        let mut observe = observer::wanted();
+        observe.files |= inputs::are_tracked();
+        let hardware = shaketable_guest::Config {
+            name: self.hostname(me),
+            address: program.address(me, nodes),
+            network: self.network_options(me, &hosts),
+            hosts,
+            clients: (nodes..nodes + self.clients)
+                .filter(|_| me < nodes)
+                .map(|client| program.address(client, nodes))
+                .collect(),
+            file_system: self.file_system,
+            writeback: self.writeback,
+            corrupts_by_file: self.corrupts_by_file,
+            joins_mappings: program.model >= 3,
+            overcommits: program.model >= 3,
+            has_io_uring: program.model >= 3,
+            observe,
+            mounts: program.mounts.clone(),
+            working_directory: program.paths.working_directory(),
+            user: self.software(machine).user.unwrap_or(DEFAULT_USER),
+            writable: self.software(machine).writable.clone(),
+            commands: program.paths.commands.clone(),
+            container: Default::default(),
+            cpus: program.cpus,
+            timer_slack: program.timer_slack,
+            sync_latency: self.sync_latency,
+            enosys: program.enosys.clone(),
+            limits: program.limits,
+        };
+        self.with_container(machine, hardware)
+    }
+}

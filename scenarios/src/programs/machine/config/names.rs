@@ -1,0 +1,155 @@
+//! The machines that a machine reaches, and the names by which it knows them.
+
+use std::collections::BTreeMap;
+use std::net::{IpAddr, Ipv4Addr};
+
+use shaketable_guest::network::NetworkOptions;
+use shaketable_sim::id::NodeId;
+
+use super::Config;
+use crate::programs::spec::service::{NetworkMode, Networking};
+
+/// The host's address on Docker's default bridge.
+const HOST_GATEWAY: Ipv4Addr = Ipv4Addr::new(172, 17, 0, 1);
+
+type Record = (String, Ipv4Addr);
+
+/// Returns whether a name fits into a DNS message, and can mean another machine.
+fn is_resolvable(name: &str) -> bool {
+    name.len() <= 253
+        && name.split('.').all(|label| (1..=63).contains(&label.len()))
+        && name.bytes().all(|byte| byte.is_ascii_graphic())
+        && name.parse::<Ipv4Addr>().is_err()
+        && !name.eq_ignore_ascii_case("localhost")
+}
+
+impl Config {
+    fn owner(&self, machine: usize) -> usize {
+        self.program.network_owner(machine, self.nodes)
+    }
+
+    fn networking(&self, machine: usize) -> &Networking {
+        &self.software(NodeId::at(machine)).service.network
+    }
+
+    /// Returns the machine whose host name, `/etc/hosts` and resolver a machine has.
+    fn settings_source(&self, machine: usize) -> usize {
+        if self.networking(machine).mode == NetworkMode::Host { machine } else { self.owner(machine) }
+    }
+
+    pub(super) fn hostname(&self, machine: usize) -> String {
+        self.program.hostnames(self.settings_source(machine), self.nodes).swap_remove(0)
+    }
+
+    /// Returns whether a machine is outside the networks, and so reaches all of them.
+    fn is_outside(&self, machine: usize) -> bool {
+        machine >= self.nodes || self.networking(machine).networks.is_empty()
+    }
+
+    fn is_on(&self, machine: usize, network: &str) -> bool {
+        self.is_outside(machine) || self.networking(machine).networks.iter().any(|(name, _)| name == network)
+    }
+
+    /// Returns whether two owners of interfaces can exchange packets.
+    fn reaches(&self, me: usize, other: usize) -> bool {
+        if me == other {
+            return true;
+        } else if self.program.maelstrom.is_some() {
+            return false;
+        } else if me.max(other) >= self.nodes {
+            // Clients have no links to each other.
+            return me.min(other) < self.nodes;
+        }
+        let has_common_network = self.networking(other).networks.iter().any(|(name, _)| self.is_on(me, name));
+        [me, other].iter().all(|&machine| self.networking(machine).mode != NetworkMode::None)
+            && (has_common_network || self.is_outside(other))
+    }
+
+    /// Returns the names of a machine that `viewer` resolves. A reverse lookup returns the first.
+    fn names(&self, machine: usize, viewer: usize) -> Vec<String> {
+        let mut common = self.program.hostnames(machine, self.nodes);
+        if machine >= self.nodes {
+            return common;
+        }
+        let Networking { networks, container_name, domain, .. } = self.networking(machine);
+        let own = common[0].clone();
+        let group = self.program.group_of(machine, self.nodes).name;
+        let is_alias = |name: &String| networks.iter().any(|(_, aliases)| aliases.contains(name));
+        common.retain(|name| *name == own || name == group || !is_alias(name));
+        common.extend(domain.iter().map(|domain| format!("{own}.{domain}")));
+        let index = self.expand("{index}", NodeId::at(machine));
+        common.splice(..0, container_name.iter().map(|name| name.replace("{index}", &index)));
+        let mut names = Vec::new();
+        for (network, aliases) in networks.iter().filter(|(network, _)| self.is_on(viewer, network)) {
+            names.extend(common.iter().chain(aliases).map(|name| format!("{name}.{network}")));
+            names.extend_from_slice(aliases);
+        }
+        names.extend(common);
+        names
+    }
+
+    /// Returns the records of a machine's name server. It reaches exactly their addresses.
+    pub(in crate::programs) fn dns_records(&self, machine: usize) -> Vec<Record> {
+        let me = self.owner(machine);
+        let address = |other| self.program.address(other, self.nodes);
+        let is_reached = |other: &usize| self.reaches(me, self.owner(*other));
+        let mut records = Vec::new();
+        // A container in another's namespace has no name on the networks.
+        let is_named = |other: &usize| self.owner(*other) == *other || self.is_outside(me);
+        for other in (0..self.nodes + self.clients).filter(is_reached).filter(is_named) {
+            records.extend(self.names(other, me).into_iter().map(|name| (name, address(other))));
+        }
+        for (alias, group) in &self.networking(me).links {
+            records
+                .extend(self.program.members(*group).filter(is_reached).map(|other| (alias.clone(), address(other))));
+        }
+        records.retain(|(name, _)| is_resolvable(name));
+        records
+    }
+
+    fn hosts_file(&self, me: usize, records: &[Record]) -> Vec<(String, IpAddr)> {
+        let Networking { extra_hosts, container_name, domain, .. } = self.networking(me);
+        let address = |machine| self.program.address(machine, self.nodes);
+        let gateway =
+            self.program.host_group().map_or(HOST_GATEWAY, |group| address(self.program.members(group).start));
+        let mut lines: Vec<_> =
+            extra_hosts.iter().map(|(name, ip)| (name.clone(), ip.unwrap_or(gateway.into()))).collect();
+        let own = self.hostname(me);
+        let own_names = domain.as_ref().map_or_else(|| own.clone(), |domain| format!("{own}.{domain} {own}"));
+        if container_name.is_some() || domain.is_some() {
+            lines.push((own_names, address(me).into()));
+            return lines;
+        }
+        // The file has a fixed order, so names with several addresses are left to the name server.
+        let mut addresses: BTreeMap<&str, Vec<Ipv4Addr>> = BTreeMap::new();
+        records.iter().for_each(|(name, ip)| addresses.entry(name).or_default().push(*ip));
+        for (name, ip) in records {
+            let is_unique = addresses.remove(name.as_str()).is_some_and(|all| all.iter().all(|other| other == ip));
+            if is_unique && extra_hosts.iter().all(|(extra, _)| extra != name) {
+                lines.push((name.clone(), (*ip).into()));
+            }
+        }
+        lines
+    }
+
+    pub(in crate::programs) fn network_options(&self, machine: usize, records: &[Record]) -> NetworkOptions {
+        if !self.program.has_docker_networks() {
+            return NetworkOptions::default();
+        }
+        let owner = self.owner(machine);
+        let is_shared = (0..self.nodes).any(|node| node != owner && self.owner(node) == owner);
+        let source = self.settings_source(machine);
+        let Networking { name_servers, resolver, domain, .. } = self.networking(source);
+        let reachable = |server: &IpAddr| records.iter().map(|(_, ip)| *ip).find(|ip| server == ip);
+        NetworkOptions {
+            has_icmp: true,
+            rotates_answers: true,
+            hosts_file: Some(self.hosts_file(source, records)),
+            resolver: resolver.clone(),
+            forwarder: name_servers.iter().find_map(reachable),
+            domain: domain.clone(),
+            machine: Some(machine),
+            namespace_owner: is_shared.then_some(owner),
+        }
+    }
+}

@@ -1,0 +1,135 @@
+//! Explains a failure of programs by its message, a stack or the blocked calls.
+//!
+//! Stacks and calls are added after the run, so they change neither its events nor its digest.
+
+pub(in crate::programs) mod message;
+mod waits;
+
+use std::rc::Rc;
+
+use shaketable_guest::{Crash, Job};
+use shaketable_sim::id::NodeId;
+use shaketable_sim::protocol::internal::FinalState;
+use shaketable_sim::run::{Verdict, Violation};
+use shaketable_sim::time::{Instant, Span};
+
+use super::host::{Host, Hosts};
+use super::log::excerpt;
+use super::test_jobs::{OUTPUT_HEADING, TIMED_OUT};
+use crate::programs::keys::{NO_UNPLANNED_EXIT, READY_AFTER_HEAL};
+use crate::programs::spec::text::printable;
+use waits::Observed;
+
+/// An event at most this long before the end of a run has caused that end. A machine's clock may
+/// be ahead by a slice.
+const IMMEDIATE: Span = Span::millis(1);
+
+/// Evidence that is gone when a run ends, with the machine and the time of its capture.
+struct Capture<T> {
+    machine: NodeId,
+    at: Instant,
+    value: T,
+}
+
+/// The evidence of one run.
+#[derive(Default)]
+pub(super) struct Evidence {
+    crash: Option<Capture<Crash>>,
+    /// A test command that ran out of time, and the calls of all machines before it was killed.
+    timeout: Option<Capture<(Job, Vec<Observed>)>>,
+}
+
+/// The machines at the end of a run.
+#[derive(Clone, Copy)]
+pub(in crate::programs) struct End<'a> {
+    pub(in crate::programs) hosts: &'a Hosts,
+    pub(in crate::programs) at: Instant,
+    pub(in crate::programs) machines: &'a [FinalState],
+}
+
+impl End<'_> {
+    /// Returns the machines that have power.
+    pub(in crate::programs) fn running(self) -> Vec<Rc<Host>> {
+        let mut hosts = all_hosts(self.hosts);
+        hosts.retain(|host| self.machines[host.node.index()].is_up);
+        hosts
+    }
+
+    /// Returns the present monotonic time of a machine.
+    pub(in crate::programs) fn clock(self, host: &Host) -> Instant {
+        host.head_start.get().apply(self.machines[host.node.index()].now)
+    }
+
+    fn host(self, node: NodeId) -> Option<Rc<Host>> {
+        self.hosts.borrow().get(&node)?.upgrade()
+    }
+
+    fn has_just_captured<T>(self, capture: &Capture<T>) -> bool {
+        self.host(capture.machine).is_some_and(|host| self.clock(&host) <= capture.at + IMMEDIATE)
+    }
+}
+
+fn all_hosts(hosts: &Hosts) -> Vec<Rc<Host>> {
+    hosts.borrow().values().filter_map(|host| host.upgrade()).collect()
+}
+
+/// A test that fails may have given up waiting, so its failure counts as a hang too.
+fn may_be_hang(violation: &Violation) -> bool {
+    matches!(violation.check, "liveness" | "command") || violation.property == READY_AFTER_HEAL.0
+}
+
+/// Returns the output of a failed test. That of a killed one ends with whatever it was doing, and
+/// is omitted.
+pub(in crate::programs) fn final_output(violation: &Violation) -> Vec<&str> {
+    let has_exited = violation.story.first().is_some_and(|summary| !summary.contains(TIMED_OUT));
+    if violation.check == "command" && has_exited { excerpt(&violation.story, OUTPUT_HEADING) } else { Vec::new() }
+}
+
+impl Evidence {
+    pub(super) fn note_crash(&mut self, machine: NodeId, at: Instant, crash: Crash) {
+        self.crash = Some(Capture { machine, at, value: crash });
+    }
+
+    pub(in crate::programs) fn note_timeout(&mut self, machine: NodeId, at: Instant, job: Job, hosts: &Hosts) {
+        self.timeout = Some(Capture { machine, at, value: (job, waits::observe(&all_hosts(hosts))) });
+    }
+
+    pub(in crate::programs) fn explain(&self, verdict: &mut Verdict, end: End<'_>) {
+        match verdict {
+            Verdict::Violation(violation) => self.explain_violation(violation, end),
+            Verdict::Inconclusive(why) => {
+                let lines = self.timeout.iter().flat_map(|timeout| describe_timeout(timeout, end));
+                why.extend(lines.map(|line| format!("\n{line}")));
+            }
+            Verdict::Pass | Verdict::AssumptionExceeded(_) => {}
+        }
+    }
+
+    fn explain_violation(&self, violation: &mut Violation, end: End<'_>) {
+        // Pages and hunts show the first line most prominently.
+        if let Some(message) = message::verbatim(&final_output(violation)) {
+            violation.story[0] = format!("{}: {message}", violation.story[0]);
+        }
+        let may_be_crash = violation.property == NO_UNPLANNED_EXIT || violation.check == "command";
+        // The clocks continue between the start-up and the first event.
+        let is_last = |crash: &&Capture<Crash>| end.at == Instant::ZERO || end.has_just_captured(crash);
+        if let Some(crash) = self.crash.as_ref().filter(|_| may_be_crash).filter(is_last) {
+            let after_summary = violation.story.len().min(1);
+            violation.story.splice(after_summary..after_summary, describe_stack(&crash.value));
+        } else if let Some(timeout) = self.timeout.as_ref().filter(|timeout| end.has_just_captured(timeout)) {
+            violation.story.extend(describe_timeout(timeout, end));
+        } else if may_be_hang(violation) {
+            violation.story.extend(waits::describe(&waits::observe(&end.running()), None, end));
+        }
+    }
+}
+
+fn describe_stack(crash: &Crash) -> Vec<String> {
+    let frames = crash.frames.iter().map(|frame| printable(&format!("  at {frame}")));
+    [printable(&format!("the stack of {}:", crash.thread))].into_iter().chain(frames).collect()
+}
+
+fn describe_timeout(timeout: &Capture<(Job, Vec<Observed>)>, end: End<'_>) -> Vec<String> {
+    let (job, observed) = &timeout.value;
+    waits::describe(observed, Some((timeout.machine, *job)), end)
+}

@@ -1,0 +1,202 @@
+//! Describes the blocked calls of all processes, starting with those that most likely hang.
+
+use std::net::IpAddr;
+use std::rc::Rc;
+
+use shaketable_guest::{BlockedCall, Job, TcpConnection, TcpState, WaitingProcess, Waits};
+use shaketable_reports::counted;
+use shaketable_sim::id::NodeId;
+use shaketable_sim::sort::CompactSort;
+use shaketable_sim::time::{Instant, Span};
+
+use super::End;
+use crate::programs::machine::host::Host;
+use crate::programs::spec::text::printable;
+
+const MAX_PROCESSES: usize = 8;
+
+/// Of each process, and of each call.
+const MAX_CALLS: usize = 2;
+const MAX_CONNECTIONS: usize = 3;
+
+const MAX_COMMAND_LENGTH: usize = 60;
+
+pub(super) struct Observed {
+    machine: NodeId,
+    waits: Waits,
+}
+
+/// Queries the machines. One that cannot be simulated any more is omitted.
+pub(super) fn observe(hosts: &[Rc<Host>]) -> Vec<Observed> {
+    let observe = |host: &Rc<Host>| Some(Observed { machine: host.node, waits: host.machine.borrow().waits().ok()? });
+    hosts.iter().filter_map(observe).collect()
+}
+
+/// How likely a connection is the reason for a hang, the most likely first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Suspicion {
+    /// The server no longer has it.
+    HalfOpen,
+    /// The client has sent data last.
+    Unanswered,
+    IdleClient,
+    /// It is the end of a server, or there is no connection.
+    None,
+}
+
+/// A suspicion, and the time of the last activity. An older one is more suspicious.
+type Rank = (Suspicion, Instant);
+
+const UNSUSPICIOUS: Rank = (Suspicion::None, Instant::MAX);
+
+/// The view of one machine.
+struct View<'a> {
+    all: &'a [Observed],
+    host: Rc<Host>,
+    end: End<'a>,
+}
+
+/// Returns the lines of a report. The processes of a command that has `timed_out` come first.
+pub(super) fn describe(all: &[Observed], timed_out: Option<(NodeId, Job)>, end: End<'_>) -> Vec<String> {
+    let mut entries = Vec::new();
+    for Observed { machine, waits } in all {
+        let Some(host) = end.host(*machine) else { continue };
+        let view = View { all, host, end };
+        for process in &waits.processes {
+            let is_late = timed_out.is_some_and(|(on, job)| on == *machine && process.job == Some(job));
+            let rank = process.calls.iter().map(|call| view.rank_call(call)).min().unwrap_or(UNSUSPICIOUS);
+            entries.push(((!is_late, rank), view.describe_process(process)));
+        }
+    }
+    entries.compact_sort_by_key(|(rank, _)| *rank);
+    let omitted = entries.len().saturating_sub(MAX_PROCESSES);
+    let heading = (!entries.is_empty()).then(|| "blocked calls:".to_owned());
+    let shown = entries.into_iter().take(MAX_PROCESSES).flat_map(|(_, lines)| lines);
+    let more = (omitted > 0).then(|| format!("  … and {omitted} more processes"));
+    heading.into_iter().chain(shown.map(|line| printable(&line))).chain(more).collect()
+}
+
+/// Omits the program's directory, and cuts between words, so that no part of a secret remains.
+fn shorten(command: &str) -> String {
+    let mut words = command.split_whitespace();
+    let program = words.next().unwrap_or_default();
+    let mut text = program.rsplit('/').next().unwrap_or(program).to_owned();
+    for word in words {
+        if text.len() + word.len() >= MAX_COMMAND_LENGTH {
+            return text + " …";
+        }
+        text = format!("{text} {word}");
+    }
+    text
+}
+
+impl View<'_> {
+    /// Converts a time of the machine to that of the simulator.
+    fn time(&self, at: Instant) -> String {
+        let now = self.end.clock(&self.host);
+        let ago = now.since(at.min(now)).as_nanos();
+        match self.end.at.as_nanos().checked_sub(ago) {
+            Some(nanos) => Span::millis(nanos / 1_000_000).to_string(),
+            None => "the start-up".to_owned(),
+        }
+    }
+
+    /// Returns the other end of a connection with its machine, unless it is gone.
+    fn peer(&self, connection: &TcpConnection) -> Option<(NodeId, &TcpConnection)> {
+        self.all.iter().find_map(|other| {
+            let peer = other.waits.connections.iter().find(|end| end.is_peer_of(connection))?;
+            (peer.state != TcpState::Closed).then_some((other.machine, peer))
+        })
+    }
+
+    fn peer_name(&self, connection: &TcpConnection) -> String {
+        let (config, address) = (&self.host.config, connection.peer.ip().to_canonical());
+        let is_machine = |node: &NodeId| node.index() < config.nodes + config.clients;
+        let by_address = match address {
+            _ if address.is_loopback() => Some(self.host.node),
+            IpAddr::V4(address) if address.octets()[3] > 0 => Some(config.machine_at(address)).filter(is_machine),
+            _ => None,
+        };
+        let machine = self.peer(connection).map(|(machine, _)| machine).or(by_address);
+        machine.map_or_else(|| address.to_string(), |machine| config.name(machine))
+    }
+
+    fn rank(&self, connection: &TcpConnection) -> Rank {
+        let suspicion = match connection.state {
+            _ if connection.is_server => return UNSUSPICIOUS,
+            TcpState::Open if self.peer(connection).is_none() => Suspicion::HalfOpen,
+            TcpState::Connecting => Suspicion::Unanswered,
+            _ if connection.last_sent > connection.last_received => Suspicion::Unanswered,
+            _ => Suspicion::IdleClient,
+        };
+        (suspicion, connection.last_sent.max(connection.last_received))
+    }
+
+    fn rank_call(&self, call: &BlockedCall) -> Rank {
+        call.connections.iter().map(|connection| self.rank(connection)).min().unwrap_or(UNSUSPICIOUS)
+    }
+
+    fn describe_process(&self, process: &WaitingProcess) -> Vec<String> {
+        let machine = self.host.config.name(self.host.node);
+        let name = format!("{machine}: `{}` (process {})", shorten(&process.command), process.id);
+        let mut calls: Vec<&BlockedCall> = process.calls.iter().filter(|call| !call.connections.is_empty()).collect();
+        calls.compact_sort_by_key(|call| self.rank_call(call));
+        calls.truncate(MAX_CALLS);
+        // The other threads of a runtime wait for work, which explains nothing.
+        calls.extend(process.calls.first().filter(|_| calls.is_empty()));
+        if calls.is_empty() {
+            return vec![format!("  {name} is not blocked")];
+        }
+        calls.into_iter().flat_map(|call| self.describe_call(&name, call)).collect()
+    }
+
+    fn describe_call(&self, process: &str, call: &BlockedCall) -> Vec<String> {
+        let timeout = if call.has_timeout { "" } else { ", without a timeout" };
+        let mut heading = format!("  {process} in {} since {}{timeout}", call.name, self.time(call.since));
+        // The clients of a server show their own ends.
+        let mut shown: Vec<_> =
+            call.connections.iter().filter(|one| !one.is_server || call.connections.len() == 1).collect();
+        shown.compact_sort_by_key(|connection| self.rank(connection));
+        shown.truncate(MAX_CONNECTIONS);
+        if let omitted @ 1.. = call.connections.len() - shown.len() {
+            let noun = if shown.is_empty() { "connection" } else { "further connection" };
+            heading += &format!(", on {}", counted(omitted as u64, noun));
+        }
+        [heading].into_iter().chain(shown.into_iter().map(|connection| self.describe_connection(connection))).collect()
+    }
+
+    fn describe_connection(&self, connection: &TcpConnection) -> String {
+        let TcpConnection { local, peer, last_sent, last_received, .. } = *connection;
+        let name = self.peer_name(connection);
+        let ends = match connection.is_server {
+            true => format!("from {name}:{}", peer.port()),
+            false => format!("from port {} to {name}:{}", local.port(), peer.port()),
+        };
+        let activity = match connection.state {
+            TcpState::Connecting => return format!("    {ends}: still connecting"),
+            TcpState::Closed => return format!("    {ends}: reset or timed out"),
+            TcpState::ClosedByPeer => return format!("    {ends}: closed by {name}"),
+            TcpState::Open if !connection.is_server && last_sent > last_received => {
+                format!("no response since it sent data at {}", self.time(last_sent))
+            }
+            TcpState::Open => format!("idle since {}", self.time(last_sent.max(last_received))),
+        };
+        let other_end = match self.peer(connection) {
+            None => "no longer has the connection".to_owned(),
+            Some((_, end)) if end.unread > 0 => format!("has not read {}", counted(end.unread as u64, "byte")),
+            Some(_) => "still has the connection".to_owned(),
+        };
+        format!("    {ends}: {activity}; {name} {other_end}")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_command_is_cut_between_words() {
+        assert_eq!(shorten("/usr/bin/node  worker.js"), "node worker.js");
+        assert_eq!(shorten(&format!("db --password {}", "x".repeat(50))), "db --password …");
+    }
+}

@@ -1,0 +1,57 @@
+//! The addresses of machines after `change-address`.
+
+use std::collections::BTreeMap;
+use std::net::{IpAddr, Ipv4Addr};
+
+use shaketable_guest::network::Addressing;
+use shaketable_sim::id::NodeId;
+use shaketable_sim::protocol::internal::DnsError;
+
+use crate::programs::machine::config::Config;
+
+/// How often each node has changed its address.
+#[derive(Default)]
+pub(in crate::programs) struct Addresses(BTreeMap<NodeId, u8>);
+
+impl Addresses {
+    pub(super) fn change(&mut self, node: NodeId) {
+        let changes = self.0.entry(node).or_default();
+        *changes = changes.wrapping_add(1);
+    }
+
+    /// Returns the current address of a machine. The third byte keeps its parity, so that
+    /// [`Config::machine_at`] still finds the machine.
+    pub(in crate::programs) fn of(&self, machine: NodeId, config: &Config) -> Ipv4Addr {
+        let mut octets = config.program.address(machine.index(), config.nodes).octets();
+        let changes = self.0.get(&machine).copied().unwrap_or(0);
+        octets[2] = octets[2].wrapping_add(changes.wrapping_mul(2));
+        octets.into()
+    }
+
+    /// Returns whether a machine has given up this address.
+    pub(super) fn is_stale(&self, address: Ipv4Addr, config: &Config) -> bool {
+        !self.0.is_empty() && self.of(config.machine_at(address), config) != address
+    }
+
+    pub(super) fn addressing(&self, me: NodeId, dns_error: Option<DnsError>, config: &Config) -> Addressing {
+        let original = config.program.address(me.index(), config.nodes);
+        let address = self.of(me, config);
+        let mut hosts = config.dns_records(me.index());
+        let lines = config.network_options(me.index(), &hosts).hosts_file;
+        let mut hosts_file =
+            lines.unwrap_or_else(|| hosts.iter().map(|(name, ip)| (name.clone(), IpAddr::V4(*ip))).collect());
+        // The affected names are left to the name server. That also changes the size of the file,
+        // by which Go's resolver notices that its copy is out of date.
+        for (name, ip) in hosts.iter_mut() {
+            let current = self.of(config.machine_at(*ip), config);
+            if *ip != original && (dns_error.is_some() || current != *ip) {
+                hosts_file.retain(|(listed_name, listed_ip)| listed_name != name || listed_ip != ip);
+            }
+            *ip = current;
+        }
+        for (_, ip) in hosts_file.iter_mut().filter(|(_, ip)| *ip == original) {
+            *ip = address.into();
+        }
+        Addressing { address, hosts, hosts_file, dns_error }
+    }
+}

@@ -1,0 +1,60 @@
+//! Captures the stacks and the blocked calls that explain a failure.
+
+use shaketable_guest::Crash;
+use shaketable_sim::id::ClientId;
+use shaketable_sim::protocol::internal::FinalState;
+use shaketable_sim::run::Verdict;
+use shaketable_sim::time::Instant;
+
+use super::{Cluster, Guest};
+use crate::programs::machine::branch::Branch;
+use crate::programs::machine::diagnosis::End;
+use crate::programs::machine::io::Io;
+use crate::programs::machine::observer;
+
+/// Why a run has no verdict after a user has taken over its machines.
+const INSPECTED: &str = "the run was stopped for inspection";
+
+impl Cluster {
+    pub(super) fn on_end(&self, verdict: &mut Verdict, at: Instant, machines: &[FinalState]) {
+        let end = End { hosts: &self.hosts, at, machines };
+        match observer::take_branch_handler() {
+            Some(handler) => {
+                handler(Branch::new(end));
+                // A violation would be followed by its control runs.
+                *verdict = Verdict::Inconclusive(INSPECTED.to_owned());
+            }
+            None => {
+                self.add_last_error(verdict);
+                self.evidence.borrow().explain(verdict, end);
+            }
+        }
+    }
+
+    /// The error tells a server that does not respond from a template that rejects its responses.
+    fn add_last_error(&self, verdict: &mut Verdict) {
+        if let Verdict::Violation(violation) = verdict
+            && violation.check == "liveness"
+            && let Some(error) = &self.ledger.borrow().last_error
+        {
+            violation.story.push(format!("the last operation failed: {error}"));
+        }
+    }
+}
+
+impl Guest {
+    pub(super) fn on_fatal_signal(&self, crash: Crash, io: &mut Io<'_>) {
+        if let Some(handler) = observer::take_crash_handler(crash.id) {
+            handler(self.host.machine.borrow_mut().detach().map_err(|error| error.to_string()));
+            return self.abort(INSPECTED, io);
+        }
+        self.cluster.evidence.borrow_mut().note_crash(self.me, self.now, crash);
+    }
+
+    /// Captures the blocked calls before a test command that is out of time is killed.
+    pub(in crate::programs) fn note_timeout(&self, slot: ClientId) {
+        if let Some(job) = self.tests.job_in(slot) {
+            self.cluster.evidence.borrow_mut().note_timeout(self.me, self.now, job, &self.cluster.hosts);
+        }
+    }
+}

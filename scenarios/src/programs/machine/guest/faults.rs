@@ -1,0 +1,128 @@
+//! A machine's part in the [application faults](crate::programs::machine::faults).
+
+use std::net::Ipv4Addr;
+
+use shaketable_guest::{Error, ExitStatus, Packet};
+use shaketable_sim::id::NodeId;
+use shaketable_sim::protocol::internal::{ApplicationFault, FaultHandler, FinalState, ProgramEvent};
+use shaketable_sim::run::Verdict;
+use shaketable_sim::time::Instant;
+
+use super::life_cycle::MIN_BACKOFF;
+use super::{Cluster, Guest};
+use crate::programs::machine::faults::{Connection, Fate, Task};
+use crate::programs::machine::io::{Action, Io};
+use crate::programs::spec::text::printable;
+
+impl FaultHandler for Cluster {
+    fn begin(&self, number: usize, node: NodeId, fault: &ApplicationFault) -> u64 {
+        self.faults.borrow_mut().begin(number, node, fault)
+    }
+
+    fn end(&self, number: usize) {
+        self.faults.borrow_mut().end(number);
+    }
+
+    fn machines_to_wake(&self) -> Vec<NodeId> {
+        self.faults.borrow().machines_with_tasks().collect()
+    }
+
+    fn explain(&self, verdict: &mut Verdict, end: Instant, machines: &[FinalState]) {
+        self.on_end(verdict, end, machines);
+    }
+}
+
+fn report_effect(fault: usize, what: &str, io: &mut Io<'_>) {
+    io.actions.push(Action::Log(printable(&format!("({what})"))));
+    io.actions.push(Action::Program(ProgramEvent::FaultActed(fault)));
+}
+
+impl Guest {
+    pub(super) fn perform_fault_tasks(&mut self, io: &mut Io<'_>) -> Result<(), Error> {
+        let tasks = self.cluster.faults.borrow_mut().take_tasks(self.me);
+        for task in tasks {
+            match task {
+                Task::Reset(connection) => {
+                    self.note_severed(connection, "reset", io);
+                    let inbound =
+                        if self.me == connection.client { connection.flow } else { connection.flow.reversed() };
+                    self.deliver(inbound.reset());
+                }
+                Task::NoteDrop(connection) => self.note_severed(connection, "silently dropped", io),
+                Task::Receive(packet) => self.deliver(packet),
+                Task::UpdateAddressing => {
+                    let addressing = self.cluster.faults.borrow().addressing(self.me, &self.config);
+                    self.probes.address = addressing.address;
+                    self.host.machine.borrow_mut().set_addressing(&addressing);
+                }
+                Task::Recreate => self.recreate(io)?,
+                Task::KillChild { fault, seed } => self.kill_child(fault, seed, io)?,
+            }
+        }
+        Ok(())
+    }
+
+    fn note_severed(&self, Connection { flow, client, server }: Connection, how: &str, io: &mut Io<'_>) {
+        if self.me == client {
+            self.cluster.peers.borrow_mut().disturb(client, server);
+        }
+        let from = format!("{}:{}", self.config.name(client), flow.reversed().source_port());
+        let to = format!("{}:{}", self.config.name(server), flow.source_port());
+        io.actions.push(Action::Log(format!("(the connection from {from} to {to} is {how})")));
+    }
+
+    fn recreate(&mut self, io: &mut Io<'_>) -> Result<(), Error> {
+        io.actions.push(Action::Log(format!("(the address changes to {})", self.probes.address)));
+        self.cluster.peers.borrow_mut().disturb_clients(self.me);
+        // A reboot during the fault has started the program early.
+        if self.is_set_up() && !self.is_stopped {
+            self.kill()?;
+            self.start()?;
+        }
+        Ok(())
+    }
+
+    fn kill_child(&mut self, fault: usize, seed: u64, io: &mut Io<'_>) -> Result<(), Error> {
+        if !self.is_set_up() {
+            return Ok(());
+        }
+        let Some(victim) = self.host.machine.borrow_mut().kill_child(seed)? else { return Ok(()) };
+        self.has_lost_child = true;
+        self.tests.excuse();
+        self.cluster.peers.borrow_mut().disturb_clients(self.me);
+        report_effect(fault, &format!("the child {victim} is killed"), io);
+        Ok(())
+    }
+
+    /// Returns whether `kill-child` explains an exit. A wrapper may notice the loss at any later
+    /// time, and exit with any code.
+    pub(super) fn follows_lost_child(&self, status: ExitStatus) -> bool {
+        let is_completion = status == ExitStatus::Code(0) && self.config.program.discovery.jobs.contains(&self.me);
+        self.has_lost_child && !is_completion && !status.is_crash()
+    }
+
+    /// Restarts the program, without using up the attempts of its restart policy.
+    pub(super) fn restart_after_lost_child(&mut self, status: ExitStatus, io: &mut Io<'_>) -> Result<(), Error> {
+        self.clean_up(&format!("{status} after its child was killed, and restarts in {MIN_BACKOFF}"), io)?;
+        self.starts.restart_at = Some(self.now + MIN_BACKOFF);
+        Ok(())
+    }
+
+    pub(super) fn on_failed_lookup(&self, address: Ipv4Addr, io: &mut Io<'_>) {
+        let Some((fault, _)) = self.cluster.faults.borrow().dns_fault(self.me) else { return };
+        let server = self.config.machine_at(address);
+        self.cluster.peers.borrow_mut().disturb(self.me, server);
+        report_effect(fault, &format!("a lookup of {} fails", self.config.name(server)), io);
+    }
+
+    /// Returns whether the faults let a packet leave the machine.
+    pub(super) fn admit_packet(&self, to: NodeId, packet: &Packet, io: &mut Io<'_>) -> bool {
+        let fate = self.cluster.faults.borrow_mut().on_send(self.me, to, packet, &self.config);
+        if let Fate::LostResponse(fault) = fate {
+            report_effect(fault, &format!("a response to {} is lost", self.config.name(to)), io);
+            // The actions after an exit are discarded, so this comes first.
+            io.actions.insert(0, Action::Program(ProgramEvent::Wake(to)));
+        }
+        matches!(fate, Fate::Sent)
+    }
+}

@@ -1,0 +1,418 @@
+//! A program on its machine, from one boot to the next crash.
+
+mod dependencies;
+mod evidence;
+mod faults;
+mod health;
+mod life_cycle;
+mod neighbors;
+mod operations;
+mod packets;
+mod records;
+mod stopping;
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+use std::rc::{Rc, Weak};
+use std::sync::Arc;
+
+use shaketable_guest::container::SharedVolumes;
+use shaketable_guest::{Error, ExitStatus, Job, Output, Probe};
+use shaketable_sim::id::NodeId;
+use shaketable_sim::node::Milestone;
+use shaketable_sim::protocol::internal::{Control, ProgramEvent};
+use shaketable_sim::rng::Seed;
+use shaketable_sim::time::{Instant, Span};
+
+use super::config::Config;
+use super::diagnosis::Evidence;
+use super::faults::Faults;
+use super::host::{HeadStart, Host, Hosts};
+use super::io::{Action, Io};
+use super::log::Log;
+use super::peers::Peers;
+use super::probes::Probes;
+use super::properties::is_sdk_banner;
+use super::requests::commands::Commands;
+use super::requests::{Client, Ledger};
+use super::test_jobs::Jobs;
+use super::{observer, snapshots};
+use crate::programs::spec::template::CommandLine;
+use crate::programs::spec::text::printable;
+use dependencies::Activity;
+use health::Health;
+use life_cycle::{POST_START, Starts};
+
+pub(in crate::programs) use health::Checking;
+
+/// The simulator's clocks start at this time.
+const CLOCK_START_SECONDS: u64 = 3600;
+
+/// What the machines of a run share.
+#[derive(Default)]
+pub(in crate::programs) struct Cluster {
+    /// The last state of a node keeps its machine, and so its data, until the node is wiped.
+    machines: RefCell<BTreeMap<NodeId, Weak<Host>>>,
+    hosts: Hosts,
+    elections: Cell<u64>,
+    pub(in crate::programs) peers: Rc<RefCell<Peers>>,
+    pub(in crate::programs) ledger: RefCell<Ledger>,
+    pub(in crate::programs) faults: RefCell<Faults>,
+    evidence: RefCell<Evidence>,
+    /// Each guest keeps the volumes of its run alive.
+    volumes: RefCell<Weak<SharedVolumes>>,
+    /// Empty unless a start-up precedes time 0.
+    pub(in crate::programs) head_starts: RefCell<BTreeMap<NodeId, HeadStart>>,
+    /// The first machine that has written the record `antithesis_setup`.
+    pub(in crate::programs) setup_writer: Cell<Option<NodeId>>,
+}
+
+impl Cluster {
+    /// Forgets an earlier run.
+    pub(in crate::programs) fn reset(&self) {
+        self.elections.set(0);
+        self.peers.take();
+        self.ledger.take();
+        self.faults.take();
+        self.evidence.take();
+        self.hosts.take();
+        self.volumes.take();
+        self.setup_writer.take();
+        self.head_starts.take();
+    }
+}
+
+pub(in crate::programs) struct Guest {
+    pub(in crate::programs) host: Rc<Host>,
+    _volumes: Rc<SharedVolumes>,
+    me: NodeId,
+    config: Config,
+    cluster: Rc<Cluster>,
+    /// The machine's monotonic time.
+    now: Instant,
+    /// While the setup command runs: the input that waits for the program.
+    setup_input: Option<Vec<u8>>,
+    pub(in crate::programs) log: Log,
+    /// Whether a fault has stopped the program, so that its exit is expected.
+    is_stopped: bool,
+    /// Whether a fault has killed a child of the running program.
+    has_lost_child: bool,
+    /// When the grace period after the stop signal ends.
+    kill_at: Option<Instant>,
+    /// The running jobs, with their names and logs.
+    jobs: Vec<(Job, &'static str, Log)>,
+    pub(in crate::programs) tests: Jobs,
+    /// The built-in client, if this is its machine.
+    client: Option<Client>,
+    commands: Commands,
+    starts: Starts,
+    activity: Activity,
+    pub(in crate::programs) probes: Probes,
+    /// When this boot learned of the heal.
+    healed_at: Option<Instant>,
+    /// The last start of the program after time 0.
+    restarted_at: Option<Instant>,
+    /// `None` without a health check, and while the program does not run.
+    health: Option<Health>,
+    pub(in crate::programs) checking: Checking,
+}
+
+impl Guest {
+    /// Boots a machine and starts its program. `first_boot` says that its disk is new.
+    pub(in crate::programs) fn boot(
+        config: &Config,
+        cluster: &Rc<Cluster>,
+        me: NodeId,
+        first_boot: bool,
+        io: &mut Io<'_>,
+    ) -> Result<Guest, Error> {
+        let mut guest = Guest::power_on(config, cluster, me, first_boot, io)?;
+        guest.launch(io).map(|()| guest)
+    }
+
+    /// Boots a machine without starting its program.
+    pub(in crate::programs) fn power_on(
+        config: &Config,
+        cluster: &Rc<Cluster>,
+        me: NodeId,
+        first_boot: bool,
+        io: &mut Io<'_>,
+    ) -> Result<Guest, Error> {
+        let (software, rng) = (config.software(me), Seed(io.rng.next()).stream("machine"));
+        let old = cluster.machines.borrow().get(&me).and_then(Weak::upgrade).filter(|_| !first_boot);
+        let is_new = old.is_none();
+        let volumes = cluster.volumes.borrow().upgrade().unwrap_or_default();
+        cluster.volumes.replace(Rc::downgrade(&volumes));
+        let host = match old {
+            Some(host) => host,
+            None => {
+                let machine = snapshots::create_machine(|| volumes.create(config.hardware(me), rng.clone()))?;
+                let head_start = cluster.head_starts.borrow().get(&me).copied().unwrap_or_default();
+                Rc::new(Host::new(machine, (me, config), head_start, Rc::clone(&cluster.peers)))
+            }
+        };
+        cluster.machines.borrow_mut().remove(&me);
+        host.register(&cluster.hosts);
+        cluster.faults.borrow_mut().on_boot(me);
+        observer::note_host(config.name(me), &host);
+        let now = host.head_start.get().apply(io.monotonic);
+        let address = config.program.address(me.index(), config.nodes);
+        let mut guest = Guest {
+            host: Rc::clone(&host),
+            _volumes: volumes,
+            me,
+            config: config.clone(),
+            cluster: Rc::clone(cluster),
+            now,
+            setup_input: Some(Vec::new()),
+            log: Log::new(&software.patterns),
+            is_stopped: false,
+            has_lost_child: false,
+            kill_at: None,
+            jobs: Vec::new(),
+            tests: Jobs::default(),
+            client: config
+                .program
+                .operations
+                .as_ref()
+                .filter(|_| config.is_client(me))
+                .map(|_| Client::new(me, config, cluster)),
+            commands: Commands::default(),
+            starts: Starts::default(),
+            activity: Activity::Stopped,
+            probes: Probes::new(address, config.program.discovery.probes_of(me), false, now),
+            healed_at: None,
+            restarted_at: None,
+            health: None,
+            checking: Checking::Never,
+        };
+        guest.set_time(io);
+        let mut machine = host.machine.borrow_mut();
+        machine.reboot(rng)?;
+        for (path, template) in software.files.iter().filter(|_| is_new) {
+            machine.write_file(path, config.expand(template, me).as_bytes())?;
+        }
+        drop(machine);
+        let damage = host.reveal_damage()?;
+        for line in damage.iter().map(|damage| printable(&format!("(the disk has {damage})"))) {
+            observer::note_outputs(|| config.name(me), &[Output::Stderr(line.clone())]);
+            io.actions.push(Action::Log(line));
+        }
+        Ok(guest)
+    }
+
+    /// Starts the program, or first the setup command if the disk is new.
+    pub(in crate::programs) fn launch(&mut self, io: &Io<'_>) -> Result<(), Error> {
+        self.set_time(io);
+        match self.config.software(self.me).setup.as_ref().filter(|_| !self.host.is_set_up.get()) {
+            Some(setup) => self.host.machine.borrow_mut().spawn(&self.config.command(setup, self.me)),
+            None => self.start(),
+        }
+    }
+
+    pub(in crate::programs) fn set_time(&mut self, io: &Io<'_>) {
+        let head_start = self.host.head_start.get();
+        self.now = head_start.apply(io.monotonic);
+        let offset = Span::secs(self.config.program.start_date.unix_seconds() - CLOCK_START_SECONDS);
+        let wall = (self.now + offset).as_nanos().saturating_add_signed(io.clock_step);
+        self.host.wall_offset.set(wall.wrapping_sub(self.now.as_nanos()));
+        self.host.machine.borrow_mut().set_time(self.now, Span::nanos(wall));
+        self.cluster.peers.borrow_mut().set_clock_step(self.me, io.clock_step);
+    }
+
+    /// Appends a line to the program's standard input.
+    pub(in crate::programs) fn write_line(&mut self, line: &str) {
+        let bytes = [line.as_bytes(), b"\n"].concat();
+        match &mut self.setup_input {
+            Some(waiting) => waiting.extend(bytes),
+            None => self.host.machine.borrow_mut().write_stdin(&bytes),
+        }
+    }
+
+    /// Kills the program and starts it again. The machine keeps running.
+    pub(in crate::programs) fn restart(&mut self, io: &mut Io<'_>) {
+        let killed = self.host.machine.borrow_mut().kill_all();
+        if let Err(error) = killed.and_then(|()| self.start()) {
+            self.abort(&error.to_string(), io);
+        }
+    }
+
+    /// Returns whether the program has started, after any setup command.
+    pub(in crate::programs) fn is_set_up(&self) -> bool {
+        self.setup_input.is_none()
+    }
+
+    /// Applies a fault that acts on processes. A setup command is not interrupted.
+    pub(in crate::programs) fn control(&mut self, control: &Control, io: &mut Io<'_>) -> Result<(), Error> {
+        self.set_time(io);
+        io.actions.push(Action::WakeAfter(Span::ZERO));
+        self.perform_fault_tasks(io)?;
+        if let Control::Exec(wanted) = control {
+            let program = Arc::clone(&self.config.program);
+            let found = program.commands.iter().find(|(name, _)| name == wanted);
+            let (name, command) = found.expect("the loader has checked the name");
+            return self.start_job(name, command, io);
+        }
+        if *control == Control::Healed {
+            self.checking = Checking::Periodically;
+            self.healed_at = Some(self.now);
+            self.probes.reset(self.now);
+            if self.activity == Activity::AwaitsHeal {
+                self.starts.restart_at = Some(self.now);
+            }
+            self.health.iter_mut().for_each(|health| health.reset(self.now));
+            return Ok(());
+        }
+        self.tests.excuse();
+        self.is_stopped = *control != Control::Restart;
+        match control {
+            _ if !self.is_set_up() => Ok(()),
+            Control::Terminate => self.terminate(),
+            _ => self.kill().and_then(|()| self.start()),
+        }
+    }
+
+    /// Starts a command beside the program. Its end is an [`Action::JobEnded`].
+    pub(in crate::programs) fn start_job(
+        &mut self,
+        name: &'static str,
+        command: &CommandLine,
+        io: &Io<'_>,
+    ) -> Result<(), Error> {
+        self.set_time(io);
+        let job = self.host.machine.borrow_mut().spawn_job(&self.config.command(command, self.me))?;
+        self.jobs.push((job, name, Log::new(&[])));
+        Ok(())
+    }
+
+    /// Returns the name and the log of the oldest running job.
+    pub(in crate::programs) fn oldest_job(&self) -> Option<(&'static str, &Log)> {
+        self.jobs.first().map(|(_, name, log)| (*name, log))
+    }
+
+    fn on_job_line(&mut self, job: Job, line: &str, io: &mut Io<'_>) {
+        if let Some((_, name, log)) = self.jobs.iter_mut().find(|(known, ..)| *known == job) {
+            log.add(line, &[], &|| 0);
+            io.actions.push(Action::Log(printable(&format!("[{name}] {line}"))));
+        } else if let Some(log) = self.health.as_mut().and_then(|health| health.log_of(job)) {
+            log.add(line, &[], &|| 0);
+        }
+    }
+
+    fn on_job_exit(&mut self, job: Job, status: ExitStatus, io: &mut Io<'_>) {
+        self.health.iter_mut().for_each(|health| health.on_job_exit(job, status, self.now, io));
+        for (_, name, log) in self.jobs.extract_if(.., |(known, ..)| *known == job) {
+            let ending = format!("the command `{name}` {status}");
+            let failure = (status != ExitStatus::Code(0)).then(|| log.after(&ending));
+            io.actions.push(Action::Log(format!("({ending})")));
+            let is_hook = name == POST_START && self.config.program.commands.iter().all(|(known, _)| *known != name);
+            io.actions.extend((failure.is_some() || !is_hook).then_some(Action::JobEnded { name, failure }));
+        }
+    }
+
+    /// Ends the run without a verdict.
+    pub(in crate::programs) fn abort(&self, why: &str, io: &mut Io<'_>) {
+        io.actions.push(Action::Abort(why.to_owned()));
+    }
+
+    /// Ends the run because a client program has written a line that is no response.
+    pub(in crate::programs) fn reject_output(&self, line: &str, io: &mut Io<'_>) {
+        let line = printable(line);
+        self.abort(&format!("the client wrote `{line}`, which is no response to an operation; log to stderr"), io);
+    }
+
+    /// Runs the machine. Returns the lines of standard output, if they are messages and not a log.
+    pub(in crate::programs) fn run(&mut self, io: &mut Io<'_>) -> Vec<String> {
+        self.set_time(io);
+        let prepared = self
+            .perform_fault_tasks(io)
+            .and_then(|()| self.enforce_grace_period())
+            .and_then(|()| self.update_commands());
+        let outputs = prepared.and_then(|()| self.host.machine.borrow_mut().run());
+        let speaks = self.config.program.maelstrom.is_some() || self.config.is_client(self.me);
+        let mut lines = Vec::new();
+        let outputs = outputs.inspect_err(|error| self.abort(&error.to_string(), io)).unwrap_or_default();
+        observer::note_outputs(|| self.config.name(self.me), &outputs);
+        super::inputs::note(&self.config, self.me, &outputs);
+        self.note_local_servers();
+        for output in outputs {
+            match output {
+                Output::Packet(packet) if Probe::is_receiver(&packet) => self.probes.receive(&packet, self.now),
+                Output::Packet(packet) => self.send(packet, io),
+                Output::Stdout(line) if speaks && self.setup_input.is_none() && !is_sdk_banner(&line) => {
+                    lines.push(line)
+                }
+                Output::Stdout(line) | Output::Stderr(line) => self.add_to_log(&line, io),
+                Output::Exit(status) => {
+                    self.on_exit(status, io).unwrap_or_else(|error| self.abort(&error.to_string(), io))
+                }
+                Output::Point(point) if self.setup_input.is_none() && !self.config.is_client(self.me) => {
+                    io.actions.push(Action::Reached(point.milestone()));
+                }
+                Output::Site(site) if self.is_set_up() => io.actions.push(Action::Program(ProgramEvent::Site(site))),
+                Output::Entered(function) => io.actions.push(Action::Program(ProgramEvent::Entered(function))),
+                Output::JobLine(job, _) | Output::JobExit(job, _) if self.tests.owns(job) => {
+                    if self.host.machine.borrow().has_disk_error() {
+                        self.tests.on_disk_error();
+                    }
+                    self.tests.on_output(output, io);
+                }
+                Output::JobLine(job, line) if self.commands.owns(job) => {
+                    self.commands.on_line(job, &line, &mut self.cluster.ledger.borrow_mut().orders)
+                }
+                Output::JobExit(job, status) if self.commands.owns(job) => self.on_command_exit(job, status, io),
+                Output::JobLine(job, line) => self.on_job_line(job, &line, io),
+                Output::JobExit(job, status) => self.on_job_exit(job, status, io),
+                Output::Slowed(factor) if factor > self.host.slowdown.get() => {
+                    self.host.slowdown.set(factor);
+                    io.actions
+                        .push(Action::Log(format!("(the machine is busy: system calls take {factor} times as long)")));
+                }
+                Output::Record { file, line, job } => self.on_record(&file, &line, job, io),
+                Output::Crashed { description, job } => self.on_child_crash(&printable(&description), job, io),
+                Output::FatalSignal(crash) => self.on_fatal_signal(*crash, io),
+                Output::LookupFailed(address) => self.on_failed_lookup(address, io),
+                Output::Failed(call) => io.actions.push(Action::Failed(call)),
+                Output::Spinning(process) => {
+                    let note =
+                        format!("(a thread of {process} waits in a loop without a system call, and is preempted)");
+                    io.actions.push(Action::Log(printable(&note)));
+                }
+                Output::OutOfMemory(refusal) => {
+                    io.actions.push(Action::Log(printable(&format!("({refusal})"))));
+                    super::refusals::note(&self.config.name(self.me), &refusal);
+                }
+                Output::Preempted(stall) => {
+                    self.host.stalls.set(self.host.stalls.get() + 1);
+                    io.actions.push(Action::Log(printable(&format!("(preempted {stall})"))));
+                }
+                Output::Point(_) | Output::Site(_) | Output::Call(_) | Output::HostFile(_) | Output::Slowed(_) => {}
+            }
+        }
+        if !io.actions.iter().any(Action::ends_program) {
+            self.supervise(io).unwrap_or_else(|error| self.abort(&error.to_string(), io));
+        }
+        if self.config.program.tracks_peers() {
+            self.publish_phase();
+        }
+        let probe = self.advance_probes(io);
+        let client = self.advance_client(io);
+        let retry = self.tests.retry_postponed(&self.host, &self.config, self.now, io);
+        self.wake_neighbors(io);
+        let task = self.cluster.faults.borrow().has_tasks(self.me).then_some(self.now);
+        let wakeups = [self.host.machine.borrow().next_wakeup(), self.starts.restart_at, self.next_check(), retry];
+        let wakeup = wakeups.into_iter().flatten().chain(self.kill_at).chain(probe).chain(client).chain(task).min();
+        io.actions.extend(wakeup.map(|at| Action::WakeAfter(at.max(self.now).since(self.now))));
+        lines
+    }
+
+    fn add_to_log(&mut self, line: &str, io: &mut Io<'_>) {
+        let elections = &self.cluster.elections;
+        let next_epoch = || elections.replace(elections.get() + 1) + 1;
+        let patterns = if self.setup_input.is_some() { &[][..] } else { &self.config.software(self.me).patterns };
+        let matched = self.log.add(line, patterns, &next_epoch);
+        io.actions.push(Action::Log(printable(line)));
+        io.actions.extend(matched.into_iter().map(|name| Action::Reached(Milestone { name, doc: "" })));
+        self.config.software(self.me).log_properties.check(&self.config.name(self.me), line, &mut io.actions);
+    }
+}

@@ -1,0 +1,42 @@
+//! Passes packets between a machine and the simulated network.
+
+use shaketable_guest::{Packet, TcpClient};
+
+use super::Guest;
+use crate::programs::machine::io::{Action, Io, Wire};
+use crate::programs::spec::program::OTHER_PORT;
+
+impl Guest {
+    pub(in crate::programs) fn receive(&mut self, packet: Packet, io: &Io<'_>) {
+        self.set_time(io);
+        // An address may have changed while the packet was in flight.
+        if !self.cluster.faults.borrow().has_stale_address(&packet, &self.config) {
+            self.deliver(packet);
+        }
+    }
+
+    pub(super) fn deliver(&mut self, packet: Packet) {
+        if self.config.program.tracks_peers() {
+            let sender = self.config.machine_at(*packet.from.ip());
+            self.cluster.peers.borrow_mut().on_receive(self.me, sender, &packet, self.now);
+        }
+        match self.client.as_mut().filter(|_| TcpClient::is_receiver(&packet)) {
+            Some(client) => client.receive(&packet, self.now),
+            None => self.host.machine.borrow_mut().receive(packet),
+        }
+    }
+
+    pub(super) fn send(&self, packet: Packet, io: &mut Io<'_>) {
+        let ports = [packet.to.port(), packet.from.port()];
+        let named = self.config.program.ports.iter().find(|(_, port)| ports.contains(port));
+        let (to, kind) = (self.config.machine_at(*packet.to.ip()), named.map_or(OTHER_PORT, |(name, _)| name));
+        if self.config.program.tracks_peers() {
+            self.cluster.peers.borrow_mut().on_send(self.me, to, &packet);
+        }
+        if self.admit_packet(to, &packet, io) {
+            io.actions.push(Action::Send(to, Wire::Packet { kind, packet }));
+        } else {
+            crate::programs::machine::payloads::note_discarded(|| self.config.name(to), kind, &packet);
+        }
+    }
+}

@@ -1,0 +1,109 @@
+//! The history that test commands record in `$SHAKETABLE_HISTORY`.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Map, Value};
+use shaketable_guest::Job;
+use shaketable_reports::{Judged, Style, checked};
+use shaketable_sim::check::linearizable::Budget;
+use shaketable_sim::id::NodeId;
+use shaketable_sim::protocol::internal::{PropertyEvent, PropertyKind, PropertyState};
+
+use super::io::Action;
+use crate::programs::spec::model_check::ModelCheck;
+use crate::programs::spec::text::printable;
+
+pub(super) const VARIABLE: &str = "SHAKETABLE_HISTORY";
+
+/// The name of the file in the output directory.
+pub(in crate::programs) const FILE: &str = "shaketable-history";
+
+/// The fields of an event that are checked. Times are dropped, because the machines' clocks differ;
+/// the order of the writes is exact.
+const FIELDS: [&str; 4] = ["type", "f", "key", "value"];
+
+/// The width of the diagram in a violation, in columns.
+const WIDTH: usize = 96;
+
+/// The events of all machines, in the order in which they were written.
+#[derive(Default)]
+pub(in crate::programs) struct RecordedHistory {
+    text: String,
+    /// The number of each process, by machine, and by job and name. Commands may reuse names.
+    processes: BTreeMap<NodeId, BTreeMap<String, usize>>,
+    process_count: usize,
+}
+
+impl RecordedHistory {
+    /// Forgets the processes of a machine, whose job ids start again after a reboot.
+    pub(in crate::programs) fn on_boot(&mut self, machine: NodeId) {
+        self.processes.remove(&machine);
+    }
+
+    /// Adds a line of the output directory, if it belongs to the history. Returns any error.
+    pub(in crate::programs) fn record(
+        &mut self,
+        machine: NodeId,
+        job: Option<Job>,
+        file: &str,
+        line: &str,
+    ) -> Option<Action> {
+        if file != FILE || line.trim().is_empty() {
+            return None;
+        }
+        let mut event: Map<String, Value> = match serde_json::from_str(line) {
+            Ok(event) => event,
+            Err(error) => return Some(invalid(&error.to_string(), line, "write one JSON object per line")),
+        };
+        let is_known =
+            |key: &str| FIELDS.contains(&key) || ["process", "time", "index", "node", "error"].contains(&key);
+        if let Some(key) = event.keys().find(|key| !is_known(key)) {
+            return Some(invalid(&format!("unknown field `{key}`"), line, "arguments and results belong in `value`"));
+        }
+        let name = format!("{job:?} {:?}", event.get("process"));
+        let process = *self.processes.entry(machine).or_default().entry(name).or_insert(self.process_count);
+        self.process_count = self.process_count.max(process + 1);
+        event.retain(|key, _| FIELDS.contains(&key.as_str()));
+        event.insert("process".to_owned(), process.into());
+        self.text += &format!("{}\n", Value::Object(event));
+        None
+    }
+
+    /// Returns the checked events, one per line.
+    pub(in crate::programs) fn into_text(self) -> String {
+        self.text
+    }
+
+    pub(in crate::programs) fn check(&self, model: ModelCheck, budget: Budget) -> Action {
+        if self.text.is_empty() {
+            return report(model, PropertyState::Declared);
+        }
+        let result = model.run(&self.text, budget);
+        match result.judged.as_ref().map(|judged| &judged.found) {
+            Err(errors) => {
+                let line = (errors[0].line as usize).checked_sub(1).and_then(|index| self.text.lines().nth(index));
+                invalid(&errors[0].given, line.unwrap_or_default(), &errors[0].allowed)
+            }
+            Ok(found) => match found.decisive() {
+                Judged::Holds { .. } => report(model, PropertyState::Satisfied),
+                verdict if verdict.is_untested() => report(model, PropertyState::Declared),
+                Judged::Undecided { why, .. } => Action::Abort(format!("the history check is inconclusive: {why}")),
+                Judged::Violated(_) => {
+                    let text = checked(&result, WIDTH, Style::Plain);
+                    let details = text.split_once('\n').unwrap_or_default().1.trim_matches('\n');
+                    let story = format!("the recorded history is not {}\n{details}", found.asked);
+                    report(model, PropertyState::Violated(story))
+                }
+            },
+        }
+    }
+}
+
+pub(in crate::programs) fn report(check: ModelCheck, state: PropertyState) -> Action {
+    Action::Property(PropertyEvent::new("history", check.model.name, PropertyKind::Always, "", state))
+}
+
+fn invalid(error: &str, line: &str, help: &str) -> Action {
+    let [error, line, help] = [error, line, help].map(printable);
+    Action::Abort(format!("invalid event in ${VARIABLE}: {error}\n  {line}\n{help}"))
+}

@@ -1,0 +1,145 @@
+//! The inputs of programs: everything that they read from the host.
+//!
+//! A saved case records the inputs of its run. Hunts, shards and reports use those of all their
+//! runs, because a single run may never reach a file such as a recovery script.
+
+pub(in crate::programs) mod hashes;
+mod input;
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+
+use shaketable_guest::Output;
+use shaketable_guest::container::Source;
+use shaketable_sim::id::NodeId;
+
+use super::config::Config;
+use super::observer;
+use crate::programs::spec::container::host_source;
+use crate::programs::spec::program::Program;
+use crate::programs::spec::text::printable;
+use crate::runtime::identity::SystemIdentity;
+use crate::runtime::provenance::FileHash;
+
+pub(in crate::programs) use input::Input;
+
+/// Stands for the hash of a file that does not exist.
+pub(in crate::programs) const MISSING: &str = "missing";
+
+/// The index of the host's libraries changes with every package. The libraries that it selects
+/// are inputs themselves.
+const LIBRARY_INDEX: &str = "ld.so.cache";
+
+thread_local! {
+    /// The tracker of this thread's run.
+    static TRACKER: RefCell<Option<Arc<Tracker>>> = const { RefCell::new(None) };
+}
+
+/// Collects the inputs of all runs of a program, once it is started.
+#[derive(Default)]
+pub(in crate::programs) struct Tracker(OnceLock<Mutex<SystemIdentity>>);
+
+impl Tracker {
+    pub(in crate::programs) fn start(&self, program: &Program) {
+        self.0.get_or_init(|| Mutex::new(program.present_identity(&SystemIdentity::default())));
+    }
+
+    pub(in crate::programs) fn identity(&self) -> SystemIdentity {
+        self.lock().map(|identity| identity.clone()).unwrap_or_default()
+    }
+
+    /// Calls `run`, and collects the inputs of its machines.
+    pub(in crate::programs) fn track<T>(self: &Arc<Tracker>, run: impl FnOnce() -> T) -> T {
+        struct Restore(Option<Arc<Tracker>>);
+        impl Drop for Restore {
+            fn drop(&mut self) {
+                TRACKER.set(self.0.take());
+            }
+        }
+        let _restore = Restore(TRACKER.replace(self.0.get().map(|_| Arc::clone(self))));
+        run()
+    }
+
+    fn lock(&self) -> Option<MutexGuard<'_, SystemIdentity>> {
+        Some(self.0.get()?.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+}
+
+/// Returns whether new machines must report their inputs.
+pub(super) fn are_tracked() -> bool {
+    TRACKER.with_borrow(Option::is_some)
+}
+
+impl Program {
+    /// Hashes the inputs that are known without a run, and those of an earlier identity.
+    pub(in crate::programs) fn present_identity(&self, earlier: &SystemIdentity) -> SystemIdentity {
+        let mut hashes = BTreeMap::new();
+        hashes.insert("execution model".to_owned(), self.model.to_string());
+        hashes.extend(images(self).into_iter().chain(copies(self)).map(|file| (file.path, file.sha256)));
+        let processes: Vec<_> = self.groups.iter().map(|group| &group.software.process).collect();
+        hashes.insert("process settings".to_owned(), hashes::text(&format!("{processes:?}")));
+        let checks: Vec<_> =
+            self.services().map(|service| (&service.published, service.restarts_after_outage)).collect();
+        hashes.insert("ports and restart policies".to_owned(), hashes::text(&format!("{checks:?}")));
+        hashes.insert("networks".to_owned(), hashes::text(&self.describe_networks()));
+        // With another search path, the old executable may still exist unchanged.
+        for (name, file) in &self.paths.searched {
+            hashes.insert(format!("command {name}"), hashes::file(file).unwrap_or_default());
+        }
+        for name in earlier.0.keys() {
+            let hash = || Input::parse(name)?.hash(self);
+            hashes.entry(name.clone()).or_insert_with(|| hash().unwrap_or_else(|| MISSING.to_owned()));
+        }
+        SystemIdentity(hashes)
+    }
+}
+
+/// Records the inputs that a machine has reported. They are hashed at once, because they may be
+/// edited while a search runs.
+pub(in crate::programs) fn note(config: &Config, machine: NodeId, outputs: &[Output]) {
+    let program = &config.program;
+    let tracker = TRACKER.with_borrow(Clone::clone);
+    for output in outputs {
+        let Output::HostFile(access) = output else { continue };
+        let Some(input) = Input::of(program, &config.software(machine).container, access) else { continue };
+        let identity = tracker.as_deref().and_then(Tracker::lock);
+        if let Some(mut identity) = identity.filter(|_| !input.path.ends_with(LIBRARY_INDEX)) {
+            identity.0.entry(input.to_string()).or_insert_with(|| {
+                let mut hash = None;
+                // The hash function selects its instructions with `cpuid`.
+                shaketable_guest::unrestricted(&mut || hash = input.hash(program));
+                hash.unwrap_or_else(|| MISSING.to_owned())
+            });
+        }
+        observer::note_input(|| config.name(machine), input);
+    }
+}
+
+/// Returns the digest of each image.
+pub(in crate::programs) fn images(program: &Program) -> Vec<FileHash> {
+    let containers = program.groups.iter().map(|group| &group.software.container);
+    let images: BTreeMap<_, _> =
+        containers.filter_map(|container| container.reference.as_ref().zip(container.image.as_ref())).collect();
+    images
+        .iter()
+        .map(|(name, image)| FileHash { sha256: image.digest.clone(), path: printable(&format!("image {name}")) })
+        .collect()
+}
+
+/// Returns the hashes of the bind mounts that machines copy, because their use is not observed.
+pub(in crate::programs) fn copies(program: &Program) -> Vec<FileHash> {
+    let mut copies = Vec::new();
+    for group in &program.groups {
+        let container = &group.software.container;
+        let is_hidden = |file: &Path| program.hides(container, file);
+        for mount in container.mounts.iter().filter(|mount| matches!(mount.source, Source::Volume(_))) {
+            let path = printable(&format!("{}:{}", group.name, mount.target.display()));
+            let layer = program.layers.iter().find(|(layer, _)| layer.provides(&mount.source));
+            let hash = |source| layer.map_or_else(|| hashes::tree(source, &is_hidden), |(_, copy)| copy.digest.clone());
+            copies.extend(host_source(mount).map(|source| FileHash { sha256: hash(source), path }));
+        }
+    }
+    copies
+}

@@ -1,0 +1,108 @@
+//! Follows a program's log: its last lines, and the state that patterns reveal.
+
+use std::collections::VecDeque;
+
+use regex_lite::Regex;
+use shaketable_sim::node::{Observation, Role};
+
+use crate::programs::spec::text::{printable, without_colours};
+
+/// Number of lines that a report shows of a program that has exited.
+const TAIL: usize = 12;
+
+/// How the crash reports of Go, Java and .NET begin.
+const HEADLINES: [&str; 5] = ["panic: ", "fatal error: ", "SIGSEGV: ", "Exception in thread ", "Unhandled exception"];
+
+pub(in crate::programs) const HEADING: &str = "the end of its log:";
+
+/// Returns the indented lines below a heading of a report, such as those of [`Log::after`].
+pub(in crate::programs) fn excerpt<'a>(report: &'a [String], heading: &str) -> Vec<&'a str> {
+    report.iter().skip_while(|line| *line != heading).skip(1).map_while(|line| line.strip_prefix("  ")).collect()
+}
+
+pub(in crate::programs) struct Log {
+    tail: VecDeque<String>,
+    pub(in crate::programs) observation: Observation,
+    /// Whether there is a pattern for readiness that has not matched yet.
+    pub(in crate::programs) is_starting: bool,
+    /// Whether the pattern that `init` waits for has matched, if the node has it.
+    is_up: Option<bool>,
+    /// The last headline of a crash, which a long stack dump pushes out of the tail.
+    headline: Option<String>,
+}
+
+impl Log {
+    pub(in crate::programs) fn new(patterns: &[(&'static str, Regex)]) -> Log {
+        let has = |wanted| patterns.iter().any(|(name, _)| *name == wanted);
+        let observation =
+            Observation { role: if has("leader") { Role::Follower } else { Role::Peer }, ..Observation::default() };
+        Log {
+            tail: VecDeque::new(),
+            observation,
+            is_starting: has("ready"),
+            is_up: has("up").then_some(false),
+            headline: None,
+        }
+    }
+
+    /// Returns whether the node accepts the `init` command.
+    pub(in crate::programs) fn is_up(&self) -> bool {
+        self.is_up.unwrap_or(!self.is_starting)
+    }
+
+    /// Adds a line, and returns the names of the patterns that it matches. `next_epoch` numbers the
+    /// leaders of a cluster whose log lines have no `epoch`.
+    pub(in crate::programs) fn add(
+        &mut self,
+        line: &str,
+        patterns: &[(&'static str, Regex)],
+        next_epoch: &dyn Fn() -> u64,
+    ) -> Vec<&'static str> {
+        if self.tail.len() == TAIL {
+            let is_headline = |line: &String| HEADLINES.iter().any(|start| line.starts_with(start));
+            self.headline = self.tail.pop_front().filter(is_headline).or(self.headline.take());
+        }
+        self.tail.push_back(printable(line));
+        let line = &without_colours(line);
+        let mut matched = Vec::new();
+        for (name, pattern) in patterns.iter().filter(|(_, pattern)| pattern.is_match(line)) {
+            let epoch = pattern.captures(line).and_then(|found| found.name("epoch")?.as_str().parse().ok());
+            let state = &mut self.observation;
+            state.epoch = state.epoch.max(epoch.or_else(|| (*name == "leader").then(next_epoch)).unwrap_or(0));
+            match *name {
+                "ready" => self.is_starting = false,
+                "up" => self.is_up = Some(true),
+                "leader" => state.role = Role::Leader,
+                "follower" => state.role = Role::Follower,
+                "candidate" => state.role = Role::Candidate,
+                _ => {}
+            }
+            matched.push(*name);
+        }
+        matched
+    }
+
+    /// Returns a description followed by the last lines.
+    pub(in crate::programs) fn after(&self, description: &str) -> String {
+        let heading = if self.tail.is_empty() { "its log is empty" } else { HEADING };
+        let headline = self.headline.as_ref().map_or_else(String::new, |line| format!("\n  {line}\n  …"));
+        self.tail.iter().fold(format!("{description}\n{heading}{headline}"), |text, line| format!("{text}\n  {line}"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn patterns_set_the_role_and_the_epoch() {
+        let patterns = [("leader", "leads"), ("follower", r"follows in (?<epoch>\d+)"), ("ready", r"^up\t")];
+        let patterns = patterns.map(|(name, pattern)| (name, Regex::new(pattern).unwrap()));
+        let mut log = Log::new(&patterns);
+        let mut add =
+            |line| (log.add(line, &patterns, &|| 3), log.observation.role, log.observation.epoch, log.is_starting);
+        assert_eq!(add("not up"), (vec![], Role::Follower, 0, true));
+        assert_eq!(add("\x1b[32mup\x1b[0m\tand leads"), (vec!["leader", "ready"], Role::Leader, 3, false));
+        assert_eq!(add("follows in 7"), (vec!["follower"], Role::Follower, 7, false));
+    }
+}

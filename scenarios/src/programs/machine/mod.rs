@@ -1,0 +1,35 @@
+//! The machines of one run.
+//!
+//! - A `guest` is a program from one boot to the next crash, on a `host` that outlives it. `config`
+//!   describes both, and `io` carries their effects to the simulator.
+//! - `log`, `properties`, `history` and `test_jobs` evaluate what programs write. `probes`, `peers`
+//!   and `overtime` decide whether they have recovered.
+//! - `faults` has the state of the faults on connections, names and child processes.
+//! - `requests` is the built-in client, which performs operations from templates.
+//! - `diagnosis` and `refusals` capture the evidence of a failure, and `inputs` the files that are
+//!   read from the host.
+//! - An `observer` watches a traced run, and a `branch` continues it with a user's command.
+//!   `payloads` and `redaction` complete and mask its trace.
+//! - `snapshots` decides which machines may be restored.
+
+pub(crate) mod branch;
+pub(super) mod config;
+pub(super) mod diagnosis;
+mod faults;
+pub(super) mod guest;
+pub(super) mod history;
+pub(super) mod host;
+pub(super) mod inputs;
+pub(super) mod io;
+pub(super) mod log;
+pub(crate) mod observer;
+pub(super) mod overtime;
+pub(super) mod payloads;
+mod peers;
+pub(super) mod probes;
+mod properties;
+pub(super) mod redaction;
+pub(super) mod refusals;
+mod requests;
+pub(super) mod snapshots;
+pub(super) mod test_jobs;

@@ -1,0 +1,92 @@
+//! Decides whether a run must continue for a machine's program: it may be a workload that has not
+//! reached its checks, or be in a restart loop.
+
+use std::collections::VecDeque;
+
+use shaketable_sim::id::NodeId;
+use shaketable_sim::protocol::internal::{RunEnd, Unfinished};
+use shaketable_sim::time::{Instant, Span};
+
+use super::config::Config;
+use crate::programs::keys::READY_AFTER_HEAL;
+
+/// The number of failures without a fault that make a restart loop.
+const LOOP_FAILURES: usize = 3;
+
+/// A program has recovered once it has run for this long, plus 1.5 times its previous uptime.
+const PROBATION: Span = Span::secs(10);
+
+/// How long a control run waits for its suspect to exit.
+pub(in crate::programs) const CONTROL_WAIT: Span = Span::secs(120);
+
+/// An unexpected exit, which the restart policy has answered with a restart.
+pub(super) struct Failure {
+    pub(in crate::programs) at: Instant,
+    pub(in crate::programs) uptime: Span,
+    /// The time until the restart.
+    pub(in crate::programs) delay: Span,
+    pub(in crate::programs) story: String,
+}
+
+pub(in crate::programs) struct Overtime {
+    config: Config,
+    node: NodeId,
+    /// The last [`LOOP_FAILURES`], oldest first.
+    failures: VecDeque<Failure>,
+}
+
+impl Overtime {
+    pub(in crate::programs) fn new(config: &Config, node: NodeId) -> Overtime {
+        Overtime { config: config.clone(), node, failures: VecDeque::new() }
+    }
+
+    pub(super) fn add_failure(&mut self, failure: Failure) {
+        if self.failures.len() == LOOP_FAILURES {
+            self.failures.pop_front();
+        }
+        self.failures.push_back(failure);
+    }
+
+    /// Returns why the run cannot pass, for a program that has not completed.
+    pub(in crate::programs) fn check(&self, end: RunEnd) -> Option<Unfinished> {
+        if let Some(suspect) = self.config.suspect {
+            return (suspect == self.node && end.overtime < CONTROL_WAIT).then_some(Unfinished::Waiting);
+        }
+        let is_early = self.config.program.discovery.observe.is_some_and(|needed| end.without_faults < needed);
+        self.restart_loop(end).or(is_early.then_some(Unfinished::Waiting)).or_else(|| self.job(end))
+    }
+
+    fn restart_loop(&self, end: RunEnd) -> Option<Unfinished> {
+        // A service cannot be expected to run while its dependency stays down.
+        let last = self.failures.back().filter(|_| self.config.checks_restart_loops && !end.has_permanent_fault)?;
+        let age = |failure: &Failure| end.now.since(failure.at);
+        let unprovoked = self.failures.iter().filter(|failure| age(failure) < end.without_faults).count();
+        let probation = PROBATION + last.delay + Span::nanos(last.uptime.as_nanos() / 2).times(3);
+        if unprovoked == 0 || age(last) >= probation {
+            return None;
+        } else if unprovoked < LOOP_FAILURES || age(last) >= end.past_bound {
+            return Some(Unfinished::Waiting);
+        }
+        let story = format!(
+            "{} is in a restart loop: it still fails after {} without faults\n{}",
+            self.config.name(self.node),
+            end.without_faults,
+            last.story
+        );
+        Some(Unfinished::Violated(READY_AFTER_HEAL.0, story))
+    }
+
+    fn job(&self, end: RunEnd) -> Option<Unfinished> {
+        let discovery = &self.config.program.discovery;
+        let limit = discovery.jobs_within.filter(|_| discovery.jobs.contains(&self.node))?;
+        if end.overtime < limit {
+            return Some(Unfinished::Waiting);
+        }
+        Some(Unfinished::Inconclusive(format!(
+            "the job {} is still running after {} without faults; if it is not stuck, raise `jobs-within` in \
+             [program.discovery], which is {limit}",
+            self.config.name(self.node),
+            end.without_faults
+        )))
+    }
+}

@@ -1,0 +1,99 @@
+//! Completes the packets in a trace, so that its readers can decode them.
+//!
+//! The JSON of a packet also gives its size to bandwidth limits, so it has only one character for
+//! each byte, and must not change. While a run is traced, this module keeps the exact payloads of
+//! the present event, and adds them to its line afterwards. It also adds the packets that a fault
+//! discards before the simulator sees them.
+
+use std::borrow::Cow;
+use std::cell::RefCell;
+
+use serde_json::{Value, json};
+use shaketable_guest::Packet;
+use shaketable_reports::traffic::{dotted, write_payload};
+use shaketable_sim::trace::json;
+
+use super::redaction::Redaction;
+
+/// The packets since the last line of the trace.
+#[derive(Default)]
+struct Capture {
+    /// The header and the payload of each packet with data, without repetitions.
+    written: Vec<(String, Vec<u8>)>,
+    /// The receiver and the port's name of each discarded packet.
+    discarded: Vec<(String, &'static str, Packet)>,
+}
+
+thread_local! {
+    /// `None` unless this thread's run is traced.
+    static CAPTURE: RefCell<Option<Capture>> = const { RefCell::new(None) };
+}
+
+/// Calls `run`, which traces a run and passes each line through [`complete`].
+pub(in crate::programs) fn capture<T>(run: impl FnOnce() -> T) -> T {
+    struct Restore(Option<Capture>);
+    impl Drop for Restore {
+        fn drop(&mut self) {
+            CAPTURE.set(self.0.take());
+        }
+    }
+    let _restore = Restore(CAPTURE.replace(Some(Capture::default())));
+    run()
+}
+
+fn with_capture(change: impl FnOnce(&mut Capture)) {
+    CAPTURE.with_borrow_mut(|capture| capture.as_mut().map(change));
+}
+
+/// Notes a packet that is written as JSON, for the trace or for its size.
+pub(super) fn note_written(header: &str, payload: &[u8]) {
+    with_capture(|Capture { written, .. }| {
+        if !written.iter().any(|known| known.0 == header && known.1 == payload) {
+            written.push((header.to_owned(), payload.to_vec()));
+        }
+    });
+}
+
+pub(super) fn note_discarded(to: impl FnOnce() -> String, kind: &'static str, packet: &Packet) {
+    with_capture(|capture| capture.discarded.push((to(), kind, packet.clone())));
+}
+
+/// Completes the packets of a line, and masks the scenario's secrets in them.
+pub(in crate::programs) fn complete<'a>(line: &'a str, redaction: Option<&Redaction>) -> Cow<'a, str> {
+    let Capture { mut written, discarded } =
+        CAPTURE.with_borrow_mut(|it| it.as_mut().map(std::mem::take)).unwrap_or_default();
+    if written.is_empty() && discarded.is_empty() {
+        return line.into();
+    }
+    let write = |body: &mut Value, mut payload: Vec<u8>| {
+        redaction.inspect(|redaction| redaction.mask_payload(&mut payload));
+        write_payload(body, &payload);
+    };
+    let mut restore = |message: &mut Value| {
+        let Some(body) = message.get_mut("body") else { return };
+        let is_same =
+            |(header, payload): &(String, Vec<u8>)| body["packet"] == **header && body["data"] == dotted(payload);
+        // Datagrams that differ only in their dots, such as two DNS queries, are in order.
+        if let Some(index) = written.iter().position(is_same) {
+            let found = written.remove(index);
+            write(body, found.1.clone());
+            written.push(found);
+        }
+    };
+    let mut event = json::parse(line);
+    restore(&mut event);
+    let mut effects = event.get_mut("effects").and_then(Value::as_array_mut).map(std::mem::take).unwrap_or_default();
+    effects.iter_mut().for_each(restore);
+    for (to, kind, packet) in discarded {
+        let mut send = json!({ "send": to, "msg": kind, "body": { "packet": packet.to_string() } });
+        if packet.is_acknowledgment() {
+            send["routine"] = true.into();
+        }
+        write(&mut send["body"], packet.payload().to_vec());
+        effects.extend([send, "…lost".into()]);
+    }
+    if !effects.is_empty() {
+        event["effects"] = effects.into();
+    }
+    event.to_string().into()
+}

@@ -1,0 +1,69 @@
+//! The HTTP request of a probe, and the meaning of its response.
+
+use crate::programs::machine::requests::http;
+use crate::programs::spec::probe_target::is_path;
+
+const HOST: &str = "localhost";
+
+#[derive(PartialEq, Eq, Debug)]
+pub(super) enum Response {
+    /// The headers have not ended.
+    Incomplete,
+    OtherProtocol,
+    /// The status code, and the path of a redirect to the same port.
+    Status(u16, Option<String>),
+}
+
+pub(super) fn request(port: u16, path: &str) -> String {
+    format!(
+        "GET {path} HTTP/1.1\r\nHost: {HOST}:{port}\r\nUser-Agent: shaketable\r\nAccept: */*\r\nConnection: close\r\n\r\n"
+    )
+}
+
+pub(super) fn parse(port: u16, bytes: &[u8]) -> Response {
+    // The head of the final response decides, so this reads no body.
+    let response = match http::Response::parse(bytes, "HEAD") {
+        Ok(Some(response)) => response,
+        Ok(None) => return Response::Incomplete,
+        Err(_) => return Response::OtherProtocol,
+    };
+    let status = response.status;
+    let location = response.header("location").filter(|_| status / 100 == 3);
+    let redirect = location.and_then(|url| local_path(port, url));
+    Response::Status(status, redirect)
+}
+
+/// Drops the query, which may hold a token that is valid only in this run.
+fn local_path(port: u16, url: &str) -> Option<String> {
+    let origins = [format!("http://{HOST}:{port}"), format!("http://{HOST}")];
+    let relative = origins.iter().find_map(|origin| url.strip_prefix(origin)).unwrap_or(url);
+    let path = relative.split(['?', '#']).next()?;
+    (is_path(path) && !path.starts_with("//")).then(|| path.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn responses_are_classified() {
+        let redirect = |path: &str| Response::Status(302, Some(path.to_owned()));
+        for (text, expected) in [
+            ("", Response::Incomplete),
+            ("HTT", Response::Incomplete),
+            ("HTTP/1.1 200 OK\r\nA: b\r\n", Response::Incomplete),
+            ("HTTP/1.0 503\n\n", Response::Status(503, None)),
+            ("HTTP/1.1 103 Early Hints\r\n\r\n", Response::Incomplete),
+            ("HTTP/1.1 103 Early Hints\r\n\r\nHTTP/1.1 500 Error\r\n\r\n", Response::Status(500, None)),
+            ("HTTP/1.1 302 Found\r\nLocation: /Login\r\n\r\n", redirect("/Login")),
+            ("HTTP/1.1 OK\r\n\r\n", Response::OtherProtocol),
+            ("-ERR unknown command\r\n", Response::OtherProtocol),
+            ("HTTP/1.1 302 Found\r\nlocation: /login?next=1\r\n\r\n", redirect("/login")),
+            ("HTTP/1.1 302 Found\r\nLocation: http://localhost:80/a\r\n\r\n", redirect("/a")),
+            ("HTTP/1.1 302 Found\r\nLocation: http://localhost:8080/a\r\n\r\n", Response::Status(302, None)),
+            ("HTTP/1.1 302 Found\r\nLocation: //other/a\r\n\r\n", Response::Status(302, None)),
+        ] {
+            assert_eq!(parse(80, text.as_bytes()), expected, "{text}");
+        }
+    }
+}

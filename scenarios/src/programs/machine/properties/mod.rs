@@ -1,0 +1,32 @@
+//! Evaluates properties in a run: the `records` of assertions, their `guidance`, and log patterns.
+
+mod guidance;
+mod records;
+
+use shaketable_sim::protocol::internal::{PropertyKind, PropertyState};
+
+use super::io::Action;
+use crate::programs::spec::properties::LogProperties;
+use crate::programs::spec::text::{printable, without_colours};
+
+pub(super) use records::{is_sdk_banner, read_record};
+
+impl LogProperties {
+    /// Reports the properties whose patterns match a log line of a machine.
+    pub(in crate::programs) fn check(&self, machine: &str, line: &str, actions: &mut Vec<Action>) {
+        if self.0.is_empty() {
+            return;
+        }
+        let line = without_colours(line);
+        for property in self.0.iter().filter(|property| property.pattern.is_match(&line)) {
+            actions.push(Action::Property(property.event(match property.kind {
+                PropertyKind::Never => PropertyState::Violated(format!(
+                    "{machine} logged: {}\nno line may match: {}",
+                    printable(&line),
+                    printable(property.pattern.as_str())
+                )),
+                _ => PropertyState::Satisfied,
+            })));
+        }
+    }
+}

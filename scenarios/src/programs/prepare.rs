@@ -1,0 +1,108 @@
+//! Makes a scenario of programs ready to run: loads it, discovers the behaviour of its services,
+//! checks the host, and builds its descriptor.
+
+use std::path::Path;
+use std::sync::{Arc, OnceLock};
+
+use shaketable_sim::id::NodeId;
+use shaketable_sim::param::{Args, ParamError, Raw};
+use shaketable_sim::plan::Plan;
+use shaketable_sim::protocol::ProtocolType;
+use shaketable_sim::rng::Seed;
+use shaketable_sim::time::Span;
+
+use super::keys::{MAELSTROM, PROGRAM};
+use super::load::{configures_clients, load, text};
+use super::machine::config::Config;
+use super::runtime::Supervised;
+use super::spec::discovery::{Discovery, Scope};
+use super::spec::maelstrom::Options;
+use super::spec::program::Program;
+use super::startup;
+use super::workload::{descriptor, maelstrom, model_workloads, revisions, test_commands};
+
+/// A scenario's own protocol.
+pub(crate) struct Prepared {
+    pub(crate) protocol: &'static ProtocolType,
+    /// The values of `[program]`, for saved cases.
+    pub(crate) args: Args,
+    /// The workload's name in the descriptor.
+    pub(crate) workload: String,
+    pub(crate) runtime: &'static Supervised,
+}
+
+/// What a command needs of a scenario.
+#[derive(Clone, Copy)]
+pub(crate) struct Needs {
+    pub(crate) client: bool,
+    /// Without a discovery, no program is executed, and the scenario can only be described.
+    pub(crate) discovery: bool,
+}
+
+/// Prepares the programs of the scenario `root`, which is in `file` and has the text `source`.
+///
+/// # Errors
+/// All mistakes in `[program]` and in the client's command, or why the host cannot run programs.
+pub(crate) fn prepare(root: &Raw, file: &Path, source: &str, needs: Needs) -> Result<Prepared, Vec<ParamError>> {
+    let mut draft = load(root, file, source, needs.client)?;
+    if needs.discovery {
+        draft = draft.discover(&discover);
+    }
+    let (program, args) = draft.finish()?;
+    let program = Arc::new(program);
+    let name = root.get("protocol").unwrap_or(root);
+    check_host(&program, &args).map_err(|why| vec![name.error(why)])?;
+
+    let written = root.get("clients").and_then(|clients| clients.get("workload"));
+    let has_clients = program.maelstrom.is_some() || configures_clients(root, &program);
+    let usual = program.operations.as_ref().map_or("kv", |templates| templates.workload.name);
+    let workload = if has_clients { text(written).unwrap_or(usual) } else { test_commands::workload(&program) };
+    let workload = if program.maelstrom.is_some() { maelstrom::canonical_workload(workload) } else { workload };
+    if let Some(table) = root.get(PROGRAM).and_then(|table| table.get(MAELSTROM)) {
+        let unused = Options::unused(&args, table, workload, maelstrom::has_keys(workload));
+        if !unused.is_empty() {
+            return Err(unused);
+        }
+    }
+    let unsupported =
+        |help| vec![written.unwrap_or(name).error(format!("this interface has no workload `{workload}`")).help(help)];
+    let protocol = protocol(&program, workload, has_clients).map_err(unsupported)?;
+    Ok(Prepared {
+        runtime: Box::leak(Box::new(Supervised::new(program))),
+        protocol: Box::leak(Box::new(protocol)),
+        args,
+        workload: workload.to_owned(),
+    })
+}
+
+fn discover(program: &Arc<Program>, args: &Args, plan: &Plan, scope: Scope) -> Discovery {
+    // The first real run reports why a machine cannot be simulated.
+    startup::discover(&Config::new(program, args, plan), scope).unwrap_or_default()
+}
+
+/// Returns the descriptor for a workload, or a list of the workloads that the interface has.
+fn protocol(program: &Arc<Program>, workload: &str, has_clients: bool) -> Result<ProtocolType, String> {
+    if let Some(options) = program.maelstrom {
+        maelstrom::protocol(program, options, workload)
+    } else if !has_clients {
+        Ok(test_commands::protocol(program))
+    } else if workload == revisions::NAME {
+        Ok(revisions::protocol(program))
+    } else if let Some(protocol) = model_workloads::protocol(program, workload) {
+        Ok(protocol)
+    } else {
+        descriptor::network(program, workload)
+    }
+}
+
+/// Returns why this host cannot create machines. It tries once in each process.
+fn check_host(program: &Arc<Program>, args: &Args) -> Result<(), String> {
+    static RESULT: OnceLock<Result<(), String>> = OnceLock::new();
+    let create = || {
+        let hardware = Config::new(program, args, &Plan::without_faults(1, Span::ZERO)).hardware(NodeId::at(0));
+        let (mounts, writable, container) = Default::default();
+        let hardware = shaketable_guest::Config { mounts, writable, container, ..hardware };
+        shaketable_guest::create(hardware, Seed(0).stream("probe")).map(drop).map_err(|error| error.to_string())
+    };
+    RESULT.get_or_init(create).clone()
+}

@@ -1,0 +1,64 @@
+//! The behaviour of services that their files do not show.
+//!
+//! One run without faults shows it (`startup::discovery`), and the result is written into
+//! `[program.discovery]`. A saved case therefore does not depend on that run.
+
+use std::collections::BTreeSet;
+
+use shaketable_sim::id::NodeId;
+use shaketable_sim::time::Span;
+
+use super::probe_target::Target;
+
+/// A client polls a server if its responses are at most this far apart.
+pub(in crate::programs) const POLLING_INTERVAL: Span = Span::secs(10);
+
+#[derive(Default)]
+pub(in crate::programs) struct Discovery {
+    /// The node that writes the record `antithesis_setup`.
+    pub(in crate::programs) setup: Option<NodeId>,
+    /// The nodes that hold the workload. Their groups get only network faults.
+    pub(in crate::programs) workload: BTreeSet<NodeId>,
+    /// Whether most runs stop a node only between its commands, so that `finally_` can run.
+    pub(in crate::programs) protects_commands: bool,
+    /// The test commands that entry points install, as `TEMPLATE/FILE`.
+    pub(in crate::programs) commands: Vec<(NodeId, String)>,
+    /// The services that are meant to exit with code 0.
+    pub(in crate::programs) jobs: BTreeSet<NodeId>,
+    /// The jobs that the start-up waits for.
+    pub(in crate::programs) setup_jobs: BTreeSet<NodeId>,
+    /// The least duration of the start-up.
+    pub(in crate::programs) ready_after: Option<Span>,
+    pub(in crate::programs) probes: Vec<(NodeId, Target)>,
+    /// The clients that poll, each with its server.
+    pub(in crate::programs) polls: Vec<(NodeId, NodeId)>,
+    /// The services that keep running, although their policy would restart them after any exit.
+    pub(in crate::programs) steady: BTreeSet<NodeId>,
+    /// The services whose health check fails without faults.
+    pub(in crate::programs) unhealthy: BTreeSet<NodeId>,
+    /// How long a run waits for the other jobs, if it does.
+    pub(in crate::programs) jobs_within: Option<Span>,
+    /// The time without faults that a run needs to reach the last check or failure.
+    pub(in crate::programs) observe: Option<Span>,
+    /// The services that may exit with code 0 because of a fault. Only the scenario names them.
+    pub(in crate::programs) may_exit: BTreeSet<NodeId>,
+}
+
+impl Discovery {
+    pub(in crate::programs) fn probes_of(&self, node: NodeId) -> Vec<Target> {
+        self.probes.iter().filter(|(owner, _)| *owner == node).map(|(_, target)| target.clone()).collect()
+    }
+}
+
+/// What a scenario leaves for the discovery to decide.
+#[derive(Clone, Copy)]
+pub(in crate::programs) struct Scope {
+    /// The duration, unless runs may wait for their workload.
+    pub(in crate::programs) limit: Option<Span>,
+    /// Whether clients or local tests are the workload. They do not run here.
+    pub(in crate::programs) is_driven: bool,
+    /// Whether jobs may move into the start-up. A stated fault may be meant for them.
+    pub(in crate::programs) awaits_jobs: bool,
+    /// Whether runs have the same probes as this one, and enough time for any polling client.
+    pub(in crate::programs) checks_polls: bool,
+}

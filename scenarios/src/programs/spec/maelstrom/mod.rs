@@ -1,0 +1,90 @@
+//! The values of `[program.maelstrom]`.
+
+pub(in crate::programs) mod cluster;
+pub(in crate::programs) mod topology;
+
+use shaketable_sim::id::NodeId;
+use shaketable_sim::param::{Args, ParamError, Raw, Value};
+use shaketable_sim::plan::Plan;
+use shaketable_sim::time::Ppm;
+
+use crate::programs::keys::{MAELSTROM, MAELSTROM_KEYS};
+use cluster::Cluster;
+use topology::Topology;
+
+/// The revision of saved cases that state none.
+const FIRST_REVISION: u64 = 1;
+
+/// Maelstrom's default of `--max-writes-per-key`.
+const WRITES_PER_KEY: u64 = 16;
+
+#[derive(Clone, Copy)]
+pub(in crate::programs) struct Options {
+    /// Whether the programs call the last node `n0`.
+    pub(in crate::programs) has_n0: bool,
+    pub(in crate::programs) topology: Topology,
+    /// Whether each client always uses the same node.
+    pub(in crate::programs) pins_clients: bool,
+    /// The number of writes after which a key is replaced, if values are small.
+    pub(in crate::programs) writes_per_key: Option<u64>,
+    pub(in crate::programs) checks_liveness: bool,
+    pub(in crate::programs) availability: Option<Ppm>,
+    /// Whether to replay a case of revision 1: only some messages have an `id`, a message to the
+    /// sender arrives at once, and logs are called `k1`, `k2`, ….
+    pub(in crate::programs) is_legacy: bool,
+}
+
+impl Options {
+    /// Reads the options from the values of `[program]`. Returns `None` for another interface.
+    pub(in crate::programs) fn of(program: &Args) -> Option<Options> {
+        let Some(Value::Table(args)) = program.get(MAELSTROM) else { return None };
+        let writes_per_key = args.get("writes-per-key").map_or(WRITES_PER_KEY, |_| args.count("writes-per-key"));
+        Some(Options {
+            has_n0: args.choice("first-node") == "n0",
+            topology: args.get("topology").map_or(Topology::Grid, |_| Topology::named(args.choice("topology"))),
+            pins_clients: args.choice("clients") == "pinned",
+            writes_per_key: (args.choice("values") == "small").then_some(writes_per_key),
+            checks_liveness: args.flag("liveness"),
+            availability: args.get("availability").map(|_| args.odds("availability")),
+            is_legacy: args.count("revision") == FIRST_REVISION,
+        })
+    }
+
+    pub(in crate::programs) fn cluster(self, nodes: usize, clients: usize) -> Cluster {
+        Cluster { nodes, clients, has_n0: self.has_n0 }
+    }
+
+    /// Returns the node of each client, if clients never switch.
+    pub(in crate::programs) fn pinned(self, plan: &Plan) -> Option<Vec<NodeId>> {
+        let nodes = self.cluster(plan.nodes, plan.clients.count).members();
+        self.pins_clients.then(|| nodes.into_iter().cycle().take(plan.clients.count).collect())
+    }
+
+    /// Adds the table to the values of `[program]` if the scenario `root` leaves it out, so that
+    /// saved cases state it.
+    pub(in crate::programs) fn complete(program: &mut Args, root: &Raw) {
+        if program.choice("interface") == MAELSTROM && program.get(MAELSTROM).is_none() {
+            let mut defaults = Args::defaults(MAELSTROM_KEYS);
+            if root.get("recorded").is_some() {
+                defaults.set("revision", Value::Count(FIRST_REVISION));
+            }
+            program.set(MAELSTROM, Value::Table(defaults));
+        }
+    }
+
+    /// Returns an error for each key of `table` that would have no effect.
+    pub(in crate::programs) fn unused(program: &Args, table: &Raw, workload: &str, has_keys: bool) -> Vec<ParamError> {
+        if program.choice("interface") != MAELSTROM {
+            let error = table.error("`[program.maelstrom]` applies only to Maelstrom nodes");
+            return vec![error.help("write `interface = \"maelstrom\"` in `[program]`")];
+        }
+        let is_small = Options::of(program).is_some_and(|options| options.writes_per_key.is_some());
+        let requirements = [
+            ("topology", workload == "broadcast", "the workload `broadcast`"),
+            ("writes-per-key", has_keys, "a workload with keys"),
+            ("writes-per-key", is_small, "`values = \"small\"`"),
+        ];
+        let unmet = requirements.into_iter().filter(|(_, is_met, _)| !is_met);
+        unmet.filter_map(|(key, _, needs)| Some(table.get(key)?.error(format!("`{key}` needs {needs}")))).collect()
+    }
+}

@@ -1,0 +1,230 @@
+//! Finds executables, and decides which host directories guests must see.
+
+use std::collections::BTreeMap;
+use std::path::{Component, Path, PathBuf};
+use std::{env, fs};
+
+use shaketable_guest::container::PathFilter;
+use shaketable_guest::{PRIVATE, SCENARIO};
+
+use super::template::is_name;
+use crate::input::selection::Selection;
+
+/// A directory with more entries is shown as a whole.
+const MAX_ENTRIES: usize = 500;
+
+/// The directories that are on the `PATH` of every machine.
+const SYSTEM_DIRECTORIES: [&str; 6] = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
+
+/// The host's directories as guests see them.
+#[derive(Debug)]
+pub(in crate::programs) struct Paths {
+    /// The programs' working directory on the host.
+    pub(in crate::programs) base: PathBuf,
+    /// All commands, variables and files of the scenario.
+    mentioned: String,
+    /// Directories of executables that a private directory would hide.
+    exposed: Vec<PathBuf>,
+    /// The user's `PATH`.
+    pub(in crate::programs) search: String,
+    /// The executables on it that are outside the system's directories.
+    pub(in crate::programs) commands: Vec<PathBuf>,
+    /// The executables that the scenario's own commands have found on it, by name.
+    pub(in crate::programs) searched: BTreeMap<String, PathBuf>,
+}
+
+/// Returns the directory or file to mount, if a private directory of machines hides this path.
+fn hidden_root(path: &Path) -> Option<PathBuf> {
+    let is_hidden =
+        matches!(path.components().nth(1), Some(Component::Normal(top)) if PRIVATE.iter().any(|own| top == *own));
+    let depth = if path.starts_with("/var/tmp") { Some(4) } else { is_hidden.then_some(3) };
+    depth.map(|depth| path.components().take(depth).collect())
+}
+
+/// Returns whether a TOML file is a scenario or a saved case.
+fn is_scenario(path: &Path) -> bool {
+    let text = String::from_utf8_lossy(&fs::read(path).unwrap_or_default()).replace(['\0', '\u{feff}', '\u{fffd}'], "");
+    let mut top_level = text.split(['\n', '\r']).map(str::trim).take_while(|line| !line.starts_with('['));
+    top_level
+        .any(|line| line.split_once('=').is_some_and(|(key, _)| key.trim().trim_matches(['"', '\'']) == "protocol"))
+}
+
+fn canonical(directory: &Path) -> PathBuf {
+    let directory = if directory.as_os_str().is_empty() { Path::new(".") } else { directory };
+    fs::canonicalize(directory).unwrap_or_else(|_| directory.to_owned())
+}
+
+pub(in crate::programs) fn is_executable(path: &Path) -> bool {
+    #[cfg(unix)]
+    let allowed = |file: &fs::Metadata| std::os::unix::fs::PermissionsExt::mode(&file.permissions()) & 0o111 != 0;
+    #[cfg(not(unix))]
+    let allowed = |_: &fs::Metadata| true;
+    fs::metadata(path).is_ok_and(|file| file.is_file() && allowed(&file))
+}
+
+impl Paths {
+    /// `origin` is the scenario that a saved case came from. It is looked for from each ancestor of
+    /// the case, and then from the working directory. `directory` is the value of that key.
+    pub(in crate::programs) fn base(file: &Path, origin: Option<&str>, directory: Option<&str>) -> PathBuf {
+        let own = canonical(file.parent().unwrap_or(Path::new("")));
+        let candidates: Vec<PathBuf> = match origin {
+            Some(origin) => own
+                .ancestors()
+                .chain([Path::new(".")])
+                .map(|root| root.join(Selection::of(origin.as_ref()).file))
+                .collect(),
+            None => Vec::new(),
+        };
+        let found = candidates.iter().find(|file| file.is_file()).and_then(|file| file.parent());
+        canonical(&found.map_or(own, canonical).join(directory.unwrap_or(".")))
+    }
+
+    pub(in crate::programs) fn new(base: PathBuf) -> Paths {
+        let (mentioned, exposed, commands) = Default::default();
+        let search = env::var_os("PATH").unwrap_or_default().to_string_lossy().into_owned();
+        let mut paths = Paths { base, mentioned, exposed, search, commands, searched: BTreeMap::new() };
+        paths.find_commands();
+        paths
+    }
+
+    /// Guests reach these commands through one directory of links. Their own `PATH` thus stays
+    /// constant, and a run depends only on the commands that it uses.
+    fn find_commands(&mut self) {
+        let mut commands = BTreeMap::new();
+        for directory in
+            env::split_paths(&self.search).filter(|directory| directory.is_absolute() && directory.is_dir())
+        {
+            let directory = canonical(&directory);
+            let root = hidden_root(&directory);
+            let is_private =
+                root.as_ref().is_some_and(|root| root.components().count() < 3 || root.starts_with("/dev"));
+            if is_private || SYSTEM_DIRECTORIES.iter().any(|system| directory == Path::new(system)) {
+                continue;
+            }
+            self.exposed.extend(root.filter(|root| !self.exposed.contains(root)));
+            for entry in
+                fs::read_dir(directory).into_iter().flatten().flatten().filter(|entry| is_executable(&entry.path()))
+            {
+                commands.entry(entry.file_name()).or_insert_with(|| entry.path());
+            }
+        }
+        self.commands = commands.into_values().collect();
+    }
+
+    /// Makes the files visible that a text refers to.
+    pub(in crate::programs) fn mention(&mut self, text: &str) {
+        self.mentioned += text;
+        self.mentioned.push('\n');
+    }
+
+    /// Returns the path by which guests start a program.
+    ///
+    /// # Errors
+    /// If there is no such executable: the message, and help.
+    pub(in crate::programs) fn executable(&mut self, name: &str) -> Result<String, (String, String)> {
+        if let Some((variable, _)) = name.split_once('=').filter(|(variable, _)| is_name(variable)) {
+            let help = format!("a command is not run by a shell; set the variable with `env.{variable} = \"…\"`");
+            return Err((format!("`{variable}=…` is no program"), help));
+        }
+        let found = if name.contains('/') {
+            let path = self.base.join(name);
+            if !path.exists() {
+                return Err((
+                    format!("`{name}` does not exist"),
+                    format!("relative paths start from {}", self.base.display()),
+                ));
+            } else if !is_executable(&path) {
+                return Err((
+                    format!("`{name}` is not executable"),
+                    format!("run `chmod +x {}`, or name its interpreter", path.display()),
+                ));
+            } else if Path::new(name).is_relative() {
+                return Ok(name.to_owned());
+            }
+            path
+        } else {
+            let search = env::var_os("PATH").unwrap_or_default();
+            env::split_paths(&search)
+                .map(|directory| directory.join(name))
+                .find(|path| is_executable(path))
+                .ok_or_else(|| {
+                    let help = if self.base.join(name).exists() {
+                        format!("write `./{name}`")
+                    } else {
+                        "install it, or write its path".to_owned()
+                    };
+                    (format!("`{name}` is not on PATH"), help)
+                })?
+        };
+        // The last component may be a link whose name selects what the program does.
+        let path = canonical(found.parent().unwrap_or(&found)).join(found.file_name().unwrap_or_default());
+        for path in [&path, &canonical(&path)] {
+            let Some(top) = hidden_root(path) else { continue };
+            if !top.is_dir() {
+                return Err((
+                    format!("guests cannot see {}", path.display()),
+                    "move it into a subdirectory".to_owned(),
+                ));
+            } else if !self.exposed.contains(&top) {
+                self.exposed.push(top);
+            }
+        }
+        if !name.contains('/') {
+            self.searched.insert(name.to_owned(), path.clone());
+        }
+        Ok(path.to_string_lossy().into_owned())
+    }
+
+    /// Returns the highest ancestor that the scenario reaches with `../`.
+    pub(in crate::programs) fn top(&self) -> &Path {
+        let below_root = self.base.ancestors().filter(|ancestor| ancestor.parent().is_some()).zip(0..);
+        let reached = below_root.take_while(|(_, depth)| self.mentioned.contains(&"../".repeat(*depth)));
+        reached.last().map_or(&self.base, |(ancestor, _)| ancestor)
+    }
+
+    /// Returns the host's files and directories, each with its place in a machine.
+    ///
+    /// Interpreters list the directory of a script, and that changes their heap. So the entries are
+    /// shown one by one, in order, and without those that using Shaketable adds.
+    pub(in crate::programs) fn mounts(&self, own: PathFilter) -> Vec<(PathBuf, PathBuf)> {
+        let mut mounts: Vec<_> = self.exposed.iter().map(|directory| (directory.clone(), directory.clone())).collect();
+        let top = self.top();
+        let place = |path: &Path| Path::new(SCENARIO).join(path.strip_prefix(top).unwrap_or(path));
+        let levels = self.base.ancestors().take_while(|level| level.starts_with(top));
+        let mut entries: Vec<PathBuf> =
+            levels.flat_map(fs::read_dir).flatten().flatten().map(|entry| entry.path()).collect();
+        entries.retain(|entry| !self.base.starts_with(entry) && self.is_shown(entry, own));
+        entries.sort();
+        if entries.len() > MAX_ENTRIES {
+            mounts.push((top.to_owned(), SCENARIO.into()));
+        } else {
+            mounts.extend(entries.iter().filter_map(|entry| Some((fs::canonicalize(entry).ok()?, place(entry)))));
+        }
+        mounts
+    }
+
+    fn is_shown(&self, entry: &Path, own: PathFilter) -> bool {
+        let name = entry.file_name().unwrap_or_default().to_string_lossy();
+        let is_output = ["shaketable-out", "scenarios", "__pycache__"].contains(&&*name)
+            || [".html", ".ndjson"].iter().any(|ending| name.ends_with(ending))
+            || (name.ends_with(".toml") && (!entry.is_file() || is_scenario(entry)))
+            || own.matches(entry);
+        !is_output || self.mentioned.contains(&*name)
+    }
+
+    /// Returns the files that change while the programs do not. A bare name applies at any depth.
+    pub(in crate::programs) fn own_files(&self) -> Vec<PathBuf> {
+        let entries = fs::read_dir(&self.base).into_iter().flatten().flatten().map(|entry| entry.path());
+        let scenarios =
+            entries.filter(|entry| entry.extension() == Some("toml".as_ref()) && entry.is_file() && is_scenario(entry));
+        let repositories = self.base.ancestors().map(|directory| directory.join(".git"));
+        scenarios.chain(repositories).chain(["shaketable-out", "__pycache__"].map(PathBuf::from)).collect()
+    }
+
+    pub(in crate::programs) fn working_directory(&self) -> String {
+        Path::new(SCENARIO)
+            .join(self.base.strip_prefix(self.top()).unwrap_or(Path::new("")))
+            .to_string_lossy()
+            .into_owned()
+    }
+}

@@ -1,0 +1,113 @@
+//! The names, start order and restart policy of a group.
+
+use std::net::{IpAddr, Ipv4Addr};
+
+use shaketable_guest::container::ProcessOptions;
+use shaketable_sim::protocol::groups::GroupRules;
+use shaketable_sim::time::Span;
+
+use super::template::CommandLine;
+
+#[derive(Clone, Default)]
+pub(in crate::programs) struct Service {
+    pub(in crate::programs) rules: GroupRules,
+    pub(in crate::programs) hostnames: Vec<String>,
+    pub(in crate::programs) address: Option<Ipv4Addr>,
+    pub(in crate::programs) network: Networking,
+    /// The groups that start first, by index.
+    pub(in crate::programs) depends_on: Vec<(usize, Condition)>,
+    pub(in crate::programs) health_check: Option<HealthCheck>,
+    /// Whether its health check was dropped, because the image lacks the executable.
+    pub(in crate::programs) lacks_health_command: bool,
+    /// Whether another group waits until it is healthy.
+    pub(in crate::programs) gates_others: bool,
+    pub(in crate::programs) published: Vec<u16>,
+    pub(in crate::programs) restart: Restart,
+    pub(in crate::programs) restarts_after_outage: bool,
+    /// `None` is unlimited.
+    pub(in crate::programs) max_restarts: Option<u64>,
+    /// Replaces the backoff.
+    pub(in crate::programs) restart_delay: Option<Span>,
+    /// The uptime after which earlier restarts no longer count.
+    pub(in crate::programs) restart_window: Option<Span>,
+    pub(in crate::programs) post_start: Vec<CommandLine>,
+}
+
+/// How a program starts and stops.
+#[derive(Clone, Default, Debug)]
+pub(in crate::programs) struct Process {
+    pub(in crate::programs) options: ProcessOptions,
+    /// Replaces the image's.
+    pub(in crate::programs) stop_signal: Option<i32>,
+    /// Without one, the program has until the end of the fault.
+    pub(in crate::programs) stop_grace_period: Option<Span>,
+}
+
+/// The networks of a group, and its settings for name resolution.
+#[derive(Clone, Default)]
+pub(in crate::programs) struct Networking {
+    pub(in crate::programs) mode: NetworkMode,
+    /// Each network with the group's aliases on it. A group without any reaches all others.
+    pub(in crate::programs) networks: Vec<(String, Vec<String>)>,
+    /// `{index}` stands for the node's number in the group.
+    pub(in crate::programs) container_name: Option<String>,
+    /// The aliases by which only this group knows other groups.
+    pub(in crate::programs) links: Vec<(String, usize)>,
+    /// `None` stands for the address of the host.
+    pub(in crate::programs) extra_hosts: Vec<(String, Option<IpAddr>)>,
+    pub(in crate::programs) name_servers: Vec<IpAddr>,
+    /// Further lines of `/etc/resolv.conf`.
+    pub(in crate::programs) resolver: String,
+    pub(in crate::programs) domain: Option<String>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+pub(in crate::programs) enum NetworkMode {
+    #[default]
+    Own,
+    None,
+    /// One namespace for all groups with this mode.
+    Host,
+    /// The namespace of the first node of this group.
+    Of(usize),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::programs) enum Condition {
+    Started,
+    Healthy,
+    Completed,
+}
+
+#[derive(Clone)]
+pub(in crate::programs) struct HealthCheck {
+    pub(in crate::programs) command: CommandLine,
+    pub(in crate::programs) interval: Span,
+    pub(in crate::programs) timeout: Span,
+    pub(in crate::programs) retries: u64,
+    pub(in crate::programs) start_period: Span,
+    pub(in crate::programs) start_interval: Span,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+pub(in crate::programs) enum Restart {
+    #[default]
+    No,
+    OnFailure,
+    Always,
+}
+
+impl Service {
+    /// Returns whether the group needs a start-up before time 0.
+    pub(in crate::programs) fn needs_startup(&self) -> bool {
+        self.rules.is_service
+            || self.health_check.is_some()
+            || !self.depends_on.is_empty()
+            || !self.post_start.is_empty()
+    }
+
+    /// Returns whether a node can be unready without a `ready` pattern.
+    pub(in crate::programs) fn has_readiness(&self) -> bool {
+        self.health_check.is_some() || self.restart != Restart::No || self.restarts_after_outage
+    }
+}

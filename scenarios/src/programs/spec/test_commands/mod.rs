@@ -1,0 +1,217 @@
+//! Test commands: a scenario's own tests as its workload.
+//!
+//! Each start of a command is an `operation`.
+//!
+//! The simulator's clients are slots for one command each. The first client's machine is the test
+//! machine.
+
+pub(in crate::programs) mod operation;
+
+use shaketable_sim::id::NodeId;
+use shaketable_sim::param::{Args, Value};
+use shaketable_sim::protocol::internal::{PropertyEvent, PropertyKind, PropertyState};
+use shaketable_sim::rng::{Seed, Stream};
+use shaketable_sim::time::Span;
+
+use super::program::{Program, intern};
+use super::template::CommandLine;
+use super::text::printable;
+
+pub(in crate::programs) use operation::Start;
+
+/// The directory of the templates in a container.
+pub(in crate::programs) const IMAGE_TEMPLATES: &str = "/opt/antithesis/test/v1";
+
+/// The default time limit for a command that may need long.
+pub(in crate::programs) const LONG_WITHIN: Span = Span::secs(600);
+
+/// The default time limit for other commands.
+pub(in crate::programs) const DEFAULT_WITHIN: Span = Span::secs(120);
+
+/// The seeds of commands are below this, so that scripts are readable.
+const SEEDS: u64 = 1_000_000_000;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::programs) enum Kind {
+    During,
+    After,
+    First,
+    Parallel,
+    Serial,
+    Singleton,
+    Anytime,
+    Eventually,
+    Finally,
+}
+
+impl Kind {
+    pub(in crate::programs) const PREFIXES: [(&str, Kind); 7] = [
+        ("first_", Kind::First),
+        ("parallel_driver_", Kind::Parallel),
+        ("serial_driver_", Kind::Serial),
+        ("singleton_driver_", Kind::Singleton),
+        ("anytime_", Kind::Anytime),
+        ("eventually_", Kind::Eventually),
+        ("finally_", Kind::Finally),
+    ];
+
+    pub(in crate::programs) fn of_file(name: &str) -> Option<Kind> {
+        Kind::PREFIXES.into_iter().find(|(prefix, _)| name.starts_with(prefix)).map(|(_, kind)| kind)
+    }
+
+    pub(in crate::programs) fn is_driver(self) -> bool {
+        matches!(self, Kind::Parallel | Kind::Serial | Kind::Singleton)
+    }
+
+    /// Returns whether a template runs such commands during the faults.
+    pub(in crate::programs) fn is_workload(self) -> bool {
+        self.is_driver() || self == Kind::Anytime
+    }
+
+    pub(in crate::programs) fn is_final(self) -> bool {
+        matches!(self, Kind::Eventually | Kind::Finally)
+    }
+}
+
+pub(in crate::programs) struct TestCommand {
+    /// `during`, `after`, or `TEMPLATE/FILE`.
+    pub(in crate::programs) id: String,
+    pub(in crate::programs) kind: Kind,
+    /// Whether its property includes the template, because another has a file of the same name.
+    pub(in crate::programs) is_qualified: bool,
+    /// The machines that have the command. There is at least one.
+    pub(in crate::programs) places: Vec<(NodeId, CommandLine)>,
+}
+
+impl TestCommand {
+    pub(in crate::programs) fn template(&self) -> Option<&str> {
+        self.id.split_once('/').map(|(template, _)| template)
+    }
+
+    pub(in crate::programs) fn property_id(&self) -> &str {
+        if self.is_qualified { &self.id } else { self.name() }
+    }
+
+    pub(in crate::programs) fn name(&self) -> &str {
+        self.id.split_once('/').map_or(&self.id, |(_, file)| file)
+    }
+
+    pub(in crate::programs) fn launch(&self, seed: u64) -> Launch<'_> {
+        let (machine, line) = &self.places[(seed % self.places.len() as u64) as usize];
+        Launch { machine: *machine, command: self, line, seed }
+    }
+
+    pub(in crate::programs) fn sample(&self, rng: &mut Stream) -> Launch<'_> {
+        self.launch(rng.below(SEEDS))
+    }
+
+    pub(in crate::programs) fn property(&self, state: PropertyState) -> PropertyEvent {
+        // A few seeds cannot be expected to run every command of every template.
+        let kind = if self.template().is_some() { PropertyKind::OptionalCommand } else { PropertyKind::Command };
+        let location = printable(&self.places[0].1.template);
+        PropertyEvent::new("command", self.property_id(), kind, &location, state)
+    }
+}
+
+/// A start of a command, resolved to its machine.
+#[derive(Clone, Copy)]
+pub(in crate::programs) struct Launch<'a> {
+    pub(in crate::programs) machine: NodeId,
+    pub(in crate::programs) command: &'a TestCommand,
+    pub(in crate::programs) line: &'a CommandLine,
+    pub(in crate::programs) seed: u64,
+}
+
+/// The validated content of `[program.test]`, with the templates of the images.
+#[derive(Default)]
+pub(in crate::programs) struct Tests {
+    pub(in crate::programs) commands: Vec<TestCommand>,
+    /// The number of slots for templates. One more is for all other commands.
+    pub(in crate::programs) concurrency: usize,
+    /// The time limit after the heal, if the scenario has chosen one.
+    pub(in crate::programs) within: Option<Span>,
+    /// Whether each command has a default limit of its own, and a run can pass without a driver
+    /// that exceeds it.
+    pub(in crate::programs) is_patient: bool,
+    pub(in crate::programs) env: Vec<(&'static str, String)>,
+    pub(in crate::programs) from_images: bool,
+}
+
+impl Tests {
+    pub(in crate::programs) fn has_image_templates(&self) -> bool {
+        self.from_images
+    }
+
+    /// Returns whether a template has drivers or `anytime_` commands.
+    pub(in crate::programs) fn has_workload(&self) -> bool {
+        self.commands.iter().any(|command| command.kind.is_workload())
+    }
+
+    /// Returns whether this is the property of a driver or an `anytime_` command.
+    pub(in crate::programs) fn is_workload(&self, property: &str) -> bool {
+        self.commands.iter().any(|command| command.kind.is_workload() && command.property_id() == property)
+    }
+
+    /// Returns whether a template has no final check left once one of its commands is killed.
+    pub(in crate::programs) fn relies_on_finally(&self, template: Option<&str>) -> bool {
+        let checks = self.select(template, Kind::is_final);
+        !checks.is_empty() && checks.iter().all(|check| check.kind == Kind::Finally)
+    }
+
+    /// Returns whether a template has a check that a killed command prevents.
+    pub(in crate::programs) fn has_finally(&self, template: Option<&str>) -> bool {
+        !self.select(template, |kind| kind == Kind::Finally).is_empty()
+    }
+
+    /// Returns the sorted names of the templates.
+    pub(in crate::programs) fn templates(&self) -> Vec<&str> {
+        let mut names: Vec<&str> = self.commands.iter().filter_map(TestCommand::template).collect();
+        names.sort_unstable();
+        names.dedup();
+        names
+    }
+
+    pub(in crate::programs) fn command(&self, id: &str) -> Option<&TestCommand> {
+        self.commands.iter().find(|command| command.id == id)
+    }
+
+    pub(in crate::programs) fn launch(&self, start: &Start) -> Option<Launch<'_>> {
+        Some(self.command(&start.command)?.launch(start.seed))
+    }
+
+    pub(in crate::programs) fn select_template(
+        &self,
+        stated: Option<&'static str>,
+        seed: Seed,
+    ) -> Option<&'static str> {
+        stated.or_else(|| seed.stream("template").pick(&self.templates()).map(|name| intern(name)))
+    }
+
+    /// Returns the commands of some kinds that a run of this template can start.
+    pub(in crate::programs) fn select(
+        &self,
+        template: Option<&str>,
+        wanted: impl Fn(Kind) -> bool,
+    ) -> Vec<&TestCommand> {
+        let applies = |command: &&TestCommand| command.template().is_none() || command.template() == template;
+        self.commands.iter().filter(applies).filter(|command| wanted(command.kind)).collect()
+    }
+}
+
+/// Returns `test.template` in the values of `[program]`.
+pub(in crate::programs) fn stated_template(args: &Args) -> Option<&'static str> {
+    let Value::Table(test) = args.get("test")? else { return None };
+    test.get("template").map(|_| intern(test.text("template")))
+}
+
+/// Returns the `first_` command of a run, which is part of its start-up.
+pub(in crate::programs) fn first<'a>(
+    program: &'a Program,
+    template: Option<&'static str>,
+    seed: Seed,
+) -> Option<Launch<'a>> {
+    let (tests, rng) = (program.tests.as_ref()?, &mut seed.stream("first command"));
+    let candidates = tests.select(tests.select_template(template, seed), |kind| kind == Kind::First);
+    let command = *rng.pick(&candidates)?;
+    Some(command.sample(rng))
+}

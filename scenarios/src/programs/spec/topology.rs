@@ -1,0 +1,131 @@
+//! The members of groups, and their host names and addresses.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+use std::ops::Range;
+
+use super::program::{Group, Program};
+use super::service::{NetworkMode, Service};
+
+impl Program {
+    pub(in crate::programs) fn has_services(&self) -> bool {
+        self.services().any(|service| service.rules.is_service)
+    }
+
+    /// Returns whether the state of a service's dependencies affects its restarts and checks.
+    pub(in crate::programs) fn tracks_peers(&self) -> bool {
+        self.model >= 3 && self.has_services()
+    }
+
+    pub(in crate::programs) fn services(&self) -> impl Iterator<Item = &Service> {
+        self.groups.iter().filter(|group| group.nodes > 0).map(|group| &group.software.service)
+    }
+
+    /// Returns the number of nodes in all groups.
+    pub(in crate::programs) fn node_count(&self) -> usize {
+        self.groups.iter().map(|group| group.nodes).sum()
+    }
+
+    /// Returns the nodes of the group with this index.
+    pub(in crate::programs) fn members(&self, group: usize) -> Range<usize> {
+        let start = self.groups[..group].iter().map(|earlier| earlier.nodes).sum();
+        start..start + self.groups[group].nodes
+    }
+
+    /// Returns the service that a machine belongs to, and its number in it, from 1.
+    pub(in crate::programs) fn instance(&self, machine: usize, nodes: usize) -> Option<(&Group, usize)> {
+        let mut index = Some(machine).filter(|_| machine < nodes)?;
+        for group in &self.groups {
+            if index < group.nodes {
+                return group.software.service.rules.is_service.then_some((group, index + 1));
+            }
+            index -= group.nodes;
+        }
+        None
+    }
+
+    /// Returns the names that resolve to a machine. The first is its own.
+    pub(in crate::programs) fn hostnames(&self, machine: usize, nodes: usize) -> Vec<String> {
+        let name = self.name(machine, nodes);
+        if machine >= nodes {
+            return vec![name];
+        }
+        let group = self.group_of(machine, nodes);
+        let Service { hostnames, rules, .. } = &group.software.service;
+        let own = hostnames.first().filter(|_| group.nodes == 1);
+        let all = own.into_iter().chain([&name]).chain(hostnames).map(String::as_str);
+        let mut names = Vec::new();
+        for name in all.chain(rules.is_service.then_some(group.name)).map(str::to_owned) {
+            if !names.contains(&name) {
+                names.push(name);
+            }
+        }
+        names
+    }
+
+    /// Returns whether machines have networks, ICMP, rotating DNS answers and shared sockets.
+    pub(in crate::programs) fn has_docker_networks(&self) -> bool {
+        self.model >= 3 && self.maelstrom.is_none()
+    }
+
+    /// Describes the members and aliases of each network. It omits the networks' names, which
+    /// depend on the location of a Compose project.
+    pub(in crate::programs) fn describe_networks(&self) -> String {
+        let mut members: BTreeMap<&str, String> = BTreeMap::new();
+        for group in &self.groups {
+            for (network, aliases) in &group.software.service.network.networks {
+                *members.entry(network).or_default() += &format!("{} {aliases:?};", group.name);
+            }
+        }
+        format!("{:?}", members.into_values().collect::<BTreeSet<_>>())
+    }
+
+    /// Returns the group whose network namespace a group uses, or `None` for a cycle.
+    pub(in crate::programs) fn owning_group(&self, mut group: usize) -> Option<usize> {
+        for _ in &self.groups {
+            match self.groups[group].software.service.network.mode {
+                NetworkMode::Own | NetworkMode::None => return Some(group),
+                NetworkMode::Host => return self.host_group(),
+                NetworkMode::Of(other) => group = other,
+            }
+        }
+        None
+    }
+
+    /// Returns the group that stands for the host.
+    pub(in crate::programs) fn host_group(&self) -> Option<usize> {
+        self.groups.iter().position(|group| group.software.service.network.mode == NetworkMode::Host)
+    }
+
+    /// Returns the machine whose network interface a machine uses.
+    pub(in crate::programs) fn network_owner(&self, machine: usize, nodes: usize) -> usize {
+        let group = match self.group_of(machine, nodes).software.service.network.mode {
+            NetworkMode::Own | NetworkMode::None => None,
+            NetworkMode::Host => self.host_group(),
+            NetworkMode::Of(other) => self.owning_group(other),
+        };
+        group.filter(|_| machine < nodes).map_or(machine, |group| self.members(group).start)
+    }
+
+    /// Returns the address of a machine. Unless it is fixed, the third byte is even for a node and
+    /// odd for a client, and as low as the fixed addresses allow.
+    pub(in crate::programs) fn address(&self, machine: usize, nodes: usize) -> Ipv4Addr {
+        let machine = self.network_owner(machine, nodes);
+        if let Some(fixed) = self.group_of(machine, nodes).software.service.address.filter(|_| machine < nodes) {
+            return fixed;
+        }
+        let (first, index) = machine.checked_sub(nodes).map_or((0, machine), |client| (1, client));
+        let mut candidates = (first..=u8::MAX).step_by(2).map(|subnet| Ipv4Addr::new(10, 0, subnet, index as u8 + 1));
+        candidates.find(|&address| self.node_fixed_at(address).is_none()).expect("there are at most 100 groups")
+    }
+
+    pub(in crate::programs) fn machine_at(&self, address: Ipv4Addr, nodes: usize) -> usize {
+        let [_, _, subnet, number] = address.octets().map(usize::from);
+        self.node_fixed_at(address).unwrap_or_else(|| subnet % 2 * nodes + number - 1)
+    }
+
+    pub(in crate::programs) fn node_fixed_at(&self, address: Ipv4Addr) -> Option<usize> {
+        let group = self.groups.iter().position(|group| group.software.service.address == Some(address))?;
+        Some(self.members(group).start)
+    }
+}

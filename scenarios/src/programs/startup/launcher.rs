@@ -1,0 +1,69 @@
+//! Gives each node its guest: a new one, or the one that the start-up has left running.
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use shaketable_guest::Error;
+use shaketable_sim::id::NodeId;
+use shaketable_sim::rng::Seed;
+
+use super::Startup;
+use crate::programs::machine::config::Config;
+use crate::programs::machine::guest::{Cluster, Guest};
+use crate::programs::machine::io::{Action, Io};
+use crate::programs::machine::observer;
+
+#[derive(Default)]
+pub(in crate::programs) struct Launcher {
+    pub(in crate::programs) cluster: Rc<Cluster>,
+    /// The seed of the run, until its first boot.
+    seed: Cell<Option<Seed>>,
+    /// The guests that no node has taken yet, each with its log lines and milestones.
+    started: RefCell<BTreeMap<NodeId, (Guest, Vec<Action>)>>,
+}
+
+impl Launcher {
+    pub(in crate::programs) fn reset(&self, seed: Seed) {
+        self.seed.set(Some(seed));
+        self.started.take();
+        self.cluster.reset();
+    }
+
+    pub(in crate::programs) fn boot(
+        &self,
+        config: &Config,
+        me: NodeId,
+        first_boot: bool,
+        io: &mut Io<'_>,
+    ) -> Result<Guest, Error> {
+        let guest = self.take_or_boot(config, me, first_boot, io)?;
+        if config.tracking.sites && !config.is_client(me) {
+            guest.host.machine.borrow_mut().set_tracking(config.tracking);
+        }
+        Ok(guest)
+    }
+
+    fn take_or_boot(&self, config: &Config, me: NodeId, first_boot: bool, io: &mut Io<'_>) -> Result<Guest, Error> {
+        if let Some(seed) = self.seed.take().filter(|_| config.program.starts_ready) {
+            observer::in_startup(|| self.start(config, seed))?;
+        }
+        let started = self.started.borrow_mut().remove(&me);
+        let Some((guest, actions)) = started else { return Guest::boot(config, &self.cluster, me, first_boot, io) };
+        if actions.iter().any(|action| action.ends_program() || config.violation(action).is_some()) {
+            // The run ends here, so the other machines must not outlive it.
+            self.started.take();
+        }
+        io.actions.extend(actions);
+        Ok(guest)
+    }
+
+    fn start(&self, config: &Config, seed: Seed) -> Result<(), Error> {
+        let machines = config.nodes + config.clients;
+        let mut actions: Vec<Vec<Action>> = NodeId::all(machines).map(|_| Vec::new()).collect();
+        let mut startup = Startup::new(config, &self.cluster, seed)?.with_clients();
+        startup.run(&mut |_, node, action| actions[node.index()].push(action))?;
+        self.started.replace(NodeId::all(machines).zip(startup.finish().into_iter().zip(actions)).collect());
+        Ok(())
+    }
+}

@@ -1,0 +1,267 @@
+//! Builds the protocol descriptor of a scenario's programs.
+
+use std::rc::Rc;
+use std::sync::Arc;
+
+use shaketable_sim::check::invariant::Property;
+use shaketable_sim::history::History;
+use shaketable_sim::id::{NodeId, OpId};
+use shaketable_sim::node::Milestone;
+use shaketable_sim::param::{Args, ParamError};
+use shaketable_sim::plan::Plan;
+use shaketable_sim::plan::guarantee::EVENTUAL;
+use shaketable_sim::protocol::internal::{
+    CaseMatching, CrashPoint, DefaultSearch, HostedWorkload, Hosting, NodeNames, Policy, Requirement, RunCost,
+    ShrinkOrder,
+};
+use shaketable_sim::protocol::{Protocol, ProtocolType, Service, Setting};
+use shaketable_sim::rng::Stream;
+use shaketable_sim::run::Verdict;
+use shaketable_sim::spec::Spec;
+use shaketable_sim::spec::any::Any;
+use shaketable_sim::swarm::FaultModel;
+use shaketable_sim::time::Span;
+use shaketable_sim::workload::{NextRequest, Workload};
+
+use super::network;
+use super::node::{Codec, NO_UNPLANNED_EXIT, NewAgent, NodeConfig, ProgramNode, READY_AFTER_HEAL};
+use super::operations::{self, ReadEveryKey};
+use crate::programs::keys;
+use crate::programs::keys::operations::OPERATIONS;
+use crate::programs::machine::config::Config;
+use crate::programs::spec::addresses::why_fixed;
+use crate::programs::spec::program::{MAX_CLIENTS, OTHER_PORT, Program, READY, RESPONSES, intern};
+
+const POLICY: Policy = Policy {
+    cost: RunCost::Seconds,
+    // Programs have few runs to spend, and their logs show which ones were new.
+    search: DefaultSearch::Guided,
+    shrinking: ShrinkOrder::Coarse,
+    matching: CaseMatching::Search,
+    // The supervisor enforces `[program.limits]`.
+    guarded: false,
+};
+
+const FAULT_MODEL: &str = "fewer than half of the nodes down, paused or cut off for a while, with their synced files intact; \
+                           power loss of any nodes; slow, full and failing disks; \
+                           any loss, delay, duplication and reordering of packets; clocks that run up to 1% fast or slow";
+
+/// The built-in faults that would have no effect on a program.
+const UNSUPPORTED_FAULTS: [&str; 3] = ["campaign", "transfer", "reconfigure"];
+
+/// Returns the descriptor of programs that use sockets.
+///
+/// # Errors
+/// If client programs do not support the workload: those that they do.
+pub(in crate::programs) fn network(program: &Arc<Program>, workload: &str) -> Result<ProtocolType, String> {
+    if !operations::WORKLOADS.contains(&workload) {
+        let shipped = operations::WORKLOADS.join("`, `");
+        return Err(format!(
+            "client programs support `{shipped}`, `set`, `lock`, `bank`, `unique-ids` and `revisions`"
+        ));
+    }
+    Ok(build(program, network::agent, operations::CODEC, shipped_workload, &[]))
+}
+
+pub(super) fn shipped_workload(setting: &Setting<'_>) -> Box<dyn HostedWorkload<Any>> {
+    // A script runs as it is written, and consensus objects have no read.
+    let enabled = setting.script.is_none() && setting.workload.name != "consensus";
+    Box::new(ReadEveryKey { enabled, nodes: (setting.plan.level() == Some(EVENTUAL)).then_some(setting.plan.nodes) })
+}
+
+/// Returns a descriptor. `properties` are those that the workload checks.
+pub(in crate::programs) fn build<S: Service>(
+    program: &Arc<Program>,
+    new_agent: NewAgent,
+    codec: Codec<S>,
+    hosted: impl Fn(&Setting<'_>) -> Box<dyn HostedWorkload<S>> + Send + Sync + 'static,
+    properties: &[Property],
+) -> ProtocolType {
+    let shared = Arc::clone(program);
+    let configure = move |args: &Args, plan: &Plan| NodeConfig {
+        config: Config::new(&shared, args, plan),
+        launcher: Rc::default(),
+        codec: codec.clone(),
+        new_agent,
+    };
+    let (hosting, messages) = (hosting(program), messages(program));
+    let checked = Arc::clone(program);
+    let mut protocol = Protocol::<ProgramNode<S>>::with_plan("program", keys::DOC, configure)
+        .notation("log lines start with `log:`; packets show their ports and their payload")
+        .messages(messages)
+        .fault_model_by(FAULT_MODEL, fault_model)
+        .check(move |_, plan| unsupported(plan, &checked));
+    for group in program.groups.iter().filter(|group| group.nodes > 0 && program.groups.len() > 1) {
+        protocol = protocol.group(group.name, group.nodes, group.duty, group.software.service.rules);
+    }
+    let names = node_names(program).0;
+    for node in
+        (0..names.len()).filter(|&node| program.instance(node, names.len()).is_some_and(|(group, _)| group.nodes > 1))
+    {
+        protocol = protocol.target(names[node], "a node of a service", move |id, _| id.index() == node);
+    }
+    let maelstrom = program.maelstrom;
+    let served = program.operations.as_ref().map(|templates| templates.nodes.clone());
+    let wrap = move |workload, setting: &Setting<'_>| {
+        let pinned = maelstrom.filter(|_| setting.script.is_none()).and_then(|options| options.pinned(setting.plan));
+        let hosted = hosted(setting);
+        // A schedule of test commands follows the script by itself.
+        let workload =
+            if hosted.commands().is_some() { Setting { script: None, ..*setting }.workload() } else { workload };
+        let served = served.clone().filter(|nodes| nodes.len() < setting.plan.nodes);
+        Box::new(Hosted { workload, hosted, pinned, served }) as Box<dyn Workload<S>>
+    };
+    complete(protocol.hosted(hosting, Box::new(wrap)), program, properties)
+}
+
+fn complete(mut protocol: ProtocolType, program: &Program, properties: &[Property]) -> ProtocolType {
+    let has_readiness = has_pattern(program, READY.name) || program.services().any(|service| service.has_readiness());
+    let has_probes = !program.discovery.probes.is_empty() || !program.discovery.polls.is_empty();
+    let ready = (has_readiness || has_probes).then_some(READY_AFTER_HEAL);
+    protocol.properties = [NO_UNPLANNED_EXIT].into_iter().chain(ready).chain(properties.iter().copied()).collect();
+    protocol.policy = POLICY;
+    protocol.node_names = node_names(program);
+    protocol.lists_all_messages = program.maelstrom.is_none();
+    let (leaders, messages, milestones) = (has_pattern(program, "leader"), protocol.messages, protocol.milestones);
+    protocol.fault_model(FAULT_MODEL, move |args, plan| FaultModel {
+        leaders,
+        messages,
+        milestones,
+        ..fault_model(args, plan)
+    })
+}
+
+/// Timeouts of real systems are about a second, and ten must fit into the time to recover.
+fn fault_model(args: &Args, plan: &Plan) -> FaultModel {
+    let tenth = plan.heal.map_or(u64::MAX, |heal| heal.within.as_nanos() / 10);
+    let patience = Span::nanos(tenth).clamp(Span::millis(100), Span::secs(1));
+    FaultModel { patience, disks: args.count("lost-disks") as usize, ..FaultModel::default() }
+}
+
+fn unsupported(plan: &Plan, program: &Program) -> Vec<(&'static str, ParamError)> {
+    let can_upgrade = program.groups.iter().any(|group| group.software.upgrade.is_some());
+    let faults = UNSUPPORTED_FAULTS.iter().filter(|name| plan.faults.iter().any(|fault| fault.kind.name == **name));
+    let mut errors: Vec<_> = faults
+        .map(|name| ("fault", ParamError::new(0..0, format!("the fault `{name}` does not apply to programs"))))
+        .collect();
+    if !can_upgrade && plan.faults.iter().any(|fault| fault.kind.name == "upgrade") {
+        let error = ParamError::new(0..0, "the fault `upgrade` needs a second command");
+        errors.push(("fault", error.help("write `upgrade = \"…\"` in `[program]`")));
+    }
+    if plan.faults.iter().any(|fault| fault.kind.name == "change-address")
+        && let Some(why) = why_fixed(program)
+    {
+        let error = ParamError::new(0..0, format!("the fault `change-address` does not apply, because {why}"));
+        errors.push(("fault", error.help("refer to nodes only by name, or use `terminate`")));
+    }
+    if program.tests.is_some() && plan.heal.is_none() {
+        errors.push((
+            "heal",
+            ParamError::new(0..0, "test commands need a heal").help("remove `heal = false`, or add `[heal]`"),
+        ));
+    }
+    let missing = program.operations.iter().flat_map(|templates| templates.missing(&plan.clients));
+    errors.extend(missing.map(|error| (OPERATIONS, error)));
+    if plan.clients.count > MAX_CLIENTS {
+        errors.push(("count", ParamError::new(0..0, format!("programs have at most {MAX_CLIENTS} clients"))));
+    }
+    errors
+}
+
+fn has_pattern(program: &Program, wanted: &str) -> bool {
+    patterns(program).any(|(name, _)| name == wanted)
+}
+
+fn patterns(program: &Program) -> impl Iterator<Item = (&'static str, &str)> {
+    let groups = program.groups.iter().filter(|group| group.nodes > 0);
+    groups.flat_map(|group| &group.software.patterns).map(|(name, pattern)| (*name, pattern.as_str()))
+}
+
+fn messages(program: &Program) -> &'static [&'static str] {
+    let ports = program.ports.iter().map(|(name, _)| *name).chain([OTHER_PORT]);
+    Vec::leak(ports.filter(|_| program.maelstrom.is_none()).collect())
+}
+
+fn node_names(program: &Program) -> NodeNames {
+    let nodes = program.node_count();
+    let names: Vec<_> = (0..nodes).map(|node| intern(&program.name(node, nodes))).collect();
+    let has_names = NodeId::all(nodes).any(|node| names[node.index()] != node.to_string());
+    NodeNames(if has_names { Vec::leak(names) } else { &[] })
+}
+
+fn hosting(program: &Program) -> Hosting {
+    let is_maelstrom = program.maelstrom.is_some();
+    let (mut milestones, mut required) = (vec![if is_maelstrom { READY } else { RESPONSES }], Vec::new());
+    for (name, pattern) in patterns(program) {
+        if milestones.iter().all(|known| known.name != name) {
+            milestones.push(Milestone { name, doc: "a log line has matched the pattern with this name" });
+            if name == READY.name || name == "leader" {
+                let otherwise =
+                    intern(&format!("the pattern `{name} = '{pattern}'` in [program.log] matched no log line"));
+                required.push(Requirement { milestone: name, otherwise, explains_stall: name == READY.name });
+            }
+        }
+    }
+    if is_maelstrom {
+        let otherwise = "no node responded to `init` with `init_ok`; each message must be flushed";
+        required.push(Requirement { milestone: READY.name, otherwise, explains_stall: true });
+    } else if program.client.is_some() && program.tests.is_none() {
+        let otherwise =
+            "no client program responded; it must write and flush one line for each operation, within `give-up`";
+        required.push(Requirement { milestone: RESPONSES.name, otherwise, explains_stall: true });
+    }
+    // Maelstrom nodes respond with messages, which `on-message` can wait for.
+    let is_possible = |point: &Milestone| !is_maelstrom || !point.name.ends_with("response");
+    milestones.extend(CrashPoint::MILESTONES.into_iter().filter(is_possible));
+    let succeeded =
+        |&(name, _): &(&'static str, _)| Milestone { name, doc: "the command with this name has succeeded" };
+    milestones.extend(program.commands.iter().map(succeeded));
+    let ready = milestones.iter().any(|known| known.name == READY.name).then_some(READY.name);
+    Hosting {
+        node_names: node_names(program),
+        starts_ready: program.starts_ready,
+        milestones: Vec::leak(milestones),
+        ready,
+        required: Vec::leak(required),
+        delays_self_messages: program.maelstrom.is_some_and(|options| !options.is_legacy),
+        checks_liveness: program.maelstrom.is_none_or(|options| options.checks_liveness),
+        pins_clients: program.maelstrom.is_some_and(|options| options.pins_clients),
+        // Maelstrom defines its own workloads.
+        verifies_recovery: program.model >= 3 && !is_maelstrom,
+        relies_on_clock: program.relies_on_clock,
+    }
+}
+
+/// A scenario's workload or script, with what hosted clients need besides.
+struct Hosted<S: Spec> {
+    workload: Box<dyn Workload<S>>,
+    hosted: Box<dyn HostedWorkload<S>>,
+    /// The node of each client, if clients never switch.
+    pinned: Option<Vec<NodeId>>,
+    /// The nodes that get requests, unless all do. Clients take them in turn.
+    served: Option<Vec<NodeId>>,
+}
+
+impl<S: Spec> Workload<S> for Hosted<S> {
+    fn next(&self, id: OpId, last: Option<&(S::Op, S::Ret)>, rng: &mut Stream) -> S::Op {
+        self.workload.next(id, last, rng)
+    }
+
+    fn turn(&self, id: OpId) -> NextRequest {
+        self.workload.turn(id)
+    }
+
+    fn first(&self, id: OpId) -> Option<NodeId> {
+        let in_turn = |nodes: &Vec<NodeId>| nodes[(id.client.index() + id.seq as usize) % nodes.len()];
+        let pinned = || Some(self.pinned.as_ref()?[id.client.index()]);
+        self.workload.first(id).or_else(pinned).or_else(|| self.served.as_ref().map(in_turn))
+    }
+
+    fn check_level(&self, history: &History<S>, plan: &Plan) -> Option<Verdict> {
+        self.workload.check_level(history, plan)
+    }
+
+    fn hosted(&self) -> Option<&dyn HostedWorkload<S>> {
+        Some(&*self.hosted)
+    }
+}

@@ -1,0 +1,86 @@
+//! Finds out whether the test commands of a passing run have run to their end.
+
+use shaketable_sim::history::Outcome;
+use shaketable_sim::protocol::Setting;
+use shaketable_sim::protocol::internal::{Remark, RemarkClass};
+use shaketable_sim::run::{Run, Verdict};
+
+use crate::programs::spec::program::Program;
+use crate::programs::spec::test_commands::operation::{Commands, Ending};
+use crate::programs::spec::test_commands::{Kind, TestCommand, Tests};
+use crate::registry::AnyService;
+use crate::runtime::Completion;
+
+impl Tests {
+    pub(in crate::programs) fn completion(&self, run: &Run<AnyService>) -> Completion {
+        let starts = run.history.iter().filter_map(|operation| operation.op.typed::<Commands>());
+        let template = starts.filter_map(|start| self.command(&start.command)).find_map(TestCommand::template);
+        let has_succeeded = |command: &&TestCommand| {
+            run.coverage.property(&format!("command/{}", command.property_id())).is_some_and(|row| row.satisfied > 0)
+        };
+        let completed = |wanted: fn(Kind) -> bool| {
+            let commands = self.select(template, wanted);
+            (!commands.is_empty()).then(|| commands.iter().any(has_succeeded))
+        };
+        // A driver may be endless, and rely on an `eventually_` command to stop it.
+        let workload = completed(|kind| kind.is_workload() || matches!(kind, Kind::During | Kind::Eventually));
+        let final_checks = completed(Kind::is_final).or_else(|| completed(|kind| kind == Kind::After));
+        Completion { workload, final_checks }
+    }
+
+    /// Returns the report on a driver that has never ended in this run, if no check has followed it
+    /// and it does end in `calm`, the same run without faults. The system may be deadlocked.
+    pub(in crate::programs) fn stuck_driver(
+        &self,
+        run: &Run<AnyService>,
+        calm: &dyn Fn() -> Run<AnyService>,
+    ) -> Option<String> {
+        let mut stuck = expired(run);
+        stuck.retain(|(command, _)| !has_passed(run, command));
+        if stuck.is_empty() || run.coverage.faults_acted == 0 || self.completion(run).final_checks == Some(true) {
+            return None;
+        }
+        let calm = calm();
+        let (_, story) = stuck.iter().find(|(command, _)| has_passed(&calm, command))?;
+        Some(format!("{story}\ncontrol run: without faults, the command ends"))
+    }
+}
+
+fn endings(run: &Run<AnyService>) -> impl Iterator<Item = (&String, &Ending)> {
+    run.history.iter().filter_map(|operation| {
+        let Outcome::Ok { ret, .. } = &operation.outcome else { return None };
+        Some((&operation.op.typed::<Commands>()?.command, ret.typed::<Commands>()?))
+    })
+}
+
+fn has_passed(run: &Run<AnyService>, wanted: &str) -> bool {
+    endings(run).any(|(command, ending)| command == wanted && matches!(ending, Ending::Passed))
+}
+
+/// Returns the commands that were killed at a default time limit, each with its report.
+fn expired(run: &Run<AnyService>) -> Vec<(String, String)> {
+    let unfinished = endings(run).filter_map(|(command, ending)| match ending {
+        Ending::Unfinished(story) => Some((command.clone(), story.clone())),
+        _ => None,
+    });
+    unfinished.collect()
+}
+
+/// Says what the defaults for the workload have left untested in a passing run.
+pub(in crate::programs) fn add_remarks(program: &Program, setting: &Setting<'_>, run: &mut Run<AnyService>) {
+    if run.verdict != Verdict::Pass {
+        return;
+    }
+    let spared = program.discovery.workload.iter().map(|node| program.name(node.index(), setting.plan.nodes));
+    let spared: Vec<String> = spared.collect();
+    if !spared.is_empty() && !setting.plan.faults.is_empty() {
+        let reason = format!("the workload gets only network faults: {}", spared.join(", "));
+        let remedy = "if it is part of the system, write `workload = []` in [program.discovery]";
+        Remark::new(RemarkClass::Gap, "spared-workload", &reason, remedy).add_to(&mut run.coverage);
+    }
+    for (command, _) in expired(run) {
+        let reason = format!("the command `{command}` was killed at its time limit in some runs");
+        let remedy = "with `within` in [program.test], you choose the limit, and exceeding it is a violation";
+        Remark::new(RemarkClass::Gap, "unfinished-command", &reason, remedy).add_to(&mut run.coverage);
+    }
+}

@@ -1,0 +1,51 @@
+//! Test commands as a workload.
+//!
+//! The `schedule` decides on their starts, `protocol` connects it to the simulator, and `completion`
+//! finds out how far a run got.
+
+mod completion;
+mod protocol;
+mod schedule;
+
+use shaketable_sim::param::{Args, Value};
+use shaketable_sim::protocol::Setting;
+use shaketable_sim::protocol::internal::PropertyState;
+use shaketable_sim::rng::Seed;
+
+use crate::programs::machine::io::Action;
+use crate::programs::spec::program::Program;
+use crate::programs::spec::test_commands::{Kind, stated_template};
+use crate::runtime::Driver;
+
+pub(in crate::programs) use completion::add_remarks;
+pub(in crate::programs) use protocol::{protocol, workload};
+
+pub(in crate::programs) fn driver(program: &Program) -> Driver {
+    match &program.tests {
+        Some(tests) => Driver::Commands(tests.concurrency + 1),
+        None if program.client.is_some() || program.maelstrom.is_some() => Driver::Clients,
+        None => Driver::Programs,
+    }
+}
+
+/// Returns whether the programs are the workload of a run. A `first_` command may start them.
+pub(in crate::programs) fn is_self_driven(program: &Program, setting: &Setting<'_>) -> bool {
+    let Some(tests) = &program.tests else { return setting.workload.name == protocol::NO_WORKLOAD };
+    let template = tests.select_template(stated_template(setting.args), setting.seed);
+    tests.select(template, |kind| kind != Kind::First).is_empty()
+}
+
+/// Sets `test.template` to the template that a seed selects.
+pub(in crate::programs) fn pin_template(program: &Program, args: &mut Args, seed: Seed) {
+    if let Some(name) = program.tests.as_ref().and_then(|tests| tests.select_template(stated_template(args), seed)) {
+        let mut test = args.get("test").map_or_else(Args::default, |_| args.table("test").clone());
+        test.set("template", Value::Text(name.to_owned()));
+        args.set("test", Value::Table(test));
+    }
+}
+
+/// Declares the property of each command, so that reports list those that never ran.
+pub(super) fn declarations(program: &Program) -> impl Iterator<Item = Action> {
+    let commands = program.tests.iter().flat_map(|tests| &tests.commands);
+    commands.map(|command| Action::Property(command.property(PropertyState::Declared)))
+}
