@@ -23,6 +23,7 @@ use super::keys::search::TEMPLATE_ERROR;
 use super::machine::inputs::{self, Tracker};
 use super::machine::redaction::Redaction;
 use super::machine::{observer, payloads, refusals, snapshots};
+use super::spec::execution_model::Feature;
 use super::spec::program::Program;
 use super::startup::boot::{Ending, Failures, boot};
 use super::startup::rehearsal::{Problem, rehearse};
@@ -190,7 +191,7 @@ impl Runtime for Supervised {
     }
 
     fn with_synced_startup(&self, args: &Args) -> Option<Args> {
-        let is_open = self.program.model >= 3
+        let is_open = self.program.model.has(Feature::SyncedStartup)
             && self.program.starts_ready
             && !self.program.has_services()
             && args.get(SYNC_STARTUP).is_none();
@@ -214,7 +215,7 @@ impl Runtime for Supervised {
     }
 
     fn recovery_bound(&self) -> Span {
-        if self.program.model < 3 || self.program.maelstrom.is_some() {
+        if !self.program.model.has(Feature::LongRecovery) || self.program.maelstrom.is_some() {
             return InProcess.recovery_bound();
         }
         // A service may need as long for a restart as for its first start.
@@ -236,8 +237,8 @@ impl Runtime for Supervised {
         Some(super::explain::host_causes::find(rerun))
     }
 
-    fn execution_model(&self) -> Option<u64> {
-        Some(self.program.model)
+    fn checks_setup(&self) -> bool {
+        self.program.model.has(Feature::SetupCheck) && self.program.maelstrom.is_none()
     }
 
     fn conceal(&self, secrets: Vec<String>) {

@@ -131,9 +131,9 @@ pub(crate) trait Runtime: Any + Sync {
         None
     }
 
-    /// Returns the version of the execution model, if the nodes run under one.
-    fn execution_model(&self) -> Option<u64> {
-        None
+    /// Returns whether a hunt begins with a run without faults.
+    fn checks_setup(&self) -> bool {
+        false
     }
 
     /// Masks these secrets in the verdicts and traces of all runs.

@@ -6,7 +6,6 @@ use shaketable_sim::run::Violation;
 use crate::programs::keys::{NO_UNPLANNED_EXIT, READY_AFTER_HEAL};
 use crate::programs::machine::diagnosis::{final_output, message};
 use crate::programs::machine::log::{self, excerpt};
-use crate::programs::machine::test_jobs::OUTPUT_HEADING;
 
 /// The first line with one of these begins a crash report.
 const CRASH_WORDS: [&str; 5] = ["panic", "fatal", "assertion", "exception", "sigsegv"];

@@ -8,6 +8,7 @@ use shaketable_guest::{AccessKind, Observe};
 use super::aims::AimFinder;
 use crate::programs::machine::inputs::{Input, MISSING, copies, hashes, images};
 use crate::programs::machine::observer::{Event, observe};
+use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::Program;
 use crate::programs::spec::text::printable;
 use crate::runtime::Rerun;
@@ -44,7 +45,7 @@ fn find(program: &Program, rerun: Rerun<'_>) -> Provenance {
     let mut watch = |event: Event| {
         for (machine, input) in &event.inputs {
             // Older cases record only contents, and must still match an unchanged system.
-            if input.kind == AccessKind::Content || program.model >= 3 {
+            if input.kind == AccessKind::Content || program.model.has(Feature::LookupsInProvenance) {
                 let shown = Input { group: input.group.as_ref().map(|_| machine.clone()), ..input.clone() };
                 files.entry(shown).or_insert_with(|| (input.hash(program), input.is_notable(program)));
             }
@@ -70,7 +71,7 @@ fn find(program: &Program, rerun: Rerun<'_>) -> Provenance {
         listed.push(FileHash { sha256: hashes::text(&lookups), path: LOOKUPS.to_owned() });
     }
     Provenance {
-        model: program.model,
+        model: program.model.number(),
         cpu: shaketable_guest::processor(),
         files: listed,
         aims: aims.finish(),

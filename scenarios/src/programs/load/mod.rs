@@ -27,7 +27,7 @@ use shaketable_sim::run::Coverage;
 
 use super::keys::{LIMITS, MAELSTROM, is_list};
 use super::spec::addresses::mentions_address;
-use super::spec::execution_model;
+use super::spec::execution_model::{self, ExecutionModel, Feature};
 use super::spec::maelstrom::Options;
 use super::spec::paths::Paths;
 use super::spec::program::{Group, HOST_PATH, List, OTHER_PORT, PLACEHOLDERS, Program, RESPONSES, Software};
@@ -144,8 +144,8 @@ impl Draft<'_> {
 fn settings(args: &Args, paths: Paths) -> Program {
     let defaults = Args::defaults(LIMITS);
     let limits = if args.get("limits").is_some() { args.table("limits") } else { &defaults };
-    let model = execution_model::of(args);
-    let default_memory = if model >= 3 { 8192 } else { 4096 };
+    let model = ExecutionModel::of(args);
+    let default_memory = if model.has(Feature::Overcommit) { 8192 } else { 4096 };
     Program {
         model,
         maelstrom: Options::of(args).filter(|_| args.choice("interface") == MAELSTROM),

@@ -1,4 +1,4 @@
-//! The version of the execution model that a scenario runs under.
+//! The version of the execution model that a scenario runs under, and the features of each.
 
 use shaketable_guest::EXECUTION_MODEL;
 use shaketable_sim::param::{Args, Raw, RawKind, Value};
@@ -8,6 +8,89 @@ const KEY: &str = "execution-model";
 
 /// The oldest version that can still run. Cases of version 1 run under it too.
 const OLDEST: u64 = 2;
+
+/// A default, a check or a behaviour of machines that not every version has.
+#[derive(Clone, Copy)]
+pub(in crate::programs) enum Feature {
+    /// The writes of a start-up can be durable at time 0.
+    SyncedStartup,
+    /// The default of `start-timeout` follows the health checks.
+    AdaptiveStartTimeout,
+    /// The default start date is not earlier than the creation of any image.
+    StartDateOfImages,
+    /// Servers get minutes to recover.
+    LongRecovery,
+    /// Clients read all data back after a fault, and a run waits for a write after the heal.
+    VerifiedRecovery,
+    /// Restart loops, early exits and crashes of child processes are violations.
+    LifeCycleChecks,
+    /// The state of a service's dependencies affects its restarts and checks.
+    PeerTracking,
+    /// Services are checked for readiness, and one without its health command is only unhealthy.
+    ServiceReadiness,
+    /// Health checks become less frequent over time.
+    HealthCheckBackoff,
+    /// A hunt begins with a run without faults.
+    SetupCheck,
+    /// The rest of Antithesis's interface, and the discovery of services.
+    Harness,
+    /// A `sometimes` assertion that need not be hit is optional.
+    OptionalSometimes,
+    /// Separate networks, ICMP, rotating DNS answers and shared sockets.
+    DockerNetworks,
+    /// The process in an image has a container's defaults.
+    ContainerProcess,
+    /// Bind mounts omit unreadable files, and large ones become layers.
+    ExaminedBindMounts,
+    /// Disk faults reach all writable storage, not only the data directory.
+    AllStorage,
+    /// Programs do not find Shaketable's own output among their files.
+    HiddenOutput,
+    /// The provenance of a run covers listings and lookups, besides contents.
+    LookupsInProvenance,
+    /// The memory limit applies to resident memory, and its default is 8 GiB.
+    Overcommit,
+    /// `/proc/PID/maps` joins adjacent anonymous mappings.
+    JoinedMappings,
+    IoUring,
+}
+
+impl Feature {
+    /// Returns the first version that has the feature.
+    fn since(self) -> u64 {
+        use Feature::*;
+        match self {
+            SyncedStartup | AdaptiveStartTimeout | StartDateOfImages => 3,
+            LongRecovery | VerifiedRecovery | LifeCycleChecks | PeerTracking | ServiceReadiness => 3,
+            HealthCheckBackoff | SetupCheck | Harness | OptionalSometimes => 3,
+            DockerNetworks | ContainerProcess | ExaminedBindMounts | AllStorage => 3,
+            HiddenOutput | LookupsInProvenance | Overcommit | JoinedMappings | IoUring => 3,
+        }
+    }
+}
+
+/// A version of the execution model. Decisions use its features, never its number.
+#[derive(Clone, Copy)]
+pub(in crate::programs) struct ExecutionModel(u64);
+
+impl ExecutionModel {
+    /// Returns the version that `[program]` selects.
+    pub(in crate::programs) fn of(program: &Args) -> ExecutionModel {
+        match program.get(KEY) {
+            Some(&Value::Count(version)) => ExecutionModel(version),
+            _ => ExecutionModel(EXECUTION_MODEL),
+        }
+    }
+
+    pub(in crate::programs) fn has(self, feature: Feature) -> bool {
+        self.0 >= feature.since()
+    }
+
+    /// Returns the number for saved cases and identities.
+    pub(in crate::programs) fn number(self) -> u64 {
+        self.0
+    }
+}
 
 /// Writes the version of an older saved case into `[program]`. It then survives shrinking and
 /// refreshing, which replace `[recorded]`.
@@ -20,13 +103,5 @@ pub(in crate::programs) fn pin(program: &mut Args, root: &Raw) {
     };
     if version < EXECUTION_MODEL && program.get(KEY).is_none() {
         program.set(KEY, Value::Count(version.max(OLDEST)));
-    }
-}
-
-/// Returns the version that `[program]` selects.
-pub(in crate::programs) fn of(program: &Args) -> u64 {
-    match program.get(KEY) {
-        Some(&Value::Count(version)) => version,
-        _ => EXECUTION_MODEL,
     }
 }

@@ -16,6 +16,7 @@ use shaketable_sim::time::Span;
 
 use super::container::Container;
 use super::discovery::Discovery;
+use super::execution_model::{ExecutionModel, Feature};
 use super::maelstrom::Options;
 use super::model_check::ModelCheck;
 use super::operations::Templates;
@@ -55,7 +56,7 @@ pub(in crate::programs) fn intern(text: &str) -> &'static str {
 /// The validated content of `[program]`.
 pub(in crate::programs) struct Program {
     /// The version of the execution model, which selects defaults and checks.
-    pub(in crate::programs) model: u64,
+    pub(in crate::programs) model: ExecutionModel,
     /// `None` if the programs use sockets.
     pub(in crate::programs) maelstrom: Option<Options>,
     /// The first group has all nodes that the others leave.
@@ -141,17 +142,17 @@ impl Program {
 
     /// Returns whether restart loops, early exits and crashes of child processes are violations.
     pub(in crate::programs) fn checks_life_cycle(&self) -> bool {
-        self.model >= 3
+        self.model.has(Feature::LifeCycleChecks)
     }
 
     /// Returns whether the machines have the parts of Antithesis's interface that version 2 lacks.
     pub(in crate::programs) fn supports_harness(&self) -> bool {
-        self.model >= 3 && self.maelstrom.is_none()
+        self.model.has(Feature::Harness) && self.maelstrom.is_none()
     }
 
     /// Selects Shaketable's own output, which programs must not find among their files.
     pub(in crate::programs) fn own_files(&self) -> PathFilter {
-        PathFilter((self.model >= 3).then_some(own_files::is_own))
+        PathFilter((self.model.has(Feature::HiddenOutput)).then_some(own_files::is_own))
     }
 
     /// Returns whether the copies of a container's bind mounts omit a file.

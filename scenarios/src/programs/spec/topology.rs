@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::ops::Range;
 
+use super::execution_model::Feature;
 use super::program::{Group, Program};
 use super::service::{NetworkMode, Service};
 
@@ -14,7 +15,7 @@ impl Program {
 
     /// Returns whether the state of a service's dependencies affects its restarts and checks.
     pub(in crate::programs) fn tracks_peers(&self) -> bool {
-        self.model >= 3 && self.has_services()
+        self.model.has(Feature::PeerTracking) && self.has_services()
     }
 
     pub(in crate::programs) fn services(&self) -> impl Iterator<Item = &Service> {
@@ -65,7 +66,7 @@ impl Program {
 
     /// Returns whether machines have networks, ICMP, rotating DNS answers and shared sockets.
     pub(in crate::programs) fn has_docker_networks(&self) -> bool {
-        self.model >= 3 && self.maelstrom.is_none()
+        self.model.has(Feature::DockerNetworks) && self.maelstrom.is_none()
     }
 
     /// Describes the members and aliases of each network. It omits the networks' names, which

@@ -30,6 +30,7 @@ use crate::programs::keys;
 use crate::programs::keys::operations::OPERATIONS;
 use crate::programs::machine::config::Config;
 use crate::programs::spec::addresses::why_fixed;
+use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::{MAX_CLIENTS, OTHER_PORT, Program, READY, RESPONSES, intern};
 
 const POLICY: Policy = Policy {
@@ -227,7 +228,7 @@ fn hosting(program: &Program) -> Hosting {
         checks_liveness: program.maelstrom.is_none_or(|options| options.checks_liveness),
         pins_clients: program.maelstrom.is_some_and(|options| options.pins_clients),
         // Maelstrom defines its own workloads.
-        verifies_recovery: program.model >= 3 && !is_maelstrom,
+        verifies_recovery: program.model.has(Feature::VerifiedRecovery) && !is_maelstrom,
         relies_on_clock: program.relies_on_clock,
     }
 }

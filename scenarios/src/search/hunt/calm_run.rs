@@ -9,16 +9,12 @@ use shaketable_sim::time::Instant;
 use super::scheduling::TURN;
 use super::sites::SitePass;
 use super::{Budget, Finished, Hunt, PreparedRun, count_doubt};
-use crate::programs::keys::{MAELSTROM, NO_UNPLANNED_EXIT};
+use crate::programs::keys::NO_UNPLANNED_EXIT;
 use crate::registry::Abort;
 use crate::scenario::{Expected, Scenario, Strategy};
 
 /// An exit in this many different start-ups is not a race, which would deserve a case.
 const STARTUPS: u64 = 3;
-
-fn supports_calm_run(scenario: &Scenario) -> bool {
-    scenario.runtime.execution_model() >= Some(3) && scenario.config.get(MAELSTROM).is_none()
-}
 
 fn expects_pass(scenario: &Scenario) -> bool {
     matches!(scenario.expect.verdict, Expected::Pass)
@@ -49,7 +45,7 @@ impl Hunt<'_> {
         for (lane, hunted) in self.scenarios.iter().enumerate() {
             let is_new = self.state.lanes[lane].runs == 0 && self.state.rest.is_empty();
             if is_new
-                && supports_calm_run(hunted)
+                && hunted.runtime.checks_setup()
                 && (self.guided || expects_pass(hunted))
                 && !budget.is_spent()
                 && budget.runs.is_none_or(|runs| self.runs() < runs)

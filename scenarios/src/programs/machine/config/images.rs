@@ -9,6 +9,7 @@ use shaketable_sim::id::NodeId;
 
 use super::Config;
 use crate::programs::spec::container::DEFAULT_PATH;
+use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::template::escape;
 
 impl Config {
@@ -48,7 +49,7 @@ impl Config {
         hardware.container.unlisted = self.program.own_files();
         hardware.container.process.clone_from(&self.software(machine).process.options);
         hardware.container.layers = self.program.layers.iter().map(|(layer, _)| layer.clone()).collect();
-        hardware.container.models_all_storage = self.program.model >= 3;
+        hardware.container.models_all_storage = self.program.model.has(Feature::AllStorage);
         hardware.container.mounts.clone_from(&container.mounts);
         hardware.container.supports_harness = self.program.supports_harness();
         hardware.container.hidden.clone_from(&container.hidden);

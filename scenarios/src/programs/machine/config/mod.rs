@@ -21,6 +21,7 @@ use super::io::Action;
 use super::{inputs, observer};
 use crate::programs::keys::search::{Reseed, SUSPECT, TEMPLATE_ERROR, has_crash_sites, reseeds};
 use crate::programs::keys::{FILE_SYSTEM, NO_UNPLANNED_EXIT, READY_AFTER_HEAL, SYNC_STARTUP};
+use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::{Program, Software, intern};
 use crate::programs::spec::service::Condition;
 use crate::programs::spec::template::{CommandLine, expand};
@@ -86,7 +87,7 @@ impl Config {
             syncs_startup: match args.get(SYNC_STARTUP) {
                 Some(&Value::Flag(stated)) => stated,
                 _ => {
-                    program.model >= 3
+                    program.model.has(Feature::SyncedStartup)
                         && (program.has_services() || program.tests.as_ref().is_some_and(Tests::has_image_templates))
                 }
             },
@@ -188,9 +189,9 @@ impl Config {
             file_system: self.file_system,
             writeback: self.writeback,
             corrupts_by_file: self.corrupts_by_file,
-            joins_mappings: program.model >= 3,
-            overcommits: program.model >= 3,
-            has_io_uring: program.model >= 3,
+            joins_mappings: program.model.has(Feature::JoinedMappings),
+            overcommits: program.model.has(Feature::Overcommit),
+            has_io_uring: program.model.has(Feature::IoUring),
             observe,
             mounts: program.mounts.clone(),
             working_directory: program.paths.working_directory(),

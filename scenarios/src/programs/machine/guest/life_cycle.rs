@@ -13,6 +13,7 @@ use super::health::{Checking, Health};
 use crate::programs::machine::io::{Action, Io};
 use crate::programs::machine::log::Log;
 use crate::programs::machine::overtime::Failure;
+use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::service::{Restart, Service};
 
 pub(super) const POST_START: &str = "post-start";
@@ -114,7 +115,8 @@ impl Guest {
         self.starts = Starts { latest, is_loading, next_hook, restart_at: None, failure: None, ..self.starts };
         let check =
             software.service.health_check.as_ref().filter(|_| !config.program.discovery.unhealthy.contains(&self.me));
-        self.health = check.map(|check| Health::new(check, self.now, config.program.model >= 3));
+        self.health =
+            check.map(|check| Health::new(check, self.now, config.program.model.has(Feature::HealthCheckBackoff)));
         let mut machine = self.host.machine.borrow_mut();
         machine.spawn(&self.config.command(command, self.me))?;
         machine.write_stdin(&input);

@@ -76,7 +76,7 @@ impl Program {
     /// Hashes the inputs that are known without a run, and those of an earlier identity.
     pub(in crate::programs) fn present_identity(&self, earlier: &SystemIdentity) -> SystemIdentity {
         let mut hashes = BTreeMap::new();
-        hashes.insert("execution model".to_owned(), self.model.to_string());
+        hashes.insert("execution model".to_owned(), self.model.number().to_string());
         hashes.extend(images(self).into_iter().chain(copies(self)).map(|file| (file.path, file.sha256)));
         let processes: Vec<_> = self.groups.iter().map(|group| &group.software.process).collect();
         hashes.insert("process settings".to_owned(), hashes::text(&format!("{processes:?}")));

@@ -11,6 +11,7 @@ use shaketable_sim::protocol::internal::{PropertyEvent, PropertyKind, PropertySt
 
 use super::guidance;
 use crate::programs::machine::io::Action;
+use crate::programs::spec::execution_model::{ExecutionModel, Feature};
 use crate::programs::spec::text::printable;
 
 /// The file in which every line must be a record.
@@ -71,7 +72,7 @@ pub(in crate::programs) fn is_sdk_banner(line: &str) -> bool {
 /// Handles a line that a machine has written to a file in the output directory. Returns whether it
 /// reports that the setup is complete.
 pub(in crate::programs) fn read_record(
-    model: u64,
+    model: ExecutionModel,
     machine: &str,
     file: &str,
     line: &str,
@@ -128,11 +129,11 @@ fn details(line: &str) -> Option<String> {
 }
 
 impl Assertion {
-    fn kind(&self, model: u64) -> PropertyKind {
+    fn kind(&self, model: ExecutionModel) -> PropertyKind {
         match (self.assert_type, self.must_hit) {
             (AssertType::Always, true) => PropertyKind::Always,
             (AssertType::Always, false) => PropertyKind::AlwaysOrUnreachable,
-            (AssertType::Sometimes, false) if model >= 3 => PropertyKind::OptionalSometimes,
+            (AssertType::Sometimes, false) if model.has(Feature::OptionalSometimes) => PropertyKind::OptionalSometimes,
             (AssertType::Sometimes, _) => PropertyKind::Sometimes,
             (AssertType::Reachability, true) => PropertyKind::Reachable,
             (AssertType::Reachability, false) => PropertyKind::Unreachable,
@@ -149,7 +150,7 @@ impl Assertion {
         file.as_deref().into_iter().chain(text("function")).collect::<Vec<_>>().join(" in ")
     }
 
-    fn report(&self, model: u64, machine: &str, line: &str, actions: &mut Vec<Action>) {
+    fn report(&self, model: ExecutionModel, machine: &str, line: &str, actions: &mut Vec<Action>) {
         let (kind, location) = (self.kind(model), self.location());
         let event = |state| Action::Property(PropertyEvent::new("assertion", &self.id, kind, &location, state));
         if !self.hit {
