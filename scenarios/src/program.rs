@@ -17,6 +17,7 @@ use shaketable_sim::faults::{FAULTS, FaultType, SCHEDULE};
 use crate::cases::case_format;
 use crate::commands::dispatch::{Cli, dispatch, grouped_command, restarts, without_maelstrom_help};
 use crate::debug::logs;
+use crate::execution::parallel::threads;
 use crate::execution::probe::serve_if_probe;
 use crate::guard::{self, Restarts, interrupt};
 use crate::output::streams::{Diverted, with_stdout_path};
@@ -25,7 +26,6 @@ use crate::registry::{ProtocolType, refuse_common};
 use crate::scenario::files::{self, LoadError, SCENARIOS};
 use crate::scenario::tables::{Embedded, Tables, is_a_table};
 use crate::sweep::case_store::Cases;
-use crate::sweep::parallel::threads;
 use crate::sweep::{Choice, Task, sweep};
 
 /// All commands of Shaketable, for the protocols that are registered.

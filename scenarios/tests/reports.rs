@@ -73,7 +73,7 @@ fn a_hunt_shows_what_it_found_and_how_its_search_grew() {
     assert!(count_valid_links(&page) >= 1);
     assert!(output.stdout.contains("\npage:      "), "{}", output.stdout);
     let text = fs::read_to_string(&page).expect("the page");
-    for part in ["<polyline", "linearizability/read", "New states", "Coverage points", "Coverage over time"] {
+    for part in ["<polyline", "linearizability/read", "Coverage points", "Coverage over time"] {
         assert!(text.contains(part), "{part}");
     }
 }

@@ -5,13 +5,15 @@
 use std::fmt;
 
 use crate::id::NodeId;
+use crate::plan::Plan;
 use crate::protocol::crash_site::SiteVisit;
-use crate::protocol::programs::CleanExit;
+use crate::protocol::programs::{CleanExit, Symptom};
 use crate::run::{Run, Verdict};
 use crate::spec::Spec;
 use crate::time::Instant;
 
 /// A run with the typed details of its verdict.
+#[derive(Clone)]
 pub struct Outcome<S: Spec> {
     /// The public result.
     pub run: Run<S>,
@@ -20,7 +22,7 @@ pub struct Outcome<S: Spec> {
 }
 
 /// The details of a verdict that [`Verdict`] states only in prose.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Diagnosis {
     /// Why an inconclusive run was aborted. `None` if it was complete, and a check was undecided.
     pub abort: Option<Abort>,
@@ -37,6 +39,24 @@ pub struct Diagnosis {
     pub clean_exits: Vec<CleanExit>,
     /// Whether a part of the run came from a snapshot.
     pub is_restored: bool,
+    /// The evidence for the cause of a violation of programs.
+    pub symptom: Option<Symptom>,
+    /// The text that distinguishes the violation from others with its signature. It follows from
+    /// the symptom and from control runs.
+    pub cause: Option<String>,
+    /// The clock faults that may explain a violation of programs.
+    pub clock_suspect: Option<Box<ClockSuspect>>,
+    /// How often the simulator has repeated the run because a fault may exceed the fault model.
+    pub repetitions: u64,
+}
+
+/// Clock faults that precede a violation without excusing it.
+#[derive(Clone, Debug)]
+pub struct ClockSuspect {
+    /// A description of the faults.
+    pub faults: String,
+    /// The plan of a control run without them.
+    pub control: Plan,
 }
 
 /// The first occurrence of a state in a run of programs.

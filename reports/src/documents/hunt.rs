@@ -6,7 +6,7 @@ use super::coverage::exercised;
 use super::triage;
 use crate::documents::format::{Axis, Cell, Document, Part, Plot, Section, Series, Table, details_that_fit};
 use crate::results::hunt::{Canary, Finding, Hunted, HuntedScenario};
-use crate::results::needed_faults::FindingDetails;
+use crate::results::hunt_details::FindingDetails;
 use crate::results::triage::Triage;
 use crate::text::hunt::{finding_block, runs, sentence, unusable_runs};
 use crate::text::report_block::Block;

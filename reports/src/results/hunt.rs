@@ -7,8 +7,8 @@ use shaketable_sim::time::Span;
 
 use super::evidence::Evidence;
 use super::exit::Exit;
+use super::hunt_details::{FindingDetails, HuntDetails, Unreached};
 use super::json::numbers;
-use super::needed_faults::FindingDetails;
 use super::properties::add_properties_json;
 use super::summary::{Nondeterminism, Notice};
 use crate::text::grouped;
@@ -133,9 +133,27 @@ impl Hunted {
         self.canaries.iter().filter(|canary| canary.protocol != "program")
     }
 
-    /// Like [`hunted_json`], but findings that differ only in their cause share an item.
+    /// Like [`hunted_json`], with the details.
     #[doc(hidden)]
-    pub fn json_with(&self, details: &[FindingDetails]) -> Value {
+    pub fn json_with(&self, details: &HuntDetails) -> Value {
+        let mut json = hunted_json(self);
+        json["found"] = self.findings_json(&details.findings);
+        for (key, value) in details.speed_json() {
+            json["speed"][key] = value;
+        }
+        for (index, results) in details.crash_sites.iter().enumerate() {
+            if let Some(results) = results {
+                json["scenarios"][index]["crash-sites"] = results.json();
+            }
+        }
+        if !details.unreached.is_empty() {
+            json["unreached"] = details.unreached.iter().map(Unreached::json).collect();
+        }
+        json
+    }
+
+    /// Findings that differ only in their cause share an item.
+    fn findings_json(&self, details: &[FindingDetails]) -> Value {
         let all: Vec<_> = self.findings(details).collect();
         let key = |finding: &HuntFinding| (finding.protocol.clone(), finding.signature.clone(), finding.expected);
         let with_faults = |(finding, details): Finding<'_>| {
@@ -165,9 +183,7 @@ impl Hunted {
             }
             Some(json)
         };
-        let mut json = hunted_json(self);
-        json["found"] = all.chunk_by(|one, next| key(one.0) == key(next.0)).filter_map(merge).collect();
-        json
+        all.chunk_by(|one, next| key(one.0) == key(next.0)).filter_map(merge).collect()
     }
 
     /// Exit status of the program. Spending the whole budget is a normal end. A hunt that could not

@@ -15,6 +15,7 @@ pub(crate) mod divergence;
 pub(crate) mod evidence;
 pub(crate) mod exit;
 pub(crate) mod hunt;
+pub(crate) mod hunt_details;
 pub mod json;
 pub(crate) mod kill_matrix;
 pub(crate) mod needed_faults;

@@ -14,19 +14,6 @@ pub struct NeededFaults {
     pub is_minimal: bool,
 }
 
-/// What a hunt knows about a finding, besides the fields of its released type.
-#[derive(Clone, Default)]
-pub struct FindingDetails {
-    /// The text that distinguishes it from other findings with its signature, if any.
-    pub cause: String,
-    /// The first line of the violation, if programs have failed.
-    pub summary: Option<String>,
-    /// `None` unless programs have failed.
-    pub faults: Option<NeededFaults>,
-    /// The command that removes the unneeded faults.
-    pub blame: String,
-}
-
 impl NeededFaults {
     /// Returns them as JSON.
     pub fn json(&self) -> Value {

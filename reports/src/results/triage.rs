@@ -28,7 +28,7 @@ pub struct Triage {
 
 /// Identifies a failure across commands.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct FailureKey {
+pub struct FailureId {
     /// The protocol or, for programs, the path of the scenario.
     pub system: String,
     /// The signature of the violation.
@@ -40,7 +40,7 @@ pub struct FailureKey {
 /// All failing runs with one key.
 pub struct Failure {
     /// The key.
-    pub key: FailureKey,
+    pub key: FailureId,
     /// Whether its scenario expects a violation.
     pub is_expected: bool,
     /// The number of runs.
@@ -65,7 +65,7 @@ pub struct ExampleRun {
 /// A failure in the baseline.
 pub struct KnownFailure {
     /// The key.
-    pub key: FailureKey,
+    pub key: FailureId,
     /// The path of the case or the report.
     pub path: String,
     /// The type of that file.
@@ -95,7 +95,7 @@ pub(crate) enum Status {
 pub struct TriagedScenario {
     /// The path of the scenario.
     pub name: String,
-    /// The [`FailureKey::system`] of its failures.
+    /// The [`FailureId::system`] of its failures.
     pub system: String,
     /// The number of runs.
     pub runs: u64,
@@ -126,9 +126,9 @@ pub struct Binary {
     pub sha256: String,
 }
 
-impl FailureKey {
+impl FailureId {
     /// Returns whether this key of a baseline stands for a failure.
-    fn matches(&self, other: &FailureKey) -> bool {
+    fn matches(&self, other: &FailureId) -> bool {
         // A scenario has a longer path if the command ran in a parent directory.
         let [one, two] = [self, other].map(|key| Path::new(key.system.trim_start_matches("./")));
         // Earlier releases recorded a cause only for crashes.
@@ -141,7 +141,7 @@ impl FailureKey {
     ///
     /// # Errors
     /// If the list is invalid: its line number and the reason.
-    pub fn read_index(report: &str) -> Option<Result<Vec<FailureKey>, (usize, String)>> {
+    pub fn read_index(report: &str) -> Option<Result<Vec<FailureId>, (usize, String)>> {
         // The list follows all text that is quoted from logs.
         let lists = (1..).zip(report.lines()).filter_map(|(at, line)| Some((at, line.trim().strip_prefix(INDEX)?)));
         let (number, line) = lists.last()?;
@@ -172,7 +172,7 @@ impl Triage {
     }
 
     /// Returns the status of a failure and the file that lists it, if there is a baseline.
-    pub(crate) fn status(&self, key: &FailureKey) -> Option<(Status, Option<&str>)> {
+    pub(crate) fn status(&self, key: &FailureId) -> Option<(Status, Option<&str>)> {
         let known = self.baseline.as_ref()?.iter().filter(|known| known.key.matches(key));
         Some(match known.min_by_key(|known| known.source) {
             None => (Status::New, None),
@@ -195,7 +195,7 @@ impl Triage {
         (!all.is_empty()).then(|| format!("{new} new, {regressed} regressed, {known} known"))
     }
 
-    /// Returns the comment that [`FailureKey::read_index`] reads. No text can end it early.
+    /// Returns the comment that [`FailureId::read_index`] reads. No text can end it early.
     pub(crate) fn index(&self) -> String {
         let keys: Vec<_> = self.unexpected().map(|failure| &failure.key).collect();
         let json = serde_json::to_string(&keys).expect("keys are plain data");
@@ -208,8 +208,8 @@ impl Triage {
 mod tests {
     use super::*;
 
-    fn key(system: &str, cause: &str) -> FailureKey {
-        FailureKey { system: system.into(), signature: "log/x".into(), cause: cause.into() }
+    fn key(system: &str, cause: &str) -> FailureId {
+        FailureId { system: system.into(), signature: "log/x".into(), cause: cause.into() }
     }
 
     #[test]
@@ -219,8 +219,8 @@ mod tests {
         triage.add(Failure { key: key.clone(), is_expected: false, runs: 1, events: 1, example });
         let index = triage.index();
         assert_eq!(index.matches(['<', '>', '\n']).count(), 3);
-        assert_eq!(FailureKey::read_index(&format!("{INDEX}1 [] -->\n{index}")), Some(Ok(vec![key])));
-        assert!(matches!(FailureKey::read_index(&format!("\n{INDEX}2 [] -->")), Some(Err((2, _)))));
+        assert_eq!(FailureId::read_index(&format!("{INDEX}1 [] -->\n{index}")), Some(Ok(vec![key])));
+        assert!(matches!(FailureId::read_index(&format!("\n{INDEX}2 [] -->")), Some(Err((2, _)))));
     }
 
     #[test]
@@ -228,7 +228,7 @@ mod tests {
         let own = key("etcd/s.toml", "panic");
         assert!(own.matches(&key("./s.toml", "panic")) && own.matches(&key("/x/etcd/s.toml", "panic")));
         assert!(!own.matches(&key("nats/s.toml", "panic")) && !own.matches(&key("etcd/s.toml", "")));
-        let crash = |cause| FailureKey { signature: CRASH.into(), ..key("s.toml", cause) };
+        let crash = |cause| FailureId { signature: CRASH.into(), ..key("s.toml", cause) };
         assert!(key("s.toml", "").matches(&own) && !crash("").matches(&crash("panic")));
         assert!(!key("raft", "").matches(&key("raft/votes-twice", "")));
     }

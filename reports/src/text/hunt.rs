@@ -3,24 +3,27 @@
 //! anything at all.
 
 use super::report_block::{Block, add_divergence};
-use crate::results::hunt::{Canary, Finding, First, Hunted, HuntedScenario};
-use crate::results::needed_faults::FindingDetails;
+use crate::results::hunt::{Canary, Finding, First, HuntFinding, Hunted, HuntedScenario};
+use crate::results::hunt_details::{FindingDetails, HuntDetails, Unreached};
 use crate::results::summary::Notice;
-use crate::text::{Cell, Style, Tint, counted, grouped, long_span, table};
+use crate::text::columns::wrap;
+use crate::text::{Cell, Style, Tint, counted, grouped, long_span, table, visible};
 
 /// The result of a hunt for a terminal. Violations come last, unexpected ones after expected ones.
 pub fn hunted_text(hunted: &Hunted, style: Style) -> String {
-    hunted_text_with(hunted, &[], style)
+    hunted_text_with(hunted, &HuntDetails::default(), style)
 }
 
-/// [`hunted_text`], with the details of each finding.
-pub fn hunted_text_with(hunted: &Hunted, details: &[FindingDetails], style: Style) -> String {
+/// [`hunted_text`], with the details.
+pub fn hunted_text_with(hunted: &Hunted, details: &HuntDetails, style: Style) -> String {
     let coverage = hunted.grounds.iter().map(|scenario| (scenario.name.as_str(), &scenario.coverage));
     let mut parts = vec![grounds(hunted, style), super::properties::tables(coverage.clone(), style)];
     parts.retain(|part| !part.is_empty());
     parts.extend(hunted.grounds.iter().flat_map(|scenario| unusable_runs(scenario, style)).map(Block::text));
-    let (expected, unexpected): (Vec<_>, Vec<_>) = hunted.findings(details).partition(|(finding, _)| finding.expected);
+    let (expected, unexpected): (Vec<_>, Vec<_>) =
+        hunted.findings(&details.findings).partition(|(finding, _)| finding.expected);
     parts.extend(expected.into_iter().chain(unexpected).map(|finding| finding_block(finding, style).text()));
+    parts.extend(details.unreached.iter().filter_map(unreached));
     let (tint, found) = sentence(hunted);
     let (found, base, folder) = (style.paint(tint, &found), hunted.base, &hunted.folder);
     let last = format!(
@@ -81,8 +84,36 @@ pub(crate) fn unusable_runs(scenario: &HuntedScenario, style: Style) -> Vec<Bloc
     exceeded.into_iter().chain(inconclusive).chain(wavering).collect()
 }
 
-/// The block of a violation.
-pub(crate) fn finding_block((finding, details): Finding<'_>, style: Style) -> Block {
+/// Lists what the runs of a scenario never exercised, if there is anything.
+fn unreached(Unreached { scenario, runs, milestones, pairs }: &Unreached) -> Option<String> {
+    const COLUMNS: usize = 100;
+    const LABEL: usize = 12;
+    let mut rows = Vec::new();
+    if !milestones.is_empty() {
+        rows.push(("coverage".to_owned(), milestones));
+    }
+    rows.extend(pairs.iter().map(|(fault, names)| (format!("{fault} at"), names)));
+    if rows.is_empty() || *runs == 0 {
+        return None;
+    }
+    let mut text = format!("never reached in {} of {}\n", counted(*runs, "run"), visible(scenario));
+    for (label, names) in rows {
+        for (index, line) in wrap(&names.join(", "), COLUMNS - LABEL - 2).iter().enumerate() {
+            text += &format!("  {:LABEL$}{line}\n", if index == 0 { label.as_str() } else { "" });
+        }
+    }
+    Some(text)
+}
+
+/// Announces a failure that a running hunt has just saved.
+pub fn new_finding_text(finding: &HuntFinding, details: &FindingDetails, style: Style) -> String {
+    let mut block = finding_heading((finding, details), style);
+    block.reproduce(&finding.reproduce);
+    block.text()
+}
+
+/// The title of a violation, and its cause.
+fn finding_heading((finding, details): Finding<'_>, style: Style) -> Block {
     let mut block = Block::new(style);
     let (tint, title) = if finding.expected { (Tint::Good, "found, as expected") } else { (Tint::Bad, "found") };
     let of = if finding.protocol == "program" { String::new() } else { format!(" of {}", finding.protocol) };
@@ -92,6 +123,12 @@ pub(crate) fn finding_block((finding, details): Finding<'_>, style: Style) -> Bl
     } else if let Some(summary) = &details.summary {
         block.line("violation", summary);
     }
+    block
+}
+
+/// The block of a violation.
+pub(crate) fn finding_block((finding, details): Finding<'_>, style: Style) -> Block {
+    let mut block = finding_heading((finding, details), style);
     if let Some(faults) = details.faults.as_ref().filter(|_| !finding.expected) {
         super::needed_faults::add(&mut block, faults, &format!("to find out: {}", details.blame));
     }

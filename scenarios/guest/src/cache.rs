@@ -101,7 +101,8 @@ pub(crate) fn count_restore() {
 
 pub(crate) fn note(cause: &str) {
     let (notes, _) = &mut *NOTES.lock().unwrap_or_else(PoisonError::into_inner);
-    if notes.iter().all(|known| known != cause) {
+    // A cancellation also fails the restore in progress.
+    if !crate::cancellation::is_requested() && notes.iter().all(|known| known != cause) {
         notes.push(cause.to_owned());
     }
 }

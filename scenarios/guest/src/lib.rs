@@ -11,6 +11,8 @@
 mod attached;
 #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
 pub mod cache;
+#[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
+pub mod cancellation;
 mod config;
 pub mod container;
 pub mod coverage;

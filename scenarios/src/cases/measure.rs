@@ -4,8 +4,9 @@ use std::ops::ControlFlow;
 
 use shaketable_reports::command;
 
-use super::variations::{Variations, Workers};
-use crate::execution::run_once::fails_by;
+use super::variations::Variations;
+use crate::execution::failure::FailureKey;
+use crate::execution::runner::Runner;
 use crate::output::terminal::tell;
 use crate::scenario::Scenario;
 use crate::scenario::case_record::CaseRecord;
@@ -53,9 +54,10 @@ fn extend(rate: &mut FailureRate, variations: Variations<'_>, runs: u64) {
     if runs == 0 {
         return;
     }
-    variations.run(rate.variation, rate.runs..rate.runs + runs, Workers::default(), &mut |_, outcome| {
+    let failure = FailureKey::recorded(variations.recorded);
+    variations.run(rate.variation, rate.runs..rate.runs + runs, Runner::on_all_cores(), &mut |_, outcome| {
         rate.runs += 1;
-        rate.failures += u64::from(fails_by(&outcome.run, &variations.recorded.signature));
+        rate.failures += u64::from(failure.matches(&outcome));
         if rate.failures < ENOUGH_FAILURES { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
     });
     tell(&format!("  {rate} failed\n"));

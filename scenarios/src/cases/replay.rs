@@ -5,11 +5,15 @@ use shaketable_reports::{Expects, Faithful, Left, Past, Replayed, Side};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Checkpoint, Run, Verdict};
 
-use crate::cases::matching::faithful;
-use crate::cases::search::{Searched, search};
-use crate::cases::variations::{Variations, Workers};
-use crate::execution::run_once::{Attempt, Repetition, Subject, provenance};
+use super::matching::faithful;
+use super::search::{Searched, search};
+use super::variations::Variations;
+use crate::execution::failure::FailureKey;
+use crate::execution::repetition::{Attempt, Repetition};
+use crate::execution::run_once::Subject;
+use crate::execution::runner::{Experiment, Outputs, Runner, unlimited};
 use crate::registry::AnyService;
+use crate::runtime::executions::Purpose;
 use crate::scenario::case_record::CaseRecord;
 use crate::scenario::{Expected, Scenario};
 use crate::trace::active_faults::faults_to_show;
@@ -18,44 +22,53 @@ use crate::trace::active_faults::faults_to_show;
 pub(crate) struct Comparison {
     pub(crate) replayed: Replayed,
     pub(crate) run: Run<AnyService>,
+    /// The cause of its violation.
+    pub(crate) cause: Option<String>,
     /// The scenario of `run`, if that is a failure of programs other than the recorded one.
     pub(crate) found: Option<Scenario>,
 }
 
 /// Runs a seed twice, and compares it with the record of that seed, if there is one. If the
 /// programs of a case have changed, the result is that of a [`search`].
-pub(crate) fn compare(subject: Subject<'_>, seed: Seed) -> Comparison {
-    compare_on(subject, seed, Workers::default())
-}
-
-pub(super) fn compare_on(subject: Subject<'_>, seed: Seed, workers: Workers<'_>) -> Comparison {
+///
+/// The second run leaves the outputs that are `wanted` of a failure in the cache.
+pub(crate) fn compare(runner: Runner<'_>, subject: Subject<'_>, seed: Seed, wanted: Outputs) -> Comparison {
     let scenario = subject.scenario;
-    let attempt = subject.twice(seed);
     let recorded = scenario.recorded.as_ref().filter(|recorded| Seed(recorded.seed) == seed);
+    let first = Attempt::from(subject.execute(seed));
+    let has_failed = first.failure().is_some();
+    let mut outputs = if has_failed { wanted } else { Outputs::NONE };
+    // Unless a case fails exactly as recorded, its inputs are compared with the record.
+    outputs.provenance |= recorded.is_some_and(|recorded| !has_failed || recorded.digest != first.run.digest);
+    let attempt = unlimited(Runner::UNLIMITED.repeat(subject, first, outputs));
     if let Some(variations) = recorded.and_then(|recorded| Variations::of(scenario, recorded))
         && attempt.deterministic
         && needs_search(variations, &attempt.run)
     {
-        return compare_by_search(variations, attempt, workers);
+        return compare_by_search(variations, attempt, runner);
     }
     let past = recorded.map(|recorded| {
         let left = (recorded.digest != attempt.run.digest).then(|| divergence(subject, recorded, &attempt.run));
         past(scenario, recorded, faithful(scenario, recorded, &attempt.run), left)
     });
-    Comparison { replayed: describe(subject, &attempt.run, attempt.deterministic, past), run: attempt.run, found: None }
+    let replayed = describe(subject, &attempt.run, attempt.deterministic, past);
+    Comparison { replayed, run: attempt.run, cause: attempt.cause, found: None }
 }
 
 fn needs_search(Variations { case, recorded, provenance: then }: Variations<'_>, run: &Run<AnyService>) -> bool {
     let has_other_image =
         case.runtime.images().iter().any(|image| then.files.iter().all(|file| file.sha256 != image.sha256));
     // A bug can return in code that the passing run does not reach, which leaves its digest alone.
-    let has_other_files = || provenance(case, run).is_some_and(|now| now.files != then.files);
+    let provenance = || unlimited(Runner::UNLIMITED.provenance(Subject::own(case), run.seed));
+    let has_other_files = || provenance().is_some_and(|now| now.files != then.files);
     recorded.digest != run.digest || has_other_image || (run.verdict == Verdict::Pass && has_other_files())
 }
 
-fn compare_by_search(variations: Variations<'_>, first: Attempt, workers: Workers<'_>) -> Comparison {
+fn compare_by_search(variations: Variations<'_>, first: Attempt, runner: Runner<'_>) -> Comparison {
     let Variations { case, recorded, .. } = variations;
-    let Searched { matches, run, varied, doubt } = search(variations, first.run, first.abort, workers);
+    let Searched { matches, attempt, varied, doubt } = search(variations, first, runner);
+    let has_other_cause = attempt.run.digest != recorded.digest && !attempt.shows(&FailureKey::recorded(recorded));
+    let Attempt { run, cause, .. } = attempt;
     let is_new_failure = matches!(run.verdict, Verdict::Violation(_)) && run.digest != recorded.digest;
     let is_repeated = varied.is_none();
     let found = is_new_failure.then(|| {
@@ -64,14 +77,24 @@ fn compare_by_search(variations: Variations<'_>, first: Attempt, workers: Worker
         found
     });
     let subject = Subject { scenario: found.as_ref().unwrap_or(case), side: Side::Own };
-    let deterministic =
-        is_repeated || !is_new_failure || Repetition::Case(&subject.execute_from_start(run.seed).run).confirms(&run);
+    let repeat = || {
+        let experiment = Experiment { subject, seed: run.seed, purpose: Purpose::Check, outputs: Outputs::ALL };
+        unlimited(Runner::UNLIMITED.run(experiment)).outcome.run
+    };
+    let deterministic = is_repeated || !is_new_failure || Repetition::Case(&repeat()).confirms(&run);
     let past = past(case, recorded, Faithful::ByMeaning(matches), None);
     let mut replayed = describe(subject, &run, deterministic, Some(past));
     if let Some(doubt) = doubt {
         replayed.verdict = Verdict::Inconclusive(doubt.to_owned());
     }
-    Comparison { replayed, run, found }
+    // A judgement compares signatures, and its released inputs have no field for a cause.
+    if let Verdict::Violation(violation) = &mut replayed.verdict
+        && has_other_cause
+        && violation.signature() == recorded.signature
+    {
+        violation.property += &format!(" ({})", cause.as_deref().unwrap_or("another cause"));
+    }
+    Comparison { replayed, run, cause, found }
 }
 
 fn describe(subject: Subject<'_>, run: &Run<AnyService>, deterministic: bool, past: Option<Past>) -> Replayed {
@@ -202,7 +225,7 @@ mod tests {
             meaning: (!matches!(known, Known::Nothing)).then_some(meaning),
             checkpoints: vec![checkpoint(4, 4), checkpoint(run.coverage.events, 9)],
         });
-        compare(Subject { scenario: &scenario, side: Side::Own }, Seed(3)).replayed
+        compare(Runner::UNLIMITED, Subject::own(&scenario), Seed(3), Outputs::NONE).replayed
     }
 
     #[test]
@@ -243,7 +266,7 @@ mod tests {
     #[test]
     fn a_seed_is_run_twice_even_if_it_passes() {
         let scenario = scenario("fake", "[fake]\nright = \"3:waver\"\n");
-        let replay = compare(Subject { scenario: &scenario, side: Side::Own }, Seed(3)).replayed;
+        let replay = compare(Runner::UNLIMITED, Subject::own(&scenario), Seed(3), Outputs::NONE).replayed;
         assert_eq!((replay.judgement(), replay.exit()), (Judgement::Nondeterministic, Exit::Nondeterministic));
         assert!(matches!(replay.wavering, Some(Split::Event { event: 11, .. })), "{:?}", replay.wavering);
     }

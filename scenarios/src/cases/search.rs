@@ -8,11 +8,14 @@ use shaketable_reports::{Matches, PropertyResult, Share, command, counted};
 use shaketable_sim::run::{Run, Verdict};
 
 use super::measure::can_confirm_fix;
-use super::variations::{Variations, Workers};
+use super::variations::Variations;
 use crate::execution::evidence::is_served;
-use crate::execution::run_once::{fails_by, provenance};
+use crate::execution::failure::FailureKey;
+use crate::execution::repetition::Attempt;
+use crate::execution::run_once::Subject;
+use crate::execution::runner::{Runner, unlimited};
 use crate::output::shell::quoted;
-use crate::registry::{Abort, AnyService, Outcome};
+use crate::registry::{Abort, AnyService};
 use crate::scenario::failure_rate::{FailureRate, Variation};
 use crate::scenario::{Expected, Scenario};
 
@@ -27,8 +30,8 @@ const MAX_RUNS_PER_PASS: u64 = 40;
 pub(super) struct Searched {
     pub(super) matches: Matches,
     /// A run with the recorded violation, else one with another, else the replay of the case.
-    pub(super) run: Run<AnyService>,
-    /// The variation that `run` belongs to, unless it is the replay.
+    pub(super) attempt: Attempt,
+    /// The variation that `attempt` belongs to, unless it is the replay.
     pub(super) varied: Option<Scenario>,
     /// Why a search without a failure does not confirm a fix.
     pub(super) doubt: Option<&'static str>,
@@ -77,33 +80,32 @@ impl Tally {
 
 struct Search<'a> {
     variations: Variations<'a>,
-    workers: Workers<'a>,
+    runner: Runner<'a>,
+    failure: FailureKey,
     tallies: Vec<Tally>,
     /// The most faults that took effect in one run, of those that did in the recorded run.
     faults: Share,
-    run: Run<AnyService>,
+    attempt: Attempt,
     varied: Option<Scenario>,
     /// Whether no further run can change the result.
     is_over: bool,
 }
 
 /// Searches for the recorded violation. `first` is the replay of the case.
-pub(super) fn search(
-    variations: Variations<'_>,
-    first: Run<AnyService>,
-    abort: Option<Abort>,
-    workers: Workers<'_>,
-) -> Searched {
+pub(super) fn search(variations: Variations<'_>, first: Attempt, runner: Runner<'_>) -> Searched {
     let Variations { case, recorded, provenance: then } = variations;
-    let mut notes = provenance(case, &first).map_or_else(Vec::new, |now| then.differences(&now));
+    let now = unlimited(Runner::UNLIMITED.provenance(Subject::own(case), first.run.seed));
+    let mut notes = now.map_or_else(Vec::new, |now| then.differences(&now));
     let acted = recorded.meaning.iter().flat_map(|meaning| &meaning.acted).filter(|acted| acted.times > 0).count();
+    let failure = FailureKey::recorded(recorded);
     let mut search = Search {
         variations,
-        workers,
+        runner,
         tallies: Vec::new(),
-        faults: Share { met: effective_faults(&first).min(acted as u64), of: acted as u64 },
-        is_over: is_final(&first, abort, &recorded.signature),
-        run: first,
+        faults: Share { met: effective_faults(&first.run).min(acted as u64), of: acted as u64 },
+        is_over: is_final(&first, &failure),
+        failure,
+        attempt: first,
         varied: None,
     };
     search.try_variation(Tally::new(Variation::Recorded, &[]));
@@ -116,10 +118,10 @@ pub(super) fn search(
         search.try_variation(pending.remove(best));
     }
     notes.extend(search.tallies.iter().map(Tally::describe));
-    let doubt = if search.run.verdict == Verdict::Pass { search.doubt(&mut notes) } else { None };
+    let doubt = if search.attempt.run.verdict == Verdict::Pass { search.doubt(&mut notes) } else { None };
     let none = Share::default();
     let matches = Matches { faults: search.faults, operations: none, messages: none, amiss: Vec::new(), parted: notes };
-    Searched { matches, run: search.run, varied: search.varied, doubt }
+    Searched { matches, attempt: search.attempt, varied: search.varied, doubt }
 }
 
 impl Search<'_> {
@@ -134,11 +136,11 @@ impl Search<'_> {
             _ if tally.rate.is_some_and(|rate| rate.failures > 0) => CROSS_CHECK_RUNS,
             _ => 0,
         };
-        let Search { variations, workers, .. } = *self;
-        variations.run(tally.variation, 0..limit.max(minimum), workers, &mut |scenario, outcome| {
+        let Search { variations, runner, .. } = *self;
+        variations.run(tally.variation, 0..limit.max(minimum), runner, &mut |scenario, outcome| {
             tally.runs += 1;
             tally.passes += u64::from(self.is_evidence(&outcome.run, tally.variation));
-            self.take(scenario, outcome);
+            self.take(scenario, outcome.into());
             let is_futile = (tally.passes + 2) * tally.runs_per_pass() <= tally.runs;
             let is_complete = tally.runs >= minimum && (tally.confirms_fix() || is_futile);
             if self.is_over || is_complete { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
@@ -152,12 +154,11 @@ impl Search<'_> {
         if can_confirm_fix(&self.variations.recorded.failure_rates) { runs.div_ceil(2) } else { runs }
     }
 
-    fn take(&mut self, scenario: Scenario, Outcome { run, diagnosis }: Outcome<AnyService>) {
-        let fails = |run: &Run<AnyService>| matches!(run.verdict, Verdict::Violation(_));
-        self.faults.met = effective_faults(&run).clamp(self.faults.met, self.faults.of);
-        self.is_over = is_final(&run, diagnosis.abort, &self.variations.recorded.signature);
-        if self.is_over || (fails(&run) && !fails(&self.run)) {
-            self.run = run;
+    fn take(&mut self, scenario: Scenario, attempt: Attempt) {
+        self.faults.met = effective_faults(&attempt.run).clamp(self.faults.met, self.faults.of);
+        self.is_over = is_final(&attempt, &self.failure);
+        if self.is_over || (attempt.failure().is_some() && self.attempt.failure().is_none()) {
+            self.attempt = attempt;
             self.varied = Some(scenario);
         }
     }
@@ -181,7 +182,7 @@ impl Search<'_> {
     /// Returns why the passing runs do not confirm a fix, and adds the remedies to `notes`.
     fn doubt(&self, notes: &mut Vec<String>) -> Option<&'static str> {
         let Variations { case, recorded, provenance } = self.variations;
-        if self.workers.is_stopped() {
+        if self.runner.is_over() {
             return Some("the search was stopped");
         }
         if self.tallies.iter().any(Tally::confirms_fix) {
@@ -211,6 +212,6 @@ fn effective_faults(run: &Run<AnyService>) -> u64 {
     run.applied.iter().filter(|fault| fault.acted > 0).count() as u64
 }
 
-fn is_final(run: &Run<AnyService>, abort: Option<Abort>, signature: &str) -> bool {
-    fails_by(run, signature) || abort == Some(Abort::CannotSimulate)
+fn is_final(attempt: &Attempt, failure: &FailureKey) -> bool {
+    attempt.shows(failure) || attempt.abort == Some(Abort::CannotSimulate)
 }

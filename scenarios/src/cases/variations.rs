@@ -4,22 +4,22 @@
 //! therefore spread their faults evenly, with no preference for the recorded times or for the gaps
 //! between them: a restart begins the timing of a program from scratch.
 
-use std::num::NonZeroUsize;
 use std::ops::{ControlFlow, Range};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 
-use shaketable_reports::Side;
 use shaketable_sim::faults::{PlannedFault, Start};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::time::{Instant, Span};
 
+use crate::execution::parallel::WorkItem;
 use crate::execution::run_once::Subject;
-use crate::registry::{AnyService, CaseMatching, Outcome};
+use crate::execution::runner::Runner;
+use crate::registry::{AnyService, Outcome};
+use crate::runtime::executions::Purpose;
 use crate::runtime::provenance::Provenance;
 use crate::scenario::Scenario;
 use crate::scenario::case_record::CaseRecord;
 use crate::scenario::failure_rate::Variation;
-use crate::sweep::parallel::{run_ordered, threads};
 
 /// The usual range by which the gap before a fault changes.
 const REACH: Span = Span::secs(1);
@@ -37,26 +37,6 @@ const GAP_STEPS: [u64; 7] = [618_034, 732_051, 645_751, 316_625, 605_551, 123_10
 const DELAY_STEP: u64 = 414_214;
 const MILLION: u64 = 1_000_000;
 
-/// The threads that run variations, and the flag that interrupts them.
-#[derive(Clone, Copy)]
-pub(crate) struct Workers<'a> {
-    pub(crate) threads: NonZeroUsize,
-    pub(crate) stop: &'a AtomicBool,
-}
-
-impl Default for Workers<'_> {
-    fn default() -> Self {
-        static NEVER: AtomicBool = AtomicBool::new(false);
-        Workers { threads: threads(None), stop: &NEVER }
-    }
-}
-
-impl Workers<'_> {
-    pub(super) fn is_stopped(self) -> bool {
-        self.stop.load(Ordering::Relaxed)
-    }
-}
-
 /// The variations of one case.
 #[derive(Clone, Copy)]
 pub(super) struct Variations<'a> {
@@ -69,7 +49,7 @@ impl<'a> Variations<'a> {
     /// Returns `None` unless the case is one that a search matches.
     pub(super) fn of(case: &'a Scenario, recorded: &'a CaseRecord) -> Option<Variations<'a>> {
         let provenance = recorded.provenance.as_ref()?;
-        (case.protocol.policy.matching == CaseMatching::Search).then_some(Variations { case, recorded, provenance })
+        case.protocol.hosted.then_some(Variations { case, recorded, provenance })
     }
 
     /// Returns the measured variations that apply to the case.
@@ -83,22 +63,17 @@ impl<'a> Variations<'a> {
         self,
         variation: Variation,
         rounds: Range<u64>,
-        workers: Workers<'_>,
+        runner: Runner<'_>,
         take: &mut dyn FnMut(Scenario, Outcome<AnyService>) -> ControlFlow<()>,
     ) {
-        run_ordered(
-            &[rounds.end.saturating_sub(rounds.start)],
-            workers.threads,
-            workers.stop,
-            |item| {
-                let round = rounds.start + item.place;
-                let scenario = self.scenario(variation, round);
-                // Each round has its own start-up, so snapshots would save little, and need checks.
-                let outcome = Subject { scenario: &scenario, side: Side::Own }.execute_from_start(self.seed(round));
-                (scenario, outcome)
-            },
-            |_, (scenario, outcome)| take(scenario, outcome),
-        );
+        let work = |item: WorkItem| {
+            let round = rounds.start + item.place;
+            let scenario = self.scenario(variation, round);
+            let outcome = runner.outcome(Subject::own(&scenario), self.seed(round), Purpose::Variation)?;
+            Ok((scenario, outcome))
+        };
+        let count = rounds.end.saturating_sub(rounds.start);
+        runner.in_order(&[count], &AtomicBool::new(false), work, |_, (scenario, outcome)| take(scenario, outcome));
     }
 
     /// Faults name their nodes, so the search needs start-ups that elect different leaders.

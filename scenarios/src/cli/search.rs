@@ -10,7 +10,7 @@ use crate::scenario::Strategy;
 pub(crate) enum Search {
     /// Seeds in order, each drawn on its own by this strategy.
     Drawn(Strategy),
-    /// Coverage-guided: mutates the faults of runs that reached new states.
+    /// For programs, also trials of crash sites and branches of earlier runs.
     Guided,
 }
 
@@ -39,8 +39,8 @@ impl ValueEnum for Search {
         match self {
             Search::Drawn(strategy) => strategy.to_possible_value(),
             Search::Guided => {
-                let help = "Coverage-guided: like `pct`, but also mutates the faults of runs that reach new cluster \
-                     states. For programs: like `auto`, but also tries every crash site and branches at rare events";
+                let help = "For programs: like `auto`, but also tries every crash site and branches at rare events. \
+                     For Rust protocols: the same as `pct`";
                 Some(PossibleValue::new("guided").help(help))
             }
         }

@@ -3,7 +3,6 @@
 use std::io;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use clap::Args;
@@ -13,32 +12,35 @@ use shaketable_reports::{
     describe_event, needed_faults_text,
 };
 use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Verdict, Violation};
+use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::sorted::Map;
 use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::trace::TextSink;
 use shaketable_sim::trace::json::{self, Object};
 
 use super::shrink::OUT;
 use crate::cases::case_format::{render, render_minimal};
 use crate::cli::number::{number, number_in};
 use crate::cli::{Format, Look, Which};
-use crate::execution::run_once::{Attempt, Subject};
+use crate::execution::parallel::threads;
+use crate::execution::repetition::Attempt;
+use crate::execution::run_once::Subject;
+use crate::execution::runner::{Budget, Executed, Outputs, Runner, unlimited};
 use crate::guard::{self, interrupt};
 use crate::input::selection::ComposeOptions;
 use crate::output::progress::{PAUSE, Show};
 use crate::output::shell::quoted;
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
-use crate::registry::{AnyService, RunCost};
+use crate::registry::AnyService;
+use crate::runtime::RunCost;
 use crate::scenario::files::read;
 use crate::scenario::tables::Tables;
 use crate::scenario::{Scenario, Strategy};
 use crate::search::blame::{Failure, Means, change_points, curve};
-use crate::search::nearest::near;
+use crate::search::nearest::{FailedRun, near};
 use crate::search::necessary::{Reduced, reduce};
-use crate::search::shrink::Budget;
 use crate::sweep::case_store::{Cases, Exhibit};
-use crate::sweep::parallel::threads;
 use crate::trace::active_faults::faults_within;
 
 #[derive(Args, Debug)]
@@ -102,31 +104,31 @@ pub(super) fn blame(args: &Blame, look: &Look, tables: &Tables) -> io::Result<Ex
     let deadline = guard::deadline(Duration::from_nanos(args.lasting.as_nanos()));
     let failing =
         read(&args.path, tables, color).and_then(|scenario| scenario.by(which.strategy)).and_then(|scenario| {
-            let (run, violation) = failing(&scenario, which.seed)?;
+            let failed = failing(&scenario, which.seed)?;
             // Keep what the seed draws before its run: it must not depend on how much of the run is
             // examined.
-            Ok((scenario.drawn(run.seed).into_owned(), (run, violation)))
+            Ok((scenario.drawn(failed.run.seed).into_owned(), failed))
         });
-    let (scenario, (run, violation)) = match failing {
+    let (scenario, failed) = match failing {
         Ok(failing) => failing,
         Err(why) => {
             tell(&why);
             return Ok(Exit::Usage);
         }
     };
-    let stop = interrupt::handle();
-    let is_costly = scenario.protocol.policy.cost == RunCost::Seconds;
+    let stop = interrupt::handle_by_cancelling();
+    let is_costly = scenario.runtime.cost() == RunCost::Seconds;
     let (samples, points) = if is_costly { PROGRAM_EFFORT } else { EFFORT };
     let (samples, points) = (args.samples.unwrap_or(samples), args.points.unwrap_or(points));
-    let means = Means { samples, points, deadline, threads: threads(args.jobs), stop };
+    let runner = Runner::new(Budget { runs: u64::MAX, deadline, threads: threads(args.jobs), stop });
     let style = stdout_style(look.color);
 
-    let necessity = is_costly.then(|| necessity(&scenario, &run, &violation.signature(), means, tables));
+    let necessity = is_costly.then(|| necessity(runner, &scenario, &failed, tables));
     if let (Some(Necessity { faults, reproduce, page }), Format::Human) = (&necessity, args.format) {
         let saved = (reproduce.as_deref(), page.as_deref());
-        print(&(needed_faults_text(&violation.signature(), faults, saved, style) + "\n"))?;
+        print(&(needed_faults_text(&failed.failure.signature, faults, saved, style) + "\n"))?;
     }
-    let report = report(&scenario, &run, &violation, means, look);
+    let report = report(&scenario, &failed, Means { samples, points, runner }, look);
     let mut json = blamed_json(&report);
     if let Some(Necessity { faults, reproduce, page }) = &necessity {
         json["faults"] = faults.json();
@@ -142,54 +144,49 @@ pub(super) fn blame(args: &Blame, look: &Look, tables: &Tables) -> io::Result<Ex
 }
 
 /// Removes the unneeded faults, and saves the resulting case with its page.
-fn necessity(
-    scenario: &Scenario,
-    run: &Run<AnyService>,
-    signature: &str,
-    means: Means<'_>,
-    tables: &Tables,
-) -> Necessity {
-    let budget = Budget { runs: u64::MAX, deadline: means.deadline, threads: means.threads, stop: means.stop };
-    let Reduced { failing, faults, is_smaller, .. } = reduce(scenario, run, OTHER_SEEDS, budget);
+fn necessity(runner: Runner<'_>, scenario: &Scenario, failed: &FailedRun, tables: &Tables) -> Necessity {
+    let FailedRun { run, failure, .. } = failed;
+    let Reduced { failing, faults, is_smaller, .. } = reduce(runner, scenario, (run, failure.clone()), OTHER_SEEDS);
     let is_news = is_smaller || (faults.is_minimal && !scenario.has_minimal_faults(run));
     if !is_news || run.applied.is_empty() {
         return Necessity { faults, reproduce: None, page: None };
     }
     let mut cases = Cases::new(Path::new(OUT), if faults.is_minimal { render_minimal } else { render }, *tables);
-    let mut attempt = Attempt { run: failing.run, deterministic: true, abort: None, relies_on_snapshot: false };
-    cases.confirm(&failing.scenario, &mut attempt, signature);
-    let saved = cases.save(&failing.scenario, &attempt.run, signature);
+    let signature = &failure.signature;
+    let saved = cases.save(&failing.scenario, &failing.run, signature);
     let saved = saved.inspect_err(|why| tell(&format!("warning: {why}\n"))).ok();
-    let exhibit = Exhibit { side: Side::Own, signature, seed: attempt.run.seed.0, reproduce: None };
-    let page = saved.as_ref().and_then(|path| cases.draw_one(path, Strategy::File, &exhibit));
+    let exhibit = Exhibit { side: Side::Own, signature, seed: failing.run.seed.0, reproduce: None };
+    let page = saved.as_ref().and_then(|path| cases.draw_one(Runner::UNLIMITED, path, Strategy::File, &exhibit));
     Necessity { faults, reproduce: saved.map(|path| command(&format!("replay {}", quoted(&path)))), page }
 }
 
-/// Runs the seed. Returns the run and its violation.
+/// Runs the seed twice.
 ///
 /// # Errors
 /// If the run does not fail. The message is for people.
-pub(super) fn failing(scenario: &Scenario, seed: Option<u64>) -> Result<(Run<AnyService>, Violation), String> {
+pub(super) fn failing(scenario: &Scenario, seed: Option<u64>) -> Result<FailedRun, String> {
     let path = scenario.path.display();
     let seed = seed.or(scenario.recorded.as_ref().map(|recorded| recorded.seed));
     let seed = seed.ok_or_else(|| format!("error: {path} is not a saved case: pass `--seed N`\n"))?;
-    let Attempt { run, deterministic, .. } = Subject { scenario, side: Side::Own }.twice(Seed(seed));
+    let attempt = Subject::own(scenario).twice(Seed(seed), Outputs::ALL);
+    let (failure, Attempt { run, deterministic, .. }) = (attempt.failure(), attempt);
     if !deterministic {
         return Err(format!("error: seed {seed} of {path} is nondeterministic, so it cannot be analysed\n"));
     }
-    match run.verdict.clone() {
-        Verdict::Violation(violation) => Ok((run, violation)),
-        verdict => Err(format!("error: seed {seed} of {path} does not fail: {verdict}\n")),
+    match (run.verdict.clone(), failure) {
+        (Verdict::Violation(violation), Some(failure)) => Ok(FailedRun { run, violation, failure }),
+        (verdict, _) => Err(format!("error: seed {seed} of {path} does not fail: {verdict}\n")),
     }
 }
 
-fn report(scenario: &Scenario, run: &Run<AnyService>, violation: &Violation, means: Means<'_>, look: &Look) -> Blamed {
+fn report(scenario: &Scenario, failed: &FailedRun, means: Means<'_>, look: &Look) -> Blamed {
+    let FailedRun { run, violation, failure: key } = failed;
     let near = near(scenario, violation);
     let subject = Subject { scenario: &near, side: Side::Own };
     let signature = violation.signature();
     // Finding the last event takes a run.
-    let last = if means.is_spent() { 0 } else { last_event(subject, run, violation.at) };
-    let failure = Failure { subject, seed: run.seed, signature: &signature, last };
+    let last = if means.runner.is_over() { 0 } else { last_event(subject, run, violation.at) };
+    let failure = Failure { subject, seed: run.seed, key, last };
     let mut reported = std::time::Instant::now();
     let (points, spent) = curve(failure, means, &mut |points| {
         if !look.quiet && look.progress != Show::None && reported.elapsed() >= PAUSE {
@@ -217,14 +214,22 @@ fn report(scenario: &Scenario, run: &Run<AnyService>, violation: &Violation, mea
         turns,
         signature,
         spent,
-        interrupted: means.stop.load(Ordering::Relaxed),
+        interrupted: means.runner.is_interrupted(),
+    }
+}
+
+/// Passes on the events of a run. A run of programs is executed only once for this.
+fn for_each_event(subject: Subject<'_>, seed: Seed, visit: TextSink<'_>) {
+    match unlimited(Runner::UNLIMITED.trace(subject, seed)) {
+        Some(Executed { trace: Some(events), .. }) => events.lines().for_each(visit),
+        _ => drop(subject.run_traced(seed, visit)),
     }
 }
 
 /// Returns the last event until a violation was seen.
 fn last_event(subject: Subject<'_>, run: &Run<AnyService>, seen_at: Instant) -> u64 {
     let mut last = 0;
-    subject.run_traced(run.seed, &mut |line| {
+    for_each_event(subject, run.seed, &mut |line| {
         let line = Object::split(line).unwrap_or_default();
         if let (Some(id), Some(at)) = (line.number("id"), line.number("t"))
             && at <= seen_at.as_nanos()
@@ -241,7 +246,7 @@ fn tell_events(subject: Subject<'_>, run: &Run<AnyService>, turns: &[Turn]) -> V
         return Vec::new();
     }
     let mut lines: Map<u64, Option<Value>> = turns.iter().map(|turn| (turn.after.event, None)).collect();
-    subject.run_traced(run.seed, &mut |line| {
+    for_each_event(subject, run.seed, &mut |line| {
         if let Some(wanted) = Object::split(line).and_then(|line| lines.get_mut(&line.number("id")?)) {
             *wanted = Some(json::parse(line));
         }

@@ -18,6 +18,7 @@ use shaketable_sim::sort::CompactSort;
 use super::refuse;
 use crate::cli::number::{number, number_in};
 use crate::cli::{Format, Look, Search};
+use crate::execution::parallel::{run_ordered, threads};
 use crate::execution::run_once::Subject;
 use crate::guard::interrupt;
 use crate::output::report_file::Report;
@@ -25,8 +26,6 @@ use crate::output::terminal::{print, stderr_style, tell};
 use crate::scenario::files::{SCENARIOS, read_all};
 use crate::scenario::tables::Tables;
 use crate::scenario::{Expected, Scenario, Strategy};
-use crate::search::hunt::search;
-use crate::sweep::parallel::{run_ordered, threads};
 
 /// Folder of the scenarios with planted bugs, if they have one of their own.
 pub(crate) const NEGATIVE: &str = "scenarios/negative";
@@ -158,10 +157,7 @@ fn measure(scenario: &Scenario, checks: Checks, args: &Bugs, stop: &AtomicBool) 
     };
     let step = args.within.max(args.within_alone);
     let bases: Vec<u64> = (0..args.sweeps).map(|sweep| scenario.seeds.start + sweep * step).collect();
-    let caught = match args.strategy {
-        Search::Drawn(_) => sweep(&checked, &bases, within, threads(args.jobs), stop),
-        Search::Guided => search_all(&checked, &bases, within, threads(args.jobs), stop),
-    };
+    let caught = sweep(&checked, &bases, within, threads(args.jobs), stop);
     let mut power =
         Power { missed: caught.iter().filter(|caught| caught.is_none()).count() as u64, ..Power::default() };
     for Caught { seeds, signature } in caught.into_iter().flatten() {
@@ -203,29 +199,6 @@ fn sweep(
                 caught[item.lane] = Some(Caught { seeds: item.place + 1, signature });
                 ControlFlow::Break(())
             }
-        },
-    );
-    caught
-}
-
-/// Runs coverage-guided sweeps, in which a run may be derived from earlier ones. The sweeps run in
-/// parallel, and the runs of each in order.
-fn search_all(
-    scenario: &Scenario,
-    bases: &[u64],
-    within: u64,
-    threads: NonZeroUsize,
-    stop: &AtomicBool,
-) -> Vec<Option<Caught>> {
-    let mut caught: Vec<_> = bases.iter().map(|_| None).collect();
-    run_ordered(
-        &vec![1; bases.len()],
-        threads,
-        stop,
-        |item| search(scenario, bases[item.lane], within, stop),
-        |item, met| {
-            caught[item.lane] = met.map(|(seeds, signature)| Caught { seeds, signature });
-            ControlFlow::Continue(())
         },
     );
     caught

@@ -15,6 +15,7 @@ use crate::cases::case_format;
 use crate::ci::{FreshSeeds, Options, ci as examine};
 use crate::cli::Look;
 use crate::cli::number::{number, number_in};
+use crate::execution::parallel::threads;
 use crate::guard::{self, interrupt};
 use crate::input::selection::ComposeOptions;
 use crate::output::atomic_file::{can_write, write_atomic};
@@ -26,7 +27,6 @@ use crate::scenario::checks::checklist;
 use crate::scenario::files::read_all;
 use crate::scenario::tables::Tables;
 use crate::sweep::case_store::Cases;
-use crate::sweep::parallel::threads;
 
 #[derive(Args, Debug)]
 pub(crate) struct CiArgs {

@@ -17,7 +17,10 @@ use super::replay::{self, Replay};
 use super::{refuse, shrink};
 use crate::cases::case_format;
 use crate::cli::{Look, OutputFormat, Which};
-use crate::execution::run_once::{Attempt, Subject};
+use crate::execution::parallel::threads;
+use crate::execution::repetition::Attempt;
+use crate::execution::run_once::Subject;
+use crate::execution::runner::{Budget, Runner, unlimited};
 use crate::guard::interrupt;
 use crate::output::atomic_file::write_atomic;
 use crate::output::destination::require_regular;
@@ -28,9 +31,7 @@ use crate::output::terminal::{print, tell};
 use crate::scenario::Strategy;
 use crate::scenario::files::{LoadError, read};
 use crate::scenario::tables::Tables;
-use crate::search::shrink::Budget;
 use crate::sweep::case_store::Cases;
-use crate::sweep::parallel::threads;
 use crate::sweep::{Choice, Task, sweep};
 
 #[derive(Args, Debug)]
@@ -132,7 +133,7 @@ fn catch(out: &Path, look: &Look, stop: &AtomicBool, tables: &Tables) -> Result<
     let scenario = read(&path, tables, false)?;
     let subject = Subject { scenario: &scenario, side: Side::Own };
     let failing = scenario.seeds.clone().find_map(|seed| {
-        let Attempt { run, .. } = subject.attempt(Seed(seed), false);
+        let Attempt { run, .. } = unlimited(Runner::UNLIMITED.attempt(subject, Seed(seed), false));
         let Verdict::Violation(violation) = &run.verdict else { return None };
         Some((violation.signature(), run))
     });

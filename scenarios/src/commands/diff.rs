@@ -2,7 +2,6 @@
 
 use std::io;
 use std::path::PathBuf;
-use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use clap::Args;
@@ -15,6 +14,7 @@ use super::blame::failing;
 use crate::cli::number::number;
 use crate::cli::{Look, OutputFormat, Which};
 use crate::execution::run_once::Subject;
+use crate::execution::runner::{Budget, Runner};
 use crate::guard::interrupt;
 use crate::input::selection::{ComposeOptions, Selection};
 use crate::output::atomic_file::write_atomic;
@@ -182,16 +182,17 @@ fn failing_and_passing(args: &Diff, look: &Look, tables: &Tables) -> Result<Pair
     }
     let scenario = read(&args.one, tables, stderr_style(look.color) == Style::Color);
     let scenario = scenario.and_then(|scenario| scenario.by(args.which.strategy))?;
-    let (run, violation) = failing(&scenario, args.which.seed)?;
+    let failed = failing(&scenario, args.which.seed)?;
+    let run = &failed.run;
     let one = record(Subject { scenario: &scenario, side: Side::Own }, run.seed, tables);
     let drawn = scenario.drawn(run.seed).into_owned();
-    let (stop, deadline) = (interrupt::handle(), Instant::now() + Duration::from_nanos(args.lasting.as_nanos()));
-    let is_over = || stop.load(Ordering::Relaxed) || Instant::now() >= deadline;
+    let deadline = Instant::now().checked_add(Duration::from_nanos(args.lasting.as_nanos()));
+    let runner = Runner::new(Budget { deadline, stop: interrupt::handle_by_cancelling(), ..Budget::UNLIMITED });
     let mut progress = Progress::lines(look.progress, look.quiet);
     let said = |tried: u64| format!("{} tried", counted(tried, "run"));
-    let searched = nearest(&drawn, &run, &violation, &is_over, &mut |tried| progress.say(|_| said(tried)));
+    let searched = nearest(runner, &drawn, &failed, &mut |tried| progress.say(|_| said(tried)));
     progress.finish();
-    let interrupted = stop.load(Ordering::Relaxed);
+    let interrupted = runner.is_interrupted();
     let why = if interrupted { "interrupted" } else { "time limit reached (`--for`)" };
     let Some(nearest) = searched.nearest else {
         let (path, tried) = (args.one.display(), counted(searched.tried, "run"));

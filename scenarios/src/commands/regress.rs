@@ -13,13 +13,13 @@ use crate::cases::measure::DEFAULT_RUNS;
 use crate::cases::regress::{self, Accept, Added, REGRESSIONS, Renewed, read_cases, replay_all};
 use crate::cli::number::{number, number_in};
 use crate::cli::{Format, Look, OutputFormat};
+use crate::execution::parallel::threads;
 use crate::guard::interrupt;
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
 use crate::scenario::Scenario;
 use crate::scenario::failure_rate::MAX_RUNS;
 use crate::scenario::files::read;
 use crate::scenario::tables::Tables;
-use crate::sweep::parallel::threads;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Regress {

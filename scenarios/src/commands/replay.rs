@@ -22,6 +22,7 @@ use crate::cli::number::number_in;
 use crate::cli::{Look, OutputFormat, Which};
 use crate::debug::breakpoint::break_at;
 use crate::execution::run_once::Subject;
+use crate::execution::runner::{Outputs, Runner, unlimited};
 use crate::input::selection::ComposeOptions;
 use crate::output::atomic_file::write_atomic;
 use crate::output::shell::quoted;
@@ -33,7 +34,7 @@ use crate::scenario::files::read;
 use crate::scenario::tables::Tables;
 use crate::sweep::case_store::Cases;
 use crate::trace::trace_writer::TraceFile;
-use crate::trace::traced_run::{Keep, record_with};
+use crate::trace::traced_run::record_for_page;
 
 #[derive(Args, Debug)]
 pub(crate) struct Replay {
@@ -96,7 +97,8 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
     }
     streams::mute_repetitions();
     scenario.warn_of_changed_origin(tables);
-    let Comparison { replayed: mut result, run, found } = compare(subject, Seed(seed));
+    let Comparison { replayed: mut result, run, cause, found } =
+        compare(Runner::on_all_cores(), subject, Seed(seed), Outputs::TRACE);
     if result.wavering.is_none() && subject.varies(&run) {
         result.wavering = Some(subject.split(run.seed));
     }
@@ -123,7 +125,7 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
     let told = has_failed && !to_stdout && !args.output.is_json();
     let lists_suspects = has_failed && args.output.is_json() && scenario.protocol.hosted;
     let recorded = (args.page.is_some() || told || lists_suspects)
-        .then(|| record_with(subject, Seed(seed), Keep::ForPage, tables));
+        .then(|| unlimited(record_for_page(Runner::UNLIMITED, subject, Seed(seed), tables)));
     if let (Some(path), Some(recorded)) = (&args.page, &recorded) {
         let text = recorded.page();
         if let Err(error) = write_atomic(path, &text) {
@@ -132,7 +134,7 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
     }
     let json = || {
         let mut json = replayed_json(&result);
-        json["cause"] = subject.scenario.cause(&run).into();
+        json["cause"] = cause.clone().into();
         json["minimal-faults"] = scenario.has_minimal_faults(&run).into();
         if let Some(run) = recorded.as_ref().filter(|_| lists_suspects) {
             json["suspect-requests"] = suspects_json(&run.recording, &run.annotations);

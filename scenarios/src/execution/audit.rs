@@ -2,37 +2,68 @@
 //!
 //! The first one of each scenario shows state that a restore gets wrong. The last one shows state
 //! that has leaked from one run into the next, and files of the host that have changed meanwhile.
+//! A run that is repeated for another reason counts as such a sample.
 
-use shaketable_reports::Side;
+use shaketable_sim::run::Verdict;
 use shaketable_sim::sorted::Map;
 
-use super::run_once::{Attempt, Subject};
+use super::repetition::{Attempt, Restore};
+use super::run_once::Subject;
+use super::runner::{Outputs, Runner};
 use crate::output::terminal::tell;
+use crate::runtime::Cancelled;
 use crate::scenario::Scenario;
+
+/// The confirmation of a failure replaces the last check if at most this many restored runs follow
+/// it. The scenario cannot pass then, whatever these runs show.
+const RUNS_AFTER_CONFIRMATION: u64 = 15;
 
 #[derive(Default)]
 pub(crate) struct Audit {
-    /// For each scenario whose first restored run has been checked: the latest one after it.
-    latest: Map<usize, Option<(Scenario, Attempt)>>,
+    /// The scenarios of which a restored run has been checked, by their index.
+    lanes: Map<usize, Lane>,
     /// A scenario that had snapshots at the beginning. Only a mismatch disables them, for all.
     watched: Option<Scenario>,
 }
 
+#[derive(Default)]
+struct Lane {
+    /// The number of further runs that the latest check covers.
+    covered: u64,
+    /// The latest run that no check covers.
+    unchecked: Option<(Scenario, Attempt)>,
+}
+
 impl Audit {
     pub(crate) fn new<'a>(mut scenarios: impl Iterator<Item = &'a Scenario>) -> Audit {
-        Audit { latest: Map::new(), watched: scenarios.find(|scenario| scenario.runtime.has_snapshots()).cloned() }
+        Audit { lanes: Map::new(), watched: scenarios.find(|scenario| scenario.runtime.has_snapshots()).cloned() }
     }
 
-    /// Takes a run of the scenario with this index, before it is counted. Returns the run to count.
-    pub(crate) fn take(&mut self, lane: usize, scenario: &Scenario, attempt: Attempt) -> Attempt {
-        if !attempt.relies_on_snapshot {
-            return attempt;
-        } else if self.latest.get(&lane).is_none() {
-            self.latest.insert(lane, None);
-            return Subject { scenario, side: Side::Own }.repeat(attempt);
+    /// Takes a run of the scenario with this index, before it is counted. A check may replace it.
+    pub(crate) fn take(
+        &mut self,
+        runner: Runner<'_>,
+        index: usize,
+        scenario: &Scenario,
+        attempt: &mut Attempt,
+    ) -> Result<(), Cancelled> {
+        if attempt.restore == Restore::Unchecked && !self.lanes.contains_key(&index) {
+            *attempt = runner.repeat(Subject::own(scenario), attempt.clone(), Outputs::NONE)?;
+            self.lanes.insert(index, Lane::default());
         }
-        self.latest.insert(lane, Some((scenario.clone(), attempt.clone())));
-        attempt
+        if attempt.restore == Restore::None {
+            return Ok(());
+        }
+        let lane = self.lanes.get_or_default(index);
+        if attempt.restore == Restore::Checked {
+            let has_failed = matches!(attempt.run.verdict, Verdict::Violation(_));
+            *lane = Lane { covered: if has_failed { RUNS_AFTER_CONFIRMATION } else { 0 }, unchecked: None };
+        } else if lane.covered > 0 {
+            lane.covered -= 1;
+        } else {
+            lane.unchecked = Some((scenario.clone(), attempt.clone()));
+        }
+        Ok(())
     }
 
     /// Returns whether a restored run was wrong, whichever check has found that.
@@ -40,12 +71,14 @@ impl Audit {
         self.watched.as_ref().is_some_and(|scenario| !scenario.runtime.has_snapshots())
     }
 
-    /// Checks the last restored runs. Returns whether the counts are valid. Otherwise the caller
-    /// must repeat its runs, which then use no snapshots.
+    /// Checks the last restored runs, unless the runner cancels that. Returns `false` if the counts
+    /// are invalid. The caller must then repeat its runs, which use no snapshots.
     #[must_use]
-    pub(crate) fn finish(self) -> bool {
-        for (scenario, attempt) in self.latest.values().flatten().take_while(|_| !self.has_failed()) {
-            Subject { scenario, side: Side::Own }.repeat(attempt.clone());
+    pub(crate) fn finish(self, runner: Runner<'_>) -> bool {
+        for (scenario, attempt) in self.lanes.values().filter_map(|lane| lane.unchecked.as_ref()) {
+            if self.has_failed() || runner.repeat(Subject::own(scenario), attempt.clone(), Outputs::NONE).is_err() {
+                break;
+            }
         }
         if self.has_failed() {
             tell("warning: discarding the runs from snapshots, and starting again without them\n");

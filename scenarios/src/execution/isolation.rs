@@ -67,14 +67,14 @@ impl<'a> Guard<'a> {
     pub(crate) fn new(drawn: &'a Scenario, bug: Option<&'static Bug>, seed: Seed, traced: bool) -> Guard<'a> {
         let (activity, isolates) = (
             Activity::begin(&drawn.path, seed.0, drawn.guard_limits(), traced),
-            state::is_isolating() && drawn.protocol.policy.guarded,
+            state::is_isolating() && drawn.runtime.is_guarded(),
         );
         Guard { scenario: drawn, bug, seed, activity, isolates, stops: RefCell::default(), cutoff: RefCell::default() }
     }
 
     /// Returns the watch that the run must have.
     pub(crate) fn watch(&self) -> Option<&dyn Watch> {
-        self.scenario.protocol.policy.guarded.then_some(self)
+        self.scenario.runtime.is_guarded().then_some(self)
     }
 
     /// Makes it safe to execute the run with [`watch`](Guard::watch).

@@ -1,66 +1,177 @@
 //! Repeats runs from the start, to confirm their results.
 
 use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Verdict;
+use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::world::RUNAWAY;
 
-use super::run_once::{Attempt, Repetition, Subject, is_panic};
+use super::failure::{FailureKey, has_signature};
+use super::run_once::{Subject, is_panic};
+use super::runner::{Experiment, Outputs, Runner, unlimited};
 use crate::output::terminal::tell;
 use crate::registry::{Abort, AnyService, Outcome};
+use crate::runtime::Cancelled;
+use crate::runtime::executions::Purpose;
+use crate::scenario::Scenario;
+
+/// A run that may have been repeated. One that was not repeated has no history, checkpoints or
+/// messages.
+#[derive(Clone)]
+pub(crate) struct Attempt {
+    /// The run.
+    pub(crate) run: Run<AnyService>,
+    /// Whether the repetition gave the same result; `true` if there was none.
+    pub(crate) deterministic: bool,
+    /// Why the run was aborted, if it was.
+    pub(crate) abort: Option<Abort>,
+    /// The cause of its violation, if the signature can have several.
+    pub(crate) cause: Option<String>,
+    pub(crate) restore: Restore,
+}
+
+/// Whether a run has used a snapshot.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Restore {
+    None,
+    Unchecked,
+    /// A run from the start has confirmed it.
+    Checked,
+}
+
+impl From<Outcome<AnyService>> for Attempt {
+    fn from(Outcome { run, diagnosis }: Outcome<AnyService>) -> Attempt {
+        let restore = if diagnosis.is_restored { Restore::Unchecked } else { Restore::None };
+        Attempt { run, deterministic: true, abort: diagnosis.abort, cause: diagnosis.cause, restore }
+    }
+}
 
 impl Attempt {
+    /// Keeps a run that need not be repeated.
+    pub(crate) fn unrepeated(Outcome { run, diagnosis }: Outcome<AnyService>) -> Attempt {
+        // Only failures need these, and they would fill the memory.
+        let run = Run { history: Vec::new(), checkpoints: Vec::new(), messages: Vec::new(), ..run };
+        Outcome { run, diagnosis }.into()
+    }
+
+    pub(crate) fn failure(&self) -> Option<FailureKey> {
+        FailureKey::new(&self.run.verdict, self.cause.as_deref())
+    }
+
+    pub(crate) fn shows(&self, failure: &FailureKey) -> bool {
+        failure.is_shown_by(&self.run, self.cause.as_deref())
+    }
+
+    /// Notes that a run from the start has had the same result.
+    pub(crate) fn mark_confirmed(&mut self) {
+        if self.restore == Restore::Unchecked {
+            self.restore = Restore::Checked;
+        }
+    }
+
+    /// Returns whether a probe did not survive the run. Such runs take seconds.
+    pub(crate) fn is_runaway(&self) -> bool {
+        self.abort == Some(Abort::OutOfMemory)
+            || matches!(&self.run.verdict, Verdict::Violation(violation) if violation.check == RUNAWAY)
+    }
+
     /// A limit on real time may end such a run, so it need not repeat.
     fn is_aborted(&self) -> bool {
         self.abort == Some(Abort::CannotSimulate)
     }
 }
 
-impl Subject<'_> {
+/// A second execution of a run, without snapshots.
+#[derive(Clone, Copy)]
+pub(crate) enum Repetition<'a> {
+    /// Of the same scenario and seed.
+    Seed(&'a Run<AnyService>),
+    /// Of the run's case. That lists the faults as they were injected, so its report may differ.
+    Case(&'a Run<AnyService>),
+}
+
+impl Repetition<'_> {
+    /// Returns whether it confirms a run. No other function decides this.
+    pub(crate) fn confirms(self, run: &Run<AnyService>) -> bool {
+        let (Repetition::Seed(again) | Repetition::Case(again)) = self;
+        let has_same_verdict = match (self, &run.verdict) {
+            (Repetition::Case(_), Verdict::Violation(violation)) => has_signature(again, &violation.signature()),
+            // `locate_panic` adds details to the verdict of one run only.
+            _ => is_panic(run) || again.verdict == run.verdict,
+        };
+        again.digest == run.digest && has_same_verdict
+    }
+}
+
+/// Returns whether the run at this index is repeated even if it passes, to find nondeterminism.
+pub(crate) fn is_repeated(scenario: &Scenario, place: u64) -> bool {
+    const INTERVAL: u64 = 64;
+    // The first seed of a group restores no snapshot, so its repetition would check none.
+    let offset = if scenario.runtime.seeds_per_startup(&scenario.config) > 1 { 15 } else { 0 };
+    place == 0 || place % INTERVAL == offset
+}
+
+impl Runner<'_> {
     /// Runs a seed. Runs it again if it has a violation or if `repeat` is set.
-    pub(crate) fn attempt(self, seed: Seed, repeat: bool) -> Attempt {
-        self.confirm(self.execute(seed), repeat)
+    pub(crate) fn attempt(self, subject: Subject<'_>, seed: Seed, repeat: bool) -> Result<Attempt, Cancelled> {
+        self.repeat_if_due(subject, self.outcome(subject, seed, Purpose::Run)?, repeat)
     }
 
     /// Repeats a run if it has a violation or if `repeat` is set.
-    pub(crate) fn confirm(self, outcome: Outcome<AnyService>, repeat: bool) -> Attempt {
+    pub(crate) fn repeat_if_due(
+        self,
+        subject: Subject<'_>,
+        outcome: Outcome<AnyService>,
+        repeat: bool,
+    ) -> Result<Attempt, Cancelled> {
         let is_due = match outcome.diagnosis.abort {
             _ if matches!(outcome.run.verdict, Verdict::Violation(_)) => true,
             // A snapshot must not be the reason for which a scenario cannot be simulated.
             Some(Abort::CannotSimulate) => outcome.diagnosis.is_restored,
             _ => repeat,
         };
-        if is_due { self.repeat(outcome.into()) } else { Attempt::unrepeated(outcome) }
+        if is_due { self.repeat(subject, outcome.into(), Outputs::NONE) } else { Ok(Attempt::unrepeated(outcome)) }
     }
 
-    /// Runs a seed twice, unless it cannot be simulated.
-    pub(crate) fn twice(self, seed: Seed) -> Attempt {
-        self.repeat(self.execute(seed).into())
-    }
-
-    /// Repeats a run from the start. If it was restored and differs, the repetition replaces it,
-    /// and snapshots are disabled.
-    pub(crate) fn repeat(self, mut first: Attempt) -> Attempt {
-        if first.is_aborted() && !first.relies_on_snapshot {
-            return first;
+    /// Repeats a run from the start, and leaves these outputs in the cache. If the run was restored
+    /// and differs, the repetition replaces it, and snapshots are disabled.
+    pub(crate) fn repeat(
+        self,
+        subject: Subject<'_>,
+        mut first: Attempt,
+        outputs: Outputs,
+    ) -> Result<Attempt, Cancelled> {
+        let (seed, is_restored) = (first.run.seed, first.restore == Restore::Unchecked);
+        if first.is_aborted() && !is_restored {
+            return Ok(first);
         }
         let again = Attempt::from(if is_panic(&first.run) {
-            self.locate_panic(&mut first.run).into()
+            subject.locate_panic(&mut first.run).into()
         } else {
-            self.execute_from_start(first.run.seed)
+            self.run(Experiment { subject, seed, purpose: Purpose::Check, outputs })?.outcome
         });
         if Repetition::Seed(&again.run).confirms(&first.run) {
-            return Attempt { relies_on_snapshot: false, ..first };
+            first.mark_confirmed();
+            return Ok(first);
         } else if first.is_aborted() && again.is_aborted() {
-            return again;
-        } else if !first.relies_on_snapshot {
+            return Ok(again);
+        } else if !is_restored {
             first.run.coverage.withdraw_properties();
-            return Attempt { deterministic: false, ..first };
+            return Ok(Attempt { deterministic: false, ..first });
         }
-        self.scenario.runtime.disable_snapshots();
-        let replacement = self.repeat(again);
+        subject.scenario.runtime.disable_snapshots();
+        // The cache has this execution, but its control runs may have been restored.
+        let again = self.outcome(subject, seed, Purpose::Run)?;
+        let replacement = self.repeat(subject, again.into(), outputs)?;
         if replacement.deterministic {
-            self.warn_of_mismatch(first.run.seed);
+            subject.warn_of_mismatch(seed);
         }
-        replacement
+        Ok(replacement)
+    }
+}
+
+impl Subject<'_> {
+    /// Runs a seed twice, unless it cannot be simulated.
+    pub(crate) fn twice(self, seed: Seed, outputs: Outputs) -> Attempt {
+        unlimited(Runner::UNLIMITED.repeat(self, self.execute(seed).into(), outputs))
     }
 
     fn warn_of_mismatch(self, seed: Seed) {

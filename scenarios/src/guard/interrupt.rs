@@ -1,12 +1,10 @@
-//! Interrupts (Ctrl-C): the first finishes what has begun, the second ends the program at once.
+//! Interrupts (Ctrl-C): the first ends a command with its results, the second ends it at once.
 
 use std::ffi::c_int;
-use std::io;
-use std::process;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, LazyLock};
-use std::thread;
+use std::sync::{Arc, LazyLock, Once};
 use std::time::Duration;
+use std::{io, process, thread};
 
 use shaketable_reports::Exit;
 use signal_hook::consts::{SIGINT, SIGTERM};
@@ -34,6 +32,9 @@ pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// Set by the first interrupt.
 static STOP: AtomicBool = AtomicBool::new(false);
 
+/// Starts the thread that answers interrupts.
+static WATCHER: Once = Once::new();
+
 /// Set by SIGINT.
 static BY_KEYBOARD: LazyLock<Arc<AtomicBool>> = LazyLock::new(Arc::default);
 
@@ -42,12 +43,19 @@ pub(crate) fn handle() -> &'static AtomicBool {
     handle_with_message("stopping after the current runs; interrupt again to stop immediately")
 }
 
+/// Like [`handle`], for a command that cancels its runs in progress.
+pub(crate) fn handle_by_cancelling() -> &'static AtomicBool {
+    handle_with_message("stopping; interrupt again to stop without a summary")
+}
+
 /// Like [`handle`], with another message for the first interrupt.
 pub(crate) fn handle_with_message(answer: &'static str) -> &'static AtomicBool {
     STOP.fetch_or(state::was_interrupted(), Ordering::Relaxed);
-    if let Err(error) = watch(answer) {
-        tell(&format!("warning: an interrupt will discard completed results: {error}\n"));
-    }
+    WATCHER.call_once(|| {
+        if let Err(error) = watch(answer) {
+            tell(&format!("warning: an interrupt will discard completed results: {error}\n"));
+        }
+    });
     &STOP
 }
 

@@ -123,6 +123,14 @@ impl Progress {
         }
     }
 
+    /// Prints a message that stays above the display.
+    pub(crate) fn tell(&self, text: &str) {
+        match self {
+            Progress::Bar(bar) => bar.suspend(|| tell(text)),
+            Progress::None | Progress::Counter { .. } => tell(text),
+        }
+    }
+
     /// Ends the display.
     pub(crate) fn finish(self) {
         if let Progress::Bar(bar) = self {

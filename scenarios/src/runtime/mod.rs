@@ -1,17 +1,21 @@
 //! The interface between scenarios and nodes that depend on the host, such as programs.
 
+pub(crate) mod executions;
 pub(crate) mod identity;
 pub(crate) mod provenance;
 pub(crate) mod workers;
 
 use std::any::Any;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use shaketable_reports::Statistics;
 use shaketable_reports::triage::Binary;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::param::Args;
+use shaketable_sim::plan::Plan;
 use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Violation};
+use shaketable_sim::run::{Checkpoint, Run};
 use shaketable_sim::time::Span;
 use shaketable_sim::trace::{Sink, TextSink};
 use shaketable_sim::world::Watch;
@@ -22,6 +26,31 @@ use provenance::Provenance;
 
 /// Repeats a run, and passes its trace to the sink.
 pub(crate) type Rerun<'a> = &'a dyn Fn(Sink<'_>);
+
+/// The order of magnitude of a run's CPU time. It limits how many runs a search spends.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum RunCost {
+    /// The time is proportional to the number of events.
+    Milliseconds,
+    /// Even a short run is expensive.
+    #[cfg_attr(not(feature = "programs"), expect(dead_code, reason = "only programs are that slow"))]
+    Seconds,
+}
+
+/// A run has ended without a result, because its budget has.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Cancelled;
+
+/// A repetition of a run with one condition changed.
+#[cfg_attr(not(feature = "programs"), expect(dead_code, reason = "only programs have control runs"))]
+pub(crate) struct ControlRun {
+    pub(crate) plan: Plan,
+    pub(crate) args: Args,
+    /// Whether its result can change the verdict, and not only explain it.
+    pub(crate) decides_verdict: bool,
+}
+
+pub(crate) type RunControl<'a> = &'a mut dyn FnMut(ControlRun) -> Result<Outcome<AnyService>, Cancelled>;
 
 /// The source of a scenario's operations.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -55,7 +84,7 @@ pub(crate) struct Completion {
 /// The part of a descriptor that needs the host, which the simulator's crate cannot access. The
 /// defaults are those of [`InProcess`].
 pub(crate) trait Runtime: Any + Sync {
-    /// Executes one run.
+    /// Executes one run. Its result is final only after [`conclude`](Runtime::conclude).
     fn execute(
         &self,
         protocol: &ProtocolType,
@@ -64,6 +93,43 @@ pub(crate) trait Runtime: Any + Sync {
         trace: Option<TextSink<'_>>,
     ) -> Outcome<AnyService> {
         protocol.execute(setting, watch, trace)
+    }
+
+    /// Executes a run until this many events have happened.
+    fn checkpoint(&self, protocol: &ProtocolType, setting: &Setting<'_>, events: u64) -> Checkpoint {
+        let mut reached = None;
+        protocol.fork(setting, events, &mut |moment, _| reached = Some(moment));
+        reached.expect("a fork reports its checkpoint")
+    }
+
+    /// Completes the result of an execution, with the control runs that it needs.
+    fn conclude(&self, _: &Setting<'_>, _: &mut Outcome<AnyService>, _: RunControl<'_>) -> Result<(), Cancelled> {
+        Ok(())
+    }
+
+    /// Calls `action`. Its executions end early, with meaningless results, once the flag is set.
+    fn cancellable(&self, _flag: Arc<AtomicBool>, action: &mut dyn FnMut()) {
+        action();
+    }
+
+    fn cost(&self) -> RunCost {
+        RunCost::Milliseconds
+    }
+
+    /// Returns whether the guard enforces `compute` and `memory-mib` in `[limits]`.
+    fn is_guarded(&self) -> bool {
+        true
+    }
+
+    /// Describes all that an execution depends on, except its disabled properties and the host's
+    /// files. Returns `None` if executing is cheaper than caching.
+    fn cache_key(&self, _: &Setting<'_>) -> Option<String> {
+        None
+    }
+
+    /// Returns whether a file of the host has changed since an execution first read it.
+    fn has_changed_inputs(&self) -> bool {
+        false
     }
 
     /// Returns whether runs on the [`workers`] reuse parts of earlier ones.
@@ -77,11 +143,6 @@ pub(crate) trait Runtime: Any + Sync {
     /// Returns the size of the groups of consecutive seeds that have the same start-up.
     fn seeds_per_startup(&self, _: &Args) -> u64 {
         1
-    }
-
-    /// Returns how many runs this process has executed, with repetitions, if they are counted.
-    fn executions(&self) -> Option<u64> {
-        None
     }
 
     fn driver(&self) -> Driver {
@@ -126,8 +187,9 @@ pub(crate) trait Runtime: Any + Sync {
         Vec::new()
     }
 
-    /// Returns the host's files and processor, if the run with this digest depends on them.
-    fn provenance(&self, _digest: u64, _: Rerun<'_>) -> Option<Provenance> {
+    /// Observes a run. Returns the host's files and processor, if it depends on them.
+    fn provenance(&self, rerun: Rerun<'_>) -> Option<Provenance> {
+        rerun(&mut drop);
         None
     }
 
@@ -164,11 +226,6 @@ pub(crate) trait Runtime: Any + Sync {
 
     /// Returns the model and the lines of the history that test commands record, if they do.
     fn recorded_history(&self, _: Rerun<'_>) -> Option<(&'static str, String)> {
-        None
-    }
-
-    /// Returns a text that distinguishes unrelated failures with the same signature.
-    fn cause(&self, _: &Violation) -> Option<String> {
         None
     }
 

@@ -23,13 +23,11 @@ use shaketable_reports::Statistics;
 use shaketable_sim::faults::{FAULTS, InjectedFault, PlannedFault};
 use shaketable_sim::param::{Args, ParamError};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::internal::{EvidenceCounter, Remark, RemarkClass};
 use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::run::Run;
 use shaketable_sim::swarm::{FaultModel, Swarm};
 
 use crate::guard::HostLimits;
-use crate::programs::keys::STALE_ADDRESS;
 use crate::registry::{AnyService, Bug, Line, ProtocolType, Setting, WorkloadType};
 use crate::runtime::Runtime;
 use case_record::CaseRecord;
@@ -107,26 +105,12 @@ impl Scenario {
 
     /// Returns the limits of a run, if the guard enforces them.
     pub(crate) fn guard_limits(&self) -> Option<HostLimits> {
-        self.protocol.policy.guarded.then_some(self.host_limits)
+        self.runtime.is_guarded().then_some(self.host_limits)
     }
 
     /// Returns the statistics of a run, if the runtime has any.
     pub(crate) fn statistics(&self, run: &Run<AnyService>) -> Option<Statistics> {
         self.runtime.statistics(&self.setting(self.bug, run.seed), run)
-    }
-
-    /// Returns the cause of a failure, if its signature can have several.
-    pub(crate) fn cause(&self, run: &Run<AnyService>) -> Option<String> {
-        let Verdict::Violation(violation) = &run.verdict else { return None };
-        // A dependence on the clock or an address may be intended, and must not hide others.
-        let needs_clock_fault = EvidenceCounter::NeedsClockFault.get(&run.coverage) > 0;
-        let advice = Remark::all(RemarkClass::Advice, &run.coverage);
-        let needs_new_address = advice.iter().any(|remark| remark.kind == STALE_ADDRESS);
-        let fault = needs_clock_fault.then_some("a clock fault").or(needs_new_address.then_some("a changed address"));
-        match (fault, self.runtime.cause(violation)) {
-            (Some(fault), Some(message)) => Some(format!("{fault}: {message}")),
-            (fault, message) => message.or(fault.map(str::to_owned)),
-        }
     }
 
     /// Returns whether a run is the recorded one, and is known to need each of its faults.

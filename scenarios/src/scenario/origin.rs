@@ -11,7 +11,6 @@ use super::load::source_digest;
 use super::tables::Tables;
 use crate::input::selection::Selection;
 use crate::output::terminal::tell;
-use crate::registry::CaseMatching;
 
 /// Returns the digest of the texts of a scenario and its included files, without comment lines,
 /// blank lines and line endings.
@@ -28,7 +27,7 @@ impl Scenario {
     pub(crate) fn origin_digest(&self) -> Option<u64> {
         match &self.recorded {
             Some(recorded) => recorded.scenario_digest,
-            None => self.source_digest.filter(|_| self.protocol.policy.matching == CaseMatching::Search),
+            None => self.source_digest.filter(|_| self.protocol.hosted),
         }
     }
 

@@ -112,7 +112,7 @@ impl Scenario {
 
     /// Returns whether a seed with this strategy uses the generator for programs. A swarm aims at
     /// leaders and quorums, which services do not have.
-    fn has_generated_episodes(&self, strategy: Strategy) -> bool {
+    pub(super) fn has_generated_episodes(&self, strategy: Strategy) -> bool {
         let is_swarm = matches!((strategy, self.strategy), (Strategy::Swarm, _) | (Strategy::Aimed, Strategy::Swarm));
         self.has_dense_faults() && (strategy == Strategy::Auto || (is_swarm && self.has_services()))
     }

@@ -7,14 +7,17 @@
 //!    nearer.
 //! 2. If the failure does not depend on randomness, the same run without one of its faults.
 
-use shaketable_reports::Side;
 use shaketable_sim::plan::{Fork, Heal};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Checkpoint, Run, Verdict, Violation};
 use shaketable_sim::time::{Instant, Span};
 
+use super::delta;
+use crate::execution::failure::FailureKey;
 use crate::execution::run_once::Subject;
+use crate::execution::runner::Runner;
 use crate::registry::AnyService;
+use crate::runtime::executions::Purpose;
 use crate::scenario::Scenario;
 use crate::trace::active_faults::told;
 
@@ -24,6 +27,13 @@ const FUTURES: u64 = 24;
 /// Extra time for a continuation to fail, after the time of the original failure: one part in this
 /// many of that time, and at least this long.
 const EXTRA_TIME: (u64, Span) = (10, Span::millis(200));
+
+/// A run with its violation.
+pub(crate) struct FailedRun {
+    pub(crate) run: Run<AnyService>,
+    pub(crate) violation: Violation,
+    pub(crate) failure: FailureKey,
+}
 
 /// A run that passes.
 pub(crate) struct Nearest {
@@ -51,24 +61,24 @@ struct Search<'a> {
     /// The same scenario, which ends a little after the failure.
     near: Scenario,
     run: &'a Run<AnyService>,
-    is_over: &'a dyn Fn() -> bool,
+    failure: &'a FailureKey,
+    runner: Runner<'a>,
     told: &'a mut dyn FnMut(u64),
     tried: u64,
 }
 
-/// Searches for the nearest passing run until `is_over` returns true. Calls `told` with the number
-/// of runs tried.
+/// Searches for the nearest passing run until the budget is over. Calls `told` with the number of
+/// runs tried.
 pub(crate) fn nearest(
+    runner: Runner<'_>,
     failing: &Scenario,
-    run: &Run<AnyService>,
-    violation: &Violation,
-    is_over: &dyn Fn() -> bool,
+    FailedRun { run, violation, failure }: &FailedRun,
     told: &mut dyn FnMut(u64),
 ) -> Searched {
     let near = near(failing, violation);
-    let mut search = Search { failing, near, run, is_over, told, tried: 0 };
+    let mut search = Search { failing, near, run, failure, runner, told, tried: 0 };
     let nearest = search.by_randomness().or_else(|| search.without_a_fault(violation));
-    Searched { nearest, tried: search.tried, cut_short: is_over() }
+    Searched { nearest, tried: search.tried, cut_short: runner.is_over() }
 }
 
 /// Returns the scenario, shortened to end a little after the failure. Otherwise a run that goes on
@@ -92,7 +102,7 @@ impl Search<'_> {
     fn by_randomness(&mut self) -> Option<Nearest> {
         let mut best = self.passing(0)?;
         let mut fails = self.run.coverage.events;
-        while best.0.event + 1 < fails && !(self.is_over)() {
+        while best.0.event + 1 < fails && !self.runner.is_over() {
             let middle = best.0.event + (fails - best.0.event) / 2;
             match self.passing(middle) {
                 Some(later) => best = later,
@@ -107,15 +117,16 @@ impl Search<'_> {
     /// Finds a continuation that passes when it leaves the run after this many events.
     fn passing(&mut self, events: u64) -> Option<(Checkpoint, Fork)> {
         let (mut found, mut tried) = (None, 0);
-        let (seed, is_over) = (self.run.seed, self.is_over);
-        Subject { scenario: &self.near, side: Side::Own }.fork(seed, events, |moment, rest| {
+        let seed = self.run.seed;
+        // A cancellation shows as the end of the budget.
+        let _ = self.runner.fork(Subject::own(&self.near), seed, events, &mut |moment, rest| {
             let futures = (0..FUTURES).map(|place| seed.stream(format_args!("future {place} of event {events}")));
             found = futures
                 .map(|mut chance| Seed(chance.next()))
-                .take_while(|_| !is_over())
+                .map_while(|seed| Some((seed, rest(seed).ok()?)))
                 .inspect(|_| tried += 1)
-                .find(|seed| rest(Some(*seed)).verdict == Verdict::Pass)
-                .map(|seed| (moment, Fork { events: moment.event, seed }));
+                .find(|(_, outcome)| outcome.run.verdict == Verdict::Pass)
+                .map(|(seed, _)| (moment, Fork { events: moment.event, seed }));
         });
         self.tried += tried;
         (self.told)(self.tried);
@@ -128,19 +139,18 @@ impl Search<'_> {
         let recorded = |scenario: &Scenario| {
             changed(scenario, |scenario| scenario.plan.faults = scenario.as_struck(&self.run.applied))
         };
-        let verdict = |scenario: &Scenario| Subject { scenario, side: Side::Own }.run(self.run.seed, None).verdict;
-        let same = verdict(&recorded(&self.near));
-        if !matches!(&same, Verdict::Violation(other) if other.signature() == violation.signature()) {
+        let (runner, seed, near) = (self.runner, self.run.seed, recorded(&self.near));
+        let execute = |scenario: &Scenario| runner.outcome(Subject::own(scenario), seed, Purpose::Removal);
+        if !self.failure.matches(&execute(&near).ok()?) {
             return None;
         }
-        let mut tried = 0;
-        let mut places = (0..self.run.applied.len()).rev().filter(|&place| self.run.applied[place].at <= violation.at);
-        let found = places.by_ref().take_while(|_| !(self.is_over)()).find(|&place| {
-            tried += 1;
-            let without = changed(&recorded(&self.near), |scenario| drop(scenario.plan.faults.remove(place)));
-            verdict(&without) == Verdict::Pass
+        let earlier = self.run.applied.partition_point(|fault| fault.at <= violation.at);
+        let chunks = delta::chunks(0..earlier, 1, delta::Start::Back);
+        let (tried, found) = runner.first(chunks.len(), |index| {
+            let without = changed(&near, |scenario| drop(scenario.plan.faults.drain(chunks[index].clone())));
+            Ok((execute(&without)?.run.verdict == Verdict::Pass).then_some(chunks[index].start))
         });
-        self.tried += tried;
+        self.tried += tried as u64;
         let found = found?;
         let without =
             |scenario: &Scenario| changed(&recorded(scenario), |scenario| drop(scenario.plan.faults.remove(found)));
@@ -152,7 +162,7 @@ impl Search<'_> {
     /// was checked.
     fn checked(&self, change: &dyn Fn(&Scenario) -> Scenario, how: String) -> Nearest {
         let full = change(self.failing);
-        if (Subject { scenario: &full, side: Side::Own }).run(self.run.seed, None).verdict == Verdict::Pass {
+        if Subject::own(&full).run(self.run.seed, None).verdict == Verdict::Pass {
             return Nearest { scenario: full, how, until: None };
         }
         let until = Some(Instant::ZERO + self.near.plan.duration);

@@ -1,24 +1,26 @@
 //! Finds the faults that a failure of programs needs, by runs without the others.
 //!
 //! Unlike shrinking, this changes nothing but the list of faults and their targets, and so takes
-//! about ten runs. It removes ever smaller chunks, as delta debugging does. The last chunk goes
-//! first, because its run shares the longest prefix with the failing one.
+//! about ten runs.
 
-use std::ops::{ControlFlow, Range};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::ops::Range;
 
-use shaketable_reports::{NeededFaults, Side};
+use shaketable_reports::NeededFaults;
 use shaketable_sim::faults::target::Target;
 use shaketable_sim::faults::{PlannedFault, Start};
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::run::Run;
 
-use super::shrink::{Budget, Failing, retry_seed};
-use crate::execution::run_once::{FailureKey, Subject, provenance};
+use super::delta::{self, Reducible};
+use super::shrink::{Failing, aims, retry_seed};
+use crate::execution::failure::FailureKey;
+use crate::execution::run_once::Subject;
+use crate::execution::runner::Runner;
 use crate::registry::AnyService;
+use crate::runtime::Cancelled;
+use crate::runtime::executions::Purpose;
 use crate::runtime::provenance::Provenance;
 use crate::scenario::Scenario;
-use crate::sweep::parallel::run_ordered;
 use crate::trace::active_faults::told_briefly;
 
 /// A failure without its unneeded faults.
@@ -38,18 +40,19 @@ pub(crate) fn untested(scenario: &Scenario, run: &Run<AnyService>) -> NeededFaul
     NeededFaults { remaining, removed: 0, is_minimal: run.applied.is_empty() }
 }
 
-/// Removes the faults without which a run still fails with the same signature and cause.
+/// Removes the faults without which a run still has its failure.
 ///
 /// Removing a fault shifts later events, which can hide a failure that does not depend on it. So
 /// the last faults are also tested with up to `other_seeds` further seeds.
-pub(crate) fn reduce(scenario: &Scenario, run: &Run<AnyService>, other_seeds: u64, budget: Budget<'_>) -> Reduced {
-    let mut search = Search::new(scenario, run, budget);
+pub(crate) fn reduce(
+    runner: Runner<'_>,
+    scenario: &Scenario,
+    (run, failure): (&Run<AnyService>, FailureKey),
+    other_seeds: u64,
+) -> Reduced {
+    let mut search = Search::new(runner, scenario, run, failure);
     search.remove_ineffective();
-    let mut size = search.len().div_ceil(2);
-    while size > 1 {
-        search.remove_chunks(size, 0);
-        size = size.min(search.len()).div_ceil(2);
-    }
+    delta::minimize(&mut search, delta::Start::Back, usize::MAX);
     search.remove_single_faults(other_seeds);
     let was_cut_short = search.is_cut_short;
     let has_narrowed = search.narrow_targets();
@@ -105,37 +108,52 @@ struct Experiment {
 
 struct Search<'a> {
     current: Failing,
-    failure: Option<FailureKey>,
+    failure: FailureKey,
     /// The original faults, with the milestones that they followed.
     original: Vec<PlannedFault>,
     provenance: Option<Provenance>,
     /// The experiments on the current faults in which the failure was absent.
     absent: Vec<Experiment>,
-    budget: Budget<'a>,
+    /// The further seeds with which a removal is tried in the current pass.
+    other_seeds: u64,
+    runner: Runner<'a>,
     runs: u64,
     is_cut_short: bool,
 }
 
+impl Reducible for Search<'_> {
+    fn len(&self) -> usize {
+        self.current.run.applied.len()
+    }
+
+    fn remove_first(&mut self, chunks: &[Range<usize>]) -> Option<usize> {
+        // Most failures need some fault, so a run without any is the last experiment.
+        let useful = chunks.iter().enumerate().filter(|(_, chunk)| chunk.len() == 1 || chunk.len() < self.len());
+        let (indexes, experiments): (Vec<usize>, Vec<Experiment>) = useful
+            .flat_map(|(index, chunk)| self.variations(chunk).into_iter().map(move |one| (index, one)))
+            .filter(|(_, experiment)| !self.absent.contains(experiment))
+            .unzip();
+        self.try_each(&experiments).map(|found| indexes[found])
+    }
+}
+
 impl<'a> Search<'a> {
-    fn new(scenario: &Scenario, run: &Run<AnyService>, budget: Budget<'a>) -> Search<'a> {
-        let mut drawn = scenario.drawn(run.seed).into_owned();
-        drawn.plan.faults = drawn.as_struck(&run.applied);
-        let record = scenario.recorded.as_ref().filter(|recorded| recorded.digest == run.digest);
-        let recorded = record.and_then(|recorded| recorded.provenance.clone());
+    fn new(runner: Runner<'a>, scenario: &Scenario, run: &Run<AnyService>, failure: FailureKey) -> Search<'a> {
+        let mut current = Failing::new(scenario, run.clone());
+        // Nothing learns from these runs, and recording states is expensive.
+        current.scenario.plan.states = false;
+        let provenance = if runner.is_spent(0) { None } else { aims(runner, scenario, run) };
         Search {
-            failure: FailureKey::of(scenario, run),
-            original: drawn.plan.faults.clone(),
-            provenance: recorded.or_else(|| provenance(scenario, run)).filter(Provenance::has_immediate_aims),
-            current: Failing { scenario: drawn, run: run.clone() },
+            failure,
+            original: current.scenario.plan.faults.clone(),
+            provenance: provenance.filter(Provenance::has_immediate_aims),
+            current,
             absent: Vec::new(),
-            budget,
+            other_seeds: 0,
+            runner,
             runs: 0,
             is_cut_short: false,
         }
-    }
-
-    fn len(&self) -> usize {
-        self.current.run.applied.len()
     }
 
     fn remove_ineffective(&mut self) {
@@ -147,7 +165,12 @@ impl<'a> Search<'a> {
 
     /// Repeats its passes, because a removal can make a fault unneeded that was tested before it.
     fn remove_single_faults(&mut self, other_seeds: u64) {
-        while self.remove_chunks(1, 0) || (self.len() > 1 && self.remove_chunks(1, other_seeds)) {}
+        while self.single_pass(0) || (self.len() > 1 && self.single_pass(other_seeds)) {}
+    }
+
+    fn single_pass(&mut self, other_seeds: u64) -> bool {
+        self.other_seeds = other_seeds;
+        delta::remove_chunks(self, 1, delta::Start::Back)
     }
 
     /// Removes the unneeded targets of each fault. Returns whether any was removed.
@@ -166,33 +189,14 @@ impl<'a> Search<'a> {
         has_narrowed
     }
 
-    /// Tries to remove each chunk of this size once. Returns whether any was removed.
-    fn remove_chunks(&mut self, size: usize, other_seeds: u64) -> bool {
-        let (mut end, before) = (self.len(), self.len());
-        loop {
-            let ends = (1..=end.min(self.len())).rev().step_by(size);
-            // Most failures need some fault, so a run without any is the last experiment.
-            let chunks =
-                ends.map(|end| end.saturating_sub(size)..end).filter(|chunk| size == 1 || chunk.len() < self.len());
-            let (starts, experiments): (Vec<usize>, Vec<Experiment>) = chunks
-                .flat_map(|chunk| self.variations(&chunk, other_seeds).into_iter().map(move |one| (chunk.start, one)))
-                .filter(|(_, experiment)| !self.absent.contains(experiment))
-                .unzip();
-            match self.try_each(&experiments) {
-                Some(index) => end = starts[index],
-                None => return self.len() < before,
-            }
-        }
-    }
-
-    fn variations(&self, chunk: &Range<usize>, other_seeds: u64) -> Vec<Experiment> {
+    fn variations(&self, chunk: &Range<usize>) -> Vec<Experiment> {
         let kept: Vec<usize> = (0..self.len()).filter(|index| !chunk.contains(index)).collect();
         let experiment = |is_aimed, attempt| Experiment { kept: kept.clone(), is_aimed, attempt, narrowed: None };
         let mut all = vec![experiment(false, 0)];
         let aimed = experiment(true, 0);
         let waits = |fault: &PlannedFault| !matches!(fault.start, Start::At(_));
         all.extend(self.scenario_of(&aimed).plan.faults.iter().any(waits).then_some(aimed));
-        all.extend((1..=other_seeds).map(|attempt| experiment(true, attempt)));
+        all.extend((1..=self.other_seeds).map(|attempt| experiment(true, attempt)));
         all
     }
 
@@ -212,38 +216,21 @@ impl<'a> Search<'a> {
     }
 
     /// Runs an experiment. Returns it if it has the same failure.
-    fn run(&self, experiment: &Experiment) -> Option<Failing> {
-        let mut scenario = self.scenario_of(experiment);
+    fn run(&self, experiment: &Experiment) -> Result<Option<Failing>, Cancelled> {
+        let scenario = self.scenario_of(experiment);
         if !scenario.misfits(&scenario.config, &scenario.plan).is_empty() {
-            return None;
+            return Ok(None);
         }
         let seeds_per_startup = scenario.runtime.seeds_per_startup(&scenario.config);
         let seed = retry_seed(self.current.run.seed, experiment.attempt, seeds_per_startup);
-        let run = Subject { scenario: &scenario, side: Side::Own }.run(seed, None);
-        scenario.plan.faults = scenario.as_struck(&run.applied);
-        self.failure.as_ref()?.matches(&scenario, &run).then_some(Failing { scenario, run })
+        let outcome = self.runner.outcome(Subject::own(&scenario), seed, Purpose::Removal)?;
+        Ok(self.failure.matches(&outcome).then(|| Failing::new(&scenario, outcome.run)))
     }
 
-    /// Keeps the first of these experiments that fails, and returns its index. Their order decides,
-    /// so the result does not depend on the number of threads.
+    /// Keeps the first of these experiments that fails, and returns its index.
     fn try_each(&mut self, experiments: &[Experiment]) -> Option<usize> {
-        let allowed = self.budget.runs.saturating_sub(self.runs).min(experiments.len() as u64);
-        let (is_over, mut taken, mut found) = (AtomicBool::new(self.budget.is_spent(self.runs)), 0, None);
-        run_ordered(
-            &[allowed],
-            self.budget.threads,
-            &is_over,
-            |item| {
-                let failing = self.run(&experiments[item.place as usize]);
-                is_over.fetch_or(failing.is_some() || self.budget.is_spent(self.runs), Ordering::Relaxed);
-                failing
-            },
-            |_, failing| {
-                taken += 1;
-                found = failing;
-                if found.is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
-            },
-        );
+        let allowed = self.runner.budget.runs.saturating_sub(self.runs).min(experiments.len() as u64);
+        let (taken, found) = self.runner.first(allowed as usize, |index| self.run(&experiments[index]));
         self.runs += taken as u64;
         let Some(failing) = found else {
             self.absent.extend_from_slice(&experiments[..taken]);

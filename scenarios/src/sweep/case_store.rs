@@ -1,7 +1,6 @@
 //! Saves failing runs as case files: immediately, so that nothing is lost if the sweep is stopped,
 //! or with the results of a shard.
 
-use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -11,25 +10,28 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Run;
 use shaketable_sim::sorted::Map;
 
+use super::confirmation::{self, Observed};
+use crate::execution::repetition::Attempt;
 use crate::execution::reproduce::{Reproduction, from_seed};
-use crate::execution::run_once::{Attempt, Subject};
+use crate::execution::run_once::Subject;
+use crate::execution::runner::Runner;
 use crate::input;
 use crate::output::atomic_file::{write_anew, write_atomic};
 use crate::output::own_files;
 use crate::output::shell::quoted;
 use crate::registry::AnyService;
+use crate::runtime::{Cancelled, RunCost};
 use crate::scenario::files::read;
 use crate::scenario::load::load;
 use crate::scenario::tables::Tables;
 use crate::scenario::{Expect, Expected, Scenario, Strategy};
-use crate::sweep::confirmation::Confirmations;
-use crate::trace::traced_run::{Keep, record_known, record_with};
+use crate::trace::traced_run::record_for_page;
 
 /// Maximum number of violations of a sweep that get a page.
 pub(crate) const MOST_DRAWN: usize = 20;
 
 /// Writes a failing run as a scenario file.
-pub(crate) type Render = fn(&Scenario, &Run<AnyService>) -> String;
+pub(crate) type Render = fn(&Scenario, &Run<AnyService>, Observed) -> String;
 
 /// A store of failing runs.
 pub(crate) struct Cases {
@@ -41,7 +43,8 @@ pub(crate) struct Cases {
     /// The strategy with which each violation was found, by scenario, side and signature.
     strategies: Map<(String, Side, String), Strategy>,
     storage: Storage,
-    confirmations: RefCell<Confirmations>,
+    /// The scenarios of programs that are in memory. Reading one again would repeat its discovery.
+    loaded: Map<PathBuf, Scenario>,
     /// For each name of a page: the scenarios that have such a page, each with its number.
     drawn: Map<String, Map<PathBuf, usize>>,
     /// Messages about what could not be saved.
@@ -79,7 +82,7 @@ impl Cases {
             render,
             tables,
             storage,
-            confirmations: RefCell::default(),
+            loaded: Map::new(),
             drawn: Map::new(),
             earlier: Vec::new(),
             strategies: Map::new(),
@@ -94,10 +97,20 @@ impl Cases {
         Cases { storage: Storage::InResults, ..Cases::new(folder, render, tables) }
     }
 
-    /// Repeats a failing run of programs. Saving it next, and drawing it, need no further run.
-    pub(crate) fn confirm(&self, scenario: &Scenario, attempt: &mut Attempt, signature: &str) {
-        if attempt.deterministic {
-            self.confirmations.borrow_mut().confirm(scenario, attempt, signature, &self.tables);
+    /// See [`confirmation::confirm`].
+    pub(crate) fn confirm(
+        &self,
+        runner: Runner<'_>,
+        scenario: &Scenario,
+        attempt: &mut Attempt,
+    ) -> Result<(), Cancelled> {
+        confirmation::confirm(runner, scenario, attempt, &self.tables)
+    }
+
+    /// Keeps a scenario for the pages of its runs.
+    pub(super) fn add_scenario(&mut self, scenario: &Scenario) {
+        if scenario.runtime.cost() == RunCost::Seconds {
+            self.loaded.insert(scenario.path.clone(), scenario.clone());
         }
     }
 
@@ -211,20 +224,23 @@ impl Cases {
                 seed: example.seed,
                 reproduce: Some(&example.reproduce),
             };
-            found.example.page = self.draw_one(Path::new(&name), strategy, &kept);
+            found.example.page = self.draw_one(Runner::UNLIMITED, Path::new(&name), strategy, &kept);
         }
     }
 
     /// Writes a page about one run of a scenario or case. Returns its path, or `None` if that
     /// fails.
-    pub(crate) fn draw_one(&mut self, path: &Path, strategy: Strategy, kept: &Exhibit<'_>) -> Option<String> {
-        let scenario = read(path, &self.tables, false).and_then(|scenario| scenario.by(strategy)).ok()?;
-        let seed = Seed(kept.seed);
+    pub(crate) fn draw_one(
+        &mut self,
+        runner: Runner<'_>,
+        path: &Path,
+        strategy: Strategy,
+        kept: &Exhibit<'_>,
+    ) -> Option<String> {
+        let scenario = self.loaded.get(&path.to_owned()).cloned().or_else(|| read(path, &self.tables, false).ok())?;
+        let scenario = scenario.by(strategy).ok()?;
         let subject = Subject { scenario: &scenario, side: kept.side };
-        let mut run = match self.confirmations.get_mut().find(&scenario, kept.seed, kept.signature) {
-            Some(known) => record_known(subject, &known.run, &known.events, &self.tables),
-            None => record_with(subject, seed, Keep::ForPage, &self.tables),
-        };
+        let mut run = record_for_page(runner, subject, Seed(kept.seed), &self.tables).ok()?;
         if let Some(reproduce) = kept.reproduce {
             reproduce.clone_into(&mut run.reproduce);
         }
@@ -290,20 +306,17 @@ impl Cases {
         run: &Run<AnyService>,
     ) -> Result<String, String> {
         let seed = run.seed;
-        let text = render(scenario, run);
+        let differs = || {
+            let path = scenario.path.display();
+            format!("could not save seed {seed} of {path} as a case: the generated file does not reproduce the run")
+        };
+        let observed = confirmation::observe(scenario, run, &self.tables);
+        let is_confirmed = observed.is_some();
+        let text = render(scenario, run, observed.unwrap_or_default());
         let back = load(&scenario.path, &text, &self.tables).map_err(|wrong| {
             format!("could not save seed {seed} as a case: the generated file does not load: {}", wrong.render(false))
         })?;
-        let case = Subject { scenario: &back, side: Side::Own };
-        let is_confirmed = self.confirmations.borrow_mut().last.take() == Some(run.digest);
-        if is_confirmed || case.run(seed, None).digest == run.digest {
-            Ok(text)
-        } else {
-            Err(format!(
-                "could not save seed {seed} of {} as a case: the generated file does not reproduce the run",
-                scenario.path.display()
-            ))
-        }
+        if is_confirmed && confirmation::reproduces(&back, run) { Ok(text) } else { Err(differs()) }
     }
 }
 

@@ -6,7 +6,6 @@ pub(crate) mod confirmation;
 pub(crate) mod counts;
 pub(crate) mod first_runs;
 mod hex;
-pub(crate) mod parallel;
 pub(crate) mod shards;
 mod tally;
 
@@ -20,15 +19,17 @@ use shaketable_sim::digest::digest_of;
 use shaketable_sim::rng::Seed;
 
 use crate::execution::audit::Audit;
-use crate::execution::run_once::{Subject, is_repeated};
+use crate::execution::parallel::{WorkItem, run_ordered};
+use crate::execution::repetition::is_repeated;
+use crate::execution::run_once::Subject;
+use crate::execution::runner::{Runner, unlimited};
 use crate::guard::journal;
 use crate::output::progress::Done;
 use crate::scenario::{Expected, Scenario};
-use crate::sweep::case_store::Cases;
-use crate::sweep::counts::Part;
-use crate::sweep::parallel::{WorkItem, run_ordered};
-use crate::sweep::shards::Shard;
-use crate::sweep::tally::{Tally, Trial};
+use case_store::Cases;
+use counts::Part;
+use shards::Shard;
+use tally::{Tally, Trial};
 
 /// The version of this tool.
 pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -120,8 +121,8 @@ impl<'a> Task<'a> {
         let outcome = subject(Side::Own).execute(seed);
         Trial {
             statistics: self.scenario.statistics(&outcome.run),
-            own: confirmation::confirm_or_defer(subject(Side::Own), outcome, repeat),
-            right: compares.then(|| subject(Side::Reference).attempt(seed, repeat)),
+            own: unlimited(confirmation::repeat_or_defer(Runner::UNLIMITED, subject(Side::Own), outcome, repeat)),
+            right: compares.then(|| unlimited(Runner::UNLIMITED.attempt(subject(Side::Reference), seed, repeat))),
         }
     }
 }
@@ -174,6 +175,7 @@ pub(crate) fn count(
     cases: &mut Cases,
     mut watch: impl FnMut(Done),
 ) -> Swept {
+    tasks.iter().for_each(|task| cases.add_scenario(task.scenario));
     // The journal has no digests.
     let mut recalls = cases.digests.is_none();
     // A failed audit disables snapshots, so the second one cannot fail.
@@ -222,7 +224,7 @@ fn count_once(
         let was_failing = tallies[lane].is_failing();
         let flow = trial.filter(|_| !audit.has_failed()).map_or(ControlFlow::Break(()), |mut trial| {
             tallies[lane].confirm(&mut trial.own, cases);
-            trial.own = audit.take(lane, tasks[lane].scenario, trial.own);
+            unlimited(audit.take(Runner::UNLIMITED, lane, tasks[lane].scenario, &mut trial.own));
             tallies[lane].take(&trial, cases)
         });
         if flow.is_break() || place + 1 == lengths[lane] || kept.elapsed() >= journal::INTERVAL {
@@ -239,7 +241,7 @@ fn count_once(
         watch(done);
         flow
     });
-    audit.finish().then(|| Swept { parts: tallies.into_iter().map(Tally::finish).collect(), done })
+    audit.finish(Runner::UNLIMITED).then(|| Swept { parts: tallies.into_iter().map(Tally::finish).collect(), done })
 }
 
 #[cfg(test)]

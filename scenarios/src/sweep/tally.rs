@@ -4,18 +4,20 @@ use std::ops::{ControlFlow, Range};
 
 use shaketable_reports::{Nondeterminism, Notice, Side, Statistics};
 use shaketable_sim::protocol::internal::RUNS_WITHOUT_WORKLOAD;
-use shaketable_sim::run::{Run, Verdict, Violation};
+use shaketable_sim::run::{Verdict, Violation};
 use shaketable_sim::time::Span;
 
+use super::case_store::Cases;
+use super::causes::{self, CauseCount, Causes};
+use super::confirmation::deferred_signature;
+use super::counts::{Counts, Part, Terms, ViolatingRun, ViolationGroup};
+use crate::execution::repetition::Attempt;
 use crate::execution::reproduce::{Reproduction, from_seed};
-use crate::execution::run_once::{Attempt, Subject};
+use crate::execution::run_once::Subject;
+use crate::execution::runner::{Runner, unlimited};
 use crate::guard::journal;
-use crate::registry::{Abort, AnyService};
+use crate::registry::Abort;
 use crate::scenario::{Scenario, Strategy};
-use crate::sweep::case_store::Cases;
-use crate::sweep::causes::{self, CauseCount, Causes};
-use crate::sweep::confirmation::deferred_signature;
-use crate::sweep::counts::{Counts, Part, Terms, ViolatingRun, ViolationGroup};
 use crate::trace::active_faults::faults_to_show;
 
 /// The runs of one seed.
@@ -47,7 +49,7 @@ impl<'a> Tally<'a> {
         let Some(signature) = deferred_signature(self.scenario, &attempt.run) else { return };
         let known = self.counts.violation_group(Side::Own, &signature);
         if known.is_none_or(|known| attempt.run.coverage.events < known.cheapest.events) {
-            cases.confirm(self.scenario, attempt, &signature);
+            unlimited(cases.confirm(Runner::UNLIMITED, self.scenario, attempt));
         }
     }
 
@@ -116,7 +118,7 @@ impl<'a> Tally<'a> {
             }
             Verdict::Pass if counts => self.counts.counted_ops += run.coverage.completed_ops,
             Verdict::Pass => {}
-            Verdict::Violation(violation) => self.violation(subject, run, violation, cases),
+            Verdict::Violation(violation) => self.violation(subject, attempt, violation, cases),
             Verdict::Inconclusive(why) if *abort == Some(Abort::CannotSimulate) => {
                 self.counts.note_inconclusive(seed, why, *abort);
             }
@@ -138,14 +140,15 @@ impl<'a> Tally<'a> {
         }
     }
 
-    fn violation(&mut self, subject: Subject<'_>, run: &Run<AnyService>, violation: &Violation, cases: &mut Cases) {
+    fn violation(&mut self, subject: Subject<'_>, attempt: &Attempt, violation: &Violation, cases: &mut Cases) {
+        let run = &attempt.run;
         let (seed, side, signature) = (run.seed.0, subject.side, violation.signature());
         let is_sought = self.terms.seeks(side, &signature);
         if is_sought {
             self.counts.caught.get_or_insert(seed);
         }
         let events = run.coverage.events;
-        let cause = self.scenario.protocol.hosted.then(|| self.scenario.cause(run).unwrap_or_default());
+        let cause = self.scenario.protocol.hosted.then(|| attempt.cause.clone().unwrap_or_default());
         let own: Causes =
             cause.map(|cause| (cause, CauseCount { seeds: 1, shortest: (events, seed) })).into_iter().collect();
         if let Some(known) = self.counts.violation_group(side, &signature) {

@@ -109,7 +109,7 @@ fn another_file_of_the_same_name_is_left_alone() {
 fn a_case_that_runs_otherwise_is_not_saved() {
     let folder = Folder::new("otherwise");
     let scenarios = [scenario("fake", "seeds = \"7..8\"\n[fake]\nright = \"7:safety\"\n")];
-    let forgetful: crate::sweep::case_store::Render = |scenario, _| scenario.text.replace("7:safety", "");
+    let forgetful: crate::sweep::case_store::Render = |scenario, _, _| scenario.text.replace("7:safety", "");
     let mut cases = Cases::new(&folder.0, forgetful, tables());
     let tasks = [Task::new(&scenarios[0], &Choice::File)];
     let summary = sweep(&tasks, NonZeroUsize::MIN, &AtomicBool::new(false), &mut cases, |_| {});

@@ -18,12 +18,13 @@ use shaketable_sim::spec::any::Any;
 use shaketable_sim::time::Instant;
 use shaketable_sim::trace::Sink;
 
+use super::constants::protocol;
+use super::stand_ins::tolerates_all;
 use crate::registry::AnyService;
 use crate::scenario::Scenario;
 use crate::scenario::load::load;
 use crate::scenario::tables::Tables;
-use crate::testing::constants::protocol;
-use crate::testing::stand_ins::tolerates_all;
+use crate::sweep::confirmation::Observed;
 
 /// Returns tables with only the scripted protocol.
 pub(crate) fn tables() -> Tables {
@@ -72,7 +73,7 @@ impl Drop for Folder {
 }
 
 /// Writes a case of the scripted protocol. The text of the scenario already dictates the outcome.
-pub(crate) fn render(scenario: &Scenario, run: &Run<AnyService>) -> String {
+pub(crate) fn render(scenario: &Scenario, run: &Run<AnyService>, _: Observed) -> String {
     let name = scenario.bug.map_or("fake".to_owned(), |bug| format!("fake/{}", bug.name));
     let (_, rest) = scenario.text.split_once('\n').unwrap();
     format!("# Seed {}.\nprotocol = \"{name}\"\n{}", run.seed, rest.split("[expect]").next().unwrap())

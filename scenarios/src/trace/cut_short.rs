@@ -18,7 +18,7 @@ impl Source<'_> {
     /// away or exceeds a limit.
     pub(crate) fn rehearse(&mut self) -> Option<String> {
         let Source::Run(scenario, side, seed) = self else { return None };
-        if !scenario.protocol.policy.guarded {
+        if !scenario.runtime.is_guarded() {
             return None;
         }
         let outcome = Subject { scenario, side: *side }.execute(*seed);

@@ -11,20 +11,21 @@ use shaketable_reports::recording::{Reader, Recording, Unreadable};
 use shaketable_reports::{Annotations, Check, CheckResult, Side, Stage, Verdicts, command};
 use shaketable_sim::plan::guarantee::LEVELS;
 use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Run;
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::trace::json;
 
+use super::trace_writer::{footer, header, trace};
 use crate::execution::reproduce::from_seed;
 use crate::execution::run_once::Subject;
+use crate::execution::runner::{Executed, Runner};
 use crate::guard::journal;
 use crate::input::{self, Text, UNDECODED, pasted};
 use crate::output::shell::quoted;
-use crate::registry::{AnyService, CHECKS};
+use crate::registry::CHECKS;
+use crate::runtime::Cancelled;
 use crate::scenario::files::read;
 use crate::scenario::tables::Tables;
 use crate::scenario::{Scenario, Strategy};
-use crate::trace::trace_writer::{footer, header, trace};
 
 /// Maximum length of a line in a trace, in bytes.
 const LONGEST: u64 = 16 << 20;
@@ -153,18 +154,28 @@ pub(crate) fn record(subject: Subject<'_>, seed: Seed, tables: &Tables) -> Trace
     record_with(subject, seed, Keep::All, tables)
 }
 
-/// Runs a seed and records it.
-pub(crate) fn record_with(subject: Subject<'_>, seed: Seed, keep: Keep, tables: &Tables) -> TracedRun {
+fn record_with(subject: Subject<'_>, seed: Seed, keep: Keep, tables: &Tables) -> TracedRun {
     record_lines(subject, seed, keep, tables, &|lines| run_lines(subject, seed, lines))
 }
 
-/// Records a run for its page, from the lines of its events.
-pub(crate) fn record_known(subject: Subject<'_>, run: &Run<AnyService>, events: &str, tables: &Tables) -> TracedRun {
-    let (header, footer) = (header(subject, run.seed), footer(subject, run));
-    record_lines(subject, run.seed, Keep::ForPage, tables, &|lines| {
-        let mut all = [header.as_str(), events, &footer].into_iter().flat_map(str::lines);
-        all.try_for_each(lines).expect("a trace is readable");
-    })
+/// Records a run for its page. The trace of a failure of programs is usually in the cache.
+pub(crate) fn record_for_page(
+    runner: Runner<'_>,
+    subject: Subject<'_>,
+    seed: Seed,
+    tables: &Tables,
+) -> Result<TracedRun, Cancelled> {
+    match runner.trace(subject, seed)? {
+        Some(Executed { outcome, trace: Some(events), .. }) => {
+            let (header, footer) = (header(subject, seed), footer(subject, &outcome.run));
+            Ok(record_lines(subject, seed, Keep::ForPage, tables, &|lines| {
+                let mut all = [header.as_str(), &events, &footer].into_iter().flat_map(str::lines);
+                all.try_for_each(lines).expect("a trace is readable");
+            }))
+        }
+        Some(_) if runner.is_over() => Err(Cancelled),
+        _ => Ok(record_with(subject, seed, Keep::ForPage, tables)),
+    }
 }
 
 fn record_lines(

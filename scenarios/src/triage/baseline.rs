@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use shaketable_reports::triage::{FailureKey, KnownFailure, Source};
+use shaketable_reports::triage::{FailureId, KnownFailure, Source};
 use toml::{Table, Value};
 
 use super::system;
@@ -55,7 +55,7 @@ fn read_file(path: &Path, may_be_scenario: bool) -> Result<Vec<KnownFailure>, St
     let name = path.display().to_string();
     let text = read_text(path).map_err(|error| format!("cannot read {name}: {error}"))?;
     let known = |key, source| KnownFailure { key, path: name.clone(), source };
-    if let Some(keys) = FailureKey::read_index(&text) {
+    if let Some(keys) = FailureId::read_index(&text) {
         let keys = keys.map_err(|(line, why)| format!("{name}:{line}: invalid list of failures: {why}"))?;
         return Ok(keys.into_iter().map(|key| known(key, Source::Report)).collect());
     }
@@ -72,9 +72,9 @@ fn read_file(path: &Path, may_be_scenario: bool) -> Result<Vec<KnownFailure>, St
     }
 }
 
-fn read_case(case: &Table, name: &str) -> Option<(FailureKey, Source)> {
+fn read_case(case: &Table, name: &str) -> Option<(FailureId, Source)> {
     let recorded = |key| case.get("recorded")?.get(key)?.as_str();
-    let key = FailureKey {
+    let key = FailureId {
         system: system(case.get("protocol")?.as_str()?, recorded("scenario").unwrap_or(name)),
         signature: recorded("signature")?.to_owned(),
         cause: recorded("cause").unwrap_or_default().to_owned(),

@@ -12,6 +12,7 @@ use shaketable_sim::rng::Seed;
 use crate::cases::case_format;
 use crate::execution::reproduce::from_seed;
 use crate::execution::run_once::Subject;
+use crate::execution::runner::{Budget, Runner};
 use crate::guard::interrupt;
 use crate::input;
 use crate::output::atomic_file::write_atomic;
@@ -21,7 +22,8 @@ use crate::runtime::identity::SystemIdentity;
 use crate::scenario::tables::Tables;
 use crate::scenario::{Scenario, Strategy};
 use crate::search::hunt::Branches;
-use crate::trace::traced_run::{Keep, record_with};
+use crate::sweep::confirmation;
+use crate::trace::traced_run::record_for_page;
 
 /// The most examples that are repeated for one report. Further ones have only a command.
 const MAX_EXAMPLES: usize = 20;
@@ -79,7 +81,8 @@ impl Examples {
         let stem = stem(runs, &format!("run-{}", index.saturating_add(1)));
         if let Some((scenario, seed)) = branch.as_ref().filter(|_| may_repeat && self.is_due(&stem)) {
             let run = Subject { scenario, side: Side::Own }.run(*seed, None);
-            let case = self.write(&format!("{stem}.toml"), &case_format::render(scenario, &run))?;
+            let observed = confirmation::observe(scenario, &run, &self.tables)?;
+            let case = self.write(&format!("{stem}.toml"), &case_format::render(scenario, &run, observed))?;
             self.add(&stem, scenario, seed.0, command(&format!("replay {}", quoted(&case))));
         }
         self.written.get(&stem).cloned()
@@ -100,7 +103,8 @@ impl Examples {
 
     fn add(&mut self, stem: &str, scenario: &Scenario, seed: u64, reproduce: String) {
         let page = self.has_pages.then(|| {
-            let mut run = record_with(Subject { scenario, side: Side::Own }, Seed(seed), Keep::ForPage, &self.tables);
+            let runner = Runner::new(Budget { stop: interrupt::handle(), ..Budget::UNLIMITED });
+            let mut run = record_for_page(runner, Subject::own(scenario), Seed(seed), &self.tables).ok()?;
             run.reproduce.clone_from(&reproduce);
             Some(self.write(&format!("{stem}.html"), &run.page())?.display().to_string())
         });

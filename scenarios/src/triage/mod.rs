@@ -6,7 +6,7 @@ mod examples;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use shaketable_reports::triage::{ExampleRun, Failure, FailureKey, Triage, TriagedScenario};
+use shaketable_reports::triage::{ExampleRun, Failure, FailureId, Triage, TriagedScenario};
 use shaketable_reports::{Check, CheckResult, Found, Hunted, Side, Summary, Tested, Verdicts};
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::rng::Seed;
@@ -39,6 +39,8 @@ pub(crate) struct Collector {
     is_quiet: bool,
     /// The tested system of each scenario of a sweep.
     systems: Vec<SystemIdentity>,
+    /// The scenarios of a sweep, if it ran here. Reading one again would repeat its discovery.
+    scenarios: Vec<Scenario>,
 }
 
 /// The results of one scenario, from a sweep or a hunt.
@@ -64,11 +66,24 @@ impl Collector {
     ) -> Result<Collector, LoadError> {
         let has_links = report.report.as_ref().is_some_and(|file| file.shape == Written::Page);
         let triage = Triage { baseline: baseline.read(report, &tables)?, ..Triage::default() };
-        Ok(Collector { triage, examples: Examples::new(out, has_links, tables), tables, is_quiet, systems: Vec::new() })
+        Ok(Collector {
+            triage,
+            examples: Examples::new(out, has_links, tables),
+            tables,
+            is_quiet,
+            systems: Vec::new(),
+            scenarios: Vec::new(),
+        })
     }
 
     pub(crate) fn with_systems(self, systems: Vec<SystemIdentity>) -> Collector {
         Collector { systems, ..self }
+    }
+
+    /// Takes the scenarios that a sweep has just run.
+    pub(crate) fn with_scenarios(self, scenarios: &[Scenario]) -> Collector {
+        let systems = scenarios.iter().map(|scenario| scenario.runtime.identity()).collect();
+        Collector { systems, scenarios: scenarios.to_vec(), ..self }
     }
 
     /// Triages a sweep. `parts` are the counts behind its summary.
@@ -84,7 +99,10 @@ impl Collector {
             .filter(|((one, _), _)| one.sought.is_none() || one.is_told(is_alone));
         for ((tested, Part { terms, counts }), system) in listed {
             // The machine that merges shards may not have the scenario.
-            let scenario = read(Path::new(&terms.name), &self.tables, false).and_then(|one| one.by(terms.strategy));
+            let path = Path::new(&terms.name);
+            let loaded = self.scenarios.iter().find(|scenario| scenario.path == path).cloned();
+            let scenario =
+                loaded.map_or_else(|| read(path, &self.tables, false), Ok).and_then(|one| one.by(terms.strategy));
             let scenario = scenario.ok().filter(|scenario| digest_of(&scenario.text) == terms.text);
             let scenario = scenario.filter(|one| system.is_empty() || one.runtime.changes_since(&system).is_none());
             let runs = Runs {
@@ -126,7 +144,7 @@ impl Collector {
             Side::Own => &tested.protocol,
             Side::Reference => tested.protocol.split('/').next().unwrap_or_default(),
         };
-        let key = FailureKey { system: system(protocol, runs.name), signature: found.signature.clone(), cause };
+        let key = FailureId { system: system(protocol, runs.name), signature: found.signature.clone(), cause };
         let is_expected = tested.sought.is_some() && found.side == Side::Own;
         self.triage.add(Failure { key, is_expected, runs: count.seeds, events, example });
     }
@@ -149,7 +167,7 @@ impl Collector {
             let system = system(&find.protocol, origin.as_ref().unwrap_or(&find.protocol));
             let (reproduce, page) = (finding.reproduce.clone(), finding.page.clone());
             self.triage.add(Failure {
-                key: FailureKey { system, signature: find.signature.clone(), cause: find.cause.clone() },
+                key: FailureId { system, signature: find.signature.clone(), cause: find.cause.clone() },
                 is_expected: find.expected,
                 runs: find.runs,
                 events: finding.events,

@@ -194,6 +194,12 @@ impl Plan {
         self.clients.mix.set(DISABLE, Value::Names(all));
     }
 
+    /// Empties the [disabled properties](Plan::disabled_properties).
+    #[doc(hidden)]
+    pub fn enable_all_properties(&mut self) {
+        self.clients.mix.remove(DISABLE);
+    }
+
     /// Returns whether a client has a separate session at each node.
     #[doc(hidden)]
     pub fn has_node_sessions(&self) -> bool {

@@ -10,8 +10,7 @@ pub use super::conditions::{Conditional, Restricted};
 pub use super::crash_site::{CrashSite, SiteKind, SiteVisit};
 pub use super::hosting::{Hosting, Requirement, final_reads_start, initial_clock};
 pub use super::node_names::NodeNames;
-pub use super::policy::{CaseMatching, DefaultSearch, Policy, RunCost, ShrinkOrder};
-pub use super::programs::{CleanExit, FinalState, Outages, ProgramEvent, RunEnd, Unfinished};
+pub use super::programs::{CleanExit, FinalState, Outages, ProgramEvent, RunEnd, Symptom, Unfinished};
 pub use super::recipe::{Inputs, Recipe};
 pub use super::service::{AnyService, Op, Ret};
 pub use super::storage::{CrashPoint, DiskCounts, PowerLoss, Storage};
@@ -22,7 +21,7 @@ pub use crate::faults::hosted::{Control, HOSTED_FAULTS, Preemption};
 pub use crate::hosted_workload::{
     CommandSchedule, CommandStep, CommandView, FinalRead, HostedWorkload, RUNS_WITHOUT_WORKLOAD, TESTS_BEFORE_FAULTS,
 };
-pub use crate::outcome::{Abort, Diagnosis, Outcome, Sighting};
+pub use crate::outcome::{Abort, ClockSuspect, Diagnosis, Outcome, Sighting};
 pub use crate::properties::{
     PROPERTY_CHECKS, PropertyEvent, PropertyKind, PropertyState, PropertySummary, split_property,
 };

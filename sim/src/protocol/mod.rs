@@ -41,7 +41,6 @@ pub mod internal;
 pub(crate) mod kinds;
 mod modes;
 pub(crate) mod node_names;
-mod policy;
 pub(crate) mod programs;
 #[allow(missing_docs)] // Exported only through `internal`.
 mod recipe;
@@ -118,8 +117,6 @@ pub struct ProtocolType {
     pub workloads: Vec<WorkloadType>,
     #[doc(hidden)]
     pub hunt: internal::HuntProfile,
-    #[doc(hidden)]
-    pub policy: internal::Policy,
     /// Whether clients run on machines of their own.
     #[doc(hidden)]
     pub hosted: bool,
@@ -163,7 +160,6 @@ impl ProtocolType {
             bugs: Vec::new(),
             targets: Vec::new(),
             hunt: internal::HuntProfile::default(),
-            policy: internal::Policy::default(),
             hosted: false,
             selectors: Vec::new(),
             kinds: Vec::new(),

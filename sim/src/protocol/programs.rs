@@ -7,8 +7,8 @@ use crate::time::{Instant, Span};
 
 /// An event of a program that the core acts on.
 pub enum ProgramEvent {
-    /// A service has exited with code 0. The text is the report if it should have kept running.
-    Completed(String),
+    /// A service has exited with code 0. The fields are the report if it should have kept running.
+    Completed(String, Symptom),
     /// A program requests a period without faults.
     StopFaults(Span),
     /// Another machine has input that has bypassed the network, such as that of a Unix socket.
@@ -59,6 +59,30 @@ pub struct CleanExit {
     pub at: Instant,
     /// The description of the exit, with the end of the log.
     pub story: String,
+    /// The parts of that description that identify the cause.
+    pub symptom: Symptom,
+}
+
+/// The evidence that distinguishes failures with the same signature.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Symptom {
+    /// A program has exited or crashed.
+    Exit {
+        /// The last lines of its log.
+        log: Vec<String>,
+    },
+    /// A service has not recovered.
+    Unready {
+        /// A sentence that names it.
+        summary: String,
+    },
+    /// A test command has failed.
+    Command {
+        /// A sentence that names it, and says how it ended.
+        summary: String,
+        /// Its output. Empty if it was killed, because it then ends at an arbitrary line.
+        output: Vec<String>,
+    },
 }
 
 /// The times at which a passing run is about to end.
@@ -81,7 +105,7 @@ pub enum Unfinished {
     /// More time will decide.
     Waiting,
     /// The invariant with this name is violated, as the text describes.
-    Violated(&'static str, String),
+    Violated(&'static str, String, Symptom),
     /// The time is up, as the text describes.
     Inconclusive(String),
 }

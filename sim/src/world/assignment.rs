@@ -59,7 +59,7 @@ impl Core<'_> {
         let mut in_turn = (self.assignment.next_client..count).chain(0..self.assignment.next_client);
         let has_failed = |&index: &usize| self.clients[index].unserved_since.is_some() && is_idle(&index);
         // Before the heal, a client that is pinned to a failing node would take every arrival.
-        let may_retry = self.healed.is_some() || self.traits.hosting.is_none_or(|hosting| !hosting.pins_clients);
+        let may_retry = self.healed.is_some() || self.hosting().is_none_or(|hosting| !hosting.pins_clients);
         if let Some(index) = in_turn.clone().find(has_failed).filter(|_| may_retry) {
             return Some(ClientId::at(index));
         }

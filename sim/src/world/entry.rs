@@ -133,7 +133,7 @@ impl<'a, S: Spec> Blueprint<'a, S> {
 
 impl Core<'_> {
     pub(super) fn run(&mut self, mut trace: Option<TextSink<'_>>) {
-        self.recorder = trace.is_some().then(|| Box::new(Recorder::new(self.traits.hosting.map(|_| self.plan.nodes))));
+        self.recorder = trace.is_some().then(|| Box::new(Recorder::new(self.hosting().map(|_| self.plan.nodes))));
         self.inspects_messages |= trace.is_some();
         let mut step = |core: &mut Core<'_>| match &mut trace {
             Some(sink) => core.traced_step(sink),

@@ -29,7 +29,7 @@ impl Core<'_> {
         };
         let limited = args.get("max-down") == Some(&Value::Choice("minority"));
         // One or two programs have no minority, but their failure is what the scenario tests.
-        let is_unreplicated = self.traits.hosting.is_some() && self.plan.nodes <= 2;
+        let is_unreplicated = self.hosted.is_some() && self.plan.nodes <= 2;
         if limited
             && matches!(args.get("node"), Some(Value::Target(_)))
             && (is_unreplicated || !self.kinds.is_empty() || self.has_non_voters())

@@ -62,7 +62,6 @@ pub(super) struct Traits {
     pub(super) milestones: &'static [Milestone],
     pub(super) clock_bound: Option<Ppm>,
     pub(super) lease_reads: Option<LeaseReads>,
-    pub(super) hosting: Option<Hosting>,
 }
 
 impl Traits {
@@ -86,6 +85,8 @@ pub(super) struct MessageRef<'a> {
 /// `boot` first run a handler, and afterwards check the invariants. The node must be up.
 pub(super) trait Nodes {
     fn traits(&self) -> Traits;
+    /// Returns `None` unless the nodes are programs.
+    fn hosting(&self) -> Option<Hosting>;
     fn boxed_clone<'s>(&self) -> Box<dyn Nodes + 's>
     where
         Self: 's;

@@ -48,7 +48,7 @@ impl Core<'_> {
     #[inline(always)]
     fn admit_write(&mut self, node: NodeId, data: &dyn Serialize) -> bool {
         let full = self.machines[node.index()].troubles.iter().find(|trouble| trouble.what == DiskTrouble::Full);
-        if let Some(trouble) = full.filter(|_| self.traits.hosting.is_none()) {
+        if let Some(trouble) = full.filter(|_| self.hosted.is_none()) {
             self.injector.acted(trouble.fault);
             self.coverage.writes_refused += 1;
             self.note_effect(|| "…disk full".to_owned());

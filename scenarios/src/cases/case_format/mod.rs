@@ -14,11 +14,11 @@ use shaketable_sim::param::{Args, Value};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
 
-use crate::execution::run_once::provenance;
 use crate::registry::AnyService;
 use crate::scenario::Scenario;
 use crate::scenario::case_record::CaseRecord;
 use crate::scenario::render::{body, comment, table};
+use crate::sweep::confirmation::Observed;
 
 /// The case from which a smaller one was made.
 pub(crate) struct Larger {
@@ -31,31 +31,36 @@ pub(crate) struct Larger {
 }
 
 /// Writes `run`, a run of `scenario`, as a case.
-pub(crate) fn render(scenario: &Scenario, run: &Run<AnyService>) -> String {
-    render_with(scenario, run, scenario.has_minimal_faults(run))
+pub(crate) fn render(scenario: &Scenario, run: &Run<AnyService>, observed: Observed) -> String {
+    render_with(scenario, run, observed, scenario.has_minimal_faults(run))
 }
 
 /// Writes a run whose failure needs each of its faults.
-pub(crate) fn render_minimal(scenario: &Scenario, run: &Run<AnyService>) -> String {
-    render_with(scenario, run, true)
+pub(crate) fn render_minimal(scenario: &Scenario, run: &Run<AnyService>, observed: Observed) -> String {
+    render_with(scenario, run, observed, true)
 }
 
-fn render_with(scenario: &Scenario, run: &Run<AnyService>, has_minimal_faults: bool) -> String {
+fn render_with(scenario: &Scenario, run: &Run<AnyService>, observed: Observed, has_minimal_faults: bool) -> String {
     let mut text = String::new();
     opening(&mut text, scenario, run);
     body(&mut text, &scenario.drawn(run.seed), run.seed, &run.applied);
-    outcome(&mut text, run, &CaseRecord { has_minimal_faults, ..record(scenario, run) });
+    outcome(&mut text, run, &CaseRecord { has_minimal_faults, ..record(scenario, run, observed) });
     text
 }
 
 /// Writes `run`, a run of `scenario`, which was made smaller from another case.
-pub(crate) fn render_smaller(scenario: &Scenario, run: &Run<AnyService>, larger: &Larger) -> String {
+pub(crate) fn render_smaller(
+    scenario: &Scenario,
+    run: &Run<AnyService>,
+    observed: Observed,
+    larger: &Larger,
+) -> String {
     let mut text = String::new();
     comment(&mut text, &format!("A shrunk case: {}.", describe(run)));
     comment(&mut text, &format!("{}, from {}.", larger.headline, larger.path.display()));
     comment(&mut text, &format!("To replay it, pass this file to {}.", replay_command()));
     body(&mut text, scenario, run.seed, &run.applied);
-    outcome(&mut text, run, &CaseRecord { shrunk_from: Some(larger.digest), ..record(scenario, run) });
+    outcome(&mut text, run, &CaseRecord { shrunk_from: Some(larger.digest), ..record(scenario, run, observed) });
     text
 }
 
@@ -113,16 +118,16 @@ fn paragraph(text: &mut String, words: &str) {
     wrap(words, 110).iter().for_each(|line| comment(text, line));
 }
 
-fn record(scenario: &Scenario, run: &Run<AnyService>) -> CaseRecord {
+fn record(scenario: &Scenario, run: &Run<AnyService>, Observed { cause, provenance }: Observed) -> CaseRecord {
     let signature = match &run.verdict {
         Verdict::Violation(violation) => violation.signature(),
         verdict => verdict.to_string(),
     };
     CaseRecord {
-        cause: scenario.cause(run),
+        cause,
         scenario: Some(scenario.origin()),
         scenario_digest: scenario.origin_digest(),
-        provenance: provenance(scenario, run),
+        provenance,
         ..CaseRecord::of(run, signature, &run.applied)
     }
 }
@@ -223,7 +228,7 @@ mod tests {
     #[test]
     fn a_case_is_a_scenario_file_for_people_too() {
         let scenario = read(Path::new("scenarios/some.toml"), GOOD, &stand_ins::tables());
-        insta::assert_snapshot!(render(&scenario, &made_up(&scenario)));
+        insta::assert_snapshot!(render(&scenario, &made_up(&scenario), Observed::default()));
     }
 
     #[test]
@@ -231,7 +236,7 @@ mod tests {
         let mut scenario = read(Path::new("scenarios/some.toml"), GOOD, &stand_ins::tables());
         scenario.plan.check.invariants = Some(vec!["election-safety".to_owned(), "log-matching".to_owned()]);
         let run = made_up(&scenario);
-        let case = read(Path::new("case.toml"), &render(&scenario, &run), &stand_ins::tables());
+        let case = read(Path::new("case.toml"), &render(&scenario, &run, Observed::default()), &stand_ins::tables());
 
         assert_eq!(case.seeds, 17..18);
         assert_eq!(case.config, scenario.config);
@@ -254,7 +259,7 @@ mod tests {
         let rules =
             |text: &str| text.lines().filter(|line| !line.starts_with('#')).map(str::to_owned).collect::<Vec<_>>();
         let again = made_up(&case);
-        let twice = render(&case, &Run { applied: run.applied.clone(), ..again });
+        let twice = render(&case, &Run { applied: run.applied.clone(), ..again }, Observed::default());
         assert_eq!(rules(&twice), rules(&case.text));
     }
 
@@ -267,7 +272,8 @@ mod tests {
             let scenario = read(&path, &text, &Tables::shipped());
             for seed in scenario.seeds.clone().take(3) {
                 let run = replay(&scenario, seed);
-                let case = read(Path::new("case.toml"), &render(&scenario, &run), &Tables::shipped());
+                let case =
+                    read(Path::new("case.toml"), &render(&scenario, &run, Observed::default()), &Tables::shipped());
                 let again = replay(&case, seed);
                 assert_eq!(again.digest, run.digest, "{name} with seed {seed}");
                 assert_eq!((again.verdict, again.applied), (run.verdict, run.applied), "{name} with seed {seed}");
@@ -285,7 +291,7 @@ mod tests {
         let mut run = made_up(&scenario);
         let property = "index out of bounds:\n\"7\" \\ 5\u{1b}[31m".to_owned();
         run.verdict = Verdict::Violation(Violation::new("panic", property, run.end, Vec::new()));
-        let case = read(Path::new("case.toml"), &render(&scenario, &run), &stand_ins::tables());
+        let case = read(Path::new("case.toml"), &render(&scenario, &run, Observed::default()), &stand_ins::tables());
         let Verdict::Violation(violation) = run.verdict else { unreachable!("just made") };
         assert_eq!(case.recorded.expect("a record").signature, violation.signature());
     }

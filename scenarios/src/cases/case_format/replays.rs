@@ -20,6 +20,7 @@ use crate::scenario::load::{load, load_unchecked};
 use crate::scenario::render::{render_drawn, render_planned};
 use crate::scenario::tables::Tables;
 use crate::scenario::{Scenario, Strategy, files};
+use crate::sweep::confirmation::Observed;
 
 /// Number of plans to draw.
 const PLANS: u64 = 250;
@@ -121,7 +122,7 @@ fn whatever_strikes_a_saved_case_replays_it_sampled() {
         let text = draw(seed);
         let scenario = read(&text);
         let first = run(&scenario, seed);
-        let case = read(&render(&scenario, &first));
+        let case = read(&render(&scenario, &first, Observed::default()));
         let again = run(&case, seed);
         assert_eq!(again.digest, first.digest, "plan {seed} did not replay:\n{text}");
         let mut expected = first.verdict.clone();
@@ -139,7 +140,7 @@ fn whatever_strikes_a_saved_case_replays_it_sampled() {
         if !scenario.plan.clients.open {
             let mut scripted = case;
             scripted.script = Some(script::of(&first.history));
-            let again = run(&read(&render(&scripted, &first)), seed);
+            let again = run(&read(&render(&scripted, &first, Observed::default())), seed);
             assert_eq!(again.digest, first.digest, "plan {seed} does otherwise by its script:\n{text}");
             scripts += 1;
         }
@@ -185,7 +186,7 @@ fn what_a_seed_draws_is_written_as_it_is_read_and_its_case_replays() {
             }
             let seed = Seed(3);
             let run = Subject { scenario: &scenario, side: Side::Own }.run(seed, None);
-            let case = read(&render(&scenario, &run));
+            let case = read(&render(&scenario, &run, Observed::default()));
             let again = Subject { scenario: &case, side: Side::Own }.run(seed, None);
             assert_eq!(again.digest, run.digest, "{protocol}");
         }

@@ -11,7 +11,10 @@ use super::{Case, quoted, recorded};
 use crate::cases::case_format::render_kept;
 use crate::cases::measure::measure;
 use crate::cases::replay::{Comparison, compare};
-use crate::execution::run_once::{Attempt, Subject, provenance};
+use crate::execution::failure::FailureKey;
+use crate::execution::repetition::Attempt;
+use crate::execution::run_once::Subject;
+use crate::execution::runner::{Outputs, Runner, unlimited};
 use crate::output::atomic_file::write_anew;
 use crate::registry::AnyService;
 use crate::scenario::case_record::CaseRecord;
@@ -51,7 +54,8 @@ pub(crate) fn add(
         return Err(format!("error: {path} does not expect a violation, so it cannot be a regression case\n"));
     }
     let old = recorded(case);
-    let Comparison { replayed, run, found } = compare(subject(case), Seed(old.seed));
+    let Comparison { replayed, run, cause, found } =
+        compare(Runner::on_all_cores(), subject(case), Seed(old.seed), Outputs::NONE);
     if replayed.judgement() != Judgement::StillFails {
         let told = Case { replayed, path: quoted(&case.path) }.sentence();
         return Err(format!("error: {path} does not fail as recorded: {told}\n"));
@@ -67,16 +71,16 @@ pub(crate) fn add(
         return Err(format!("error: {path}: {why}\n"));
     }
     // After a rebuild, the run that fails may be a variation of the case.
-    let old = &CaseRecord { seed: run.seed.0, ..old.clone() };
+    let old = &CaseRecord { seed: run.seed.0, cause, ..old.clone() };
     let (kept, run) = reduce(found.as_ref().unwrap_or(case), old)
         .ok_or_else(|| format!("error: {path} does not fail reproducibly\n"))?;
     let mut new = CaseRecord {
-        cause: kept.cause(&run),
+        cause: old.cause.clone(),
         has_minimal_faults: case.has_minimal_faults(&run),
         scenario: old.scenario.clone(),
         scenario_digest: old.scenario_digest,
         shrunk_from: old.shrunk_from,
-        provenance: provenance(&kept, &run),
+        provenance: unlimited(Runner::UNLIMITED.provenance(subject(&kept), run.seed)),
         ..CaseRecord::of(&run, old.signature.clone(), &run.applied)
     };
     if let Some((new, old)) = new.provenance.as_mut().zip(old.provenance.as_ref()) {
@@ -113,7 +117,7 @@ fn subject(scenario: &Scenario) -> Subject<'_> {
 fn reduce(case: &Scenario, old: &CaseRecord) -> Option<(Scenario, Run<AnyService>)> {
     let longer = with_extra_time(case, old);
     [longer.as_ref(), Some(case)].into_iter().flatten().find_map(|case| {
-        let run = reproduce_failure(case, old)?;
+        let run = failing_run(case, old)?;
         let mut settled = case.clone();
         settled.plan.faults = case.as_struck(&run.applied);
         remove_uninvoked(&mut settled, &run);
@@ -122,17 +126,26 @@ fn reduce(case: &Scenario, old: &CaseRecord) -> Option<(Scenario, Run<AnyService
     })
 }
 
-/// Runs a case twice. Returns the run if both fail with the recorded violation.
+/// Returns the run of a case, if it has the recorded failure.
+fn failing_run(case: &Scenario, old: &CaseRecord) -> Option<Run<AnyService>> {
+    let attempt = Attempt::from(subject(case).execute(Seed(old.seed)));
+    // A panic has no events until a repetition has located it.
+    if attempt.run.coverage.events == 0 {
+        return reproduce_failure(case, old);
+    }
+    attempt.shows(&FailureKey::recorded(old)).then_some(attempt.run)
+}
+
+/// Does the same, and requires the same result of a repetition.
 fn reproduce_failure(case: &Scenario, old: &CaseRecord) -> Option<Run<AnyService>> {
-    let Attempt { run, deterministic, .. } = subject(case).twice(Seed(old.seed));
-    let fails = matches!(&run.verdict, Verdict::Violation(violation) if violation.signature() == old.signature);
-    (deterministic && fails).then_some(run)
+    let attempt = subject(case).twice(Seed(old.seed), Outputs::PROVENANCE);
+    (attempt.deterministic && attempt.shows(&FailureKey::recorded(old))).then_some(attempt.run)
 }
 
 /// Returns the case with more time after the violation: half a second, plus a quarter of the time
 /// up to it.
 fn with_extra_time(case: &Scenario, old: &CaseRecord) -> Option<Scenario> {
-    let Verdict::Violation(Violation { check, at, .. }) = reproduce_failure(case, old)?.verdict else { return None };
+    let Verdict::Violation(Violation { check, at, .. }) = failing_run(case, old)?.verdict else { return None };
     let mut longer = case.clone();
     let seen = at.since(Instant::ZERO);
     let enough = seen + Span::nanos(seen.as_nanos() / 4) + EXTRA_TIME;

@@ -17,15 +17,15 @@ use std::sync::atomic::AtomicBool;
 use shaketable_reports::{Case, Expects, Kept, Regressions, Side};
 use shaketable_sim::rng::Seed;
 
-use crate::cases::replay::compare_on;
-use crate::cases::variations::Workers;
+use super::replay::compare;
+use crate::execution::parallel::run_ordered;
 use crate::execution::run_once::Subject;
+use crate::execution::runner::{Budget, Outputs, Runner};
 use crate::output::shell::quoted;
 use crate::scenario::case_record::CaseRecord;
 use crate::scenario::files::{LoadError, read_all};
 use crate::scenario::tables::Tables;
 use crate::scenario::{Expected, Scenario};
-use crate::sweep::parallel::run_ordered;
 
 mod add;
 mod refresh;
@@ -61,7 +61,7 @@ pub(crate) fn replay_all(
         &[cases.len() as u64],
         threads,
         stop,
-        |item| replay(cases[item.place as usize], Workers { threads, stop }),
+        |item| replay(cases[item.place as usize], Runner::new(Budget { threads, stop, ..Budget::UNLIMITED })),
         |_, case| {
             watch(&case);
             done.push(case);
@@ -72,9 +72,9 @@ pub(crate) fn replay_all(
 }
 
 /// Replays one case.
-fn replay(case: &Scenario, workers: Workers<'_>) -> Case {
+fn replay(case: &Scenario, runner: Runner<'_>) -> Case {
     let subject = Subject { scenario: case, side: Side::Own };
-    let replayed = compare_on(subject, Seed(recorded(case).seed), workers).replayed;
+    let replayed = compare(runner, subject, Seed(recorded(case).seed), Outputs::NONE).replayed;
     Case { replayed, path: quoted(&case.path) }
 }
 

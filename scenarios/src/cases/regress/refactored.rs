@@ -35,6 +35,7 @@ use shaketable_sim::world;
 use super::{read_cases, recorded};
 use crate::cases::replay::compare;
 use crate::execution::run_once::Subject;
+use crate::execution::runner::{Outputs, Runner};
 use crate::scenario::Scenario;
 use crate::scenario::tables::Tables;
 
@@ -319,7 +320,7 @@ fn cases(protocols: &'static [Protocol]) -> Vec<Scenario> {
 }
 
 fn replay(case: &Scenario) -> Replayed {
-    compare(Subject { scenario: case, side: Side::Own }, Seed(recorded(case).seed)).replayed
+    compare(Runner::UNLIMITED, Subject::own(case), Seed(recorded(case).seed), Outputs::NONE).replayed
 }
 
 fn faithful(replayed: &Replayed) -> &Faithful {

@@ -11,7 +11,8 @@ use crate::cases::case_format::{expect_and_recorded, render_kept};
 use crate::cases::matching::struck;
 use crate::cases::measure::{can_confirm_fix, measure};
 use crate::cases::replay::{Comparison, compare};
-use crate::execution::run_once::{Subject, provenance};
+use crate::execution::run_once::Subject;
+use crate::execution::runner::{Outputs, Runner, unlimited};
 use crate::output::atomic_file::write_atomic;
 use crate::registry::AnyService;
 use crate::runtime::provenance::Provenance;
@@ -52,12 +53,14 @@ pub(crate) enum Renewed {
 pub(crate) fn refresh(case: &Scenario, accept: Accept, runs: u64, tables: &Tables) -> Result<(Case, Renewed), String> {
     let old = recorded(case);
     let subject = Subject { scenario: case, side: Side::Own };
-    let Comparison { replayed, run, found } = compare(subject, Seed(old.seed));
+    let Comparison { replayed, run, cause, found } =
+        compare(Runner::on_all_cores(), subject, Seed(old.seed), Outputs::PROVENANCE);
     let judged = Case { replayed, path: quoted(&case.path) };
     let Some(expects) = expects(&judged, &run, accept) else { return Ok((judged, Renewed::Refused)) };
     let was = judged.replayed.recorded.as_ref().map(|past| past.expects);
     let faults = if found.is_some() { run.applied.clone() } else { as_planned(&case.plan.faults, &run) };
-    let provenance = provenance(found.as_ref().unwrap_or(case), &run).map(|new| match &old.provenance {
+    let provenance = unlimited(Runner::UNLIMITED.provenance(Subject::own(found.as_ref().unwrap_or(case)), run.seed));
+    let provenance = provenance.map(|new| match &old.provenance {
         // The faults of a run that passes have missed their milestones.
         Some(old) if expects == Expects::Pass => {
             Provenance { aims: old.aims.clone(), search_seeds: old.search_seeds, ..new }
@@ -67,7 +70,7 @@ pub(crate) fn refresh(case: &Scenario, accept: Accept, runs: u64, tables: &Table
     });
     let mut new = CaseRecord {
         has_minimal_faults: case.has_minimal_faults(&run),
-        cause: case.cause(&run).or_else(|| old.cause.clone()),
+        cause: cause.or_else(|| old.cause.clone()),
         scenario: old.scenario.clone(),
         scenario_digest: case.changed_origin(tables).or(old.scenario_digest),
         shrunk_from: old.shrunk_from,

@@ -1,7 +1,7 @@
 //! Converts the state of a hunt into the values of its report.
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use shaketable_reports::{
     Canary, FindingDetails, First, HuntFinding, HuntedScenario, Nondeterminism, Notice, Side, Split, command,
@@ -10,22 +10,34 @@ use shaketable_sim::time::Span;
 
 use crate::execution::reproduce::from_seed;
 use crate::execution::run_once::Subject;
+use crate::execution::runner::Runner;
 use crate::input::selection::Selection;
 use crate::scenario::{Scenario, Strategy};
 use crate::search::hunt::{self, Clock, Evidence, State};
 use crate::sweep::case_store::{Cases, Exhibit, MOST_DRAWN};
 
+/// The time for pages after an interrupt. Those of programs are then written only from the cache.
+const PAGES_AFTER_INTERRUPT: Duration = Duration::from_secs(1);
+
 /// Writes a page for each unexpected violation, up to the limit. Returns the paths of the pages.
-pub(super) fn write_pages(cases: &mut Cases, state: &State, strategy: Strategy) -> Vec<Option<String>> {
-    let mut left = MOST_DRAWN;
+pub(super) fn write_pages(
+    runner: Runner<'_>,
+    cases: &mut Cases,
+    state: &State,
+    strategy: Strategy,
+) -> Vec<Option<String>> {
+    let (mut left, began) = (MOST_DRAWN, Instant::now());
     let page = |find: &hunt::Find| {
+        if runner.is_interrupted() && began.elapsed() > PAGES_AFTER_INTERRUPT {
+            return None;
+        }
         left = left.checked_sub(usize::from(!find.expected))?;
         let (path, strategy) = match &find.kept.evidence {
             Evidence::Case(name) => (cases.folder.join(name), Strategy::File),
             Evidence::Seed(scenario) => (PathBuf::from(scenario), strategy),
         };
         let kept = Exhibit { side: Side::Own, signature: &find.signature, seed: find.kept.seed, reproduce: None };
-        if find.expected { None } else { cases.draw_one(&path, strategy, &kept) }
+        if find.expected { None } else { cases.draw_one(runner, &path, strategy, &kept) }
     };
     state.finds.iter().map(page).collect()
 }
@@ -112,7 +124,8 @@ pub(super) fn prey(find: &hunt::Find, folder: &Path, strategy: Strategy, page: O
         protocol: find.protocol.clone(),
         signature: find.signature.clone(),
         expected: find.expected,
-        runs: find.runs,
+        // Its first run is not counted until its faults are removed.
+        runs: find.runs.max(u64::from(find.first.is_some())),
         first: find.first.as_ref().map(first),
         seed: find.kept.seed,
         events: find.kept.events,

@@ -17,6 +17,7 @@ use crate::cases::case_format;
 use crate::cli::number::{number, number_in};
 use crate::cli::shard::Part;
 use crate::cli::{Details, Format, Look};
+use crate::execution::parallel::threads;
 use crate::guard::interrupt;
 use crate::input::selection::ComposeOptions;
 use crate::output::atomic_file::{can_write, write_atomic};
@@ -29,7 +30,6 @@ use crate::scenario::load::parse_seeds;
 use crate::scenario::render::render_drawn;
 use crate::scenario::tables::Tables;
 use crate::sweep::case_store::Cases;
-use crate::sweep::parallel::threads;
 use crate::sweep::{Choice, Task, checklist, count};
 use crate::triage::{Baseline, Collector};
 
@@ -197,7 +197,7 @@ pub(super) fn run(args: &Run, look: &Look, tables: Tables) -> io::Result<Exit> {
             return Ok(refuse(&LoadError::Wrong(format!("error: cannot write {}: {error}\n", file.display()))));
         }
     }
-    let collector = collector.with_systems(scenarios.iter().map(|scenario| scenario.runtime.identity()).collect());
+    let collector = collector.with_scenarios(&scenarios);
     let pace = Pace { elapsed: elapsed(began), threads: threads(args.jobs).get() as u64 };
     report((&summary, &checklist), Some(pace), (&args.report, collector, &parts), (args.format, &args.details), look)
         .map(with_coverage)

@@ -9,6 +9,7 @@ use super::{Run, SeedArg};
 use crate::cases::case_format;
 use crate::cli::{Format, Look};
 use crate::commands::warn;
+use crate::execution::parallel::threads;
 use crate::guard::interrupt;
 use crate::output::atomic_file::write_atomic;
 use crate::output::progress::Progress;
@@ -16,7 +17,6 @@ use crate::output::terminal::{print, tell};
 use crate::runtime::identity::SystemIdentity;
 use crate::scenario::tables::Tables;
 use crate::sweep::case_store::Cases;
-use crate::sweep::parallel::threads;
 use crate::sweep::shards::{Shard, Sheet, probes};
 use crate::sweep::{Swept, Task, count};
 

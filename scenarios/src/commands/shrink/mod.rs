@@ -9,14 +9,16 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use shaketable_reports::{Exit, Shrunk, Side, Style, command, counted, headline, shrunk_json, shrunk_text};
 use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::Span;
 
 use crate::cases::case_format::{Larger, render, render_smaller};
 use crate::cli::number::number;
 use crate::cli::{Format, Look, Which};
-use crate::execution::run_once::{Attempt, Subject, is_confirmed_by_provenance};
+use crate::execution::failure::FailureKey;
+use crate::execution::parallel::threads;
+use crate::execution::run_once::Subject;
+use crate::execution::runner::{Budget, Runner, unlimited};
 use crate::guard::{self, interrupt};
 use crate::input;
 use crate::input::selection::ComposeOptions;
@@ -25,14 +27,14 @@ use crate::output::destination::{is_stdout, is_stream};
 use crate::output::progress::Show;
 use crate::output::shell::quoted;
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
-use crate::registry::{AnyService, RunCost};
+use crate::runtime::RunCost;
 use crate::scenario::files::read;
 use crate::scenario::load::load;
 use crate::scenario::tables::Tables;
 use crate::scenario::{Scenario, Strategy};
-use crate::search::shrink::{Budget, Failing, shrink as make_smaller};
+use crate::search::shrink::{Failing, shrink as make_smaller};
 use crate::sweep::case_store::{Cases, Exhibit};
-use crate::sweep::parallel::threads;
+use crate::sweep::confirmation;
 use crate::trace::active_faults::every_fault;
 
 mod table;
@@ -109,7 +111,8 @@ pub(super) fn shrink(args: &Shrink, look: &Look, tables: &Tables) -> io::Result<
         tell("error: `shrink` takes one case; pass `--table` to shrink several\n");
         return Ok(Exit::Usage);
     };
-    let wanted = Wanted { seed: args.which.seed, to: args.to.clone(), budget: budget(args, interrupt::handle()) };
+    let wanted =
+        Wanted { seed: args.which.seed, to: args.to.clone(), budget: budget(args, interrupt::handle_by_cancelling()) };
     let read = read(path, tables, color).and_then(|scenario| scenario.by(args.which.strategy));
     let done = read.and_then(|scenario| shrink_one(scenario, wanted, look, tables));
     let report = match done {
@@ -148,7 +151,7 @@ fn write_page(shrunk: &Shrunk, tables: &Tables) -> Option<String> {
     }
     let mut cases = Cases::new(case.parent()?, render, *tables);
     let run = Exhibit { side: Side::Own, signature: &shrunk.signature, seed: shrunk.seed, reproduce: None };
-    let page = cases.draw_one(case, Strategy::File, &run);
+    let page = cases.draw_one(Runner::UNLIMITED, case, Strategy::File, &run);
     super::warn(&cases);
     page
 }
@@ -197,22 +200,23 @@ pub(super) fn shrink_one(
         work.keep(&start)?;
     }
     let (mut told, mut wrong) = (Instant::now(), Ok(()));
-    let is_cheap = start.scenario.protocol.policy.cost == RunCost::Milliseconds;
+    let is_cheap = start.scenario.runtime.cost() == RunCost::Milliseconds;
     let (mut saved, mut is_unsaved) = (Instant::now(), streams);
     let longest = work.original.scenario.plan.duration;
-    let (smallest, runs, spent) = make_smaller(start, longest, budget, &mut |smaller, runs| {
-        is_unsaved = streams || (!is_cheap && saved.elapsed() < SAVE_INTERVAL);
-        if !is_unsaved {
-            wrong = work.keep(smaller);
-            saved = Instant::now();
-        }
-        if !look.quiet && look.progress != Show::None && told.elapsed() >= PAUSE {
-            told = Instant::now();
-            let size = smaller.size();
-            let (faults, operations) = (counted(size.faults, "fault"), counted(size.operations, "operation"));
-            tell(&format!("{}: {faults}, {operations}\n", counted(runs, "run")));
-        }
-    });
+    let (smallest, runs, spent) =
+        make_smaller(Runner::new(budget), (start, work.failure.clone()), longest, &mut |smaller, runs| {
+            is_unsaved = streams || (!is_cheap && saved.elapsed() < SAVE_INTERVAL);
+            if !is_unsaved {
+                wrong = work.keep(smaller);
+                saved = Instant::now();
+            }
+            if !look.quiet && look.progress != Show::None && told.elapsed() >= PAUSE {
+                told = Instant::now();
+                let size = smaller.size();
+                let (faults, operations) = (counted(size.faults, "fault"), counted(size.operations, "operation"));
+                tell(&format!("{}: {faults}, {operations}\n", counted(runs, "run")));
+            }
+        });
     wrong?;
     if is_unsaved {
         work.keep(&smallest)?;
@@ -221,7 +225,7 @@ pub(super) fn shrink_one(
         case: work.path.display().to_string(),
         to: work.to.display().to_string(),
         seed: smallest.run.seed.0,
-        signature: work.signature.clone(),
+        signature: work.failure.signature.clone(),
         before,
         after: smallest.size(),
         runs,
@@ -241,7 +245,7 @@ struct Work<'a> {
     path: PathBuf,
     to: PathBuf,
     tables: &'a Tables,
-    signature: String,
+    failure: FailureKey,
     /// The run before shrinking.
     original: Failing,
     /// The smallest run of an earlier attempt.
@@ -254,24 +258,21 @@ impl Work<'_> {
         let path = scenario.path.display().to_string();
         let seed = wanted.seed.or(scenario.recorded.as_ref().map(|recorded| recorded.seed));
         let seed = seed.ok_or_else(|| format!("error: {path} is not a saved case: pass `--seed N`\n"))?;
-        let subject = Subject { scenario: &scenario, side: Side::Own };
-        let outcome = subject.execute(Seed(seed));
-        let Attempt { run, deterministic, .. } = match outcome.run.verdict {
-            Verdict::Violation(_) if is_confirmed_by_provenance(&scenario, &outcome.run) => outcome.into(),
-            _ => subject.confirm(outcome, true),
-        };
-        if !deterministic {
+        let (runner, subject) = (Runner::UNLIMITED, Subject::own(&scenario));
+        let mut attempt = unlimited(confirmation::repeat_or_defer(runner, subject, subject.execute(Seed(seed)), true));
+        if confirmation::deferred_signature(&scenario, &attempt.run).is_some() {
+            unlimited(confirmation::confirm(runner, &scenario, &mut attempt, tables));
+        }
+        if !attempt.deterministic {
             return Err(format!("error: seed {seed} of {path} is nondeterministic, so it cannot be shrunk\n"));
         }
-        let Verdict::Violation(violation) = &run.verdict else {
-            return Err(format!("error: seed {seed} of {path} does not fail: {}\n", run.verdict));
+        let Some(failure) = attempt.failure() else {
+            return Err(format!("error: seed {seed} of {path} does not fail: {}\n", attempt.run.verdict));
         };
-        let signature = violation.signature();
         let to = wanted.to.unwrap_or_else(|| default_path(&scenario, seed));
-        let path = scenario.path.clone();
-        let original = with_injected_faults(scenario, run);
-        let resumed = resumed(&to, &signature, original.run.digest, tables)?;
-        Ok(Work { path, to, tables, signature, original, resumed })
+        let original = Failing::new(&scenario, attempt.run);
+        let resumed = resumed(&to, &failure, original.run.digest, tables)?;
+        Ok(Work { path: scenario.path, to, tables, failure, original, resumed })
     }
 
     fn start(&mut self) -> Failing {
@@ -285,15 +286,13 @@ impl Work<'_> {
     fn keep(&self, smaller: &Failing) -> Result<(), String> {
         let headline = headline(&self.original.size(), &smaller.size());
         let larger = Larger { path: self.path.clone(), digest: self.original.run.digest, headline };
-        // The original run has already been confirmed without snapshots.
-        let is_confirmed = smaller.run.digest == self.original.run.digest
-            || is_confirmed_by_provenance(&smaller.scenario, &smaller.run);
-        let text = render_smaller(&smaller.scenario, &smaller.run, &larger);
+        let observed = confirmation::observe(&smaller.scenario, &smaller.run, self.tables);
+        let is_confirmed = observed.is_some();
+        let text = render_smaller(&smaller.scenario, &smaller.run, observed.unwrap_or_default(), &larger);
         let back = load(&self.to, &text, self.tables)
             .map_err(|wrong| format!("error: the shrunk case does not load:\n{}", wrong.render(false)))?;
-        let (subject, seed) = (Subject { scenario: &back, side: Side::Own }, smaller.run.seed);
-        let again = if is_confirmed { subject.execute(seed) } else { subject.execute_from_start(seed) }.run;
-        if again.digest != smaller.run.digest {
+        // Its programs are found from its own place, which may differ from that of the original.
+        if !is_confirmed || Subject::own(&back).run(smaller.run.seed, None).digest != smaller.run.digest {
             let help = if back.runtime.has_snapshots() { "; try `--snapshot-memory 0`" } else { "" };
             return Err(format!("error: the shrunk case behaves differently after it is saved and reloaded{help}\n"));
         }
@@ -305,15 +304,8 @@ impl Work<'_> {
     }
 }
 
-/// Returns a run with its faults as they were injected.
-fn with_injected_faults(scenario: Scenario, run: Run<AnyService>) -> Failing {
-    let mut scenario = scenario.drawn(run.seed).into_owned();
-    scenario.plan.faults = scenario.as_struck(&run.applied);
-    Failing { scenario, run }
-}
-
 /// Returns what an earlier attempt at the same case has left, if there was one.
-fn resumed(to: &Path, signature: &str, digest: u64, tables: &Tables) -> Result<Option<Failing>, String> {
+fn resumed(to: &Path, failure: &FailureKey, digest: u64, tables: &Tables) -> Result<Option<Failing>, String> {
     if !to.exists() || is_stream(to) {
         return Ok(None);
     }
@@ -324,9 +316,8 @@ fn resumed(to: &Path, signature: &str, digest: u64, tables: &Tables) -> Result<O
             to.display()
         ));
     };
-    let run = Subject { scenario: &scenario, side: Side::Own }.run(Seed(recorded.seed), None);
-    let fails = matches!(&run.verdict, Verdict::Violation(violation) if violation.signature() == signature);
-    Ok(fails.then(|| with_injected_faults(scenario, run)))
+    let outcome = Subject::own(&scenario).execute(Seed(recorded.seed));
+    Ok(failure.matches(&outcome).then(|| Failing::new(&scenario, outcome.run)))
 }
 
 /// Returns the default path of the smaller case: `case-shrunk.toml` for `case.toml`. That of a

@@ -15,7 +15,10 @@ use shaketable_sim::time::Span;
 use super::{Shrink, Wanted, budget, shrink_one};
 use crate::cli::{Format, Look};
 use crate::commands::refuse;
-use crate::execution::run_once::{Subject, fails_by};
+use crate::execution::failure::has_signature;
+use crate::execution::parallel::{run_ordered, threads};
+use crate::execution::run_once::Subject;
+use crate::execution::runner::Outputs;
 use crate::guard::interrupt;
 use crate::input::selection::Selection;
 use crate::output::destination::require_regular;
@@ -24,7 +27,6 @@ use crate::output::terminal::{print, stderr_style, tell};
 use crate::scenario::files::{read, read_all};
 use crate::scenario::tables::Tables;
 use crate::scenario::{Expected, Scenario};
-use crate::sweep::parallel::{run_ordered, threads};
 
 /// Default folder for the smaller cases.
 const OUT: &str = "shaketable-out/shrunk";
@@ -126,8 +128,9 @@ fn row(
     let shrunk = shrink_one(scenario, wanted, &look, tables)?;
     let took = Span::nanos(u64::try_from(began.elapsed().as_nanos()).unwrap_or(u64::MAX));
     let left = read(&to, tables, false)?;
-    let again = Subject { scenario: &left, side: Side::Own }.twice(Seed(shrunk.seed));
+    let again = Subject { scenario: &left, side: Side::Own }.twice(Seed(shrunk.seed), Outputs::NONE);
     let recorded = left.recorded.as_ref().map(|recorded| recorded.digest);
-    let exact = again.deterministic && recorded == Some(again.run.digest) && fails_by(&again.run, &shrunk.signature);
+    let exact =
+        again.deterministic && recorded == Some(again.run.digest) && has_signature(&again.run, &shrunk.signature);
     Ok(ShrinkRow { protocol, seed, shrunk, took, exact })
 }

@@ -265,7 +265,7 @@ fn stream(source: &Source<'_>, args: &Trace) -> Result<(), String> {
     // A runaway run restarts the command. That must happen before anything is printed.
     if let Source::Run(scenario, side, seed) = source
         && args.out.as_deref().is_none_or(is_stream)
-        && scenario.protocol.policy.guarded
+        && scenario.runtime.is_guarded()
     {
         Subject { scenario, side: *side }.run(*seed, None);
     }

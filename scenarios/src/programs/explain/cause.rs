@@ -1,11 +1,9 @@
 //! Distinguishes unrelated failures with one signature: crashes by their logs, tests by their
 //! messages, and missed recoveries by their services.
 
-use shaketable_sim::run::Violation;
+use shaketable_sim::protocol::internal::Symptom;
 
-use crate::programs::keys::{NO_UNPLANNED_EXIT, READY_AFTER_HEAL};
-use crate::programs::machine::diagnosis::{final_output, message};
-use crate::programs::machine::log::{self, excerpt};
+use crate::programs::machine::diagnosis::message;
 
 /// The first line with one of these begins a crash report.
 const CRASH_WORDS: [&str; 5] = ["panic", "fatal", "assertion", "exception", "sigsegv"];
@@ -16,20 +14,20 @@ const ERROR_WORDS: [&str; 6] = ["error", "fail", "cannot", "can't", "invalid", "
 const MAX_LENGTH: usize = 160;
 
 /// Returns the line that best explains a failure, without the parts that vary between runs.
-pub(in crate::programs) fn of(violation: &Violation) -> Option<String> {
-    let story = &violation.story;
-    let summary = story.first()?;
-    match (violation.check, violation.property.as_str()) {
-        ("invariant", NO_UNPLANNED_EXIT) => select(&excerpt(story, log::HEADING)).map(template),
-        ("invariant", name) if name == READY_AFTER_HEAL.0 => summary.split(" (").next().map(template),
-        ("command", _) => {
-            let message = message::of_test(&final_output(violation)).map(|message| template(&message));
-            // The summary ends with the message, which may have only values, as in `40 !== 30`.
-            let ending = summary.split(": ").next().map(str::to_owned);
-            message.filter(|message| !message.is_empty()).or(ending)
+pub(in crate::programs) fn of(symptom: &Symptom) -> Option<String> {
+    match symptom {
+        Symptom::Exit { log } => select(&lines(log)).map(template),
+        Symptom::Unready { summary } => Some(template(summary)),
+        Symptom::Command { summary, output } => {
+            let message = message::of_test(&lines(output)).map(|message| template(&message));
+            // A message may have only values, as in `40 !== 30`.
+            message.filter(|message| !message.is_empty()).or_else(|| Some(summary.clone()))
         }
-        _ => None,
     }
+}
+
+fn lines(texts: &[String]) -> Vec<&str> {
+    texts.iter().map(String::as_str).collect()
 }
 
 fn select<'a>(lines: &[&'a str]) -> Option<&'a str> {
@@ -66,10 +64,9 @@ mod tests {
 
     #[test]
     fn a_message_of_only_values_makes_no_new_cause() {
-        let story = ["the command `a` exited with code 1: 40 !== 30", OUTPUT_HEADING, "  40 !== 30"];
-        let at = shaketable_sim::time::Instant::ZERO;
-        let violation = Violation::new("command", "a", at, story.map(str::to_owned).to_vec());
-        assert_eq!(of(&violation).as_deref(), Some("the command `a` exited with code 1"));
+        let summary = "the command `a` exited with code 1".to_owned();
+        let symptom = Symptom::Command { summary: summary.clone(), output: vec!["40 !== 30".to_owned()] };
+        assert_eq!(of(&symptom), Some(summary));
     }
 
     #[test]

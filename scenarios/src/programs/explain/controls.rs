@@ -1,59 +1,205 @@
-//! Control runs for the violations of programs. Each repeats the run with one condition changed.
+//! The control runs of programs. Each repeats a run with one condition changed, to decide its
+//! verdict or to explain it.
 
-use shaketable_sim::param::Value;
+use shaketable_sim::faults::{FAULTS, PlannedFault};
+use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::internal::RUNS_WITHOUT_WORKLOAD;
-use shaketable_sim::run::Verdict;
+use shaketable_sim::protocol::internal::{EvidenceCounter, HOSTED_FAULTS, Remark, RemarkClass};
+use shaketable_sim::run::{Verdict, Violation};
 
-use super::early_exits::{self, ControlRuns};
-use super::{address_changes, remarks};
-use crate::programs::keys::FILE_SYSTEM;
+use crate::programs::keys::search::SUSPECT;
+use crate::programs::keys::{FILE_SYSTEM, NO_UNPLANNED_EXIT};
+use crate::programs::machine::overtime::CONTROL_WAIT;
 use crate::programs::spec::program::Program;
-use crate::programs::workload::test_commands;
-use crate::registry::{Abort, AnyService, Outcome, ProtocolType, Setting};
+use crate::programs::workload::test_commands::has_passed;
+use crate::registry::{Abort, AnyService, Outcome, Setting};
+use crate::runtime::{Cancelled, ControlRun, RunControl};
 
-/// Withdraws a violation that a wrong scenario explains, and says which file-system model one after
-/// a power loss needs.
-pub(in crate::programs) fn apply(
-    program: &Program,
-    control_runs: &ControlRuns,
-    protocol: &ProtocolType,
-    setting: Setting<'_>,
-    outcome: &mut Outcome<AnyService>,
-) {
-    early_exits::check(control_runs, protocol, setting, outcome);
-    let without_faults = || {
-        let plan = Plan { faults: Vec::new(), ..setting.plan.clone() };
-        protocol.execute(&Setting { plan: &plan, ..setting }, None, None)
-    };
-    if let Some(tests) = program.tests.as_ref().filter(|_| outcome.run.verdict == Verdict::Pass)
-        && let Some(story) = tests.stuck_driver(&outcome.run, &|| without_faults().run)
-    {
-        outcome.run.verdict = Verdict::Inconclusive(story);
+struct Control {
+    /// Executes the control run if it applies, and updates the outcome.
+    examine: fn(&mut Examination<'_>) -> Result<(), Cancelled>,
+    decides_verdict: bool,
+}
+
+/// In the order of their application. A later one sees the verdict that the earlier ones have left.
+const CONTROLS: [Control; 6] = [
+    Control { examine: early_exit, decides_verdict: true },
+    Control { examine: stuck_driver, decides_verdict: true },
+    Control { examine: missed_milestone, decides_verdict: true },
+    Control { examine: clock_fault, decides_verdict: false },
+    Control { examine: changed_address, decides_verdict: false },
+    Control { examine: file_system, decides_verdict: false },
+];
+
+struct Examination<'a> {
+    program: &'a Program,
+    setting: Setting<'a>,
+    outcome: &'a mut Outcome<AnyService>,
+    run_control: RunControl<'a>,
+    /// That of the control in progress.
+    decides_verdict: bool,
+    needed_fault: Option<&'static str>,
+}
+
+/// Applies all controls to a run. Returns the kind of fault that its violation needs, if a system
+/// may be meant to fail that way. Such a failure must not hide the others.
+pub(in crate::programs) fn apply<'a>(
+    program: &'a Program,
+    setting: Setting<'a>,
+    outcome: &'a mut Outcome<AnyService>,
+    run_control: RunControl<'a>,
+) -> Result<Option<&'static str>, Cancelled> {
+    let mut run = Examination { program, setting, outcome, run_control, decides_verdict: false, needed_fault: None };
+    for Control { examine, decides_verdict } in CONTROLS {
+        run.decides_verdict = decides_verdict;
+        examine(&mut run)?;
     }
-    if outcome.run.verdict == Verdict::Pass {
-        remarks::add(program, &setting, &mut outcome.run.coverage);
+    Ok(run.needed_fault)
+}
+
+impl Examination<'_> {
+    fn execute(&mut self, plan: Plan, args: Args) -> Result<Outcome<AnyService>, Cancelled> {
+        // Nothing learns from a control run, and recording states is expensive.
+        let plan = Plan { states: false, ..plan };
+        (self.run_control)(ControlRun { plan, args, decides_verdict: self.decides_verdict })
     }
-    if test_commands::is_self_driven(program, &setting) && outcome.run.verdict == Verdict::Pass {
-        outcome.run.coverage.milestones.insert(RUNS_WITHOUT_WORKLOAD.into(), 1);
+
+    fn passes(&mut self, plan: Plan, args: Args) -> Result<bool, Cancelled> {
+        Ok(self.execute(plan, args)?.run.verdict == Verdict::Pass)
     }
-    address_changes::explain(control_runs, protocol, setting, &mut outcome.run);
-    let Verdict::Violation(violation) = &mut outcome.run.verdict else { return };
-    if outcome.diagnosis.missed_requirement {
-        let calm = without_faults();
-        if calm.diagnosis.abort == Some(Abort::CannotSimulate) {
-            (outcome.run.verdict, outcome.diagnosis) = (calm.run.verdict, calm.diagnosis);
-            return;
+
+    fn args(&self) -> Args {
+        self.setting.args.clone()
+    }
+
+    fn without_faults(&self) -> Plan {
+        Plan { faults: Vec::new(), ..self.setting.plan.clone() }
+    }
+
+    /// Returns the plan with the faults that were injected. A run and its saved case thus have the
+    /// same control runs.
+    fn with_injected_faults(&self) -> Plan {
+        let kinds = || self.setting.plan.faults.iter().map(|fault| fault.kind).chain(FAULTS);
+        let faults = self.outcome.run.applied.iter().filter_map(|fault| PlannedFault::again(fault, kinds()));
+        Plan { faults: faults.collect(), ..self.setting.plan.clone() }
+    }
+
+    fn has_failed(&self) -> bool {
+        matches!(self.outcome.run.verdict, Verdict::Violation(_))
+    }
+
+    fn add_line(&mut self, line: String) {
+        if let Verdict::Violation(violation) = &mut self.outcome.run.verdict {
+            violation.story.push(line);
         }
     }
-    if outcome.diagnosis.after_power_loss {
-        let mut args = setting.args.clone();
-        args.set(FILE_SYSTEM, Value::Choice("ext4"));
-        let on_ext4 = (args != *setting.args).then(|| protocol.run(&Setting { args: &args, ..setting }, None));
-        violation.story.push(match on_ext4.map(|run| run.verdict) {
-            None => "file system: ext4 with default options can do this".to_owned(),
-            Some(Verdict::Pass) => "file system: this needs the POSIX model; the same run passes on ext4".to_owned(),
-            Some(other) => format!("file system: found with the POSIX model; the same run on ext4 ends with: {other}"),
-        });
+}
+
+/// Fails a passing run in which a service has exited with code 0, if it keeps running without the
+/// faults. That distinguishes a worker that gives up from a job that completes.
+fn early_exit(run: &mut Examination<'_>) -> Result<(), Cancelled> {
+    if run.outcome.run.verdict != Verdict::Pass || !run.setting.plan.check.enables(NO_UNPLANNED_EXIT) {
+        return Ok(());
     }
+    for exit in run.outcome.diagnosis.clean_exits.clone() {
+        let mut args = run.args();
+        args.set(SUSPECT, Value::Count(exit.node.index() as u64));
+        if run.passes(run.without_faults(), args)? {
+            let mut story: Vec<String> = exit.story.lines().map(str::to_owned).collect();
+            story.push(format!(
+                "control run: without faults, it is still running {CONTROL_WAIT} after the end of the run"
+            ));
+            story.push("if this exit is intended, add the node to `may-exit` in [program.discovery]".to_owned());
+            run.outcome.run.verdict =
+                Verdict::Violation(Violation::new("invariant", NO_UNPLANNED_EXIT, exit.at, story));
+            run.outcome.diagnosis.symptom = Some(exit.symptom);
+            break;
+        }
+    }
+    Ok(())
+}
+
+/// Withdraws a pass if a driver never ended, although it does without the faults. The system may be
+/// deadlocked.
+fn stuck_driver(run: &mut Examination<'_>) -> Result<(), Cancelled> {
+    let Some(tests) = run.program.tests.as_ref().filter(|_| run.outcome.run.verdict == Verdict::Pass) else {
+        return Ok(());
+    };
+    let stuck = tests.stuck_drivers(&run.outcome.run);
+    if stuck.is_empty() {
+        return Ok(());
+    }
+    let control = run.execute(run.without_faults(), run.args())?.run;
+    if let Some((_, story)) = stuck.iter().find(|(command, _)| has_passed(&control, command)) {
+        run.outcome.run.verdict =
+            Verdict::Inconclusive(format!("{story}\ncontrol run: without faults, the command ends"));
+    }
+    Ok(())
+}
+
+/// Withdraws a violation if a required milestone is missed without the faults too. The scenario is
+/// wrong then.
+fn missed_milestone(run: &mut Examination<'_>) -> Result<(), Cancelled> {
+    if run.has_failed() && run.outcome.diagnosis.missed_requirement {
+        let control = run.execute(run.without_faults(), run.args())?;
+        if control.diagnosis.abort == Some(Abort::CannotSimulate) {
+            (run.outcome.run.verdict, run.outcome.diagnosis) = (control.run.verdict, control.diagnosis);
+        }
+    }
+    Ok(())
+}
+
+/// Says whether a violation needs its clock faults.
+fn clock_fault(run: &mut Examination<'_>) -> Result<(), Cancelled> {
+    let Some(suspect) = run.outcome.diagnosis.clock_suspect.take() else { return Ok(()) };
+    if run.passes(suspect.control, run.args())? {
+        EvidenceCounter::NeedsClockFault.count_if(true, &mut run.outcome.run.coverage);
+        run.add_line(format!("the same run passes without its clock faults: {}", suspect.faults));
+        run.add_line("if the system needs a correct clock, set `relies-on-clock = true` in [program]".to_owned());
+        run.needed_fault = Some("a clock fault");
+    }
+    Ok(())
+}
+
+/// Says whether a violation needs a changed address. A proxy that resolves a name once fails every
+/// such run, and its logs show only that connections are refused.
+fn changed_address(run: &mut Examination<'_>) -> Result<(), Cancelled> {
+    const CHANGE: &str = "change-address";
+    const REASON: &str =
+        "a client keeps the old address of a service that has moved, as after a container is recreated";
+    const REMEDY: &str = "resolve the name again, and cache it for less than Docker's TTL of 600s; \
+                          if addresses never change, use `--exempt SERVICE:terminate` or `faults` of its group";
+    if !run.has_failed() || run.outcome.run.applied.iter().all(|fault| fault.kind != CHANGE) {
+        return Ok(());
+    }
+    let terminate = HOSTED_FAULTS.iter().find(|kind| kind.name == "terminate").expect("programs can be terminated");
+    let mut plan = run.with_injected_faults();
+    for fault in plan.faults.iter_mut().filter(|fault| fault.kind.name == CHANGE) {
+        fault.kind = terminate;
+    }
+    if run.passes(plan, run.args())? {
+        run.add_line(format!("control run: it passes if the addresses stay the same, so {REASON}"));
+        Remark::new(RemarkClass::Advice, "stale-address", REASON, REMEDY).add_to(&mut run.outcome.run.coverage);
+        run.needed_fault.get_or_insert("a changed address");
+    }
+    Ok(())
+}
+
+/// Says which file-system model a violation after a power loss needs.
+fn file_system(run: &mut Examination<'_>) -> Result<(), Cancelled> {
+    if !run.has_failed() || !run.outcome.diagnosis.after_power_loss {
+        return Ok(());
+    }
+    let mut args = run.args();
+    args.set(FILE_SYSTEM, Value::Choice("ext4"));
+    let line = if args == *run.setting.args {
+        "ext4 with default options can do this".to_owned()
+    } else {
+        match run.execute(run.with_injected_faults(), args)?.run.verdict {
+            Verdict::Pass => "this needs the POSIX model; the same run passes on ext4".to_owned(),
+            other => format!("found with the POSIX model; the same run on ext4 ends with: {other}"),
+        }
+    };
+    run.add_line(format!("file system: {line}"));
+    Ok(())
 }

@@ -6,14 +6,12 @@
 //!   followed. `host_causes` explains nondeterminism.
 //! - `trace_names` gives a trace the names of services.
 
-mod address_changes;
 mod aims;
 pub(super) mod cause;
 pub(super) mod controls;
-pub(super) mod early_exits;
 #[cfg(unix)]
 pub(super) mod host_causes;
 pub(super) mod provenance;
-mod remarks;
+pub(super) mod remarks;
 pub(super) mod trace_names;
 pub(super) mod versions;

@@ -1,6 +1,5 @@
 //! Finds the [`Provenance`] of a run by repeating it under observation.
 
-use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use shaketable_guest::{AccessKind, Observe};
@@ -20,26 +19,8 @@ const OTHERS: &str = "(other files of the host)";
 /// The name of the one hash for the paths that were looked up, and the host's listings.
 const LOOKUPS: &str = "(the result of looking for files)";
 
-thread_local! {
-    /// The last result, by the digest of its run: shrinking asks twice for each.
-    static LAST: RefCell<Option<(u64, Provenance)>> = const { RefCell::new(None) };
-}
-
-/// Returns the provenance of the run with this digest.
-pub(in crate::programs) fn provenance(program: &Program, digest: u64, rerun: Rerun<'_>) -> Provenance {
-    if let Some((_, known)) = LAST
-        .with_borrow(Clone::clone)
-        .filter(|(last, known)| *last == digest && known.files.starts_with(&images(program)))
-    {
-        return known;
-    }
-    let found = find(program, rerun);
-    LAST.set(Some((digest, found.clone())));
-    found
-}
-
 /// Observes a run, and returns its provenance.
-fn find(program: &Program, rerun: Rerun<'_>) -> Provenance {
+pub(in crate::programs) fn find(program: &Program, rerun: Rerun<'_>) -> Provenance {
     let mut files: BTreeMap<Input, (Option<String>, bool)> = BTreeMap::new();
     let mut aims = AimFinder::default();
     let mut watch = |event: Event| {

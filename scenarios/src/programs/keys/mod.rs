@@ -42,9 +42,6 @@ pub(crate) const SYNC_STARTUP: &str = "sync-startup";
 pub(crate) const NO_UNPLANNED_EXIT: &str = "no-unplanned-exit";
 pub(crate) const NO_UNPLANNED_EXIT_DOC: &str = "a program runs until a fault kills it";
 
-/// The kind of the remark on a violation that needs a changed address.
-pub(crate) const STALE_ADDRESS: &str = "stale-address";
-
 /// The name and the description of the invariant of programs that report readiness.
 pub(crate) const READY_AFTER_HEAL: (&str, &str) =
     ("ready-after-heal", "after the heal, each node is ready, according to its log, its health check and its ports");

@@ -7,7 +7,7 @@ use shaketable_guest::{FailedCall, Packet};
 use shaketable_reports::traffic::dotted;
 use shaketable_sim::id::{NodeId, RequestId};
 use shaketable_sim::node::{Message, Milestone};
-use shaketable_sim::protocol::internal::{ProgramEvent, PropertyEvent};
+use shaketable_sim::protocol::internal::{ProgramEvent, PropertyEvent, Symptom};
 use shaketable_sim::rng::Stream;
 use shaketable_sim::time::{Instant, Span};
 
@@ -63,6 +63,8 @@ pub(in crate::programs) enum Action {
     Log(String),
     /// Report on an assertion, a log property or a test command.
     Property(PropertyEvent),
+    /// Keep the symptom of the failure that the next action reports, under its signature.
+    Symptom(String, Symptom),
     /// Report a completion, or request a period without faults.
     Program(ProgramEvent),
     /// Count a milestone.

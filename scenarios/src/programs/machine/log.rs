@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 
 use regex_lite::Regex;
 use shaketable_sim::node::{Observation, Role};
+use shaketable_sim::protocol::internal::Symptom;
 
 use crate::programs::spec::text::{printable, without_colours};
 
@@ -12,13 +13,6 @@ const TAIL: usize = 12;
 
 /// How the crash reports of Go, Java and .NET begin.
 const HEADLINES: [&str; 5] = ["panic: ", "fatal error: ", "SIGSEGV: ", "Exception in thread ", "Unhandled exception"];
-
-pub(in crate::programs) const HEADING: &str = "the end of its log:";
-
-/// Returns the indented lines below a heading of a report, such as those of [`Log::after`].
-pub(in crate::programs) fn excerpt<'a>(report: &'a [String], heading: &str) -> Vec<&'a str> {
-    report.iter().skip_while(|line| *line != heading).skip(1).map_while(|line| line.strip_prefix("  ")).collect()
-}
 
 pub(in crate::programs) struct Log {
     tail: VecDeque<String>,
@@ -82,11 +76,21 @@ impl Log {
         matched
     }
 
+    /// Returns the last lines, after the headline of a crash that precedes them.
+    fn excerpt(&self) -> Vec<String> {
+        let headline = self.headline.iter().flat_map(|line| [line.clone(), "…".to_owned()]);
+        headline.chain(self.tail.iter().cloned()).collect()
+    }
+
     /// Returns a description followed by the last lines.
     pub(in crate::programs) fn after(&self, description: &str) -> String {
-        let heading = if self.tail.is_empty() { "its log is empty" } else { HEADING };
-        let headline = self.headline.as_ref().map_or_else(String::new, |line| format!("\n  {line}\n  …"));
-        self.tail.iter().fold(format!("{description}\n{heading}{headline}"), |text, line| format!("{text}\n  {line}"))
+        let heading = if self.tail.is_empty() { "its log is empty" } else { "the end of its log:" };
+        self.excerpt().iter().fold(format!("{description}\n{heading}"), |text, line| format!("{text}\n  {line}"))
+    }
+
+    /// Returns the symptom of an exit at this point.
+    pub(super) fn symptom(&self) -> Symptom {
+        Symptom::Exit { log: self.excerpt() }
     }
 }
 

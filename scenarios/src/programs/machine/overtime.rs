@@ -4,7 +4,7 @@
 use std::collections::VecDeque;
 
 use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::{RunEnd, Unfinished};
+use shaketable_sim::protocol::internal::{RunEnd, Symptom, Unfinished};
 use shaketable_sim::time::{Instant, Span};
 
 use super::config::Config;
@@ -67,13 +67,11 @@ impl Overtime {
         } else if unprovoked < LOOP_FAILURES || age(last) >= end.past_bound {
             return Some(Unfinished::Waiting);
         }
-        let story = format!(
-            "{} is in a restart loop: it still fails after {} without faults\n{}",
-            self.config.name(self.node),
-            end.without_faults,
-            last.story
-        );
-        Some(Unfinished::Violated(READY_AFTER_HEAL.0, story))
+        let name = self.config.name(self.node);
+        let summary =
+            format!("{name} is in a restart loop: it still fails after {} without faults", end.without_faults);
+        let story = format!("{summary}\n{}", last.story);
+        Some(Unfinished::Violated(READY_AFTER_HEAL.0, story, Symptom::Unready { summary }))
     }
 
     fn job(&self, end: RunEnd) -> Option<Unfinished> {

@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use std::cmp::Reverse;
 
 use serde_json::Value;
+use shaketable_sim::protocol::internal::Symptom;
 use shaketable_sim::run::Verdict;
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::trace::json;
@@ -13,6 +14,7 @@ use shaketable_sim::trace::json;
 const MIN_LENGTH: usize = 6;
 
 /// The texts to mask, longest first, because one may contain another.
+#[derive(Debug)]
 pub(in crate::programs) struct Redaction(Vec<String>);
 
 impl Redaction {
@@ -51,6 +53,17 @@ impl Redaction {
             Verdict::Pass => return,
         };
         for text in texts {
+            self.mask(text);
+        }
+    }
+
+    pub(in crate::programs) fn mask_symptom(&self, symptom: &mut Symptom) {
+        let (summary, lines) = match symptom {
+            Symptom::Exit { log } => (None, &mut log[..]),
+            Symptom::Unready { summary } => (Some(summary), &mut [][..]),
+            Symptom::Command { summary, output } => (Some(summary), &mut output[..]),
+        };
+        for text in summary.into_iter().chain(lines) {
             self.mask(text);
         }
     }

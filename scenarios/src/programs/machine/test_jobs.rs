@@ -7,7 +7,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use shaketable_guest::{Error, ExitStatus, Job, Output};
 use shaketable_sim::id::{ClientId, NodeId, RequestId};
-use shaketable_sim::protocol::internal::PropertyState;
+use shaketable_sim::protocol::internal::{PropertyState, Symptom};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::time::{Instant, Span};
 
@@ -22,10 +22,6 @@ use crate::programs::spec::text::printable;
 /// prints the cause of a panic first, and pytest prints its failures last.
 const HEAD: usize = 10;
 const TAIL: usize = 50;
-
-/// The parts of a failure's description by which its cause is found.
-pub(in crate::programs) const OUTPUT_HEADING: &str = "its output:";
-pub(in crate::programs) const TIMED_OUT: &str = "did not end within";
 
 /// The interval at which a postponed command's file is looked for.
 const RETRY: Span = Span::millis(100);
@@ -64,13 +60,24 @@ impl Running {
         format!("the command `{}`{} {what}", self.id, service.unwrap_or_default())
     }
 
-    fn story(&self, what: &str) -> String {
-        let mut lines = self.output.clone();
+    fn excerpt(&self) -> Vec<String> {
+        let mut lines = Vec::from(self.output.clone());
         if self.omitted > 0 {
             lines.insert(HEAD, format!("… (the trace has {} more)", self.omitted));
         }
-        let heading = if lines.is_empty() { "it has no output" } else { OUTPUT_HEADING };
+        lines
+    }
+
+    fn story(&self, what: &str) -> String {
+        let lines = self.excerpt();
+        let heading = if lines.is_empty() { "it has no output" } else { "its output:" };
         lines.iter().fold(format!("{}\n{heading}", self.summary(what)), |story, line| format!("{story}\n  {line}"))
+    }
+
+    /// Keeps the symptom of the failure that is about to be reported.
+    fn note_symptom(&self, what: &str, output: Vec<String>, io: &mut Io<'_>) {
+        let signature = self.command().property(PropertyState::Declared).name().to_owned();
+        io.actions.push(Action::Symptom(signature, Symptom::Command { summary: self.summary(what), output }));
     }
 
     /// Ends the operation. Without an ending, the command does not count.
@@ -145,6 +152,7 @@ impl Jobs {
         let Some(running) = self.running.get(&job) else { return false };
         // `during` and `after` are ordinary test suites, which may crash a process on purpose.
         if running.command().template().is_some() {
+            running.note_symptom("had a crash", running.excerpt(), io);
             let story = running.story(&format!("had a crash: {description}"));
             io.actions.push(Action::Property(running.command().property(PropertyState::Violated(story))));
         }
@@ -199,7 +207,10 @@ impl Jobs {
                 }
                 Some(running) => match running.excuse {
                     Some(excuse) => running.end(excuse, None, io),
-                    None => running.end(&status.to_string(), Some(Ending::Failed), io),
+                    None => {
+                        running.note_symptom(&status.to_string(), running.excerpt(), io);
+                        running.end(&status.to_string(), Some(Ending::Failed), io);
+                    }
                 },
                 None => {}
             },
@@ -246,13 +257,17 @@ impl Jobs {
         };
         match tests(&running.config).within {
             _ if !is_late => running.end("was killed for an `eventually_` command", None, io),
-            Some(within) => running.end(&format!("{TIMED_OUT} {within} of the heal"), Some(Ending::Failed), io),
+            Some(within) => {
+                let what = format!("did not end within {within} of the heal");
+                running.note_symptom(&what, Vec::new(), io);
+                running.end(&what, Some(Ending::Failed), io);
+            }
             None => {
                 let limit = match tests(&running.config).is_patient {
                     true => "the default time limit".to_owned(),
                     false => format!("{DEFAULT_WITHIN} of the heal"),
                 };
-                let what = format!("{TIMED_OUT} {limit}; set `within` in [program.test]");
+                let what = format!("did not end within {limit}; set `within` in [program.test]");
                 let ending = Ending::Unfinished(running.story(&what));
                 running.end(&what, Some(ending), io);
             }

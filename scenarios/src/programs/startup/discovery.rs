@@ -18,6 +18,7 @@ use crate::programs::machine::io::Action;
 use crate::programs::spec::discovery::{Discovery, POLLING_INTERVAL, Scope};
 use crate::programs::spec::service::Restart;
 use crate::programs::spec::test_commands::IMAGE_TEMPLATES;
+use crate::runtime::executions::Purpose;
 
 /// How long the services are observed after the start-up.
 #[derive(Clone, Copy)]
@@ -125,6 +126,7 @@ struct Exits {
 }
 
 fn explore(config: &Config, scope: Scope, tries_http: bool) -> Result<(Discovery, Exits), Error> {
+    Purpose::Setup.count(1);
     let cluster = Rc::default();
     // This run does not know which properties the scenario disables.
     let mut startup = Startup { checks_properties: false, ..Startup::new(config, &cluster, Seed(0))? };

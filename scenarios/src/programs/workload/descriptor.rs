@@ -10,10 +10,7 @@ use shaketable_sim::node::Milestone;
 use shaketable_sim::param::{Args, ParamError};
 use shaketable_sim::plan::Plan;
 use shaketable_sim::plan::guarantee::EVENTUAL;
-use shaketable_sim::protocol::internal::{
-    CaseMatching, CrashPoint, DefaultSearch, HostedWorkload, Hosting, NodeNames, Policy, Requirement, RunCost,
-    ShrinkOrder,
-};
+use shaketable_sim::protocol::internal::{CrashPoint, HostedWorkload, Hosting, NodeNames, Requirement};
 use shaketable_sim::protocol::{Protocol, ProtocolType, Service, Setting};
 use shaketable_sim::rng::Stream;
 use shaketable_sim::run::Verdict;
@@ -32,16 +29,6 @@ use crate::programs::machine::config::Config;
 use crate::programs::spec::addresses::why_fixed;
 use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::{MAX_CLIENTS, OTHER_PORT, Program, READY, RESPONSES, intern};
-
-const POLICY: Policy = Policy {
-    cost: RunCost::Seconds,
-    // Programs have few runs to spend, and their logs show which ones were new.
-    search: DefaultSearch::Guided,
-    shrinking: ShrinkOrder::Coarse,
-    matching: CaseMatching::Search,
-    // The supervisor enforces `[program.limits]`.
-    guarded: false,
-};
 
 const FAULT_MODEL: &str = "fewer than half of the nodes down, paused or cut off for a while, with their synced files intact; \
                            power loss of any nodes; slow, full and failing disks; \
@@ -120,7 +107,6 @@ fn complete(mut protocol: ProtocolType, program: &Program, properties: &[Propert
     let has_probes = !program.discovery.probes.is_empty() || !program.discovery.polls.is_empty();
     let ready = (has_readiness || has_probes).then_some(READY_AFTER_HEAL);
     protocol.properties = [NO_UNPLANNED_EXIT].into_iter().chain(ready).chain(properties.iter().copied()).collect();
-    protocol.policy = POLICY;
     protocol.node_names = node_names(program);
     protocol.lists_all_messages = program.maelstrom.is_none();
     let (leaders, messages, milestones) = (has_pattern(program, "leader"), protocol.messages, protocol.milestones);

@@ -18,7 +18,7 @@ use super::agent::{Agent, Request};
 use crate::programs::keys;
 use crate::programs::keys::search::Reseed;
 use crate::programs::machine::config::Config;
-use crate::programs::machine::guest::Guest;
+use crate::programs::machine::guest::{Cluster, Guest};
 use crate::programs::machine::io::{Action, Io, Wire};
 use crate::programs::machine::{history, observer};
 use crate::programs::spec::program::intern;
@@ -71,6 +71,7 @@ pub(super) struct ProgramNode<S: Spec> {
     /// `None` if the machine could not boot.
     agent: Option<Box<dyn Agent>>,
     config: Config,
+    cluster: Rc<Cluster>,
     codec: Codec<S>,
     target: NodeId,
     /// At most one operation for each client. Test commands share machines.
@@ -101,6 +102,7 @@ impl<S: Spec> ProgramNode<S> {
                 Action::Respond(id, response) => self.respond(id, &response, ctx),
                 Action::Log(line) => ctx.note(format!("log: {line}")),
                 Action::Property(event) => self.properties.push(event),
+                Action::Symptom(signature, symptom) => self.cluster.note_symptom(signature, symptom),
                 Action::Program(event) => self.events.push(event),
                 Action::Reached(milestone) => ctx.reached(milestone),
                 Action::JobEnded { name, failure: None } => ctx.reached(Milestone { name, doc: "" }),
@@ -167,6 +169,7 @@ impl<S: Spec> Node for ProgramNode<S> {
         let mut node = ProgramNode {
             agent,
             config: config.clone(),
+            cluster: Rc::clone(&launcher.cluster),
             codec: codec.clone(),
             target: me,
             pending,

@@ -8,18 +8,18 @@
 //! - Only the randomness of a continuation is new; the scenario stays the same. So the faults of a
 //!   saved case keep their times, while the random faults of other scenarios are drawn anew.
 
-use std::num::NonZeroUsize;
 use std::ops::ControlFlow;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Instant as WallClock;
+use std::sync::atomic::AtomicBool;
 
 use shaketable_reports::Point;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Verdict;
 use shaketable_sim::sorted::Map;
 
-use crate::execution::run_once::{Subject, fails_by};
-use crate::sweep::parallel::run_ordered;
+use crate::execution::failure::FailureKey;
+use crate::execution::run_once::Subject;
+use crate::execution::runner::Runner;
+use crate::runtime::Cancelled;
 
 pub(crate) mod change_points;
 
@@ -32,25 +32,14 @@ const BLOCK: u64 = 10;
 /// Changes of less than one continuation in this many count as sampling error and are not examined.
 const NOISE: u64 = 8;
 
-/// The budget for measuring.
+/// The effort of a measurement.
 #[derive(Clone, Copy)]
 pub(crate) struct Means<'a> {
     /// Number of continuations per event.
     pub(crate) samples: u64,
     /// Number of events to measure.
     pub(crate) points: usize,
-    /// The deadline, if there is one.
-    pub(crate) deadline: Option<WallClock>,
-    /// Number of parallel runs. The result does not depend on it, unless time runs out.
-    pub(crate) threads: NonZeroUsize,
-    /// Set to stop early.
-    pub(crate) stop: &'a AtomicBool,
-}
-
-impl Means<'_> {
-    pub(crate) fn is_spent(&self) -> bool {
-        self.stop.load(Ordering::Relaxed) || self.deadline.is_some_and(|deadline| WallClock::now() >= deadline)
-    }
+    pub(crate) runner: Runner<'a>,
 }
 
 /// A failing run.
@@ -60,8 +49,8 @@ pub(crate) struct Failure<'a> {
     pub(crate) subject: Subject<'a>,
     /// Its seed.
     pub(crate) seed: Seed,
-    /// The signature of the violation.
-    pub(crate) signature: &'a str,
+    /// The failure that continuations are counted for.
+    pub(crate) key: &'a FailureKey,
     /// The event at which the failure was observed.
     pub(crate) last: u64,
 }
@@ -75,7 +64,7 @@ pub(crate) fn curve(failure: Failure<'_>, means: Means<'_>, told: &mut dyn FnMut
     let mut next = ends.clone();
     // With few points, a third of them is left for locating a change.
     let parts = if means.points as u64 > GRID { GRID } else { (means.points as u64 * 2 / 3).saturating_sub(1).max(1) };
-    while !next.is_empty() && !means.is_spent() {
+    while !next.is_empty() && !means.runner.is_over() {
         measure(&mut curve, &next, failure, means);
         told(curve.len());
         next = match next {
@@ -86,7 +75,7 @@ pub(crate) fn curve(failure: Failure<'_>, means: Means<'_>, told: &mut dyn FnMut
         next.dedup();
         next.retain(|event| !curve.contains_key(event));
     }
-    let spent = means.is_spent() && !next.is_empty();
+    let spent = means.runner.is_over() && !next.is_empty();
     (curve.into_values().collect(), spent)
 }
 
@@ -96,34 +85,30 @@ pub(crate) type Curve = Map<u64, Point>;
 /// Measures the continuations from these events, in parallel. Events that are not finished in time
 /// are left out.
 fn measure(curve: &mut Curve, events: &[u64], failure: Failure<'_>, means: Means<'_>) {
-    let Failure { subject, seed, signature, .. } = failure;
-    let over = AtomicBool::new(false);
+    let Failure { subject, seed, key, .. } = failure;
     let mut so_far: Option<Point> = None;
-    run_ordered(
+    means.runner.in_order(
         &vec![means.samples.div_ceil(BLOCK); events.len()],
-        means.threads,
-        &over,
+        &AtomicBool::new(false),
         |item| {
             let event = events[item.lane];
             let places = item.place * BLOCK..means.samples.min((item.place + 1) * BLOCK);
-            let mut point = None;
-            subject.fork(seed, event, |moment, rest| {
-                let mut seen = Point { event, at: moment.at, failing: 0, undecided: 0, of: 0 };
-                // One continuation of programs can take longer than a block of others.
-                for place in places.clone().take_while(|_| !means.is_spent()) {
+            let mut point = Err(Cancelled);
+            means.runner.fork(subject, seed, event, &mut |moment, rest| {
+                let seen = Point { event, at: moment.at, failing: 0, undecided: 0, of: 0 };
+                point = places.clone().try_fold(seen, |mut seen, place| {
                     let other = seed.stream(format_args!("future {place} of event {event}")).next();
-                    let run = rest(Some(Seed(other)));
+                    let outcome = rest(Seed(other))?;
                     seen.of += 1;
-                    seen.failing += u64::from(fails_by(&run, signature));
-                    seen.undecided += u64::from(matches!(run.verdict, Verdict::Inconclusive(_)));
-                }
-                point = Some(seen);
-            });
-            point.expect("a fork hands its moment over")
+                    seen.failing += u64::from(key.matches(&outcome));
+                    seen.undecided += u64::from(matches!(outcome.run.verdict, Verdict::Inconclusive(_)));
+                    Ok(seen)
+                });
+            })?;
+            point
         },
         |_, seen: Point| {
-            // The deadline may have left the previous event incomplete.
-            let point = match so_far.filter(|before| before.event == seen.event) {
+            let point = match so_far {
                 None => seen,
                 Some(before) => Point {
                     failing: before.failing + seen.failing,
@@ -135,9 +120,6 @@ fn measure(curve: &mut Curve, events: &[u64], failure: Failure<'_>, means: Means
             so_far = (point.of < means.samples).then_some(point);
             if so_far.is_none() {
                 curve.insert(point.event, point);
-            }
-            if means.is_spent() {
-                over.store(true, Ordering::Relaxed);
             }
             ControlFlow::Continue(())
         },

@@ -1,3 +1,4 @@
+use std::num::NonZeroUsize;
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
@@ -13,6 +14,8 @@ use shaketable_sim::workload::WORKLOADS;
 use shaketable_sim::world;
 
 use super::*;
+use crate::execution::failure::has_signature;
+use crate::execution::runner::Budget;
 use crate::scenario::Scenario;
 use crate::scenario::load::load;
 use crate::scenario::tables::Tables;
@@ -123,8 +126,10 @@ fn lost() -> (Scenario, Seed, u64) {
     let tables = Tables::new(GAMBLING.iter().map(crate::testing::constants::protocol).collect(), Vec::new());
     let scenario = load(Path::new("gambling.toml"), text, &tables).map_err(|wrong| wrong.render(false)).unwrap();
     let subject = Subject { scenario: &scenario, side: Side::Own };
-    let run =
-        (0..100).map(|seed| subject.run(Seed(seed), None)).find(|run| fails_by(run, LOSS)).expect("some seed loses");
+    let run = (0..100)
+        .map(|seed| subject.run(Seed(seed), None))
+        .find(|run| has_signature(run, LOSS))
+        .expect("some seed loses");
     let last = run.coverage.events;
     (scenario, run.seed, last)
 }
@@ -132,13 +137,21 @@ fn lost() -> (Scenario, Seed, u64) {
 const LOSS: &str = "invariant/standing";
 
 fn means(threads: usize, points: usize, stop: &AtomicBool) -> Means<'_> {
-    Means { samples: 95, points, deadline: None, threads: NonZeroUsize::new(threads).unwrap(), stop }
+    let budget = Budget { threads: NonZeroUsize::new(threads).unwrap(), stop, ..Budget::UNLIMITED };
+    Means { samples: 95, points, runner: Runner::new(budget) }
+}
+
+fn failure_key(scenario: &Scenario, seed: Seed) -> FailureKey {
+    let key = FailureKey::new(&Subject::own(scenario).run(seed, None).verdict, None).expect("it fails");
+    assert_eq!(key.signature, LOSS);
+    key
 }
 
 #[test]
 fn the_events_at_which_the_luck_turned_are_found_exactly() {
     let (scenario, seed, last) = lost();
-    let failure = Failure { subject: Subject { scenario: &scenario, side: Side::Own }, seed, signature: LOSS, last };
+    let key = &failure_key(&scenario, seed);
+    let failure = Failure { subject: Subject { scenario: &scenario, side: Side::Own }, seed, key, last };
     let never = AtomicBool::new(false);
     let (points, spent) = curve(failure, means(1, 64, &never), &mut |_| {});
     assert!(!spent);
@@ -174,7 +187,8 @@ fn the_events_at_which_the_luck_turned_are_found_exactly() {
 #[test]
 fn no_more_events_are_looked_at_than_asked_for() {
     let (scenario, seed, last) = lost();
-    let failure = Failure { subject: Subject { scenario: &scenario, side: Side::Own }, seed, signature: LOSS, last };
+    let key = &failure_key(&scenario, seed);
+    let failure = Failure { subject: Subject { scenario: &scenario, side: Side::Own }, seed, key, last };
     let (points, spent) = curve(failure, means(1, 20, &AtomicBool::new(false)), &mut |_| {});
     assert_eq!((points.len(), spent), (20, false));
     let (points, spent) = curve(failure, means(1, 20, &AtomicBool::new(true)), &mut |_| {});
@@ -197,10 +211,11 @@ fn every_protocol_goes_on_from_a_fork_as_it_did_right_or_wrong() {
         let path = folder.join(name);
         let text = std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{name}: {error}"));
         let scenario = load(&path, &text, &Tables::shipped()).map_err(|wrong| wrong.render(false)).unwrap();
-        let subject = Subject { scenario: &scenario, side: Side::Own };
+        let scenario = scenario.drawn(Seed(1));
+        let subject = Subject::own(&scenario);
         let whole = subject.run(Seed(1), None);
         let mut forked = false;
-        subject.fork(Seed(1), whole.coverage.events / 2, |moment, rest| {
+        subject.fork_drawn(Seed(1), whole.coverage.events / 2, &mut |moment, rest| {
             assert_eq!(rest(None).digest, whole.digest, "{name}");
             assert_ne!(rest(Some(Seed(2))).digest, whole.digest, "{name}");
             assert_eq!(moment.event, whole.coverage.events / 2, "{name}");

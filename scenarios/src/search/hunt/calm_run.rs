@@ -1,16 +1,25 @@
 //! Runs programs once without faults, so that a broken set-up is not taken for the effect of one.
 //! In a guided hunt, this run also lists the crash sites.
 
+use std::borrow::Cow;
+
 use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Verdict;
 use shaketable_sim::time::Instant;
 
+use super::Hunt;
+use super::counting::count_doubt;
+use super::prepared::PreparedRun;
 use super::scheduling::TURN;
 use super::sites::SitePass;
-use super::{Budget, Finished, Hunt, PreparedRun, count_doubt};
+use super::sources::site_seed;
+use super::state::RunOrigin;
+use crate::execution::runner::Runner;
 use crate::programs::keys::NO_UNPLANNED_EXIT;
 use crate::registry::Abort;
+use crate::runtime::Cancelled;
+use crate::runtime::executions::Purpose;
 use crate::scenario::{Expected, Scenario, Strategy};
 
 /// An exit in this many different start-ups is not a race, which would deserve a case.
@@ -24,50 +33,71 @@ fn exits_in_startup(verdict: &Verdict) -> bool {
     matches!(verdict, Verdict::Violation(violation) if violation.at == Instant::ZERO && violation.property == NO_UNPLANNED_EXIT)
 }
 
-impl Hunt<'_> {
+/// Returns the run without faults with which a hunt from this seed begins, if it has one.
+pub(super) fn calm_run(hunted: &Scenario, base: u64, is_guided: bool) -> Option<(Scenario, Seed)> {
+    if !hunted.runtime.checks_setup() || !(is_guided || expects_pass(hunted)) {
+        return None;
+    }
+    if let Some(listing) = hunted.site_listing().filter(|_| is_guided) {
+        return Some((listing, site_seed(base)));
+    }
+    let mut scenario = Scenario { strategy: Strategy::File, swarm: None, ..hunted.clone() };
+    scenario.plan.faults.clear();
+    Some((scenario, Seed(base)))
+}
+
+impl<'a> Hunt<'a> {
     /// Returns the first run of a scenario, if that was the one without faults.
-    pub(super) fn failed_calm_run(&self, lane: usize) -> Option<PreparedRun> {
-        let has_failed = !Remark::all(RemarkClass::Setup, &self.state.lanes[lane].coverage).is_empty();
-        has_failed.then(|| self.calm_run(lane))
+    pub(super) fn failed_calm_run(&self, lane: usize) -> Option<PreparedRun<'a>> {
+        self.has_setup_failure(lane).then(|| self.calm_run(lane)).flatten()
     }
 
-    fn calm_run(&self, lane: usize) -> PreparedRun {
-        let mut scenario = Scenario { strategy: Strategy::File, swarm: None, ..self.scenarios[lane].clone() };
-        scenario.plan.faults.clear();
-        let listing = self.scenarios[lane].site_listing().filter(|_| self.guided);
-        let seed = if listing.is_some() { self.site_seed() } else { Seed(self.store.base) };
-        let place = self.store.part().interleaved(0, TURN);
-        PreparedRun { lane, place, seed, repeat: false, bug: None, guided: None, continued: listing.or(Some(scenario)) }
+    fn has_setup_failure(&self, lane: usize) -> bool {
+        !Remark::all(RemarkClass::Setup, &self.state.lanes[lane].coverage).is_empty()
+    }
+
+    fn calm_run(&self, lane: usize) -> Option<PreparedRun<'a>> {
+        let (scenario, seed) = calm_run(&self.scenarios[lane], self.store.base, self.options.is_guided)?;
+        Some(PreparedRun {
+            lane,
+            place: self.store.part().interleaved(0, TURN),
+            origin: RunOrigin::Anew,
+            source: self.sources[lane].of(&RunOrigin::Anew),
+            scenario: Cow::Owned(scenario),
+            is_altered: true,
+            seed,
+            purpose: Purpose::Setup,
+            repeat: false,
+            bug: None,
+        })
     }
 
     /// Checks the scenarios that have no runs yet. A run that fails takes the place of the first.
-    pub(super) fn run_without_faults(&mut self, budget: &Budget<'_>) {
+    pub(super) fn run_without_faults(&mut self, runner: Runner<'_>) -> Result<(), Cancelled> {
         for (lane, hunted) in self.scenarios.iter().enumerate() {
             let is_new = self.state.lanes[lane].runs == 0 && self.state.rest.is_empty();
-            if is_new
-                && hunted.runtime.checks_setup()
-                && (self.guided || expects_pass(hunted))
-                && !budget.is_spent()
-                && budget.runs.is_none_or(|runs| self.runs() < runs)
-            {
-                self.check_setup(lane);
+            let is_due = is_new && !runner.is_spent(self.state.runs()) && !self.has_failed_fast();
+            let Some(one) = is_due.then(|| self.calm_run(lane)).flatten() else { continue };
+            if expects_pass(hunted) {
+                self.check_setup(runner, &one)?;
+            }
+            if self.options.is_guided && hunted.site_listing().is_some() {
+                // After a counted run, the next start would not list the sites.
+                self.list_sites(if self.state.lanes[lane].runs > 0 { Runner::UNLIMITED } else { runner }, one)?;
             }
         }
+        Ok(())
     }
 
-    /// Plans the pass over the crash sites. If the run without faults has failed, it is repeated
-    /// past its failures, so that a shallow bug does not prevent the pass.
-    fn list_sites(&mut self, one: &PreparedRun, finished: Finished) {
-        let lane = one.lane;
-        let known = self.known_failures(lane, one.place);
-        let continued = self.past_known_failures(one.subject(self.scenarios).scenario, lane, one.place);
-        let finished = match continued {
-            Some(_) => PreparedRun { continued, guided: None, ..*one }.attempt(self.scenarios),
-            None => finished,
-        };
+    /// Plans the pass over the crash sites. If the run without faults has failed, its continuation
+    /// lists them, so that a shallow bug does not prevent the pass. The cache has either run.
+    fn list_sites(&mut self, runner: Runner<'_>, one: PreparedRun<'_>) -> Result<(), Cancelled> {
+        let (lane, known) = (one.lane, self.known_failures(one.lane, one.place));
+        let one = one.disabling(&known);
+        let outcome = runner.outcome(one.subject(), one.seed, Purpose::Setup)?;
         let state = &mut self.state.lanes[lane];
-        let visits = &finished.diagnosis.site_visits;
-        if finished.attempt.run.verdict == Verdict::Pass {
+        let visits = &outcome.diagnosis.site_visits;
+        if outcome.run.verdict == Verdict::Pass {
             state.sites = SitePass::new(&self.scenarios[lane], visits, known);
         } else if !visits.is_empty() {
             let reason = "no crash site was tried, because the run without faults does not pass";
@@ -75,49 +105,50 @@ impl Hunt<'_> {
             // Reports show gaps only beside passing runs, and there may be none.
             Remark::new(RemarkClass::Advice, "no-crash-sites", reason, remedy).add_to(&mut state.coverage);
         }
+        Ok(())
     }
 
-    fn check_setup(&mut self, lane: usize) {
-        let hunted = &self.scenarios[lane];
-        let one = self.calm_run(lane);
-        let mut finished = one.attempt(self.scenarios);
-        if expects_pass(hunted) {
-            self.take_setup_failure(&one, &mut finished);
+    /// Does the run without faults, and counts it if it fails.
+    fn check_setup(&mut self, runner: Runner<'_>, one: &PreparedRun<'a>) -> Result<(), Cancelled> {
+        let (lane, finished) = (one.lane, one.attempt(runner)?);
+        let verdict = &finished.attempt.run.verdict;
+        let Verdict::Violation(violation) = verdict else { return Ok(()) };
+        let cannot_start = exits_in_startup(verdict) && never_starts(runner, one)?;
+        // A start that was cancelled after this point has added the remark already.
+        if !self.has_setup_failure(lane) {
+            let summary = violation.story.first().map_or("", String::as_str);
+            let reason = format!("a run without faults fails with {}: {summary}", violation.signature());
+            let remedy = match cannot_start {
+                true => "correct its configuration, or omit the service; `inspect --boot` shows the whole start-up",
+                false => "check the set-up first, because this failure is not the effect of a fault",
+            };
+            let remark = Remark::new(RemarkClass::Setup, "fails-without-faults", &reason, remedy);
+            remark.add_to(&mut self.state.lanes[lane].coverage);
         }
-        if self.guided && hunted.site_listing().is_some() {
-            self.list_sites(&one, finished);
+        if !cannot_start {
+            return self.take(runner, one.clone(), finished);
         }
-    }
-
-    /// Counts the run without faults, if it has failed.
-    fn take_setup_failure(&mut self, one: &PreparedRun, finished: &mut Finished) {
-        let (lane, seed) = (one.lane, one.seed);
-        let hunted = &self.scenarios[lane];
-        let has_services = hunted.protocol.group_rules().any(|rules| rules.is_service);
-        let Verdict::Violation(violation) = finished.attempt.run.verdict.clone() else { return };
-        let summary = violation.story.first().map_or("", String::as_str);
-        let reason = format!("a run without faults fails with {}: {summary}", violation.signature());
-        let fails_again = |group: u64| {
-            let other = Seed(seed.0 + group * hunted.runtime.seeds_per_startup(&hunted.config));
-            exits_in_startup(&one.subject(self.scenarios).run(other, None).verdict)
-        };
+        // No run would reach a fault, so this ends the hunt.
+        let why = format!("{} this set-up: {}", Abort::CannotSimulate, violation.story.join("\n"));
         let state = &mut self.state.lanes[lane];
-        let cannot_start =
-            has_services && exits_in_startup(&finished.attempt.run.verdict) && (1..STARTUPS).all(fails_again);
-        let remedy = match cannot_start {
-            true => "correct its configuration, or omit the service; `inspect --boot` shows the whole start-up",
-            false => "check the set-up first, because this failure is not the effect of a fault",
-        };
-        Remark::new(RemarkClass::Setup, "fails-without-faults", &reason, remedy).add_to(&mut state.coverage);
-        if cannot_start {
-            // No run would reach a fault, so this ends the hunt.
-            let why = format!("{} this set-up: {}", Abort::CannotSimulate, violation.story.join("\n"));
-            state.runs += 1;
-            state.system.add(self.scenarios[lane].runtime.identity());
-            count_doubt(&mut state.inconclusive, seed.0, &why);
-        } else {
-            self.confirm(one, &mut finished.attempt);
-            self.take(one, &finished.attempt, &finished.diagnosis, finished.busy);
+        state.runs += 1;
+        state.system.add(one.scenario.runtime.identity());
+        count_doubt(&mut state.inconclusive, one.seed.0, &why);
+        Ok(())
+    }
+}
+
+/// Returns whether the services of a run also exit in further start-ups.
+fn never_starts(runner: Runner<'_>, one: &PreparedRun<'_>) -> Result<bool, Cancelled> {
+    let Scenario { protocol, runtime, config, .. } = &*one.scenario;
+    if !protocol.group_rules().any(|rules| rules.is_service) {
+        return Ok(false);
+    }
+    for group in 1..STARTUPS {
+        let other = Seed(one.seed.0 + group * runtime.seeds_per_startup(config));
+        if !exits_in_startup(&runner.outcome(one.subject(), other, Purpose::Setup)?.run.verdict) {
+            return Ok(false);
         }
     }
+    Ok(true)
 }

@@ -12,9 +12,11 @@
 
 use shaketable_sim::run::Verdict;
 
+use super::Hunt;
+use super::prepared::PreparedRun;
 use super::state::{Canary, DueRun, takes_canaries};
-use super::{Budget, Hunt, PreparedRun, State};
-use crate::execution::run_once::Attempt;
+use crate::execution::repetition::Attempt;
+use crate::execution::runner::Runner;
 use crate::registry::Bug;
 use crate::scenario::Scenario;
 
@@ -54,28 +56,30 @@ pub(super) fn with_bug(scenario: &Scenario, bug: &'static Bug) -> Scenario {
 
 impl Hunt<'_> {
     /// Runs the planted bugs that have not had a turn, for protocols whose canary was not found.
-    pub(super) fn run_remaining_canaries(&mut self, budget: &Budget<'_>, watch: &mut impl FnMut(&State)) {
+    pub(super) fn run_remaining_canaries(&mut self, runner: Runner<'_>) {
         let bugs = |name: &str, scenarios: &[Scenario]| {
             let known = scenarios.iter().find(|scenario| scenario.protocol.name == name);
             known.map_or(0, |scenario| scenario.protocol.bugs.len() as u64)
         };
-        let budget = Budget { deadline: None, ..*budget };
+        let uncounted = self.uncounted.as_ref().map(|(one, _)| one.lane);
         loop {
             let mut due = self.state.canaries.clone();
             due.retain(|canary| canary.runs < bugs(&canary.protocol, self.scenarios));
-            let again = |lane: usize| (0..CANARY_RUNS as u64).map(move |place| (lane, place));
-            let hunted = (0..self.scenarios.len()).filter(|&lane| self.state.lanes[lane].runs > 0);
-            let hunted: Vec<DueRun> = hunted.flat_map(again).map(|(lane, place)| self.due(lane, place)).collect();
+            let again =
+                |lane: usize| (0..CANARY_RUNS as u64).map(move |place| DueRun { lane, place, bug: None, made: None });
+            let hunted =
+                (0..self.scenarios.len()).filter(|&lane| self.state.lanes[lane].runs > 0 || uncounted == Some(lane));
+            let hunted: Vec<DueRun> = hunted.flat_map(again).collect();
             let runs = canary_runs(&hunted, self.scenarios, &due);
-            if runs.is_empty() || self.run_all(&runs, &budget, watch) < runs.len() {
+            if runs.is_empty() || self.run_all(runner.until_interrupt(), &runs, &|_| ()) < runs.len() {
                 return;
             }
         }
     }
 
     /// Counts a canary run.
-    pub(super) fn take_canary(&mut self, one: &PreparedRun, bug: &'static Bug, attempt: &Attempt) {
-        let scenario = one.subject(self.scenarios).scenario;
+    pub(super) fn take_canary(&mut self, one: &PreparedRun<'_>, bug: &'static Bug, attempt: &Attempt) {
+        let scenario = &one.scenario;
         let known = self.state.canaries.iter().position(|canary| canary.protocol == scenario.protocol.name);
         let canary = &mut self.state.canaries[known.expect("every protocol that is hunted has a canary")];
         if canary.found.is_some() {
@@ -84,7 +88,7 @@ impl Hunt<'_> {
         canary.runs += 1;
         let Verdict::Violation(violation) = &attempt.run.verdict else { return };
         // A violation that also occurs without the planted bug does not prove anything.
-        let without = one.subject(self.scenarios).run(attempt.run.seed, None);
+        let without = one.subject().run(attempt.run.seed, None);
         let shows_itself =
             !matches!(&without.verdict, Verdict::Violation(other) if other.signature() == violation.signature());
         if shows_itself

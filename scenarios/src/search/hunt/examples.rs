@@ -5,23 +5,24 @@ use std::collections::BTreeMap;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
 
-use super::guide::RunOrigin;
-use super::state::DueRun;
-use super::{Hunt, Lane, PreparedRun};
+use super::prepared::PreparedRun;
+use super::state::{DueRun, RunOrigin};
+use super::{Hunt, Lane};
 use crate::registry::AnyService;
 use crate::scenario::Scenario;
 
-/// The examples that no seed reproduces, by index. `None` if the corpus was not rebuilt.
+/// The examples that no seed reproduces, by index. `None` for a mutated run of a stored corpus.
 pub(crate) type Branches = BTreeMap<u64, Option<(Scenario, Seed)>>;
 
 impl Lane {
-    pub(super) fn add_example(&mut self, prepared: &PreparedRun, run: &Run<AnyService>) {
+    pub(super) fn add_example(&mut self, prepared: &PreparedRun<'_>, run: &Run<AnyService>) {
         if self.first_runs.add(prepared.place, run) {
-            let origin = prepared.guided.as_ref().map_or(RunOrigin::Anew, |guided| guided.made.clone());
             // The seed alone would end at a known failure.
-            let has_continued = prepared.continued.is_some() && run.verdict != Verdict::Pass;
-            if origin != RunOrigin::Anew || has_continued {
-                self.branches.push((prepared.place, origin));
+            let has_continued = prepared.is_altered && run.verdict != Verdict::Pass;
+            if !matches!(prepared.origin, RunOrigin::Anew | RunOrigin::From(..)) {
+                self.branches.push((prepared.place, prepared.origin.clone()));
+            } else if has_continued {
+                self.branches.push((prepared.place, RunOrigin::Anew));
             }
         }
     }
@@ -29,13 +30,12 @@ impl Lane {
 
 impl Hunt<'_> {
     /// Returns the branches of each scenario.
-    pub(crate) fn branches(&self) -> Vec<Branches> {
+    pub(super) fn branches(&self) -> Vec<Branches> {
         let rebuild = |lane: usize, &(index, ref origin): &(u64, RunOrigin)| {
-            let made = self.corpora.get(lane).map(|_| origin.clone());
-            let run =
-                (made.is_some() || !self.guided).then(|| self.prepare(&DueRun { lane, place: index, bug: None, made }));
+            let due = DueRun { lane, place: index, bug: None, made: Some(origin.clone()) };
+            let run = (!matches!(origin, RunOrigin::From(..))).then(|| self.prepare(&due));
             let run = self.failed_calm_run(lane).filter(|_| index == 0).or(run);
-            (index, run.map(|run| (run.subject(self.scenarios).scenario.clone(), run.seed)))
+            (index, run.map(|run| (run.scenario.into_owned(), run.seed)))
         };
         let lanes = self.state.lanes.iter().enumerate();
         lanes.map(|(index, lane)| lane.branches.iter().map(|branch| rebuild(index, branch)).collect()).collect()

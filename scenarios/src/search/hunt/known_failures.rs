@@ -9,27 +9,36 @@ use shaketable_sim::protocol::internal::{EvidenceCounter, split_property};
 use shaketable_sim::run::{Run, Verdict, Violation};
 use shaketable_sim::sort::CompactSort;
 
+use super::Hunt;
+use super::prepared::{Finished, PreparedRun};
 use super::state::{Evidence, Find};
-use super::{Finished, Hunt, PreparedRun};
-use crate::execution::run_once::Attempt;
+use crate::execution::repetition::Attempt;
+use crate::execution::runner::Runner;
 use crate::registry::AnyService;
+use crate::runtime::Cancelled;
+use crate::runtime::executions::Purpose;
 use crate::scenario::Scenario;
 
 /// Bounds the size of cases if programs put values into the ids of their assertions.
 const MAX_KNOWN: usize = 100;
 
-/// The most repetitions of one run. The budget is not checked between them.
+/// The most repetitions of one run.
 const MAX_REPETITIONS: usize = 4;
 
 fn can_continue(scenario: &Scenario, signature: &str) -> bool {
     scenario.runtime.can_continue_past(signature) && !super::finds::expects(scenario, signature)
 }
 
+/// Returns the signature of a run's failure, if later runs can disable it.
+pub(super) fn continuable_failure(scenario: &Scenario, attempt: &Attempt) -> Option<String> {
+    attempt.failure().map(|failure| failure.signature).filter(|signature| can_continue(scenario, signature))
+}
+
 pub(super) fn has_violated(run: &Run<AnyService>, name: &str) -> bool {
     run.coverage.property(name).is_some_and(|property| property.violated > 0)
 }
 
-impl Hunt<'_> {
+impl<'a> Hunt<'a> {
     /// Returns the properties that the run at this index disables, in the order of their discovery.
     pub(super) fn known_failures(&self, lane: usize, place: u64) -> Vec<String> {
         let scenario = &self.scenarios[lane];
@@ -47,43 +56,27 @@ impl Hunt<'_> {
         known.into_iter().take(MAX_KNOWN).map(|(name, _)| name.clone()).collect()
     }
 
-    /// Returns the scenario of the run at this index, if it must disable properties.
-    pub(super) fn past_known_failures(&self, scenario: &Scenario, lane: usize, place: u64) -> Option<Scenario> {
-        let known = self.known_failures(lane, place);
-        (!known.is_empty()).then(|| {
-            let mut continued = scenario.clone();
-            continued.plan.disable_properties(&known);
-            continued
-        })
-    }
-
-    /// Saves a failure without counting it, and repeats its run past it. Returns that repetition if
-    /// it has a verdict, and so can be counted instead.
-    pub(super) fn save_and_continue(
+    /// Repeats a run past its saved failure. Returns that repetition if it has a verdict, and so can
+    /// be counted instead.
+    pub(super) fn continue_past_failure(
         &mut self,
-        one: &PreparedRun,
-        attempt: &Attempt,
-    ) -> Option<(PreparedRun, Finished)> {
-        let Verdict::Violation(violation) = &attempt.run.verdict else { return None };
-        let signature = violation.signature();
-        let scenario = one.subject(self.scenarios).scenario;
-        if !attempt.deterministic || !can_continue(scenario, &signature) {
-            return None;
-        }
+        runner: Runner<'_>,
+        one: &PreparedRun<'a>,
+        failed: &Finished,
+    ) -> Result<Option<(PreparedRun<'a>, Finished)>, Cancelled> {
+        let Some(signature) = continuable_failure(&one.scenario, &failed.attempt) else { return Ok(None) };
         let known = self.known_failures(one.lane, one.place).len();
         let stated = self.scenarios[one.lane].plan.disabled_properties().len();
-        if scenario.plan.disabled_properties().len() >= stated + MAX_KNOWN.min(known + MAX_REPETITIONS) {
-            return None;
+        if one.scenario.plan.disabled_properties().len() >= stated + MAX_KNOWN.min(known + MAX_REPETITIONS) {
+            return Ok(None);
         }
-        self.save_violation(one, &attempt.run, violation);
 
-        let mut continued = scenario.clone();
-        continued.plan.disable_properties(std::slice::from_ref(&signature));
-        let next = PreparedRun { continued: Some(continued), guided: one.guided.clone(), repeat: false, ..*one };
-        let mut finished = next.attempt(self.scenarios);
-        self.confirm(&next, &mut finished.attempt);
-        finished.attempt = self.audit.take(one.lane, next.subject(self.scenarios).scenario, finished.attempt);
-        has_violated(&finished.attempt.run, &signature).then_some((next, finished))
+        let next = PreparedRun { purpose: Purpose::Continuation, repeat: false, ..one.clone() };
+        let next = next.disabling(std::slice::from_ref(&signature));
+        let mut finished = next.attempt(runner)?;
+        self.check(runner, &next, &mut finished.attempt)?;
+        finished.busy += failed.busy;
+        Ok(has_violated(&finished.attempt.run, &signature).then_some((next, finished)))
     }
 
     fn find_of(&mut self, signature: &str) -> Option<&mut Find> {
@@ -92,9 +85,13 @@ impl Hunt<'_> {
 
     /// Counts the known failures in a run. Returns the run as the statistics must see it, if it has
     /// disabled any: with those properties enabled, and without a pass if one has failed.
-    pub(super) fn count_known_failures(&mut self, one: &PreparedRun, run: &Run<AnyService>) -> Option<Run<AnyService>> {
+    pub(super) fn count_known_failures(
+        &mut self,
+        one: &PreparedRun<'_>,
+        run: &Run<AnyService>,
+    ) -> Option<Run<AnyService>> {
         let stated = self.scenarios[one.lane].plan.disabled_properties().len();
-        let known = &one.continued.as_ref()?.plan.disabled_properties()[stated..];
+        let known = one.scenario.plan.disabled_properties().get(stated..).filter(|known| !known.is_empty())?;
         let mut counted = run.clone();
         for name in known {
             counted.coverage.enable_property(name);

@@ -1,11 +1,14 @@
 //! Runs of a hunt that run away or exceed a limit.
 
+use std::borrow::Cow;
+
 use shaketable_reports::{Notice, Side, command};
 use shaketable_sim::run::Verdict;
 
-use super::{Doubt, Hunt, PreparedRun};
+use super::prepared::PreparedRun;
+use super::{Doubt, Hunt};
+use crate::execution::repetition::Attempt;
 use crate::execution::reproduce::from_seed;
-use crate::execution::run_once::Attempt;
 use crate::input;
 use crate::output::atomic_file::write_anew;
 use crate::output::shell::quoted;
@@ -16,7 +19,7 @@ use crate::scenario::render::render_planned;
 impl Hunt<'_> {
     /// Ends the hunt after an unexpected runaway run, because each takes seconds. Adds a replay
     /// command to the report of a run that exceeded a limit. The run must be counted already.
-    pub(super) fn note_limits(&mut self, one: &PreparedRun, attempt: &Attempt) {
+    pub(super) fn note_limits(&mut self, one: &PreparedRun<'_>, attempt: &Attempt) {
         let is_expected = matches!(self.scenarios[one.lane].expect.verdict, Expected::Violation { .. });
         if attempt.is_runaway() && !is_expected && !self.ran_away {
             self.ran_away = true;
@@ -30,10 +33,10 @@ impl Hunt<'_> {
         }
     }
 
-    /// Returns the command that replays a run. A mutated run needs a scenario file of its own.
-    fn replay_command(&self, one: &PreparedRun) -> Option<String> {
-        let scenario = one.subject(self.scenarios).scenario;
-        if one.guided.is_none() && one.continued.is_none() {
+    /// Returns the command that replays a run. A derived run needs a scenario file of its own.
+    fn replay_command(&self, one: &PreparedRun<'_>) -> Option<String> {
+        let scenario = &one.scenario;
+        if matches!(scenario, Cow::Borrowed(_)) {
             return Some(from_seed(&scenario.path, scenario.strategy, Side::Own, one.seed.0));
         }
         let text = render_planned(&scenario.drawn(one.seed), scenario.bug, one.seed);

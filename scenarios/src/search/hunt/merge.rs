@@ -9,14 +9,14 @@ use std::path::{Path, PathBuf};
 use shaketable_reports::Exit;
 use shaketable_sim::sort::CompactSort;
 
+use super::build::{Build, has_calm_run};
 use super::ledger;
 use super::scheduling::TURN;
 use super::state::{Doubt, Evidence, Find, Lane, State};
 use super::store::{Earlier, FILE, Identity, Record, Store, parse};
 use crate::input;
 use crate::output::atomic_file::write_anew;
-use crate::scenario::Scenario;
-use crate::sweep::shards::{Refusal, Shard, none_missing};
+use crate::sweep::shards::{Probe, Refusal, Shard, none_missing};
 
 const FOLDER_PREFIX: &str = "hunt-shard-";
 
@@ -37,6 +37,8 @@ struct ShardState {
 pub(crate) struct Merged {
     pub(crate) identity: Identity,
     pub(crate) base: u64,
+    /// The probes of the shards: of one kind, or of two if a released version has begun some.
+    probes: Vec<Vec<Probe>>,
     state: State,
     /// For each finding of the state, the folder of its case.
     folders: Vec<PathBuf>,
@@ -82,13 +84,17 @@ impl Merged {
     /// If they belong to several hunts or have tested different systems, or if a shard is missing.
     pub(crate) fn read(files: &[PathBuf]) -> Result<Merged, Refusal> {
         let mut shards = files.iter().map(|file| ShardState::read(file)).collect::<Result<Vec<_>, _>>()?;
+        let mut probes: Vec<Vec<Probe>> = Vec::new();
         for other in &shards {
             if let Some(why) = other.mismatch(&shards[0]) {
                 let why = format!("{why} (compared with {})", shards[0].folder.display());
                 return Err(refuse(Exit::Usage, &other.folder, &why));
             }
-            if other.record.hunt != shards[0].record.hunt {
-                return Err(refuse(Exit::Nondeterministic, &other.folder, OTHER_BUILD));
+            let own = &other.record.hunt.probes;
+            match probes.iter().find(|known| has_calm_run(known) == has_calm_run(own)) {
+                Some(known) if known != own => return Err(refuse(Exit::Nondeterministic, &other.folder, OTHER_BUILD)),
+                Some(_) => {}
+                None => probes.push(own.clone()),
             }
         }
         // Of two attempts at one shard, the longer includes the shorter.
@@ -98,7 +104,7 @@ impl Merged {
 
         let Record { hunt, base, state } = &shards[0].record;
         let state = State { lanes: vec![Lane::default(); state.lanes.len()], ..State::new(&[]) };
-        let mut merged = Merged { identity: hunt.clone(), base: *base, state, folders: Vec::new() };
+        let mut merged = Merged { identity: hunt.clone(), base: *base, probes, state, folders: Vec::new() };
         shards.into_iter().try_for_each(|shard| merged.add(shard))?;
         merged.state.merged_runs = merged.state.runs();
         Ok(merged)
@@ -150,9 +156,11 @@ impl Merged {
     ///
     /// # Errors
     /// If it does not.
-    pub(crate) fn check_local(&self, identity: &Identity, scenarios: &[Scenario]) -> Result<(), String> {
-        let changes = || self.state.changes(scenarios).map(|files| format!("the tested system has changed ({files})"));
-        let other_build = || (*identity != self.identity).then(|| OTHER_BUILD.to_owned());
+    pub(crate) fn check_local(&self, identity: &Identity, build: Build<'_>) -> Result<(), String> {
+        let is_reproduced = self.probes.iter().all(|probes| build.reproduces(self.base, probes));
+        let changes =
+            || self.state.changes(build.scenarios).map(|files| format!("the tested system has changed ({files})"));
+        let other_build = || (!is_reproduced).then(|| OTHER_BUILD.to_owned());
         match identity.difference(&self.identity).or_else(changes).or_else(other_build) {
             Some(why) => Err(format!("error: cannot merge this hunt here: {why}\n")),
             None => Ok(()),

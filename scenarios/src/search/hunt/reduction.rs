@@ -1,18 +1,18 @@
 //! Removes the unneeded faults from each new case of programs, within a quarter of the budget.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use shaketable_reports::Side;
-use shaketable_sim::run::Run;
-
+use super::finds::needs_removal;
+use super::prepared::{Finished, PreparedRun};
 use super::state::{Evidence, Kept};
-use super::{Budget, Hunt, ledger};
+use super::{Hunt, ledger};
 use crate::cases::case_format::{render, render_minimal};
-use crate::execution::run_once::{Attempt, Subject};
-use crate::registry::AnyService;
-use crate::scenario::Scenario;
+use crate::execution::repetition::{Attempt, Restore};
+use crate::execution::runner::{Budget, Runner};
+use crate::runtime::Cancelled;
 use crate::search::necessary::{Reduced, reduce};
-use crate::search::shrink::{self, Failing};
+use crate::search::shrink::Failing;
 
 /// The search makes at least this many runs, or takes this many times as long, for each removal.
 const SEARCH_SHARE: u32 = 3;
@@ -22,82 +22,112 @@ const MAX_RUNS_PER_CASE: u64 = 40;
 
 const OTHER_SEEDS: u64 = 1;
 
-/// The cases that wait for their reduction, and its cost in this start of the hunt.
+/// The time for removals in this start of the hunt.
 #[derive(Default)]
-pub(crate) struct Reductions {
-    /// Each with the name of its file.
-    pending: Vec<(String, Failing)>,
+pub(super) struct RemovalTime {
     /// `None` if the hunt has no time limit.
-    time_limit: Option<Duration>,
-    pub(crate) elapsed: Duration,
+    limit: Option<Duration>,
+    pub(super) elapsed: Duration,
 }
 
-impl Reductions {
-    pub(super) fn set_deadline(&mut self, deadline: Option<Instant>) {
+impl RemovalTime {
+    pub(super) fn until(deadline: Option<Instant>) -> RemovalTime {
         let lasting = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
-        self.time_limit = lasting.map(|lasting| lasting / (SEARCH_SHARE + 1));
-    }
-
-    /// Notes a case that has just been saved.
-    pub(super) fn add(&mut self, kept: &Kept, scenario: &Scenario, run: &Run<AnyService>) {
-        if let (Evidence::Case(name), Some(faults)) = (&kept.evidence, &kept.faults)
-            && !faults.is_minimal
-        {
-            self.pending.push((name.clone(), Failing { scenario: scenario.clone(), run: run.clone() }));
-        }
-    }
-
-    pub(super) fn is_due(&self) -> bool {
-        !self.pending.is_empty()
+        RemovalTime { limit: lasting.map(|lasting| lasting / (SEARCH_SHARE + 1)), elapsed: Duration::ZERO }
     }
 }
 
 impl Hunt<'_> {
-    /// Reduces the pending cases. `run_time` is the duration of the run that has found them.
-    pub(super) fn reduce_cases(&mut self, budget: &Budget<'_>, run_time: Duration) {
-        for (name, failing) in std::mem::take(&mut self.reductions.pending) {
-            let began = Instant::now();
-            let allowed = budget.runs.map_or(u64::MAX, |runs| runs / u64::from(SEARCH_SHARE));
-            // The last experiment may end after the deadline, and one more run confirms the result.
-            let runs = allowed.saturating_sub(self.state.removal_runs + 1).min(MAX_RUNS_PER_CASE);
-            let reserved = self.reductions.elapsed + 2 * run_time;
-            let own_deadline = self.reductions.time_limit.map(|limit| began + limit.saturating_sub(reserved));
-            let deadline = own_deadline.into_iter().chain(budget.deadline).min();
+    /// Reduces the case of a finding, if that was saved from this run and is still due.
+    pub(super) fn reduce_saved_case(
+        &mut self,
+        runner: Runner<'_>,
+        index: usize,
+        one: &PreparedRun<'_>,
+        finished: &Finished,
+    ) -> Result<(), Cancelled> {
+        let (find, run) = (&self.state.finds[index], &finished.attempt.run);
+        if find.is_removal_due && (find.kept.seed, find.kept.events) == (run.seed.0, run.coverage.events) {
+            self.reduce(runner, index, one, &finished.attempt, finished.busy)?;
+            self.state.finds[index].is_removal_due = false;
+            self.save_state_early();
+        }
+        Ok(())
+    }
 
-            let share = shrink::Budget { runs, deadline, threads: budget.threads, stop: budget.stop };
-            let reduced = reduce(&failing.scenario, &failing.run, OTHER_SEEDS, share);
-            self.state.removal_runs += reduced.runs;
-            if reduced.faults.is_minimal || reduced.is_smaller {
-                self.state.removal_runs += 1;
-                self.replace_case(&name, reduced);
+    /// Reduces a run that is simpler than the case of its failure. The failure is safe already, so
+    /// only the result needs a confirmation.
+    pub(super) fn replace_with_reduction(
+        &mut self,
+        runner: Runner<'_>,
+        one: &PreparedRun<'_>,
+        attempt: &Attempt,
+    ) -> Result<(), Cancelled> {
+        match self.replaced_by(one, attempt) {
+            Some(index) if !self.state.finds[index].expected && needs_removal(&one.scenario, &attempt.run) => {
+                self.reduce(runner, index, one, attempt, self.clocks[one.lane].mean())
             }
-            self.reductions.elapsed += began.elapsed();
+            _ => Ok(()),
         }
     }
 
-    /// Saves a reduced case in place of its original. If that fails, the original stays.
-    fn replace_case(&mut self, name: &str, reduced: Reduced) {
+    /// Removes faults from a run, and makes the result the case of a finding. An interrupt leaves
+    /// the state unchanged. `run_time` is reserved for the confirmation.
+    fn reduce(
+        &mut self,
+        runner: Runner<'_>,
+        index: usize,
+        one: &PreparedRun<'_>,
+        attempt: &Attempt,
+        run_time: Duration,
+    ) -> Result<(), Cancelled> {
+        let Some(failure) = attempt.failure() else { return Ok(()) };
+        // The search pauses, so that the removal can use its threads and snapshots.
+        let pause = Arc::clone(&self.pause);
+        let _paused = pause.write();
+        let began = Instant::now();
+        // One more run confirms the result.
+        let allowed = (runner.budget.runs / u64::from(SEARCH_SHARE)).saturating_sub(self.state.removal_runs + 1);
+        let reserved = self.removal_time.elapsed + run_time;
+        let own_deadline = self.removal_time.limit.map(|limit| began + limit.saturating_sub(reserved));
+        let deadline = own_deadline.into_iter().chain(runner.budget.deadline).min();
+
+        let share = Runner::new(Budget { runs: allowed.min(MAX_RUNS_PER_CASE), deadline, ..runner.budget });
+        let reduced = reduce(share, &one.scenario, (&attempt.run, failure), OTHER_SEEDS);
+        let is_better = reduced.faults.is_minimal || reduced.is_smaller;
+        let runs = reduced.runs + u64::from(is_better);
+        let result = match is_better {
+            _ if runner.is_interrupted() => Err(Cancelled),
+            true => self.replace_case(runner.until_interrupt(), index, reduced),
+            false => Ok(()),
+        };
+        self.removal_time.elapsed += began.elapsed();
+        result.map(|()| self.state.removal_runs += runs)
+    }
+
+    /// Saves a reduced run in place of a finding's case. If that fails, the case stays.
+    fn replace_case(&mut self, runner: Runner<'_>, index: usize, reduced: Reduced) -> Result<(), Cancelled> {
         let Reduced { failing: Failing { scenario, run }, faults, .. } = reduced;
-        let original = Evidence::Case(name.to_owned());
-        let Some(index) = self.state.finds.iter().position(|find| find.kept.evidence == original) else { return };
         let signature = self.state.finds[index].signature.clone();
-        let mut attempt = Attempt { run, deterministic: true, abort: None, relies_on_snapshot: false };
-        self.cases.confirm(&scenario, &mut attempt, &signature);
-        if !attempt.deterministic {
-            return;
+        let digest = run.digest;
+        let mut attempt = Attempt { run, deterministic: true, abort: None, cause: None, restore: Restore::Unchecked };
+        self.cases.confirm(runner, &scenario, &mut attempt)?;
+        if !attempt.deterministic || attempt.run.digest != digest {
+            return Ok(());
         }
 
-        let subject = Subject { scenario: &scenario, side: Side::Own };
         let render = if faults.is_minimal { render_minimal } else { render };
-        let kept = self.save_run(subject, &attempt.run, &signature, render);
-        let Evidence::Case(saved) = &kept.evidence else { return };
-        let find = &mut self.state.finds[index];
+        let mut kept = Kept { faults: Some(faults), ..self.save_run(&scenario, &attempt.run, &signature, render) };
+        let Evidence::Case(saved) = &kept.evidence else { return Ok(()) };
+        let original = &self.state.finds[index].kept;
         // The name of a case contains its seed.
-        let has_old_name = kept.seed == find.kept.seed && ledger::replace(&self.store.folder, name, saved);
-        if !has_old_name {
-            ledger::remove(&self.store.folder, name);
+        if let Evidence::Case(name) = &original.evidence
+            && kept.seed == original.seed
+            && ledger::replace(&self.store.folder, name, saved)
+        {
+            kept.evidence = original.evidence.clone();
         }
-        let evidence = if has_old_name { original } else { kept.evidence.clone() };
-        find.kept = Kept { evidence, faults: Some(faults), ..kept };
+        self.replace_kept(index, kept);
+        Ok(())
     }
 }

@@ -1,25 +1,28 @@
 //! Repeats the runs of a hunt after a snapshot has changed one of them.
 
-use super::{Budget, Clock, Hunt, State, Yields};
+use super::reduction::RemovalTime;
+use super::yields::Yields;
+use super::{Clock, Hunt, State};
+use crate::execution::runner::{Budget, Runner};
 
 impl Hunt<'_> {
-    /// Hunts until the budget is spent. Calls `watch` after each run.
+    /// Hunts until the budget is spent. Its runs include those of earlier starts, but no canaries.
     ///
     /// # Errors
     /// If the state cannot be saved.
-    pub(crate) fn run(&mut self, budget: &Budget<'_>, mut watch: impl FnMut(&State)) -> std::io::Result<()> {
+    pub(crate) fn run(&mut self, runner: Runner<'_>) -> std::io::Result<()> {
         // Earlier starts have had their own audits.
         let audited = self.state.clone();
-        self.reductions.set_deadline(budget.deadline);
-        self.run_rounds(budget, &mut watch)?;
-        if std::mem::take(&mut self.audit).finish() {
+        self.removal_time = RemovalTime::until(runner.budget.deadline);
+        self.run_rounds(runner)?;
+        if std::mem::take(&mut self.audit).finish(runner.until_interrupt()) {
             return Ok(());
         }
-        let runs = Some(self.state.runs());
+        let runs = self.state.runs();
         self.rewind(audited);
         // The last check comes after the deadline, so that cannot limit the repetition.
-        self.run_rounds(&Budget { runs, deadline: None, ..*budget }, &mut watch)?;
-        self.run_rounds(budget, &mut watch)
+        self.run_rounds(Runner::new(Budget { runs, deadline: None, ..runner.budget }))?;
+        self.run_rounds(runner)
     }
 
     /// Returns to the counts of an earlier state. The cases stay: runs from the start confirmed
@@ -35,5 +38,6 @@ impl Hunt<'_> {
         self.clocks.fill(Clock::default());
         self.yields = Yields::new();
         self.ran_away = false;
+        self.uncounted = None;
     }
 }

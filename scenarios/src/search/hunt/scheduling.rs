@@ -2,12 +2,13 @@
 //!
 //! - They share the budget by the cost of their runs, counted in events, so that slow and fast
 //!   scenarios get the same amount of work done.
+//! - In the first round they alternate, so that even a small budget reaches each.
 //! - The order depends only on counts, so it is the same every time.
 
 use shaketable_sim::run::Coverage;
 use shaketable_sim::sort::CompactSort;
 
-use super::state::Lane;
+use super::state::{DueRun, Lane};
 use crate::execution::evidence::Requirements;
 use crate::scenario::Scenario;
 
@@ -16,6 +17,9 @@ pub(super) const TURN: u64 = 32;
 
 /// Maximum number of scenarios with a turn in the same round: enough work for many threads.
 const TURNS: usize = 8;
+
+/// Maximum number of scenarios that alternate. Each keeps the snapshot of its start-up in memory.
+const ALTERNATING: usize = 4;
 
 /// Runs that must cause a violation before it counts as known.
 const KNOWN_AFTER: u64 = 10;
@@ -32,8 +36,29 @@ pub(super) fn next(lanes: &[Lane]) -> Vec<usize> {
     let dearest = lanes.iter().map(of_a_turn).max().unwrap_or(0);
     let mut turns: Vec<usize> = (0..lanes.len()).filter(|&place| lanes[place].charge <= least + dearest).collect();
     turns.compact_sort_by_key(|&place| (lanes[place].charge, place));
-    turns.truncate(TURNS);
+    if !is_first_round(lanes) {
+        turns.truncate(TURNS);
+    }
     turns
+}
+
+/// Returns whether a scenario has not had a turn. Its run without faults may have been counted.
+fn is_first_round(lanes: &[Lane]) -> bool {
+    lanes.iter().any(|lane| lane.runs <= 1)
+}
+
+/// Returns the runs of these turns in the order of their round.
+pub(super) fn order(lanes: &[Lane], turns: Vec<Vec<DueRun>>) -> Vec<DueRun> {
+    let mut runs = Vec::new();
+    for (rank, turn) in turns.into_iter().enumerate() {
+        // Every scenario has one run before any has two.
+        let key = |position: usize| (position > 0, rank / ALTERNATING, position, rank);
+        runs.extend(turn.into_iter().enumerate().map(|(position, due)| (key(position), due)));
+    }
+    if is_first_round(lanes) {
+        runs.compact_sort_by_key(|(key, _)| *key);
+    }
+    runs.into_iter().map(|(_, due)| due).collect()
 }
 
 /// Returns the cost of a run with this number of events. `met_before` is the number of earlier runs

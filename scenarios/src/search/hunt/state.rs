@@ -1,13 +1,15 @@
 //! The state of a hunt: everything that the next start needs to resume as if there had been no
 //! interruption.
 
+use std::collections::VecDeque;
+
 use serde::{Deserialize, Serialize};
 use shaketable_reports as reports;
 use shaketable_sim::run::Coverage;
 
-use super::archive::Archive;
-use super::guide::{RunOrigin, SavedCorpus};
+use super::archive::{Archive, Lineage};
 use super::sites::SitePass;
+use super::trail::SavedCorpus;
 use crate::runtime::identity::SystemIdentity;
 use crate::scenario::{Expected, Scenario};
 use crate::sweep::first_runs::FirstRuns;
@@ -27,7 +29,7 @@ pub(crate) struct State {
     /// protocols.
     pub(crate) canaries: Vec<Canary>,
     /// The rest of the current round, in its order.
-    pub(super) rest: Vec<DueRun>,
+    pub(super) rest: VecDeque<DueRun>,
     /// The number of runs that came from shards.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub(super) merged_runs: u64,
@@ -45,8 +47,21 @@ pub(super) struct DueRun {
     pub(super) place: u64,
     /// The bug to plant, if this is a canary run.
     pub(super) bug: Option<String>,
-    /// How the run is made, if the search is guided.
+    /// How the run is made; `None` for a fresh run.
     pub(super) made: Option<RunOrigin>,
+}
+
+/// How a run was made.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) enum RunOrigin {
+    /// Drawn from the seed of its index.
+    Anew,
+    /// By mutating entries of a [`SavedCorpus`]. A fresh run takes the place of one that is due.
+    From(usize, usize),
+    /// As a branch of a run of programs, at the moment of this state.
+    Branch(u64, Lineage),
+    /// As the trial of crash sites with this index.
+    Trial(usize),
 }
 
 /// The progress of one scenario.
@@ -74,7 +89,6 @@ pub(crate) struct Lane {
     pub(crate) inconclusive: Option<Doubt>,
     /// Runs that differed when they were repeated.
     pub(crate) wavering: Option<Nondeterminism>,
-    /// The corpus, if the search is guided.
     pub(crate) trail: SavedCorpus,
     /// The moments to branch at, in a guided hunt of programs.
     #[serde(default, skip_serializing_if = "Archive::is_empty")]
@@ -102,6 +116,14 @@ impl Lane {
     /// Returns the growth of coverage in a guided hunt: numbers of runs, and of states until then.
     pub(crate) fn growth(&self) -> Vec<(u64, u64)> {
         if self.archive.is_empty() { self.trail.growth() } else { self.archive.growth() }
+    }
+
+    pub(super) fn add_pairs(&mut self, pairs: Vec<(String, String)>) {
+        for pair in pairs {
+            if let Err(index) = self.pairs.binary_search(&pair) {
+                self.pairs.insert(index, pair);
+            }
+        }
     }
 
     /// Returns whether everything that an origin refers to exists.
@@ -163,6 +185,9 @@ pub(crate) struct Find {
     pub(crate) first: Option<First>,
     /// The simplest run.
     pub(crate) kept: Kept,
+    /// Whether the removal of its unneeded faults has yet to end.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_removal_due: bool,
 }
 
 /// The first run that caused a violation.
@@ -225,7 +250,7 @@ impl From<reports::Split> for Split {
 impl Find {
     /// Creates a violation that is only known from an existing case.
     pub(crate) fn known(protocol: String, signature: String, expected: bool, cause: String, kept: Kept) -> Find {
-        Find { protocol, signature, expected, cause, runs: 0, first: None, kept }
+        Find { protocol, signature, expected, cause, runs: 0, first: None, kept, is_removal_due: false }
     }
 
     /// Returns the sort key.
@@ -261,7 +286,7 @@ impl State {
             lanes: vec![Lane::default(); scenarios.len()],
             finds: Vec::new(),
             canaries,
-            rest: Vec::new(),
+            rest: VecDeque::new(),
             merged_runs: 0,
             removal_runs: 0,
         }
@@ -303,11 +328,6 @@ impl State {
     pub(crate) fn changes(&self, scenarios: &[Scenario]) -> Option<String> {
         let mut lanes = scenarios.iter().zip(&self.lanes).filter(|(_, lane)| lane.runs > 0);
         lanes.find_map(|(scenario, lane)| scenario.runtime.changes_since(&lane.system))
-    }
-
-    /// Returns a copy without the first `done` runs of the round, which have been counted.
-    pub(super) fn after(&self, done: usize) -> State {
-        State { rest: self.rest[done..].to_vec(), ..self.clone() }
     }
 
     /// Returns the number of runs.

@@ -11,13 +11,14 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use shaketable_sim::digest::digest_of;
 
+use super::build::Build;
 use super::state::State;
 use crate::input;
 use crate::output::atomic_file::write_atomic;
 use crate::output::destination::{create_folder, require_regular};
 use crate::output::own_files::{HUNT_LEDGER, HUNT_LOCK};
 use crate::scenario::Scenario;
-use crate::sweep::shards::{Probe, Shard, probes};
+use crate::sweep::shards::{Probe, Shard};
 
 /// The name of the state file.
 pub(super) const FILE: &str = "hunt.json";
@@ -43,7 +44,7 @@ pub(crate) struct Identity {
 }
 
 impl Identity {
-    /// Returns the identity of a hunt of these scenarios by this build.
+    /// Returns the identity of a hunt of these scenarios. [`Store::open`] adds the probes.
     pub(crate) fn new(scenarios: &[Scenario], strategy: &str) -> Identity {
         let scenario =
             |scenario: &Scenario| (scenario.path.display().to_string(), format!("{:016x}", digest_of(&scenario.text)));
@@ -51,7 +52,7 @@ impl Identity {
             tool: env!("CARGO_PKG_VERSION").to_owned(),
             strategy: strategy.to_owned(),
             scenarios: scenarios.iter().map(scenario).collect(),
-            probes: probes(scenarios.iter().map(|scenario| (scenario, scenario.seeds.start))),
+            probes: Vec::new(),
             shard: None,
         }
     }
@@ -141,7 +142,7 @@ impl Store {
     /// If the folder belongs to another hunt, is damaged, or is in use by another process.
     pub(crate) fn open(
         folder: &Path,
-        identity: Identity,
+        (mut identity, build): (Identity, Build<'_>),
         from: Option<u64>,
         fresh: impl FnOnce() -> u64,
     ) -> Result<(Store, Earlier), String> {
@@ -158,21 +159,31 @@ impl Store {
             }
             Err(TryLockError::Error(error)) => return Err(cannot(error)),
         }
+        let cannot_resume = |why: String| {
+            format!(
+                "error: cannot resume from {}: {why}\n  = help: choose another directory with `--out`, or \
+                 remove the file to start from scratch; the cases next to it are kept and still counted\n",
+                path.display()
+            )
+        };
         let record = match fs::read(&path).and_then(|bytes| input::decode(&bytes)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
             Err(error) => return Err(cannot(error)),
-            Ok(text) => Some(read(&text, &identity, from).map_err(|why| {
-                format!(
-                    "error: cannot resume from {}: {why}\n  = help: choose another directory with `--out`, or \
-                     remove the file to start from scratch; the cases next to it are kept and still counted\n",
-                    path.display()
-                )
-            })?),
+            Ok(text) => Some(read(&text, &identity).map_err(cannot_resume)?),
         };
         let (base, earlier) = match record {
-            Some(record) if record.hunt == identity => (record.base, Earlier::So(record.state)),
-            Some(_) => (from.unwrap_or_else(fresh), Earlier::OtherBuild),
-            None => (from.unwrap_or_else(fresh), Earlier::Nothing),
+            Some(Record { hunt, base, state }) if build.reproduces(base, &hunt.probes) => {
+                if from.is_some_and(|from| from != base) {
+                    return Err(cannot_resume(format!("it belongs to a hunt that started at seed {base}")));
+                }
+                identity.probes = hunt.probes;
+                (base, Earlier::So(state))
+            }
+            other => {
+                let base = from.unwrap_or_else(fresh);
+                identity.probes = build.probes(base);
+                (base, if other.is_some() { Earlier::OtherBuild } else { Earlier::Nothing })
+            }
         };
         let part = identity.shard().unwrap_or(Shard::WHOLE);
         Ok((Store { folder: folder.to_owned(), base, identity, part, _lock: lock }, earlier))
@@ -205,15 +216,9 @@ pub(super) fn write(record: &Record) -> String {
 ///
 /// # Errors
 /// If the hunt cannot resume from it: the reason.
-pub(super) fn read(text: &str, identity: &Identity, from: Option<u64>) -> Result<Record, String> {
+pub(super) fn read(text: &str, identity: &Identity) -> Result<Record, String> {
     let record = parse(text)?;
-    if let Some(difference) = identity.difference(&record.hunt) {
-        return Err(difference);
-    }
-    match from.filter(|from| *from != record.base && identity.probes == record.hunt.probes) {
-        Some(_) => Err(format!("it belongs to a hunt that started at seed {}", record.base)),
-        None => Ok(record),
-    }
+    identity.difference(&record.hunt).map_or(Ok(record), Err)
 }
 
 /// Reads the state file of any hunt.

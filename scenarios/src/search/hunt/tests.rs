@@ -4,13 +4,15 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use shaketable_reports::Expects;
-use shaketable_sim::run::Run;
+use shaketable_sim::run::{Run, Verdict};
 
 use super::state::Kept;
 use super::*;
 use crate::cases::case_format::expect_and_recorded;
+use crate::execution::runner::Budget;
 use crate::registry::AnyService;
 use crate::scenario::case_record::CaseRecord;
+use crate::sweep::confirmation::Observed;
 use crate::testing::fakes::{Folder, render, scenario, tables};
 
 /// Hunts in this folder. Returns the state.
@@ -26,15 +28,38 @@ fn hunt_until(
     threads: usize,
     enough: impl Fn(&State) -> bool,
 ) -> State {
-    let (store, earlier) = Store::open(folder, Identity::new(scenarios, "file"), None, || 0).unwrap();
+    let stop = AtomicBool::new(false);
+    let budget = Budget { runs, deadline: None, threads: NonZeroUsize::new(threads).unwrap(), stop: &stop };
+    hunt_with(folder, scenarios, budget, Options::default(), &mut |event| {
+        if let Event::Progress(state) = event {
+            stop.fetch_or(enough(state), Ordering::Relaxed);
+        }
+    })
+}
+
+fn hunt_with(
+    folder: &Path,
+    scenarios: &[Scenario],
+    budget: Budget<'_>,
+    options: Options,
+    watch: &mut dyn FnMut(Event<'_>),
+) -> State {
+    let (store, earlier) = open(folder, scenarios, 0).unwrap();
     let state = so_far(earlier).unwrap_or_else(|| State::new(scenarios));
     let cases = Cases::new(folder, recording, tables());
-    let stop = AtomicBool::new(false);
-    let budget = Budget { runs: Some(runs), deadline: None, threads: NonZeroUsize::new(threads).unwrap(), stop: &stop };
-    let mut hunt = Hunt::new(scenarios, &cases, &store, state, false);
-    hunt.run(&budget, |state| stop.store(enough(state), Ordering::Relaxed)).unwrap();
-    assert_eq!(hunt.troubles, Vec::<String>::new());
-    hunt.done().0
+    let mut hunt = Hunt::new(scenarios, (&cases, &store), state, options, watch);
+    hunt.run(Runner::new(budget)).unwrap();
+    let summary = hunt.finish();
+    assert_eq!(summary.troubles, Vec::<String>::new());
+    summary.state
+}
+
+fn identify<'a>(scenarios: &'a [Scenario], strategy: &str) -> (Identity, Build<'a>) {
+    (Identity::new(scenarios, strategy), Build { scenarios, is_guided: false })
+}
+
+fn open(folder: &Path, scenarios: &[Scenario], fresh: u64) -> Result<(Store, Earlier), String> {
+    Store::open(folder, identify(scenarios, "file"), None, || fresh)
 }
 
 fn so_far(earlier: Earlier) -> Option<State> {
@@ -45,12 +70,12 @@ fn so_far(earlier: Earlier) -> Option<State> {
 }
 
 /// Writes a case that names its scenario.
-fn recording(scenario: &Scenario, run: &Run<AnyService>) -> String {
+fn recording(scenario: &Scenario, run: &Run<AnyService>, observed: Observed) -> String {
     let Verdict::Violation(violation) = &run.verdict else { panic!("only failures are kept") };
     let origin = Some(scenario.path.display().to_string());
     let recorded = CaseRecord { scenario: origin, ..CaseRecord::of(run, violation.signature(), &[]) };
     let seeds = format!("seeds = \"{}..{}\"\nnodes", run.seed, run.seed.0 + 1);
-    render(scenario, run).replacen("nodes", &seeds, 1) + &expect_and_recorded(Expects::Violation, &recorded)
+    render(scenario, run, observed).replacen("nodes", &seeds, 1) + &expect_and_recorded(Expects::Violation, &recorded)
 }
 
 /// Returns scenarios of which one passes, two sometimes fail, and one expects to fail.
@@ -124,11 +149,52 @@ fn a_hunt_that_is_stopped_goes_on_as_if_it_had_not_been() {
 }
 
 #[test]
+fn scenarios_alternate_from_their_first_runs() {
+    let runs = |scenarios: usize, runs: u64| {
+        let state = hunt_in(&Folder::new("hunt-alternate").0, &vec![scenario("fake", ""); scenarios], runs, 2);
+        state.lanes.iter().map(|lane| lane.runs).collect::<Vec<_>>()
+    };
+    assert_eq!(runs(2, 12), [6, 6]);
+    assert_eq!(runs(10, 14), [2, 2, 2, 2, 1, 1, 1, 1, 1, 1]);
+}
+
+#[test]
+fn a_new_failure_is_reported_once_after_its_case_and_the_state_are_saved() {
+    let folder = Folder::new("hunt-announced");
+    let (mut found, mut cases) = (Vec::new(), Vec::new());
+    hunt_with(&folder.0, &several(), Budget { runs: 400, ..Budget::UNLIMITED }, Options::default(), &mut |event| {
+        if let Event::Found(find) = event {
+            let stored = store::parse(&fs::read_to_string(folder.0.join("hunt.json")).unwrap()).unwrap();
+            assert!(stored.state.finds.contains(find));
+            found.push((find.protocol.clone(), find.kept.seed));
+            cases.push(find.kept.evidence.clone());
+        }
+        let on_disk: Vec<_> = cases_of(&folder).into_iter().map(Evidence::Case).collect();
+        assert!(cases.iter().all(|case| on_disk.contains(case)), "a reported case stays until the end");
+    });
+    let expected = [("fake/broken", 8), ("fake", 10), ("fake", 41), ("fake", 77)];
+    assert_eq!(found, expected.map(|(protocol, seed)| (protocol.to_owned(), seed)));
+}
+
+#[test]
+fn a_hunt_that_fails_fast_ends_with_its_first_unexpected_failure_and_can_resume() {
+    let scenarios = expecting_and_not();
+    let expected = hunt_in(&Folder::new("hunt-slow").0, &scenarios, 64, 2);
+    let folder = Folder::new("hunt-fast");
+    let options = Options { fails_fast: true, ..Options::default() };
+    let budget = Budget { runs: 64, threads: NonZeroUsize::new(4).unwrap(), ..Budget::UNLIMITED };
+    let state = hunt_with(&folder.0, &scenarios, budget, options, &mut |_| ());
+    // Seed 8 of the first scenario fails as expected, and seed 9 of the second does not.
+    assert_eq!(state.lanes.iter().map(|lane| (lane.runs, lane.finding)).collect::<Vec<_>>(), [(10, 1), (10, 1)]);
+    assert_eq!(hunt_in(&folder.0, &scenarios, 64, 2), expected);
+}
+
+#[test]
 fn a_round_that_is_cut_short_is_not_done_again() {
     let folder = Folder::new("hunt-cut");
     let cut = hunt_until(&folder.0, &several(), 500, 2, |state| state.runs() >= 20);
     assert!((20..100).contains(&cut.runs()) && !cut.rest.is_empty(), "{} runs", cut.runs());
-    let (_, earlier) = Store::open(&folder.0, Identity::new(&several(), "file"), None, || 0).unwrap();
+    let (_, earlier) = open(&folder.0, &several(), 0).unwrap();
     assert_eq!(earlier, Earlier::So(cut));
 }
 
@@ -193,7 +259,7 @@ fn a_case_is_judged_by_the_scenario_that_it_came_of() {
     );
     fs::remove_file(folder.0.join("hunt.json")).unwrap();
     let recalled = |scenarios: &[Scenario]| {
-        let (store, _) = Store::open(&folder.0, Identity::new(scenarios, "file"), None, || 0).unwrap();
+        let (store, _) = open(&folder.0, scenarios, 0).unwrap();
         let mut state = State::new(scenarios);
         let troubles = recall(&mut state, scenarios, &store, &tables());
         (known(&state), troubles)
@@ -213,11 +279,13 @@ fn another_build_begins_anew_and_judges_what_is_there_again() {
     let folder = Folder::new("hunt-other-build");
     let scenarios = expecting_and_not();
     let found = hunt_in(&folder.0, &scenarios, 64, 2);
-    let mut other = Identity::new(&scenarios, "file");
-    assert_eq!(other.probes.len(), 1, "a run of the one protocol");
-    other.probes[0].digest += 1;
-    assert_eq!(other.name(), Identity::new(&scenarios, "file").name(), "it looks into the same folder");
-    let (store, earlier) = Store::open(&folder.0, other, None, || 7).unwrap();
+    let path = folder.0.join("hunt.json");
+    let mut record = store::parse(&fs::read_to_string(&path).unwrap()).unwrap();
+    assert_eq!(record.hunt.probes.len(), 1, "a run of the one protocol");
+    record.hunt.probes[0].digest += 1;
+    assert_eq!(record.hunt.name(), Identity::new(&scenarios, "file").name(), "it looks into the same folder");
+    fs::write(path, store::write(&record)).unwrap();
+    let (store, earlier) = open(&folder.0, &scenarios, 7).unwrap();
     assert_eq!((store.base, earlier), (7, Earlier::OtherBuild));
     // Pretend that this build runs the first case differently.
     let case = folder.0.join(match &found.finds[1].kept.evidence {
@@ -241,8 +309,8 @@ fn another_build_begins_anew_and_judges_what_is_there_again() {
     assert!(troubles[0].contains(" is missing: invariant/order of "), "{troubles:?}");
     store.keep(&state).unwrap();
     drop(store);
-    let (_, earlier) = Store::open(&folder.0, Identity::new(&scenarios, "file"), None, || 7).unwrap();
-    assert_eq!(earlier, Earlier::OtherBuild, "and so does the first one");
+    let (_, earlier) = open(&folder.0, &scenarios, 7).unwrap();
+    assert_eq!(earlier, Earlier::So(state), "the folder now belongs to this build");
 }
 
 #[test]
@@ -261,7 +329,7 @@ fn what_cannot_be_used_says_why_and_the_cases_stay() {
     let scenarios = several();
     let state = hunt_in(&folder.0, &scenarios, 384, 2);
     let open = |scenarios: &[Scenario], strategy: &str, from| {
-        let opened = Store::open(&folder.0, Identity::new(scenarios, strategy), from, || 0);
+        let opened = Store::open(&folder.0, identify(scenarios, strategy), from, || 0);
         opened
             .map(|(_, earlier)| so_far(earlier).unwrap())
             .map_err(|why| why.replace(&folder.0.display().to_string(), "out"))
@@ -298,7 +366,7 @@ fn what_cannot_be_used_says_why_and_the_cases_stay() {
 fn two_hunts_do_not_share_a_folder() {
     let folder = Folder::new("hunt-twice");
     let scenarios = several();
-    let open = || Store::open(&folder.0, Identity::new(&scenarios, "file"), None, || 0);
+    let open = || open(&folder.0, &scenarios, 0);
     let first = open().unwrap();
     let second = open().err().unwrap();
     assert!(second.contains("another hunt is running"), "{second}");

@@ -13,7 +13,7 @@ use super::effort::{FEW, MANY};
 use super::lists::remove_ranges;
 use super::normalize::strikes_at;
 use super::{Failing, Shrinker};
-use crate::registry::{AnyService, Line, ShrinkOrder};
+use crate::registry::{AnyService, Line};
 use crate::scenario::Scenario;
 
 /// Fractions of the time up to the failure to keep, one part in this many.
@@ -82,7 +82,7 @@ fn is_of_history(signature: &str) -> bool {
 pub(super) fn last_part(shrinker: &mut Shrinker<'_>) {
     while planned(shrinker.scenario()) > PAIRS && !shrinker.is_over() {
         let Some(until) = latest_cause(&shrinker.smallest) else { return };
-        let cuts: &[LastPart] = if shrinker.order() == ShrinkOrder::Coarse { &PROGRAM_CUTS } else { &CUTS };
+        let cuts: &[LastPart] = if shrinker.is_costly() { &PROGRAM_CUTS } else { &CUTS };
         let all = LAST.into_iter().flat_map(|part| cuts.iter().map(move |&cut| (part, cut)));
         let later = |scenario: &Scenario, (part, cut): (u64, LastPart)| {
             cut.of(scenario, Instant::nanos(until.as_nanos() - until.as_nanos() / part))

@@ -1,4 +1,4 @@
-//! Delta debugging of lists: removes faults and operations in ever smaller parts.
+//! Removes faults and operations.
 
 use std::ops::Range;
 
@@ -6,6 +6,7 @@ use super::Shrinker;
 use super::edit::{changed, without_faults, without_operations};
 use super::effort::{FEW, MANY};
 use crate::scenario::Scenario;
+use crate::search::delta::{self, Reducible, Start};
 
 /// Number of faults or operations that a person can follow.
 const SMALL: usize = 5;
@@ -40,10 +41,25 @@ pub(super) fn is_readable(scenario: &Scenario) -> bool {
     scenario.plan.faults.len() <= SMALL && operations <= SMALL + 1
 }
 
-/// Removes parts of a list: halves, quarters, and so on, down to single items. This is delta
-/// debugging (Zeller & Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002)
-/// without the complements, because the search continues in any case with what is left after
-/// removing a part.
+/// A list in the smallest case.
+struct List<'a, 'b> {
+    shrinker: &'a mut Shrinker<'b>,
+    length: &'a dyn Fn(&Scenario) -> usize,
+    without: &'a (dyn Fn(&Scenario, Range<usize>) -> Scenario + Sync),
+}
+
+impl Reducible for List<'_, '_> {
+    fn len(&self) -> usize {
+        (self.length)(self.shrinker.scenario())
+    }
+
+    fn remove_first(&mut self, chunks: &[Range<usize>]) -> Option<usize> {
+        let (effort, without) = (if self.len() <= 16 { MANY } else { FEW }, self.without);
+        self.shrinker.try_all(chunks.len(), |scenario, index| without(scenario, chunks[index].clone()), effort)
+    }
+}
+
+/// Removes a whole list, or else as much of it as possible.
 pub(super) fn remove_ranges(
     shrinker: &mut Shrinker<'_>,
     length: impl Fn(&Scenario) -> usize,
@@ -53,22 +69,7 @@ pub(super) fn remove_ranges(
         shrinker.try_one(without(shrinker.scenario(), 0..length(shrinker.scenario())), MANY);
     }
     let parts = if shrinker.coarse { PARTS } else { usize::MAX };
-    let mut size = length(shrinker.scenario()).div_ceil(2);
-    while size > 0 && length(shrinker.scenario()) <= size.saturating_mul(parts) {
-        let mut from = 0;
-        while !shrinker.is_over() {
-            let length = length(shrinker.scenario());
-            let start = |place: usize| from + place * size;
-            let part = |place: usize| start(place)..(start(place) + size).min(length);
-            let effort = if length <= 16 { MANY } else { FEW };
-            let count = length.saturating_sub(from).div_ceil(size);
-            match shrinker.try_all(count, |scenario, place| without(scenario, part(place)), effort) {
-                Some(place) => from = start(place),
-                None => break,
-            }
-        }
-        size = if size == 1 { 0 } else { size.div_ceil(2) };
-    }
+    delta::minimize(&mut List { shrinker, length: &length, without: &without }, Start::Front, parts);
 }
 
 /// Tries small random subsets when removing parts has got stuck. They contain mostly late items,

@@ -11,10 +11,8 @@
 //! - Changes that are tried in parallel are judged in their order, so the result does not depend on
 //!   the number of threads.
 
-use std::num::NonZeroUsize;
 use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Instant as WallClock;
 
 use shaketable_reports::{Side, Size};
 use shaketable_sim::digest::digest_of;
@@ -24,13 +22,15 @@ use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::sorted::Set;
 use shaketable_sim::time::{Instant, Span};
 
-use crate::execution::run_once::{FailureKey, Subject, provenance};
-use crate::registry::{AnyService, RunCost, ShrinkOrder};
-use crate::runtime::Driver;
+use crate::execution::failure::FailureKey;
+use crate::execution::run_once::Subject;
+use crate::execution::runner::Runner;
+use crate::registry::{AnyService, Outcome};
+use crate::runtime::executions::Purpose;
 use crate::runtime::provenance::Provenance;
+use crate::runtime::{Driver, RunCost};
 use crate::scenario::Scenario;
 use crate::scenario::render::{body, render_drawn};
-use crate::sweep::parallel::run_ordered;
 use effort::Effort;
 
 mod coarse_cuts;
@@ -45,27 +45,6 @@ mod thresholds;
 /// How much later a retry of programs may fail. Most retries pass, and use all of this time.
 const RETRY_TIME: Span = Span::millis(500);
 
-/// The budget for shrinking.
-#[derive(Clone, Copy)]
-pub(crate) struct Budget<'a> {
-    /// Number of runs. It may be exceeded by one or two, because runs that have begun are finished.
-    pub(crate) runs: u64,
-    /// The deadline, if there is one.
-    pub(crate) deadline: Option<WallClock>,
-    /// Number of threads.
-    pub(crate) threads: NonZeroUsize,
-    /// Set to stop early.
-    pub(crate) stop: &'a AtomicBool,
-}
-
-impl Budget<'_> {
-    pub(super) fn is_spent(&self, runs: u64) -> bool {
-        runs >= self.runs
-            || self.stop.load(Ordering::Relaxed)
-            || self.deadline.is_some_and(|deadline| WallClock::now() >= deadline)
-    }
-}
-
 /// A failing run with its scenario, which has the faults that were injected.
 pub(crate) struct Failing {
     /// The scenario. Only the seed brings randomness into its run.
@@ -75,6 +54,13 @@ pub(crate) struct Failing {
 }
 
 impl Failing {
+    /// Returns a run with its faults as they were injected.
+    pub(crate) fn new(scenario: &Scenario, run: Run<AnyService>) -> Failing {
+        let mut scenario = scenario.drawn(run.seed).into_owned();
+        scenario.plan.faults = scenario.as_struck(&run.applied);
+        Failing { scenario, run }
+    }
+
     /// Returns the size of the case.
     pub(crate) fn size(&self) -> Size {
         Size {
@@ -91,25 +77,33 @@ impl Failing {
     }
 }
 
-/// Makes a failing run smaller until no change helps or the budget is spent.
+/// Returns the provenance of a run of programs, which has the events that its faults followed.
+pub(super) fn aims(runner: Runner<'_>, scenario: &Scenario, run: &Run<AnyService>) -> Option<Provenance> {
+    let record = scenario.recorded.as_ref().filter(|recorded| recorded.digest == run.digest);
+    let recorded = record.and_then(|recorded| recorded.provenance.clone());
+    // After a cancellation, no experiment follows that could use it.
+    recorded.or_else(|| runner.provenance(Subject::own(scenario), run.seed).ok()?)
+}
+
+/// Makes a run with this failure smaller until no change helps or the budget is spent. The runs
+/// may exceed that by one or two.
 ///
 /// - No run lasts longer than `longest`.
 /// - Calls `keep` with each smaller run and the number of runs so far.
 /// - Returns the smallest run, the number of runs, and whether the budget was spent first.
 pub(crate) fn shrink(
-    failing: Failing,
+    runner: Runner<'_>,
+    (failing, failure): (Failing, FailureKey),
     longest: Span,
-    budget: Budget<'_>,
     keep: &mut dyn FnMut(&Failing, u64),
 ) -> (Failing, u64, bool) {
-    let Some(failure) = FailureKey::of(&failing.scenario, &failing.run) else { return (failing, 0, false) };
     let right = ReferenceVerdict::of(&failing.scenario, failing.run.seed);
     let mut shrinker = Shrinker {
         failure,
         right,
-        budget,
+        runner,
         keep,
-        provenance: provenance(&failing.scenario, &failing.run),
+        provenance: aims(runner, &failing.scenario, &failing.run),
         smallest: failing,
         runs: u64::from(right != ReferenceVerdict::NotChecked),
         kept: 0,
@@ -152,11 +146,12 @@ impl ReferenceVerdict {
 /// Returns whether a run shows the wanted failure, and how many runs it took to find out.
 fn reproduces(
     scenario: &Scenario,
-    run: &Run<AnyService>,
+    outcome: &Outcome<AnyService>,
     failure: &FailureKey,
     right: ReferenceVerdict,
 ) -> (bool, u64) {
-    match (failure.matches(scenario, run), right) {
+    let run = &outcome.run;
+    match (failure.matches(outcome), right) {
         (true, ReferenceVerdict::NoViolation) => {
             (ReferenceVerdict::of(scenario, run.seed) != ReferenceVerdict::NotChecked, 2)
         }
@@ -191,7 +186,7 @@ fn fingerprint(scenario: &Scenario, seed: Seed) -> u64 {
 struct Shrinker<'a> {
     failure: FailureKey,
     right: ReferenceVerdict,
-    budget: Budget<'a>,
+    runner: Runner<'a>,
     keep: &'a mut dyn FnMut(&Failing, u64),
     smallest: Failing,
     /// Has the aims of the smallest run, if it is one of programs.
@@ -212,7 +207,7 @@ struct Shrinker<'a> {
 
 impl Shrinker<'_> {
     fn is_over(&self) -> bool {
-        self.budget.is_spent(self.runs)
+        self.runner.is_spent(self.runs)
     }
 
     /// Returns the smallest scenario so far.
@@ -220,13 +215,14 @@ impl Shrinker<'_> {
         &self.smallest.scenario
     }
 
-    fn order(&self) -> ShrinkOrder {
-        self.smallest.scenario.protocol.policy.shrinking
+    /// Returns whether runs take seconds, so that only the passes that remove large parts are used.
+    fn is_costly(&self) -> bool {
+        self.scenario().runtime.cost() == RunCost::Seconds
     }
 
     /// Returns the number of seeds for runs with this number of events.
     fn seeds(&self, effort: Effort, events: u64) -> u64 {
-        match (self.smallest.scenario.protocol.policy.cost, self.coarse) {
+        match (self.smallest.scenario.runtime.cost(), self.coarse) {
             (RunCost::Seconds, coarse) => effort.seeds_of_programs(coarse),
             (RunCost::Milliseconds, true) => effort.coarse().seeds(events),
             (RunCost::Milliseconds, false) => effort.seeds(events),
@@ -255,7 +251,7 @@ impl Shrinker<'_> {
     fn try_each(&mut self, seeds: &[u64], change: impl Fn(&Scenario, usize) -> Scenario + Sync) -> Option<usize> {
         let (smallest, longest) = (&self.smallest, self.longest);
         let provenance = self.provenance.as_ref();
-        let is_costly = smallest.scenario.protocol.policy.cost == RunCost::Seconds;
+        let is_costly = self.is_costly();
         let changed = |lane, attempt| {
             let scenario = change(&smallest.scenario, lane);
             let longest =
@@ -264,13 +260,12 @@ impl Shrinker<'_> {
             provenance.inspect(|known| known.aim(&mut scenario.plan.faults, &smallest.scenario.plan.faults, attempt));
             scenario
         };
-        let (over, budget, runs) = (AtomicBool::new(self.is_over()), self.budget, &mut self.runs);
+        let (over, runner, runs) = (AtomicBool::new(self.is_over()), self.runner, &mut self.runs);
         let (failure, right, mut found) = (&self.failure, self.right, None);
         let conditions = conditions_of(&smallest.scenario, &failure.signature);
         let (known, rejected) = (self.rejected.clone(), &mut self.rejected);
-        run_ordered(
+        runner.in_order(
             seeds,
-            budget.threads,
             &over,
             |item| {
                 let scenario = changed(item.lane, item.place);
@@ -278,20 +273,21 @@ impl Shrinker<'_> {
                     && conditions.iter().all(|conditional| conditional.is_met(&scenario.config, &scenario.plan));
                 let seed =
                     retry_seed(smallest.run.seed, item.place, scenario.runtime.seeds_per_startup(&scenario.config));
-                possible.then(|| {
-                    let key = is_costly.then(|| fingerprint(&scenario, seed));
-                    if key.is_some_and(|key| known.contains(&key)) {
-                        return (None, 0, key);
-                    }
-                    let run = Subject { scenario: &scenario, side: Side::Own }.run(seed, None);
-                    let (fails, cost) = reproduces(&scenario, &run, failure, right);
-                    // All earlier items have begun, and later ones are no longer needed.
-                    over.fetch_or(fails, Ordering::Relaxed);
-                    (fails.then_some(run), cost, key)
-                })
+                if !possible {
+                    return Ok(None);
+                }
+                let key = is_costly.then(|| fingerprint(&scenario, seed));
+                if key.is_some_and(|key| known.contains(&key)) {
+                    return Ok(Some((None, 0, key)));
+                }
+                let outcome = runner.outcome(Subject::own(&scenario), seed, Purpose::Removal)?;
+                let (fails, cost) = reproduces(&scenario, &outcome, failure, right);
+                // All earlier items have begun, and later ones are no longer needed.
+                over.fetch_or(fails, Ordering::Relaxed);
+                Ok(Some((fails.then_some(outcome.run), cost, key)))
             },
             |item, tried| {
-                let Some((failure, cost, key)) = tried.filter(|_| found.is_none() && *runs < budget.runs) else {
+                let Some((failure, cost, key)) = tried.filter(|_| found.is_none() && *runs < runner.budget.runs) else {
                     return ControlFlow::Break(());
                 };
                 *runs += cost;
@@ -299,7 +295,7 @@ impl Shrinker<'_> {
                     Some(run) => found = Some((item.lane, item.place, run)),
                     None => rejected.extend(key),
                 }
-                if found.is_some() || budget.is_spent(*runs) {
+                if found.is_some() || runner.is_spent(*runs) {
                     over.store(true, Ordering::Relaxed);
                 }
                 ControlFlow::Continue(())
@@ -330,13 +326,17 @@ impl Shrinker<'_> {
     /// Keeps a change. Normalizes the case, if it still fails afterwards.
     fn keep_change(&mut self, failing: Failing) {
         let scenario = normalize::normalized(&failing);
-        let run = Subject { scenario: &scenario, side: Side::Own }.run(failing.run.seed, None);
-        let (fails, cost) = reproduces(&scenario, &run, &self.failure, self.right);
-        self.runs += cost;
-        self.smallest = if fails { Failing { scenario, run } } else { failing };
-        // Finding the aims costs a run from the start, and no change adds one.
+        self.smallest = failing;
+        if let Ok(outcome) = self.runner.outcome(Subject::own(&scenario), self.smallest.run.seed, Purpose::Removal) {
+            let (fails, cost) = reproduces(&scenario, &outcome, &self.failure, self.right);
+            self.runs += cost;
+            if fails {
+                self.smallest = Failing { scenario, run: outcome.run };
+            }
+        }
+        // Finding the aims costs a run, and no change adds one.
         if self.provenance.as_ref().is_some_and(Provenance::has_immediate_aims) {
-            self.provenance = provenance(&self.smallest.scenario, &self.smallest.run);
+            self.provenance = aims(self.runner, &self.smallest.scenario, &self.smallest.run);
         }
         self.kept += 1;
         if !self.on_trial {

@@ -20,7 +20,7 @@ use super::effort::{FEW, MANY, ONCE};
 use super::lists::{self, faults, operations};
 use super::{Failing, Shrinker, coarse_cuts, explicit_messages, thresholds};
 use crate::programs::keys::CLIENT_COMMAND;
-use crate::registry::{Line, ShrinkOrder};
+use crate::registry::Line;
 use crate::runtime::Driver;
 use crate::scenario::Scenario;
 
@@ -30,10 +30,10 @@ const ROUNDS: usize = 4;
 /// Runs all passes until none makes the case smaller.
 pub(super) fn all(shrinker: &mut Shrinker<'_>) {
     // Most passes need the script, so programs get all their seeds for it.
-    shrinker.coarse = shrinker.order() != ShrinkOrder::Coarse;
+    shrinker.coarse = !shrinker.is_costly();
     write_script(shrinker);
     shrinker.coarse = true;
-    if shrinker.order() == ShrinkOrder::Coarse {
+    if shrinker.is_costly() {
         // Cosmetic changes are not worth the time.
         return remove_parts(shrinker);
     }
@@ -77,8 +77,7 @@ const EXPENSIVE_PASSES: &[fn(&mut Shrinker<'_>)] =
 /// Runs the passes that remove something until none succeeds. Long lists are divided into fine
 /// parts only when nothing else helps, because other cuts may shorten all runs.
 fn remove_parts(shrinker: &mut Shrinker<'_>) {
-    let (passes, expensive) =
-        if shrinker.order() == ShrinkOrder::Coarse { (PROGRAM_PASSES, &[][..]) } else { (PASSES, EXPENSIVE_PASSES) };
+    let (passes, expensive) = if shrinker.is_costly() { (PROGRAM_PASSES, &[][..]) } else { (PASSES, EXPENSIVE_PASSES) };
     loop {
         let before = shrinker.kept;
         for pass in passes {

@@ -1,3 +1,4 @@
+use std::num::NonZeroUsize;
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
@@ -9,7 +10,8 @@ use super::edit::{
     Names, shorter_transactions, since, times, with_small_names, without_idle_clients, without_node, without_operations,
 };
 use super::*;
-use crate::execution::run_once::fails_by;
+use crate::execution::failure::has_signature;
+use crate::execution::runner::Budget;
 use crate::scale::scaled;
 use crate::scenario::tables::Tables;
 use crate::testing::stand_ins;
@@ -38,7 +40,9 @@ fn smallest(name: &str, runs: u64, threads: usize) -> (Failing, u64, bool, Vec<S
     let mut sizes = Vec::new();
     let failing = failing(name);
     let longest = failing.scenario.plan.duration;
-    let (smallest, runs, spent) = shrink(failing, longest, budget, &mut |smaller, _| sizes.push(smaller.size()));
+    let failure = FailureKey::new(&failing.run.verdict, None).expect("it fails");
+    let (smallest, runs, spent) =
+        shrink(Runner::new(budget), (failing, failure), longest, &mut |smaller, _| sizes.push(smaller.size()));
     (smallest, runs, spent, sizes)
 }
 
@@ -161,8 +165,8 @@ fn after(failing: Failing, pass: impl FnOnce(&mut Shrinker<'_>)) -> Failing {
     let (threads, stop) = (NonZeroUsize::new(2).unwrap(), AtomicBool::new(false));
     let mut shrinker = Shrinker {
         provenance: None,
-        failure: FailureKey::of(&failing.scenario, &failing.run).expect("it fails"),
-        budget: Budget { runs: u64::MAX, deadline: None, threads, stop: &stop },
+        failure: FailureKey::new(&failing.run.verdict, None).expect("it fails"),
+        runner: Runner::new(Budget { runs: u64::MAX, deadline: None, threads, stop: &stop }),
         keep: &mut |_, _| {},
         right: ReferenceVerdict::of(&failing.scenario, failing.run.seed),
         longest: failing.scenario.plan.duration,
@@ -174,7 +178,7 @@ fn after(failing: Failing, pass: impl FnOnce(&mut Shrinker<'_>)) -> Failing {
         coarse: false,
     };
     pass(&mut shrinker);
-    assert!(fails_by(&shrinker.smallest.run, &signature), "it fails otherwise now");
+    assert!(has_signature(&shrinker.smallest.run, &signature), "it fails otherwise now");
     shrinker.smallest
 }
 

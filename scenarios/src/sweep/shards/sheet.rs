@@ -14,13 +14,14 @@ use std::num::NonZeroU32;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use shaketable_reports::Side;
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::sorted::Set;
 
 use super::Shard;
 use crate::execution::run_once::Subject;
+use crate::execution::runner::{Runner, unlimited};
+use crate::runtime::executions::Purpose;
 use crate::runtime::identity::SystemIdentity;
 use crate::scenario::{Scenario, Strategy};
 use crate::sweep::counts::Part;
@@ -54,28 +55,44 @@ pub(crate) struct Probe {
     /// The digest of the run.
     #[serde(with = "hex")]
     pub(crate) digest: u64,
+    /// Whether the run is the one without faults with which a hunt of programs begins.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_calm_run: bool,
 }
 
 /// Runs the first of these seeds for each protocol, whatever its planted bug.
 pub(crate) fn probes<'a>(runs: impl Iterator<Item = (&'a Scenario, u64)>) -> Vec<Probe> {
     let mut known = Set::new();
     let firsts = runs.filter(|(scenario, _)| known.insert(scenario.protocol.name));
-    let probe = |(scenario, seed): (&Scenario, u64)| {
-        let digest = fingerprint(scenario, Seed(seed));
-        Probe { scenario: scenario.path.display().to_string(), seed, digest }
-    };
-    firsts.map(probe).collect()
+    firsts.map(|(scenario, seed)| Probe::new(scenario, Seed(seed))).collect()
 }
 
-fn fingerprint(scenario: &Scenario, seed: Seed) -> u64 {
-    let digest = |scenario: &Scenario| Subject { scenario, side: Side::Own }.run(seed, None).digest;
-    if !scenario.has_dense_faults() || scenario.strategy != Strategy::Auto {
-        return digest(scenario);
+impl Probe {
+    fn new(scenario: &Scenario, seed: Seed) -> Probe {
+        let digest = if !scenario.has_dense_faults() || scenario.strategy != Strategy::Auto {
+            digest(scenario, seed)
+        } else {
+            let mut calm = scenario.drawn(seed).into_owned();
+            calm.plan.faults.clear();
+            digest_of(&(digest(&calm, seed), planned_faults(scenario, seed)))
+        };
+        Probe { scenario: scenario.path.display().to_string(), seed: seed.0, digest, is_calm_run: false }
     }
-    // Restarts make the generated faults of programs expensive, so their plan stands in for them.
-    let mut calm = scenario.drawn(seed).into_owned();
-    let faults: Vec<String> = calm.plan.faults.drain(..).map(|fault| fault.written().to_string()).collect();
-    digest_of(&(digest(&calm), faults))
+
+    /// Returns the probe of a scenario of programs, from its run without faults.
+    pub(crate) fn of_calm_run(scenario: &Scenario, calm: &Scenario, seed: Seed) -> Probe {
+        let digest = digest_of(&(digest(calm, seed), planned_faults(scenario, seed)));
+        Probe { scenario: scenario.path.display().to_string(), seed: seed.0, digest, is_calm_run: true }
+    }
+}
+
+fn digest(scenario: &Scenario, seed: Seed) -> u64 {
+    unlimited(Runner::UNLIMITED.outcome(Subject::own(scenario), seed, Purpose::Setup)).run.digest
+}
+
+/// Restarts make the generated faults of programs expensive, so their plan stands in for them.
+fn planned_faults(scenario: &Scenario, seed: Seed) -> Vec<String> {
+    scenario.drawn(seed).plan.faults.iter().map(|fault| fault.written().to_string()).collect()
 }
 
 /// Why a file cannot be read.

@@ -66,7 +66,7 @@ fn unsharded(scenarios: &[Scenario], choice: &Choice) -> Whole {
 }
 
 fn probes() -> Vec<Probe> {
-    vec![Probe { scenario: "some/fake.toml".to_owned(), seed: 0, digest: 7 }]
+    vec![Probe { scenario: "some/fake.toml".to_owned(), seed: 0, digest: 7, is_calm_run: false }]
 }
 
 /// Returns the results of a shard.

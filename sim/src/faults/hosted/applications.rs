@@ -8,7 +8,7 @@ use crate::faults::settle::{ends, settle, settle_node, whom};
 use crate::faults::target::ClusterView;
 use crate::id::{Endpoint, NodeId};
 use crate::param::{Args, DefaultValue, Literal, Param, Shape, Value};
-use crate::protocol::programs::FinalState;
+use crate::protocol::programs::{FinalState, Symptom};
 use crate::rng::Stream;
 use crate::run::Verdict;
 use crate::time::Instant;
@@ -210,6 +210,7 @@ pub trait FaultHandler {
     /// Returns the machines that must run to notice a change.
     fn machines_to_wake(&self) -> Vec<NodeId>;
 
-    /// Adds the state of the programs to the verdict of a run that ends at this time.
-    fn explain(&self, _: &mut Verdict, _end: Instant, _machines: &[FinalState]) {}
+    /// Adds the state of the programs to the verdict of a run that ends at this time. Supplies the
+    /// symptom of a violation, unless the core has it already.
+    fn explain(&self, _: &mut Verdict, _: &mut Option<Symptom>, _end: Instant, _machines: &[FinalState]) {}
 }

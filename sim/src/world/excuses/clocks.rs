@@ -136,7 +136,7 @@ impl Core<'_> {
             .collect();
         let remedies = errors.iter().map(|error| error.remedy(model.drift, Ppm::ONE)).collect();
         // The fault model of programs is our assumption, not a statement of their authors.
-        if self.traits.hosting.is_some_and(|hosting| !hosting.relies_on_clock) {
+        if self.hosting().is_some_and(|hosting| !hosting.relies_on_clock) {
             let more = if errors.len() > 1 { format!(", and {} more", errors.len() - 1) } else { String::new() };
             let why = self.with_node_names(&errors.first()?.describe()) + &more;
             return Some(Excuse { why, remedies, only_explains: true });

@@ -6,20 +6,17 @@
 use std::any::Any;
 use std::panic::{self, AssertUnwindSafe};
 
-use crate::evidence::EvidenceCounter;
 use crate::faults::hosted::HOSTED_FAULTS;
 use crate::faults::{FAULTS, InjectedFault, PlannedFault};
-use crate::outcome::{Diagnosis, Outcome};
+use crate::outcome::{ClockSuspect, Diagnosis, Outcome};
 use crate::param::Value;
 use crate::plan::Plan;
 use crate::run::{Run, Verdict, Violation};
 use crate::spec::Spec;
-use crate::swarm::FaultModel;
 
 use super::{Excuse, RECONFIGURE, Remedy, excludes_membership_changes};
 use crate::time::Ppm;
 use crate::trace::{Sink, TextSink, json};
-use crate::world::nodes::Traits;
 use crate::world::{Blueprint, Core};
 
 /// The built-in faults that may exceed a fault model without being permanent.
@@ -66,6 +63,14 @@ impl<S: Spec> Attempt<S> {
     fn into_outcome(self) -> Outcome<S> {
         self.panic.map_or(Outcome { run: self.run, diagnosis: self.diagnosis }, |panic| panic::resume_unwind(panic))
     }
+
+    /// Leaves an excuse that only explains the violation to the caller's control runs.
+    fn suspect_clocks(&mut self, plan: &Plan) {
+        if let Some(excuse) = self.excuse.take_if(|excuse| excuse.only_explains) {
+            let control = remedied(plan, &self.run.applied, &excuse.remedies);
+            self.diagnosis.clock_suspect = Some(Box::new(ClockSuspect { faults: excuse.why, control }));
+        }
+    }
 }
 
 impl<S: Spec> Blueprint<'_, S> {
@@ -80,39 +85,42 @@ impl<S: Spec> Blueprint<'_, S> {
     #[inline(never)]
     pub(crate) fn run_with_text(&self, mut trace: Option<TextSink<'_>>) -> Outcome<S> {
         // A trace must show the run that is reported, which is known only after the experiment.
-        let late_trace = trace.take_if(|_| may_be_excused(self.plan, self.model, &self.build().traits));
-        let (result, plan) = self.test_excuse(self.attempt(self.plan, trace), self.plan);
+        let late_trace = trace.take_if(|_| self.build().may_be_excused());
+        let (mut result, plan) = self.test_excuse(self.attempt(self.plan, trace), self.plan);
         if late_trace.is_some() {
             self.attempt(plan.as_ref().unwrap_or(self.plan), late_trace);
+            result.diagnosis.repetitions += 1;
         }
         result.into_outcome()
     }
 
     /// Concludes a continuation of a fork. `plan` is equivalent to it.
-    pub(in crate::world) fn conclude(&self, attempt: Attempt<S>, plan: &Plan) -> Run<S> {
+    pub(in crate::world) fn conclude(&self, mut attempt: Attempt<S>, plan: &Plan) -> Run<S> {
+        attempt.suspect_clocks(plan);
         self.test_excuse(attempt, plan).0.into_outcome().run
     }
 
     fn attempt(&self, plan: &Plan, mut trace: Option<TextSink<'_>>) -> Attempt<S> {
-        Blueprint { plan, ..*self }.build().attempt(&mut |core| core.run(trace.take()))
+        let mut attempt = Blueprint { plan, ..*self }.build().attempt(&mut |core| core.run(trace.take()));
+        attempt.suspect_clocks(plan);
+        attempt
     }
 
     /// Returns the run to report, with its plan if it is a repetition.
     fn test_excuse(&self, mut first: Attempt<S>, plan: &Plan) -> (Attempt<S>, Option<Plan>) {
         let Some(excuse) = first.excuse.take() else { return (first, None) };
         let mut plan = remedied(plan, &first.run.applied, &excuse.remedies);
-        if excuse.only_explains {
-            add_clock_cause(&mut first.run, &self.attempt(&plan, None).run.verdict, &excuse.why);
-            return (first, None);
-        }
+        let mut repetitions = 0;
         // Each round removes or limits at least one fault.
         let mut again = loop {
             let again = self.attempt(&plan, None);
-            match again.excuse.as_ref().filter(|next| !next.only_explains) {
+            repetitions += 1;
+            match &again.excuse {
                 Some(next) => plan = remedied(&plan, &again.run.applied, &next.remedies),
                 None => break again,
             }
         };
+        again.diagnosis.repetitions = repetitions;
         let why = excuse.why;
         first.run.verdict = match &mut again.run.verdict {
             Verdict::Violation(violation) => {
@@ -126,35 +134,25 @@ impl<S: Spec> Blueprint<'_, S> {
             }
             Verdict::Pass | Verdict::AssumptionExceeded(_) => Verdict::AssumptionExceeded(why),
         };
-        (first.panic, first.diagnosis) = (None, Diagnosis::default());
+        (first.panic, first.diagnosis) = (None, Diagnosis { repetitions, ..Diagnosis::default() });
         (first, None)
     }
 }
 
-/// Names the clock fault in a violation, if the control run without it passes.
-fn add_clock_cause<S: Spec>(run: &mut Run<S>, control: &Verdict, fault: &str) {
-    if let (Verdict::Violation(violation), Verdict::Pass) = (&mut run.verdict, control) {
-        EvidenceCounter::NeedsClockFault.count_if(true, &mut run.coverage);
-        violation.story.push(format!("the same run passes without its clock faults: {fault}"));
-        violation.story.push("if the system needs a correct clock, set `relies-on-clock = true` in [program]".into());
+impl Core<'_> {
+    /// Returns whether this run is likely to be replaced by a repetition.
+    fn may_be_excused(&self) -> bool {
+        let plan = self.plan;
+        let known = || FAULTS.iter().chain(HOSTED_FAULTS.iter().filter(|_| self.hosted.is_some()));
+        let custom = |fault: &PlannedFault| known().all(|known| known.name != fault.kind.name);
+        // For these programs, the run without clock faults only explains a violation.
+        let tolerates_clocks = self.hosting().is_some_and(|hosting| !hosting.relies_on_clock);
+        let is_excessive = |name| DISK_LOSSES.contains(&name) || (CLOCK_FAULTS.contains(&name) && !tolerates_clocks);
+        plan.faults.iter().any(|fault| fault.permanent || is_excessive(fault.kind.name) || custom(fault))
+            || (excludes_membership_changes(&self.traits, self.model)
+                && plan.faults.iter().any(|fault| fault.kind.name == RECONFIGURE))
+            || self.traits.clock_bound.is_some_and(|bound| plan.clock.drift > bound)
     }
-}
-
-/// Returns whether a run of this plan is likely to be replaced by a repetition.
-fn may_be_excused(plan: &Plan, model: Option<&FaultModel>, traits: &Traits) -> bool {
-    let custom = |fault: &PlannedFault| {
-        FAULTS
-            .iter()
-            .chain(HOSTED_FAULTS.iter().filter(|_| traits.hosting.is_some()))
-            .all(|known| known.name != fault.kind.name)
-    };
-    // For these programs, the run without clock faults only explains a violation.
-    let tolerates_clocks = traits.hosting.is_some_and(|hosting| !hosting.relies_on_clock);
-    let is_excessive = |name| DISK_LOSSES.contains(&name) || (CLOCK_FAULTS.contains(&name) && !tolerates_clocks);
-    plan.faults.iter().any(|fault| fault.permanent || is_excessive(fault.kind.name) || custom(fault))
-        || (excludes_membership_changes(traits, model)
-            && plan.faults.iter().any(|fault| fault.kind.name == RECONFIGURE))
-        || traits.clock_bound.is_some_and(|bound| plan.clock.drift > bound)
 }
 
 /// Returns the plan that injects these faults again, with the remedies applied.

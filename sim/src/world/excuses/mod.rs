@@ -39,7 +39,7 @@ pub(super) struct Excuse {
     why: String,
     /// The changes that bring the run within the fault model. Never empty.
     remedies: Vec<Remedy>,
-    /// Whether the violation stands even if the remedies remove it. The experiment then only shows
+    /// Whether the violation stands even if the remedies remove it. A control run then only shows
     /// its cause.
     only_explains: bool,
 }

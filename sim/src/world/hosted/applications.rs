@@ -47,7 +47,7 @@ impl Core<'_> {
     }
 
     /// Lets the programs add their stacks and blocked calls to the verdict.
-    pub(in crate::world) fn explain_programs(&self, verdict: &mut Verdict) {
+    pub(in crate::world) fn explain_programs(&mut self, verdict: &mut Verdict) {
         // The nodes are gone after a panic.
         let Some(handler) = self.nodes.as_deref().and_then(|nodes| nodes.fault_handler()) else { return };
         let state = |machine: &Machine| FinalState {
@@ -55,7 +55,8 @@ impl Core<'_> {
             is_up: machine.up,
             is_paused: machine.is_paused() && machine.stopped.is_empty(),
         };
-        handler.explain(verdict, self.now, &self.machines.iter().map(state).collect::<Vec<_>>());
+        let machines: Vec<FinalState> = self.machines.iter().map(state).collect();
+        handler.explain(verdict, &mut self.diagnosis.symptom, self.now, &machines);
     }
 
     fn wake_disturbed_machines(&mut self) {

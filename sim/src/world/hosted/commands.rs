@@ -12,7 +12,7 @@ use crate::world::{Core, Event};
 const TICK: Span = Span::millis(10);
 
 #[derive(Clone)]
-pub(in crate::world) struct TestCommands {
+pub(super) struct TestCommands {
     /// For each slot, the incarnation of the machine on which its last command started.
     incarnations: Vec<u32>,
     /// The last step before the heal at which a command was running.
@@ -26,13 +26,26 @@ impl Core<'_> {
         if self.operations.has_commands() {
             let commands =
                 TestCommands { incarnations: vec![0; self.clients.len()], last_busy: None, is_finished: false };
-            (self.test_commands, self.end) = (Some(Box::new(commands)), Instant::MAX);
+            self.hosted_mut().test_commands = Some(commands);
+            self.end = Instant::MAX;
             self.push(self.now, Event::TestTick);
         }
     }
 
+    fn test_commands(&self) -> Option<&TestCommands> {
+        self.hosted.as_ref()?.test_commands.as_ref()
+    }
+
+    fn test_commands_mut(&mut self) -> &mut TestCommands {
+        self.hosted_mut().test_commands.as_mut().expect("the schedule has started")
+    }
+
+    pub(in crate::world) fn has_test_commands(&self) -> bool {
+        self.test_commands().is_some()
+    }
+
     pub(in crate::world) fn awaits_test_commands(&self) -> bool {
-        self.test_commands.as_ref().is_some_and(|commands| !commands.is_finished)
+        self.test_commands().is_some_and(|commands| !commands.is_finished)
     }
 
     pub(super) fn accepts_commands(&self, machine: NodeId) -> bool {
@@ -42,7 +55,7 @@ impl Core<'_> {
 
     /// Returns the nodes that a type of fault skips, because their commands must complete.
     pub(in crate::world) fn protected_nodes(&self, fault: &str) -> Vec<NodeId> {
-        if self.test_commands.is_none() || !self.operations.protects_commands_from(fault) {
+        if !self.has_test_commands() || !self.operations.protects_commands_from(fault) {
             return Vec::new();
         }
         let busy = self.clients.iter().filter(|slot| slot.waits_for().is_some());
@@ -51,7 +64,7 @@ impl Core<'_> {
 
     /// Returns a slot whose command was lost in a crash.
     fn crashed_slot(&self) -> Option<ClientId> {
-        let mut slots = self.clients.iter().zip(&self.test_commands.as_ref()?.incarnations);
+        let mut slots = self.clients.iter().zip(&self.test_commands()?.incarnations);
         let has_crashed = |(slot, &incarnation): (&Client, &u32)| {
             let machine = &self.machines[slot.target().index()];
             slot.waits_for().is_some() && (!machine.up || machine.incarnation != incarnation)
@@ -83,13 +96,13 @@ impl Core<'_> {
             is_healed: self.healed.is_some(),
         };
         if !view.is_healed && view.running.iter().any(Option::is_some) {
-            self.test_commands.iter_mut().for_each(|commands| commands.last_busy = Some(view.now));
+            self.test_commands_mut().last_busy = Some(view.now);
         }
         match self.operations.next_command(&view) {
             CommandStep::Wait => {}
             CommandStep::Start(slot, machine) => {
                 let incarnation = self.machines[machine.index()].incarnation;
-                self.test_commands.iter_mut().for_each(|commands| commands.incarnations[slot.index()] = incarnation);
+                self.test_commands_mut().incarnations[slot.index()] = incarnation;
                 self.invoke(slot);
             }
             CommandStep::Signal(machine, control) => self.signal(machine, control),
@@ -97,14 +110,14 @@ impl Core<'_> {
             CommandStep::Finish => {
                 self.count_early_end();
                 self.signal(NodeId::at(self.plan.nodes), Control::FinishTests);
-                self.test_commands.iter_mut().for_each(|commands| commands.is_finished = true);
+                self.test_commands_mut().is_finished = true;
                 self.end_after_recovery();
             }
         }
     }
 
     fn count_early_end(&mut self) {
-        let last_busy = self.test_commands.as_ref().and_then(|commands| commands.last_busy);
+        let last_busy = self.test_commands().and_then(|commands| commands.last_busy);
         if last_busy.zip(self.injector.injected().first()).is_some_and(|(busy, fault)| busy + TICK <= fault.at) {
             self.coverage.milestones.insert(TESTS_BEFORE_FAULTS.into(), 1);
         }

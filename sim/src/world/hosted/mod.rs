@@ -1,11 +1,13 @@
-//! Runs clients on machines of their own: see [`crate::protocol::internal::Hosting`].
+//! The state and the rules of a run of programs, whose clients have machines of their own: see
+//! [`Hosting`].
 
 use super::clients::Client;
 use super::{Core, Event};
 use crate::id::{ClientId, Endpoint, NodeId, RequestId};
 use crate::network::Route;
 use crate::outcome::Abort;
-use crate::protocol::hosting::Requirement;
+use crate::plan::Plan;
+use crate::protocol::hosting::{Hosting, Requirement};
 use crate::run::{Verdict, Violation};
 use crate::slab::Handle;
 use crate::time::{Instant, Span};
@@ -17,15 +19,49 @@ mod programs;
 mod read_back;
 mod sites;
 mod storage;
+mod storm;
 
 pub(super) use applications::demands_recovery;
-pub(super) use commands::TestCommands;
-pub(super) use programs::Programs;
 
 /// Fewer reads or writes may all fail by chance.
 const MIN_FAILURES: usize = 5;
 
+/// Everything that the core knows about programs.
+#[derive(Clone)]
+pub(super) struct Hosted {
+    settings: Hosting,
+    test_commands: Option<commands::TestCommands>,
+    /// The end of the period without faults that a program has requested.
+    quiet_until: Instant,
+    overtime_since: Option<Instant>,
+    sites: sites::SiteCounts,
+    storm: Option<storm::Storm>,
+}
+
+impl Hosted {
+    pub(super) fn new(settings: Hosting, plan: &Plan) -> Hosted {
+        Hosted {
+            settings,
+            test_commands: None,
+            quiet_until: Instant::ZERO,
+            overtime_since: None,
+            sites: sites::SiteCounts::default(),
+            storm: plan.storm_limit().map(storm::Storm::new),
+        }
+    }
+}
+
 impl Core<'_> {
+    /// Returns `None` unless the nodes are programs.
+    #[inline]
+    pub(super) fn hosting(&self) -> Option<Hosting> {
+        self.hosted.as_ref().map(|hosted| hosted.settings)
+    }
+
+    fn hosted_mut(&mut self) -> &mut Hosted {
+        self.hosted.as_mut().expect("the nodes are programs")
+    }
+
     /// Returns the link between two machines.
     #[inline]
     pub(super) fn route(&self, from: NodeId, to: NodeId) -> Route {
@@ -45,7 +81,7 @@ impl Core<'_> {
     #[inline(never)]
     pub(super) fn on_hosted_request(&mut self, id: RequestId, op: u32) {
         let (mut machine, op) = (NodeId::at(self.plan.nodes + id.op.client.index()), op as usize);
-        if self.test_commands.is_some() {
+        if self.has_test_commands() {
             machine = self.clients[id.op.client.index()].target();
             if !self.accepts_commands(machine) {
                 return self.give_up(id.op.client);
@@ -86,7 +122,7 @@ impl Core<'_> {
     #[inline(never)]
     pub(super) fn send_to_host(&mut self, id: RequestId, op: u32, give_up: Instant) {
         self.push(self.now, Event::HostedRequest { id, op });
-        if self.test_commands.is_none() {
+        if !self.has_test_commands() {
             self.wake_at(id.op.client, give_up);
         }
     }
@@ -94,7 +130,7 @@ impl Core<'_> {
     /// Returns when clients start to read back all data, if they do.
     #[inline]
     pub(super) fn final_reads_start(&self) -> Option<Instant> {
-        self.traits.hosting.filter(|_| self.operations.has_final_reads()).map(|_| self.recovery.reads_start)
+        self.hosting().filter(|_| self.operations.has_final_reads()).map(|_| self.recovery.reads_start)
     }
 
     /// Returns whether the final reads have begun, and prepares one for this client.
@@ -121,7 +157,7 @@ impl Core<'_> {
 
     /// Returns whether a cluster that does not serve its clients violates liveness.
     pub(super) fn checks_liveness(&self) -> bool {
-        self.traits.hosting.is_none_or(|hosting| hosting.checks_liveness)
+        self.hosting().is_none_or(|hosting| hosting.checks_liveness)
     }
 
     /// Applies the workload's own checks of the operations that have ended.
@@ -138,7 +174,7 @@ impl Core<'_> {
 
     /// Withdraws a verdict if the scenario did not work as it was meant to.
     pub(super) fn review_hosted(&mut self, verdict: Verdict) -> Verdict {
-        let Some(hosting) = self.traits.hosting else { return verdict };
+        let Some(hosting) = self.hosting() else { return verdict };
         self.diagnosis.missed_requirement = false; // An extended run is reviewed again.
         let verdict = self.review_operations(verdict);
         let stalled = matches!(&verdict, Verdict::Violation(violation) if violation.check == "liveness")
@@ -221,7 +257,7 @@ impl Core<'_> {
         let history = (0..self.operations.len()).map(|index| self.operations.get(index));
         let all: Vec<_> =
             history.filter(|operation| operation.is_read == is_read && operation.invoked >= since).collect();
-        if self.test_commands.is_some() || all.len() < MIN_FAILURES || all.iter().any(|one| one.returned) {
+        if self.has_test_commands() || all.len() < MIN_FAILURES || all.iter().any(|one| one.returned) {
             return None;
         }
         let lasted = all[all.len() - 1].invoked.since(all[0].invoked);
@@ -243,7 +279,7 @@ impl Core<'_> {
     /// Adds a note of a node to the trace. The log lines of a program are part of the digest.
     #[inline(never)]
     pub(super) fn node_note(&mut self, node: NodeId, text: String) {
-        if self.traits.hosting.is_some() {
+        if self.hosted.is_some() {
             self.mark_with(27, node.index(), 0, &text);
             self.cover_log_line(node, &text);
             self.note_log_line(node, &text);
@@ -254,7 +290,7 @@ impl Core<'_> {
     /// Starts the clients if they wait for this milestone.
     #[cold]
     pub(super) fn start_hosted_clients(&mut self, milestone: &str) {
-        if self.traits.hosting.is_some_and(|hosting| hosting.ready == Some(milestone))
+        if self.hosting().is_some_and(|hosting| hosting.ready == Some(milestone))
             && self.coverage.milestones.get(milestone) == Some(&1)
         {
             self.start_clients();

@@ -4,7 +4,6 @@
 //! so only the programs can still change the verdict.
 
 use super::demands_recovery;
-use super::sites::SiteCounts;
 use crate::check::invariant::InvariantViolation;
 use crate::faults::Impact;
 use crate::id::{Endpoint, NodeId};
@@ -16,41 +15,36 @@ use crate::world::{Core, Event};
 /// The interval at which the programs are polled in overtime. Polling is not an event.
 const POLL: Span = Span::secs(1);
 
-#[derive(Clone)]
-pub(in crate::world) struct Programs {
-    quiet_until: Instant,
-    overtime_since: Option<Instant>,
-    pub(super) sites: SiteCounts,
-}
-
-impl Programs {
-    pub(in crate::world) fn new() -> Programs {
-        Programs { quiet_until: Instant::ZERO, overtime_since: None, sites: SiteCounts::default() }
+impl Core<'_> {
+    fn overtime_since(&self) -> Option<Instant> {
+        self.hosted.as_ref()?.overtime_since
     }
 
     pub(in crate::world) fn is_in_overtime(&self) -> bool {
-        self.overtime_since.is_some()
+        self.overtime_since().is_some()
     }
 
-    pub(in crate::world) fn allows_faults(&self, now: Instant) -> bool {
-        now >= self.quiet_until && !self.is_in_overtime()
+    pub(in crate::world) fn allows_faults(&self) -> bool {
+        self.hosted.as_ref().is_none_or(|hosted| self.now >= hosted.quiet_until && hosted.overtime_since.is_none())
     }
-}
 
-impl Core<'_> {
     #[cold]
     #[inline(never)]
     pub(in crate::world) fn on_program_event(&mut self, node: NodeId, event: ProgramEvent) {
         match event {
-            ProgramEvent::Completed(_) if self.injector.injected().is_empty() => {}
-            ProgramEvent::Completed(story) => self.diagnosis.clean_exits.push(CleanExit { node, at: self.now, story }),
+            ProgramEvent::Completed(..) if self.injector.injected().is_empty() => {}
+            ProgramEvent::Completed(story, symptom) => {
+                self.diagnosis.clean_exits.push(CleanExit { node, at: self.now, story, symptom });
+            }
             ProgramEvent::Remark(remark) => remark.add_to(&mut self.coverage),
             ProgramEvent::FaultActed(applied) => self.injector.acted(applied),
             ProgramEvent::Wake(other) => self.wake_programs(other),
             ProgramEvent::Site(site) => self.on_site(node, site),
             ProgramEvent::Entered(function) => self.cover_report(node, function),
             ProgramEvent::StopFaults(span) => {
-                self.programs.quiet_until = self.programs.quiet_until.max(self.now + span);
+                let until = self.now + span;
+                let hosted = self.hosted_mut();
+                hosted.quiet_until = hosted.quiet_until.max(until);
                 let temporary = self.injector.in_force().filter(|(_, fault, _)| !fault.permanent);
                 let temporary: Vec<usize> = temporary.map(|(applied, ..)| applied).collect();
                 for applied in temporary {
@@ -64,7 +58,7 @@ impl Core<'_> {
     #[cold]
     #[inline(never)]
     pub(in crate::world) fn announce_outages(&self) {
-        let Some(nodes) = self.nodes.as_ref().filter(|_| self.traits.hosting.is_some()) else { return };
+        let Some(nodes) = self.nodes.as_ref().filter(|_| self.hosted.is_some()) else { return };
         let Some(storage) = NodeId::all(self.plan.nodes).find_map(|node| nodes.storage(node)) else { return };
         let mut outages = Outages::default();
         for (applied, fault, impact) in self.injector.in_force() {
@@ -103,21 +97,22 @@ impl Core<'_> {
     #[cold]
     #[inline(never)]
     pub(in crate::world) fn wait_for_programs(&mut self) -> bool {
-        let Some(unfinished) = self.traits.hosting.and_then(|_| self.unfinished_program()) else { return false };
-        if !self.programs.is_in_overtime() {
+        let Some(unfinished) = self.hosting().and_then(|_| self.unfinished_program()) else { return false };
+        if !self.is_in_overtime() {
             self.report_checking();
             self.recovery.verdict = Some(self.conclude());
             self.report_running();
             if self.recovery.verdict != Some(Verdict::Pass) {
                 return false;
             }
-            self.programs.overtime_since = Some(self.end);
+            self.hosted_mut().overtime_since = Some(self.end);
             self.clients_until = self.clients_until.min(self.end);
         }
         match unfinished {
             Unfinished::Waiting => self.end += POLL,
             Unfinished::Inconclusive(why) => self.stop(Verdict::Inconclusive(why)),
-            Unfinished::Violated(invariant, story) => {
+            Unfinished::Violated(invariant, story, symptom) => {
+                self.diagnosis.symptom = Some(symptom);
                 let violation = InvariantViolation::new(invariant, story);
                 self.with_nodes(|nodes, core| core.on_invariant_violation(nodes, None, violation));
                 self.healed.iter_mut().for_each(|healed| healed.invariant_failed = true);
@@ -136,7 +131,7 @@ impl Core<'_> {
                 now: self.machines[node.index()].clock.read_monotonic(self.end),
                 without_faults: self.end.since(faults_end),
                 past_bound: self.end.since(bound),
-                overtime: self.end.since(self.programs.overtime_since.unwrap_or(self.end)),
+                overtime: self.end.since(self.overtime_since().unwrap_or(self.end)),
                 has_permanent_fault: self.injector.in_force().next().is_some(),
             })
         };

@@ -30,6 +30,6 @@ impl Core<'_> {
     }
 
     pub(in crate::world) fn verifies_recovery(&self) -> bool {
-        self.traits.hosting.is_some_and(|hosting| hosting.verifies_recovery)
+        self.hosting().is_some_and(|hosting| hosting.verifies_recovery)
     }
 }

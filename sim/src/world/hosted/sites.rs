@@ -37,7 +37,7 @@ impl Core<'_> {
         if site.kind <= SiteKind::UnsyncedMessage {
             self.note_property(node, CrashSite::UNSYNCED);
         }
-        let is_rare = self.programs.sites.add(state);
+        let is_rare = self.hosted_mut().sites.add(state);
         if is_rare {
             self.note_property(node, CrashSite::RARE);
             self.cover_report(node, state);

@@ -89,7 +89,7 @@ impl Core<'_> {
 
     /// Replaces the node ids in the simulator's own text by the names that reports use.
     pub(in crate::world) fn with_node_names(&self, text: &str) -> String {
-        self.traits.hosting.map(|hosting| hosting.node_names).unwrap_or_default().apply(text)
+        self.hosting().map(|hosting| hosting.node_names).unwrap_or_default().apply(text)
     }
 
     /// Adds the machines whose system calls were slowed to the story of a violation.

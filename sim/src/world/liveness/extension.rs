@@ -140,7 +140,7 @@ impl Core<'_> {
     /// few failed writes show neither an outage nor a recovery.
     fn awaits_write(&self, healed_at: Instant) -> bool {
         let clients = &self.plan.clients;
-        let can_resume = self.test_commands.is_none() && clients.script.is_none() && clients.until().is_none();
+        let can_resume = !self.has_test_commands() && clients.script.is_none() && clients.until().is_none();
         let history = (0..self.operations.len()).map(|index| self.operations.get(index));
         let mut writes = history.filter(|op| !op.is_read).peekable();
         self.verifies_recovery()
@@ -153,7 +153,7 @@ impl Core<'_> {
     /// which is two fifths of a run.
     fn ends_early(&self, healed_at: Instant) -> bool {
         is_lenient(self.plan)
-            && self.test_commands.is_none()
+            && !self.has_test_commands()
             && self.plan.clients.script.is_none()
             && self.now.since(healed_at).as_nanos() < healed_at.as_nanos() / 3 * 2
     }
@@ -208,7 +208,7 @@ impl Core<'_> {
         *self.coverage.milestones.entry(EXTENSIONS.into()).or_default() += 1;
         self.clients_until = if at_rest { self.now } else { self.plan.clients.until().unwrap_or(Instant::MAX) };
         // Clients that wait for a node to become ready have not started yet.
-        let ready = self.traits.hosting.and_then(|hosting| self.coverage.milestones.get(hosting.ready?));
+        let ready = self.hosting().and_then(|hosting| self.coverage.milestones.get(hosting.ready?));
         if self.final_reads_start().is_some() && ready != Some(&0) {
             self.resume_clients();
         }

@@ -62,7 +62,7 @@ impl Core<'_> {
     /// A client that was served since the heal may have to wait twice as long while others are
     /// served, since a cluster can be overloaded, and must have had time for ten attempts.
     pub(super) fn unserved(&self, healed: &Healed, core: &BTreeSet<NodeId>, cut_off: &CutOff) -> Vec<ClientId> {
-        if self.test_commands.is_some() {
+        if self.has_test_commands() {
             return Vec::new(); // They have their own deadline.
         }
         let within = self.recovery.within;

@@ -109,7 +109,7 @@ fn mismatch<E>(effect: E) -> ! {
 
 #[inline(never)]
 fn send<M: Message>(core: &mut Core<'_>, messages: &mut Slab<M>, from: NodeId, to: NodeId, msg: Handle, name: &Name) {
-    if core.storm.is_some() {
+    if core.hosted.is_some() {
         core.note_send((from, to), msg, name.kind, messages.get(msg).is_routine());
     }
     match core.send(from, to, msg, *name, messages.get(msg)) {
@@ -117,7 +117,7 @@ fn send<M: Message>(core: &mut Core<'_>, messages: &mut Slab<M>, from: NodeId, t
         Fate::Lost => messages.discard(msg),
         Fate::Duplicated(first, second) => {
             let copy = messages.duplicate(msg);
-            core.storm.iter_mut().for_each(|storm| storm.queued(copy));
+            core.note_duplicate(copy);
             core.queue_copies(from, to, [(second, copy), (first, msg)])
         }
     }

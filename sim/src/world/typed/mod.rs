@@ -191,7 +191,6 @@ impl<N: Node> Nodes for Typed<'_, N> {
             connected_clients: self.hooks.connected_clients,
             converges: self.hooks.converges(),
             milestones: self.hooks.hosting.map_or(N::MILESTONES, |hosting| hosting.milestones),
-            hosting: self.hooks.hosting,
             clock_bound: N::clock_bound(self.config),
             lease_reads: N::lease_reads(self.config),
         }
@@ -307,6 +306,10 @@ impl<N: Node> Nodes for Typed<'_, N> {
 
     fn storage(&self, node: NodeId) -> Option<&dyn Storage> {
         self.processes[node.index()].state.as_ref()?.storage()
+    }
+
+    fn hosting(&self) -> Option<crate::protocol::internal::Hosting> {
+        self.hooks.hosting
     }
 
     fn before_run(&self, seed: crate::rng::Seed) {

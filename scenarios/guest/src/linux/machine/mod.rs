@@ -238,6 +238,7 @@ impl Machine for Kernel {
     }
 
     fn run(&mut self) -> Result<Vec<Output>, Error> {
+        crate::cancellation::check()?;
         self.run_slice()?;
         self.outputs.extend(self.breakpoints.entries.take_new().map(Output::Entered));
         // These come first, because they may explain an exit.

@@ -119,6 +119,8 @@ impl Monitor {
         loop {
             let stop = match ticker::wait(tracee.tid) {
                 Err(Errno::EINTR) => {
+                    // A computation can keep a slice from ending for a long time.
+                    crate::cancellation::check()?;
                     watchdog.tick(tracee.tid)?;
                     if self.budget.memory.is_some_and(|most| resident_bytes(tracee.tid).is_ok_and(|used| used > most)) {
                         ptrace::interrupt(tracee.tid)?;

@@ -5,17 +5,16 @@
 pub(in crate::programs) mod message;
 mod waits;
 
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use shaketable_guest::{Crash, Job};
 use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::FinalState;
+use shaketable_sim::protocol::internal::{FinalState, Symptom};
 use shaketable_sim::run::{Verdict, Violation};
 use shaketable_sim::time::{Instant, Span};
 
 use super::host::{Host, Hosts};
-use super::log::excerpt;
-use super::test_jobs::{OUTPUT_HEADING, TIMED_OUT};
 use crate::programs::keys::{NO_UNPLANNED_EXIT, READY_AFTER_HEAL};
 use crate::programs::spec::text::printable;
 use waits::Observed;
@@ -34,6 +33,8 @@ struct Capture<T> {
 /// The evidence of one run.
 #[derive(Default)]
 pub(super) struct Evidence {
+    /// By signature. Those of disabled properties stay unused.
+    symptoms: BTreeMap<String, Symptom>,
     crash: Option<Capture<Crash>>,
     /// A test command that ran out of time, and the calls of all machines before it was killed.
     timeout: Option<Capture<(Job, Vec<Observed>)>>,
@@ -78,14 +79,17 @@ fn may_be_hang(violation: &Violation) -> bool {
     matches!(violation.check, "liveness" | "command") || violation.property == READY_AFTER_HEAL.0
 }
 
-/// Returns the output of a failed test. That of a killed one ends with whatever it was doing, and
-/// is omitted.
-pub(in crate::programs) fn final_output(violation: &Violation) -> Vec<&str> {
-    let has_exited = violation.story.first().is_some_and(|summary| !summary.contains(TIMED_OUT));
-    if violation.check == "command" && has_exited { excerpt(&violation.story, OUTPUT_HEADING) } else { Vec::new() }
-}
-
 impl Evidence {
+    /// Only the first failure of a property can end a run.
+    pub(super) fn note_symptom(&mut self, signature: String, symptom: Symptom) {
+        self.symptoms.entry(signature).or_insert(symptom);
+    }
+
+    /// An extended run checks readiness again, so the last result counts.
+    pub(super) fn note_unready(&mut self, summary: String) {
+        self.symptoms.insert(format!("invariant/{}", READY_AFTER_HEAL.0), Symptom::Unready { summary });
+    }
+
     pub(super) fn note_crash(&mut self, machine: NodeId, at: Instant, crash: Crash) {
         self.crash = Some(Capture { machine, at, value: crash });
     }
@@ -94,9 +98,12 @@ impl Evidence {
         self.timeout = Some(Capture { machine, at, value: (job, waits::observe(&all_hosts(hosts))) });
     }
 
-    pub(in crate::programs) fn explain(&self, verdict: &mut Verdict, end: End<'_>) {
+    pub(in crate::programs) fn explain(&self, verdict: &mut Verdict, symptom: &mut Option<Symptom>, end: End<'_>) {
         match verdict {
-            Verdict::Violation(violation) => self.explain_violation(violation, end),
+            Verdict::Violation(violation) => {
+                *symptom = symptom.take().or_else(|| self.symptoms.get(&violation.signature()).cloned());
+                self.explain_violation(violation, symptom.as_ref(), end);
+            }
             Verdict::Inconclusive(why) => {
                 let lines = self.timeout.iter().flat_map(|timeout| describe_timeout(timeout, end));
                 why.extend(lines.map(|line| format!("\n{line}")));
@@ -105,9 +112,11 @@ impl Evidence {
         }
     }
 
-    fn explain_violation(&self, violation: &mut Violation, end: End<'_>) {
+    fn explain_violation(&self, violation: &mut Violation, symptom: Option<&Symptom>, end: End<'_>) {
         // Pages and hunts show the first line most prominently.
-        if let Some(message) = message::verbatim(&final_output(violation)) {
+        if let Some(Symptom::Command { output, .. }) = symptom
+            && let Some(message) = message::verbatim(&output.iter().map(String::as_str).collect::<Vec<_>>())
+        {
             violation.story[0] = format!("{}: {message}", violation.story[0]);
         }
         let may_be_crash = violation.property == NO_UNPLANNED_EXIT || violation.check == "command";

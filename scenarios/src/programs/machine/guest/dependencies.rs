@@ -170,6 +170,9 @@ impl Guest {
             uses_unready || matches!(guest.activity, Activity::Awaits(_))
         };
         let guest = unready.iter().min_by_key(is_victim)?;
-        Some(guest.explain(&format!("{} has not become ready", guest.config.name(guest.me))))
+        let summary = format!("{} has not become ready", guest.config.name(guest.me));
+        let story = guest.explain(&summary);
+        guest.cluster.evidence.borrow_mut().note_unready(summary);
+        Some(story)
     }
 }

@@ -2,7 +2,7 @@
 
 use shaketable_guest::Crash;
 use shaketable_sim::id::ClientId;
-use shaketable_sim::protocol::internal::FinalState;
+use shaketable_sim::protocol::internal::{FinalState, Symptom};
 use shaketable_sim::run::Verdict;
 use shaketable_sim::time::Instant;
 
@@ -16,7 +16,17 @@ use crate::programs::machine::observer;
 const INSPECTED: &str = "the run was stopped for inspection";
 
 impl Cluster {
-    pub(super) fn on_end(&self, verdict: &mut Verdict, at: Instant, machines: &[FinalState]) {
+    pub(in crate::programs) fn note_symptom(&self, signature: String, symptom: Symptom) {
+        self.evidence.borrow_mut().note_symptom(signature, symptom);
+    }
+
+    pub(super) fn on_end(
+        &self,
+        verdict: &mut Verdict,
+        symptom: &mut Option<Symptom>,
+        at: Instant,
+        machines: &[FinalState],
+    ) {
         let end = End { hosts: &self.hosts, at, machines };
         match observer::take_branch_handler() {
             Some(handler) => {
@@ -26,7 +36,7 @@ impl Cluster {
             }
             None => {
                 self.add_last_error(verdict);
-                self.evidence.borrow().explain(verdict, end);
+                self.evidence.borrow().explain(verdict, symptom, end);
             }
         }
     }

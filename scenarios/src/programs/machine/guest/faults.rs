@@ -4,7 +4,7 @@ use std::net::Ipv4Addr;
 
 use shaketable_guest::{Error, ExitStatus, Packet};
 use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::{ApplicationFault, FaultHandler, FinalState, ProgramEvent};
+use shaketable_sim::protocol::internal::{ApplicationFault, FaultHandler, FinalState, ProgramEvent, Symptom};
 use shaketable_sim::run::Verdict;
 use shaketable_sim::time::Instant;
 
@@ -27,8 +27,8 @@ impl FaultHandler for Cluster {
         self.faults.borrow().machines_with_tasks().collect()
     }
 
-    fn explain(&self, verdict: &mut Verdict, end: Instant, machines: &[FinalState]) {
-        self.on_end(verdict, end, machines);
+    fn explain(&self, verdict: &mut Verdict, symptom: &mut Option<Symptom>, end: Instant, machines: &[FinalState]) {
+        self.on_end(verdict, symptom, end, machines);
     }
 }
 

@@ -10,6 +10,7 @@ use shaketable_sim::time::{Instant, Span};
 use super::Guest;
 use super::dependencies::Activity;
 use super::health::{Checking, Health};
+use crate::programs::keys::NO_UNPLANNED_EXIT;
 use crate::programs::machine::io::{Action, Io};
 use crate::programs::machine::log::Log;
 use crate::programs::machine::overtime::Failure;
@@ -182,9 +183,10 @@ impl Guest {
             self.host.has_completed.set(true);
             self.report_completion(io);
             self.clean_up("has completed", io)?;
+        } else if self.host.machine.borrow().has_disk_error() {
+            io.actions.push(Action::Exited(None));
         } else {
-            let is_planned = self.host.machine.borrow().has_disk_error();
-            io.actions.push(Action::Exited((!is_planned).then(|| self.describe_exit(status))));
+            self.report_exit(self.describe_exit(status), io);
         }
         Ok(())
     }
@@ -192,6 +194,11 @@ impl Guest {
     /// Returns whether a disk fault excuses the end of a process. Stopping is a correct response.
     pub(super) fn has_bad_disk(&self) -> bool {
         self.host.is_corrupted.get() || self.host.machine.borrow().has_disk_error()
+    }
+
+    fn report_exit(&self, story: String, io: &mut Io<'_>) {
+        io.actions.push(Action::Symptom(format!("invariant/{NO_UNPLANNED_EXIT}"), self.log.symptom()));
+        io.actions.push(Action::Exited(Some(story)));
     }
 
     fn report_completion(&self, io: &mut Io<'_>) {
@@ -203,7 +210,7 @@ impl Guest {
         } else if program.checks_life_cycle() && !is_expected && !self.has_bad_disk() {
             let summary =
                 format!("{} exited with code 0, although it keeps running without faults", self.config.name(self.me));
-            io.actions.push(Action::Program(ProgramEvent::Completed(self.log.after(&summary))));
+            io.actions.push(Action::Program(ProgramEvent::Completed(self.log.after(&summary), self.log.symptom())));
         }
     }
 
@@ -225,7 +232,7 @@ impl Guest {
         });
         if !is_judged_later {
             let summary = format!("a process of {} crashed: {description}", self.config.name(self.me));
-            io.actions.push(Action::Exited(Some(self.log.after(&summary))));
+            self.report_exit(self.log.after(&summary), io);
         }
     }
 

@@ -33,6 +33,23 @@ pub(super) fn file(path: &Path) -> Option<String> {
     Some(hex(hash))
 }
 
+/// Returns a text that changes whenever a file does. It costs one call, unlike a hash.
+pub(super) fn stamp(path: &Path) -> Option<String> {
+    let file = fs::metadata(path).ok()?;
+    // The times of a directory also change with entries that no program has looked for.
+    if file.is_dir() {
+        return Some("directory".to_owned());
+    }
+    #[cfg(unix)]
+    let changed = {
+        use std::os::unix::fs::MetadataExt;
+        (file.dev(), file.ino(), file.ctime(), file.ctime_nsec())
+    };
+    #[cfg(not(unix))]
+    let changed = file.modified().ok();
+    Some(format!("{} {changed:?}", file.len()))
+}
+
 /// Returns whether a file is an executable, a library, an archive or a script.
 pub(super) fn is_code(path: &Path) -> bool {
     let mut head = Vec::new();
@@ -58,17 +75,20 @@ pub(super) fn entries(directory: &Path) -> impl Iterator<Item = PathBuf> {
     fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path())
 }
 
+/// Identifies the content of a file: [`file`] or [`stamp`].
+pub(super) type Identify = fn(&Path) -> Option<String>;
+
 /// Hashes the names and contents of the files that a copy of `path` has.
-pub(super) fn tree(path: &Path, is_hidden: &dyn Fn(&Path) -> bool) -> String {
+pub(super) fn tree(path: &Path, is_hidden: &dyn Fn(&Path) -> bool, identify: Identify) -> String {
     let mut hash = Sha256::new();
     if let Ok(target) = fs::read_link(path) {
         hash.update(target.as_os_str().as_encoded_bytes());
     } else if path.is_file() {
-        hash.update(file(path).unwrap_or_default());
+        hash.update(identify(path).unwrap_or_default());
     } else {
         for entry in entries(path).filter(|entry| !is_hidden(entry)).collect::<BTreeSet<_>>() {
             hash.update(entry.file_name().unwrap_or_default().as_encoded_bytes());
-            hash.update(tree(&entry, is_hidden));
+            hash.update(tree(&entry, is_hidden, identify));
         }
     }
     hex(hash)

@@ -110,6 +110,14 @@ impl Input {
         }
     }
 
+    /// Returns a text that changes whenever the input does, or `None` if the file is missing.
+    pub(super) fn stamp(&self, program: &Program) -> Option<String> {
+        match self.kind {
+            AccessKind::Content | AccessKind::Status => hashes::stamp(&self.on_host(program)?),
+            AccessKind::Listing => self.hash(program),
+        }
+    }
+
     fn hash_listing(&self, program: &Program, on_host: Option<&Path>) -> String {
         let is_shown = |entry: &Path| !(self.is_in_project() && program.own_files().matches(entry));
         let mut names = BTreeSet::new();

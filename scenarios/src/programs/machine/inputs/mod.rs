@@ -5,11 +5,10 @@
 
 pub(in crate::programs) mod hashes;
 mod input;
+mod tracker;
 
-use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use shaketable_guest::Output;
 use shaketable_guest::container::Source;
@@ -24,53 +23,11 @@ use crate::runtime::identity::SystemIdentity;
 use crate::runtime::provenance::FileHash;
 
 pub(in crate::programs) use input::Input;
+pub(in crate::programs) use tracker::Tracker;
+pub(super) use tracker::are_tracked;
 
 /// Stands for the hash of a file that does not exist.
 pub(in crate::programs) const MISSING: &str = "missing";
-
-/// The index of the host's libraries changes with every package. The libraries that it selects
-/// are inputs themselves.
-const LIBRARY_INDEX: &str = "ld.so.cache";
-
-thread_local! {
-    /// The tracker of this thread's run.
-    static TRACKER: RefCell<Option<Arc<Tracker>>> = const { RefCell::new(None) };
-}
-
-/// Collects the inputs of all runs of a program, once it is started.
-#[derive(Default)]
-pub(in crate::programs) struct Tracker(OnceLock<Mutex<SystemIdentity>>);
-
-impl Tracker {
-    pub(in crate::programs) fn start(&self, program: &Program) {
-        self.0.get_or_init(|| Mutex::new(program.present_identity(&SystemIdentity::default())));
-    }
-
-    pub(in crate::programs) fn identity(&self) -> SystemIdentity {
-        self.lock().map(|identity| identity.clone()).unwrap_or_default()
-    }
-
-    /// Calls `run`, and collects the inputs of its machines.
-    pub(in crate::programs) fn track<T>(self: &Arc<Tracker>, run: impl FnOnce() -> T) -> T {
-        struct Restore(Option<Arc<Tracker>>);
-        impl Drop for Restore {
-            fn drop(&mut self) {
-                TRACKER.set(self.0.take());
-            }
-        }
-        let _restore = Restore(TRACKER.replace(self.0.get().map(|_| Arc::clone(self))));
-        run()
-    }
-
-    fn lock(&self) -> Option<MutexGuard<'_, SystemIdentity>> {
-        Some(self.0.get()?.lock().unwrap_or_else(PoisonError::into_inner))
-    }
-}
-
-/// Returns whether new machines must report their inputs.
-pub(super) fn are_tracked() -> bool {
-    TRACKER.with_borrow(Option::is_some)
-}
 
 impl Program {
     /// Hashes the inputs that are known without a run, and those of an earlier identity.
@@ -96,23 +53,13 @@ impl Program {
     }
 }
 
-/// Records the inputs that a machine has reported. They are hashed at once, because they may be
-/// edited while a search runs.
-pub(in crate::programs) fn note(config: &Config, machine: NodeId, outputs: &[Output]) {
+/// Records the inputs that a machine has reported.
+pub(super) fn note(config: &Config, machine: NodeId, outputs: &[Output]) {
     let program = &config.program;
-    let tracker = TRACKER.with_borrow(Clone::clone);
     for output in outputs {
         let Output::HostFile(access) = output else { continue };
         let Some(input) = Input::of(program, &config.software(machine).container, access) else { continue };
-        let identity = tracker.as_deref().and_then(Tracker::lock);
-        if let Some(mut identity) = identity.filter(|_| !input.path.ends_with(LIBRARY_INDEX)) {
-            identity.0.entry(input.to_string()).or_insert_with(|| {
-                let mut hash = None;
-                // The hash function selects its instructions with `cpuid`.
-                shaketable_guest::unrestricted(&mut || hash = input.hash(program));
-                hash.unwrap_or_else(|| MISSING.to_owned())
-            });
-        }
+        tracker::add(&input);
         observer::note_input(|| config.name(machine), input);
     }
 }
@@ -130,6 +77,10 @@ pub(in crate::programs) fn images(program: &Program) -> Vec<FileHash> {
 
 /// Returns the hashes of the bind mounts that machines copy, because their use is not observed.
 pub(in crate::programs) fn copies(program: &Program) -> Vec<FileHash> {
+    identify_copies(program, hashes::file)
+}
+
+fn identify_copies(program: &Program, identify: hashes::Identify) -> Vec<FileHash> {
     let mut copies = Vec::new();
     for group in &program.groups {
         let container = &group.software.container;
@@ -137,7 +88,9 @@ pub(in crate::programs) fn copies(program: &Program) -> Vec<FileHash> {
         for mount in container.mounts.iter().filter(|mount| matches!(mount.source, Source::Volume(_))) {
             let path = printable(&format!("{}:{}", group.name, mount.target.display()));
             let layer = program.layers.iter().find(|(layer, _)| layer.provides(&mount.source));
-            let hash = |source| layer.map_or_else(|| hashes::tree(source, &is_hidden), |(_, copy)| copy.digest.clone());
+            let hash = |source| {
+                layer.map_or_else(|| hashes::tree(source, &is_hidden, identify), |(_, copy)| copy.digest.clone())
+            };
             copies.extend(host_source(mount).map(|source| FileHash { sha256: hash(source), path }));
         }
     }

@@ -28,21 +28,15 @@ impl Tests {
         Completion { workload, final_checks }
     }
 
-    /// Returns the report on a driver that has never ended in this run, if no check has followed it
-    /// and it does end in `calm`, the same run without faults. The system may be deadlocked.
-    pub(in crate::programs) fn stuck_driver(
-        &self,
-        run: &Run<AnyService>,
-        calm: &dyn Fn() -> Run<AnyService>,
-    ) -> Option<String> {
+    /// Returns the drivers that have never ended in a run with faults, each with its report, unless
+    /// a check has followed them.
+    pub(in crate::programs) fn stuck_drivers(&self, run: &Run<AnyService>) -> Vec<(String, String)> {
+        if run.coverage.faults_acted == 0 || self.completion(run).final_checks == Some(true) {
+            return Vec::new();
+        }
         let mut stuck = expired(run);
         stuck.retain(|(command, _)| !has_passed(run, command));
-        if stuck.is_empty() || run.coverage.faults_acted == 0 || self.completion(run).final_checks == Some(true) {
-            return None;
-        }
-        let calm = calm();
-        let (_, story) = stuck.iter().find(|(command, _)| has_passed(&calm, command))?;
-        Some(format!("{story}\ncontrol run: without faults, the command ends"))
+        stuck
     }
 }
 
@@ -53,7 +47,7 @@ fn endings(run: &Run<AnyService>) -> impl Iterator<Item = (&String, &Ending)> {
     })
 }
 
-fn has_passed(run: &Run<AnyService>, wanted: &str) -> bool {
+pub(in crate::programs) fn has_passed(run: &Run<AnyService>, wanted: &str) -> bool {
     endings(run).any(|(command, ending)| command == wanted && matches!(ending, Ending::Passed))
 }
 

@@ -1,5 +1,7 @@
 //! Measures how long a cluster of programs takes to replace a failed node.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
 use shaketable_sim::history::Outcome;
@@ -13,6 +15,7 @@ use super::builder::{after, planned};
 use crate::guard;
 use crate::registry::AnyService;
 use crate::runtime::Driver;
+use crate::runtime::executions::Purpose;
 use crate::scenario::Scenario;
 
 /// A shorter interruption is the latency of a request, and no timeout.
@@ -29,7 +32,7 @@ impl Scenario {
     /// seed, so a generated run still depends only on its scenario, its seed and the binaries.
     pub(in crate::scenario) fn failover_time(&self) -> Option<Span> {
         *self.freedom.failover.get_or_init(|| {
-            if self.exposed_nodes("pause").len() < 2 || !self.uses_sockets() {
+            if !self.can_fail_over() {
                 return None;
             }
             // On another thread, the observers and the snapshots of the caller's run do not see it.
@@ -39,6 +42,24 @@ impl Scenario {
                 joined.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
             })
         })
+    }
+
+    fn can_fail_over(&self) -> bool {
+        self.exposed_nodes("pause").len() >= 2 && self.uses_sockets()
+    }
+
+    /// Returns whether the first generated run would measure the failover time.
+    pub(crate) fn needs_failover_time(&self) -> bool {
+        self.has_generated_episodes(self.strategy) && self.can_fail_over() && self.freedom.failover.get().is_none()
+    }
+
+    /// Measures the failover time on the calling thread, unless the flag is set before the end.
+    pub(crate) fn measure_failover(&self, cancellation: &Arc<AtomicBool>) {
+        let mut measured = None;
+        self.runtime.cancellable(Arc::clone(cancellation), &mut || measured = self.measure());
+        if !cancellation.load(Ordering::Relaxed) {
+            self.freedom.failover.get_or_init(|| measured);
+        }
     }
 
     fn measure(&self) -> Option<Span> {
@@ -102,6 +123,7 @@ impl Scenario {
             (self.plan.heal, self.plan.duration) = (None, end);
         }
         self.plan.states = false;
+        Purpose::Setup.count(1);
         self.runtime.execute(self.protocol, &self.setting(None, Seed(0)), None, None).run
     }
 }

@@ -34,7 +34,6 @@ use shaketable_sim::time::{Instant, Span};
 use super::disruption::loses_disk;
 use super::sample::percent;
 use crate::programs::keys::search::{self, COMMAND_WINDOW};
-use crate::registry::DefaultSearch;
 use crate::runtime::Driver;
 use crate::scenario::{Scenario, Strategy};
 use builder::Builder;
@@ -73,7 +72,7 @@ fn earliest(fault: &PlannedFault) -> Instant {
 impl Scenario {
     /// Returns whether the strategies `auto` and `guided` use this module.
     pub(crate) fn has_dense_faults(&self) -> bool {
-        self.protocol.policy.search == DefaultSearch::Guided
+        self.protocol.hosted
     }
 
     /// Returns the period in which faults are injected.

@@ -7,8 +7,7 @@
 mod plan;
 
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
-use shaketable_reports::counted;
+use shaketable_reports::{CrashSiteResults, counted};
 use shaketable_sim::faults::InjectedFault;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::protocol::internal::{EvidenceCounter, Remark, RemarkClass, SiteVisit};
@@ -40,6 +39,18 @@ enum TrialResult {
     /// The run had no verdict, missed the site, or lacked its fault or its final checks.
     Undecided,
     Failed,
+}
+
+impl TrialResult {
+    fn name(self) -> &'static str {
+        match self {
+            TrialResult::Inapplicable => "inapplicable",
+            TrialResult::Tolerated => "tolerated",
+            TrialResult::Pending => "pending",
+            TrialResult::Undecided => "undecided",
+            TrialResult::Failed => "failed",
+        }
+    }
 }
 
 /// One run of the pass.
@@ -253,11 +264,12 @@ impl SitePass {
     }
 
     /// Returns each site with its result; `None` if there is no pass.
-    pub(crate) fn json(&self) -> Option<Value> {
-        let sites: Value = self.results().map(|(name, result)| json!({ "name": name, "result": result })).collect();
-        let pending = self.pending(Shard::WHOLE).len();
-        let pass =
-            json!({ "sites": sites, "omitted": self.omitted, "trials": self.trials.len(), "pending-trials": pending });
-        (!self.is_empty()).then_some(pass)
+    pub(super) fn summary(&self) -> Option<CrashSiteResults> {
+        (!self.is_empty()).then(|| CrashSiteResults {
+            sites: self.results().map(|(name, result)| (name.to_owned(), result.name())).collect(),
+            omitted: self.omitted,
+            trials: self.trials.len(),
+            pending_trials: self.pending(Shard::WHOLE).len(),
+        })
     }
 }

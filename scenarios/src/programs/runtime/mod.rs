@@ -1,23 +1,25 @@
 //! The runtime of programs.
 
+mod cache_key;
+
 use std::borrow::Cow;
 use std::path::Path;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
+use shaketable_guest::cancellation;
 use shaketable_reports::Statistics;
 use shaketable_reports::triage::Binary;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::param::{Args, Value};
-use shaketable_sim::protocol::internal::PropertyState;
+use shaketable_sim::protocol::internal::{PropertyState, RUNS_WITHOUT_WORKLOAD};
 use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Run, Verdict, Violation};
+use shaketable_sim::run::{Checkpoint, Run, Verdict};
 use shaketable_sim::time::Span;
 use shaketable_sim::trace::TextSink;
 use shaketable_sim::world::Watch;
 
-use super::explain::early_exits::ControlRuns;
-use super::explain::{cause, controls, provenance, trace_names, versions};
+use super::explain::{cause, controls, provenance, remarks, trace_names, versions};
 use super::keys::SYNC_STARTUP;
 use super::keys::search::TEMPLATE_ERROR;
 use super::machine::inputs::{self, Tracker};
@@ -29,9 +31,10 @@ use super::startup::boot::{Ending, Failures, boot};
 use super::startup::rehearsal::{Problem, rehearse};
 use super::workload::{maelstrom, test_commands};
 use crate::registry::{AnyService, Outcome, ProtocolType, Setting};
+use crate::runtime::executions::Purpose;
 use crate::runtime::identity::SystemIdentity;
 use crate::runtime::provenance::{FileHash, Provenance};
-use crate::runtime::{Completion, Driver, InProcess, Rerun, Runtime};
+use crate::runtime::{Cancelled, Completion, Driver, InProcess, Rerun, RunControl, RunCost, Runtime};
 
 /// Servers have timeouts of a minute, and a recovery may meet two of them.
 const SERVER_RECOVERY: Span = Span::secs(180);
@@ -39,22 +42,19 @@ const SERVER_RECOVERY: Span = Span::secs(180);
 /// One in this many generated runs can lose the writes of its start-up.
 const UNSYNCED_INTERVAL: u64 = 4;
 
-static EXECUTIONS: AtomicU64 = AtomicU64::new(0);
-
 /// Nodes that are processes under the supervisor.
 pub(crate) struct Supervised {
     program: Arc<Program>,
     inputs: Arc<Tracker>,
     redaction: OnceLock<Redaction>,
-    /// The result of the rehearsal of the operation templates.
-    template_error: OnceLock<Option<String>>,
-    control_runs: ControlRuns,
+    /// The result of the rehearsal of the operation templates, once it has one.
+    template_error: Mutex<Option<Option<String>>>,
 }
 
 impl Supervised {
     pub(super) fn new(program: Arc<Program>) -> Supervised {
-        let (inputs, redaction, template_error, control_runs) = Default::default();
-        Supervised { program, inputs, redaction, template_error, control_runs }
+        let inputs = Tracker::new(Arc::clone(&program));
+        Supervised { program, inputs, redaction: OnceLock::new(), template_error: Mutex::default() }
     }
 
     /// Runs the start-up alone. See [`boot`].
@@ -85,13 +85,32 @@ impl Supervised {
     /// start is left to the runs, which report it.
     fn template_error(&self, setting: &Setting<'_>) -> Option<String> {
         self.program.operations.as_ref().filter(|templates| !templates.are_rehearsed)?;
-        let find = || match rehearse(&self.program, setting, &mut |_| {}) {
-            Err(Problem::Template(why)) => Some(format!(
-                "a template fails without faults, in {why}\n`inspect --operations` shows the requests and responses"
-            )),
-            Ok(()) | Err(Problem::Cluster(_)) => None,
+        let mut known = self.template_error.lock().unwrap_or_else(PoisonError::into_inner);
+        if known.is_none() {
+            Purpose::Setup.count(1);
+            let error = match rehearse(&self.program, setting, &mut |_| {}) {
+                Err(Problem::Template(why)) => Some(format!(
+                    "a template fails without faults, in {why}\n`inspect --operations` shows the requests and responses"
+                )),
+                Ok(()) | Err(Problem::Cluster(_)) => None,
+            };
+            *known = Some(error).filter(|_| !cancellation::is_requested());
+        }
+        known.clone().flatten()
+    }
+
+    /// Masks the secrets in a result, and derives the cause of its violation.
+    fn conclude_cause(&self, outcome: &mut Outcome<AnyService>, needed_fault: Option<&str>) {
+        let Outcome { run, diagnosis } = outcome;
+        if let Some(redaction) = self.redaction.get() {
+            redaction.mask_verdict(&mut run.verdict);
+            diagnosis.symptom.iter_mut().for_each(|symptom| redaction.mask_symptom(symptom));
+        }
+        let symptom = diagnosis.symptom.as_ref().filter(|_| matches!(run.verdict, Verdict::Violation(_)));
+        diagnosis.cause = match (needed_fault, symptom.and_then(cause::of)) {
+            (Some(fault), Some(message)) => Some(format!("{fault}: {message}")),
+            (fault, message) => message.or(fault.map(str::to_owned)),
         };
-        self.template_error.get_or_init(find).clone()
     }
 
     /// Declares the log properties that matched no line, and counts the run's final verdict.
@@ -117,7 +136,6 @@ impl Runtime for Supervised {
     ) -> Outcome<AnyService> {
         #[cfg(unix)]
         super::explain::host_causes::note_start();
-        EXECUTIONS.fetch_add(1, Ordering::Relaxed);
         let mut args = Cow::Borrowed(setting.args);
         if let Some(error) = self.inputs.track(|| self.template_error(setting)) {
             args.to_mut().set(TEMPLATE_ERROR, Value::Text(error));
@@ -137,14 +155,55 @@ impl Runtime for Supervised {
             None => protocol.execute(setting, watch, None),
         };
         let mut outcome = refusals::explain(|| self.inputs.track(run), |outcome| &mut outcome.run.verdict);
-        self.inputs.track(|| controls::apply(&self.program, &self.control_runs, protocol, *setting, &mut outcome));
         outcome.diagnosis.is_restored = usage.end();
-        maelstrom::name_n0(setting, &mut outcome.run.verdict);
-        self.conclude_properties(setting, &mut outcome.run);
-        if let Some(redaction) = self.redaction.get() {
-            redaction.mask_verdict(&mut outcome.run.verdict);
-        }
         outcome
+    }
+
+    /// Its machines must be tracked like those of other runs, or they share no snapshot with them.
+    fn checkpoint(&self, protocol: &ProtocolType, setting: &Setting<'_>, events: u64) -> Checkpoint {
+        self.inputs.track(|| InProcess.checkpoint(protocol, setting, events))
+    }
+
+    fn conclude(
+        &self,
+        setting: &Setting<'_>,
+        outcome: &mut Outcome<AnyService>,
+        run_control: RunControl<'_>,
+    ) -> Result<(), Cancelled> {
+        let needed_fault = controls::apply(&self.program, *setting, outcome, run_control)?;
+        let run = &mut outcome.run;
+        if run.verdict == Verdict::Pass {
+            remarks::add(&self.program, setting, &mut run.coverage);
+            if test_commands::is_self_driven(&self.program, setting) {
+                run.coverage.milestones.insert(RUNS_WITHOUT_WORKLOAD.into(), 1);
+            }
+        }
+        maelstrom::name_n0(setting, &mut run.verdict);
+        self.conclude_properties(setting, run);
+        self.conclude_cause(outcome, needed_fault);
+        Ok(())
+    }
+
+    fn cancellable(&self, flag: Arc<AtomicBool>, action: &mut dyn FnMut()) {
+        let _scope = cancellation::Scope::enter(flag);
+        action();
+    }
+
+    fn cost(&self) -> RunCost {
+        RunCost::Seconds
+    }
+
+    /// The supervisor enforces `[program.limits]` instead.
+    fn is_guarded(&self) -> bool {
+        false
+    }
+
+    fn cache_key(&self, setting: &Setting<'_>) -> Option<String> {
+        Some(cache_key::of(&self.program, self.redaction.get(), setting))
+    }
+
+    fn has_changed_inputs(&self) -> bool {
+        self.inputs.has_changes()
     }
 
     fn has_snapshots(&self) -> bool {
@@ -157,10 +216,6 @@ impl Runtime for Supervised {
 
     fn seeds_per_startup(&self, args: &Args) -> u64 {
         self.program.seeds_per_startup(args)
-    }
-
-    fn executions(&self) -> Option<u64> {
-        Some(EXECUTIONS.load(Ordering::Relaxed))
     }
 
     fn driver(&self) -> Driver {
@@ -228,8 +283,8 @@ impl Runtime for Supervised {
         inputs::images(&self.program)
     }
 
-    fn provenance(&self, digest: u64, rerun: Rerun<'_>) -> Option<Provenance> {
-        Some(provenance::provenance(&self.program, digest, rerun))
+    fn provenance(&self, rerun: Rerun<'_>) -> Option<Provenance> {
+        Some(provenance::find(&self.program, rerun))
     }
 
     #[cfg(unix)]
@@ -246,7 +301,7 @@ impl Runtime for Supervised {
     }
 
     fn track_inputs(&self) {
-        self.inputs.start(&self.program);
+        self.inputs.start_identity();
     }
 
     fn identity(&self) -> SystemIdentity {
@@ -263,10 +318,6 @@ impl Runtime for Supervised {
 
     fn recorded_history(&self, rerun: Rerun<'_>) -> Option<(&'static str, String)> {
         Some((self.program.history?.model.name, observer::history(rerun)?.into_text()))
-    }
-
-    fn cause(&self, violation: &Violation) -> Option<String> {
-        cause::of(violation)
     }
 
     fn statistics(&self, setting: &Setting<'_>, run: &Run<AnyService>) -> Option<Statistics> {

@@ -11,7 +11,6 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use super::Core;
 use crate::id::NodeId;
 use crate::outcome::Abort;
 use crate::rng::Delay;
@@ -19,6 +18,7 @@ use crate::slab::Handle;
 use crate::sort::CompactSort;
 use crate::sorted::{Map, Set};
 use crate::time::{Instant, Span};
+use crate::world::Core;
 
 /// A message is *repeated* if its cascade has already used its link this many times.
 const USES: u32 = 10;
@@ -100,7 +100,7 @@ impl Storm {
     }
 
     /// Records that the last message is in flight with this handle.
-    pub(super) fn queued(&mut self, msg: Handle) {
+    fn queued(&mut self, msg: Handle) {
         let index = msg as usize;
         self.in_flight.resize(self.in_flight.len().max(index + 1), None);
         self.in_flight[index].clone_from(&self.last);
@@ -129,17 +129,30 @@ fn typical(delay: Delay) -> Span {
 
 impl Core<'_> {
     #[inline]
-    pub(super) fn note_delivery(&mut self, to: NodeId, msg: Handle) {
-        if let Some(storm) = &mut self.storm {
+    pub(in crate::world) fn note_delivery(&mut self, to: NodeId, msg: Handle) {
+        if let Some(storm) = self.hosted.as_mut().and_then(|hosted| hosted.storm.as_mut()) {
             let cause = storm.in_flight.get_mut(msg as usize).and_then(Option::take);
             storm.receive(to, self.now, cause);
         }
     }
 
+    /// Adds a duplicate of the last message to its cascade.
+    pub(in crate::world) fn note_duplicate(&mut self, copy: Handle) {
+        if let Some(storm) = self.hosted.as_mut().and_then(|hosted| hosted.storm.as_mut()) {
+            storm.queued(copy);
+        }
+    }
+
     /// Ends the run if this message completes a storm.
     #[cold]
-    pub(super) fn note_send(&mut self, (from, to): (NodeId, NodeId), msg: Handle, kind: &'static str, routine: bool) {
-        let Some(storm) = &mut self.storm else { return };
+    pub(in crate::world) fn note_send(
+        &mut self,
+        (from, to): (NodeId, NodeId),
+        msg: Handle,
+        kind: &'static str,
+        routine: bool,
+    ) {
+        let Some(storm) = self.hosted.as_mut().and_then(|hosted| hosted.storm.as_mut()) else { return };
         storm.last = None;
         let is_repeated = !routine && from.max(to).index() < self.plan.nodes && storm.add(from, to, self.now);
         storm.queued(msg);

@@ -1,0 +1,120 @@
+//! The results of a hunt that its released types have no fields for.
+
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use super::needed_faults::NeededFaults;
+
+/// The complement of a [`Hunted`](super::hunt::Hunted).
+#[derive(Default)]
+pub struct HuntDetails {
+    /// One entry for each finding, in their order.
+    pub findings: Vec<FindingDetails>,
+    /// One entry for each scenario, in their order. `None` if it has no pass over crash sites.
+    pub crash_sites: Vec<Option<CrashSiteResults>>,
+    /// One entry for each scenario whose runs the `auto` strategy generates.
+    pub unreached: Vec<Unreached>,
+    /// The totals of `all` generated runs, and of those that use each mechanism.
+    pub mechanisms: Vec<(&'static str, MechanismTotals)>,
+    /// `None` unless a scenario runs programs.
+    pub executions: Option<Executions>,
+}
+
+/// What a hunt knows about a finding, besides the fields of its released type.
+#[derive(Clone, Default)]
+pub struct FindingDetails {
+    /// The text that distinguishes it from other findings with its signature, if any.
+    pub cause: String,
+    /// The first line of the violation, if programs have failed.
+    pub summary: Option<String>,
+    /// `None` unless programs have failed.
+    pub faults: Option<NeededFaults>,
+    /// The command that removes the unneeded faults.
+    pub blame: String,
+}
+
+/// The progress of the pass over the crash sites of a scenario.
+pub struct CrashSiteResults {
+    /// The name and the result of each site.
+    pub sites: Vec<(String, &'static str)>,
+    /// The number of sites beyond the limit.
+    pub omitted: usize,
+    /// The number of all trials.
+    pub trials: usize,
+    /// The number of trials that have not run.
+    pub pending_trials: usize,
+}
+
+/// What the runs of one scenario never exercised.
+pub struct Unreached {
+    /// The scenario's file.
+    pub scenario: String,
+    /// The number of its runs.
+    pub runs: u64,
+    /// The milestones that no run reached.
+    pub milestones: Vec<&'static str>,
+    /// For each fault type, the reached milestones that never triggered it.
+    pub pairs: Vec<(&'static str, Vec<&'static str>)>,
+}
+
+/// The cost and the failures of some generated runs, since this start of a hunt.
+#[derive(Clone, Copy, Default)]
+pub struct MechanismTotals {
+    /// The number of runs.
+    pub runs: u64,
+    /// The number of runs with a violation.
+    pub failures: u64,
+    /// The time that threads have spent on them.
+    pub busy: Duration,
+}
+
+/// The executions of programs, since this start of a hunt.
+pub struct Executions {
+    /// Their number for each purpose.
+    pub by_purpose: Vec<(&'static str, u64)>,
+    /// The runs that the removal of faults has been charged, including those of earlier starts.
+    pub removal_runs: u64,
+    /// The time that the removal of faults has taken.
+    pub removal_time: Duration,
+}
+
+impl HuntDetails {
+    /// Returns the further keys of `speed`.
+    pub(super) fn speed_json(&self) -> Vec<(&'static str, Value)> {
+        let mut keys = Vec::new();
+        if let Some(Executions { by_purpose, removal_runs, removal_time }) = &self.executions {
+            keys.push(("executions", by_purpose.iter().map(|(_, count)| count).sum::<u64>().into()));
+            keys.push(("executions-by-purpose", by_purpose.iter().copied().collect()));
+            keys.push(("removal-ms", (removal_time.as_millis() as u64).into()));
+            keys.push(("removal-runs", (*removal_runs).into()));
+        }
+        if !self.unreached.is_empty() {
+            keys.push(("mechanisms", self.mechanisms.iter().map(|(name, totals)| (*name, totals.json())).collect()));
+        }
+        keys
+    }
+}
+
+impl CrashSiteResults {
+    pub(super) fn json(&self) -> Value {
+        let sites: Value = self.sites.iter().map(|(name, result)| json!({ "name": name, "result": result })).collect();
+        json!({ "sites": sites, "omitted": self.omitted, "trials": self.trials, "pending-trials": self.pending_trials })
+    }
+}
+
+impl Unreached {
+    pub(super) fn json(&self) -> Value {
+        let of_fault = |(fault, names): &(&str, Vec<&str>)| {
+            names.iter().map(|name| json!({ "milestone": name, "fault": fault })).collect::<Vec<_>>()
+        };
+        let pairs: Vec<Value> = self.pairs.iter().flat_map(of_fault).collect();
+        json!({ "scenario": self.scenario, "milestones": self.milestones, "pairs": pairs })
+    }
+}
+
+impl MechanismTotals {
+    fn json(self) -> Value {
+        json!({ "runs": self.runs, "failures": self.failures, "busy-us": self.busy.as_micros() as u64 })
+    }
+}

@@ -1,0 +1,142 @@
+//! Runs an opened hunt, and prints its progress and its results.
+
+use std::io;
+use std::num::NonZeroUsize;
+use std::time::{Duration, Instant};
+
+use shaketable_reports::{Executions, Exit, HuntDetails, Hunted, counted, grouped, hunted_text_with, new_finding_text};
+use shaketable_sim::time::Span;
+
+use super::results::{canaries, details, grounds, prey, span, write_pages};
+use crate::cases::case_format;
+use crate::cli::{Format, Look, Search};
+use crate::execution::parallel::threads;
+use crate::execution::runner::{Budget, Runner};
+use crate::guard::{self, interrupt};
+use crate::output::progress::Progress;
+use crate::output::report_file::Report;
+use crate::output::terminal::{print, stderr_style, stdout_style, tell};
+use crate::runtime::RunCost;
+use crate::runtime::executions::ExecutionCounts;
+use crate::scenario::Scenario;
+use crate::scenario::tables::Tables;
+use crate::search::hunt::{Event, Hunt, Options, State, Store, Summary};
+use crate::sweep::case_store::Cases;
+use crate::triage::{Baseline, Collector};
+
+/// The options that `hunt` and `merge` share.
+pub(in crate::commands) struct Output<'a> {
+    pub(in crate::commands) format: Format,
+    pub(in crate::commands) report: &'a Report,
+    pub(in crate::commands) baseline: &'a Baseline,
+    pub(in crate::commands) look: &'a Look,
+    pub(in crate::commands) tables: Tables,
+}
+
+/// A hunt whose folder is open.
+pub(super) struct Opened {
+    pub(super) scenarios: Vec<Scenario>,
+    pub(super) search: Search,
+    pub(super) store: Store,
+    pub(super) state: State,
+    pub(super) collector: Collector,
+    /// The executions before its scenarios were read.
+    pub(super) executions: ExecutionCounts,
+}
+
+/// The options that end a hunt or limit its threads.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Limits {
+    pub(super) runs: Option<u64>,
+    pub(super) lasting: Option<Duration>,
+    pub(super) jobs: Option<NonZeroUsize>,
+    pub(super) fails_fast: bool,
+}
+
+pub(super) fn warn(troubles: &[String]) {
+    for trouble in troubles {
+        tell(&format!("warning: {trouble}\n"));
+    }
+}
+
+/// Hunts within the limits, and prints the results. Also returns whether the report and the state
+/// were saved.
+pub(super) fn run(opened: Opened, limits: Limits, output: &Output<'_>) -> io::Result<(Exit, bool)> {
+    let Opened { scenarios, search, store, state, collector, executions } = opened;
+    let (folder, look, strategy) = (&store.folder, output.look, search.strategy());
+    let mut cases = Cases::new(folder, case_format::render, output.tables);
+    let began = Instant::now();
+    let runner = Runner::new(Budget {
+        runs: limits.runs.unwrap_or(u64::MAX),
+        deadline: limits.lasting.and_then(guard::deadline),
+        threads: threads(limits.jobs),
+        stop: interrupt::handle_by_cancelling(),
+    });
+
+    let (mut progress, before) = (Progress::lines(look.progress, look.quiet), state.runs());
+    let mut watch = |event: Event<'_>| match event {
+        Event::Progress(state) => progress.say(|elapsed| progress_line(state, before, elapsed, limits.lasting)),
+        Event::Found(_) if look.quiet => {}
+        Event::Found(find) => {
+            let (finding, details) = (prey(find, folder, strategy, None), details(find, folder, strategy));
+            progress.tell(&format!("{}\n", new_finding_text(&finding, &details, stderr_style(look.color))));
+        }
+    };
+    let options = Options { is_guided: search == Search::Guided, fails_fast: limits.fails_fast };
+    let mut hunt = Hunt::new(&scenarios, (&cases, &store), state, options, &mut watch);
+    let kept = hunt.run(runner);
+    let Summary { state, clocks, branches, details: own_details, removal_time, troubles } = hunt.finish();
+    progress.finish();
+    warn(&troubles);
+    if let Some(changes) = state.changes(&scenarios) {
+        tell(&format!(
+            "warning: the tested system changed during the hunt ({changes}); hunt again to test the new one\n"
+        ));
+    }
+
+    let pages = write_pages(runner.until_interrupt(), &mut cases, &state, strategy);
+    warn(&cases.troubles);
+    let done = Hunted {
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        strategy: search.name(),
+        base: store.base,
+        folder: folder.display().to_string(),
+        interrupted: runner.is_interrupted(),
+        elapsed: span(began.elapsed()),
+        grounds: grounds(&scenarios, &state, &clocks),
+        canaries: canaries(&scenarios, &state),
+        prey: state.finds.iter().zip(pages).map(|(find, page)| prey(find, folder, strategy, page)).collect(),
+    };
+    let findings: Vec<_> = state.finds.iter().map(|find| details(find, folder, strategy)).collect();
+    let document = || done.document_with(&findings, Some(&collector.hunt(&done, &state, &scenarios, &branches)));
+    let written = output.report.write(document);
+    let has_programs = scenarios.iter().any(|scenario| scenario.runtime.cost() == RunCost::Seconds);
+    let executions = Executions { by_purpose: executions.since_then(), removal_runs: state.removal_runs, removal_time };
+    let details = HuntDetails { findings, executions: has_programs.then_some(executions), ..own_details };
+    print(&match output.format {
+        Format::Human => hunted_text_with(&done, &details, stdout_style(look.color)),
+        Format::Json => format!("{:#}\n", done.json_with(&details)),
+    })?;
+    // Print the findings first: they matter more than the state to resume from.
+    let kept = kept.map_err(|error| {
+        tell(&format!("error: cannot save the hunt's progress in {}: {error}\n", folder.display()));
+    });
+    Ok((done.exit(), kept.is_ok() && written))
+}
+
+/// Describes the progress, for people who wait.
+fn progress_line(state: &State, before: u64, elapsed: Duration, lasting: Option<Duration>) -> String {
+    let rate = match u128::from(state.runs() - before) * 1_000_000 / elapsed.as_millis().max(1) {
+        thousandths @ 1..1_000 => format!("0.{thousandths:03}"),
+        thousandths => grouped(u64::try_from(thousandths / 1_000).unwrap_or(u64::MAX)),
+    };
+    let found = state.finds.iter().filter(|find| !find.expected).count() as u64;
+    let blind = state.canaries.iter().any(|canary| canary.found.is_none() && canary.runs > 0);
+    let canary = if blind { ", canary not found yet" } else { "" };
+    let left = match lasting.map(|lasting| lasting.checked_sub(elapsed)) {
+        Some(Some(left)) => format!(", {} left", Span::secs(left.as_secs())),
+        Some(None) => ", finishing the current runs".to_owned(),
+        None => String::new(),
+    };
+    format!("{}, {rate} per second, {} found{canary}{left}", counted(state.runs(), "run"), counted(found, "failure"))
+}

@@ -1,0 +1,266 @@
+//! The runner of all experiments. It owns their budget, their cancellation and their cache.
+//!
+//! A run consists of an execution and its conclusion, which may need control runs. The cache holds
+//! only executions, so any run can share one with another's controls.
+
+mod budget;
+mod cache;
+mod fork;
+
+use std::cell::RefCell;
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use shaketable_sim::rng::Seed;
+use shaketable_sim::trace::{Sink, TextSink, json};
+
+use super::evidence;
+use super::run_once::Subject;
+use crate::registry::{AnyService, Outcome};
+use crate::runtime::executions::Purpose;
+use crate::runtime::provenance::Provenance;
+use crate::runtime::{Cancelled, ControlRun, RunCost, workers};
+use crate::scenario::Scenario;
+use cache::{Cache, Entry, MAX_TRACE_BYTES, Query};
+
+pub(crate) use budget::Budget;
+
+/// The outputs of a run besides its outcome. Only runs of programs have them: a trace of Rust nodes
+/// is cheaper to make again than to keep.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Outputs {
+    pub(crate) trace: bool,
+    pub(crate) provenance: bool,
+}
+
+impl Outputs {
+    pub(crate) const NONE: Outputs = Outputs { trace: false, provenance: false };
+    pub(crate) const TRACE: Outputs = Outputs { trace: true, provenance: false };
+    pub(crate) const PROVENANCE: Outputs = Outputs { trace: false, provenance: true };
+    pub(crate) const ALL: Outputs = Outputs { trace: true, provenance: true };
+}
+
+/// A request for a run.
+#[derive(Clone, Copy)]
+pub(crate) struct Experiment<'a> {
+    pub(crate) subject: Subject<'a>,
+    pub(crate) seed: Seed,
+    pub(crate) purpose: Purpose,
+    pub(crate) outputs: Outputs,
+}
+
+/// The result of an [`Experiment`].
+#[derive(Clone)]
+pub(crate) struct Executed {
+    pub(crate) outcome: Outcome<AnyService>,
+    /// The events, one per line, if they were wanted and are not too many.
+    pub(crate) trace: Option<Arc<String>>,
+    pub(crate) provenance: Option<Provenance>,
+}
+
+/// The earlier work that an execution may use.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Reuse {
+    /// The cache and snapshots.
+    All,
+    /// Only cached executions from the start.
+    Unrestored,
+    Nothing,
+}
+
+impl Reuse {
+    fn of(purpose: Purpose) -> Reuse {
+        use Purpose::*;
+        match purpose {
+            Setup | Run | Continuation | Control | Removal | Fork | Provenance => Reuse::All,
+            // A saved case or a page must not depend on a snapshot.
+            Confirmation | Report => Reuse::Unrestored,
+            // Each has a start-up of its own, so snapshots would save little, and need checks.
+            Variation => Reuse::Unrestored,
+            Check => Reuse::Nothing,
+        }
+    }
+}
+
+/// Returns the cache. Like the snapshots, it is shared by all searches of the process.
+fn cache() -> MutexGuard<'static, Cache> {
+    static CACHE: Mutex<Cache> = Mutex::new(Cache::new());
+    CACHE.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Performs experiments within a budget. When that is over, executions of programs are cancelled.
+#[derive(Clone, Copy)]
+pub(crate) struct Runner<'a> {
+    pub(crate) budget: Budget<'a>,
+    abandoned: &'a AtomicBool,
+}
+
+impl Runner<'_> {
+    /// Returns the result of an experiment. It is executed unless the cache has it.
+    pub(crate) fn run(self, experiment: Experiment<'_>) -> Result<Executed, Cancelled> {
+        let Experiment { subject, seed, purpose, .. } = experiment;
+        let drawn = subject.scenario.drawn(seed);
+        let subject = Subject { scenario: &drawn, ..subject };
+        let mut executed = self.execute(Experiment { subject, ..experiment }, Reuse::of(purpose))?;
+        self.conclude(subject, seed, &mut executed.outcome, Reuse::of(purpose))?;
+        Ok(executed)
+    }
+
+    /// Performs an experiment without further outputs.
+    pub(crate) fn outcome(
+        self,
+        subject: Subject<'_>,
+        seed: Seed,
+        purpose: Purpose,
+    ) -> Result<Outcome<AnyService>, Cancelled> {
+        Ok(self.run(Experiment { subject, seed, purpose, outputs: Outputs::NONE })?.outcome)
+    }
+
+    /// Returns the provenance of a run, if it depends on the host.
+    pub(crate) fn provenance(self, subject: Subject<'_>, seed: Seed) -> Result<Option<Provenance>, Cancelled> {
+        if subject.scenario.runtime.cost() == RunCost::Milliseconds {
+            return Ok(None);
+        }
+        Ok(self
+            .run(Experiment { subject, seed, purpose: Purpose::Provenance, outputs: Outputs::PROVENANCE })?
+            .provenance)
+    }
+
+    /// Returns a run with its trace, if its runtime keeps traces.
+    pub(crate) fn trace(self, subject: Subject<'_>, seed: Seed) -> Result<Option<Executed>, Cancelled> {
+        let experiment = Experiment { subject, seed, purpose: Purpose::Report, outputs: Outputs::TRACE };
+        (subject.scenario.runtime.cost() == RunCost::Seconds).then(|| self.run(experiment)).transpose()
+    }
+
+    /// Makes the measurement that generated runs need. Left to the first, it cannot be cancelled.
+    pub(crate) fn prepare(self, scenario: &Scenario) -> Result<(), Cancelled> {
+        if scenario.needs_failover_time() { self.monitor(|flag| scenario.measure_failover(&flag)) } else { Ok(()) }
+    }
+
+    /// Lets a run share the outputs of its case, which has been executed from the start.
+    pub(crate) fn share_outputs(subject: Subject<'_>, seed: Seed, case: &Executed) {
+        let drawn = subject.scenario.drawn(seed);
+        if let Some(key) = drawn.runtime.cache_key(&drawn.setting(subject.bug(), seed)) {
+            let disabled_properties = drawn.plan.disabled_properties();
+            let query = Query { key: &key, disabled_properties, outputs: Outputs::NONE, accepts_restored: true };
+            cache().complete(query, case);
+        }
+    }
+
+    /// Executes a run from the start on the calling thread, and passes on its trace as it grows.
+    pub(super) fn stream(subject: Subject<'_>, seed: Seed, trace: TextSink<'_>) -> Outcome<AnyService> {
+        let drawn = subject.scenario.drawn(seed);
+        let subject = Subject { scenario: &drawn, ..subject };
+        let mut outcome = subject.execute_drawn(seed, Some(trace));
+        if drawn.runtime.cost() == RunCost::Seconds {
+            count(Purpose::Report, &outcome);
+        }
+        unlimited(Runner::UNLIMITED.conclude(subject, seed, &mut outcome, Reuse::Unrestored));
+        outcome
+    }
+
+    /// Executes a drawn scenario, or finds that execution in the cache.
+    fn execute(self, experiment: Experiment<'_>, reuse: Reuse) -> Result<Executed, Cancelled> {
+        let Experiment { subject, seed, purpose, outputs } = experiment;
+        let Scenario { runtime, plan, .. } = subject.scenario;
+        let Some(key) = runtime.cache_key(&subject.scenario.setting(subject.bug(), seed)) else {
+            return Ok(Executed { outcome: subject.execute_drawn(seed, None), trace: None, provenance: None });
+        };
+        // Snapshots are disabled when one has changed a run, and their results are void then.
+        let accepts_restored = reuse == Reuse::All && runtime.has_snapshots();
+        let query = Query { key: &key, disabled_properties: plan.disabled_properties(), outputs, accepts_restored };
+        let cached = if reuse == Reuse::Nothing { None } else { cache().get(query) };
+        if let Some(entry) = cached.filter(|entry| !entry.runtime.has_changed_inputs()) {
+            return Ok(entry.executed);
+        }
+
+        let executed = self.supervise(subject, accepts_restored, move |subject| observe(subject, seed, outputs))?;
+        count(purpose, &executed.outcome);
+        cache().insert(Entry::new(query, *runtime, executed.clone()));
+        Ok(executed)
+    }
+
+    /// Does a job that executes programs, until it is cancelled. Only the workers have snapshots.
+    fn supervise<T: Send + 'static>(
+        self,
+        subject: Subject<'_>,
+        uses_snapshots: bool,
+        job: impl Fn(Subject<'_>) -> T + Send + 'static,
+    ) -> Result<T, Cancelled> {
+        let (scenario, side) = (subject.scenario.clone(), subject.side);
+        self.monitor(|flag| {
+            let job = move || {
+                let mut result = None;
+                scenario.runtime.cancellable(flag, &mut || result = Some(job(Subject { scenario: &scenario, side })));
+                result.expect("the runtime calls the job")
+            };
+            if uses_snapshots { workers::run(job) } else { job() }
+        })
+    }
+
+    /// Completes the execution of a drawn scenario.
+    fn conclude(
+        self,
+        subject: Subject<'_>,
+        seed: Seed,
+        outcome: &mut Outcome<AnyService>,
+        reuse: Reuse,
+    ) -> Result<(), Cancelled> {
+        let scenario = subject.scenario;
+        let mut is_restored = outcome.diagnosis.is_restored;
+        let mut run_control = |ControlRun { plan, args, decides_verdict }| {
+            let scenario = Scenario { plan, config: args, ..scenario.clone() };
+            let subject = Subject { scenario: &scenario, ..subject };
+            let experiment = Experiment { subject, seed, purpose: Purpose::Control, outputs: Outputs::NONE };
+            // A verdict from the start must not depend on a snapshot through its controls.
+            let reuse = if decides_verdict && reuse != Reuse::All { Reuse::Unrestored } else { Reuse::All };
+            let control = self.execute(experiment, reuse)?.outcome;
+            is_restored |= decides_verdict && control.diagnosis.is_restored;
+            Ok(control)
+        };
+        scenario.runtime.conclude(&scenario.setting(subject.bug(), seed), outcome, &mut run_control)?;
+        outcome.diagnosis.is_restored = is_restored;
+        evidence::record(scenario, &mut outcome.run);
+        Ok(())
+    }
+}
+
+/// Unwraps a result of [`Runner::UNLIMITED`].
+pub(crate) fn unlimited<T>(result: Result<T, Cancelled>) -> T {
+    result.expect("a runner without limits cancels nothing")
+}
+
+fn count(purpose: Purpose, outcome: &Outcome<AnyService>) {
+    purpose.count(1);
+    Purpose::Control.count(outcome.diagnosis.repetitions);
+}
+
+/// Executes a drawn scenario on the calling thread, and collects its outputs.
+fn observe(subject: Subject<'_>, seed: Seed, outputs: Outputs) -> Executed {
+    if outputs == Outputs::NONE {
+        return Executed { outcome: subject.execute_drawn(seed, None), trace: None, provenance: None };
+    }
+    let result = RefCell::new(None);
+    let execute = |mut observer: Option<Sink<'_>>| {
+        let mut trace = outputs.trace.then(String::new);
+        let mut pass_on = |line: &str| {
+            // Half of the limit leaves room for other failures.
+            let fits = |text: &String| text.len() + line.len() < MAX_TRACE_BYTES / 2;
+            trace = trace.take().filter(fits).map(|text| text + line + "\n");
+            observer.iter_mut().for_each(|observer| observer(json::parse(line)));
+        };
+        let outcome = subject.execute_drawn(seed, Some(&mut pass_on));
+        result.replace(Some((outcome, trace.map(Arc::new))));
+    };
+    let provenance = if outputs.provenance {
+        subject.scenario.runtime.provenance(&|observer| execute(Some(observer)))
+    } else {
+        execute(None);
+        None
+    };
+    let (outcome, trace) = result.into_inner().expect("the runtime observes a run");
+    Executed { outcome, trace, provenance }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,136 @@
+//! Tests of the runner and its cache, with a runtime that counts its executions.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Instant;
+
+use shaketable_sim::world::Watch;
+
+use super::*;
+use crate::registry::{ProtocolType, Setting};
+use crate::runtime::Runtime;
+use crate::testing::fakes::scenario;
+
+#[derive(Default)]
+struct Counting {
+    /// Keeps the tests apart, because they share the cache.
+    name: &'static str,
+    executions: AtomicU64,
+    has_changed: AtomicBool,
+}
+
+impl Runtime for Counting {
+    fn execute(
+        &self,
+        protocol: &ProtocolType,
+        setting: &Setting<'_>,
+        watch: Option<&dyn Watch>,
+        trace: Option<TextSink<'_>>,
+    ) -> Outcome<AnyService> {
+        self.executions.fetch_add(1, Ordering::Relaxed);
+        protocol.execute(setting, watch, trace)
+    }
+
+    fn cost(&self) -> RunCost {
+        RunCost::Seconds
+    }
+
+    fn cache_key(&self, setting: &Setting<'_>) -> Option<String> {
+        Some(format!("{} {}", self.name, setting.seed))
+    }
+
+    fn has_changed_inputs(&self) -> bool {
+        self.has_changed.load(Ordering::Relaxed)
+    }
+}
+
+fn counted(name: &'static str) -> (&'static Counting, Scenario) {
+    let runtime = &*Box::leak(Box::new(Counting { name, ..Counting::default() }));
+    (runtime, Scenario { runtime, ..scenario("fake", "") })
+}
+
+/// Returns whether an experiment was executed.
+fn executes((runtime, scenario): &(&Counting, Scenario), seed: u64, purpose: Purpose, outputs: Outputs) -> bool {
+    let before = runtime.executions.load(Ordering::Relaxed);
+    let experiment = Experiment { subject: Subject::own(scenario), seed: Seed(seed), purpose, outputs };
+    let executed = unlimited(Runner::UNLIMITED.run(experiment));
+    assert_eq!(executed.outcome.run.seed, Seed(seed));
+    assert!(executed.trace.is_some() || !outputs.trace);
+    runtime.executions.load(Ordering::Relaxed) > before
+}
+
+#[test]
+fn only_a_check_or_a_missing_output_repeats_an_execution() {
+    let subject = counted("repeats");
+    assert!(executes(&subject, 1, Purpose::Run, Outputs::NONE));
+    assert!(!executes(&subject, 1, Purpose::Removal, Outputs::NONE));
+    assert!(executes(&subject, 2, Purpose::Run, Outputs::NONE));
+    assert!(executes(&subject, 1, Purpose::Check, Outputs::NONE));
+    assert!(executes(&subject, 1, Purpose::Confirmation, Outputs::ALL));
+    assert!(!executes(&subject, 1, Purpose::Report, Outputs::TRACE));
+}
+
+#[test]
+fn a_changed_input_is_never_answered_from_the_cache() {
+    let subject = counted("changes");
+    assert!(executes(&subject, 1, Purpose::Run, Outputs::NONE));
+    // The same scenario, read again: it has not seen the earlier state of the input.
+    let reloaded = counted("changes");
+    assert!(!executes(&reloaded, 1, Purpose::Run, Outputs::NONE));
+    subject.0.has_changed.store(true, Ordering::Relaxed);
+    assert!(executes(&subject, 1, Purpose::Run, Outputs::NONE));
+    assert!(executes(&reloaded, 1, Purpose::Run, Outputs::NONE));
+}
+
+#[test]
+fn nothing_is_executed_after_the_deadline() {
+    let (runtime, scenario) = counted("deadline");
+    let runner = Runner::new(Budget { deadline: Some(Instant::now()), ..Budget::UNLIMITED });
+    assert!(runner.outcome(Subject::own(&scenario), Seed(1), Purpose::Run).is_err());
+    assert_eq!(runtime.executions.load(Ordering::Relaxed), 0);
+    assert!(runner.until_interrupt().outcome(Subject::own(&scenario), Seed(1), Purpose::Run).is_ok());
+}
+
+#[test]
+fn the_least_recently_used_traces_leave_a_full_cache() {
+    let (runtime, scenario) = counted("bounds");
+    let trace = Some(Arc::new(" ".repeat(MAX_TRACE_BYTES / 16)));
+    let executed = Executed { outcome: Subject::own(&scenario).execute(Seed(1)), trace, provenance: None };
+    let keys: Vec<String> = (0..20).map(|key| key.to_string()).collect();
+    let query = |index: usize| Query {
+        key: &keys[index],
+        disabled_properties: &[],
+        outputs: Outputs::TRACE,
+        accepts_restored: true,
+    };
+    let mut cache = Cache::new();
+    for index in 0..keys.len() {
+        cache.insert(Entry::new(query(index), runtime, executed.clone()));
+        assert!(cache.get(query(0)).is_some());
+    }
+    let kept: Vec<usize> = (0..keys.len()).filter(|&index| cache.get(query(index)).is_some()).collect();
+    assert_eq!(kept, [0].into_iter().chain(6..20).collect::<Vec<_>>());
+}
+
+/// Real programs, whose inputs are files.
+#[cfg(all(feature = "programs", target_os = "linux", target_arch = "x86_64"))]
+#[test]
+fn an_edited_or_new_file_is_never_answered_from_the_cache() {
+    use crate::scenario::files::read;
+    use crate::scenario::tables::Tables;
+    use crate::testing::fakes::Folder;
+
+    let folder = Folder::new("runner-inputs");
+    let script = |word: &str| folder.write("node.sh", &format!("echo panic: {word} $(cat extra); exit 1"));
+    let text = "protocol = 'program'\nnodes = 1\nduration = '1s'\n[program]\ncommand = 'sh node.sh'";
+    let path = folder.write("s.toml", text);
+    let cause = || {
+        let scenario = read(&path, &Tables::shipped(), false).ok().expect("a valid scenario");
+        Subject::own(&scenario).execute(Seed(0)).diagnosis.cause.expect("a cause")
+    };
+    script("old");
+    assert_eq!(cause(), "panic: old");
+    script("new");
+    assert_eq!(cause(), "panic: new");
+    folder.write("extra", "file");
+    assert_eq!(cause(), "panic: new file");
+}

@@ -1,0 +1,46 @@
+//! Describes an execution by its content, so that a scenario and its reloaded case share results.
+
+use shaketable_sim::faults::PlannedFault;
+use shaketable_sim::param::{Args, Value};
+use shaketable_sim::plan::Plan;
+use shaketable_sim::protocol::Setting;
+use shaketable_sim::sort::CompactSort;
+
+use crate::programs::machine::inputs::images;
+use crate::programs::machine::redaction::Redaction;
+use crate::programs::spec::program::Program;
+
+/// The tables of `[program]` that gain keys after they are read. In others, such as `env` and
+/// `groups`, the order of the keys matters.
+const COMPLETED_TABLES: [&str; 2] = ["discovery", "test"];
+
+/// Equal keys must mean equal executions. The reverse only saves time.
+pub(super) fn of(program: &Program, redaction: Option<&Redaction>, setting: &Setting<'_>) -> String {
+    let Setting { plan, args, bug: _, seed, workload, script, check_level: _ } = *setting;
+    let mut args = sorted(args);
+    for name in COMPLETED_TABLES {
+        if let Some(Value::Table(table)) = args.get(name) {
+            args.set(name, Value::Table(sorted(table)));
+        }
+    }
+    let faults: Vec<String> = plan.faults.iter().map(describe_fault).collect();
+    let mut plan = Plan { faults: Vec::new(), ..plan.clone() };
+    plan.enable_all_properties();
+    plan.clients.mix = sorted(&plan.clients.mix);
+
+    // What the loader has resolved on the host, and the values that `args` only refers to.
+    let layers: Vec<&str> = program.layers.iter().map(|(_, copy)| copy.digest.as_str()).collect();
+    let host = (&program.paths.base, &program.paths.searched, &program.mounts, images(program), layers, redaction);
+    format!("{:?}", (seed, workload.name, args, plan, faults, script, host))
+}
+
+fn sorted(args: &Args) -> Args {
+    let mut entries: Vec<(&'static str, Value)> = args.iter().map(|(name, value)| (name, value.clone())).collect();
+    entries.compact_sort_by_key(|(name, _)| *name);
+    Args::new(entries)
+}
+
+fn describe_fault(fault: &PlannedFault) -> String {
+    let PlannedFault { kind, args, start, from, until, times, lasting, permanent } = fault;
+    format!("{:?}", (kind.name, sorted(args), start, from, until, times, lasting, permanent))
+}

@@ -1,0 +1,40 @@
+//! Tells builds apart by the digests of one run of each protocol.
+
+use shaketable_sim::sorted::Set;
+
+use super::calm_run::calm_run;
+use crate::scenario::Scenario;
+use crate::sweep::shards::{Probe, probes};
+
+/// This build of the simulator and of the tested systems.
+#[derive(Clone, Copy)]
+pub(crate) struct Build<'a> {
+    pub(crate) scenarios: &'a [Scenario],
+    pub(crate) is_guided: bool,
+}
+
+impl Build<'_> {
+    /// Returns the probes of a hunt from this seed. That of programs is the run without faults,
+    /// which the hunt needs in any case.
+    pub(super) fn probes(self, base: u64) -> Vec<Probe> {
+        let mut known = Set::new();
+        let probe = |scenario: &Scenario| match calm_run(scenario, base, self.is_guided) {
+            Some((calm, seed)) => vec![Probe::of_calm_run(scenario, &calm, seed)],
+            None => probes([(scenario, scenario.seeds.start)].into_iter()),
+        };
+        self.scenarios.iter().filter(|scenario| known.insert(scenario.protocol.name)).flat_map(probe).collect()
+    }
+
+    /// Returns whether this build has the stored probes of a hunt from this seed.
+    pub(super) fn reproduces(self, base: u64, stored: &[Probe]) -> bool {
+        if has_calm_run(stored) {
+            return stored == self.probes(base);
+        }
+        // Released versions have probed programs like any other protocol.
+        stored == probes(self.scenarios.iter().map(|scenario| (scenario, scenario.seeds.start)))
+    }
+}
+
+pub(super) fn has_calm_run(probes: &[Probe]) -> bool {
+    probes.iter().any(|probe| probe.is_calm_run)
+}

@@ -1,0 +1,120 @@
+//! Takes the result of a run: checks it, saves its failure, and counts it.
+
+use shaketable_sim::run::Verdict;
+
+use super::known_failures::has_violated;
+use super::prepared::{Finished, PreparedRun};
+use super::sources::Counted;
+use super::state::{Doubt, Nondeterminism};
+use super::{Hunt, scheduling};
+use crate::execution::repetition::Attempt;
+use crate::execution::runner::Runner;
+use crate::registry::Diagnosis;
+use crate::runtime::Cancelled;
+
+pub(super) fn count_doubt(known: &mut Option<Doubt>, seed: u64, why: &str) {
+    known.get_or_insert_with(|| Doubt { runs: 0, first: seed, why: why.to_owned() }).runs += 1;
+}
+
+impl<'a> Hunt<'a> {
+    /// Takes the result of a run. It is counted only after all the work on its failures, so the next
+    /// start repeats a run whose work was cancelled, and completes that.
+    pub(super) fn take(
+        &mut self,
+        runner: Runner<'_>,
+        mut one: PreparedRun<'a>,
+        mut finished: Finished,
+    ) -> Result<(), Cancelled> {
+        self.check(runner, &one, &mut finished.attempt)?;
+        loop {
+            match self.follow_failure(runner, &one, &finished) {
+                Ok(Some((next, continued))) => (one, finished) = (next, continued),
+                Ok(None) => break,
+                Err(Cancelled) => {
+                    self.uncounted = Some((one, finished));
+                    return Err(Cancelled);
+                }
+            }
+        }
+        self.count(&one, finished);
+        Ok(())
+    }
+
+    /// Confirms a failure that would be saved, and passes the run to the audit.
+    pub(super) fn check(
+        &mut self,
+        runner: Runner<'_>,
+        one: &PreparedRun<'_>,
+        attempt: &mut Attempt,
+    ) -> Result<(), Cancelled> {
+        self.replace_with_reduction(runner, one, attempt)?;
+        // A failure that was found in time must not be lost to the deadline.
+        let runner = if attempt.failure().is_some() { runner.until_interrupt() } else { runner };
+        self.confirm(runner, one, attempt)?;
+        self.audit.take(runner, one.lane, &one.scenario, attempt)
+    }
+
+    /// Saves the failure of a run, if it has one, and removes its unneeded faults. Returns the
+    /// run's continuation past the failure, if that can be counted instead.
+    fn follow_failure(
+        &mut self,
+        runner: Runner<'_>,
+        one: &PreparedRun<'a>,
+        finished: &Finished,
+    ) -> Result<Option<(PreparedRun<'a>, Finished)>, Cancelled> {
+        let Some(index) = self.save_failure(one, &finished.attempt) else { return Ok(None) };
+        if self.has_failed_fast() {
+            return Err(Cancelled);
+        }
+        self.reduce_saved_case(runner, index, one, finished)?;
+        self.continue_past_failure(runner, one, finished)
+    }
+
+    /// Counts a run whose failure, if it has one, is saved.
+    pub(super) fn count(&mut self, one: &PreparedRun<'_>, finished: Finished) {
+        let Finished { attempt, pairs, mechanisms, diagnosis, busy } = finished;
+        let Attempt { run, deterministic, .. } = &attempt;
+        let counted = self.count_known_failures(one, run);
+        let counted = counted.as_ref().unwrap_or(run);
+        let clock = &mut self.clocks[one.lane];
+        (clock.runs, clock.busy) = (clock.runs + 1, clock.busy + busy);
+        if let Some(mechanisms) = mechanisms {
+            self.yields.add(&mechanisms, matches!(run.verdict, Verdict::Violation(_)), busy);
+        }
+        let lane = &mut self.state.lanes[one.lane];
+        lane.runs += 1;
+        lane.add_pairs(pairs);
+        lane.system.add(one.scenario.runtime.identity());
+        lane.simulated = lane.simulated.saturating_add(run.end.as_nanos());
+        lane.coverage.add(&counted.coverage);
+        let seed = run.seed.0;
+        let mut met_before = None;
+        if *deterministic {
+            lane.add_example(one, counted);
+            match &run.verdict {
+                Verdict::Pass => lane.completed += run.coverage.completed_ops,
+                Verdict::Violation(_) => met_before = Some(self.count_violation(one, &attempt)),
+                Verdict::AssumptionExceeded(proof) => count_doubt(&mut lane.exceeded, seed, proof),
+                Verdict::Inconclusive(budget) => count_doubt(&mut lane.inconclusive, seed, budget),
+            }
+        } else {
+            match &mut lane.wavering {
+                Some(wavering) => wavering.runs += 1,
+                None => {
+                    let split = one.subject().split(run.seed).into();
+                    lane.wavering = Some(Nondeterminism { runs: 1, first: seed, split });
+                }
+            }
+        }
+        self.note_limits(one, &attempt);
+        self.state.lanes[one.lane].charge += scheduling::charge(run.coverage.events, met_before);
+
+        // A run that does not repeat shows nothing about its states and sites.
+        let diagnosis = &if *deterministic { diagnosis } else { Diagnosis::default() };
+        let mut known_failures = self.known_failures(one.lane, one.place);
+        known_failures.retain(|property| has_violated(run, property));
+        let PreparedRun { place, origin, scenario, .. } = one;
+        let counted = Counted { place: *place, origin, scenario, run, diagnosis, known_failures: &known_failures };
+        one.source.learn(&self.sources[one.lane], &mut self.state.lanes[one.lane], &counted);
+    }
+}

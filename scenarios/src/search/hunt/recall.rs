@@ -1,0 +1,111 @@
+//! Checks the cases in the folder of a hunt when it starts.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use shaketable_sim::rng::Seed;
+use shaketable_sim::sort::CompactSort;
+use shaketable_sim::sorted::Set;
+
+use super::finds::{counted_cause, expects, file_name, remove_case};
+use super::state::{Evidence, Find, Kept, State};
+use super::store::Store;
+use crate::execution::failure::has_signature;
+use crate::execution::run_once::Subject;
+use crate::execution::runner::{Experiment, Outputs, Runner, unlimited};
+use crate::registry::{AnyService, Outcome};
+use crate::runtime::executions::Purpose;
+use crate::scenario::Scenario;
+use crate::scenario::case_record::CaseRecord;
+use crate::scenario::files::read;
+use crate::scenario::tables::Tables;
+
+/// Adds the cases in the hunt's folder to the state, if their scenario is hunted and they still
+/// fail as recorded. Returns messages about the others.
+///
+/// Cases can be missing from the state if an earlier start was killed before saving it, if the
+/// state was lost, or if it belongs to another build.
+pub(crate) fn recall(state: &mut State, scenarios: &[Scenario], store: &Store, tables: &Tables) -> Vec<String> {
+    let Ok(entries) = fs::read_dir(&store.folder) else { return Vec::new() };
+    let mut paths: Vec<PathBuf> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
+    paths.compact_sort();
+    paths.retain(|path| path.extension().is_some_and(|extension| extension == "toml") && path.is_file());
+    let (mut troubles, mut valid) = (Vec::new(), Set::new());
+    for path in paths {
+        let Ok(case) = read(&path, tables, false) else { continue };
+        let Some(recorded) = case.recorded.clone().filter(|recorded| recorded.shrunk_from.is_none()) else { continue };
+        match replay_case(&case, &recorded, scenarios) {
+            Ok((expected, Outcome { run, diagnosis })) => {
+                let evidence = Evidence::Case(file_name(&path));
+                // The state of an earlier release has the case without a cause.
+                let listed = state.finds.iter().find(|find| find.kept.evidence == evidence);
+                let cause =
+                    listed.map_or_else(|| counted_cause(state, diagnosis.cause.as_deref()), |find| find.cause.clone());
+                let kept = Kept::new(&case, &run, evidence);
+                valid.insert(file_name(&path));
+                let protocol = Subject::own(&case).protocol();
+                add_known(state, &store.folder, Find::known(protocol, recorded.signature, expected, cause, kept));
+            }
+            Err(why) => troubles.push(format!("{} is not counted: {why}", path.display())),
+        }
+    }
+    state.finds.retain(|find| match &find.kept.evidence {
+        Evidence::Case(name) if !valid.contains(name) => {
+            let (case, signature) = (store.folder.join(name), &find.signature);
+            if !case.exists() {
+                troubles.push(format!(
+                    "{} is missing: {signature} of {} is not counted",
+                    case.display(),
+                    find.protocol
+                ));
+            }
+            false
+        }
+        _ => true,
+    });
+    troubles
+}
+
+/// Returns whether the original scenario of a case expects its violation, and the run.
+///
+/// # Errors
+/// If the case does not count: the reason.
+fn replay_case(
+    case: &Scenario,
+    recorded: &CaseRecord,
+    scenarios: &[Scenario],
+) -> Result<(bool, Outcome<AnyService>), String> {
+    let Some(origin) = &recorded.scenario else {
+        return Err("it does not record its source scenario, so the expected result is unknown".to_owned());
+    };
+    let Some(scenario) = scenarios.iter().find(|scenario| scenario.origin() == *origin) else {
+        let gone = if Path::new(origin).exists() { "is not part of this hunt" } else { "no longer exists" };
+        return Err(format!("it was generated from {origin}, which {gone}"));
+    };
+    // The trace is for its page.
+    let (subject, seed) = (Subject::own(case), Seed(recorded.seed));
+    let experiment = Experiment { subject, seed, purpose: Purpose::Report, outputs: Outputs::TRACE };
+    let outcome = unlimited(Runner::UNLIMITED.run(experiment)).outcome;
+    let run = &outcome.run;
+    if !has_signature(run, &recorded.signature) {
+        return Err(format!("it no longer violates {}; its verdict is now: {}", recorded.signature, run.verdict));
+    }
+    Ok((expects(scenario, &recorded.signature), outcome))
+}
+
+/// Adds a violation that is known from a case, unless a simpler run is known.
+fn add_known(state: &mut State, folder: &Path, find: Find) {
+    match state.find(find.key()) {
+        Err(place) => state.finds.insert(place, find),
+        Ok(place) => {
+            let known = &mut state.finds[place].kept;
+            let gone = matches!(&known.evidence, Evidence::Case(name) if !folder.join(name).exists());
+            if gone || find.kept.cost() < known.cost() {
+                if known.evidence != find.kept.evidence {
+                    remove_case(folder, &known.evidence);
+                }
+                *known = find.kept;
+            }
+        }
+    }
+}

@@ -1,0 +1,164 @@
+//! The sources of a hunt's runs, and the share of each in a scenario's turn.
+
+mod branch;
+mod fresh;
+mod generated;
+mod trial;
+
+use std::borrow::Cow;
+
+use shaketable_reports::Unreached;
+use shaketable_sim::rng::Seed;
+use shaketable_sim::run::Run;
+
+use super::archive::SIBLINGS;
+use super::prepared::Finished;
+use super::scheduling::TURN;
+use super::state::{Lane, RunOrigin};
+use crate::execution::run_once::Subject;
+use crate::execution::runner::Runner;
+use crate::registry::{AnyService, Diagnosis};
+use crate::runtime::executions::Purpose;
+use crate::runtime::{Cancelled, Driver};
+use crate::scenario::Scenario;
+use crate::sweep::confirmation::repeat_or_defer;
+use crate::sweep::shards::Shard;
+use branch::Branches;
+use fresh::Fresh;
+use generated::Generated;
+use trial::Trials;
+
+pub(super) use trial::site_seed;
+
+/// Runs of one kind come in blocks, because several defaults depend on the seed modulo 4.
+const BLOCK: usize = 4;
+
+/// A kind of run. Its progress is in the [`Lane`], so that a hunt can resume.
+pub(super) trait Source: Sync {
+    /// Appends at most `count` runs to a turn.
+    fn extend(&self, sources: &Sources<'_>, lane: &Lane, turn: &mut Vec<RunOrigin>, count: usize);
+
+    /// Returns the scenario and the seed of the run at this index. It borrows the hunted scenario
+    /// if the seed alone reproduces the run.
+    fn make<'a>(&self, sources: &Sources<'a>, lane: &Lane, place: u64, origin: &RunOrigin)
+    -> (Cow<'a, Scenario>, Seed);
+
+    fn execute(&self, runner: Runner<'_>, request: Request<'_>) -> Result<Finished, Cancelled> {
+        let Request { subject, seed, purpose, repeat } = request;
+        let outcome = runner.outcome(subject, seed, purpose)?;
+        let diagnosis = outcome.diagnosis.clone();
+        Ok(Finished::new(repeat_or_defer(runner, subject, outcome, repeat)?, diagnosis))
+    }
+
+    /// Updates the progress with a run that is being counted.
+    fn learn(&self, sources: &Sources<'_>, lane: &mut Lane, counted: &Counted<'_>);
+
+    /// Lists what these runs could have exercised, and have not.
+    fn unreached(&self, _: &Scenario, _: &Lane) -> Option<Unreached> {
+        None
+    }
+}
+
+/// A run to execute.
+#[derive(Clone, Copy)]
+pub(super) struct Request<'a> {
+    pub(super) subject: Subject<'a>,
+    pub(super) seed: Seed,
+    pub(super) purpose: Purpose,
+    /// Whether it is repeated even if it passes.
+    pub(super) repeat: bool,
+}
+
+/// A run with its result.
+pub(super) struct Counted<'a> {
+    pub(super) place: u64,
+    pub(super) origin: &'a RunOrigin,
+    pub(super) scenario: &'a Scenario,
+    pub(super) run: &'a Run<AnyService>,
+    pub(super) diagnosis: &'a Diagnosis,
+    /// The known failures in the run, which its verdict omits.
+    pub(super) known_failures: &'a [String],
+}
+
+/// The sources of a turn in their order, each with its most runs.
+type Turn = Vec<(&'static dyn Source, usize)>;
+
+/// Returns the turn of a guided hunt of programs.
+///
+/// Fresh runs find the most defects, so the others get a large share only where they are cheap.
+fn guided_turn(scenario: &Scenario) -> Turn {
+    let (urgent, fresh, trials, repetitions) = match scenario.runtime.driver() {
+        // Most of their sites are in a database, instead of in the application.
+        _ if scenario.has_services() => (0, 4 * BLOCK, BLOCK, 2),
+        // Every run must wait for the end of the commands, however early its last fault is.
+        Driver::Commands(_) => (BLOCK, BLOCK, BLOCK / 2, 6),
+        Driver::Clients | Driver::Programs => (BLOCK, BLOCK, 2 * BLOCK, 3),
+    };
+    // Urgent trials are cheaper than fresh runs, and more likely to fail.
+    let mut turn: Turn = vec![(&Trials::Urgent, urgent)];
+    for _ in 0..repetitions {
+        turn.push((&Fresh, fresh));
+        turn.push((&Trials::All, trials));
+    }
+    turn.push((&Branches, SIBLINGS as usize));
+    turn
+}
+
+/// The sources of one scenario.
+pub(super) struct Sources<'a> {
+    hunted: &'a Scenario,
+    /// In a guided hunt of programs: the scenario whose runs record their states.
+    recording: Option<Scenario>,
+    /// The first seed of the hunt.
+    base: u64,
+    shard: Shard,
+    fresh: &'static dyn Source,
+    turn: Turn,
+}
+
+impl<'a> Sources<'a> {
+    pub(super) fn new(hunted: &'a Scenario, base: u64, shard: Shard, is_guided: bool) -> Sources<'a> {
+        let fresh: &'static dyn Source = if hunted.samples_mechanisms() { &Generated } else { &Fresh };
+        let mut sources = Sources { hunted, recording: None, base, shard, fresh, turn: vec![(fresh, TURN as usize)] };
+        if is_guided && hunted.has_dense_faults() {
+            sources.recording.insert(hunted.clone()).plan.states = true;
+            sources.turn = guided_turn(hunted);
+        }
+        sources
+    }
+
+    /// Returns the runs of the scenario's next turn, each with its index.
+    pub(super) fn turn(&self, lane: &Lane) -> impl Iterator<Item = (u64, RunOrigin)> {
+        let mut turn = Vec::new();
+        for (source, count) in &self.turn {
+            source.extend(self, lane, &mut turn, *count);
+        }
+        (0..).map(|ahead| self.place(lane, ahead)).zip(turn)
+    }
+
+    pub(super) fn of(&self, origin: &RunOrigin) -> &'static dyn Source {
+        match origin {
+            RunOrigin::Anew | RunOrigin::From(..) => self.fresh,
+            RunOrigin::Branch(..) => &Branches,
+            RunOrigin::Trial(_) => &Trials::All,
+        }
+    }
+
+    pub(super) fn unreached(&self, lane: &Lane) -> Option<Unreached> {
+        self.fresh.unreached(self.hunted, lane)
+    }
+
+    /// Returns the index of the run that is this far after the scenario's next one.
+    fn place(&self, lane: &Lane, ahead: usize) -> u64 {
+        self.shard.interleaved(lane.runs + lane.skipped + ahead as u64, TURN)
+    }
+
+    fn seed(&self, place: u64) -> Seed {
+        Seed(self.base.saturating_add(place))
+    }
+
+    /// Returns the scenario from which trials and branches derive.
+    fn template(&self) -> &Scenario {
+        self.recording.as_ref().unwrap_or(self.hunted)
+    }
+}
