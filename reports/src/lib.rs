@@ -96,7 +96,7 @@ pub use {
     results::checks::{Check, CheckResult, Checklist, Stage, Verdicts, not_checked},
     results::evidence::Evidence,
     results::hunt_details::{CrashSiteResults, Executions, FindingDetails, HuntDetails, MechanismTotals, Unreached},
-    results::needed_faults::NeededFaults,
+    results::needed_faults::{FaultComparison, NeededFaults},
     results::properties::{PropertyResult, add_properties_json},
     results::replay::replayed_json,
     results::{blame::Told, check::Spot, replay::Left, statistics::Statistics, triage},

@@ -90,6 +90,7 @@ function drawCause(app, cause, violation) {
       h("dl", { class: "brief" },
         actual === null && broken?.doc ? h("div", { class: "property" }, h("dt", {}, "Property"), h("dd", {}, broken.doc)) : null,
         fact(cause.hasMinimalFaults ? "Necessary faults" : "Faults", faults.length === 0 ? "none" : faults.join("; ") + others),
+        cause.advice ? fact("Advice", cause.advice) : null,
         notation.length > 0 ? fact("Notation", ...notation.flatMap(([example, meaning], i) => [i > 0 ? "; " : "", h("code", {}, example), ` ${meaning}`])) : null)),
     drawSuspects(app, cause.requests ?? []),
     app.traces[app.active].isProgram ? drawDetails(violation.story) : null,

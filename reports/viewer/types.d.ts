@@ -33,7 +33,7 @@ interface CauseRow {
 interface SuspectRequest { index: number; title: string; route: string; time: string; text: string; why: string }
 interface Cause {
   requests?: SuspectRequest[];
-  anomaly: string; expected: string | null; actual: string | null; faults: string[]; otherFaults: number; hasMinimalFaults?: boolean;
+  anomaly: string; expected: string | null; actual: string | null; faults: string[]; otherFaults: number; advice?: string | null; hasMinimalFaults?: boolean;
   operations: { id: string; asked: string; result: string; start: string; end: string | null; culprit: boolean }[];
   notation: [example: string, meaning: string][]; lanes: number[]; rows: CauseRow[];
 }

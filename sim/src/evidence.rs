@@ -22,6 +22,10 @@ pub enum EvidenceCounter {
     HasFinalChecks,
     /// Those in which these checks ran to their end.
     FinalChecksCompleted,
+    /// Those in which a program that serves clients was stopped.
+    HasStop,
+    /// Those in which something from before a stop was checked after it.
+    ObligationChecked,
     /// Set if the workload and the checks must complete in some run.
     RequiresCompletion,
     /// Set if a fault must have an effect in some run.
@@ -42,6 +46,8 @@ impl EvidenceCounter {
             Self::WorkloadCompleted => "evidence\tworkload-completed",
             Self::HasFinalChecks => "evidence\thas-final-checks",
             Self::FinalChecksCompleted => "evidence\tfinal-checks-completed",
+            Self::HasStop => "evidence\thas-stop",
+            Self::ObligationChecked => "evidence\tobligation-checked",
             Self::RequiresCompletion => "evidence\trequires-completion",
             Self::RequiresFault => "evidence\trequires-fault",
             Self::RequiresEveryFault => "evidence\trequires-every-fault",
@@ -52,7 +58,8 @@ impl EvidenceCounter {
     /// Removes the counts of a run that turns out not to have passed.
     pub fn withdraw(coverage: &mut Coverage) {
         use EvidenceCounter::*;
-        for counter in [Passed, FaultActed, HasWorkload, WorkloadCompleted, HasFinalChecks, FinalChecksCompleted] {
+        let phases = [HasWorkload, WorkloadCompleted, HasFinalChecks, FinalChecksCompleted];
+        for counter in [Passed, FaultActed, HasStop, ObligationChecked].into_iter().chain(phases) {
             coverage.milestones.remove(counter.key());
         }
     }
@@ -98,7 +105,7 @@ impl RemarkClass {
     }
 }
 
-/// A statement that a report shows once, however many runs make it. It never changes a verdict.
+/// A statement that a report shows once, however many runs make it. It changes no run's verdict.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Remark {
     /// The heading.
@@ -112,6 +119,16 @@ pub struct Remark {
 }
 
 impl Remark {
+    /// The kind of the gap of a hunt's scenario that has no runs.
+    pub const NO_RUNS: &str = "no-runs";
+    /// The kind of the gap of a merged hunt with a shard that was stopped.
+    pub const UNFINISHED_SHARD: &str = "unfinished-shard";
+
+    /// Returns whether it is a gap that prevents a pass.
+    pub fn prevents_pass(&self) -> bool {
+        [Self::NO_RUNS, Self::UNFINISHED_SHARD].contains(&self.kind.as_str())
+    }
+
     /// Creates a remark. The texts must not vary between runs, or each would be listed.
     pub fn new(class: RemarkClass, kind: &str, reason: &str, remedy: &str) -> Remark {
         let [kind, reason, remedy] = [kind, reason, remedy].map(|text| text.replace(char::is_control, " "));

@@ -48,6 +48,12 @@ pub struct Diagnosis {
     pub clock_suspect: Option<Box<ClockSuspect>>,
     /// How often the simulator has repeated the run because a fault may exceed the fault model.
     pub repetitions: u64,
+    /// The machines of programs on which a property has held, each with the last such time.
+    pub evaluations: Vec<(NodeId, Instant)>,
+    /// After a pass: the machines to which others have connected.
+    pub servers: Vec<NodeId>,
+    /// After a pass: the machines on which a buffer may still hold assertions.
+    pub unflushed: Vec<NodeId>,
 }
 
 /// Clock faults that precede a violation without excusing it.

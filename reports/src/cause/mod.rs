@@ -58,6 +58,8 @@ pub struct Annotations {
     node_kinds: Vec<(String, String)>,
     /// Whether experiments have shown that the violation needs each fault that had an effect.
     has_minimal_faults: bool,
+    /// What a control run has shown about the cause, and how to respond.
+    pub(crate) advice: Option<String>,
     /// The events that injected faults without an effect.
     pub(crate) ineffective_faults: Vec<Place>,
     /// The events whose details the reader dropped.
@@ -86,6 +88,7 @@ impl Annotations {
         let conflict = |earlier: &Value| Some((earlier["event"].as_u64()?, earlier["what"].as_str()?.to_owned()));
         self.events = footer["events"].as_u64();
         self.has_minimal_faults = footer["minimal-faults"] == true;
+        self.advice = footer["advice"].as_str().map(str::to_owned);
         self.expected = list("/history/expected").filter_map(Value::as_str).map(str::to_owned).collect();
         self.conflicts = list("/verdict/violation/against").filter_map(conflict).collect();
     }

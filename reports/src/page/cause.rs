@@ -26,6 +26,7 @@ pub(super) fn cause(recording: &Recording, annotations: &Annotations) -> Option<
         "faults": summary.faults,
         "otherFaults": summary.other_faults,
         "hasMinimalFaults": summary.has_minimal_faults,
+        "advice": annotations.advice,
         "requests": summary.requests.iter().map(Request::json).collect::<Vec<_>>(),
         "notation": summary.notation,
         "lanes": lanes.iter().map(|lane| lane.0).collect::<Vec<_>>(),

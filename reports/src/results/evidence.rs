@@ -43,13 +43,18 @@ impl Evidence<'_> {
     }
 
     pub(crate) fn gaps(self) -> Vec<Gap> {
+        let gap = |remark: Remark| {
+            let (prevents_pass, Remark { kind, reason, remedy, .. }) = (remark.prevents_pass(), remark);
+            Gap { kind, reason, remedy, prevents_pass }
+        };
+        let remarked = Remark::all(RemarkClass::Gap, self.0).into_iter().map(gap);
         if !self.has(Counter::Passed) {
-            return Vec::new();
+            return remarked.filter(|gap| gap.prevents_pass).collect();
         }
         let faults = self.uninjected_fault().or_else(|| self.no_effective_fault());
-        let all = [faults, self.workload(), self.early_end(), self.final_checks(), self.unevaluated_properties()];
-        let gap = |Remark { kind, reason, remedy, .. }| Gap { kind, reason, remedy, prevents_pass: false };
-        all.into_iter().flatten().chain(Remark::all(RemarkClass::Gap, self.0).into_iter().map(gap)).collect()
+        let phases = [self.workload(), self.early_end(), self.final_checks()];
+        let checks = [self.unevaluated_properties(), self.unchecked_durability()];
+        [faults].into_iter().chain(phases).chain(checks).flatten().chain(remarked).collect()
     }
 
     /// Returns the remarks other than gaps. They also apply if no run has passed.
@@ -83,13 +88,13 @@ impl Evidence<'_> {
         self.has(Counter::Passed).then_some(text)
     }
 
-    /// Adds any `remarks` to the object of a scenario, and `evidence` if a run has passed.
+    /// Adds any `remarks` to the object of a scenario, and `evidence` if it has a pass or a gap.
     pub(crate) fn add_json(self, object: &mut Value) {
         let remark = |Remark { class, kind, reason, remedy }| json!({ "class": class.name(), "kind": kind, "reason": reason, "remedy": remedy });
         if self.remarks().next().is_some() {
             object["remarks"] = self.remarks().map(remark).collect();
         }
-        if !self.has(Counter::Passed) {
+        if !self.has(Counter::Passed) && self.gaps().is_empty() {
             return;
         }
         let gap = |gap: &Gap| json!({ "kind": gap.kind, "reason": gap.reason, "remedy": gap.remedy, "prevents-pass": gap.prevents_pass });
@@ -217,6 +222,15 @@ impl Evidence<'_> {
             prevents_pass: self.has(Counter::RequiresFault)
                 && early >= self.count(Counter::FaultActed)
                 && !has_later_checks,
+        })
+    }
+
+    fn unchecked_durability(self) -> Option<Gap> {
+        (self.has(Counter::HasStop) && !self.has(Counter::ObligationChecked)).then(|| Gap {
+            kind: "unchecked-durability".to_owned(),
+            reason: "no run checked that acknowledged data survives a stop".to_owned(),
+            remedy: "stop the program later than `durable-within` after a write, or use the workload `set`".to_owned(),
+            prevents_pass: false,
         })
     }
 

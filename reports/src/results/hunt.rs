@@ -137,6 +137,7 @@ impl Hunted {
     #[doc(hidden)]
     pub fn json_with(&self, details: &HuntDetails) -> Value {
         let mut json = hunted_json(self);
+        json["exit"] = details.exit.unwrap_or_else(|| self.exit()).code().into();
         json["found"] = self.findings_json(&details.findings);
         for (key, value) in details.speed_json() {
             json["speed"][key] = value;

@@ -1,9 +1,9 @@
 //! The results of a hunt that its released types have no fields for.
 
-use std::time::Duration;
-
 use serde_json::{Value, json};
+use shaketable_sim::time::Span;
 
+use super::exit::Exit;
 use super::needed_faults::NeededFaults;
 
 /// The complement of a [`Hunted`](super::hunt::Hunted).
@@ -19,6 +19,8 @@ pub struct HuntDetails {
     pub mechanisms: Vec<(&'static str, MechanismTotals)>,
     /// `None` unless a scenario runs programs.
     pub executions: Option<Executions>,
+    /// The exit status of the process, if that is not just the result of the hunt.
+    pub exit: Option<Exit>,
 }
 
 /// What a hunt knows about a finding, besides the fields of its released type.
@@ -66,7 +68,7 @@ pub struct MechanismTotals {
     /// The number of runs with a violation.
     pub failures: u64,
     /// The time that threads have spent on them.
-    pub busy: Duration,
+    pub busy: Span,
 }
 
 /// The executions of programs, since this start of a hunt.
@@ -76,7 +78,7 @@ pub struct Executions {
     /// The runs that the removal of faults has been charged, including those of earlier starts.
     pub removal_runs: u64,
     /// The time that the removal of faults has taken.
-    pub removal_time: Duration,
+    pub removal_time: Span,
 }
 
 impl HuntDetails {
@@ -86,7 +88,7 @@ impl HuntDetails {
         if let Some(Executions { by_purpose, removal_runs, removal_time }) = &self.executions {
             keys.push(("executions", by_purpose.iter().map(|(_, count)| count).sum::<u64>().into()));
             keys.push(("executions-by-purpose", by_purpose.iter().copied().collect()));
-            keys.push(("removal-ms", (removal_time.as_millis() as u64).into()));
+            keys.push(("removal-ms", (removal_time.as_nanos() / 1_000_000).into()));
             keys.push(("removal-runs", (*removal_runs).into()));
         }
         if !self.unreached.is_empty() {
@@ -115,6 +117,6 @@ impl Unreached {
 
 impl MechanismTotals {
     fn json(self) -> Value {
-        json!({ "runs": self.runs, "failures": self.failures, "busy-us": self.busy.as_micros() as u64 })
+        json!({ "runs": self.runs, "failures": self.failures, "busy-us": self.busy.as_nanos() / 1_000 })
     }
 }

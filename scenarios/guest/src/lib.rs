@@ -47,7 +47,7 @@ pub use shaketable_sim::protocol::internal::CrashPoint as Point;
 pub use waits::{BlockedCall, TcpConnection, TcpState, WaitingProcess, Waits};
 
 /// The version of the execution model. It increases whenever a change alters the runs of programs.
-pub const EXECUTION_MODEL: u64 = 3;
+pub const EXECUTION_MODEL: u64 = 4;
 
 /// The directory that survives a reboot.
 pub const DATA: &str = "/data";
@@ -213,6 +213,10 @@ pub trait Machine {
 
     /// Returns whether a TCP or UDP socket waits for requests from other machines.
     fn is_server(&self) -> bool;
+
+    /// Returns whether a program has opened a file for assertions without completing a line, or has
+    /// stopped within one. The rest is probably in its buffer.
+    fn has_unflushed_records(&self) -> bool;
 
     /// Leaves the processes stopped for a debugger. The machine cannot run afterwards.
     fn detach(&mut self) -> Result<Vec<Process>, Error>;

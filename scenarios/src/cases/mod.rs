@@ -1,9 +1,11 @@
 //! Saved cases, which are failing runs as scenario files: format, storage, replay and regressions.
 
 pub(crate) mod case_format;
+mod evidence;
 pub(crate) mod matching;
 pub(crate) mod measure;
 pub(crate) mod regress;
 pub(crate) mod replay;
 mod search;
+pub(crate) mod unshrunk;
 mod variations;

@@ -8,11 +8,10 @@ use shaketable_sim::run::{Checkpoint, Run, Verdict};
 use super::matching::faithful;
 use super::search::{Searched, search};
 use super::variations::Variations;
-use crate::execution::failure::FailureKey;
 use crate::execution::repetition::{Attempt, Repetition};
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Experiment, Outputs, Runner, unlimited};
-use crate::registry::AnyService;
+use crate::registry::{Abort, AnyService};
 use crate::runtime::executions::Purpose;
 use crate::scenario::case_record::CaseRecord;
 use crate::scenario::{Expected, Scenario};
@@ -24,7 +23,8 @@ pub(crate) struct Comparison {
     pub(crate) run: Run<AnyService>,
     /// The cause of its violation.
     pub(crate) cause: Option<String>,
-    /// The scenario of `run`, if that is a failure of programs other than the recorded one.
+    /// The scenario of `run`, unless that is the case itself: a variation that has failed, or a
+    /// shrunk case with its recovery bound.
     pub(crate) found: Option<Scenario>,
 }
 
@@ -61,21 +61,23 @@ fn needs_search(Variations { case, recorded, provenance: then }: Variations<'_>,
     // A bug can return in code that the passing run does not reach, which leaves its digest alone.
     let provenance = || unlimited(Runner::UNLIMITED.provenance(Subject::own(case), run.seed));
     let has_other_files = || provenance().is_some_and(|now| now.files != then.files);
-    recorded.digest != run.digest || has_other_image || (run.verdict == Verdict::Pass && has_other_files())
+    // A script can lack the operations for a verdict.
+    let is_open = matches!(run.verdict, Verdict::Inconclusive(_));
+    recorded.digest != run.digest || has_other_image || is_open || (run.verdict == Verdict::Pass && has_other_files())
 }
 
 fn compare_by_search(variations: Variations<'_>, first: Attempt, runner: Runner<'_>) -> Comparison {
     let Variations { case, recorded, .. } = variations;
     let Searched { matches, attempt, varied, doubt } = search(variations, first, runner);
-    let has_other_cause = attempt.run.digest != recorded.digest && !attempt.shows(&FailureKey::recorded(recorded));
+    let has_other_cause = attempt.run.digest != recorded.digest && !variations.is_reproduced_by(&attempt);
+    let is_confirmed = doubt.is_none() && attempt.failure().is_none() && attempt.abort != Some(Abort::CannotSimulate);
     let Attempt { run, cause, .. } = attempt;
     let is_new_failure = matches!(run.verdict, Verdict::Violation(_)) && run.digest != recorded.digest;
     let is_repeated = varied.is_none();
-    let found = is_new_failure.then(|| {
-        let mut found = varied.unwrap_or_else(|| case.clone());
+    let mut found = varied.or_else(|| is_new_failure.then(|| case.clone()));
+    if let Some(found) = found.as_mut().filter(|_| is_new_failure) {
         found.plan.faults = case.as_struck(&run.applied);
-        found
-    });
+    }
     let subject = Subject { scenario: found.as_ref().unwrap_or(case), side: Side::Own };
     let repeat = || {
         let experiment = Experiment { subject, seed: run.seed, purpose: Purpose::Check, outputs: Outputs::ALL };
@@ -86,6 +88,8 @@ fn compare_by_search(variations: Variations<'_>, first: Attempt, runner: Runner<
     let mut replayed = describe(subject, &run, deterministic, Some(past));
     if let Some(doubt) = doubt {
         replayed.verdict = Verdict::Inconclusive(doubt.to_owned());
+    } else if is_confirmed {
+        replayed.verdict = Verdict::Pass;
     }
     // A judgement compares signatures, and its released inputs have no field for a cause.
     if let Verdict::Violation(violation) = &mut replayed.verdict
@@ -219,6 +223,7 @@ mod tests {
             signature: signature.to_owned(),
             scenario: None,
             shrunk_from: None,
+            original: Default::default(),
             provenance: None,
             failure_rates: Vec::new(),
             scenario_digest: None,

@@ -4,23 +4,25 @@
 
 use std::ops::ControlFlow;
 
-use shaketable_reports::{Matches, PropertyResult, Share, command, counted};
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_reports::{Matches, Share, command, counted};
+use shaketable_sim::sort::CompactSort;
 
-use super::measure::can_confirm_fix;
+use super::evidence::effective_faults;
+use super::unshrunk;
 use super::variations::Variations;
-use crate::execution::evidence::is_served;
-use crate::execution::failure::FailureKey;
 use crate::execution::repetition::Attempt;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Runner, unlimited};
 use crate::output::shell::quoted;
-use crate::registry::{Abort, AnyService};
-use crate::scenario::failure_rate::{FailureRate, Variation};
+use crate::registry::Abort;
+use crate::scenario::failure_rate::{FailureRate, Variation, can_confirm_fix};
 use crate::scenario::{Expected, Scenario};
 
 /// Once one variation has confirmed a fix, each of the others gets at most this many runs.
 const CROSS_CHECK_RUNS: u64 = 64;
+
+/// The least runs of each variation in a search that has met another failure.
+const RUNS_AFTER_FAILURE: u64 = 4;
 
 /// The bounds of [`Tally::runs_per_pass`].
 const MIN_RUNS_PER_PASS: u64 = 10;
@@ -31,7 +33,7 @@ pub(super) struct Searched {
     pub(super) matches: Matches,
     /// A run with the recorded violation, else one with another, else the replay of the case.
     pub(super) attempt: Attempt,
-    /// The variation that `attempt` belongs to, unless it is the replay.
+    /// The scenario of `attempt`, unless that is the case as it is written.
     pub(super) varied: Option<Scenario>,
     /// Why a search without a failure does not confirm a fix.
     pub(super) doubt: Option<&'static str>,
@@ -65,6 +67,29 @@ impl Tally {
         (3 * runs_per_failure).clamp(MIN_RUNS_PER_PASS, MAX_RUNS_PER_PASS)
     }
 
+    /// Returns the most runs. `is_confirmed` says whether another variation has confirmed a fix.
+    fn limit(&self, is_confirmed: bool) -> u64 {
+        match self.needed {
+            Some(needed) if !is_confirmed => needed * self.runs_per_pass(),
+            _ if self.rate.is_some_and(|rate| rate.failures > 0) => CROSS_CHECK_RUNS,
+            _ => 0,
+        }
+    }
+
+    /// After another failure no fix is confirmed, so a variation only looks for the recorded one.
+    /// It gets the runs in which the best variation would find it. Returns `None` without a
+    /// measurement.
+    fn runs_to_reproduce(&self, rates: &[FailureRate]) -> Option<u64> {
+        let best = rates.iter().filter_map(|rate| rate.passes_needed()).min()?;
+        let has_failed = self.rate.is_some_and(|rate| rate.failures > 0);
+        Some(if has_failed { best.max(RUNS_AFTER_FAILURE) } else { RUNS_AFTER_FAILURE })
+    }
+
+    fn is_complete(&self, minimum: u64) -> bool {
+        let is_futile = (self.passes + 2) * self.runs_per_pass() <= self.runs;
+        self.runs >= minimum && (self.confirms_fix() || is_futile)
+    }
+
     fn describe(&self) -> String {
         let runs = counted(self.runs, "run");
         let mut line = format!("{} variation: {runs}, {} effective and passing", self.variation.name(), self.passes);
@@ -81,7 +106,6 @@ impl Tally {
 struct Search<'a> {
     variations: Variations<'a>,
     runner: Runner<'a>,
-    failure: FailureKey,
     tallies: Vec<Tally>,
     /// The most faults that took effect in one run, of those that did in the recorded run.
     faults: Share,
@@ -96,32 +120,66 @@ pub(super) fn search(variations: Variations<'_>, first: Attempt, runner: Runner<
     let Variations { case, recorded, provenance: then } = variations;
     let now = unlimited(Runner::UNLIMITED.provenance(Subject::own(case), first.run.seed));
     let mut notes = now.map_or_else(Vec::new, |now| then.differences(&now));
-    let acted = recorded.meaning.iter().flat_map(|meaning| &meaning.acted).filter(|acted| acted.times > 0).count();
-    let failure = FailureKey::recorded(recorded);
+    let acted = variations.recorded_faults();
     let mut search = Search {
         variations,
         runner,
         tallies: Vec::new(),
-        faults: Share { met: effective_faults(&first.run).min(acted as u64), of: acted as u64 },
-        is_over: is_final(&first, &failure),
-        failure,
+        faults: Share { met: effective_faults(&first.run).min(acted), of: acted },
+        is_over: is_final(variations, &first),
         attempt: first,
         varied: None,
     };
-    search.try_variation(Tally::new(Variation::Recorded, &[]));
-    if case.plan.faults.len() > 1 {
-        search.try_variation(Tally::new(Variation::Rigid, &[]));
+    // Any other result of a shrunk case may be due to its cut recovery bound.
+    if let Some(restored) = unshrunk::with_bound(case, recorded).filter(|_| !search.is_over) {
+        search.attempt = Subject::own(&restored).execute(search.attempt.run.seed).into();
+        search.is_over = is_final(variations, &search.attempt);
+        search.varied = Some(restored);
     }
-    let mut pending: Vec<Tally> = variations.measured().map(|one| Tally::new(one, &recorded.failure_rates)).collect();
-    // The variation that failed most often gives the quickest result, with or without the bug.
-    while let Some(best) = (0..pending.len()).min_by_key(|&index| pending[index].needed.unwrap_or(u64::MAX)) {
-        search.try_variation(pending.remove(best));
+    for tally in tallies(variations, &recorded.failure_rates) {
+        search.try_variation(tally);
     }
     notes.extend(search.tallies.iter().map(Tally::describe));
-    let doubt = if search.attempt.run.verdict == Verdict::Pass { search.doubt(&mut notes) } else { None };
+    let doubt = if search.is_over || search.attempt.failure().is_some() { None } else { search.doubt(&mut notes) };
     let none = Share::default();
     let matches = Matches { faults: search.faults, operations: none, messages: none, amiss: Vec::new(), parted: notes };
     Searched { matches, attempt: search.attempt, varied: search.varied, doubt }
+}
+
+/// Returns the variations of a search, in their order.
+fn tallies(variations: Variations<'_>, rates: &[FailureRate]) -> Vec<Tally> {
+    let rigid = (variations.case.plan.faults.len() > 1).then_some(Variation::Rigid);
+    let mut measured: Vec<Tally> = variations.measured().map(|one| Tally::new(one, rates)).collect();
+    // The variation that failed most often gives the quickest result, with or without the bug.
+    measured.compact_sort_by_key(|tally| tally.needed.unwrap_or(u64::MAX));
+    [Variation::Recorded].into_iter().chain(rigid).map(|one| Tally::new(one, &[])).chain(measured).collect()
+}
+
+/// Shifts have the widest range to cover. Without a measurement, the minimum is all there is.
+fn minimum_runs(variations: Variations<'_>, variation: Variation, rates: &[FailureRate]) -> u64 {
+    let runs = variations.provenance.search_seeds * if variation == Variation::Shifted { 2 } else { 1 };
+    if can_confirm_fix(rates) { runs.div_ceil(2) } else { runs }
+}
+
+/// Returns the number of runs with which a search confirms a fix, if it can. `effective` gives the
+/// effective runs of a variation, and all of its runs.
+pub(super) fn runs_to_confirm(
+    variations: Variations<'_>,
+    rates: &[FailureRate],
+    effective: &dyn Fn(Variation) -> (u64, u64),
+) -> Option<u64> {
+    let (mut total, mut is_confirmed) = (0, false);
+    for mut tally in tallies(variations, rates) {
+        let minimum = minimum_runs(variations, tally.variation, rates);
+        let (passes, runs) = effective(tally.variation);
+        while tally.runs < tally.limit(is_confirmed).max(minimum) && !tally.is_complete(minimum) {
+            tally.runs += 1;
+            tally.passes = tally.runs * passes / runs.max(1);
+        }
+        total += tally.runs;
+        is_confirmed |= tally.confirms_fix();
+    }
+    is_confirmed.then_some(total)
 }
 
 impl Search<'_> {
@@ -129,54 +187,29 @@ impl Search<'_> {
         if self.is_over {
             return;
         }
-        let minimum = self.minimum_runs(tally.variation);
-        let is_confirmed = self.tallies.iter().any(Tally::confirms_fix);
-        let limit = match tally.needed {
-            Some(needed) if !is_confirmed => needed * tally.runs_per_pass(),
-            _ if tally.rate.is_some_and(|rate| rate.failures > 0) => CROSS_CHECK_RUNS,
-            _ => 0,
-        };
         let Search { variations, runner, .. } = *self;
+        let rates = &variations.recorded.failure_rates;
+        let minimum = minimum_runs(variations, tally.variation, rates);
+        let runs_after_failure = tally.runs_to_reproduce(rates).unwrap_or(minimum);
+        let limit = tally.limit(self.tallies.iter().any(Tally::confirms_fix));
         variations.run(tally.variation, 0..limit.max(minimum), runner, &mut |scenario, outcome| {
             tally.runs += 1;
-            tally.passes += u64::from(self.is_evidence(&outcome.run, tally.variation));
+            tally.passes += u64::from(variations.is_evidence(tally.variation, &scenario, &outcome.run));
             self.take(scenario, outcome.into());
-            let is_futile = (tally.passes + 2) * tally.runs_per_pass() <= tally.runs;
-            let is_complete = tally.runs >= minimum && (tally.confirms_fix() || is_futile);
-            if self.is_over || is_complete { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+            let has_enough = self.attempt.failure().is_some() && tally.runs >= runs_after_failure;
+            let is_complete = self.is_over || has_enough || tally.is_complete(minimum);
+            if is_complete { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         });
         self.tallies.push(tally);
     }
 
-    /// Shifts have the widest range to cover. Without a measurement, the minimum is all there is.
-    fn minimum_runs(&self, variation: Variation) -> u64 {
-        let runs = self.variations.provenance.search_seeds * if variation == Variation::Shifted { 2 } else { 1 };
-        if can_confirm_fix(&self.variations.recorded.failure_rates) { runs.div_ceil(2) } else { runs }
-    }
-
     fn take(&mut self, scenario: Scenario, attempt: Attempt) {
         self.faults.met = effective_faults(&attempt.run).clamp(self.faults.met, self.faults.of);
-        self.is_over = is_final(&attempt, &self.failure);
+        self.is_over = is_final(self.variations, &attempt);
         if self.is_over || (attempt.failure().is_some() && self.attempt.failure().is_none()) {
             self.attempt = attempt;
             self.varied = Some(scenario);
         }
-    }
-
-    /// Returns whether a run passes although its faults, clients and check all did their work.
-    fn is_evidence(&self, run: &Run<AnyService>, variation: Variation) -> bool {
-        let plan = &self.variations.case.plan;
-        let signature = &self.variations.recorded.signature;
-        // A history of one operation shows neither a lost write nor a stale read.
-        let needs_history = ["linearizability/", "isolation/"].iter().any(|check| signature.starts_with(check));
-        let operations = if needs_history { plan.clients.script.as_ref().map_or(2, Vec::len).min(2) } else { 0 };
-        let has_missed_aim = variation.needs_aims() && run.applied.len() < plan.faults.len();
-        run.verdict == Verdict::Pass
-            && !has_missed_aim
-            && effective_faults(run) >= self.faults.of
-            && run.coverage.completed_ops >= operations as u64
-            && (!needs_history || is_served(self.variations.case, run))
-            && run.coverage.property(signature).is_none_or(|row| PropertyResult::of(&row) == PropertyResult::Held)
     }
 
     /// Returns why the passing runs do not confirm a fix, and adds the remedies to `notes`.
@@ -191,7 +224,7 @@ impl Search<'_> {
         let refresh = |options: &str| command(&format!("regress refresh {options}{}", quoted(&case.path)));
         let passes: u64 = self.tallies.iter().map(|tally| tally.passes).sum();
         let doubt = if can_confirm_fix(&recorded.failure_rates) || passes * 2 < provenance.search_seeds {
-            "no variation fails, but in too few did the faults, the clients and the check take effect"
+            "no variation fails, but in too few did the faults, the workload and the check take effect"
         } else if matches!(case.expect.verdict, Expected::Pass) {
             // The user has vouched for the fix, and the faulty build is gone.
             notes.push("the fix was accepted without a measured failure rate".to_owned());
@@ -208,10 +241,6 @@ impl Search<'_> {
     }
 }
 
-fn effective_faults(run: &Run<AnyService>) -> u64 {
-    run.applied.iter().filter(|fault| fault.acted > 0).count() as u64
-}
-
-fn is_final(attempt: &Attempt, failure: &FailureKey) -> bool {
-    attempt.shows(failure) || attempt.abort == Some(Abort::CannotSimulate)
+fn is_final(variations: Variations<'_>, attempt: &Attempt) -> bool {
+    variations.is_reproduced_by(attempt) || attempt.abort == Some(Abort::CannotSimulate)
 }

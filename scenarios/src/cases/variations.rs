@@ -4,6 +4,7 @@
 //! therefore spread their faults evenly, with no preference for the recorded times or for the gaps
 //! between them: a restart begins the timing of a program from scratch.
 
+use std::collections::BTreeMap;
 use std::ops::{ControlFlow, Range};
 use std::sync::atomic::AtomicBool;
 
@@ -11,12 +12,14 @@ use shaketable_sim::faults::{PlannedFault, Start};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::time::{Instant, Span};
 
+use super::unshrunk;
 use crate::execution::parallel::WorkItem;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::Runner;
 use crate::registry::{AnyService, Outcome};
+use crate::runtime::Cancelled;
 use crate::runtime::executions::Purpose;
-use crate::runtime::provenance::Provenance;
+use crate::runtime::provenance::{Aim, Provenance, targets};
 use crate::scenario::Scenario;
 use crate::scenario::case_record::CaseRecord;
 use crate::scenario::failure_rate::Variation;
@@ -37,6 +40,9 @@ const GAP_STEPS: [u64; 7] = [618_034, 732_051, 645_751, 316_625, 605_551, 123_10
 const DELAY_STEP: u64 = 414_214;
 const MILLION: u64 = 1_000_000;
 
+/// The rounds of [`Variation::Sites`] that share a seed, and so the run that lists their sites.
+const ROUNDS_PER_LISTING: u64 = 8;
+
 /// The variations of one case.
 #[derive(Clone, Copy)]
 pub(super) struct Variations<'a> {
@@ -54,8 +60,30 @@ impl<'a> Variations<'a> {
 
     /// Returns the measured variations that apply to the case.
     pub(super) fn measured(self) -> impl Iterator<Item = Variation> {
-        let has_aims = !self.provenance.aims.is_empty();
-        Variation::MEASURED.into_iter().filter(move |variation| has_aims || !variation.needs_aims())
+        Variation::MEASURED.into_iter().filter(move |variation| match variation {
+            Variation::Aimed | Variation::Delayed => !self.provenance.aims.is_empty(),
+            Variation::Scripted => unshrunk::with_workload(self.case, self.recorded).is_some(),
+            Variation::Sites => self.fault_at_site().is_some(),
+            Variation::Recorded | Variation::Rigid | Variation::Shifted => true,
+        })
+    }
+
+    /// Returns whether a variation waits for a crash site that a fix may remove.
+    pub(super) fn depends_on_site(self, variation: Variation) -> bool {
+        let aims = &self.provenance.aims;
+        let is_only_aim = |aim: &Aim| aims.iter().filter(|other| other.fault == aim.fault).count() == 1;
+        let mut at_sites = aims.iter().filter(|aim| aim.is_site());
+        match variation {
+            Variation::Aimed => at_sites.next().is_some(),
+            Variation::Delayed => at_sites.any(is_only_aim),
+            _ => false,
+        }
+    }
+
+    /// Returns the index of the last fault that was aimed at a crash site.
+    fn fault_at_site(self) -> Option<usize> {
+        let aimed = self.provenance.aims.iter().filter(|aim| aim.is_site()).map(|aim| aim.fault);
+        aimed.filter(|index| self.case.plan.faults.get(*index).and_then(period).is_some()).max()
     }
 
     /// Runs rounds of a variation, and passes them to `take` in order until it breaks.
@@ -68,8 +96,11 @@ impl<'a> Variations<'a> {
     ) {
         let work = |item: WorkItem| {
             let round = rounds.start + item.place;
-            let scenario = self.scenario(variation, round);
-            let outcome = runner.outcome(Subject::own(&scenario), self.seed(round), Purpose::Variation)?;
+            let (scenario, seed) = match variation {
+                Variation::Sites => self.at_site(round, runner)?,
+                _ => (self.scenario(variation, round), self.seed(round)),
+            };
+            let outcome = runner.outcome(Subject::own(&scenario), seed, Purpose::Variation)?;
             Ok((scenario, outcome))
         };
         let count = rounds.end.saturating_sub(rounds.start);
@@ -82,9 +113,21 @@ impl<'a> Variations<'a> {
         Seed(self.recorded.seed.wrapping_add(round.wrapping_mul(step)) % u64::MAX)
     }
 
+    /// Returns the case without the cuts of shrinking that would fail a correct build.
+    fn unshrunk(self, variation: Variation) -> Scenario {
+        let keeps_script = matches!(variation, Variation::Recorded | Variation::Rigid | Variation::Scripted);
+        let generated = unshrunk::with_workload(self.case, self.recorded).filter(|_| !keeps_script);
+        let restored = generated.or_else(|| unshrunk::with_bound(self.case, self.recorded));
+        let mut varied = restored.unwrap_or_else(|| self.case.clone());
+        // The loader ends each fault's window at the recorded heal, which a variation may postpone.
+        let timed = varied.plan.faults.iter_mut().filter(|fault| matches!(fault.start, Start::At(_)));
+        timed.for_each(|fault| fault.until = Instant::MAX);
+        varied
+    }
+
     fn scenario(self, variation: Variation, round: u64) -> Scenario {
         let recorded = &self.case.plan.faults;
-        let mut varied = self.case.clone();
+        let mut varied = self.unshrunk(variation);
         let plan = &mut varied.plan;
         if variation == Variation::Recorded {
             self.provenance.aim(&mut plan.faults, recorded, round);
@@ -100,12 +143,39 @@ impl<'a> Variations<'a> {
             self.aim(&mut plan.faults, variation, round);
             postponement = postponement + REACH;
         }
-        if let Some(heal) = &mut plan.heal {
-            heal.at += postponement;
-        }
-        // A shrunk case ends at its violation, which a slower build reaches later.
-        plan.duration = plan.duration + postponement + REACH;
+        postpone_heal(&mut varied, postponement);
         varied
+    }
+
+    /// Returns a round of [`Variation::Sites`]. A run without the fault lists the sites.
+    fn at_site(self, round: u64, runner: Runner<'_>) -> Result<(Scenario, Seed), Cancelled> {
+        let index = self.fault_at_site().expect("the variation applies to the case");
+        let seed = self.seed(round / ROUNDS_PER_LISTING);
+        let mut varied = self.unshrunk(Variation::Sites);
+        postpone_heal(&mut varied, REACH);
+        // Earlier faults keep their times, because their sites may be gone too.
+        let mut moved = varied.plan.faults.split_off(index);
+        let listing = runner.outcome(Subject::own(&varied), seed, Purpose::Variation)?;
+
+        let previous = listing.run.applied.last().map_or(Instant::ZERO, |fault| fault.at);
+        let targets = targets(&moved[0].args);
+        let mut sites: BTreeMap<&str, Vec<Instant>> = BTreeMap::new();
+        for visit in &listing.diagnosis.site_visits {
+            if visit.at >= previous && targets.as_ref().is_none_or(|nodes| nodes.contains(&visit.node)) {
+                sites.entry(&visit.site.name).or_default().push(visit.at);
+            }
+        }
+        // Without a site, the run lacks its fault, and so confirms nothing.
+        let Some(visits) = sites.values().nth(round as usize % sites.len().max(1)) else { return Ok((varied, seed)) };
+        let visit = visits[(fraction(round, DELAY_STEP) * visits.len() as u64 / MILLION) as usize];
+        let recorded_start = period(&moved[0]).map_or(Instant::ZERO, |period| period.start);
+        for fault in &mut moved {
+            if let Start::At(at) = &mut fault.start {
+                *at = visit + Span::nanos(1) + at.since(recorded_start);
+            }
+        }
+        varied.plan.faults.extend(moved);
+        Ok((varied, seed))
     }
 
     /// Makes the aimed faults wait for their events.
@@ -131,6 +201,17 @@ impl<'a> Variations<'a> {
             aim.apply(fault, lead, delay);
         }
     }
+}
+
+/// Moves the heal, with the scripted operations after it.
+fn postpone_heal(varied: &mut Scenario, postponement: Span) {
+    if let Some(heal) = &mut varied.plan.heal {
+        let lines = varied.script.iter_mut().flatten().filter(|line| line.at > heal.at);
+        lines.for_each(|line| line.at += postponement);
+        heal.at += postponement;
+    }
+    // A shrunk case ends at its violation, which a slower build reaches later.
+    varied.plan.duration = varied.plan.duration + postponement + REACH;
 }
 
 /// Returns a term of a low-discrepancy sequence, in millionths.

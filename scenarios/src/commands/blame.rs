@@ -39,7 +39,7 @@ use crate::scenario::tables::Tables;
 use crate::scenario::{Scenario, Strategy};
 use crate::search::blame::{Failure, Means, change_points, curve};
 use crate::search::nearest::{FailedRun, near};
-use crate::search::necessary::{Reduced, reduce};
+use crate::search::necessary::{Reduced, Rigor, reduce};
 use crate::sweep::case_store::{Cases, Exhibit};
 use crate::trace::active_faults::faults_within;
 
@@ -84,12 +84,12 @@ pub(crate) struct Blame {
 const EFFORT: (u64, usize) = (100, 64);
 const PROGRAM_EFFORT: (u64, usize) = (8, 6);
 
-/// The number of further seeds with which a fault is tested before it counts as necessary.
-const OTHER_SEEDS: u64 = 3;
+const RIGOR: Rigor = Rigor { failures: 6, seeds: 48 };
 
 /// The faults that a failure of programs needs, and where the run without the others was saved.
 struct Necessity {
     faults: NeededFaults,
+    is_cut_short: bool,
     reproduce: Option<String>,
     page: Option<String>,
 }
@@ -124,13 +124,13 @@ pub(super) fn blame(args: &Blame, look: &Look, tables: &Tables) -> io::Result<Ex
     let style = stdout_style(look.color);
 
     let necessity = is_costly.then(|| necessity(runner, &scenario, &failed, tables));
-    if let (Some(Necessity { faults, reproduce, page }), Format::Human) = (&necessity, args.format) {
+    if let (Some(Necessity { faults, is_cut_short, reproduce, page }), Format::Human) = (&necessity, args.format) {
         let saved = (reproduce.as_deref(), page.as_deref());
-        print(&(needed_faults_text(&failed.failure.signature, faults, saved, style) + "\n"))?;
+        print(&(needed_faults_text(&failed.failure.signature, (faults, *is_cut_short), saved, style) + "\n"))?;
     }
     let report = report(&scenario, &failed, Means { samples, points, runner }, look);
     let mut json = blamed_json(&report);
-    if let Some(Necessity { faults, reproduce, page }) = &necessity {
+    if let Some(Necessity { faults, reproduce, page, .. }) = &necessity {
         json["faults"] = faults.json();
         (json["reproduce"], json["page"]) = (reproduce.clone().into(), page.clone().into());
     }
@@ -146,10 +146,11 @@ pub(super) fn blame(args: &Blame, look: &Look, tables: &Tables) -> io::Result<Ex
 /// Removes the unneeded faults, and saves the resulting case with its page.
 fn necessity(runner: Runner<'_>, scenario: &Scenario, failed: &FailedRun, tables: &Tables) -> Necessity {
     let FailedRun { run, failure, .. } = failed;
-    let Reduced { failing, faults, is_smaller, .. } = reduce(runner, scenario, (run, failure.clone()), OTHER_SEEDS);
+    let Reduced { failing, faults, is_smaller, is_cut_short, .. } =
+        reduce(runner, scenario, (run, failure.clone()), RIGOR);
     let is_news = is_smaller || (faults.is_minimal && !scenario.has_minimal_faults(run));
     if !is_news || run.applied.is_empty() {
-        return Necessity { faults, reproduce: None, page: None };
+        return Necessity { faults, is_cut_short, reproduce: None, page: None };
     }
     let mut cases = Cases::new(Path::new(OUT), if faults.is_minimal { render_minimal } else { render }, *tables);
     let signature = &failure.signature;
@@ -157,7 +158,7 @@ fn necessity(runner: Runner<'_>, scenario: &Scenario, failed: &FailedRun, tables
     let saved = saved.inspect_err(|why| tell(&format!("warning: {why}\n"))).ok();
     let exhibit = Exhibit { side: Side::Own, signature, seed: failing.run.seed.0, reproduce: None };
     let page = saved.as_ref().and_then(|path| cases.draw_one(Runner::UNLIMITED, path, Strategy::File, &exhibit));
-    Necessity { faults, reproduce: saved.map(|path| command(&format!("replay {}", quoted(&path)))), page }
+    Necessity { faults, is_cut_short, reproduce: saved.map(|path| command(&format!("replay {}", quoted(&path)))), page }
 }
 
 /// Runs the seed twice.

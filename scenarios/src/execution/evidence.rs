@@ -35,7 +35,7 @@ pub(super) fn record(scenario: &Scenario, run: &mut Run<AnyService>) {
 
 /// Returns whether both reads and writes have succeeded, as far as the workload has them. Either
 /// alone fits any consistency model. A script may intend its operations to fail.
-pub(crate) fn is_served(scenario: &Scenario, run: &Run<AnyService>) -> bool {
+fn is_served(scenario: &Scenario, run: &Run<AnyService>) -> bool {
     let succeeds = |is_read: bool| {
         let mut all = run.history.iter().filter(|one| AnyService::is_read(&one.op) == is_read).peekable();
         all.peek().is_none() || all.any(|one| matches!(one.outcome, Outcome::Ok { .. }))

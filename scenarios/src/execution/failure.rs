@@ -22,10 +22,17 @@ impl FailureKey {
         Some(FailureKey { signature: violation.signature(), cause: cause.map(str::to_owned), accepts_any_cause: false })
     }
 
-    /// Returns the failure of a saved case. The cases of early releases have no cause.
+    /// Returns the failure of a saved case.
     pub(crate) fn recorded(record: &CaseRecord) -> FailureKey {
-        let CaseRecord { signature, cause, .. } = record;
-        FailureKey { signature: signature.clone(), cause: cause.clone(), accepts_any_cause: cause.is_none() }
+        /// The execution model of the first release whose cases record their causes.
+        const MODEL_WITH_CAUSES: u64 = 3;
+        let CaseRecord { signature, cause, provenance, .. } = record;
+        let is_older = provenance.as_ref().is_none_or(|provenance| provenance.model < MODEL_WITH_CAUSES);
+        FailureKey {
+            signature: signature.clone(),
+            cause: cause.clone(),
+            accepts_any_cause: cause.is_none() && is_older,
+        }
     }
 
     pub(crate) fn matches(&self, outcome: &Outcome<AnyService>) -> bool {

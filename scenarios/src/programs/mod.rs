@@ -43,5 +43,10 @@ pub(crate) use {
     spec::template::{escape, is_name, unescape},
     spec::text::printable,
     startup::{boot, rehearsal::Problem},
-    workload::maelstrom,
+    workload::{maelstrom, workloads},
 };
+
+#[cfg(not(feature = "programs"))]
+pub(crate) fn workloads() -> Vec<keys::WorkloadEntry> {
+    Vec::new()
+}

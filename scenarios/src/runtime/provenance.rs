@@ -5,7 +5,9 @@ use std::fmt;
 use shaketable_sim::faults::target::Target;
 use shaketable_sim::faults::trigger::{Occasion, Trigger};
 use shaketable_sim::faults::{PlannedFault, Start};
-use shaketable_sim::param::Value;
+use shaketable_sim::id::NodeId;
+use shaketable_sim::param::{Args, Value};
+use shaketable_sim::protocol::internal::CrashSite;
 use shaketable_sim::time::{Instant, Span};
 
 /// The default number of seeds to try when a case of programs does not replay exactly.
@@ -60,6 +62,10 @@ impl Aim {
     /// Returns whether the fault came right at the milestone. A later one may be a coincidence.
     pub(crate) fn is_immediate(&self) -> bool {
         self.delay == Span::ZERO
+    }
+
+    pub(crate) fn is_site(&self) -> bool {
+        self.milestone.starts_with(CrashSite::PREFIX)
     }
 
     pub(crate) fn read(line: &str) -> Option<Aim> {
@@ -153,4 +159,24 @@ impl Provenance {
         }
         lines
     }
+}
+
+/// Returns the nodes that the arguments of a fault name. Returns `None` if they name none, or
+/// anything else.
+pub(crate) fn targets(args: &Args) -> Option<Vec<NodeId>> {
+    fn add(target: &Target, nodes: &mut Vec<NodeId>) -> Option<()> {
+        match target {
+            Target::Node(node) => nodes.push(*node),
+            Target::Each(all) => all.iter().try_for_each(|target| add(target, nodes))?,
+            _ => return None,
+        }
+        Some(())
+    }
+    let mut nodes = Vec::new();
+    for (_, value) in args.iter() {
+        if let Value::Target(target) = value {
+            add(target, &mut nodes)?;
+        }
+    }
+    Some(nodes).filter(|nodes| !nodes.is_empty())
 }

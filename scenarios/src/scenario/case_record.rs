@@ -35,6 +35,7 @@ pub(crate) struct CaseRecord {
     pub(crate) scenario_digest: Option<u64>,
     /// The digest of the run from which this one was shrunk, if it was.
     pub(crate) shrunk_from: Option<u64>,
+    pub(crate) original: Original,
     /// The faults and messages of the run; `None` for cases older than these keys.
     pub(crate) meaning: Option<Meaning>,
     /// The files and the processor of a run of programs.
@@ -43,6 +44,15 @@ pub(crate) struct CaseRecord {
     pub(crate) failure_rates: Vec<FailureRate>,
     /// The digests during the run.
     pub(crate) checkpoints: Vec<Checkpoint>,
+}
+
+/// What shrinking has taken from a scenario of programs, and the variations of its case restore.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Original {
+    /// The time after the heal in which the system had to recover.
+    pub(crate) recovery_bound: Option<Span>,
+    /// Whether the script has replaced operations that the case's `[clients]` generates.
+    pub(crate) has_generated_workload: bool,
 }
 
 /// The effects of a run, in terms that survive small changes of the code, unlike its digest.
@@ -89,6 +99,7 @@ impl CaseRecord {
             has_minimal_faults: false,
             scenario: None,
             shrunk_from: None,
+            original: Original::default(),
             provenance: None,
             failure_rates: Vec::new(),
             scenario_digest: None,

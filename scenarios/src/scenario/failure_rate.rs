@@ -25,10 +25,15 @@ pub(crate) enum Variation {
     Delayed,
     /// Each fault moves separately, and depends on no event.
     Shifted,
+    /// The same with the script of a shrunk case, where the others generate its workload again.
+    Scripted,
+    /// A fault that was aimed at a crash site visits all sites of the present build in turn.
+    Sites,
 }
 
 impl Variation {
-    pub(crate) const MEASURED: [Variation; 3] = [Variation::Aimed, Variation::Delayed, Variation::Shifted];
+    pub(crate) const MEASURED: [Variation; 5] =
+        [Variation::Aimed, Variation::Delayed, Variation::Scripted, Variation::Shifted, Variation::Sites];
 
     pub(crate) fn name(self) -> &'static str {
         match self {
@@ -37,6 +42,8 @@ impl Variation {
             Variation::Aimed => "aimed",
             Variation::Delayed => "delayed",
             Variation::Shifted => "shifted",
+            Variation::Scripted => "scripted",
+            Variation::Sites => "sites",
         }
     }
 
@@ -81,4 +88,8 @@ impl fmt::Display for FailureRate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {} of {}", self.variation.name(), self.failures, self.runs)
     }
+}
+
+pub(crate) fn can_confirm_fix(rates: &[FailureRate]) -> bool {
+    rates.iter().any(|rate| rate.passes_needed().is_some())
 }

@@ -305,6 +305,12 @@ static RECORDED: &[Param] = &[
     ),
     optional("cause", Shape::Text, "the message of a crash or a failed test, or the service that did not recover"),
     optional("minimal-faults", Shape::Flag, "whether experiments have shown that the failure needs each fault"),
+    optional("recovery-bound", Shape::Span, "the recovery bound of a case of programs before it was shrunk"),
+    optional(
+        "generated-workload",
+        Shape::Flag,
+        "whether shrinking has replaced the workload of [clients] by the script",
+    ),
     optional("cpu", Shape::Text, "the processor that programs saw"),
     optional(
         "search-seeds",

@@ -1,11 +1,11 @@
 //! Finds the faults that a failure of programs needs, by runs without the others.
 //!
 //! Unlike shrinking, this changes nothing but the list of faults and their targets, and so takes
-//! about ten runs.
+//! about twenty runs.
 
 use std::ops::Range;
 
-use shaketable_reports::NeededFaults;
+use shaketable_reports::{FaultComparison, NeededFaults};
 use shaketable_sim::faults::target::Target;
 use shaketable_sim::faults::{PlannedFault, Start};
 use shaketable_sim::param::{Args, Value};
@@ -23,12 +23,24 @@ use crate::runtime::provenance::Provenance;
 use crate::scenario::Scenario;
 use crate::trace::active_faults::told_briefly;
 
+/// The size of the comparison that shows faults to be necessary.
+#[derive(Clone, Copy)]
+pub(crate) struct Rigor {
+    /// The failures with the faults that must precede any failure without one. For an irrelevant
+    /// fault, each comes first with a probability of at most a half.
+    pub(crate) failures: u64,
+    /// The most seeds.
+    pub(crate) seeds: u64,
+}
+
 /// A failure without its unneeded faults.
 pub(crate) struct Reduced {
     pub(crate) failing: Failing,
     pub(crate) faults: NeededFaults,
     /// Whether a fault or a target was removed.
     pub(crate) is_smaller: bool,
+    /// Whether the budget has ended the search.
+    pub(crate) is_cut_short: bool,
     /// The number of experiments.
     pub(crate) runs: u64,
 }
@@ -37,37 +49,39 @@ pub(crate) struct Reduced {
 pub(crate) fn untested(scenario: &Scenario, run: &Run<AnyService>) -> NeededFaults {
     let effective = run.applied.iter().filter(|fault| fault.acted > 0);
     let remaining = effective.map(|fault| scenario.protocol.node_names.apply(&told_briefly(fault))).collect();
-    NeededFaults { remaining, removed: 0, is_minimal: run.applied.is_empty() }
+    NeededFaults { remaining, removed: 0, is_minimal: run.applied.is_empty(), comparison: None }
 }
 
 /// Removes the faults without which a run still has its failure.
 ///
 /// Removing a fault shifts later events, which can hide a failure that does not depend on it. So
-/// the last faults are also tested with up to `other_seeds` further seeds.
+/// a fault is necessary only by a comparison of other seeds with and without it.
 pub(crate) fn reduce(
     runner: Runner<'_>,
     scenario: &Scenario,
     (run, failure): (&Run<AnyService>, FailureKey),
-    other_seeds: u64,
+    rigor: Rigor,
 ) -> Reduced {
     let mut search = Search::new(runner, scenario, run, failure);
     search.remove_ineffective();
     delta::minimize(&mut search, delta::Start::Back, usize::MAX);
-    search.remove_single_faults(other_seeds);
+    let mut comparison = search.compare(rigor);
     let was_cut_short = search.is_cut_short;
     let has_narrowed = search.narrow_targets();
     if has_narrowed && search.len() > 1 {
-        search.remove_single_faults(other_seeds);
+        comparison = search.compare(rigor);
     } else {
-        // Each fault is necessary, even if there was no time to test each of its targets.
+        // The comparison stands, even if there was no time to test each target.
         search.is_cut_short = was_cut_short;
     }
 
+    let is_minimal = search.len() == 0 || comparison.failures >= rigor.failures;
     let Search { current, runs, is_cut_short, .. } = search;
     let removed = run.applied.len().saturating_sub(current.run.applied.len()) as u64;
-    let faults = NeededFaults { removed, is_minimal: !is_cut_short, ..untested(&current.scenario, &current.run) };
+    let comparison = Some(comparison).filter(|comparison| comparison.seeds > 0);
+    let faults = NeededFaults { removed, is_minimal, comparison, ..untested(&current.scenario, &current.run) };
     let is_smaller = removed > 0 || has_narrowed;
-    Reduced { failing: current, faults, is_smaller, runs }
+    Reduced { failing: current, faults, is_smaller, is_cut_short, runs }
 }
 
 /// Returns a fault with fewer of its targets: each half of them, and then all but one.
@@ -114,8 +128,6 @@ struct Search<'a> {
     provenance: Option<Provenance>,
     /// The experiments on the current faults in which the failure was absent.
     absent: Vec<Experiment>,
-    /// The further seeds with which a removal is tried in the current pass.
-    other_seeds: u64,
     runner: Runner<'a>,
     runs: u64,
     is_cut_short: bool,
@@ -149,7 +161,6 @@ impl<'a> Search<'a> {
             provenance: provenance.filter(Provenance::has_immediate_aims),
             current,
             absent: Vec::new(),
-            other_seeds: 0,
             runner,
             runs: 0,
             is_cut_short: false,
@@ -163,14 +174,36 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Repeats its passes, because a removal can make a fault unneeded that was tested before it.
-    fn remove_single_faults(&mut self, other_seeds: u64) {
-        while self.single_pass(0) || (self.len() > 1 && self.single_pass(other_seeds)) {}
+    /// Removes single faults, and compares other seeds with and without each that remains. A
+    /// removal can make a fault unneeded that was tested before it, so it starts everything again.
+    fn compare(&mut self, rigor: Rigor) -> FaultComparison {
+        let mut comparison = FaultComparison::default();
+        while self.len() > 0 && comparison.failures < rigor.failures && comparison.seeds < rigor.seeds {
+            if comparison.seeds == 0 && delta::remove_chunks(self, 1, delta::Start::Back) {
+                continue;
+            }
+            let all: Vec<usize> = (0..self.len()).collect();
+            let experiment = |kept| Experiment { kept, is_aimed: true, attempt: comparison.seeds + 1, narrowed: None };
+            let without = |gone: usize| experiment([&all[..gone], &all[gone + 1..]].concat());
+            let experiments: Vec<Experiment> = (0..self.len()).rev().map(without).collect();
+            if self.try_each(&experiments).is_some() {
+                comparison = FaultComparison::default();
+                continue;
+            }
+            let Some(has_failed) = self.fails(experiment(all)) else { break };
+            comparison.seeds += 1;
+            comparison.failures += u64::from(has_failed);
+        }
+        comparison
     }
 
-    fn single_pass(&mut self, other_seeds: u64) -> bool {
-        self.other_seeds = other_seeds;
-        delta::remove_chunks(self, 1, delta::Start::Back)
+    /// Returns whether an experiment has the failure; `None` if the budget is spent.
+    fn fails(&mut self, experiment: Experiment) -> Option<bool> {
+        let is_allowed = !self.is_cut_short && !self.runner.is_spent(self.runs);
+        let result = is_allowed.then(|| self.run(&experiment).ok()).flatten();
+        self.runs += u64::from(result.is_some());
+        self.is_cut_short |= result.is_none();
+        result.map(|failing| failing.is_some())
     }
 
     /// Removes the unneeded targets of each fault. Returns whether any was removed.
@@ -191,12 +224,11 @@ impl<'a> Search<'a> {
 
     fn variations(&self, chunk: &Range<usize>) -> Vec<Experiment> {
         let kept: Vec<usize> = (0..self.len()).filter(|index| !chunk.contains(index)).collect();
-        let experiment = |is_aimed, attempt| Experiment { kept: kept.clone(), is_aimed, attempt, narrowed: None };
-        let mut all = vec![experiment(false, 0)];
-        let aimed = experiment(true, 0);
+        let experiment = |is_aimed| Experiment { kept: kept.clone(), is_aimed, attempt: 0, narrowed: None };
+        let mut all = vec![experiment(false)];
+        let aimed = experiment(true);
         let waits = |fault: &PlannedFault| !matches!(fault.start, Start::At(_));
         all.extend(self.scenario_of(&aimed).plan.faults.iter().any(waits).then_some(aimed));
-        all.extend((1..=self.other_seeds).map(|attempt| experiment(true, attempt)));
         all
     }
 

@@ -47,6 +47,8 @@ pub(crate) struct Cases {
     loaded: Map<PathBuf, Scenario>,
     /// For each name of a page: the scenarios that have such a page, each with its number.
     drawn: Map<String, Map<PathBuf, usize>>,
+    /// The name of each written case, by its scenario and its preferred name.
+    names: Map<(PathBuf, String), String>,
     /// Messages about what could not be saved.
     pub(crate) troubles: Vec<String>,
     /// The digest of each run by scenario and seed, if they are wanted.
@@ -84,6 +86,7 @@ impl Cases {
             storage,
             loaded: Map::new(),
             drawn: Map::new(),
+            names: Map::new(),
             earlier: Vec::new(),
             strategies: Map::new(),
             troubles: Vec::new(),
@@ -193,7 +196,10 @@ impl Cases {
     ) -> Option<(PathBuf, bool)> {
         let name = stem(scenario, side, signature, seed);
         match write_anew(&self.folder, &name, text) {
-            Ok(written) => Some(written),
+            Ok(written) => {
+                self.names.insert((scenario.to_owned(), name), input::stem(&written.0));
+                Some(written)
+            }
             Err(error) => {
                 self.troubles.push(format!("could not save {name} in {}: {error}", self.folder.display()));
                 None
@@ -249,6 +255,8 @@ impl Cases {
             (Some(_), Side::Own) => input::stem(path),
             _ => stem(&scenario.path, kept.side, kept.signature, kept.seed),
         };
+        // The page belongs to its case, whose name has a number if another case had it first.
+        let stem = self.names.get(&(path.to_owned(), stem.clone())).cloned().unwrap_or(stem);
         let namesakes = self.drawn.get_or_default(stem.clone());
         let next = namesakes.len() + 1;
         let file = self.folder.join(match *namesakes.get_or_insert_with(path.to_owned(), || next) {

@@ -16,6 +16,7 @@
 //! - `verdict`, `digest`, `events` and `end`
 //! - `checks`, if programs have reported properties: their results, as in the JSON of a sweep
 //! - `minimal-faults`, if experiments have shown that the violation needs each fault
+//! - `advice`, if the violation of programs needs a clock fault
 //! - `ineffective-faults`, for programs: the `number` of each fault that had no effect
 //! - `history`, if the violation is about operations of clients. Its `story` names these
 //!   operations. If the history is not linearizable, `culprit` is the operation whose result the
@@ -32,6 +33,7 @@ use shaketable_histories::drawn::involved;
 use shaketable_reports::{Check, add_properties_json};
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::digest::digest_of;
+use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Run;
 use shaketable_sim::trace::TextSink;
@@ -40,6 +42,7 @@ use crate::debug::logs::with_logs;
 use crate::execution::run_once::Subject;
 use crate::output::destination;
 use crate::output::terminal::unless_closed;
+use crate::programs::keys::CLOCK_FAULT_ADVICE;
 use crate::registry::AnyService;
 use crate::scenario::Strategy;
 
@@ -90,6 +93,10 @@ pub(super) fn footer(subject: Subject<'_>, run: &Run<AnyService>) -> String {
     }
     if subject.scenario.has_minimal_faults(run) {
         footer["minimal-faults"] = true.into();
+    }
+    let advice = Remark::all(RemarkClass::Advice, &run.coverage);
+    if let Some(Remark { reason, remedy, .. }) = advice.iter().find(|remark| remark.kind == CLOCK_FAULT_ADVICE) {
+        footer["advice"] = format!("{reason}; {remedy}").into();
     }
     let ineffective = run.applied.iter().enumerate().filter(|(_, fault)| fault.acted == 0);
     let ineffective: Vec<usize> = ineffective.map(|(number, _)| number).collect();

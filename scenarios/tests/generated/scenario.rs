@@ -251,7 +251,9 @@ impl Generator {
             args.iter().for_each(|(key, value)| line(format_args!("{key} = {value}")));
         }
         if let Some(heal) = plan.heal {
-            line(format_args!("\n[heal]\nat = \"{}\"\nwithin = \"{}\"", heal.at, heal.within));
+            // The default bound is the rest of the run, and is extended while the system makes
+            // progress.
+            line(format_args!("\n[heal]\nat = \"{}\"", heal.at));
         }
         // A protocol's swarm scenario states whether it guarantees anything about the history.
         let swarm = std::fs::read_to_string(format!("{ROOT}/scenarios/{name}/swarm.toml")).expect("a swarm scenario");

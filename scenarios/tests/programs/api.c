@@ -27,13 +27,14 @@ static long now_ms(void) {
 static void add(long value) {
     elements[count].value = value;
     elements[count++].time = now_ms();
+    if (is("in-memory")) return;
     dprintf(file, "%ld\n", value);
-    if (!is("buffered")) fsync(file);
+    if (!is("buffered") && !is("unsynced")) fsync(file);
 }
 
 static void post(int client, long value) {
     int is_odd = count > 2 && value % 2;
-    if (is("busy") && is_odd) {
+    if ((is("busy") && is_odd) || is("read-only")) {
         dprintf(client, "HTTP/1.1 503 Busy\r\nContent-Length: 0\r\n\r\n");
         return;
     }
@@ -41,16 +42,19 @@ static void post(int client, long value) {
     if (count == 5 && is("twice")) add(value);
     if (count == 5 && is("phantom")) add(42);
     if (is("silent") && is_odd) return;
-    dprintf(client, "HTTP/1.1 %d OK\r\nETag: a b\r\nContent-Length: 2\r\n\r\n{}", is("fails-late") && is_odd ? 503 : 200);
+    int status = is("fails-late") && is_odd ? 503 : is("accepted") ? 202 : 200;
+    dprintf(client, "HTTP/1.1 %d OK\r\nETag: a b\r\nContent-Length: 2\r\n\r\n{}", status);
 }
 
 static void get(int client) {
     static char body[1 << 14];
     int size = sprintf(body, "{\"note\": \"%s\", \"all\": [", is("latin1") ? "caf\xe9" : ""), start = size;
     for (int index = 0; index < count; index++) {
-        if (is("delayed") && now_ms() < elements[index].time + 300) continue;
+        if ((is("delayed") || is("accepted")) && now_ms() < elements[index].time + 300) continue;
         size += sprintf(body + size, "%s%ld", size > start ? "," : "", elements[index].value);
     }
+    static int reads;
+    if (is("negative") && ++reads % 5 == 0) size += sprintf(body + size, ",-1");
     size += sprintf(body + size, "]}");
     int is_indexed = count == 0 || now_ms() >= elements[count - 1].time + 300;
     dprintf(client, "HTTP/1.1 200 OK\r\n%s", is_indexed ? "Indexed: yes\r\n" : "");
@@ -73,7 +77,8 @@ static void get(int client) {
 int main(int argc, char **argv) {
     mode = argv[argc - 1];
     signal(SIGPIPE, SIG_IGN);
-    if (chdir(argv[1]) || (file = open("set", O_RDWR | O_CREAT | O_APPEND, 0600)) < 0 || fsync(file)) return 10;
+    if (chdir(is("in-memory") ? "/tmp" : argv[1])) return 10;
+    if ((file = open("set", O_RDWR | O_CREAT | O_APPEND, 0600)) < 0 || fsync(file)) return 10;
     for (FILE *old = fopen("set", "r"); fscanf(old, "%ld", &elements[count].value) == 1;) count++;
     struct pollfd listener = {.fd = socket(AF_INET, SOCK_STREAM, 0), .events = POLLIN};
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(8000)};
@@ -81,7 +86,7 @@ int main(int argc, char **argv) {
     if (bind(listener.fd, (struct sockaddr *)&address, sizeof address) || listen(listener.fd, 64)) return 11;
     dprintf(1, "listening\n");
     for (long synced = now_ms();;) {
-        if (now_ms() >= synced + 500) synced = now_ms(), fsync(file);
+        if (now_ms() >= synced + 500 && !is("unsynced")) synced = now_ms(), fsync(file);
         if (poll(&listener, 1, is("buffered") ? 50 : -1) <= 0) continue;
         char request[1024] = "";
         int client = accept(listener.fd, NULL, NULL);

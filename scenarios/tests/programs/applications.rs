@@ -5,7 +5,7 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-use super::project::{Project, machines_with};
+use super::project::{Project, assert_has, machines_with};
 use crate::common::file;
 
 const IMAGE: &str = r"
@@ -28,14 +28,6 @@ const WEB: &str = "depends_on: [db], ports: ['8080:80']";
 type Service<'a> = (&'a str, &'a str, &'a str);
 
 struct Application(Project);
-
-#[track_caller]
-fn assert_has(report: &str, parts: &[&str]) {
-    let words = report.split_whitespace().collect::<Vec<_>>().join(" ");
-    for part in parts {
-        assert!(words.contains(part), "`{part}` is missing from:\n{report}");
-    }
-}
 
 impl Application {
     fn new(name: &str) -> Application {
@@ -187,16 +179,16 @@ fn the_default_bound_outlasts_the_timeouts_of_servers() {
 #[test]
 fn a_published_port_must_respond_after_the_heal() {
     let app = Application::new("probes");
-    app.with(&[DB, ("web", "exec web http reconnect", WEB)]).hunt(0, &["http://web:80/app"]);
+    app.with(&[DB, ("web", "exec web http reconnect", WEB)]).hunt(0, &["http://web:80/"]);
     app.run(&KILL.replace("for = '2s'", "permanent = true"), 0, &[]);
     app.run("discovery.probes = 'web:http'", 2, &["expected `NODE:PORT` or `NODE:PORT/PATH`"]);
     app.with(&[DB, ("web", "exec web http ignore", WEB)]).hunt_seeds(
         3..4,
         1,
-        &["`GET /app` on port 80", "HTTP status 503"],
+        &["`GET /` on port 80", "HTTP status 503"],
     );
     app.with(&[DB, ("web", "STATUS=404 exec web http ignore", WEB)]).run(KILL, 1, &["HTTP status 404"]);
-    app.with(&[DB, ("web", "STANDBY=1 STATUS=401 exec web http reconnect", WEB)]).run(KILL, 0, &["web:80/app 4xx"]);
+    app.with(&[DB, ("web", "STANDBY=1 STATUS=401 exec web http reconnect", WEB)]).run(KILL, 0, &["web:80/ 4xx"]);
 }
 
 #[test]

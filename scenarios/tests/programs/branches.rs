@@ -59,10 +59,13 @@ fn branches_follow_new_functions_from_snapshots_whatever_the_jobs() {
     // Independent runs would open the lock about once in 20,000.
     file(&project.0, "s.toml", LOCK);
     let args = ["hunt", "s.toml", "--from=0", "--runs=240", "--jobs=2", "--out=two", "--snapshot-memory=1GiB"];
-    let text = project.expect(&args, 1);
-    let counts = text.lines().find(|line| line.contains("machines of branches")).expect("a note");
+    let output = project.command(&[&args[..], &["--format=json"]].concat());
+    let counts = output.stderr.lines().find(|line| line.contains("machines of branches")).expect("a note");
     let counts: Vec<u64> = counts.split(' ').filter_map(|word| word.parse().ok()).collect();
-    assert!(counts[0] * 100 >= counts[1] * 80, "{text}");
+    // The removal of faults runs a branch with other seeds, which have no snapshots.
+    let result: Value = serde_json::from_str(&output.stdout).expect("JSON");
+    let branches = counts[1] - result["speed"]["removal-runs"].as_u64().expect("a count");
+    assert!(output.code == Some(1) && counts[0] * 100 >= branches * 80, "{}{result}", output.stderr);
 
     // Neither an interruption nor the lack of snapshots changes the search.
     hunt(&project, &["--runs=30", "--jobs=1", "--out=one", "--snapshot-memory=0"], 0);

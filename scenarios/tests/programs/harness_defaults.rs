@@ -168,7 +168,9 @@ fn the_workload_keeps_its_memory_and_reaches_its_final_check() {
     let harness = Harness::new("oracle");
     harness.command("singleton_driver_a", ": >/tmp/expected; sleep 10");
     harness.command("finally_b", "[ -e /tmp/expected ]");
-    harness.app(IDLE, &format!("tmpfs: [/tmp], {TEMPLATES}")).beside(BYSTANDER);
+    harness
+        .app(IDLE, &format!("tmpfs: [/tmp], {TEMPLATES}"))
+        .beside(&format!("{BYSTANDER}, healthcheck: {{test: ':'}}"));
     let evidence = harness.hunt(&["--runs=8"], 0)["evidence"].take();
     assert_eq!(evidence["with-final-checks"], 8);
     assert!(evidence["gaps"].to_string().contains("spared-workload"), "{evidence}");

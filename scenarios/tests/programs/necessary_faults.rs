@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::{Value, json};
 
-use super::project::Project;
+use super::project::{Project, assert_has, case_of};
 use crate::common::{file, folder};
 
 /// Fails after all other faults if its first sleep takes three seconds. Only the pause can
@@ -32,6 +32,12 @@ pause = { node = "app", at = "1s", for = "3s" }
 kill = { node = "other", since = "5s", every = "1s", for = "100ms", times = 8 }
 "#;
 
+/// Returns the necessary faults that `blame` reports if every other seed needs them too.
+fn blamed(remaining: &[&str], removed: u64) -> Value {
+    let comparison = json!({ "seeds": 6, "failures-with": 6, "failures-without": 0 });
+    json!({ "remaining": remaining, "removed": removed, "minimal": true, "comparison": comparison })
+}
+
 const PAUSE: &str = r#"pause = { node = "app", at = "1s", for = "3s" }"#;
 
 fn project(name: &str, scenario: &str) -> Project {
@@ -41,31 +47,25 @@ fn project(name: &str, scenario: &str) -> Project {
     project
 }
 
-fn json_of(project: &Project, line: &str, code: i32) -> Value {
-    let output = project.command(&[&line.split(' ').collect::<Vec<_>>()[..], &["--format=json"]].concat());
-    assert_eq!(output.code, Some(code), "{}{}", output.stdout, output.stderr);
-    serde_json::from_str(&output.stdout).expect("JSON")
-}
-
-fn case_of(result: &Value) -> &str {
-    result["reproduce"].as_str().and_then(|command| command.rsplit(' ').next()).expect("a command")
-}
-
 #[test]
 fn a_hunt_saves_a_case_with_only_the_necessary_faults() {
     let project = project("needed-hunt", ONE_PAUSE);
-    let hunt = "hunt s.toml --strategy=file --from=0 --runs=18 --out=out";
-    let result = json_of(&project, hunt, 1);
+    let hunt = "hunt s.toml --strategy=file --from=0 --runs=48 --out=out";
+    let result = project.json(hunt, 1);
     let found = &result["found"][0];
-    assert_eq!(found["faults"], json!({ "remaining": [PAUSE], "removed": 8, "minimal": true }));
-    assert!((3..=10).contains(&result["speed"]["removal-runs"].as_u64().expect("a count")), "{result}");
+    let comparison = json!({ "seeds": 4, "failures-with": 4, "failures-without": 0 });
+    assert_eq!(
+        found["faults"],
+        json!({ "remaining": [PAUSE], "removed": 8, "minimal": true, "comparison": comparison })
+    );
+    assert!((10..=16).contains(&result["speed"]["removal-runs"].as_u64().expect("a count")), "{result}");
 
     let files = fs::read_dir(project.0.join("out")).expect("a folder").flatten();
     let cases: Vec<_> = files.filter(|file| file.path().extension().is_some_and(|end| end == "toml")).collect();
     assert_eq!(cases.len(), 1, "the reduced case replaces the original");
     let text = fs::read_to_string(cases[0].path()).expect("a case");
     assert!(text.contains("pause = { node = \"app\"") && !text.contains("kill = "), "{text}");
-    let replayed = json_of(&project, &format!("replay {}", case_of(found)), 1);
+    let replayed = project.json(&format!("replay {}", case_of(found)), 1);
     assert_eq!((&replayed["faithful"]["exact"], &replayed["minimal-faults"]), (&json!(true), &json!(true)));
 
     let resumed = project.expect(&hunt.split(' ').collect::<Vec<_>>(), 1);
@@ -76,7 +76,7 @@ fn a_hunt_saves_a_case_with_only_the_necessary_faults() {
 fn a_short_hunt_keeps_its_budget_and_claims_nothing() {
     let project = project("needed-budget", ONE_PAUSE);
     let hunt = "hunt s.toml --strategy=file --from=0 --runs=7";
-    let result = json_of(&project, hunt, 1);
+    let result = project.json(hunt, 1);
     let faults = &result["found"][0]["faults"];
     assert_eq!((&faults["minimal"], &result["speed"]["removal-runs"]), (&json!(false), &json!(2)), "{result}");
     assert_eq!(faults["remaining"][0], PAUSE);
@@ -87,13 +87,13 @@ fn a_short_hunt_keeps_its_budget_and_claims_nothing() {
 #[test]
 fn blame_names_the_necessary_faults_first_and_keeps_its_limits() {
     let project = project("needed-blame", ONE_PAUSE);
-    let result = json_of(&project, "blame s.toml --seed=0 --samples=2 --points=3", 0);
-    assert_eq!(result["faults"], json!({ "remaining": [PAUSE], "removed": 8, "minimal": true }));
+    let result = project.json("blame s.toml --seed=0 --samples=2 --points=3", 0);
+    assert_eq!(result["faults"], blamed(&[PAUSE], 8));
     assert!((2..=3).contains(&result["points"].as_array().expect("points").len()), "{result}");
     assert!(project.0.join(result["page"].as_str().expect("a page")).is_file());
-    assert_eq!(json_of(&project, &format!("replay {}", case_of(&result)), 1)["faults"], json!([PAUSE]));
+    assert_eq!(project.json(&format!("replay {}", case_of(&result)), 1)["faults"], json!([PAUSE]));
 
-    let stopped = json_of(&project, "blame s.toml --seed=0 --for=1ms", 3);
+    let stopped = project.json("blame s.toml --seed=0 --for=1ms", 3);
     assert_eq!((&stopped["faults"]["minimal"], &stopped["points"]), (&json!(false), &json!([])));
     // Without experiments, the repeated kills must not hide the pause either.
     assert!(project.expect(&["run", "s.toml", "--seed=0"], 1).contains(PAUSE));
@@ -105,7 +105,7 @@ fn blame_and_diff_need_no_snapshots() {
     let one_pause = ONE_PAUSE.split("[[fault]]\nkill").next().expect("a scenario");
     let project = project("needed-no-snapshots", &one_pause.replace("30s", "6s"));
     file(&project.0, "late.sh", &LATE.replace(" && sleep 13", ""));
-    let blamed = json_of(&project, "blame s.toml --seed=0 --samples=1 --points=2 --snapshot-memory=0", 0);
+    let blamed = project.json("blame s.toml --seed=0 --samples=1 --points=2 --snapshot-memory=0", 0);
     assert_eq!(blamed["faults"]["remaining"], json!([PAUSE]));
     let compared = project.expect(&["diff", "s.toml", "--seed=0", "--nearest", "--snapshot-memory=0"], 0);
     assert!(compared.contains("B is the same run without pause"), "{compared}");
@@ -143,9 +143,9 @@ kill = { node = "app", at = "3s", for = "100ms" }
 #[test]
 fn a_fault_keeps_only_the_necessary_targets() {
     let scenario = COUNTED_STARTS.replace(r#"node = "app", at = "3s""#, r#"node = "all", max-down = "any", at = "3s""#);
-    let result = json_of(&project("needed-targets", &scenario), "blame s.toml --seed=0 --samples=1 --points=2", 0);
+    let result = project("needed-targets", &scenario).json("blame s.toml --seed=0 --samples=1 --points=2", 0);
     let kill = |at| format!(r#"kill = {{ node = "app", at = "{at}", for = "100ms" }}"#);
-    assert_eq!(result["faults"], json!({ "remaining": [kill("1s"), kill("3s")], "removed": 1, "minimal": true }));
+    assert_eq!(result["faults"], blamed(&[&kill("1s"), &kill("3s")], 1));
 }
 
 #[test]
@@ -156,9 +156,9 @@ fn a_variable_before_a_command_gets_advice() {
 
 #[test]
 fn faults_that_are_needed_together_both_stay() {
-    let result = json_of(&project("needed-pair", COUNTED_STARTS), "blame s.toml --seed=0 --samples=1 --points=2", 0);
+    let result = project("needed-pair", COUNTED_STARTS).json("blame s.toml --seed=0 --samples=1 --points=2", 0);
     let kill = |at| format!(r#"kill = {{ node = "app", at = "{at}", for = "100ms" }}"#);
-    assert_eq!(result["faults"], json!({ "remaining": [kill("1s"), kill("3s")], "removed": 1, "minimal": true }));
+    assert_eq!(result["faults"], blamed(&[&kill("1s"), &kill("3s")], 1));
 }
 
 const TWO_MESSAGES: &str = r#"
@@ -206,4 +206,35 @@ fn shrinking_keeps_the_cause() {
     project.expect(&["shrink", "s.toml", "--seed=0", "--runs=12", "--to=small.toml"], 75);
     let replayed = project.expect(&["replay", "small.toml"], 1);
     assert!(replayed.contains("fatal: restarted"), "{replayed}");
+}
+
+/// Fails in about half of all seeds. A restart only draws again.
+const IRRELEVANT_KILL: &str = r#"
+protocol = "program"
+nodes = 1
+duration = "2s"
+
+[program]
+command = "sh -c 'sleep 1; [ $(od -An -N1 -tu1 /dev/urandom) -lt 128 ] && echo both inside; exec sleep 999'"
+log.never = { overlap = "both inside" }
+
+[[fault]]
+kill = { node = "n1", at = "100ms", for = "100ms" }
+"#;
+
+#[test]
+fn a_fault_that_only_shifts_a_race_is_not_necessary() {
+    let project = project("needed-irrelevant", IRRELEVANT_KILL);
+    let fails = |seed: &u64| project.command(&["replay", "s.toml", &format!("--seed={seed}")]).code == Some(1);
+    for seed in (0..).filter(fails).take(4) {
+        let result = project.json(&format!("blame s.toml --seed={seed} --samples=1 --points=2"), 0);
+        assert_eq!(result["faults"]["remaining"], json!([]), "{result}");
+    }
+}
+
+#[test]
+fn the_failure_rates_with_and_without_the_faults_are_shown() {
+    let project = project("needed-rates", COUNTED_STARTS);
+    let report = project.expect(&["blame", "s.toml", "--seed=0", "--samples=1", "--points=2"], 0);
+    assert_has(&report, &["other seeds: 6 of 6 fail with them, and 0 of 6 without any one"]);
 }

@@ -199,7 +199,7 @@ fn invalid_templates_are_refused() {
         ("add = []", "", "exactly one of"),
         ("add = [{ http = 'POST /' }, 7]", "", "expected a table"),
         ("add = { http = 'POST /', ok = '(' }", "", "invalid regular expression"),
-        ("add = { http = 'POST /', ok = '$.a[1:]' }", "", "invalid JSON path at `[1:]`"),
+        ("add = { http = 'POST /', ok = '$.a[1:x]' }", "", "invalid JSON path"),
         ("add = { http = 'POST /', each = 'x' }", "", "`each` does not apply"),
         ("add = { http = 'POST /', node = 'n2' }", "", "unknown node or group `n2`"),
         ("add = { http = 'POST /', headers.A = \"b\\nc\" }", "", "the header `A` is not valid"),

@@ -37,6 +37,14 @@ impl Project {
         self.expect(&["run", &file(&self.0, "s.toml", scenario), "--details"], code)
     }
 
+    /// Runs a command line, which is split at its spaces, and returns its JSON output.
+    #[track_caller]
+    pub(crate) fn json(&self, line: &str, code: i32) -> Value {
+        let output = self.command(&[&line.split(' ').collect::<Vec<_>>()[..], &["--format=json"]].concat());
+        assert_eq!(output.code, Some(code), "{}{}", output.stdout, output.stderr);
+        serde_json::from_str(&output.stdout).expect("JSON")
+    }
+
     /// Returns the trace of seed 0.
     pub(crate) fn trace(&self, scenario: &str) -> Vec<Value> {
         let lines = self.command(&["trace", &file(&self.0, "s.toml", scenario), "--seed=0", "--as=json"]);
@@ -45,9 +53,23 @@ impl Project {
     }
 }
 
+/// Checks that a report has these texts, wherever its lines are wrapped.
+#[track_caller]
+pub(crate) fn assert_has(report: &str, parts: &[&str]) {
+    let words = report.split_whitespace().collect::<Vec<_>>().join(" ");
+    for part in parts {
+        assert!(words.contains(part), "`{part}` is missing from:\n{report}");
+    }
+}
+
 /// Returns the machines that have an effect, once for each time.
 pub(crate) fn machines_with(trace: &[Value], effect: &str) -> String {
     let events =
         trace.iter().filter(|event| event["effects"].as_array().is_some_and(|all| all.contains(&effect.into())));
     events.filter_map(|event| event["node"].as_str().or(event["client"].as_str())).collect::<Vec<_>>().join(" ")
+}
+
+/// Returns the case that a finding or a violation is reproduced with.
+pub(crate) fn case_of(result: &Value) -> &str {
+    result["reproduce"].as_str().and_then(|command| command.rsplit(' ').next()).expect("a command")
 }

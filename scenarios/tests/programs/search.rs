@@ -59,7 +59,10 @@ fn a_new_failure_takes_two_executions_and_a_known_one_takes_one() {
     assert!(fs::read_to_string(&case).expect("a case").contains("/scenario/store"));
     // A resumed hunt has no trace, and executes the case for its page.
     let first = fs::read(&page).expect("a page");
-    assert_eq!(hunt(&project, &["--strategy=file", "--runs=3", "--out=out"], 1)["speed"]["executions"], 1);
+    assert_eq!(
+        hunt(&project, &["--strategy=file", "--runs=3", "--out=out"], 1)["speed"]["executions-by-purpose"]["report"],
+        1
+    );
     assert!(first == fs::read(&page).expect("a page"));
 }
 
@@ -134,7 +137,7 @@ fn a_guided_hunt_interrupts_the_work_that_a_log_line_announces() {
     hunt(&project, &["--strategy=auto", "--runs=28"], 0);
     // Resuming repeats no run of the corpus.
     hunt(&project, &["--strategy=guided", "--runs=11"], 0);
-    assert_eq!(hunt(&project, &["--strategy=guided", "--runs=12"], 0)["speed"]["executions"], 1);
+    assert_eq!(hunt(&project, &["--strategy=guided", "--runs=12"], 0)["speed"]["executions"], 2, "one is the probe");
     hunt(&project, &["--strategy=guided", "--runs=28"], 1);
 }
 

@@ -191,8 +191,9 @@ fn a_hunt_kills_and_terminates_services() {
         let text = scenario(&[("app", script, ""), ("mock", "mkdir /data/once && sleep 999", "faults = []")], &[]);
         let report = project.expect(&["hunt", &file(&project.0, "s.toml", &text), "--from=0", "--runs=8"], 1);
         assert_has(&report, &["no-unplanned-exit"]);
-        let spared =
-            text.replacen("role =", "faults = ['crash', 'network']\nrole =", 1).replace("test.during", "test.after");
+        let spared = text
+            .replacen("role =", "faults = ['crash', 'network']\nlog.never.panic = 'panic'\nrole =", 1)
+            .replace("test.during", "test.after");
         project.expect(&["hunt", &file(&project.0, "t.toml", &spared), "--from=0", "--runs=2"], 0);
     }
 }

@@ -27,6 +27,11 @@ fn with_tests(keys: &str) -> String {
     format!("{IDLE}[program.test]\n{keys}\n")
 }
 
+/// Adds a check of the node, so that its faults count although the tests ignore it.
+fn with_checked_node(keys: &str) -> String {
+    format!("{IDLE}log.never.panic = 'panic'\n[program.test]\n{keys}\n")
+}
+
 #[track_caller]
 fn assert_has(text: &str, parts: &[&str]) {
     parts.iter().for_each(|part| assert!(text.contains(part), "no `{part}` in:\n{text}"));
@@ -80,7 +85,7 @@ fn the_exit_code_is_the_verdict() {
 #[test]
 fn the_run_waits_for_its_tests_and_no_longer() {
     let project = project("wait", &[("slow", "sleep 20; touch /tmp/done")]);
-    let scenario = with_tests(
+    let scenario = with_checked_node(
         "during = './slow'\nafter = 'cat /tmp/done'\n[[fault]]\ncrash = { node = 'all', at = '1s', for = '1s', max-down = 'any' }",
     );
     project.run(&scenario, 0);
@@ -245,7 +250,9 @@ fn tests_that_meet_no_fault_do_not_pass() {
     let project = project("early", &[]);
     let faults = "[heal]\nat = '2s'\nwithin = '1s'\n[[fault]]\npause = { node = 'n1', at = '1s', for = '10ms' }";
     for (command, code) in [("true", 4), ("sleep 4", 0)] {
-        let report = project.run(&with_tests(&format!("during = '{command}'\n{faults}")), code);
+        let ready = "command = \"sh -c 'echo up; exec sleep 1000'\"\nlog.ready = 'up'";
+        let scenario = with_tests(&format!("during = '{command}'\n{faults}")).replace("command = 'sleep 1000'", ready);
+        let report = project.run(&scenario, code);
         assert_eq!(report.contains("ended before the first fault"), code == 4, "{report}");
     }
 }

@@ -68,3 +68,14 @@ fn ids_are_unique_across_clients() {
     run("unique-ids", "generate) ok $n;;", "count = 1", 0);
     fails("unique-ids", "generate) ok $n;;", "count = 2", ["invariant/unique-ids", "generate at n1 → 1 "]);
 }
+
+#[test]
+fn the_workloads_of_programs_are_listed_and_explained() {
+    let listed = crate::common::shaketable(&["list", "workloads"]).stdout;
+    for name in ["set", "lock", "bank", "unique-ids", "revisions"] {
+        assert!(listed.lines().any(|line| line.split_whitespace().next() == Some(name)), "{name}: {listed}");
+    }
+    for name in ["set-contents", "backup-contents", "watch-order", "revisions", "valid-results"] {
+        assert_eq!(crate::common::shaketable(&["explain", name]).code, Some(0), "{name}");
+    }
+}

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use serde_json::Value;
 use shaketable_protocols::all;
 
 use crate::common::{Output, file, folder, shaketable};
@@ -46,8 +47,10 @@ fn passes(folder: &Path, protocol: &str, clients: &str) -> bool {
 
 #[test]
 fn every_protocol_and_workload_passes_or_is_refused_with_a_reason_sampled() {
-    let listing = shaketable(&["list", "workloads"]).stdout;
-    let workloads = listing.lines().filter_map(|line| line.split(' ').next()).filter(|name| !name.is_empty());
+    let listing: Value =
+        serde_json::from_str(&shaketable(&["list", "workloads", "--format=json"]).stdout).expect("JSON");
+    let of_protocols = listing.as_array().expect("a list").iter().filter(|row| row["protocol"].is_null());
+    let workloads = of_protocols.filter_map(|row| row["name"].as_str());
     let tables: Vec<String> =
         workloads.map(|name| format!("[clients]\nworkload = \"{name}\"\n")).chain([String::new()]).collect();
     assert!(tables.len() > 10, "{listing}");

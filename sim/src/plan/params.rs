@@ -176,15 +176,16 @@ pub static HEAL: &[Param] = &[
     Param {
         name: "within",
         shape: Shape::Span,
-        default: DefaultValue::Required,
-        doc: "the time allowed after the heal for the cluster to serve every client and catch up",
+        default: DefaultValue::Absent,
+        doc: "the time allowed after the heal for the cluster to serve every client and catch up; by default the \
+             rest of the run, which is extended",
     },
     Param {
         name: EXTEND_TO.name,
         shape: Shape::Span,
         default: DefaultValue::Absent,
-        doc: "programs only: a run that has not recovered at its end continues until this long after the heal; \
-             defaults to `within`",
+        doc: "a run that has not recovered at its end continues until this long after the heal, for Rust protocols \
+             only while some clients are served; defaults to a stated `within`",
     },
 ];
 

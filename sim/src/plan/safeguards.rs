@@ -20,7 +20,7 @@ pub struct Key {
 
 /// How requests are distributed over clients and nodes.
 pub const ASSIGNMENT: Key = Key { section: "clients", name: "node-assignment", stored: "node-assignment in [clients]" };
-/// How long after the heal a run of programs waits for recovery.
+/// How long after the heal a run waits for recovery.
 pub const EXTEND_TO: Key = Key { section: "heal", name: "extend-to", stored: "extend-to in [heal]" };
 /// The number of repeated messages that is a storm.
 pub const STORM: Key = Key { section: "limits", name: "storm", stored: "storm in [limits]" };

@@ -10,7 +10,7 @@ use super::packet::{Body, Flag, Packet, Segment};
 const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 0, 255, 254);
 
 /// The rest of a response is read and discarded.
-const MAX_RESPONSE: usize = 16 << 10;
+const MAX_RESPONSE: usize = 1 << 20;
 
 /// One connection, with at most one request.
 pub struct Probe {
@@ -81,6 +81,11 @@ impl Probe {
     /// Returns whether no more of the response can arrive.
     pub fn has_ended(&self) -> bool {
         self.has_ended
+    }
+
+    /// Returns whether the response has reached the size limit, so that its end is discarded.
+    pub fn is_truncated(&self) -> bool {
+        self.response.len() == MAX_RESPONSE
     }
 
     /// Returns the start of the response.

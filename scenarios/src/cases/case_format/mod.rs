@@ -16,7 +16,7 @@ use shaketable_sim::run::{Run, Verdict};
 
 use crate::registry::AnyService;
 use crate::scenario::Scenario;
-use crate::scenario::case_record::CaseRecord;
+use crate::scenario::case_record::{CaseRecord, Original};
 use crate::scenario::render::{body, comment, table};
 use crate::sweep::confirmation::Observed;
 
@@ -28,6 +28,7 @@ pub(crate) struct Larger {
     pub(crate) digest: u64,
     /// How much smaller the new case is.
     pub(crate) headline: String,
+    pub(crate) original: Original,
 }
 
 /// Writes `run`, a run of `scenario`, as a case.
@@ -60,7 +61,8 @@ pub(crate) fn render_smaller(
     comment(&mut text, &format!("{}, from {}.", larger.headline, larger.path.display()));
     comment(&mut text, &format!("To replay it, pass this file to {}.", replay_command()));
     body(&mut text, scenario, run.seed, &run.applied);
-    outcome(&mut text, run, &CaseRecord { shrunk_from: Some(larger.digest), ..record(scenario, run, observed) });
+    let (shrunk_from, original) = (Some(larger.digest), larger.original);
+    outcome(&mut text, run, &CaseRecord { shrunk_from, original, ..record(scenario, run, observed) });
     text
 }
 
@@ -127,6 +129,7 @@ fn record(scenario: &Scenario, run: &Run<AnyService>, Observed { cause, provenan
         cause,
         scenario: Some(scenario.origin()),
         scenario_digest: scenario.origin_digest(),
+        original: scenario.recorded.as_ref().map(|recorded| recorded.original).unwrap_or_default(),
         provenance,
         ..CaseRecord::of(run, signature, &run.applied)
     }
@@ -169,6 +172,12 @@ pub(crate) fn expect_and_recorded(expects: Expects, recorded: &CaseRecord) -> St
     }
     if let Some(larger) = shrunk_from {
         args.set("shrunk-from", Value::Text(format!("{larger:016x}")));
+    }
+    if let Some(bound) = recorded.original.recovery_bound {
+        args.set("recovery-bound", Value::Span(bound));
+    }
+    if recorded.original.has_generated_workload {
+        args.set("generated-workload", Value::Flag(true));
     }
     table(&mut text, "recorded", &args);
     recorded.write_lists(&mut text);

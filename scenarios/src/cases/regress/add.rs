@@ -80,6 +80,7 @@ pub(crate) fn add(
         scenario: old.scenario.clone(),
         scenario_digest: old.scenario_digest,
         shrunk_from: old.shrunk_from,
+        original: old.original,
         provenance: unlimited(Runner::UNLIMITED.provenance(subject(&kept), run.seed)),
         ..CaseRecord::of(&run, old.signature.clone(), &run.applied)
     };
@@ -182,9 +183,13 @@ fn find_same_run(case: &Scenario, new: &CaseRecord, folder: &Path, tables: &Tabl
         Err(LoadError::Wrong(wrong)) => return Err(wrong),
     };
     let same = |known: &Scenario| {
-        let recorded = known.recorded.as_ref();
+        let Some(recorded) = &known.recorded else { return false };
+        // Different programs can have the same events.
+        let files = |record: &CaseRecord| record.provenance.as_ref().map(|provenance| provenance.files.clone());
+        let has_same_programs = !case.protocol.hosted || (known.config == case.config && files(recorded) == files(new));
         subject(known).protocol() == subject(case).protocol()
-            && recorded.is_some_and(|known| known.signature == new.signature && known.digest == new.digest)
+            && (&recorded.signature, recorded.digest) == (&new.signature, new.digest)
+            && has_same_programs
     };
     Ok(known.into_iter().find(same).map(|known| known.path))
 }

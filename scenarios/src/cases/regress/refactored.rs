@@ -13,7 +13,7 @@ use std::path::Path;
 use serde::{Serialize, Serializer};
 use serde_json::Value;
 use shaketable_protocols::{Bug, Protocol, raft, synod};
-use shaketable_reports::{Faithful, Judgement, Replayed, Side};
+use shaketable_reports::{Faithful, Judgement, Replayed};
 use shaketable_sim::check::invariant::{InvariantViolation, Invariants, Now, Property};
 use shaketable_sim::faults::{FAULTS, FaultType};
 use shaketable_sim::history::History;

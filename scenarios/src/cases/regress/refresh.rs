@@ -9,7 +9,7 @@ use shaketable_sim::time::Instant;
 use super::{quoted, recorded};
 use crate::cases::case_format::{expect_and_recorded, render_kept};
 use crate::cases::matching::struck;
-use crate::cases::measure::{can_confirm_fix, measure};
+use crate::cases::measure::measure;
 use crate::cases::replay::{Comparison, compare};
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Outputs, Runner, unlimited};
@@ -18,6 +18,7 @@ use crate::registry::AnyService;
 use crate::runtime::provenance::Provenance;
 use crate::scenario::Scenario;
 use crate::scenario::case_record::CaseRecord;
+use crate::scenario::failure_rate::can_confirm_fix;
 use crate::scenario::load::load;
 use crate::scenario::tables::Tables;
 
@@ -58,7 +59,8 @@ pub(crate) fn refresh(case: &Scenario, accept: Accept, runs: u64, tables: &Table
     let judged = Case { replayed, path: quoted(&case.path) };
     let Some(expects) = expects(&judged, &run, accept) else { return Ok((judged, Renewed::Refused)) };
     let was = judged.replayed.recorded.as_ref().map(|past| past.expects);
-    let faults = if found.is_some() { run.applied.clone() } else { as_planned(&case.plan.faults, &run) };
+    let is_new_failure = found.is_some() && expects == Expects::Violation;
+    let faults = if is_new_failure { run.applied.clone() } else { as_planned(&case.plan.faults, &run) };
     let provenance = unlimited(Runner::UNLIMITED.provenance(Subject::own(found.as_ref().unwrap_or(case)), run.seed));
     let provenance = provenance.map(|new| match &old.provenance {
         // The faults of a run that passes have missed their milestones.
@@ -74,11 +76,12 @@ pub(crate) fn refresh(case: &Scenario, accept: Accept, runs: u64, tables: &Table
         scenario: old.scenario.clone(),
         scenario_digest: case.changed_origin(tables).or(old.scenario_digest),
         shrunk_from: old.shrunk_from,
+        original: old.original,
         provenance,
         ..CaseRecord::of(&run, old.signature.clone(), &faults)
     };
     new.failure_rates = match expects {
-        Expects::Violation if found.is_some() || !can_confirm_fix(&old.failure_rates) => {
+        Expects::Violation if is_new_failure || !can_confirm_fix(&old.failure_rates) => {
             measure(found.as_ref().unwrap_or(case), &new, runs)
         }
         // The user accepts a fix that these rates cannot confirm, now or later.

@@ -155,12 +155,13 @@ pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<E
     let lasting = if args.has_budget() { args.lasting } else { Some(Span::secs(60 * COMPOSE_MINUTES)) };
     let runs = args.runs.map(|runs| opened.store.part().share(0, runs)).map(|share| share.end - share.start);
     let limits = Limits { runs, lasting: lasting.map(Duration::from), jobs: args.jobs, fails_fast: args.fail_fast };
-    let (exit, is_saved) = run(opened, limits, &output)?;
     let is_shard = args.part.chosen().is_ok_and(|shard| shard.is_some());
-    // A batch system would retry a shard that reports its failures by its exit code.
-    let is_complete = !interrupt::handle().load(Ordering::Relaxed);
-    let exit = if is_shard && is_complete { Exit::Pass } else { exit };
-    Ok(if args.functions.write() && is_saved { exit } else { exit.or(Exit::Usage) })
+    run(opened, limits, &output, &|exit| {
+        // A batch system would retry a shard that reports its failures by its exit code.
+        let is_complete = !interrupt::handle().load(Ordering::Relaxed);
+        let exit = if is_shard && is_complete { Exit::Pass } else { exit };
+        if args.functions.write() { exit } else { exit.or(Exit::Usage) }
+    })
 }
 
 /// Reports on the merged shards of a hunt, and saves their state below `out`.
@@ -168,6 +169,7 @@ pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<E
 /// # Errors
 /// If the report cannot be printed.
 pub(super) fn merge(merged: Merged, out: &Path, output: &Output<'_>) -> io::Result<Exit> {
+    let of_shards = if merged.mixture.is_some() { Exit::Nondeterministic } else { Exit::Pass };
     let opened = match open_merged(merged, out, output) {
         Ok(opened) => opened,
         Err(error) => return Ok(refuse(&error)),
@@ -176,8 +178,7 @@ pub(super) fn merge(merged: Merged, out: &Path, output: &Output<'_>) -> io::Resu
         let folder = quoted(&opened.store.folder);
         tell(&format!("to resume the merged hunt, repeat its command without the shard, and with `--out {folder}`\n"));
     }
-    let (exit, is_saved) = run(opened, Limits { runs: Some(0), ..Limits::default() }, output)?;
-    Ok(if is_saved { exit } else { exit.or(Exit::Usage) })
+    run(opened, Limits { runs: Some(0), ..Limits::default() }, output, &|exit| exit.or(of_shards))
 }
 
 /// Reads the scenarios, and gives them the strategy of the hunt.
@@ -223,7 +224,7 @@ fn open(args: &HuntArgs, output: &Output<'_>) -> Result<Opened, LoadError> {
     let (store, earlier) = Store::open(&folder, (identity, build), args.from, || fresh(1).start)?;
     let mut state = resume(earlier, &scenarios, output.look);
     warn(&recall(&mut state, &scenarios, &store, &output.tables));
-    Ok(Opened { scenarios, search, store, state, collector, executions })
+    Ok(Opened { scenarios, search, store, state, collector, executions, stopped_shards: Vec::new() })
 }
 
 fn open_merged(merged: Merged, out: &Path, output: &Output<'_>) -> Result<Opened, LoadError> {
@@ -235,12 +236,24 @@ fn open_merged(merged: Merged, out: &Path, output: &Output<'_>) -> Result<Opened
     let (scenarios, search) = load(&merged.identity.paths(), search, output).map_err(with_help)?;
     let identity = Identity::new(&scenarios, &search.name());
     let build = Build { scenarios: &scenarios, is_guided: search == Search::Guided };
-    merged.check_local(&identity, build)?;
+    merged.check_scenarios(&identity)?;
+    let obstacle = match &merged.mixture {
+        Some(why) => Some(format!("error: {why}")),
+        None => merged
+            .local_changes(&identity, build)
+            .map(|why| format!("warning: the runs of this hunt do not count here: {why}")),
+    };
     let folder = out.join(identity.name());
     let collector = Collector::new((output.report, output.baseline), &folder, output.tables, output.look.quiet)?;
     let (store, earlier) = Store::open(&folder, (identity, build), Some(merged.base), || merged.base)?;
-    let state = merged.install(&store, &earlier)?.of(&scenarios);
-    Ok(Opened { scenarios, search, store, state, collector, executions })
+    let stopped_shards = merged.stopped_shards.clone();
+    let mut state = merged.install(&store, &earlier)?.of(&scenarios);
+    if let Some(obstacle) = obstacle {
+        tell(&format!("{obstacle}; only the saved cases are checked again\n"));
+        state = State::new(&scenarios);
+    }
+    warn(&recall(&mut state, &scenarios, &store, &output.tables));
+    Ok(Opened { scenarios, search, store, state, collector, executions, stopped_shards })
 }
 
 /// Returns the state to continue from. Runs of another build or system say nothing about this one.

@@ -3,9 +3,11 @@
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use crate::sweep::shards::Shard;
 use shaketable_reports::{
     Canary, FindingDetails, First, HuntFinding, HuntedScenario, Nondeterminism, Notice, Side, Split, command,
 };
+use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::time::Span;
 
 use crate::execution::reproduce::from_seed;
@@ -46,7 +48,12 @@ pub(super) fn span(time: Duration) -> Span {
     Span::nanos(u64::try_from(time.as_nanos()).unwrap_or(u64::MAX))
 }
 
-pub(super) fn grounds(scenarios: &[Scenario], state: &State, clocks: &[Clock]) -> Vec<HuntedScenario> {
+pub(super) fn grounds(
+    scenarios: &[Scenario],
+    state: &State,
+    clocks: &[Clock],
+    stopped_shards: &[Shard],
+) -> Vec<HuntedScenario> {
     let ground = |((scenario, lane), clock): ((&Scenario, &hunt::Lane), &Clock)| {
         let subject = Subject { scenario, side: Side::Own };
         let notice = |doubt: &Option<hunt::Doubt>| {
@@ -61,6 +68,12 @@ pub(super) fn grounds(scenarios: &[Scenario], state: &State, clocks: &[Clock]) -
             },
             reproduce: from_seed(&scenario.path, scenario.strategy, Side::Own, wavering.first),
         };
+        let mut coverage = lane.judged_coverage(scenario, state.runs());
+        for shard in stopped_shards {
+            let reason = format!("shard {shard} was stopped before the end of its budget");
+            Remark::new(RemarkClass::Gap, Remark::UNFINISHED_SHARD, &reason, "resume it, and merge again")
+                .add_to(&mut coverage);
+        }
         HuntedScenario {
             name: scenario.path.display().to_string(),
             protocol: subject.protocol(),
@@ -68,7 +81,7 @@ pub(super) fn grounds(scenarios: &[Scenario], state: &State, clocks: &[Clock]) -
             finding: lane.finding,
             completed: lane.completed,
             simulated: Span::nanos(lane.simulated),
-            coverage: lane.judged_coverage(scenario, state.runs()),
+            coverage,
             states: lane.growth(),
             timed: clock.runs,
             busy: span(clock.busy),

@@ -22,6 +22,7 @@ use crate::scenario::Scenario;
 use crate::scenario::tables::Tables;
 use crate::search::hunt::{Event, Hunt, Options, State, Store, Summary};
 use crate::sweep::case_store::Cases;
+use crate::sweep::shards::Shard;
 use crate::triage::{Baseline, Collector};
 
 /// The options that `hunt` and `merge` share.
@@ -42,6 +43,8 @@ pub(super) struct Opened {
     pub(super) collector: Collector,
     /// The executions before its scenarios were read.
     pub(super) executions: ExecutionCounts,
+    /// The merged shards that were stopped before the end of their budget.
+    pub(super) stopped_shards: Vec<Shard>,
 }
 
 /// The options that end a hunt or limit its threads.
@@ -59,10 +62,15 @@ pub(super) fn warn(troubles: &[String]) {
     }
 }
 
-/// Hunts within the limits, and prints the results. Also returns whether the report and the state
-/// were saved.
-pub(super) fn run(opened: Opened, limits: Limits, output: &Output<'_>) -> io::Result<(Exit, bool)> {
-    let Opened { scenarios, search, store, state, collector, executions } = opened;
+/// Hunts within the limits, and prints the results. `conclude` turns the result of the hunt into
+/// the exit status of the command.
+pub(super) fn run(
+    opened: Opened,
+    limits: Limits,
+    output: &Output<'_>,
+    conclude: &dyn Fn(Exit) -> Exit,
+) -> io::Result<Exit> {
+    let Opened { scenarios, search, store, state, collector, executions, stopped_shards } = opened;
     let (folder, look, strategy) = (&store.folder, output.look, search.strategy());
     let mut cases = Cases::new(folder, case_format::render, output.tables);
     let began = Instant::now();
@@ -103,7 +111,7 @@ pub(super) fn run(opened: Opened, limits: Limits, output: &Output<'_>) -> io::Re
         folder: folder.display().to_string(),
         interrupted: runner.is_interrupted(),
         elapsed: span(began.elapsed()),
-        grounds: grounds(&scenarios, &state, &clocks),
+        grounds: grounds(&scenarios, &state, &clocks, &stopped_shards),
         canaries: canaries(&scenarios, &state),
         prey: state.finds.iter().zip(pages).map(|(find, page)| prey(find, folder, strategy, page)).collect(),
     };
@@ -111,17 +119,23 @@ pub(super) fn run(opened: Opened, limits: Limits, output: &Output<'_>) -> io::Re
     let document = || done.document_with(&findings, Some(&collector.hunt(&done, &state, &scenarios, &branches)));
     let written = output.report.write(document);
     let has_programs = scenarios.iter().any(|scenario| scenario.runtime.cost() == RunCost::Seconds);
-    let executions = Executions { by_purpose: executions.since_then(), removal_runs: state.removal_runs, removal_time };
-    let details = HuntDetails { findings, executions: has_programs.then_some(executions), ..own_details };
+    let executions = Executions {
+        by_purpose: executions.since_then(),
+        removal_runs: state.removal_runs,
+        removal_time: span(removal_time),
+    };
+    let exit = conclude(done.exit()).or(if kept.is_ok() && written { Exit::Pass } else { Exit::Usage });
+    let details =
+        HuntDetails { findings, executions: has_programs.then_some(executions), exit: Some(exit), ..own_details };
     print(&match output.format {
         Format::Human => hunted_text_with(&done, &details, stdout_style(look.color)),
         Format::Json => format!("{:#}\n", done.json_with(&details)),
     })?;
     // Print the findings first: they matter more than the state to resume from.
-    let kept = kept.map_err(|error| {
+    if let Err(error) = kept {
         tell(&format!("error: cannot save the hunt's progress in {}: {error}\n", folder.display()));
-    });
-    Ok((done.exit(), kept.is_ok() && written))
+    }
+    Ok(exit)
 }
 
 /// Describes the progress, for people who wait.

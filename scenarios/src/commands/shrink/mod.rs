@@ -13,6 +13,7 @@ use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::Span;
 
 use crate::cases::case_format::{Larger, render, render_smaller};
+use crate::cases::unshrunk;
 use crate::cli::number::number;
 use crate::cli::{Format, Look, Which};
 use crate::execution::failure::FailureKey;
@@ -285,7 +286,8 @@ impl Work<'_> {
     /// and runs to the same digest.
     fn keep(&self, smaller: &Failing) -> Result<(), String> {
         let headline = headline(&self.original.size(), &smaller.size());
-        let larger = Larger { path: self.path.clone(), digest: self.original.run.digest, headline };
+        let original = unshrunk::original(&self.original.scenario);
+        let larger = Larger { path: self.path.clone(), digest: self.original.run.digest, headline, original };
         let observed = confirmation::observe(&smaller.scenario, &smaller.run, self.tables);
         let is_confirmed = observed.is_some();
         let text = render_smaller(&smaller.scenario, &smaller.run, observed.unwrap_or_default(), &larger);

@@ -5,15 +5,17 @@ use shaketable_sim::faults::{FAULTS, PlannedFault};
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::Plan;
 use shaketable_sim::protocol::internal::{EvidenceCounter, HOSTED_FAULTS, Remark, RemarkClass};
-use shaketable_sim::run::{Verdict, Violation};
+use shaketable_sim::run::{Coverage, Verdict, Violation};
 
+use super::clock_stalls::catch_up;
 use crate::programs::keys::search::SUSPECT;
-use crate::programs::keys::{FILE_SYSTEM, NO_UNPLANNED_EXIT};
+use crate::programs::keys::{CLOCK_FAULT_ADVICE, FILE_SYSTEM, NO_UNPLANNED_EXIT};
 use crate::programs::machine::overtime::CONTROL_WAIT;
+use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::Program;
-use crate::programs::workload::test_commands::has_passed;
-use crate::registry::{Abort, AnyService, Outcome, Setting};
-use crate::runtime::{Cancelled, ControlRun, RunControl};
+use crate::programs::workload::test_commands::{driver, has_passed};
+use crate::registry::{Abort, AnyService, Diagnosis, Outcome, Setting};
+use crate::runtime::{Cancelled, ControlRun, Driver, RunControl};
 
 struct Control {
     /// Executes the control run if it applies, and updates the outcome.
@@ -22,10 +24,11 @@ struct Control {
 }
 
 /// In the order of their application. A later one sees the verdict that the earlier ones have left.
-const CONTROLS: [Control; 6] = [
+const CONTROLS: [Control; 7] = [
     Control { examine: early_exit, decides_verdict: true },
     Control { examine: stuck_driver, decides_verdict: true },
     Control { examine: missed_milestone, decides_verdict: true },
+    Control { examine: clock_stall, decides_verdict: true },
     Control { examine: clock_fault, decides_verdict: false },
     Control { examine: changed_address, decides_verdict: false },
     Control { examine: file_system, decides_verdict: false },
@@ -149,13 +152,44 @@ fn missed_milestone(run: &mut Examination<'_>) -> Result<(), Cancelled> {
     Ok(())
 }
 
+/// Withdraws a violation if a service only stalls until its clock has caught up with a step.
+/// Clients define the service that a system promises, so a stall remains a violation for them.
+fn clock_stall(run: &mut Examination<'_>) -> Result<(), Cancelled> {
+    const REASON: &str = "a service stalls after its clock is set back, until the clock has caught up";
+    const REMEDY: &str = "use a monotonic clock for timers, or set `relies-on-clock = true` in [program]";
+    let Outcome { run: failed, diagnosis } = &*run.outcome;
+    let (Verdict::Violation(violation), Some(suspect)) = (&failed.verdict, &diagnosis.clock_suspect) else {
+        return Ok(());
+    };
+    let applies = run.program.model.has(Feature::ClockStalls) && driver(run.program) != Driver::Clients;
+    let Some(catch_up) = applies.then(|| catch_up(run.with_injected_faults(), failed, violation)).flatten() else {
+        return Ok(());
+    };
+    if !run.passes(suspect.control.clone(), run.args())? {
+        return Ok(());
+    }
+    let control = run.execute(catch_up.plan, run.args())?;
+    if control.run.verdict == Verdict::Pass && control.run.end >= catch_up.stalled_until {
+        // The counts of the control run lack the violation, and have the checks after it.
+        let Outcome { run: own, diagnosis } = &mut *run.outcome;
+        own.verdict = Verdict::Pass;
+        own.coverage = Coverage { events: own.coverage.events, ..control.run.coverage };
+        *diagnosis = Diagnosis { is_restored: diagnosis.is_restored, ..control.diagnosis };
+        Remark::new(RemarkClass::Advice, "clock-stall", REASON, REMEDY).add_to(&mut own.coverage);
+    }
+    Ok(())
+}
+
 /// Says whether a violation needs its clock faults.
 fn clock_fault(run: &mut Examination<'_>) -> Result<(), Cancelled> {
     let Some(suspect) = run.outcome.diagnosis.clock_suspect.take() else { return Ok(()) };
     if run.passes(suspect.control, run.args())? {
         EvidenceCounter::NeedsClockFault.count_if(true, &mut run.outcome.run.coverage);
         run.add_line(format!("the same run passes without its clock faults: {}", suspect.faults));
-        run.add_line("if the system needs a correct clock, set `relies-on-clock = true` in [program]".to_owned());
+        const REMEDY: &str = "if the system needs a correct clock, set `relies-on-clock = true` in [program]";
+        run.add_line(REMEDY.to_owned());
+        let remark = Remark::new(RemarkClass::Advice, CLOCK_FAULT_ADVICE, "a failure needs a clock fault", REMEDY);
+        remark.add_to(&mut run.outcome.run.coverage);
         run.needed_fault = Some("a clock fault");
     }
     Ok(())

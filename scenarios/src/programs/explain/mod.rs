@@ -1,14 +1,18 @@
 //! Explains a run that has ended.
 //!
-//! - `controls` repeats it with one condition changed, `cause` distinguishes its failure from others,
-//!   and `remarks` lists the services that nothing has checked.
+//! - `controls` repeats it with one condition changed, `cause` distinguishes its failure from
+//!   others, and `clock_stalls` finds the failures that only wait for a clock.
+//! - `evidence` finds what a pass is worth, and `remarks` lists the services that nothing has
+//!   checked.
 //! - `provenance`, `aims` and `versions` identify the tested system and the events that faults
 //!   followed. `host_causes` explains nondeterminism.
 //! - `trace_names` gives a trace the names of services.
 
 mod aims;
 pub(super) mod cause;
+mod clock_stalls;
 pub(super) mod controls;
+pub(super) mod evidence;
 #[cfg(unix)]
 pub(super) mod host_causes;
 pub(super) mod provenance;

@@ -29,7 +29,7 @@ pub(in crate::programs) fn add(program: &Program, setting: &Setting<'_>, coverag
 
     if plan.faults.iter().all(|fault| !fault.permanent) {
         let probes = found.probes.iter().map(|(node, target)| {
-            format!("{}://{}:{target}", if target.path.is_some() { "http" } else { "tcp" }, name(*node))
+            format!("{}://{}:{}", if target.path.is_some() { "http" } else { "tcp" }, name(*node), target.for_report())
         });
         list(RemarkClass::Checked, "probed-ports", "ports that must respond after the heal", probes.collect(), "");
         let polls = found.polls.iter().map(|(client, server)| format!("{} to {}", name(*client), name(*server)));

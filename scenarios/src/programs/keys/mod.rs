@@ -9,8 +9,10 @@ mod lists;
 pub(crate) mod operations;
 mod params;
 pub(crate) mod search;
+mod workloads;
 
 use shaketable_sim::param::{Param, Shape};
+pub(crate) use workloads::{VALID_RESULTS, WorkloadEntry};
 
 use operations::{OPERATIONS, SETTINGS};
 use params::{OPEN, required};
@@ -19,6 +21,9 @@ use search::{COMMAND_WINDOW, CRASH_SITES, RESEED};
 #[cfg(feature = "programs")]
 pub(super) use lists::is_list;
 pub(crate) use params::optional;
+
+/// The kind of the remark on a failure that needs a clock fault.
+pub(crate) const CLOCK_FAULT_ADVICE: &str = "clock-fault";
 
 /// The name of the protocol, and of its table.
 pub(crate) const PROGRAM: &str = "program";

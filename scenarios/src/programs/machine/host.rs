@@ -187,7 +187,12 @@ impl Storage for Host {
 
     fn unfinished(&self, end: RunEnd) -> Option<Unfinished> {
         let end = RunEnd { now: self.head_start.get().apply(end.now), ..end };
-        self.overtime.borrow().check(end).filter(|_| !self.has_completed.get())
+        let mut overtime = self.overtime.borrow_mut();
+        if self.has_completed.get() {
+            return None;
+        }
+        // A server need not recover from corrupted data.
+        overtime.check(end).or_else(|| if self.is_corrupted.get() { None } else { overtime.check_ports(end) })
     }
 
     fn reseed(&self, rng: Stream) {

@@ -73,6 +73,8 @@ pub(in crate::programs) enum Action {
     WakeAfter(Span),
     /// The program has ended by itself, as this text describes; `None` after a disk error.
     Exited(Option<String>),
+    /// An acknowledged response has a corrupt value, as this text describes.
+    InvalidResult(String),
     /// A job has ended. If it has failed, the text describes how.
     JobEnded { name: &'static str, failure: Option<String> },
     /// A system call has failed. Only machines that observe failures report it.

@@ -19,6 +19,19 @@ const PROBATION: Span = Span::secs(10);
 /// How long a control run waits for its suspect to exit.
 pub(in crate::programs) const CONTROL_WAIT: Span = Span::secs(120);
 
+/// The least time that HTTP probes get after the workload, however short the recovery bound is.
+const FINAL_PROBE_TIME: Span = Span::secs(20);
+
+/// The HTTP probes that follow the workload.
+#[derive(Default)]
+pub(super) enum FinalProbes {
+    #[default]
+    Deferred,
+    /// They are due, and have this problem so far.
+    Failing(String),
+    Passed,
+}
+
 /// An unexpected exit, which the restart policy has answered with a restart.
 pub(super) struct Failure {
     pub(in crate::programs) at: Instant,
@@ -33,11 +46,12 @@ pub(in crate::programs) struct Overtime {
     node: NodeId,
     /// The last [`LOOP_FAILURES`], oldest first.
     failures: VecDeque<Failure>,
+    pub(super) final_probes: FinalProbes,
 }
 
 impl Overtime {
     pub(in crate::programs) fn new(config: &Config, node: NodeId) -> Overtime {
-        Overtime { config: config.clone(), node, failures: VecDeque::new() }
+        Overtime { config: config.clone(), node, failures: VecDeque::new(), final_probes: FinalProbes::Deferred }
     }
 
     pub(super) fn add_failure(&mut self, failure: Failure) {
@@ -54,6 +68,29 @@ impl Overtime {
         }
         let is_early = self.config.program.discovery.observe.is_some_and(|needed| end.without_faults < needed);
         self.restart_loop(end).or(is_early.then_some(Unfinished::Waiting)).or_else(|| self.job(end))
+    }
+
+    /// Starts the HTTP probes that have waited for the workload, and waits for their result.
+    pub(super) fn check_ports(&mut self, end: RunEnd) -> Option<Unfinished> {
+        let has_deferred = self.config.program.discovery.probes_of(self.node).iter().any(|target| target.is_deferred);
+        if !has_deferred
+            || !self.config.checks_restart_loops
+            || end.has_permanent_fault
+            || self.config.suspect.is_some()
+        {
+            return None;
+        }
+        match &self.final_probes {
+            FinalProbes::Passed => return None,
+            FinalProbes::Deferred => self.final_probes = FinalProbes::Failing("no probe has ended".to_owned()),
+            FinalProbes::Failing(problem) if end.past_bound > Span::ZERO && end.overtime >= FINAL_PROBE_TIME => {
+                let summary = format!("{} has not become ready", self.config.name(self.node));
+                let story = format!("{summary}: {problem}");
+                return Some(Unfinished::Violated(READY_AFTER_HEAL.0, story, Symptom::Unready { summary }));
+            }
+            FinalProbes::Failing(_) => {}
+        }
+        Some(Unfinished::Waiting)
     }
 
     fn restart_loop(&self, end: RunEnd) -> Option<Unfinished> {

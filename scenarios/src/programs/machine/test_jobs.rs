@@ -7,7 +7,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use shaketable_guest::{Error, ExitStatus, Job, Output};
 use shaketable_sim::id::{ClientId, NodeId, RequestId};
-use shaketable_sim::protocol::internal::{PropertyState, Symptom};
+use shaketable_sim::protocol::internal::{ProgramEvent, PropertyState, Remark, RemarkClass, Symptom};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::time::{Instant, Span};
 
@@ -155,6 +155,11 @@ impl Jobs {
             running.note_symptom("had a crash", running.excerpt(), io);
             let story = running.story(&format!("had a crash: {description}"));
             io.actions.push(Action::Property(running.command().property(PropertyState::Violated(story))));
+        } else {
+            let reason = format!("a child process of the command `{}` has crashed in some runs", running.id);
+            let remedy = "only the command's exit code counts; check the status of its children";
+            let remark = Remark::new(RemarkClass::Gap, "child-crash", &reason, remedy);
+            io.actions.push(Action::Program(ProgramEvent::Remark(Box::new(remark))));
         }
         true
     }

@@ -19,7 +19,7 @@ use shaketable_sim::time::Span;
 use shaketable_sim::trace::TextSink;
 use shaketable_sim::world::Watch;
 
-use super::explain::{cause, controls, provenance, remarks, trace_names, versions};
+use super::explain::{cause, controls, evidence, provenance, remarks, trace_names, versions};
 use super::keys::SYNC_STARTUP;
 use super::keys::search::TEMPLATE_ERROR;
 use super::machine::inputs::{self, Tracker};
@@ -171,6 +171,9 @@ impl Runtime for Supervised {
         run_control: RunControl<'_>,
     ) -> Result<(), Cancelled> {
         let needed_fault = controls::apply(&self.program, *setting, outcome, run_control)?;
+        if outcome.run.verdict == Verdict::Pass {
+            evidence::add(&self.program, self.driver(), setting, outcome);
+        }
         let run = &mut outcome.run;
         if run.verdict == Verdict::Pass {
             remarks::add(&self.program, setting, &mut run.coverage);

@@ -53,6 +53,15 @@ pub(in crate::programs) enum Feature {
     /// `/proc/PID/maps` joins adjacent anonymous mappings.
     JoinedMappings,
     IoUring,
+    /// HTTP probes follow redirects, read bodies, compare with the discovery, and follow a
+    /// workload.
+    BaselineProbes,
+    /// Status 202 is no acknowledgement, and an acknowledged result must be valid.
+    StrictResponses,
+    /// Replicas that get only final reads have time to converge.
+    AwaitedConvergence,
+    /// A service may stall until a clock that was set back has caught up.
+    ClockStalls,
 }
 
 impl Feature {
@@ -65,6 +74,7 @@ impl Feature {
             HealthCheckBackoff | SetupCheck | Harness | OptionalSometimes => 3,
             DockerNetworks | ContainerProcess | ExaminedBindMounts | AllStorage => 3,
             HiddenOutput | LookupsInProvenance | Overcommit | JoinedMappings | IoUring => 3,
+            BaselineProbes | StrictResponses | AwaitedConvergence | ClockStalls => 4,
         }
     }
 }

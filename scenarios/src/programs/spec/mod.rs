@@ -2,8 +2,8 @@
 //!
 //! - `program` is the whole. Its groups have a `container`, a `service` and `properties`, and their
 //!   `topology` gives each machine its names and `addresses`.
-//! - `test_commands`, `operations` and `maelstrom` describe the workload, and `model_check` the check
-//!   of its history.
+//! - `test_commands`, `operations` and `maelstrom` describe the workload, and `model_check` the
+//!   check of its history.
 //! - `discovery` holds what services do without faults, such as serving a `probe_target`.
 //! - `template` and `paths` turn commands into those of one machine.
 //! - `execution_model` says which features a version has.

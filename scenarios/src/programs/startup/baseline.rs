@@ -8,7 +8,8 @@ use shaketable_sim::time::Span;
 use super::Startup;
 use crate::programs::machine::probes::Probes;
 use crate::programs::spec::discovery::POLLING_INTERVAL;
-use crate::programs::spec::probe_target::Target;
+use crate::programs::spec::execution_model::Feature;
+use crate::programs::spec::probe_target::{Target, Tolerance};
 
 /// A port that opens later than this after the start-up is not waited for.
 const LATEST_PORT: Span = Span::secs(60);
@@ -21,14 +22,13 @@ impl Startup<'_> {
     pub(super) fn explore_ports(&mut self, tries_http: bool) {
         for (node, member) in NodeId::all(self.config.nodes).zip(&mut self.members) {
             let ports = self.config.software(node).service.published.iter();
-            let tcp = ports.clone().map(|&port| Target { port, path: None, allows_rejection: false });
-            let http = ports.filter(|_| tries_http).map(|&port| Target {
-                port,
-                path: Some("/".to_owned()),
-                allows_rejection: false,
-            });
+            let tcp = ports.clone().copied().map(Target::tcp);
+            let model = self.config.program.model;
+            let tolerance = if model.has(Feature::BaselineProbes) { Tolerance::Direct } else { Tolerance::Redirects };
+            let root = |&port| Target { path: Some("/".to_owned()), tolerance, ..Target::tcp(port) };
+            let http = ports.filter(|_| tries_http).map(root);
             let address = self.config.program.address(node.index(), self.config.nodes);
-            member.guest.probes = Probes::new(address, tcp.chain(http).collect(), true, member.clock);
+            member.guest.probes = Probes::new((address, model), tcp.chain(http).collect(), true, member.clock);
         }
     }
 

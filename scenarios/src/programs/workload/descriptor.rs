@@ -21,7 +21,7 @@ use shaketable_sim::time::Span;
 use shaketable_sim::workload::{NextRequest, Workload};
 
 use super::network;
-use super::node::{Codec, NO_UNPLANNED_EXIT, NewAgent, NodeConfig, ProgramNode, READY_AFTER_HEAL};
+use super::node::{Codec, NO_UNPLANNED_EXIT, NewAgent, NodeConfig, ProgramNode, READY_AFTER_HEAL, VALID_RESULTS};
 use super::operations::{self, ReadEveryKey};
 use crate::programs::keys;
 use crate::programs::keys::operations::OPERATIONS;
@@ -106,7 +106,9 @@ fn complete(mut protocol: ProtocolType, program: &Program, properties: &[Propert
     let has_readiness = has_pattern(program, READY.name) || program.services().any(|service| service.has_readiness());
     let has_probes = !program.discovery.probes.is_empty() || !program.discovery.polls.is_empty();
     let ready = (has_readiness || has_probes).then_some(READY_AFTER_HEAL);
-    protocol.properties = [NO_UNPLANNED_EXIT].into_iter().chain(ready).chain(properties.iter().copied()).collect();
+    let valid = (program.operations.is_some() && program.model.has(Feature::StrictResponses)).then_some(VALID_RESULTS);
+    protocol.properties =
+        [NO_UNPLANNED_EXIT].into_iter().chain(ready).chain(valid).chain(properties.iter().copied()).collect();
     protocol.node_names = node_names(program);
     protocol.lists_all_messages = program.maelstrom.is_none();
     let (leaders, messages, milestones) = (has_pattern(program, "leader"), protocol.messages, protocol.milestones);

@@ -17,3 +17,8 @@ mod node;
 mod operations;
 pub(super) mod revisions;
 pub(super) mod test_commands;
+
+/// Returns the workloads that only programs have.
+pub(crate) fn workloads() -> Vec<crate::programs::keys::WorkloadEntry> {
+    model_workloads::catalog().chain([revisions::ENTRY]).collect()
+}

@@ -30,6 +30,8 @@ pub(in crate::programs) const NO_UNPLANNED_EXIT: Property =
 pub(in crate::programs) const READY_AFTER_HEAL: Property =
     Property { name: keys::READY_AFTER_HEAL.0, doc: keys::READY_AFTER_HEAL.1 };
 
+pub(super) const VALID_RESULTS: Property = Property { name: keys::VALID_RESULTS.0, doc: keys::VALID_RESULTS.1 };
+
 /// The outcome of an operation.
 #[derive(PartialEq, Eq, Debug)]
 pub(in crate::programs) enum Response<R> {
@@ -78,6 +80,8 @@ pub(super) struct ProgramNode<S: Spec> {
     pending: Vec<(RequestId, S::Op)>,
     /// How the program has exited.
     exit: Option<String>,
+    /// The first corrupt result that the client has received.
+    invalid_result: Option<String>,
     aborted: bool,
     /// The reports that the simulator has not taken yet.
     properties: Vec<PropertyEvent>,
@@ -107,6 +111,7 @@ impl<S: Spec> ProgramNode<S> {
                 Action::Reached(milestone) => ctx.reached(milestone),
                 Action::JobEnded { name, failure: None } => ctx.reached(Milestone { name, doc: "" }),
                 Action::JobEnded { .. } | Action::Failed(_) => {}
+                Action::InvalidResult(story) => self.invalid_result = self.invalid_result.take().or(Some(story)),
                 Action::WakeAfter(span) => ctx.set_timer(Wakeup, span),
                 Action::Exited(story) => {
                     self.exit = story;
@@ -174,6 +179,7 @@ impl<S: Spec> Node for ProgramNode<S> {
             target: me,
             pending,
             exit,
+            invalid_result: None,
             aborted,
             properties,
             events: Vec::new(),
@@ -274,15 +280,15 @@ impl<S: Spec> Node for ProgramNode<S> {
 pub(in crate::programs) struct Health;
 
 impl<S: Spec> Invariants<ProgramNode<S>> for Health {
-    const PROPERTIES: &'static [Property] = &[NO_UNPLANNED_EXIT, READY_AFTER_HEAL];
+    const PROPERTIES: &'static [Property] = &[NO_UNPLANNED_EXIT, READY_AFTER_HEAL, VALID_RESULTS];
     const AFTER_HEAL: &'static [&'static str] = &[READY_AFTER_HEAL.name];
 
     fn new(_: usize) -> Health {
         Health
     }
 
-    fn after_event(&mut self, _: NodeId, _: &ProgramNode<S>) -> Result<(), Box<InvariantViolation>> {
-        Ok(())
+    fn after_event(&mut self, _: NodeId, node: &ProgramNode<S>) -> Result<(), Box<InvariantViolation>> {
+        node.invalid_result.as_ref().map_or(Ok(()), |story| Err(InvariantViolation::new(VALID_RESULTS.name, story)))
     }
 
     fn before_crash(&mut self, _: NodeId, node: &ProgramNode<S>) -> Result<(), Box<InvariantViolation>> {

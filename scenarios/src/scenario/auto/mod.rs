@@ -27,6 +27,7 @@ use shaketable_sim::faults::trigger::{Occasion, Trigger};
 use shaketable_sim::faults::{PlannedFault, Start};
 use shaketable_sim::param::{DefaultValue, Literal, Param, Raw, Shape, Value};
 use shaketable_sim::plan::guarantee::LEADER_CHANGES;
+use shaketable_sim::plan::safeguards::EXTEND_TO;
 use shaketable_sim::plan::{Heal, Plan};
 use shaketable_sim::protocol::{ExtraFault, Mode};
 use shaketable_sim::rng::{Delay, Seed, Stream};
@@ -34,7 +35,8 @@ use shaketable_sim::run::Coverage;
 use shaketable_sim::swarm::{FaultModel, Swarm, Which, aimed};
 use shaketable_sim::time::{Instant, Span};
 
-use crate::scenario::{Scenario, Strategy};
+use super::load::safeguards::EXTENSION_FACTOR;
+use super::{Scenario, Strategy};
 use schedule::Schedule;
 
 pub(crate) use disruption::PAIRED_FAULTS;
@@ -232,6 +234,9 @@ impl Scenario {
         if checks_guarantees {
             run.require_guarantees(rng);
         }
+        if let Some(heal) = run.plan.heal.filter(|_| self.freedom.leaves_timing()) {
+            run.plan.clients.mix.set(EXTEND_TO.stored, Value::Span(heal.within.times(EXTENSION_FACTOR)));
+        }
         run
     }
 
@@ -244,6 +249,7 @@ impl Scenario {
             let heal = heal?;
             let within = heal.within.min(self.fault_model().patience.times(timeouts).max(Span::secs(1)));
             let mut early = self.clone();
+            early.plan.clients.mix.remove(EXTEND_TO.stored);
             early.plan.heal = Some(Heal { within, ..heal });
             early.plan.duration = heal.at.since(Instant::ZERO) + within + Span::millis(1);
             // In this short time, even an unstable cluster has few elections.

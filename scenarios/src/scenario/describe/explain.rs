@@ -11,7 +11,8 @@ use shaketable_sim::protocol::internal::split_property;
 use shaketable_sim::run::Coverage;
 
 use super::layout::{Page, column, unbroken};
-use crate::programs::keys::{self, PROGRAM, operations};
+use crate::programs;
+use crate::programs::keys::{self, PROGRAM, WorkloadEntry, operations};
 use crate::registry::{Bug, CHECKS, ProtocolType, WorkloadType};
 use crate::scenario::tables::{SECTIONS, TOP, Tables};
 
@@ -105,9 +106,23 @@ fn meanings(tables: &Tables) -> Vec<Meaning> {
     );
     if tables.protocol(PROGRAM).is_none() {
         all.push(Meaning::new(&[PROGRAM], "a protocol", write_program));
-        for (name, doc) in [(keys::NO_UNPLANNED_EXIT, keys::NO_UNPLANNED_EXIT_DOC), keys::READY_AFTER_HEAL] {
+        for (name, doc) in
+            [(keys::NO_UNPLANNED_EXIT, keys::NO_UNPLANNED_EXIT_DOC), keys::READY_AFTER_HEAL, keys::VALID_RESULTS]
+        {
             let names = [name, &format!("invariant/{name}")];
             all.push(Meaning::new(&names, "a property of programs", move |page| page.paragraph(2, doc)));
+        }
+    }
+    for WorkloadEntry { name, doc, params, properties } in programs::workloads() {
+        all.push(Meaning::new(&[name], "a workload of programs", move |page| {
+            page.paragraph(2, doc);
+            write_params(page, "Keys of `[clients]`", params);
+            write_names(page, "Properties", properties.iter().map(|property| (property.name, property.doc)));
+        }));
+        for property in properties {
+            let names = [property.name, &format!("invariant/{}", property.name)];
+            let kind = format!("a property of the workload `{name}`");
+            all.push(Meaning::new(&names, kind, |page| page.paragraph(2, property.doc)));
         }
     }
     all.push(Meaning::new(&["fault"], "a fault to inject, under `[[fault]]`", write_schedule));

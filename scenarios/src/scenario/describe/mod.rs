@@ -4,6 +4,7 @@ use serde_json::{Map, Value as Json, json};
 use shaketable_histories::models::{self, Model};
 use shaketable_sim::plan::guarantee::LEVELS;
 
+use crate::programs::keys::PROGRAM;
 use crate::registry::CHECKS;
 use crate::scenario::tables::Tables;
 use crate::scenario::{Expected, Scenario};
@@ -130,7 +131,13 @@ fn rows(what: What, tables: &Tables) -> Vec<Row> {
             checks.chain(properties).collect()
         }
         What::Levels => LEVELS.iter().map(|(name, doc)| plain(name, doc)).collect(),
-        What::Workloads => tables.workloads.iter().map(|workload| plain(workload.name, workload.doc)).collect(),
+        What::Workloads => {
+            let of_programs = crate::programs::workloads().into_iter().map(|workload| Row {
+                more: vec![("protocol", PROGRAM.to_owned())],
+                ..plain(workload.name, workload.doc)
+            });
+            tables.workloads.iter().map(|workload| plain(workload.name, workload.doc)).chain(of_programs).collect()
+        }
         What::Models => {
             let row = |model: &Model| {
                 let more = vec![("operations", model.named_verbs())];

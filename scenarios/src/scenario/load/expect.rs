@@ -8,9 +8,11 @@ use shaketable_sim::plan::guarantee::LEADER_STABILITY;
 use shaketable_sim::protocol::internal::{PROPERTY_CHECKS, split_property};
 
 use super::sections::Sections;
+use super::span;
 use super::{Parser, parse_seeds};
 use crate::registry::{CHECKS, ProtocolType, WorkloadType};
 use crate::runtime::provenance::{Aim, FileHash, Provenance, SEARCH_SEEDS};
+use crate::scenario::case_record::Original;
 use crate::scenario::case_record::{Acted, CaseRecord, Meaning, Traffic, read_checkpoint, read_digest};
 use crate::scenario::failure_rate::FailureRate;
 use crate::scenario::tables::{EXPECT, REACH, milestones};
@@ -131,6 +133,10 @@ impl Parser<'_> {
             has_minimal_faults: args.get("minimal-faults") == Some(&Value::Flag(true)),
             scenario,
             shrunk_from,
+            original: Original {
+                recovery_bound: span(&args, "recovery-bound"),
+                has_generated_workload: args.get("generated-workload") == Some(&Value::Flag(true)),
+            },
             meaning,
             provenance,
             failure_rates,

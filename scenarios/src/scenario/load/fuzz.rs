@@ -78,6 +78,7 @@ fn written(scenario: &Scenario) -> String {
         signature: String::new(),
         scenario: None,
         shrunk_from: None,
+        original: Default::default(),
         meaning: None,
         provenance: None,
         failure_rates: Vec::new(),

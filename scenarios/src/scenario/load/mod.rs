@@ -32,7 +32,7 @@ mod level;
 mod minimal;
 mod program;
 mod raw;
-mod safeguards;
+pub(super) mod safeguards;
 mod sections;
 mod seeds;
 mod swarm;

@@ -10,6 +10,9 @@ use super::{Parser, span};
 const STORM_MESSAGES: u64 = 5_000;
 const PENDING_EVENTS: u64 = 50_000;
 
+/// A Rust protocol that makes progress gets this many times its default bound.
+pub(in crate::scenario) const EXTENSION_FACTOR: u64 = 5;
+
 fn set_default(args: &mut Args, key: Key, value: Value) {
     if args.get(key.name).is_none() {
         args.set(key.name, value);
@@ -21,6 +24,17 @@ impl<'a> Parser<'a> {
         self.validate_safeguards(sections);
         if let Some(slots) = self.runtime.driver().slots() {
             sections.clients.set("count", Value::Count(slots as u64));
+        }
+        let states_bound = self.key_in("heal", "within").is_some();
+        if let Some(heal) = sections.heal.as_mut().filter(|heal| !states_bound && heal.get("within").is_none())
+            && let (Some(at), Some(duration)) = (span(heal, "at"), span(&sections.top, "duration"))
+        {
+            // A heal after the end is reported later.
+            let within = duration - at.min(duration);
+            heal.set("within", Value::Span(within));
+            if !self.runs_programs() {
+                set_default(heal, EXTEND_TO, Value::Span(within.times(EXTENSION_FACTOR)));
+            }
         }
         if sections.is_saved_case {
             // An open loop without the key is older than round-robin assignment.
@@ -36,18 +50,15 @@ impl<'a> Parser<'a> {
             if let Some(heal) = &mut sections.heal
                 && let (Some(within), Some(duration)) = (span(heal, "within"), span(&sections.top, "duration"))
             {
-                let limit =
-                    if self.root.get("heal").is_some() { within } else { self.runtime.recovery_bound().max(duration) };
+                let limit = if states_bound { within } else { self.runtime.recovery_bound().max(duration) };
                 set_default(heal, EXTEND_TO, Value::Span(limit));
             }
         }
     }
 
     fn validate_safeguards(&mut self, sections: &Sections) {
-        for Key { section, name, .. } in [EXTEND_TO, STORM] {
-            if let Some(raw) = self.key_in(section, name).filter(|_| !self.runs_programs()) {
-                self.error(raw.error(format!("`{name}` applies only to programs")).help(format!("remove `{name}`")));
-            }
+        if let Some(raw) = self.key_in(STORM.section, STORM.name).filter(|_| !self.runs_programs()) {
+            self.error(raw.error("`storm` applies only to programs").help("remove `storm`"));
         }
         if let (Some(heal), Some(raw)) = (&sections.heal, self.key_in(EXTEND_TO.section, EXTEND_TO.name))
             && let (Some(within), Some(limit)) = (span(heal, "within"), span(heal, EXTEND_TO.name))

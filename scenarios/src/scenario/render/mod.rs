@@ -32,7 +32,7 @@ pub(crate) fn render_drawn(scenario: &Scenario, seed: Seed) -> String {
     keys(&mut text, &Args::new(vec![("duration", Value::Span(drawn.plan.duration))]));
     if scenario.strategy == Strategy::Auto {
         keys(&mut text, &Args::new(vec![("nodes", Value::Count(drawn.plan.nodes as u64))]));
-        let sampled = sections(&drawn.plan, drawn.script.is_some());
+        let sampled = sections(&drawn);
         let sampled = sampled
             .iter()
             .filter(|(name, _)| *name == "disk" || (*name == "clients" && drawn.runtime.driver() == Driver::Clients));
@@ -86,7 +86,7 @@ pub(crate) fn body(text: &mut String, scenario: &Scenario, seed: Seed, faults: &
         ]),
     );
     table(text, scenario.protocol.name, &scenario.config);
-    for (name, args) in sections(&scenario.plan, scenario.script.is_some()) {
+    for (name, args) in sections(scenario) {
         if name != "clients" || scenario.runtime.driver() == Driver::Clients {
             table(text, name, &args);
         } else if scenario.script.is_some() {

@@ -9,6 +9,7 @@ use shaketable_sim::time::{Instant, Span};
 
 use crate::guard::HostLimits;
 use crate::programs::keys::CLIENT_COMMAND;
+use crate::scenario::Scenario;
 
 /// Returns an instant as files write it: the time since the start of the run.
 pub(super) fn since_start(at: Instant) -> Span {
@@ -17,7 +18,8 @@ pub(super) fn since_start(at: Instant) -> Span {
 
 /// Returns the keys of each section that give this plan. The plans are destructured without `..`,
 /// so that the compiler reports a new field that is missing here.
-pub(super) fn sections(plan: &Plan, scripted: bool) -> Vec<(&'static str, Args)> {
+pub(super) fn sections(scenario: &Scenario) -> Vec<(&'static str, Args)> {
+    let (plan, scripted) = (&scenario.plan, scenario.script.is_some());
     let Plan {
         nodes: _,
         duration: _,
@@ -36,7 +38,8 @@ pub(super) fn sections(plan: &Plan, scripted: bool) -> Vec<(&'static str, Args)>
         ("network", network_args(network)),
         ("disk", disk_args(disk)),
         ("clock", clock_args(clock)),
-        ("clients", client_args(clients, scripted)),
+        // The variations of a case of programs generate operations again.
+        ("clients", client_args(clients, scripted && !scenario.protocol.hosted)),
     ];
     sections.extend(heal.iter().map(|heal| ("heal", heal_args(heal))));
     // A file has either a level or `linearizable`, which disables the check of any level.
@@ -59,6 +62,10 @@ pub(super) fn sections(plan: &Plan, scripted: bool) -> Vec<(&'static str, Args)>
     for (section, args) in &mut sections {
         for key in safeguards::KEYS.iter().filter(|key| key.section == *section) {
             clients.mix.get(key.stored).into_iter().for_each(|value| args.set(key.name, value.clone()));
+        }
+        // A strategy may have raised `within` beyond the stored value.
+        if let Some(limit) = plan.extend_to().filter(|_| *section == safeguards::EXTEND_TO.section) {
+            args.set(safeguards::EXTEND_TO.name, Value::Span(limit));
         }
     }
     sections

@@ -10,11 +10,11 @@ use shaketable_sim::time::Instant;
 
 use super::Hunt;
 use super::counting::count_doubt;
+use super::origin::RunOrigin;
 use super::prepared::PreparedRun;
 use super::scheduling::TURN;
 use super::sites::SitePass;
 use super::sources::site_seed;
-use super::state::RunOrigin;
 use crate::execution::runner::Runner;
 use crate::programs::keys::NO_UNPLANNED_EXIT;
 use crate::registry::Abort;

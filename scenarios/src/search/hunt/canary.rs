@@ -13,7 +13,7 @@
 use shaketable_sim::run::Verdict;
 
 use super::Hunt;
-use super::prepared::PreparedRun;
+use super::prepared::{PreparedRun, with_bug};
 use super::state::{Canary, DueRun, takes_canaries};
 use crate::execution::repetition::Attempt;
 use crate::execution::runner::Runner;
@@ -47,11 +47,6 @@ pub(super) fn canary_runs(hunted: &[DueRun], scenarios: &[Scenario], canaries: &
 pub(super) fn planted_bug(scenario: &Scenario, due: &DueRun) -> Option<&'static Bug> {
     let name = due.bug.as_ref()?;
     scenario.protocol.bugs.iter().find(|bug| bug.name == *name)
-}
-
-/// Returns the scenario with this bug planted.
-pub(super) fn with_bug(scenario: &Scenario, bug: &'static Bug) -> Scenario {
-    Scenario { bug: Some(bug), ..scenario.clone() }
 }
 
 impl Hunt<'_> {

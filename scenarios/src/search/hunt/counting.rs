@@ -17,8 +17,8 @@ pub(super) fn count_doubt(known: &mut Option<Doubt>, seed: u64, why: &str) {
 }
 
 impl<'a> Hunt<'a> {
-    /// Takes the result of a run. It is counted only after all the work on its failures, so the next
-    /// start repeats a run whose work was cancelled, and completes that.
+    /// Takes the result of a run. It is counted only after all the work on its failures, so the
+    /// next start repeats a run whose work was cancelled, and completes that.
     pub(super) fn take(
         &mut self,
         runner: Runner<'_>,

@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
 
+use super::origin::RunOrigin;
 use super::prepared::PreparedRun;
-use super::state::{DueRun, RunOrigin};
+use super::state::DueRun;
 use super::{Hunt, Lane};
 use crate::registry::AnyService;
 use crate::scenario::Scenario;

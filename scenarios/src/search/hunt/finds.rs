@@ -67,8 +67,8 @@ impl Hunt<'_> {
         find.runs - 1
     }
 
-    /// Saves the failure of a run if it is new, or simpler than the known case. Returns the index of
-    /// its finding; `None` if it has no failure.
+    /// Saves the failure of a run if it is new, or simpler than the known case. Returns the index
+    /// of its finding; `None` if it has no failure.
     pub(super) fn save_failure(&mut self, one: &PreparedRun<'_>, attempt: &Attempt) -> Option<usize> {
         let (found, signature) = (self.look_up(one, attempt)?, attempt.failure()?.signature);
         let (scenario, run) = (&*one.scenario, &attempt.run);
@@ -165,6 +165,10 @@ pub(super) fn remove_case(folder: &Path, evidence: &Evidence) {
 }
 
 impl Kept {
+    pub(super) fn is_of(&self, run: &Run<AnyService>) -> bool {
+        (self.seed, self.events) == (run.seed.0, run.coverage.events)
+    }
+
     pub(super) fn new(scenario: &Scenario, run: &Run<AnyService>, evidence: Evidence) -> Kept {
         let faults = faults(scenario, run);
         let summary = match &run.verdict {

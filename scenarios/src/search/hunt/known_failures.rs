@@ -56,8 +56,8 @@ impl<'a> Hunt<'a> {
         known.into_iter().take(MAX_KNOWN).map(|(name, _)| name.clone()).collect()
     }
 
-    /// Repeats a run past its saved failure. Returns that repetition if it has a verdict, and so can
-    /// be counted instead.
+    /// Repeats a run past its saved failure. Returns that repetition if it has a verdict, and so
+    /// can be counted instead.
     pub(super) fn continue_past_failure(
         &mut self,
         runner: Runner<'_>,

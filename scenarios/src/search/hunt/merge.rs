@@ -10,7 +10,9 @@ use shaketable_reports::Exit;
 use shaketable_sim::sort::CompactSort;
 
 use super::build::{Build, has_calm_run};
+use super::finds::file_name;
 use super::ledger;
+use super::recall::case_files;
 use super::scheduling::TURN;
 use super::state::{Doubt, Evidence, Find, Lane, State};
 use super::store::{Earlier, FILE, Identity, Record, Store, parse};
@@ -39,6 +41,12 @@ pub(crate) struct Merged {
     pub(crate) base: u64,
     /// The probes of the shards: of one kind, or of two if a released version has begun some.
     probes: Vec<Vec<Probe>>,
+    /// Why the runs of the shards cannot be added up, if they have tested different systems.
+    pub(crate) mixture: Option<String>,
+    /// The shards that were stopped before the end of their budget.
+    pub(crate) stopped_shards: Vec<Shard>,
+    /// The cases that were saved after the state of their shard.
+    unlisted: Vec<PathBuf>,
     state: State,
     /// For each finding of the state, the folder of its case.
     folders: Vec<PathBuf>,
@@ -46,6 +54,10 @@ pub(crate) struct Merged {
 
 fn refuse(exit: Exit, folder: &Path, why: &str) -> Refusal {
     Refusal { exit, text: format!("error: cannot merge {}: {why}\n", folder.display()) }
+}
+
+fn cannot_add(folder: &Path, why: &str) -> String {
+    format!("cannot merge the runs of {}: {why}", folder.display())
 }
 
 impl ShardState {
@@ -57,6 +69,13 @@ impl ShardState {
         let shard = record.hunt.shard().ok_or_else(|| refuse(Exit::Usage, file, "it is no shard"))?;
         record.hunt = record.hunt.of_shard(None);
         Ok(ShardState { shard, folder: file.parent().unwrap_or(file).to_owned(), record })
+    }
+
+    fn unlisted_cases(&self) -> Vec<PathBuf> {
+        let finds = &self.record.state.finds;
+        let mut cases = case_files(&self.folder);
+        cases.retain(|path| finds.iter().all(|find| find.kept.evidence != Evidence::Case(file_name(path))));
+        cases
     }
 
     /// Says why this is no shard of the same hunt as `first`.
@@ -81,22 +100,24 @@ impl Merged {
     /// Merges these state files, of which there must be at least one.
     ///
     /// # Errors
-    /// If they belong to several hunts or have tested different systems, or if a shard is missing.
+    /// If they belong to several hunts, or if a shard is missing.
     pub(crate) fn read(files: &[PathBuf]) -> Result<Merged, Refusal> {
         let mut shards = files.iter().map(|file| ShardState::read(file)).collect::<Result<Vec<_>, _>>()?;
-        let mut probes: Vec<Vec<Probe>> = Vec::new();
+        let (mut probes, mut mixture): (Vec<Vec<Probe>>, _) = (Vec::new(), None);
         for other in &shards {
             if let Some(why) = other.mismatch(&shards[0]) {
                 let why = format!("{why} (compared with {})", shards[0].folder.display());
                 return Err(refuse(Exit::Usage, &other.folder, &why));
             }
             let own = &other.record.hunt.probes;
-            match probes.iter().find(|known| has_calm_run(known) == has_calm_run(own)) {
-                Some(known) if known != own => return Err(refuse(Exit::Nondeterministic, &other.folder, OTHER_BUILD)),
-                Some(_) => {}
-                None => probes.push(own.clone()),
+            let known = probes.iter().find(|known| has_calm_run(known) == has_calm_run(own));
+            if known.is_some_and(|known| known != own) || other.record.hunt.tool != shards[0].record.hunt.tool {
+                mixture.get_or_insert_with(|| cannot_add(&other.folder, OTHER_BUILD));
+            } else if known.is_none() {
+                probes.push(own.clone());
             }
         }
+        let unlisted = shards.iter().flat_map(ShardState::unlisted_cases).collect();
         // Of two attempts at one shard, the longer includes the shorter.
         shards.compact_sort_by_key(|one| (one.shard, std::cmp::Reverse(one.record.state.runs())));
         shards.dedup_by_key(|one| one.shard);
@@ -104,17 +125,20 @@ impl Merged {
 
         let Record { hunt, base, state } = &shards[0].record;
         let state = State { lanes: vec![Lane::default(); state.lanes.len()], ..State::new(&[]) };
-        let mut merged = Merged { identity: hunt.clone(), base: *base, probes, state, folders: Vec::new() };
-        shards.into_iter().try_for_each(|shard| merged.add(shard))?;
+        let stopped_shards = shards.iter().filter(|one| one.record.state.is_unfinished).map(|one| one.shard).collect();
+        let identity = hunt.clone();
+        let mut merged =
+            Merged { identity, base: *base, probes, mixture, stopped_shards, unlisted, state, folders: Vec::new() };
+        shards.into_iter().for_each(|shard| merged.add(shard));
         merged.state.merged_runs = merged.state.runs();
         Ok(merged)
     }
 
-    fn add(&mut self, ShardState { shard, folder, record }: ShardState) -> Result<(), Refusal> {
+    fn add(&mut self, ShardState { shard, folder, record }: ShardState) {
         for (own, other) in self.state.lanes.iter_mut().zip(record.state.lanes) {
             if let Some(files) = own.system.difference(&other.system).filter(|_| own.runs > 0 && other.runs > 0) {
                 let why = format!("it has tested a different system ({files})");
-                return Err(refuse(Exit::Nondeterministic, &folder, &why));
+                self.mixture.get_or_insert_with(|| cannot_add(&folder, &why));
             }
             own.merge(other, shard);
         }
@@ -131,7 +155,6 @@ impl Merged {
                 None => self.state.canaries.push(canary),
             }
         }
-        Ok(())
     }
 
     fn add_find(&mut self, find: Find, folder: &Path) {
@@ -151,20 +174,22 @@ impl Merged {
         }
     }
 
-    /// Checks that this machine has the build and the files that the shards have tested. The
-    /// report repeats runs, and would otherwise drop the failures that it cannot reproduce.
+    /// Checks that this machine has the scenarios of the shards.
     ///
     /// # Errors
     /// If it does not.
-    pub(crate) fn check_local(&self, identity: &Identity, build: Build<'_>) -> Result<(), String> {
-        let is_reproduced = self.probes.iter().all(|probes| build.reproduces(self.base, probes));
+    pub(crate) fn check_scenarios(&self, identity: &Identity) -> Result<(), String> {
+        let difference = identity.difference(&self.identity);
+        difference.map_or(Ok(()), |why| Err(format!("error: cannot merge this hunt here: {why}\n")))
+    }
+
+    /// Says why the runs of the shards say nothing about the build on this machine, if so.
+    pub(crate) fn local_changes(&self, identity: &Identity, build: Build<'_>) -> Option<String> {
+        let is_same =
+            identity.tool == self.identity.tool && self.probes.iter().all(|probes| build.reproduces(self.base, probes));
         let changes =
-            || self.state.changes(build.scenarios).map(|files| format!("the tested system has changed ({files})"));
-        let other_build = || (!is_reproduced).then(|| OTHER_BUILD.to_owned());
-        match identity.difference(&self.identity).or_else(changes).or_else(other_build) {
-            Some(why) => Err(format!("error: cannot merge this hunt here: {why}\n")),
-            None => Ok(()),
-        }
+            self.state.changes(build.scenarios).map(|files| format!("the tested system has changed ({files})"));
+        changes.or_else(|| (!is_same).then(|| OTHER_BUILD.to_owned()))
     }
 
     /// Copies the cases into the folder of the whole hunt, and returns its state.
@@ -180,14 +205,25 @@ impl Merged {
         for (find, folder) in self.state.finds.iter_mut().zip(&self.folders) {
             let Evidence::Case(name) = &mut find.kept.evidence else { continue };
             let source = folder.join(Path::new(name).file_name().unwrap_or_default());
-            let cannot = |error| format!("error: cannot copy {}: {error}\n", source.display());
-            let text = fs::read_to_string(&source).map_err(cannot)?;
-            ledger::claim(target, name, &text);
-            let (copy, _) = write_anew(target, &input::stem(&source), &text).map_err(cannot)?;
-            *name = copy.file_name().unwrap_or_default().to_string_lossy().into_owned();
+            // A shard that was killed may have replaced it. Its other cases follow.
+            if source.exists() {
+                *name = copy_case(&source, target)?;
+            }
+        }
+        for source in &self.unlisted {
+            copy_case(source, target)?;
         }
         Ok(self.state)
     }
+}
+
+/// Returns the name of the copy.
+fn copy_case(source: &Path, target: &Path) -> Result<String, String> {
+    let cannot = |error| format!("error: cannot copy {}: {error}\n", source.display());
+    let text = fs::read_to_string(source).map_err(cannot)?;
+    ledger::claim(target, &file_name(source), &text);
+    let (copy, _) = write_anew(target, &input::stem(source), &text).map_err(cannot)?;
+    Ok(file_name(&copy))
 }
 
 impl Lane {

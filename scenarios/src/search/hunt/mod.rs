@@ -32,6 +32,7 @@ mod known_failures;
 mod ledger;
 mod limits;
 mod merge;
+mod origin;
 mod prepared;
 mod recall;
 mod reduction;
@@ -64,11 +65,12 @@ use crate::scenario::Scenario;
 use crate::sweep::case_store::Cases;
 use crate::sweep::confirmation::deferred_signature;
 use known_failures::continuable_failure;
+use origin::RunOrigin;
 use prepared::{Finished, PreparedRun};
 use reduction::RemovalTime;
 use scheduling::TURN;
 use sources::Sources;
-use state::{DueRun, RunOrigin};
+use state::DueRun;
 use yields::Yields;
 
 pub(crate) use build::Build;
@@ -202,6 +204,7 @@ impl<'a> Hunt<'a> {
 
     /// Hunts until the budget is spent or the audit has failed.
     fn run_rounds(&mut self, runner: Runner<'_>) -> std::io::Result<()> {
+        self.state.is_unfinished = true;
         self.save_state()?;
         let is_ready = self.run_without_faults(runner).is_ok();
         while is_ready && !runner.is_spent(self.state.runs()) && !self.must_stop() && !self.has_failed_fast() {
@@ -219,6 +222,7 @@ impl<'a> Hunt<'a> {
             }
         }
         self.run_remaining_canaries(runner);
+        self.state.is_unfinished = runner.is_interrupted();
         self.save_state()
     }
 

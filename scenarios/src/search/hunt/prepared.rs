@@ -5,9 +5,8 @@ use std::time::{Duration, Instant};
 
 use shaketable_sim::rng::Seed;
 
-use super::canary::with_bug;
+use super::origin::RunOrigin;
 use super::sources::{Request, Source};
-use super::state::RunOrigin;
 use crate::execution::repetition::Attempt;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::Runner;
@@ -80,4 +79,9 @@ impl<'a> PreparedRun<'a> {
             self.source.execute(runner, Request { subject, seed: self.seed, purpose: self.purpose, repeat })?;
         Ok(Finished { busy: began.elapsed(), ..finished })
     }
+}
+
+/// Returns the scenario with this bug planted.
+pub(super) fn with_bug(scenario: &Scenario, bug: &'static Bug) -> Scenario {
+    Scenario { bug: Some(bug), ..scenario.clone() }
 }

@@ -20,18 +20,23 @@ use crate::scenario::case_record::CaseRecord;
 use crate::scenario::files::read;
 use crate::scenario::tables::Tables;
 
+/// Returns the files in a folder that may be cases, sorted.
+pub(super) fn case_files(folder: &Path) -> Vec<PathBuf> {
+    let Ok(entries) = fs::read_dir(folder) else { return Vec::new() };
+    let mut paths: Vec<PathBuf> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
+    paths.compact_sort();
+    paths.retain(|path| path.extension().is_some_and(|extension| extension == "toml") && path.is_file());
+    paths
+}
+
 /// Adds the cases in the hunt's folder to the state, if their scenario is hunted and they still
 /// fail as recorded. Returns messages about the others.
 ///
 /// Cases can be missing from the state if an earlier start was killed before saving it, if the
 /// state was lost, or if it belongs to another build.
 pub(crate) fn recall(state: &mut State, scenarios: &[Scenario], store: &Store, tables: &Tables) -> Vec<String> {
-    let Ok(entries) = fs::read_dir(&store.folder) else { return Vec::new() };
-    let mut paths: Vec<PathBuf> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
-    paths.compact_sort();
-    paths.retain(|path| path.extension().is_some_and(|extension| extension == "toml") && path.is_file());
     let (mut troubles, mut valid) = (Vec::new(), Set::new());
-    for path in paths {
+    for path in case_files(&store.folder) {
         let Ok(case) = read(&path, tables, false) else { continue };
         let Some(recorded) = case.recorded.clone().filter(|recorded| recorded.shrunk_from.is_none()) else { continue };
         match replay_case(&case, &recorded, scenarios) {

@@ -11,7 +11,7 @@ use crate::cases::case_format::{render, render_minimal};
 use crate::execution::repetition::{Attempt, Restore};
 use crate::execution::runner::{Budget, Runner};
 use crate::runtime::Cancelled;
-use crate::search::necessary::{Reduced, reduce};
+use crate::search::necessary::{Reduced, Rigor, reduce};
 use crate::search::shrink::Failing;
 
 /// The search makes at least this many runs, or takes this many times as long, for each removal.
@@ -20,7 +20,7 @@ const SEARCH_SHARE: u32 = 3;
 /// Leaves budget for other failures if one needs many faults.
 const MAX_RUNS_PER_CASE: u64 = 40;
 
-const OTHER_SEEDS: u64 = 1;
+const RIGOR: Rigor = Rigor { failures: 4, seeds: 12 };
 
 /// The time for removals in this start of the hunt.
 #[derive(Default)]
@@ -47,7 +47,7 @@ impl Hunt<'_> {
         finished: &Finished,
     ) -> Result<(), Cancelled> {
         let (find, run) = (&self.state.finds[index], &finished.attempt.run);
-        if find.is_removal_due && (find.kept.seed, find.kept.events) == (run.seed.0, run.coverage.events) {
+        if find.is_removal_due && find.kept.is_of(run) {
             self.reduce(runner, index, one, &finished.attempt, finished.busy)?;
             self.state.finds[index].is_removal_due = false;
             self.save_state_early();
@@ -93,13 +93,19 @@ impl Hunt<'_> {
         let deadline = own_deadline.into_iter().chain(runner.budget.deadline).min();
 
         let share = Runner::new(Budget { runs: allowed.min(MAX_RUNS_PER_CASE), deadline, ..runner.budget });
-        let reduced = reduce(share, &one.scenario, (&attempt.run, failure), OTHER_SEEDS);
+        let reduced = reduce(share, &one.scenario, (&attempt.run, failure), RIGOR);
         let is_better = reduced.faults.is_minimal || reduced.is_smaller;
         let runs = reduced.runs + u64::from(is_better);
         let result = match is_better {
             _ if runner.is_interrupted() => Err(Cancelled),
             true => self.replace_case(runner.until_interrupt(), index, reduced),
-            false => Ok(()),
+            false => {
+                let kept = &mut self.state.finds[index].kept;
+                if kept.is_of(&attempt.run) {
+                    kept.faults = Some(reduced.faults);
+                }
+                Ok(())
+            }
         };
         self.removal_time.elapsed += began.elapsed();
         result.map(|()| self.state.removal_runs += runs)

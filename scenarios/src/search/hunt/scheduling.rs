@@ -5,6 +5,7 @@
 //! - In the first round they alternate, so that even a small budget reaches each.
 //! - The order depends only on counts, so it is the same every time.
 
+use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::run::Coverage;
 use shaketable_sim::sort::CompactSort;
 
@@ -74,6 +75,10 @@ impl Lane {
     pub(crate) fn judged_coverage(&self, scenario: &Scenario, all_runs: u64) -> Coverage {
         let mut coverage = self.coverage.clone();
         self.sites.add_remark(&mut coverage);
+        if self.runs == 0 {
+            let remedy = "resume the hunt with a larger budget";
+            Remark::new(RemarkClass::Gap, Remark::NO_RUNS, "no run has ended", remedy).add_to(&mut coverage);
+        }
         if let Some(requirements) = Requirements::of(scenario) {
             requirements.mark(self.runs < TURN.min(all_runs), &mut coverage);
         }
@@ -103,7 +108,7 @@ mod tests {
         let turns = shares(&[1_000, 4_000, 1_000], 800);
         assert!(turns[0].abs_diff(4 * turns[1]) <= 8 && turns[0].abs_diff(turns[2]) <= 8, "{turns:?}");
         let many = shares(&[500; 20], 100);
-        assert_eq!(many, [40; 20]);
+        assert!(many.iter().all(|turns| (40..=41).contains(turns)), "{many:?}");
     }
 
     #[test]

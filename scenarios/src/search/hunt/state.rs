@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 use shaketable_reports as reports;
 use shaketable_sim::run::Coverage;
 
-use super::archive::{Archive, Lineage};
+use super::archive::Archive;
+use super::origin::RunOrigin;
 use super::sites::SitePass;
 use super::trail::SavedCorpus;
 use crate::runtime::identity::SystemIdentity;
@@ -36,6 +37,9 @@ pub(crate) struct State {
     /// The number of runs that have tested which faults a failure needs.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub(crate) removal_runs: u64,
+    /// Whether the last start is running, or was stopped before the end of its budget.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_unfinished: bool,
 }
 
 /// A run that is due.
@@ -49,19 +53,6 @@ pub(super) struct DueRun {
     pub(super) bug: Option<String>,
     /// How the run is made; `None` for a fresh run.
     pub(super) made: Option<RunOrigin>,
-}
-
-/// How a run was made.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) enum RunOrigin {
-    /// Drawn from the seed of its index.
-    Anew,
-    /// By mutating entries of a [`SavedCorpus`]. A fresh run takes the place of one that is due.
-    From(usize, usize),
-    /// As a branch of a run of programs, at the moment of this state.
-    Branch(u64, Lineage),
-    /// As the trial of crash sites with this index.
-    Trial(usize),
 }
 
 /// The progress of one scenario.
@@ -289,6 +280,7 @@ impl State {
             rest: VecDeque::new(),
             merged_runs: 0,
             removal_runs: 0,
+            is_unfinished: false,
         }
     }
 

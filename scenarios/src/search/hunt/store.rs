@@ -26,11 +26,11 @@ pub(super) const FILE: &str = "hunt.json";
 /// The version of the format.
 const VERSION: u64 = 3;
 
-/// The identity of a hunt. A difference in any field means another hunt.
+/// The identity of a hunt, and of the build that has counted its runs.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Identity {
     /// The version of the tool.
-    tool: String,
+    pub(super) tool: String,
     /// How faults are drawn.
     pub(crate) strategy: String,
     /// Each scenario, with the digest of its text.
@@ -72,16 +72,16 @@ impl Identity {
     /// Returns a short name. It is the same for all builds, because the cases are useful to each of
     /// them.
     pub(crate) fn name(&self) -> String {
-        let Identity { tool, strategy, scenarios, probes: _, shard: _ } = self;
-        let text = serde_json::to_string(&(tool, strategy, scenarios)).expect("names and digests can be written");
+        /// The version that the names of existing folders were made with.
+        const FIRST_VERSION: &str = "0.1.0";
+        let Identity { tool: _, strategy, scenarios, probes: _, shard: _ } = self;
+        let text =
+            serde_json::to_string(&(FIRST_VERSION, strategy, scenarios)).expect("names and digests can be written");
         format!("hunt-{:08x}", digest_of(&text) >> 32)
     }
 
-    /// Describes the first difference from the identity in a file.
+    /// Describes the first difference from the identity in a file, apart from the build.
     pub(super) fn difference(&self, other: &Identity) -> Option<String> {
-        if self.tool != other.tool {
-            return Some(format!("it was written by version {} of this program", other.tool));
-        }
         if self.strategy != other.strategy {
             return Some(format!("it belongs to a hunt with the strategy {}", other.strategy));
         }
@@ -172,7 +172,9 @@ impl Store {
             Ok(text) => Some(read(&text, &identity).map_err(cannot_resume)?),
         };
         let (base, earlier) = match record {
-            Some(Record { hunt, base, state }) if build.reproduces(base, &hunt.probes) => {
+            Some(Record { hunt, base, state })
+                if hunt.tool == identity.tool && build.reproduces(base, &hunt.probes) =>
+            {
                 if from.is_some_and(|from| from != base) {
                     return Err(cannot_resume(format!("it belongs to a hunt that started at seed {base}")));
                 }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use shaketable_sim::sort::CompactSort;
 
-use super::state::RunOrigin;
+use super::origin::RunOrigin;
 
 /// The saved form of a scenario's corpus.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use shaketable_reports::MechanismTotals;
+use shaketable_sim::time::Span;
 
 use crate::scenario::auto::mechanisms;
 
@@ -20,7 +21,7 @@ impl Yields {
         for (_, totals) in self.0.iter_mut().filter(|(name, _)| *name == ALL || selected.contains(name)) {
             totals.runs += 1;
             totals.failures += u64::from(failed);
-            totals.busy += busy;
+            totals.busy = totals.busy + Span::nanos(u64::try_from(busy.as_nanos()).unwrap_or(u64::MAX));
         }
     }
 }

@@ -19,7 +19,6 @@ use super::edit::{
 use super::effort::{FEW, MANY, ONCE};
 use super::lists::{self, faults, operations};
 use super::{Failing, Shrinker, coarse_cuts, explicit_messages, thresholds};
-use crate::programs::keys::CLIENT_COMMAND;
 use crate::registry::Line;
 use crate::runtime::Driver;
 use crate::scenario::Scenario;
@@ -101,8 +100,7 @@ fn remove_parts(shrinker: &mut Shrinker<'_>) {
     }
 }
 
-/// Replaces random operations by a script of those that were invoked. The parameters for drawing
-/// them no longer have an effect.
+/// Replaces random operations by a script of those that were invoked.
 fn write_script(shrinker: &mut Shrinker<'_>) {
     let Failing { scenario, run } = &shrinker.smallest;
     let driver = scenario.runtime.driver();
@@ -119,18 +117,13 @@ fn write_script(shrinker: &mut Shrinker<'_>) {
             script.iter_mut().zip(&run.history).for_each(|(line, operation)| line.to = Some(operation.node));
         }
         let change = changed(scenario, |scenario| {
-            let clients = &mut scenario.plan.clients;
-            clients.open = false;
-            clients.pause = Args::defaults(CLIENTS).delay("pause");
-            let old = std::mem::replace(&mut clients.mix, Args::defaults(scenario.workload.params));
-            let is_common = |name: &str| CHECK_KEYS.iter().chain(&CLIENT_KEYS).any(|(_, stored)| *stored == name);
-            let is_other = |name: &str| [LONG_RUNS, CLIENT_COMMAND].contains(&name) || safeguards::is_stored(name);
-            let kept = old.iter().filter(|(name, _)| is_common(name) || is_other(name));
-            kept.for_each(|(name, value)| clients.mix.set(name, value.clone()));
+            scenario.plan.clients.open = false;
             if scenario.protocol.hosted {
                 // The script contains the final reads, which come after `until`.
                 scenario.plan.clients.mix.remove(UNTIL);
                 fix_extension(&mut scenario.plan, run.end);
+            } else {
+                reset_generator(scenario);
             }
             scenario.script = Some(script);
         });
@@ -138,6 +131,16 @@ fn write_script(shrinker: &mut Shrinker<'_>) {
     } else {
         shrinker.try_one(scenario.clone(), ONCE);
     }
+}
+
+/// Resets the parameters for drawing operations, which have no effect with a script.
+fn reset_generator(scenario: &mut Scenario) {
+    let clients = &mut scenario.plan.clients;
+    clients.pause = Args::defaults(CLIENTS).delay("pause");
+    let old = std::mem::replace(&mut clients.mix, Args::defaults(scenario.workload.params));
+    let is_common = |name: &str| CHECK_KEYS.iter().chain(&CLIENT_KEYS).any(|(_, stored)| *stored == name);
+    let kept = old.iter().filter(|(name, _)| is_common(name) || *name == LONG_RUNS || safeguards::is_stored(name));
+    kept.for_each(|(name, value)| clients.mix.set(name, value.clone()));
 }
 
 /// States the time that a run was extended to as its duration, because a script cannot continue.

@@ -213,4 +213,7 @@ pub trait FaultHandler {
     /// Adds the state of the programs to the verdict of a run that ends at this time. Supplies the
     /// symptom of a violation, unless the core has it already.
     fn explain(&self, _: &mut Verdict, _: &mut Option<Symptom>, _end: Instant, _machines: &[FinalState]) {}
+
+    /// Adds what only the programs know about a run that has passed.
+    fn summarize(&self, _: &mut crate::outcome::Diagnosis) {}
 }

@@ -50,6 +50,9 @@ impl Core<'_> {
     pub(in crate::world) fn explain_programs(&mut self, verdict: &mut Verdict) {
         // The nodes are gone after a panic.
         let Some(handler) = self.nodes.as_deref().and_then(|nodes| nodes.fault_handler()) else { return };
+        if *verdict == Verdict::Pass {
+            handler.summarize(&mut self.diagnosis);
+        }
         let state = |machine: &Machine| FinalState {
             now: machine.clock.read_monotonic(self.now),
             is_up: machine.up,

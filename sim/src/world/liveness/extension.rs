@@ -18,7 +18,7 @@ use crate::time::{Instant, Span};
 use crate::world::{Core, Event};
 
 /// The counter of extensions in the coverage.
-const EXTENSIONS: &str = "recovery-extensions";
+pub(super) const EXTENSIONS: &str = "recovery-extensions";
 
 /// The times of the checks after the heal. They move when the run is extended.
 #[derive(Clone)]
@@ -26,7 +26,7 @@ pub(in crate::world) struct Recovery {
     /// The time that the cluster has to recover.
     pub(in crate::world) within: Span,
     /// When recovery is checked.
-    deadline: Instant,
+    pub(super) deadline: Instant,
     /// When hosted clients start their final reads.
     pub(in crate::world) reads_start: Instant,
     /// The start of the read-back that is in progress.
@@ -45,9 +45,9 @@ enum Missing {
 }
 
 impl Recovery {
-    pub(in crate::world) fn new(plan: &Plan) -> Recovery {
+    pub(in crate::world) fn new(plan: &Plan, is_hosted: bool) -> Recovery {
         let (at, within) = plan.heal.map_or((Instant::ZERO, Span::ZERO), |heal| (heal.at, heal.within));
-        let deadline = if is_lenient(plan) { Instant::ZERO + plan.duration } else { at + within };
+        let deadline = if is_hosted && is_lenient(plan) { Instant::ZERO + plan.duration } else { at + within };
         Recovery { within, deadline, reads_start: final_reads_start(plan), read_back_since: None, verdict: None }
     }
 }
@@ -61,7 +61,7 @@ impl Core<'_> {
     pub(in crate::world) fn schedule_deadline(&mut self) {
         let deadline = self.recovery.deadline;
         self.queue.push(Due { at: deadline, rank: Rank::DEADLINE }, Event::Deadline);
-        if deadline < self.end && self.plan.extend_to().is_some() {
+        if deadline < self.end && self.hosted.is_some() && self.plan.extend_to().is_some() {
             self.queue.push(Due { at: self.end, rank: Rank::DEADLINE }, Event::Deadline);
         }
     }
@@ -84,6 +84,10 @@ impl Core<'_> {
         }
         if self.now == self.recovery.deadline {
             self.check_recovery();
+        }
+        if self.hosted.is_none() {
+            self.wait_for_starved_clients();
+            return;
         }
         let (Some(heal), Some(limit)) = (self.plan.heal, self.plan.extend_to()) else { return };
         let is_lenient = is_lenient(self.plan);

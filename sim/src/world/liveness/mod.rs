@@ -4,7 +4,8 @@
 //! - `healing` ends the faults and requires the cluster to recover.
 //! - `service` requires it to serve every client from then on.
 //! - `stability` requires it to keep its leader.
-//! - `extension` gives programs more time to recover.
+//! - `extension` gives programs more time to recover, and `starvation` a protocol that still serves
+//!   some clients.
 //! - `convergence` compares the replicas at the end of the run.
 //! - `deadlock` detects a cluster that has stopped, in runs without a heal.
 //! - `health` grades nodes and links, and `reachability` exempts the nodes and clients that are cut
@@ -21,6 +22,7 @@ mod reachability;
 mod release;
 mod service;
 mod stability;
+mod starvation;
 
 pub(super) use deadlock::Silence;
 pub(super) use extension::Recovery;

@@ -89,6 +89,10 @@ impl Machine for Kernel {
         self.network.is_server()
     }
 
+    fn has_unflushed_records(&self) -> bool {
+        self.records.borrow().is_unflushed()
+    }
+
     fn detach(&mut self) -> Result<Vec<crate::Process>, Error> {
         self.detach_all()
     }

@@ -115,6 +115,10 @@ impl Machine for Recorded {
         query!(self, Request::Executables(directory.into()), Names).unwrap_or_default()
     }
 
+    fn has_unflushed_records(&self) -> bool {
+        query!(self, Request::HasUnflushedRecords, Flag).unwrap_or_default()
+    }
+
     fn is_server(&self) -> bool {
         query!(self, Request::IsServer, Flag).unwrap_or_default()
     }

@@ -18,9 +18,11 @@ pub(crate) struct Records {
     limit: u64,
     /// A file with a line longer than [`MAX_RECORD`].
     overlong: Option<String>,
+    /// Whether the assertions so far end with a complete line; `None` until their file is opened.
+    is_flushed: Option<bool>,
 }
 
-duplicate!(Records: deep [] clone [lines, bytes, limit, overlong]);
+duplicate!(Records: deep [] clone [lines, bytes, limit, overlong, is_flushed]);
 
 impl Records {
     pub(crate) fn new(limit: u64) -> Rc<RefCell<Records>> {
@@ -31,6 +33,10 @@ impl Records {
     pub(crate) fn drain(&mut self, outputs: &mut Vec<Output>) -> u64 {
         outputs.append(&mut self.lines);
         std::mem::take(&mut self.bytes)
+    }
+
+    pub(crate) fn is_unflushed(&self) -> bool {
+        self.is_flushed == Some(false)
     }
 
     /// Fails if a line was too long.
@@ -54,7 +60,15 @@ duplicate!(Sink: deep [records] clone [file, job, unfinished]);
 
 impl Sink {
     pub(crate) fn new(file: String, job: Option<Job>, records: &Rc<RefCell<Records>>) -> Sink {
-        Sink { file, job, unfinished: RefCell::default(), records: Rc::clone(records) }
+        let sink = Sink { file, job, unfinished: RefCell::default(), records: Rc::clone(records) };
+        if sink.has_assertions() {
+            records.borrow_mut().is_flushed.get_or_insert(false);
+        }
+        sink
+    }
+
+    fn has_assertions(&self) -> bool {
+        self.file.ends_with(".jsonl")
     }
 
     pub(crate) fn discard_unfinished_line(&self) {
@@ -64,6 +78,9 @@ impl Sink {
     fn end_line(&self, records: &mut Records) {
         let line = String::from_utf8_lossy(&self.unfinished.take()).into_owned();
         records.bytes += self.file.len() as u64;
+        if self.has_assertions() {
+            records.is_flushed = Some(true);
+        }
         records.lines.push(Output::Record { file: self.file.clone(), line, job: self.job });
     }
 }
@@ -88,6 +105,9 @@ impl Device for Sink {
             if text.len() < piece.len() {
                 self.end_line(records);
             }
+        }
+        if self.has_assertions() {
+            records.is_flushed = Some(self.unfinished.borrow().is_empty());
         }
         Ok(bytes.len())
     }

@@ -1,10 +1,13 @@
 //! A machine's part in the [application faults](crate::programs::machine::faults).
 
 use std::net::Ipv4Addr;
+use std::rc::Weak;
 
 use shaketable_guest::{Error, ExitStatus, Packet};
 use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::{ApplicationFault, FaultHandler, FinalState, ProgramEvent, Symptom};
+use shaketable_sim::protocol::internal::{
+    ApplicationFault, Diagnosis, FaultHandler, FinalState, ProgramEvent, Symptom,
+};
 use shaketable_sim::run::Verdict;
 use shaketable_sim::time::Instant;
 
@@ -29,6 +32,13 @@ impl FaultHandler for Cluster {
 
     fn explain(&self, verdict: &mut Verdict, symptom: &mut Option<Symptom>, end: Instant, machines: &[FinalState]) {
         self.on_end(verdict, symptom, end, machines);
+    }
+
+    fn summarize(&self, diagnosis: &mut Diagnosis) {
+        for host in self.hosts.borrow().values().filter_map(Weak::upgrade) {
+            diagnosis.servers.extend(self.peers.borrow().has_clients(host.node).then_some(host.node));
+            diagnosis.unflushed.extend(host.machine.borrow().has_unflushed_records().then_some(host.node));
+        }
     }
 }
 

@@ -6,6 +6,7 @@ use shaketable_sim::time::{Instant, Span};
 use super::Guest;
 use crate::programs::machine::io::{Action, Io};
 use crate::programs::machine::log::Log;
+use crate::programs::machine::overtime::FinalProbes;
 use crate::programs::spec::service::HealthCheck;
 
 /// The longest time between checks while a service is not healthy. Otherwise a long `interval`
@@ -138,7 +139,15 @@ impl Guest {
 
     /// Delivers the packets of the probes. Returns when the machine must run for them.
     pub(super) fn advance_probes(&mut self, io: &mut Io<'_>) -> Option<Instant> {
+        let is_final = matches!(self.host.overtime.borrow().final_probes, FinalProbes::Failing(_));
+        if is_final {
+            self.probes.end_workload(self.now);
+        }
         let packets = self.probes.advance(self.now, &mut |line| io.actions.push(Action::Log(line)));
+        if is_final {
+            self.host.overtime.borrow_mut().final_probes =
+                self.probes.problem().map_or(FinalProbes::Passed, FinalProbes::Failing);
+        }
         let wakeup = if packets.is_empty() { self.probes.next_wakeup() } else { Some(self.now) };
         packets.into_iter().for_each(|packet| self.host.machine.borrow_mut().receive(packet));
         wakeup

@@ -180,7 +180,7 @@ impl Guest {
             commands: Commands::default(),
             starts: Starts::default(),
             activity: Activity::Stopped,
-            probes: Probes::new(address, config.program.discovery.probes_of(me), false, now),
+            probes: Probes::new((address, config.program.model), config.program.discovery.probes_of(me), false, now),
             healed_at: None,
             restarted_at: None,
             health: None,

@@ -1,6 +1,9 @@
 //! The HTTP request of a probe, and the meaning of its response.
 
-use crate::programs::machine::requests::http;
+use shaketable_guest::Probe;
+
+use crate::programs::machine::requests::Failure;
+use crate::programs::machine::requests::http::{self, Extent};
 use crate::programs::spec::probe_target::is_path;
 
 const HOST: &str = "localhost";
@@ -9,6 +12,8 @@ const HOST: &str = "localhost";
 pub(super) enum Response {
     /// The headers have not ended.
     Incomplete,
+    /// The body has not ended.
+    Partial,
     OtherProtocol,
     /// The status code, and the path of a redirect to the same port.
     Status(u16, Option<String>),
@@ -20,8 +25,28 @@ pub(super) fn request(port: u16, path: &str) -> String {
     )
 }
 
-pub(super) fn parse(port: u16, bytes: &[u8]) -> Response {
-    // The head of the final response decides, so this reads no body.
+/// Reads the whole response, with the query of a redirect.
+pub(super) fn parse_whole(port: u16, probe: &Probe) -> Response {
+    let Response::Status(status, _) = parse_head(port, probe.response()) else {
+        return parse_head(port, probe.response());
+    };
+    let is_complete = match http::Response::parse(probe.response(), "GET") {
+        _ if probe.is_truncated() => true,
+        Ok(Some(response)) if response.extent != Extent::Unframed => response.extent == Extent::Complete,
+        // Only the end of the connection ends such a body, or one that is too large or unsupported.
+        Ok(_) | Err(Failure::Fatal(_)) => probe.has_ended(),
+        Err(_) => return Response::OtherProtocol,
+    };
+    if !is_complete {
+        return Response::Partial;
+    }
+    let head = http::Response::parse(probe.response(), "HEAD").ok().flatten();
+    let location = head.as_ref().and_then(|head| head.header("location")).filter(|_| status / 100 == 3);
+    Response::Status(status, location.and_then(|url| local_target(port, url)).map(str::to_owned))
+}
+
+/// Reads only the head of the final response.
+pub(super) fn parse_head(port: u16, bytes: &[u8]) -> Response {
     let response = match http::Response::parse(bytes, "HEAD") {
         Ok(Some(response)) => response,
         Ok(None) => return Response::Incomplete,
@@ -33,12 +58,18 @@ pub(super) fn parse(port: u16, bytes: &[u8]) -> Response {
     Response::Status(status, redirect)
 }
 
-/// Drops the query, which may hold a token that is valid only in this run.
-fn local_path(port: u16, url: &str) -> Option<String> {
+/// Returns the path and the query of a URL on the same port.
+fn local_target(port: u16, url: &str) -> Option<&str> {
     let origins = [format!("http://{HOST}:{port}"), format!("http://{HOST}")];
     let relative = origins.iter().find_map(|origin| url.strip_prefix(origin)).unwrap_or(url);
-    let path = relative.split(['?', '#']).next()?;
-    (is_path(path) && !path.starts_with("//")).then(|| path.to_owned())
+    let target = relative.split('#').next()?;
+    let is_local = target.starts_with('/') && !target.starts_with("//");
+    (is_local && target.bytes().all(|byte| byte.is_ascii_graphic())).then_some(target)
+}
+
+/// Drops the query, which may hold a token that is valid only in this run.
+fn local_path(port: u16, url: &str) -> Option<String> {
+    local_target(port, url.split('?').next()?).filter(|path| is_path(path)).map(str::to_owned)
 }
 
 #[cfg(test)]
@@ -63,7 +94,7 @@ mod tests {
             ("HTTP/1.1 302 Found\r\nLocation: http://localhost:8080/a\r\n\r\n", Response::Status(302, None)),
             ("HTTP/1.1 302 Found\r\nLocation: //other/a\r\n\r\n", Response::Status(302, None)),
         ] {
-            assert_eq!(parse(80, text.as_bytes()), expected, "{text}");
+            assert_eq!(parse_head(80, text.as_bytes()), expected, "{text}");
         }
     }
 }

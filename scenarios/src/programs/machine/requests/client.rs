@@ -8,7 +8,7 @@ use std::sync::Arc;
 use serde_json::{Value, json};
 use shaketable_guest::{Packet, Probe, TcpClient};
 use shaketable_sim::id::{NodeId, RequestId};
-use shaketable_sim::protocol::internal::ProgramEvent;
+use shaketable_sim::protocol::internal::{ProgramEvent, Remark, RemarkClass};
 use shaketable_sim::time::{Instant, Span};
 
 use super::Failure;
@@ -19,6 +19,7 @@ use super::request::{self, Request, Values};
 use crate::programs::machine::config::Config;
 use crate::programs::machine::guest::Cluster;
 use crate::programs::machine::io::Action;
+use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::operations::workloads::{BACKUP, RESTORE};
 use crate::programs::spec::operations::{Reply, Step, Template, Templates, Transport};
 use crate::programs::spec::program::RESPONSES;
@@ -55,6 +56,11 @@ enum End {
     Result(Value),
     /// The backup exists, but a command cannot read it.
     Unreadable(String),
+    /// The last step has succeeded with a value that is no result.
+    Invalid {
+        why: String,
+        is_corrupt: bool,
+    },
     Failure(Failure),
 }
 
@@ -101,6 +107,10 @@ impl Client {
 
     fn templates(&self) -> Arc<Templates> {
         Arc::clone(self.config.program.operations.as_ref().expect("only templates have this client"))
+    }
+
+    fn is_strict(&self) -> bool {
+        self.config.program.model.has(Feature::StrictResponses)
     }
 
     fn disruptions(&self) -> u64 {
@@ -272,9 +282,13 @@ impl Client {
         let step = &template.steps[operation.step];
         let unknown = |why: &str| Failure::Unanswered(format!("{why}: {}", quote(reply)));
         let result = |found: &Value, values: &Values| {
-            let result = outcome::result(template.kind.returns, found, values);
-            result.map(|value| Some(End::Result(value))).map_err(|expected| unknown(&format!("expected {expected}")))
+            let invalid = |expected| End::Invalid {
+                why: format!("expected {expected}: {}", quote(reply)),
+                is_corrupt: outcome::is_corrupt(step, template.kind.returns, found),
+            };
+            Ok(Some(outcome::result(template.kind.returns, found, values).map_or_else(invalid, End::Result)))
         };
+        let is_last = operation.step + 1 == template.steps.len();
         let reads_backup = template.kind.name == RESTORE && step.socket().is_none();
         match outcome::interpret(step, reply, &mut operation.values) {
             Meaning::Rejected => return Err(Failure::Unsent(format!("rejected: {}", quote(reply)))),
@@ -294,9 +308,12 @@ impl Client {
                 self.cluster.ledger.borrow_mut().forget_request();
                 operation.due = self.now + POLL_INTERVAL;
             }
+            Meaning::Success(_) if is_last && self.is_strict() && outcome::is_only_accepted(step, reply) => {
+                return Err(unknown("status 202 is no acknowledgement; wait with `until`, or write `ok = 202`"));
+            }
             Meaning::Success(found) => {
                 operation.found = found.unwrap_or(operation.found.take());
-                if operation.step + 1 == template.steps.len() {
+                if is_last {
                     return result(&operation.found, &operation.values);
                 }
                 operation.step += 1;
@@ -332,6 +349,10 @@ impl Client {
             End::Unreadable(why) => {
                 return self.respond(id, json!({ "type": "ok", "value": [], "unreadable": why, "line": step.line }));
             }
+            End::Invalid { why, is_corrupt } => {
+                self.report_invalid(printable(&format!("{} at {node}: {why}", step.name)), step, is_corrupt);
+                ("info", why)
+            }
             End::Failure(Failure::Fatal(why)) => {
                 let why = format!("line {}: {}: {why}", step.line, step.name);
                 return self.actions.push(Action::Abort(printable(&why)));
@@ -343,6 +364,21 @@ impl Client {
         self.actions.push(Action::Log(error.clone()));
         self.cluster.ledger.borrow_mut().last_error = Some(format!("line {}: {error}", step.line));
         self.respond(id, json!({ "type": kind, "error": error, "line": step.line }));
+    }
+
+    fn report_invalid(&mut self, error: String, step: &Step, is_corrupt: bool) {
+        self.actions.push(if is_corrupt && self.is_strict() {
+            Action::InvalidResult(format!("{error}\nif that is an error response, describe it with `ok` or `rejected`"))
+        } else {
+            let reason = format!("some responses to {} were no valid result, so their outcome is unknown", step.name);
+            let remedy = "see them in a trace; describe error responses with `ok` or `rejected`";
+            Action::Program(ProgramEvent::Remark(Box::new(Remark::new(
+                RemarkClass::Gap,
+                "invalid-results",
+                &reason,
+                remedy,
+            ))))
+        });
     }
 
     fn succeed(&mut self, template: &Template, operation: Operation, value: Value) {

@@ -12,7 +12,7 @@ const MAX_HEADERS: usize = 200;
 
 /// How much of a body has arrived.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Extent {
+pub(in crate::programs) enum Extent {
     Complete,
     Incomplete,
     /// Only the end of the connection ends it.
@@ -23,7 +23,7 @@ pub(in crate::programs) struct Response {
     pub(in crate::programs) status: u16,
     headers: Vec<(String, String)>,
     body: Vec<u8>,
-    pub(super) extent: Extent,
+    pub(in crate::programs) extent: Extent,
 }
 
 fn malformed(what: impl std::fmt::Display) -> Failure {
@@ -52,7 +52,10 @@ impl Response {
         loop {
             let mut fields = [httparse::EMPTY_HEADER; MAX_HEADERS];
             let mut head = httparse::Response::new(&mut fields);
-            bytes = match head.parse(bytes) {
+            let mut parser = httparse::ParserConfig::default();
+            // A client must accept folded lines (RFC 9112 §5.2).
+            parser.allow_obsolete_multiline_headers_in_responses(true);
+            bytes = match parser.parse_response(&mut head, bytes) {
                 Ok(Complete(length)) => &bytes[length..],
                 Ok(Partial) => return Ok(None),
                 Err(error) => {
@@ -61,8 +64,9 @@ impl Response {
                 }
             };
             let Some(status @ 200..) = head.code else { continue };
-            let header =
-                |field: &httparse::Header<'_>| (field.name.into(), String::from_utf8_lossy(field.value).into());
+            let unfold =
+                |value: &[u8]| String::from_utf8_lossy(value).lines().map(str::trim).collect::<Vec<_>>().join(" ");
+            let header = |field: &httparse::Header<'_>| (field.name.into(), unfold(field.value));
             let headers = head.headers.iter().map(header).collect();
             let mut response = Response { status, headers, body: Vec::new(), extent: Extent::Complete };
             if method != "HEAD" && status != 204 && status != 304 {
@@ -72,8 +76,12 @@ impl Response {
         }
     }
 
-    pub(in crate::programs) fn header(&self, wanted: &str) -> Option<&str> {
-        let found = self.headers.iter().find(|(name, _)| name.eq_ignore_ascii_case(wanted));
+    pub(in crate::programs) fn header<'a>(&'a self, wanted: &'a str) -> Option<&'a str> {
+        self.values(wanted).next()
+    }
+
+    fn values<'a>(&'a self, wanted: &'a str) -> impl Iterator<Item = &'a str> {
+        let found = self.headers.iter().filter(move |(name, _)| name.eq_ignore_ascii_case(wanted));
         found.map(|(_, value)| value.trim())
     }
 
@@ -86,6 +94,10 @@ impl Response {
             (Some("chunked"), _) => join_chunks(bytes),
             (Some(other), _) => Err(Failure::Fatal(format!("the transfer encoding `{other}` is not supported"))),
             (None, None) => Ok((bytes.to_vec(), Extent::Unframed)),
+            // RFC 9112 §6.3.
+            (None, Some(length)) if self.values("content-length").any(|other| other != length) => {
+                Err(malformed("conflicting values of Content-Length"))
+            }
             (None, Some(length)) => match length.parse().map_err(|_| malformed("invalid Content-Length"))? {
                 length if length > MAX_RESPONSE => Err(Failure::too_large()),
                 length if length > bytes.len() => Ok((bytes.to_vec(), Extent::Incomplete)),
@@ -159,6 +171,7 @@ mod tests {
                        3;x=y\r\n[1,\r\n2\r\n2]\r\n0\r\n";
         for bytes in [
             response("A: b", b"[1,2]"),
+            response("A: b\r\n c", b"[1,2]"),
             response("A: b", "\u{feff}[1,2]".as_bytes()),
             response("Content-Encoding: gzip", &gzip(b"[1,2]")),
             response("Content-Encoding: deflate", &deflate.finish().unwrap()),
@@ -192,6 +205,7 @@ mod tests {
             b"HTTP/1.1 200 OK\r\nContent-Length: -1\r\n\r\n".to_vec(),
             format!("{chunked}1\r\nabc\r\n0\r\n").into(),
             format!("{chunked}x\r\n").into(),
+            response("Content-Length: 0", b"[1,2]"),
             response("Content-Encoding: gzip", &gzip(b"[1,2]")[..20]),
         ] {
             assert!(matches!(text(&bytes), Err(Failure::Unanswered(_))), "{bytes:?}");

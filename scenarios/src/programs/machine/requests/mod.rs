@@ -25,7 +25,7 @@ const MAX_RESPONSE: usize = 4 << 20;
 
 /// Why a step has no response.
 #[derive(PartialEq, Eq, Debug)]
-pub(super) enum Failure {
+pub(in crate::programs) enum Failure {
     /// The request was not sent.
     Unsent(String),
     /// The request may have had an effect.

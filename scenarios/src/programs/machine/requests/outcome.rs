@@ -8,7 +8,7 @@ use super::request::Values;
 use crate::programs::spec::operations::select::Condition;
 use crate::programs::spec::operations::text::plain;
 use crate::programs::spec::operations::workloads::{FROM, REVISION, Returns};
-use crate::programs::spec::operations::{Extract, Reply, Step};
+use crate::programs::spec::operations::{Extract, Reply, Step, Transport};
 
 #[derive(PartialEq, Eq, Debug)]
 pub(super) enum Meaning {
@@ -56,6 +56,32 @@ pub(super) fn interpret(step: &Step, reply: &Reply, values: &mut Values) -> Mean
     let Some(extract) = &step.extract else { return Meaning::Success(None) };
     let found = select(extract, reply).and_then(|found| if step.is_base64 { decode(found) } else { Ok(found) });
     found.map_or_else(Meaning::Mismatch, |value| Meaning::Success(Some(value)))
+}
+
+/// Returns whether a response only says that the request will be processed (RFC 9110 §15.3.3), and
+/// the step does not say what that is worth.
+pub(super) fn is_only_accepted(step: &Step, reply: &Reply) -> bool {
+    const ACCEPTED: u16 = 202;
+    let is_http = matches!(step.transport, Transport::Http { .. });
+    is_http && reply.status == Some(ACCEPTED) && step.ok.is_none() && step.until.is_none()
+}
+
+/// Returns whether a value that is no [`result`] is corrupt data, and not an error message that the
+/// template does not describe.
+pub(super) fn is_corrupt(step: &Step, returns: Returns, found: &Value) -> bool {
+    let is_scalar = |value: &Value| value.is_string() || value.is_number();
+    // A command or a line of text reports errors in the same way as data.
+    let is_acknowledged = step.ok.is_some() || matches!(step.transport, Transport::Http { .. });
+    match returns {
+        Returns::Number | Returns::Optional => is_acknowledged && is_scalar(found),
+        Returns::List if !found.is_object() => {
+            let elements = list(found);
+            let elements = elements.as_array().map_or(&[][..], Vec::as_slice);
+            let is_mostly_valid = 2 * elements.iter().filter(|element| element.is_u64()).count() > elements.len();
+            elements.iter().all(is_scalar) && (is_acknowledged || is_mostly_valid)
+        }
+        _ => false,
+    }
 }
 
 /// A response without any text is empty. Any other that lacks the value may be an error page.

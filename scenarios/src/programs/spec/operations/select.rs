@@ -2,23 +2,21 @@
 
 use regex_lite::{Captures, Regex};
 use serde_json::{Map, Value};
+use serde_json_path::JsonPath;
 
 use super::Reply;
 
 pub(in crate::programs) enum Selector {
-    Path(Vec<Segment>),
+    Path(Path),
     Header(String),
     Pattern(Regex),
 }
 
-/// A part of a JSON path (RFC 9535). Slices and filters are not supported.
-pub(in crate::programs) enum Segment {
-    Field(String),
-    /// A negative index counts from the end.
-    Index(i64),
-    Children,
-    /// The value and everything in it.
-    Descendants,
+/// A JSON path (RFC 9535).
+pub(in crate::programs) struct Path {
+    whole: JsonPath,
+    /// The part before its first wildcard or filter, if it has one.
+    list: Option<JsonPath>,
 }
 
 /// All parts that are present must hold.
@@ -42,60 +40,41 @@ impl Condition {
     }
 }
 
-/// Splits the first segment from a path.
-fn segment(path: &str) -> Option<(Segment, &str)> {
-    if let Some(rest) = path.strip_prefix("..") {
-        return Some((Segment::Descendants, if rest.starts_with('[') { rest } else { &path[1..] }));
-    }
-    if let Some(rest) = path.strip_prefix(".*").or(path.strip_prefix("[*]")) {
-        return Some((Segment::Children, rest));
-    }
-    if let Some(rest) = path.strip_prefix('.') {
-        let end = rest.find(|letter: char| !letter.is_alphanumeric() && !"_-".contains(letter));
-        let (name, rest) = rest.split_at(end.unwrap_or(rest.len()));
-        return (!name.is_empty()).then(|| (Segment::Field(name.to_owned()), rest));
-    }
-    let inside = path.strip_prefix('[')?;
-    if let Some(quote) = inside.chars().next().filter(|letter| "'\"".contains(*letter)) {
-        let (name, rest) = inside[1..].split_once(quote)?;
-        return Some((Segment::Field(name.to_owned()), rest.strip_prefix(']')?));
-    }
-    let (index, rest) = inside.split_once(']')?;
-    Some((Segment::Index(index.parse().ok()?), rest))
-}
-
-fn children(value: &Value) -> Vec<&Value> {
-    match value {
-        Value::Array(items) => items.iter().collect(),
-        Value::Object(fields) => fields.values().collect(),
-        _ => Vec::new(),
-    }
-}
-
-impl Segment {
-    fn apply<'v>(&self, value: &'v Value) -> Vec<&'v Value> {
-        match self {
-            Segment::Field(name) => value.get(name).into_iter().collect(),
-            Segment::Index(index) => {
-                let length = value.as_array().map_or(0, Vec::len) as i64;
-                let position = usize::try_from(if *index < 0 { length + index } else { *index });
-                position.ok().and_then(|position| value.get(position)).into_iter().collect()
-            }
-            Segment::Children => children(value),
-            Segment::Descendants => {
-                let below = children(value).into_iter().flat_map(|child| self.apply(child));
-                [value].into_iter().chain(below).collect()
-            }
+/// Writes names such as `.content-type` and `.2xx` in brackets, which the RFC requires for them.
+fn quote_names(path: &str) -> String {
+    let name =
+        Regex::new(r#"'(?:\\.|[^'])*'|"(?:\\.|[^"])*"|(\.\.|\.)([^.\[\]*\s'"]+)"#).expect("the pattern is valid");
+    let quote = |found: &Captures<'_>| match (found.get(1).map(|dots| dots.as_str()), found.get(2)) {
+        (Some(dots), Some(name))
+            if name.as_str().chars().all(|letter| letter.is_alphanumeric() || "_-".contains(letter)) =>
+        {
+            format!("{}['{}']", if dots == ".." { dots } else { "" }, name.as_str())
         }
+        _ => found[0].to_owned(),
+    };
+    name.replace_all(path, quote).into_owned()
+}
+
+impl Path {
+    fn parse(text: &str) -> Result<Path, String> {
+        let (text, whole) = match JsonPath::parse(text) {
+            Ok(whole) => (text.to_owned(), whole),
+            Err(error) => {
+                let quoted = quote_names(text);
+                let whole = JsonPath::parse(&quoted).map_err(|_| format!("invalid JSON path: {error}"))?;
+                (quoted, whole)
+            }
+        };
+        // A match inside a quoted name leaves an invalid path before it.
+        let iterates = |index: &usize| ["[*]", ".*", "[?"].iter().any(|mark| text[*index..].starts_with(mark));
+        let mut starts = text.char_indices().map(|(index, _)| index).filter(iterates);
+        let list = starts.find_map(|index| JsonPath::parse(&text[..index]).ok());
+        Ok(Path { whole, list })
     }
 }
 
-fn follow<'v>(path: &[Segment], documents: &'v [Value]) -> Vec<&'v Value> {
-    let mut values: Vec<&Value> = documents.iter().collect();
-    for segment in path {
-        values = values.into_iter().flat_map(|value| segment.apply(value)).collect();
-    }
-    values
+fn follow<'v>(path: &JsonPath, documents: &'v [Value]) -> Vec<&'v Value> {
+    documents.iter().flat_map(|document| path.query(document).all()).collect()
 }
 
 /// Returns the JSON documents of a response; none unless all of it is JSON. A stream has several.
@@ -126,25 +105,16 @@ impl Selector {
         if let Some(name) = text.strip_prefix('@') {
             return Ok(Selector::Header(name.to_owned()));
         }
-        let Some(mut rest) = text.strip_prefix('$') else {
-            let pattern = Regex::new(text).map_err(|error| format!("invalid regular expression: {error}"))?;
-            return Ok(Selector::Pattern(pattern));
-        };
-        let mut path = Vec::new();
-        while !rest.is_empty() {
-            let invalid =
-                || format!("invalid JSON path at `{rest}`: write `.name`, `..name`, `['name']`, `[0]` or `[*]`");
-            let (first, tail) = segment(rest).ok_or_else(invalid)?;
-            path.push(first);
-            rest = tail;
+        if text.starts_with('$') {
+            return Path::parse(text).map(Selector::Path);
         }
-        Ok(Selector::Path(path))
+        Regex::new(text).map(Selector::Pattern).map_err(|error| format!("invalid regular expression: {error}"))
     }
 
     /// Returns all matches.
     pub(in crate::programs) fn find(&self, reply: &Reply) -> Vec<Value> {
         match self {
-            Selector::Path(path) => follow(path, &documents(reply)).into_iter().cloned().collect(),
+            Selector::Path(path) => follow(&path.whole, &documents(reply)).into_iter().cloned().collect(),
             Selector::Header(wanted) => {
                 let headers = reply.headers.iter().filter(|(name, _)| name.eq_ignore_ascii_case(wanted));
                 headers.map(|(_, value)| value.as_str().into()).collect()
@@ -157,11 +127,10 @@ impl Selector {
 
     /// Returns whether a path finds nothing because the list that it iterates over is empty.
     pub(in crate::programs) fn meets_empty_list(&self, reply: &Reply) -> bool {
-        let Selector::Path(path) = self else { return false };
-        let Some(wildcard) = path.iter().position(|segment| matches!(segment, Segment::Children)) else { return false };
-        let documents = documents(reply);
-        let lists = follow(&path[..wildcard], &documents);
-        matches!(lists[..], [list] if (list.is_array() || list.is_object()) && children(list).is_empty())
+        let Selector::Path(Path { list: Some(list), .. }) = self else { return false };
+        let is_empty =
+            |list: &Value| list.as_array().is_some_and(Vec::is_empty) || list.as_object().is_some_and(Map::is_empty);
+        matches!(follow(list, &documents(reply))[..], [list] if is_empty(list))
     }
 }
 
@@ -184,6 +153,9 @@ mod tests {
             ("$.rows[0].v", json!([1])),
             ("$..v", json!([1, "2", 3])),
             ("$.rows[-3]", json!([])),
+            (r"$.rows[1]['a\u002Eb'].v", json!([3])),
+            ("$.rows[0:1].v", json!([1])),
+            ("$.rows[?@.v == '2'].v", json!(["2"])),
             ("@etag", json!(["e1"])),
             (r"\d", json!(["1", "2", "3"])),
             (r#""v": (\d)"#, json!(["1", "3"])),
@@ -191,8 +163,16 @@ mod tests {
         ] {
             assert_eq!(Value::from(Selector::parse(selector).unwrap().find(&reply)), expected, "{selector}");
         }
-        for invalid in ["$.", "$..", "$a", "$[1:2]", "$[?(@.a)]", "$['a", "("] {
+        for invalid in ["$.", "$..", "$a", r"$['\q']", "$['a", "("] {
             assert!(Selector::parse(invalid).is_err(), "{invalid}");
+        }
+    }
+
+    #[test]
+    fn names_with_hyphens_or_leading_digits_need_no_brackets() {
+        let reply = reply(r#"{"a-b": {"2xx": {"c.d-e": 1}}}"#);
+        for path in ["$.a-b.2xx['c.d-e']", "$..2xx.*"] {
+            assert_eq!(Selector::parse(path).unwrap().find(&reply), [1], "{path}");
         }
     }
 

@@ -24,6 +24,7 @@ use shaketable_sim::workload::Workload;
 use super::checking::{Checked, Rules, result};
 use super::node::Codec;
 use super::{descriptor, network};
+use crate::programs::keys::WorkloadEntry;
 use crate::programs::spec::model_check::ModelCheck;
 use crate::programs::spec::program::Program;
 use operations::{MAX_KEYS, Modeled, Op, decode, encode};
@@ -213,4 +214,13 @@ pub(in crate::programs) fn protocol(program: &Arc<Program>, workload: &str) -> O
         }
     };
     Some(protocol.workload(kind.name, kind.doc, kind.params, generator))
+}
+
+pub(super) fn catalog() -> impl Iterator<Item = WorkloadEntry> {
+    KINDS.iter().map(|kind| WorkloadEntry {
+        name: kind.name,
+        doc: kind.doc,
+        params: kind.params,
+        properties: if kind.name == "set" { &stores::PROPERTIES } else { std::slice::from_ref(&kind.property) },
+    })
 }

@@ -13,8 +13,8 @@ use shaketable_sim::protocol::internal::{FinalRead, HostedWorkload, final_reads_
 use shaketable_sim::run::Verdict;
 use shaketable_sim::time::{Instant, Span};
 
-use super::Checker;
 use super::operations::{self, Modeled, Op};
+use super::{Checker, READS};
 use crate::programs::spec::operations::workloads::BACKUP;
 use crate::programs::spec::operations::{Guarantees, Templates};
 use crate::programs::workload::checking::{Checked, end, may_precede, require, result, violated};
@@ -31,6 +31,8 @@ const BACKUPS: Property =
 const BACKUP_INTERVAL: u64 = 8;
 
 type Call = Operation<Modeled>;
+
+pub(super) const PROPERTIES: [Property; 3] = [CONTENTS, AGREEMENT, BACKUPS];
 
 pub(super) fn properties(templates: &Templates) -> Vec<Property> {
     let Guarantees { agree, visible_within, .. } = templates.guarantees;
@@ -162,13 +164,18 @@ impl StoreChecker {
         view.follows_fault && self.guarantees.visible_within.is_some()
     }
 
+    /// With `reads = 0`, replicas need only converge, and the run waits for that.
+    fn is_eventual(&self) -> bool {
+        self.guarantees.awaits_convergence && self.inner.is_replicated && self.inner.args.count(READS.name) == 0
+    }
+
     fn check_reads(&self, history: &History<Modeled>, reads: &[View<'_>], additions: &Additions<'_>) -> Checked {
         reads.iter().try_for_each(|read| additions.check_origins(read, CONTENTS))?;
-        if !self.guarantees.are_weak() {
+        if !self.guarantees.are_weak() && !self.is_eventual() {
             let is_plain = |call: &&Call| matches!(call.op, Op::Add(..) | Op::Read(_));
             return self.inner.check(&history.iter().filter(is_plain).cloned().collect(), CONTENTS);
         }
-        for read in reads.iter().filter(|read| !self.may_lag(read)) {
+        for read in reads.iter().filter(|read| !self.may_lag(read) && !self.is_eventual()) {
             let missing = additions.missing(read, self.delay(), read.call.invoked.at);
             missing.map_or(Ok(()), |missing| lacks(read, missing, CONTENTS))?;
         }
@@ -244,7 +251,7 @@ impl StoreChecker {
         if self.has_backups {
             results.push(rules.check(BACKUPS, || self.check_backups(history, &additions)));
         }
-        if self.guarantees.agree || self.guarantees.visible_within.is_some() {
+        if self.guarantees.agree || self.guarantees.visible_within.is_some() || self.is_eventual() {
             results.push(match rules.check(AGREEMENT, || self.check_convergence(&reads, &additions)) {
                 Err(verdict) if rules.permanent_fault && matches!(*verdict, Verdict::Violation(_)) => {
                     let why = "the replicas did not converge, but a permanent fault may have prevented that";

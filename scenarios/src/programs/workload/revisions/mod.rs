@@ -26,11 +26,19 @@ use shaketable_sim::workload::Workload;
 use super::checking::Rules;
 use super::node::{Codec, Response};
 use super::{descriptor, network, operations};
+use crate::programs::keys::WorkloadEntry;
 use crate::programs::spec::program::Program;
 
 pub(in crate::programs) const NAME: &str = "revisions";
 
-static PARAMS: &[Param] = &[
+pub(super) const ENTRY: WorkloadEntry = WorkloadEntry {
+    name: NAME,
+    doc: "writes that return revisions, compactions, and watches",
+    params: PARAMS,
+    properties: &checks::PROPERTIES,
+};
+
+const PARAMS: &[Param] = &[
     Param::count("keys", 1..=10_000, 3, "the number of keys"),
     Param::count("puts", 1..=100, 40, "the weight of puts"),
     Param::count("deletes", 0..=100, 20, "the weight of deletes"),
@@ -191,5 +199,5 @@ impl HostedWorkload<Store> for Rules {
 pub(in crate::programs) fn protocol(program: &Arc<Program>) -> ProtocolType {
     let hosted = |setting: &Setting<'_>| Box::new(Rules::of(setting.plan)) as Box<dyn HostedWorkload<Store>>;
     let protocol = descriptor::build(program, network::agent, Codec { encode, decode }, hosted, &checks::PROPERTIES);
-    protocol.workload(NAME, "writes that return revisions, compactions, and watches", PARAMS, generator)
+    protocol.workload(NAME, ENTRY.doc, PARAMS, generator)
 }

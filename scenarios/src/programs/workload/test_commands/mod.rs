@@ -1,7 +1,7 @@
 //! Test commands as a workload.
 //!
-//! The `schedule` decides on their starts, `protocol` connects it to the simulator, and `completion`
-//! finds out how far a run got.
+//! The `schedule` decides on their starts, `protocol` connects it to the simulator, and
+//! `completion` finds out how far a run got.
 
 mod completion;
 mod protocol;

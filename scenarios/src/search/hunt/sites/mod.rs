@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use shaketable_reports::{CrashSiteResults, counted};
 use shaketable_sim::faults::InjectedFault;
 use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::{EvidenceCounter, Remark, RemarkClass, SiteVisit};
+use shaketable_sim::protocol::internal::{EvidenceCounter, Remark, RemarkClass, SiteKind, SiteVisit};
 use shaketable_sim::run::{Coverage, Run, Verdict};
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::Instant;
@@ -34,6 +34,8 @@ const STARTUP_SITE: &str = "end of the start-up";
 enum TrialResult {
     /// The site's operation cannot fail with this disk error. Its other trials decide.
     Inapplicable,
+    /// The run has passed, but has checked nothing that the fault could have damaged.
+    Unchecked,
     Tolerated,
     Pending,
     /// The run had no verdict, missed the site, or lacked its fault or its final checks.
@@ -45,6 +47,7 @@ impl TrialResult {
     fn name(self) -> &'static str {
         match self {
             TrialResult::Inapplicable => "inapplicable",
+            TrialResult::Unchecked => "unchecked",
             TrialResult::Tolerated => "tolerated",
             TrialResult::Pending => "pending",
             TrialResult::Undecided => "undecided",
@@ -80,6 +83,19 @@ pub(crate) struct SitePass {
 impl Trial {
     fn new(sites: Vec<usize>, stage: Stage, run: SiteTrial) -> Trial {
         Trial { sites, run, stage, result: TrialResult::Pending }
+    }
+
+    /// Returns whether a passing run has checked something across the trial's fault: data from
+    /// before it, or the recovery from a disk that the program was changing.
+    fn has_obligation(&self, run: &Run<AnyService>, visits: &[SiteVisit]) -> bool {
+        let SiteTrial { at, node, fault, .. } = self.run;
+        let is_own =
+            |visit: &&SiteVisit| fault == SiteFault::UnsyncedStartup || (visit.at, visit.node.index()) == (at, node);
+        let changes_disk = |visit: &SiteVisit| matches!(visit.site.kind, SiteKind::Commit | SiteKind::Change);
+        fault == SiteFault::None
+            || fault.is_disk_error()
+            || EvidenceCounter::ObligationChecked.get(&run.coverage) > 0
+            || visits.iter().filter(is_own).any(changes_disk)
     }
 
     /// Returns whether the trial's own fault has acted at its site.
@@ -192,7 +208,8 @@ impl SitePass {
         trial.result = match (trial.has_acted(run, visits), &run.verdict) {
             (true, Verdict::Violation(_)) => TrialResult::Failed,
             (true, _) if repeats_failure => TrialResult::Failed,
-            (true, Verdict::Pass) if is_checked => TrialResult::Tolerated,
+            (true, Verdict::Pass) if is_checked && trial.has_obligation(run, visits) => TrialResult::Tolerated,
+            (true, Verdict::Pass) if is_checked => TrialResult::Unchecked,
             (false, Verdict::Pass) if trial.run.fault.is_disk_error() => TrialResult::Inapplicable,
             _ => TrialResult::Undecided,
         };
@@ -241,6 +258,7 @@ impl SitePass {
             text += &format!(", {} failed ({shown}{more})", failed.len());
         }
         let others = [
+            (count(TrialResult::Unchecked), "unchecked"),
             (count(TrialResult::Undecided), "undecided"),
             (count(TrialResult::Pending), "unfinished"),
             (self.omitted, "beyond the limit"),
@@ -256,6 +274,11 @@ impl SitePass {
             left => format!("resume the hunt for the remaining {left} of {} trials", self.trials.len()),
         };
         Remark::new(RemarkClass::Checked, "crash-sites", &text, &remedy).add_to(coverage);
+        if count(TrialResult::Unchecked) > 0 {
+            let reason = "crash sites across which no data was checked";
+            let remedy = "read the acknowledged data back after the faults";
+            Remark::new(RemarkClass::Gap, "unchecked-sites", reason, remedy).add_to(coverage);
+        }
         let listing = self.trials.iter().find(|trial| trial.run.fault == SiteFault::None);
         if listing.is_some_and(|listing| listing.result > TrialResult::Pending) {
             let reason = "the crash sites of a recovery, because the run with one restart does not pass";

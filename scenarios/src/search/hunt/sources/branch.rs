@@ -5,12 +5,12 @@ use std::borrow::Cow;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Verdict;
 
-use super::fresh::Fresh;
 use super::{Counted, Source, Sources};
 use crate::scenario::Scenario;
 use crate::scenario::auto::BRANCHES;
 use crate::search::hunt::archive::Lineage;
-use crate::search::hunt::state::{Lane, RunOrigin};
+use crate::search::hunt::origin::RunOrigin;
+use crate::search::hunt::state::Lane;
 
 pub(super) struct Branches;
 
@@ -28,7 +28,7 @@ impl Source for Branches {
 
     fn make<'a>(&self, sources: &Sources<'a>, lane: &Lane, _: u64, origin: &RunOrigin) -> (Cow<'a, Scenario>, Seed) {
         let RunOrigin::Branch(_, lineage) = origin else { unreachable!("the origin selects the source") };
-        let (root, seed) = Fresh.make(sources, lane, lineage.root, &RunOrigin::Anew);
+        let (root, seed) = sources.of(&RunOrigin::Anew).make(sources, lane, lineage.root, &RunOrigin::Anew);
         let mut scenario = root.into_owned();
         for &(point, place) in &lineage.branches {
             scenario = sources.template().branched(scenario, point, sources.seed(place).0);

@@ -7,7 +7,8 @@ use shaketable_sim::rng::Seed;
 use super::{Counted, Source, Sources, branch};
 use crate::scenario::Scenario;
 use crate::search::hunt::archive::Lineage;
-use crate::search::hunt::state::{Lane, RunOrigin};
+use crate::search::hunt::origin::RunOrigin;
+use crate::search::hunt::state::Lane;
 
 pub(super) struct Fresh;
 

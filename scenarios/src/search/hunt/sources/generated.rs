@@ -16,8 +16,9 @@ use crate::registry::{Abort, Diagnosis};
 use crate::runtime::Cancelled;
 use crate::scenario::Scenario;
 use crate::scenario::auto::PAIRED_FAULTS;
+use crate::search::hunt::origin::RunOrigin;
 use crate::search::hunt::prepared::Finished;
-use crate::search::hunt::state::{Lane, RunOrigin};
+use crate::search::hunt::state::Lane;
 
 pub(super) struct Generated;
 

@@ -12,9 +12,10 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Run;
 
 use super::archive::SIBLINGS;
+use super::origin::RunOrigin;
 use super::prepared::Finished;
 use super::scheduling::TURN;
-use super::state::{Lane, RunOrigin};
+use super::state::Lane;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::Runner;
 use crate::registry::{AnyService, Diagnosis};

@@ -8,7 +8,8 @@ use shaketable_sim::rng::Seed;
 use super::fresh::Fresh;
 use super::{BLOCK, Counted, Source, Sources};
 use crate::scenario::Scenario;
-use crate::search::hunt::state::{Lane, RunOrigin};
+use crate::search::hunt::origin::RunOrigin;
+use crate::search::hunt::state::Lane;
 
 /// Returns the seed of the run that lists the crash sites, and of their trials. It is one whose
 /// clients read all data back right after a fault.

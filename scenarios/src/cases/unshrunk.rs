@@ -1,0 +1,111 @@
+//! Gives a shrunk case of programs back what a correct build needs to pass it.
+//!
+//! Shrinking ends a case at its violation. That cuts the time for recovery, and the operations that
+//! would show a recovery. Both are irrelevant while the bug is present, and decide a fix.
+
+use shaketable_sim::param::Value;
+use shaketable_sim::plan::Heal;
+use shaketable_sim::plan::guarantee::CONVERGENCE;
+use shaketable_sim::plan::safeguards::EXTEND_TO;
+use shaketable_sim::spec::Spec;
+use shaketable_sim::time::{Instant, Span};
+
+use crate::programs::keys::{MAELSTROM, READY_AFTER_HEAL};
+use crate::registry::{AnyService, Line};
+use crate::runtime::Driver;
+use crate::scenario::Scenario;
+use crate::scenario::case_record::{CaseRecord, Original};
+
+/// When the reads of a script are repeated after the heal. A rebuilt program may start more slowly.
+const REPETITIONS: [Span; 3] = [Span::millis(250), Span::secs(1), Span::secs(4)];
+
+/// The most reads that are repeated.
+const MAX_READS: usize = 4;
+
+/// The time for a generated workload after the heal. The simulator extends it if necessary.
+const HEAL_PHASE: Span = Span::secs(2);
+
+/// Returns what a scenario that is about to be shrunk must remember.
+pub(crate) fn original(scenario: &Scenario) -> Original {
+    if !scenario.protocol.hosted {
+        return Original::default();
+    }
+    let earlier = scenario.recorded.as_ref().map(|recorded| recorded.original).unwrap_or_default();
+    // A script lacks `until`, without which reads may be stale. Maelstrom has such a period too.
+    let has_quiet_period = scenario.plan.clients.until().is_some() || scenario.config.get(MAELSTROM).is_some();
+    let is_generated = scenario.script.is_none() && scenario.runtime.driver() == Driver::Clients && !has_quiet_period;
+    Original {
+        recovery_bound: earlier.recovery_bound.or(scenario.plan.extend_to()),
+        has_generated_workload: earlier.has_generated_workload || is_generated,
+    }
+}
+
+/// Returns the bound that a case had before it was shrunk, if it had a heal.
+fn recovery_bound(case: &Scenario, recorded: &CaseRecord) -> Option<Span> {
+    // Older cases do not record it. The default stands in, unless the failure is one of recovery.
+    let (check, property) = recorded.signature.split_once('/')?;
+    let is_about_recovery = check == "liveness" || [READY_AFTER_HEAL.0, CONVERGENCE].contains(&property);
+    let had_heal = case.plan.heal.is_some() || case.config.get("heal") != Some(&Value::Flag(false));
+    let has_default = recorded.shrunk_from.is_some() && had_heal && !is_about_recovery;
+    recorded.original.recovery_bound.or_else(|| has_default.then(|| case.runtime.recovery_bound()))
+}
+
+/// Returns a case with its recovery bound, and with reads after the heal. Returns `None` if
+/// shrinking has not cut its bound.
+pub(super) fn with_bound(case: &Scenario, recorded: &CaseRecord) -> Option<Scenario> {
+    let bound = recovery_bound(case, recorded).filter(|_| case.plan.extend_to().is_none())?;
+    let mut restored = case.clone();
+    let at = heal_time(case);
+    let mut end = at + HEAL_PHASE;
+    if let Some(script) = restored.script.as_mut().filter(|_| case.runtime.driver() == Driver::Clients) {
+        let last = script.iter().map(|line| line.at).fold(at, Ord::max);
+        let reads = distinct_reads(script);
+        for delay in REPETITIONS {
+            script.extend(reads.iter().map(|read| Line { at: last + delay, ..read.clone() }));
+            end = last + delay;
+        }
+    }
+    let within = end.since(at) + case.plan.clients.give_up + case.plan.clients.timeout;
+    set_heal(&mut restored, Heal { at, within }, bound);
+    Some(restored)
+}
+
+/// Returns a case with the workload that its script has replaced, if it can be generated again.
+pub(super) fn with_workload(case: &Scenario, recorded: &CaseRecord) -> Option<Scenario> {
+    if !recorded.original.has_generated_workload || case.script.is_none() {
+        return None;
+    }
+    let mut restored = Scenario { script: None, ..case.clone() };
+    restored.plan.clients.script = None;
+    let rest = HEAL_PHASE + case.plan.clients.give_up + case.plan.clients.timeout;
+    match recovery_bound(case, recorded) {
+        Some(bound) => set_heal(&mut restored, Heal { at: heal_time(case), within: rest.min(bound) }, bound),
+        None => restored.plan.duration = case.plan.duration + rest,
+    }
+    // The final reads take the end of the run.
+    restored.plan.duration = restored.plan.duration.max(heal_time(case).since(Instant::ZERO) + rest);
+    Some(restored)
+}
+
+/// A case that has ended before its heal gets one after that end.
+fn heal_time(case: &Scenario) -> Instant {
+    case.plan.heal.map_or(Instant::ZERO + case.plan.duration + Span::millis(1), |heal| heal.at)
+}
+
+fn set_heal(case: &mut Scenario, heal: Heal, bound: Span) {
+    case.plan.duration = heal.at.since(Instant::ZERO) + heal.within;
+    case.plan.heal = Some(heal);
+    case.plan.clients.mix.set(EXTEND_TO.stored, Value::Span(bound.max(heal.within)));
+}
+
+/// Returns the last reads of a script that differ in their client, their operation or their node.
+fn distinct_reads(script: &[Line]) -> Vec<Line> {
+    let mut reads: Vec<Line> = Vec::new();
+    for line in script.iter().rev().filter(|line| AnyService::is_read(&line.op)) {
+        let is_known = |read: &Line| (read.client, &read.op, read.to) == (line.client, &line.op, line.to);
+        if reads.len() < MAX_READS && !reads.iter().any(is_known) {
+            reads.push(line.clone());
+        }
+    }
+    reads
+}

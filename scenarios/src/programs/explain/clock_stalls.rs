@@ -1,0 +1,87 @@
+//! Plans the control runs that show a service to wait only for a clock that was set back.
+//!
+//! A timer on the wall clock is late by the size of the step. That is how such timers are defined,
+//! so it deserves advice, and no alarm.
+
+use shaketable_sim::faults::{PlannedFault, Start};
+use shaketable_sim::param::Value;
+use shaketable_sim::plan::Plan;
+use shaketable_sim::plan::safeguards::EXTEND_TO;
+use shaketable_sim::run::{Run, Violation};
+use shaketable_sim::time::{Instant, Span};
+
+use crate::programs::keys::READY_AFTER_HEAL;
+use crate::registry::AnyService;
+
+const STEP: &str = "clock-jump";
+
+/// A test that fails sooner after its start and the heal has not waited for anything.
+const MIN_WAIT: Span = Span::secs(5);
+
+/// A run in which the clocks catch up.
+pub(super) struct CatchUp {
+    pub(super) plan: Plan,
+    /// It shows a recovery from the stall only if it lasts until this time.
+    pub(super) stalled_until: Instant,
+}
+
+/// Returns how far a fault sets clocks back, if it does.
+fn step_back(fault: &PlannedFault) -> Option<Span> {
+    match fault.args.get("by") {
+        Some(&Value::Shifts(by @ ..0, _)) if fault.kind.name == STEP => Some(Span::nanos(by.unsigned_abs())),
+        _ => None,
+    }
+}
+
+fn set_step(fault: &mut PlannedFault, nanos: i64) {
+    fault.args.set("by", Value::Shifts(nanos, nanos));
+}
+
+fn nanos(span: Span) -> i64 {
+    i64::try_from(span.as_nanos()).unwrap_or(i64::MAX)
+}
+
+/// Returns the control run for a violation that may be a stall. `plan` has the injected faults.
+pub(super) fn catch_up(plan: Plan, run: &Run<AnyService>, violation: &Violation) -> Option<CatchUp> {
+    plan.faults.iter().find_map(step_back)?;
+    match (violation.check, violation.property.as_str()) {
+        ("invariant", name) if name == READY_AFTER_HEAL.0 => outlast_steps(plan),
+        ("command", _) => undo_steps(plan, run, violation.at),
+        _ => None,
+    }
+}
+
+/// Shortens the steps until a run can wait them out, and gives it that time.
+fn outlast_steps(mut plan: Plan) -> Option<CatchUp> {
+    let bound = plan.extend_to()?;
+    let longest = bound.max(plan.duration.times(2));
+    let (mut total, mut stalled_until) = (Span::ZERO, Instant::ZERO);
+    for fault in &mut plan.faults {
+        let (Some(step), Start::At(at)) = (step_back(fault), &fault.start) else { continue };
+        // A shorter step that causes no stall says nothing about the end of this one.
+        if step > longest {
+            stalled_until = stalled_until.max(*at + Span::nanos(longest.as_nanos() / 2));
+            set_step(fault, -nanos(longest));
+        }
+        total = total + step.min(longest);
+    }
+    plan.clients.mix.set(EXTEND_TO.stored, Value::Span(bound + total));
+    Some(CatchUp { plan, stalled_until })
+}
+
+/// Undoes the steps late in the wait of a test, whose own deadline cannot be extended. Any damage
+/// until then remains.
+fn undo_steps(mut plan: Plan, run: &Run<AnyService>, failed_at: Instant) -> Option<CatchUp> {
+    let began = run.history.last()?.invoked.at.max(plan.heal?.at);
+    let waited = Some(failed_at.since(began)).filter(|waited| *waited >= MIN_WAIT)?;
+    let at = began + Span::nanos(waited.as_nanos() / 4 * 3);
+    let undo = |fault: &PlannedFault| {
+        // Only permanent faults follow the heal.
+        let mut forward = PlannedFault { start: Start::At(at), until: Instant::MAX, permanent: true, ..fault.clone() };
+        set_step(&mut forward, nanos(step_back(fault)?));
+        Some(forward)
+    };
+    let forward: Vec<PlannedFault> = plan.faults.iter().filter_map(undo).collect();
+    plan.faults.extend(forward);
+    Some(CatchUp { plan, stalled_until: at })
+}

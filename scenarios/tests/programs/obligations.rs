@@ -1,0 +1,139 @@
+//! A pass is evidence only where a check could have failed.
+
+use std::fs;
+
+use serde_json::Value;
+
+use super::project::{Project, assert_has};
+use crate::common::{file, folder};
+
+const ADD: &str = "add = { http = 'POST /{value}' }";
+const READ: &str = "read = { http = 'GET /', each = '$.all[*]' }";
+
+const STOPS: &str = "[swarm]\nfaults = ['kill', 'crash']";
+
+fn store(mode: &str, templates: &str) -> String {
+    format!(
+        "protocol = 'program'\nnodes = 1\nduration = '3s'\nseeds = '0..1'\n[program]\ncommand = './api {{data}} {mode}'\n\
+         log.ready = 'listening'\nstart = 'ready'\nports.http = 8000\n[program.operations]\n{templates}\n\
+         [clients]\ncount = 1\npause = '200ms'\n"
+    )
+}
+
+fn services(lines: &str) -> String {
+    let kill = "[[fault]]\nkill = { node = 'app', at = '1s', for = '100ms' }";
+    format!("protocol = 'program'\nduration = '3s'\nseeds = '0..1'\n[program]\n{lines}\n{kill}\n")
+}
+
+fn gaps(result: &Value, scenario: usize) -> Vec<&str> {
+    let gaps = result["scenarios"][scenario]["evidence"]["gaps"].as_array().expect("evidence");
+    gaps.iter().filter_map(|gap| gap["kind"].as_str()).collect()
+}
+
+#[track_caller]
+fn gaps_of_run(project: &Project, scenario: &str, code: i32) -> String {
+    file(&project.0, "s.toml", scenario);
+    gaps(&project.json("run s.toml", code), 0).join(" ")
+}
+
+#[test]
+fn a_store_without_a_disk_tolerates_no_crash_site() {
+    let project = Project::new("api", "no-disk");
+    let hunt = |mode: &str, setting: &str| {
+        file(&project.0, "s.toml", &(store(mode, &format!("{ADD}\n{READ}\n{setting}")) + STOPS));
+        project.expect(&["hunt", "s.toml", "--from=0", "--runs=24", "--report=hunt.md"], 0)
+    };
+    let in_memory = hunt("in-memory", "durable-within = '5min'");
+    assert_has(&in_memory, &["0 of 3 crash sites tolerated", "no run checked that acknowledged data survives a stop"]);
+    assert!(!hunt("plain", "").contains("no run checked"));
+    assert_has(&fs::read_to_string(project.0.join("hunt.md")).expect("a report"), &["New states", "tolerated"]);
+}
+
+#[test]
+fn a_bank_that_loses_all_transfers_is_no_clean_pass() {
+    let project = Project(folder("programs-obligations-bank"));
+    let bank = r#"cd "$1"; [ -e log ] || : >log
+[ $# -gt 1 ] && echo "$2 $3 $4" >>log && exit
+awk '{ all[$1] -= $3; all[$2] += $3 } END { printf "{"; for (n = 1; n <= 4; n++) printf "%s\"k%d\": %d", (n > 1 ? "," : ""), n, all["k" n]; print "}" }' log"#;
+    file(&project.0, "bank.sh", bank);
+    let scenario = |start: &str| {
+        format!(
+            "protocol = 'program'\nnodes = 1\nduration = '3s'\nseeds = '0..3'\n[program]\ncommand = \"sh -c '{start}; exec sleep 999'\"\n\
+             [program.operations]\ntransfer = {{ exec = 'sh bank.sh {{data}} {{from}} {{to}} {{amount}}' }}\n\
+             read = {{ exec = 'sh bank.sh {{data}}' }}\n[clients]\ncount = 1\npause = '300ms'\nreads = 70\n\
+             [[fault]]\nkill = {{ node = 'n1', at = '1500ms', for = '10ms' }}"
+        )
+    };
+    assert_eq!(gaps_of_run(&project, &scenario("rm -f /data/log"), 0), "unchecked-durability");
+    assert_eq!(gaps_of_run(&project, &scenario(":"), 0), "");
+}
+
+#[test]
+fn an_acknowledged_response_with_an_invalid_value_is_reported() {
+    let project = Project::new("api", "invalid-result");
+    let scenario = store("negative", &format!("{ADD}\n{READ}"));
+    assert_has(&project.run(&scenario, 1), &["invariant/valid-results", ",-1]"]);
+    let older = scenario.replace("[program]", "[program]\nexecution-model = 3");
+    assert_eq!(gaps_of_run(&project, &older, 0), "no-effective-fault invalid-results");
+}
+
+#[test]
+fn status_202_is_no_acknowledgement_unless_the_template_says_so() {
+    let project = Project::new("api", "accepted");
+    assert_has(&project.run(&store("accepted", &format!("{ADD}\n{READ}")), 3), &["status 202 is no acknowledgement"]);
+    let acknowledged = ADD.replace(" }", ", ok = 202 }");
+    assert_has(&project.run(&store("accepted", &format!("{acknowledged}\n{READ}")), 1), &["invariant/set-contents"]);
+    let waits = "add = [{ http = 'POST /{value}' }, { http = 'GET /', until = '@Indexed' }]";
+    project.run(&store("accepted", &format!("{waits}\n{READ}")), 0);
+}
+
+#[test]
+fn replicas_have_time_to_converge() {
+    let project = Project::new("api", "convergence");
+    let replicas = |nodes: &[&str]| {
+        let step = |node: &&str| format!("{{ http = 'POST /{{value}}', node = '{node}' }}");
+        let steps: Vec<String> = nodes.iter().map(step).collect();
+        let templates = format!("add = [{}]\n{READ}\nagree = true", steps.join(", "));
+        store("delayed", &templates).replace("nodes = 1", "nodes = 2").replace("200ms", "50ms")
+            + "reads = 0\n[heal]\nat = '1s'\nwithin = '2s'\nextend-to = '5s'"
+    };
+    project.run(&replicas(&["n1", "n2"]), 0);
+    assert_has(&project.run(&replicas(&["n1"]), 1), &["invariant/convergence"]);
+}
+
+#[test]
+fn a_fault_of_a_node_that_the_tests_ignore_is_not_effective() {
+    let project = Project::new("api", "placeholder");
+    let placeholder = "groups.app = { role = 'service', command = 'sleep infinity' }\ntest.during = 'sleep 2'";
+    assert_eq!(gaps_of_run(&project, &services(placeholder), 4), "no-effective-fault unused-nodes");
+    let used = "groups.app = { role = 'service', command = './api /data plain' }\n\
+                test.after = \"bash -c ': </dev/tcp/app/8000'\"";
+    assert_eq!(gaps_of_run(&project, &services(used), 0), "");
+}
+
+#[test]
+fn checks_that_may_have_been_missed_are_gaps() {
+    let project = Project::new("reporter", "holes");
+    let app = "groups.app = { role = 'service', command = \"sh -c './reporter true; exec sleep 999'\" }";
+    for (lines, expected) in [
+        ("", ""),
+        ("test.during = \"sh -c './reporter segv; sleep 2'\"", "child-crash"),
+        (
+            "groups.other = { role = 'service', command = './reporter buffered' }\nlibvoidstar = false",
+            "buffered-assertions",
+        ),
+        ("groups.checker = { role = 'service', command = \"sh -c 'sleep 720; exit 1'\" }", "unfinished-services"),
+    ] {
+        let gaps = gaps_of_run(&project, &services(&format!("{app}\n{lines}")), 0);
+        assert!(gaps.contains(expected) && gaps.is_empty() == expected.is_empty(), "{lines}: {gaps}");
+    }
+}
+
+#[test]
+fn a_scenario_without_runs_is_no_pass() {
+    let project = Project::new("api", "no-runs");
+    for name in ["a.toml", "b.toml", "c.toml"] {
+        file(&project.0, name, &store("plain", &format!("{ADD}\n{READ}")));
+    }
+    assert_eq!(gaps(&project.json("hunt a.toml b.toml c.toml --from=0 --runs=2", 4), 2), ["no-runs"]);
+}
