@@ -4,6 +4,7 @@
 //!   workloads and faults.
 //! - A planted bug is still caught when a harmless fault of any type is added to its scenario.
 //! - Both hold for generated programs, in every mode of execution.
+//! - From a hunt to `regress run`, a change of a generated program gets no wrong result.
 //!
 //! By default they run a fixed sample. `make verdicts` runs many more, through these variables:
 //!
@@ -11,6 +12,7 @@
 //! |---|---|
 //! | `VERDICT_SCENARIOS` | number of scenarios to generate; also selects all harmless faults |
 //! | `VERDICT_PROGRAMS` | number of combinations of program, scenario and mode |
+//! | `VERDICT_WORKFLOWS` | number of combinations of program, preparation of its case and change |
 //! | `VERDICT_SEED` | seed of the first scenario |
 //! | `VERDICT_PROTOCOLS` | the protocols to generate scenarios for, separated by commas |
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program on all cores.

@@ -1,4 +1,7 @@
 // A durable counter with its workloads. -DBUG=NAME plants a bug, and -DDELAY=MS changes only the timing.
+// -DFIXED removes the bug, but keeps its assertion. -DNO_SDK removes all assertions.
+// -DPANIC=TEXT adds a second bug: a third of the restarts and clock steps end in a crash.
+// -DREJECTED=LETTERS rejects the requests that begin with one of them. -DBROKEN prevents the start.
 //   counter serve DIRECTORY  handles `?` (read), `+` (increment) and a number (write)
 //   counter client           a client program for the workload `register`
 //   counter drive COUNT      increments the counter, and fails if it does not grow
@@ -15,6 +18,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -22,9 +26,21 @@
 enum { NONE, FORGETS, NO_SYNC, REJECTS_WRITES, CRASH_LOOP, GIVES_UP, HANGS, CHILD_ABORTS, ASSERTS, CLOCK_DELETES };
 enum { FAILED = -1, UNKNOWN = -2 };
 
+#ifdef FIXED
+#define HAS(bug) 0
+#else
+#define HAS(bug) (BUG == bug)
+#endif
+#ifndef REJECTED
+#define REJECTED ""
+#endif
+
 static void sleep_ms(long ms) { nanosleep(&(struct timespec){ms / 1000, ms % 1000 * 1000000}, NULL); }
 
 static void assertion(const char *id, int hit, int condition) {
+#ifdef NO_SDK
+    return;
+#endif
     int fd = open(getenv("ANTITHESIS_SDK_LOCAL_OUTPUT"), O_WRONLY | O_CREAT | O_APPEND, 0600);
     dprintf(fd, "{\"antithesis_assert\":{\"id\":\"%s\",\"assert_type\":\"always\",\"must_hit\":true,\"hit\":%s,\"condition\":%s}}\n",
             id, hit ? "true" : "false", condition ? "true" : "false");
@@ -46,18 +62,32 @@ static struct sockaddr *address(const char *host) {
 
 static int store(int file, long value) { return pwrite(file, &value, sizeof value, 0) == sizeof value; }
 
+static void maybe_panic(void) {
+#ifdef PANIC
+    unsigned choice;
+    if (getrandom(&choice, sizeof choice, 0) < 0 || choice % 3) return;
+    fputs("panic: " PANIC "\n", stderr);
+    abort();
+#endif
+}
+
 static void misbehave_after_restart(void) {
-    if (BUG == CRASH_LOOP || BUG == GIVES_UP) {
+    maybe_panic();
+    if (HAS(CRASH_LOOP) || HAS(GIVES_UP)) {
         sleep_ms(300);
-        exit(BUG == CRASH_LOOP);
+        exit(HAS(CRASH_LOOP));
     }
-    if (BUG == HANGS) pause();
-    if (BUG == ASSERTS) assertion("the data file is new", 1, 0);
-    if (BUG == CHILD_ABORTS && fork() == 0) abort();
+    if (HAS(HANGS)) pause();
+    if (BUG == ASSERTS) assertion("the data file is new", 1, !HAS(ASSERTS));
+    if (HAS(CHILD_ABORTS) && fork() == 0) abort();
     wait(NULL);
 }
 
 static void serve(const char *directory) {
+#ifdef BROKEN
+    puts("error: invalid syntax");
+    exit(1);
+#endif
     sleep_ms(DELAY);
     if (chdir(directory)) exit(10);
     if (access("value", F_OK) == 0) misbehave_after_restart();
@@ -73,17 +103,18 @@ static void serve(const char *directory) {
     setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
     if (bind(listener, address("0.0.0.0"), sizeof(struct sockaddr_in)) || listen(listener, 64)) exit(11);
     puts("listening");
-    for (time_t started = time(NULL);;) {
+    for (time_t started = time(NULL), latest = started;; latest = time(NULL)) {
         int connection = with_timeouts(accept(listener, NULL, NULL), 20);
         char text[32] = "";
         if (read(connection, text, sizeof text - 1) > 0) {
-            if (BUG == CLOCK_DELETES && time(NULL) < started) value = 0;
+            if (time(NULL) < latest) maybe_panic();
+            if (HAS(CLOCK_DELETES) && time(NULL) < started) value = 0;
             long next = *text == '+' ? value + 1 : atol(text);
-            if (*text == '?') {
-                dprintf(connection, "%ld", value);
-            } else if (BUG == REJECTS_WRITES) {
+            if (strchr(REJECTED, *text) || (HAS(REJECTS_WRITES) && *text != '?')) {
                 dprintf(connection, "%d", FAILED);
-            } else if (BUG == FORGETS || (store(file, next) && (BUG == NO_SYNC || fsync(file) == 0))) {
+            } else if (*text == '?') {
+                dprintf(connection, "%ld", value);
+            } else if (HAS(FORGETS) || (store(file, next) && (HAS(NO_SYNC) || fsync(file) == 0))) {
                 value = next;
                 dprintf(connection, "%ld", value);
             }
@@ -122,7 +153,7 @@ static int increment(int asserts) {
     int file = open("/tmp/last", O_RDWR | O_CREAT, 0600);
     if (read(file, &last, sizeof last) < 0) exit(13);
     if (asserts) assertion("the counter grows", 1, result > last);
-    if (result <= last || !store(file, result)) exit(1);
+    if ((result <= last && !asserts) || !store(file, result)) exit(1);
     close(file);
     return 1;
 }

@@ -3,6 +3,7 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 mod system;
+mod workflows;
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -38,6 +38,11 @@ pub(super) const BUGS: [(&str, &[&str]); 13] = [
 
 const SHAPES: u64 = 9;
 
+/// Returns whether the system of a seed has a bug that only a fault exposes.
+pub(super) fn has_latent_bug(seed: u64) -> bool {
+    ![CORRECT, "REJECTS_WRITES"].contains(&BUGS[seed as usize % BUGS.len()].0)
+}
+
 /// The program is in an image, and the other workloads run it from there too.
 const PROGRAM: &str = "./images/counter/counter";
 
@@ -82,8 +87,13 @@ impl System {
 
     /// Replaces the program.
     pub(super) fn install(&self, bug: &str, delay_ms: u64) {
+        self.install_with(bug, delay_ms, &[]);
+    }
+
+    /// Replaces the program by a build with further macros.
+    pub(super) fn install_with(&self, bug: &str, delay_ms: u64, macros: &[&str]) {
         let (bug, delay) = (format!("-DBUG={bug}"), format!("-DDELAY={delay_ms}"));
-        let flags = [STRICT, &["-static", "-s", &bug, &delay]].concat();
+        let flags = [STRICT, &["-static", "-s", &bug, &delay], macros].concat();
         compile("scenarios/tests/generated/programs/counter.c", &flags, &self.directory.join(PROGRAM));
     }
 
