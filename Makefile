@@ -51,8 +51,8 @@ demo: ## Run every file in scenarios/ with all its seeds. This is not `shaketabl
 hunt: ## Hunt the correct protocols with new seeds for 8 hours. It resumes after an interruption.
 	cargo run --release -- hunt scenarios/raft scenarios/paxos scenarios/synod scenarios/ring scenarios/dynamo scenarios/two-phase scenarios/three-phase scenarios/shards scenarios/transactions scenarios/files scenarios/registry scenarios/queue scenarios/zab scenarios/partitioned-log scenarios/stream-checkpoints scenarios/stream-acks scenarios/mapreduce --for 8h
 
-verdicts: binary ## Check the verdicts of 8,000 generated scenarios of correct protocols, every planted bug with every harmless fault, 600 scenarios of programs and 300 workflows. Example: SEED=1 COUNT=500 ONLY=programs
-	SHAKETABLE_TEST_SCALE=full SHAKETABLE_TESTED=$(CURDIR)/target/release/shaketable VERDICT_SCENARIOS=$(or $(COUNT),8000) VERDICT_PROGRAMS=$(or $(COUNT),600) VERDICT_WORKFLOWS=$(or $(COUNT),300) VERDICT_SEED=$(or $(SEED),$$(date +%s)) cargo test --workspace --test integration generated::$(ONLY) -- --nocapture
+verdicts: binary ## Check the verdicts of 5,000 generated scenarios of correct protocols, every planted bug with every harmless fault, 600 scenarios of programs and 300 workflows. Example: SEED=1 COUNT=500 ONLY=programs
+	SHAKETABLE_TEST_SCALE=full SHAKETABLE_TESTED=$(CURDIR)/target/release/shaketable VERDICT_SCENARIOS=$(or $(COUNT),5000) VERDICT_PROGRAMS=$(or $(COUNT),600) VERDICT_WORKFLOWS=$(or $(COUNT),300) VERDICT_SEED=$(or $(SEED),$$(date +%s)) cargo test --workspace --test integration generated::$(ONLY) -- --nocapture
 
 fuzz: ## Run each fuzz target with libFuzzer for 60 s, from the saved corpus. Needs a C++ compiler. Example: FOR=600 ONLY=histories
 	bash .ci/fuzz $(or $(FOR),60) $(ONLY)

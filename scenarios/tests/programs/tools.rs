@@ -33,6 +33,7 @@ fn a_case_says_which_binary_has_changed_and_confirms_a_fix() {
         assert!(text.contains(expected), "{text}");
     }
     edit(&project, CASE, "search-seeds = 20", "search-seeds = 4");
+    edit(&project, "case-shrunk.toml", r#"recovery-bound = "180s""#, r#"recovery-bound = "3s""#);
     project.expect(&["regress", "add", CASE, "--runs=12"], 0);
     // The server has another schedule, and the same mistake.
     project.build("durable", &["-DSTYLE=(usleep(7000), \"rename-before-sync\")"]);

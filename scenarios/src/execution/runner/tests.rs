@@ -124,7 +124,7 @@ fn an_edited_or_new_file_is_never_answered_from_the_cache() {
     let text = "protocol = 'program'\nnodes = 1\nduration = '1s'\n[program]\ncommand = 'sh node.sh'";
     let path = folder.write("s.toml", text);
     let cause = || {
-        let scenario = read(&path, &Tables::shipped(), false).ok().expect("a valid scenario");
+        let scenario = read(&path, &Tables::shipped(), false).expect("a valid scenario");
         Subject::own(&scenario).execute(Seed(0)).diagnosis.cause.expect("a cause")
     };
     script("old");

@@ -272,7 +272,10 @@ impl<'a> Hunt<'a> {
             let one = &runs[item.place as usize];
             let known = self.known_failures(one.lane, one.place);
             let result = match one.bug {
-                Some(bug) => Ok(self.take_canary(one, bug, &finished.attempt)),
+                Some(bug) => {
+                    self.take_canary(one, bug, &finished.attempt);
+                    Ok(())
+                }
                 None => self.take(runner, one.clone(), finished),
             };
             if result.is_ok() {

@@ -127,7 +127,7 @@ fn workflows(system: &System, seed: u64) -> Vec<Result<String, String>> {
 
 #[test]
 fn no_change_gets_a_wrong_result_sampled() {
-    let count = variable("VERDICT_WORKFLOWS").map_or(scaled(1, 4), |count| count.div_ceil(CHANGES.len() as u64));
+    let count = variable("VERDICT_WORKFLOWS").map_or(scaled(1, 3), |count| count.div_ceil(CHANGES.len() as u64));
     let first = variable("VERDICT_SEED").unwrap_or(0);
     let seeds: Vec<u64> = (first..).filter(|seed| has_latent_bug(*seed)).take(count as usize).collect();
     let root = folder("workflows");
