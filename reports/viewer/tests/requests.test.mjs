@@ -15,7 +15,7 @@ const EVENTS = [
 const SUSPECT = { index: 1, title: "no response", route: "n1 → n3", time: "5ms", text: "BRPOP jobs 0", why: "The connection was reset." };
 const run = programRun(EVENTS, {
   verdict: "violation", violation: { property: "command/after", message: "it failed", event: 8, t: 600e6, lane: 0, story: [STORY.slice(0, 2).join("\n"), ...STORY.slice(2)], against: [] },
-  cause: { anomaly: "Test command failed", expected: null, actual: null, faults: ["pause n3 at 4ms"], otherFaults: 0, hasMinimalFaults: true, operations: [], notation: [], lanes: [0], rows: [], requests: [SUSPECT] },
+  cause: { anomaly: "Test command failed", expected: null, actual: null, faults: ["pause n3 at 4ms"], otherFaults: 0, hasMinimalFaults: true, advice: "set the key", operations: [], notation: [], lanes: [0], rows: [], requests: [SUSPECT] },
 });
 const DATA = withTraffic(run, {
   connections: [["n1", 40000, "n2", 80, "HTTP/1"], ["n1", 40002, "n3", 6379, "Redis"], ["n1", 40004, "n2", 80, "HTTP/1"]],
@@ -79,7 +79,7 @@ test("the first screen names the suspect request, and collapses the middle of ea
   const page = await browser.open(url);
   assert.deepEqual(await page.locator(".suspects li > *").allTextContents(), ["no response n1 → n3 at 5ms", SUSPECT.text, SUSPECT.why]);
   assert.deepEqual(await page.locator(".detail:visible").allTextContents(), [[0, 4], [12, 15], [15, 20]].map((range) => STORY.slice(...range).join("\n")));
-  assert.match(await page.textContent(".brief") ?? "", /Necessary faults.*pause n3/);
+  assert.match(await page.textContent(".brief") ?? "", /Necessary faults.*pause n3.*Advice.*set the key/);
   await click(page, '[data-key="more-details-0"]');
   assert.equal((await page.locator(".detail:visible").allTextContents()).join("\n"), STORY.join("\n"));
   await click(page, '[data-key="suspect-1"]');

@@ -1,7 +1,6 @@
 //! The violations found. For each protocol, signature and cause, the simplest run is saved as a
 //! case: the one with the fewest events or, for programs, the fewest faults.
 
-use std::cmp::Ordering;
 use std::path::Path;
 
 use shaketable_reports::{NeededFaults, Sought};
@@ -186,11 +185,10 @@ fn replaces(scenario: &Scenario, run: &Run<AnyService>, kept: &Kept) -> bool {
     }
     let is_shorter = run.coverage.events < kept.events / 2;
     let Some(faults) = &kept.faults else { return is_shorter };
-    match run.coverage.faults_acted.cmp(&(faults.remaining.len() as u64)) {
-        Ordering::Less => true,
-        Ordering::Equal => is_shorter && !faults.is_minimal,
-        Ordering::Greater => false,
-    }
+    let (own, known) = (run.coverage.faults_acted, faults.remaining.len() as u64);
+    // Halving bounds the number of replacements. A minimal case is replaced by any smaller one.
+    let has_fewer_faults = own < known && (faults.is_minimal || 2 * own <= known);
+    has_fewer_faults || (own <= known && is_shorter && !faults.is_minimal)
 }
 
 pub(super) fn expects(scenario: &Scenario, signature: &str) -> bool {

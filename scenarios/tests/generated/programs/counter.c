@@ -1,6 +1,6 @@
 // A durable counter with its workloads. -DBUG=NAME plants a bug, and -DDELAY=MS changes only the timing.
 // -DFIXED removes the bug, but keeps its assertion. -DNO_SDK removes all assertions.
-// -DPANIC=TEXT adds a second bug: a third of the restarts and clock steps end in a crash.
+// -DPANIC=TEXT adds a second bug: the first restart or clock step ends in a crash in a third of the runs.
 // -DREJECTED=LETTERS rejects the requests that begin with one of them. -DBROKEN prevents the start.
 //   counter serve DIRECTORY  handles `?` (read), `+` (increment) and a number (write)
 //   counter client           a client program for the workload `register`
@@ -19,6 +19,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -64,6 +65,8 @@ static int store(int file, long value) { return pwrite(file, &value, sizeof valu
 
 static void maybe_panic(void) {
 #ifdef PANIC
+    // With a chance at each restart, it would always precede the report of a restart loop.
+    if (mkdir("disturbed", 0700)) return;
     unsigned choice;
     if (getrandom(&choice, sizeof choice, 0) < 0 || choice % 3) return;
     fputs("panic: " PANIC "\n", stderr);

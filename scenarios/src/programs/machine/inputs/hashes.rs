@@ -75,7 +75,7 @@ pub(super) fn entries(directory: &Path) -> impl Iterator<Item = PathBuf> {
     fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path())
 }
 
-/// Identifies the content of a file: [`file`] or [`stamp`].
+/// Identifies the content of a file: [`file()`] or [`stamp`].
 pub(super) type Identify = fn(&Path) -> Option<String>;
 
 /// Hashes the names and contents of the files that a copy of `path` has.
