@@ -25,6 +25,7 @@ pub(crate) fn stdout() -> Box<dyn Write> {
 }
 
 /// Returns the stream for results, for a child process.
+#[cfg_attr(not(feature = "programs"), expect(dead_code, reason = "only the debugger of programs is such a child"))]
 pub(crate) fn child_stdout() -> io::Result<Stdio> {
     ORIGINAL.get().map_or(Ok(Stdio::inherit()), |original| original.stdout.try_clone().map(Stdio::from))
 }

@@ -33,7 +33,6 @@ pub(crate) enum RunCost {
     /// The time is proportional to the number of events.
     Milliseconds,
     /// Even a short run is expensive.
-    #[cfg_attr(not(feature = "programs"), expect(dead_code, reason = "only programs are that slow"))]
     Seconds,
 }
 
@@ -42,7 +41,6 @@ pub(crate) enum RunCost {
 pub(crate) struct Cancelled;
 
 /// A repetition of a run with one condition changed.
-#[cfg_attr(not(feature = "programs"), expect(dead_code, reason = "only programs have control runs"))]
 pub(crate) struct ControlRun {
     pub(crate) plan: Plan,
     pub(crate) args: Args,
@@ -54,7 +52,6 @@ pub(crate) type RunControl<'a> = &'a mut dyn FnMut(ControlRun) -> Result<Outcome
 
 /// The source of a scenario's operations.
 #[derive(Clone, Copy, PartialEq, Eq)]
-#[cfg_attr(not(feature = "programs"), expect(dead_code, reason = "only programs run without clients"))]
 pub(crate) enum Driver {
     Clients,
     /// Test commands, at most this many at once.
