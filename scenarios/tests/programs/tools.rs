@@ -33,7 +33,6 @@ fn a_case_says_which_binary_has_changed_and_confirms_a_fix() {
         assert!(text.contains(expected), "{text}");
     }
     edit(&project, CASE, "search-seeds = 20", "search-seeds = 4");
-    edit(&project, "case-shrunk.toml", r#"recovery-bound = "180s""#, r#"recovery-bound = "3s""#);
     project.expect(&["regress", "add", CASE, "--runs=12"], 0);
     // The server has another schedule, and the same mistake.
     project.build("durable", &["-DSTYLE=(usleep(7000), \"rename-before-sync\")"]);
@@ -57,6 +56,7 @@ fn shrinking_keeps_a_crash_at_its_point_and_can_be_resumed() {
     // A client that connects to the wrong address is no evidence of a fix.
     project.build("durable", &["-DSTYLE=\"rename\"", "-Dinet_addr=inet_network"]);
     edit(&project, "case-shrunk.toml", "search-seeds = 20", "search-seeds = 4");
+    edit(&project, "case-shrunk.toml", r#"recovery-bound = "180s""#, r#"recovery-bound = "3s""#);
     let report = project.command(&["replay", "case-shrunk.toml"]);
     assert!(
         report.code != Some(0) && report.stdout.contains("recorded variation: 4 runs, 0 effective"),
