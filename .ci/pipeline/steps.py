@@ -48,6 +48,8 @@ STEPS = [
             "dpkg-query -W python3 python3-redis",
         ),
     ),
+    Step("patched-cpuid", ".ci/patched-cpuid", after=("servers",), inputs=CODE),
+    Step("old-kernel", ".ci/old-kernel", after=("release",), inputs=CODE, tools=("qemu-system-x86_64 --version",)),
     Step(
         "harnesses",
         ".ci/harnesses",

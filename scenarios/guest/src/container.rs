@@ -67,6 +67,8 @@ impl Layer {
 pub struct ProcessOptions {
     /// Whether the program is process 1.
     pub is_init: bool,
+    /// Whether each start has new process ids, IPC objects, tmpfs mounts and generated files.
+    pub starts_fresh: bool,
     /// Whether the program's standard input is `/dev/null`.
     pub has_null_input: bool,
     /// Whether `/.dockerenv` exists, and set-id bits and file capabilities grant privileges.
@@ -172,7 +174,7 @@ pub struct Mount {
 pub enum Source {
     /// A file or directory of the host, read-only.
     Host(PathBuf),
-    /// A directory that every reboot empties.
+    /// A directory that every reboot and every fresh start empties.
     Tmpfs,
     /// Storage that survives a reboot.
     Volume(Volume),

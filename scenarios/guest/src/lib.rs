@@ -142,7 +142,9 @@ pub enum Output {
     Spinning(String),
     /// An allocation has exceeded the machine's memory. The text says which.
     OutOfMemory(String),
-    /// A fault has failed a query for the machine with this address.
+    /// A process cannot do without a feature that the machine lacks. The text says which.
+    Unsupported(String),
+    /// A query for the machine with this address has failed, because of a fault or its stop.
     LookupFailed(Ipv4Addr),
     /// A thread has reached a crash point. Nothing has run since.
     Point(Point),
@@ -238,7 +240,7 @@ pub trait Machine {
     /// Scheduling and entropy continue with `rng`.
     fn reboot(&mut self, rng: Stream) -> Result<(), Error>;
 
-    /// Starts a program, with new standard streams.
+    /// Starts a program, with new standard streams. A container first loses its volatile state.
     fn spawn(&mut self, command: &Command) -> Result<(), Error>;
 
     /// Starts a command beside the program, if there is one. Its standard input is empty.

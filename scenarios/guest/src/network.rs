@@ -1,6 +1,6 @@
 //! The network settings of a machine.
 
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use shaketable_sim::protocol::internal::DnsError;
 
@@ -15,6 +15,8 @@ pub struct Addressing {
     pub hosts_file: Vec<(String, IpAddr)>,
     /// How queries for other machines fail, until the next reboot.
     pub dns_error: Option<DnsError>,
+    /// The stopped containers. Until the next reboot, they have no names and are unreachable.
+    pub stopped: Vec<Ipv4Addr>,
 }
 
 /// The network settings of a machine. The default is version 2 of the execution model.
@@ -36,6 +38,10 @@ pub struct NetworkOptions {
     pub machine: Option<usize>,
     /// If it shares a network namespace: the number of the machine that has the interface.
     pub namespace_owner: Option<usize>,
+    /// Whether each start of the program has a new network stack.
+    pub starts_fresh: bool,
+    /// The machines of the run that have a static IPv6 address.
+    pub static_ipv6: Vec<(Ipv4Addr, Ipv6Addr)>,
 }
 
 impl NetworkOptions {

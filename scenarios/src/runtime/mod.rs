@@ -14,7 +14,7 @@ use shaketable_reports::triage::Binary;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::param::Args;
 use shaketable_sim::plan::Plan;
-use shaketable_sim::rng::Seed;
+use shaketable_sim::rng::{Delay, Seed};
 use shaketable_sim::run::{Checkpoint, Run};
 use shaketable_sim::time::Span;
 use shaketable_sim::trace::{Sink, TextSink};
@@ -172,6 +172,11 @@ pub(crate) trait Runtime: Any + Sync {
     /// Returns the nodes that other services are known to depend on, in a cluster of this size.
     fn dependencies(&self, _nodes: usize) -> Vec<NodeId> {
         Vec::new()
+    }
+
+    /// Returns the default latency between nodes, if they are services on a LAN.
+    fn lan_delay(&self) -> Option<Delay> {
+        None
     }
 
     /// Returns the least time that the default heal allows for recovery. Maelstrom allows 10 s.

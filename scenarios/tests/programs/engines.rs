@@ -169,9 +169,10 @@ secrets: {s: {environment: A}}
     file(&host.0, ".env", "A=1");
     host.expect("run --build", &[], 2);
     let calls = host.shell("grep -v '^image' calls | sed \"s|$(pwd -P)|.|g\"");
-    let expected = "version\nbuild --tag front --file=- -- .\nFROM scratchbuild --tag shop-api --target=t --build-arg=A=1 \
-                    --secret=id=s,env=BUILD_SECRET_0 --build-context=b=docker-image://front --file=./base/Other -- ./base\n\
-                    pull --platform linux/amd64 db:1\n";
+    let expected = "version\nbuildx version\nbuild --tag front --load --file=- -- .\nFROM scratchbuildx version\n\
+                    build --tag shop-api --load --target=t \
+                    --build-arg=A=1 --secret=id=s,env=BUILD_SECRET_0 --build-context=b=docker-image://front \
+                    --file=./base/Other -- ./base\npull --platform linux/amd64 docker.io/library/db:1\n";
     assert_eq!(calls, expected);
     assert_contains(
         &host.expect("run --build", &[("SHAKETABLE_ENGINE", "docker")], 2),
@@ -181,4 +182,30 @@ secrets: {s: {environment: A}}
     assert_contains(&host.expect("run --build", &[], 2), &["cannot build `front`"]);
     host.shell("mkdir -p images/front");
     assert_contains(&host.expect("run --build", &[], 2), &["would hide the new image"]);
+}
+
+/// Compose, `build.go`, `addBuildDependencies`; compose-go, `paths/`;
+/// containers-registries.conf(5).
+#[test]
+fn build_includes_base_services_and_resolves_names_as_compose_does() {
+    let compose = "
+name: shop
+services:
+  app: {build: {context: github.com/acme/app, ssh: [default, key=id], additional_contexts: {b: 'service:base'}}}
+  base: {build: {additional_contexts: {r: 'service:root', o: 'service:os'}}, profiles: [build]}
+  root: {build: ., image: 'root:1', scale: 0}
+  os: {image: acme/os, profiles: [build]}
+  db: {image: 'registry.test:5000/db'}
+";
+    let host = Host::new("bases", compose);
+    host.expect("run --build", &[("DOCKER_BUILDKIT", "0")], 2);
+    let calls = host.shell("grep '^build \\|^pull' calls | sed \"s|$(pwd -P)|.|g\"");
+    let expected = [
+        "build --tag root:1 -- .",
+        "build --tag shop-base --build-context=r=docker-image://root:1 --build-context=o=docker-image://acme/os -- .",
+        "build --tag shop-app --ssh=default --ssh=key=./id --build-context=b=docker-image://shop-base -- github.com/acme/app",
+        "pull --platform linux/amd64 docker.io/acme/os",
+        "pull --platform linux/amd64 registry.test:5000/db",
+    ];
+    assert_eq!(calls.lines().collect::<Vec<_>>(), expected);
 }

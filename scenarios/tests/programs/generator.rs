@@ -41,13 +41,15 @@ fn a_clock_keeps_running_after_a_step_of_a_day() {
 #[test]
 fn applications_get_long_outages_that_spare_the_clients() {
     let project = script("outages", "", "");
-    let runs: Vec<_> = generated(&project, SERVICES, "auto", 60).iter().map(|run| faults(run)).collect();
+    let runs: Vec<_> = generated(&project, SERVICES, "auto", 90).iter().map(|run| faults(run)).collect();
     let is_outage = |run: &&Vec<(String, Value)>| matches!(&run[..], [only] if only.1["node"] == "db" && duration(only) >= Some(Span::secs(5)));
-    assert!(runs.iter().filter(is_outage).count() >= 4);
+    assert!(runs.iter().filter(is_outage).count() >= 6);
     let count = |kind: &str| runs.iter().filter(|run| run.iter().any(|(other, _)| other == kind)).count();
-    assert!((11..=19).contains(&count("clock-jump")), "{}", count("clock-jump"));
+    assert!((17..=28).contains(&count("clock-jump")), "{}", count("clock-jump"));
     let connections = ["reset-connection", "drop-connection", "lose-response", "fail-dns", "change-address"];
-    for kind in connections.into_iter().chain(["rolling-restart", "kill-child", "full-disk", "fail-sync", "hold"]) {
+    for kind in
+        connections.into_iter().chain(["rolling-restart", "kill-child", "full-disk", "fail-sync", "hold", "slow-link"])
+    {
         assert!(count(kind) > 0, "{kind}");
     }
     for keys in ["[heal]\nat = '6s'\nwithin = '4s'", "[swarm]\nwithout = 'outages'"] {

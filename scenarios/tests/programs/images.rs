@@ -198,7 +198,8 @@ fn a_store_needs_its_sync_in_the_root_and_in_a_shared_volume() {
         run(path, "true", 1, &[&format!("write to {path}: 2 bytes")]);
         run(path, "sync", 0, &[]);
     }
-    run("/dev/store", "true", 0, &["warning: a power loss cannot undo changes to /dev/store"]);
+    // A container's `/dev` is a tmpfs.
+    run("/dev/store", "sync", 1, &["LOST"]);
 }
 
 #[test]

@@ -44,7 +44,7 @@ fn affected(trace: &[Value], fault: &str) -> String {
 
 #[test]
 fn services_have_names_and_addresses() {
-    let own = "echo {name} {index} $(uname -n) {ip}";
+    let own = "echo {name} {index} $(uname -n) {ip}; exec sleep 999";
     let lookup = "for name in pg.local my_db n1 server server-2; do echo $name is $(getent hosts $name | cut -c-8 | sort -r); done; \
                   bash -c \\\": </dev/tcp/n1/1; : </dev/tcp/server-1/1\\\"; true";
     let db = "hostnames = ['n1', 'pg.local']\naddress = '10.0.0.1'";
@@ -189,7 +189,8 @@ fn a_hunt_kills_and_terminates_services() {
     ] {
         let project = project(name);
         let text = scenario(&[("app", script, ""), ("mock", "mkdir /data/once && sleep 999", "faults = []")], &[]);
-        let report = project.expect(&["hunt", &file(&project.0, "s.toml", &text), "--from=0", "--runs=8"], 1);
+        let report =
+            project.expect(&["hunt", &file(&project.0, "s.toml", &text), "--from=0", "--runs=20", "--fail-fast"], 1);
         assert_has(&report, &["no-unplanned-exit"]);
         let spared = text
             .replacen("role =", "faults = ['crash', 'network']\nlog.never.panic = 'panic'\nrole =", 1)

@@ -21,22 +21,40 @@ const BUILD: Keys = Keys {
 #[derive(Default)]
 struct Draft {
     build: Build,
+    project: String,
     dockerfile: Option<String>,
     /// The services whose images it may start from.
     after: Vec<String>,
 }
 
+fn definition_of<'a>(sections: &'a Sections, service: &str) -> Option<&'a Definition> {
+    sections.get("services").iter().find(|definition| definition.name.value == service)
+}
+
+fn has_build(service: &Definition) -> bool {
+    service.layers.iter().any(|layer| get(&layer.node, "build").is_some())
+}
+
+/// Returns whether a context is no local path (compose-go, `paths/context.go`).
+fn is_remote_context(context: &str) -> bool {
+    is_remote(context) || context.starts_with("github.com/")
+}
+
 impl Reader<'_> {
     /// Adds the builds of the enabled services to the project, each after those that it needs.
-    pub(super) fn builds(&mut self, sections: &Sections) -> Result<(), Error> {
+    /// A base service is built even if it does not run (Compose, `addBuildDependencies`).
+    pub(super) fn builds(&mut self, sections: &Sections, project: &str) -> Result<(), Error> {
+        let mut wanted: Vec<String> = self.project.services.iter().map(|service| service.name.value.clone()).collect();
         let mut pending = BTreeMap::new();
-        for definition in sections.get("services") {
-            let Some(service) = self.enabled(&definition.name.value) else { continue };
-            let Some(default) = &service.build else { continue };
-            let mut draft = Draft { after: service.depends_on.keys().cloned().collect(), ..Draft::default() };
-            draft.build.image.clone_from(&service.image.as_ref().unwrap_or(default).value);
+        while let Some(name) = wanted.pop() {
+            let is_built = |definition: &&Definition| has_build(definition) && !pending.contains_key(&name);
+            let Some(definition) = definition_of(sections, &name).filter(is_built) else { continue };
+            let mut draft = Draft { project: project.to_owned(), ..Draft::default() };
+            draft.build.image = self.image_of(definition, project)?.unwrap_or_default();
             self.build(&mut draft, definition, sections)?;
-            pending.insert(definition.name.value.clone(), draft);
+            wanted.extend_from_slice(&draft.after);
+            draft.after.extend(self.enabled(&name).iter().flat_map(|service| service.depends_on.keys().cloned()));
+            pending.insert(name, draft);
         }
         loop {
             let ready = pending.iter().find(|(_, draft)| draft.after.iter().all(|name| !pending.contains_key(name)));
@@ -48,6 +66,17 @@ impl Reader<'_> {
 
     fn enabled(&self, name: &str) -> Option<&Service> {
         self.project.services.iter().find(|service| service.name.value == name)
+    }
+
+    /// Returns the name of a service's image, whether or not the service is enabled.
+    fn image_of(&mut self, service: &Definition, project: &str) -> Result<Option<String>, Error> {
+        let mut image = None;
+        for (node, scope) in service.layers.iter().filter_map(|layer| Some((get(&layer.node, "image")?, &layer.scope)))
+        {
+            image = self.within(scope, |reader| reader.optional_text(node))?;
+        }
+        let default = || has_build(service).then(|| format!("{project}-{}", service.name.value));
+        Ok(image.map(|image| image.value).or_else(default))
     }
 
     fn build(&mut self, draft: &mut Draft, definition: &Definition, sections: &Sections) -> Result<(), Error> {
@@ -68,7 +97,7 @@ impl Reader<'_> {
         let Build { context, options, input, .. } = &mut draft.build;
         match &draft.dockerfile {
             _ if !input.is_empty() => options.push("--file=-".to_owned()),
-            Some(file) if is_remote(&context.to_string_lossy()) => options.push(format!("--file={file}")),
+            Some(file) if is_remote_context(&context.to_string_lossy()) => options.push(format!("--file={file}")),
             Some(file) => options.push(format!("--file={}", context.join(file).display())),
             None => {}
         }
@@ -76,7 +105,7 @@ impl Reader<'_> {
     }
 
     fn context(&self, text: &str) -> PathBuf {
-        if is_remote(text) {
+        if is_remote_context(text) {
             return text.into();
         }
         let path = self.directory.join(self.host_path(text)).join(".");
@@ -84,7 +113,7 @@ impl Reader<'_> {
     }
 
     fn build_setting(&mut self, draft: &mut Draft, key: &str, node: &Node, sections: &Sections) -> Result<(), Error> {
-        let Build { context, options, input, .. } = &mut draft.build;
+        let Build { context, options, input, bases, .. } = &mut draft.build;
         let option = match key {
             "args" => "build-arg".to_owned(),
             "extra_hosts" => "add-host".to_owned(),
@@ -97,7 +126,14 @@ impl Reader<'_> {
             "secrets" => {
                 items(node)?.iter().try_for_each(|item| self.build_secret(&mut draft.build, item, sections))?
             }
-            "args" | "labels" | "ssh" | "extra_hosts" => {
+            "ssh" => {
+                for (id, path) in self.assignments(node)? {
+                    let path = path.filter(|path| !path.value.is_empty());
+                    let path = path.map(|path| format!("={}", self.context(&path.value).display()));
+                    options.push(format!("--ssh={}{}", id.value, path.unwrap_or_default()));
+                }
+            }
+            "args" | "labels" | "extra_hosts" => {
                 let separator = if key == "extra_hosts" { ':' } else { '=' };
                 for (name, value) in self.assignments(node)? {
                     let value = value.map(|value| value.value).or(self.variable(&name.value).filter(|_| key == "args"));
@@ -110,10 +146,11 @@ impl Reader<'_> {
                     let mut value = value.unwrap_or_default().value;
                     if let Some(service) = value.strip_prefix("service:") {
                         draft.after.push(service.to_owned());
-                        let image =
-                            self.enabled(service).and_then(|found| found.image.as_ref().or(found.build.as_ref()));
-                        let disabled = || Error::new(&name.at, format!("the service `{service}` is not enabled"));
-                        value = format!("docker-image://{}", image.ok_or_else(disabled)?.value);
+                        let base = definition_of(sections, service).map(|base| self.image_of(base, &draft.project));
+                        let missing = || Error::new(&name.at, format!("no service `{service}` has an image"));
+                        let image = base.transpose()?.flatten().ok_or_else(missing)?;
+                        value = format!("docker-image://{image}");
+                        bases.push(image);
                     }
                     options.push(format!("--build-context={}={}", name.value, self.context(&value).display()));
                 }

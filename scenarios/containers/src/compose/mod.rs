@@ -203,6 +203,8 @@ pub struct Service {
     pub replicas: Option<Spanned<u64>>,
     /// The services that start first, by name.
     pub depends_on: BTreeMap<String, Spanned<Condition>>,
+    /// Those among them with `required: false`.
+    pub optional_dependencies: BTreeSet<String>,
     /// Replaces parts of the image's `HEALTHCHECK`.
     pub healthcheck: Option<Spanned<Healthcheck>>,
     /// The TCP ports of the container that are published.

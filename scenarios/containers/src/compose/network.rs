@@ -9,14 +9,14 @@ use super::yaml::{Node, Value};
 use super::{Condition, Error, Service, Spanned};
 
 const DEFINITION: Keys = Keys {
-    read: "name external",
+    read: "name external enable_ipv6",
     ignored: "attachable internal ipam labels",
-    warned: "driver=bridge driver_opts enable_ipv4=true enable_ipv6=false",
+    warned: "driver=bridge driver_opts enable_ipv4=true",
 };
 const ATTACHMENT: Keys = Keys {
-    read: "aliases ipv4_address",
+    read: "aliases ipv4_address ipv6_address",
     ignored: "",
-    warned: "driver_opts gw_priority interface_name=eth0 ipv6_address link_local_ips mac_address priority",
+    warned: "driver_opts gw_priority interface_name=eth0 link_local_ips mac_address priority",
 };
 const DEFAULT: &str = "default";
 
@@ -41,10 +41,13 @@ pub struct Networking {
     pub dns_options: Vec<Spanned>,
     /// The domain of the host name.
     pub domain: Option<Spanned>,
+    /// The fixed IPv6 address.
+    pub ipv6_address: Option<Spanned>,
     /// The keys of its networks, each with the aliases from one file.
     attachments: Vec<(Spanned, Vec<Spanned>)>,
     /// The fixed addresses, by the key of the network.
     addresses: BTreeMap<String, Spanned>,
+    ipv6_addresses: BTreeMap<String, Spanned>,
 }
 
 /// Appends the values that are neither empty nor present.
@@ -94,6 +97,8 @@ impl Reader<'_> {
             let address = get(&options, "ipv4_address").map_or(Ok(None), |address| self.optional_text(address))?;
             service.aliases.extend_from_slice(&aliases);
             service.network.addresses.extend(address.map(|address| (key.value.clone(), address)));
+            let ipv6 = get(&options, "ipv6_address").map_or(Ok(None), |address| self.optional_text(address))?;
+            service.network.ipv6_addresses.extend(ipv6.map(|address| (key.value.clone(), address)));
             service.network.attachments.push((key, aliases));
         }
         Ok(())
@@ -151,7 +156,7 @@ impl Reader<'_> {
             containers.insert(container, name.value.clone());
         }
         let enabled: BTreeSet<String> = services.iter().map(|service| service.name.value.clone()).collect();
-        for service in services {
+        for service in &mut services {
             let result = self.resolve_mode(&mut service.network, &containers);
             self.report(result);
             let network = &mut service.network;
@@ -166,7 +171,7 @@ impl Reader<'_> {
             let result = self.attach(service, &names);
             self.report(result);
         }
-        Ok(())
+        definitions.iter().try_for_each(|network| self.check_ipv6(network, &names[&network.name.value], &services))
     }
 
     /// Replaces the name of a container by its service, and any other name by that network.
@@ -210,9 +215,31 @@ impl Reader<'_> {
             self.count_bytes(&key.at, name.len())?;
             add(network.networks.entry(name.clone()).or_default(), aliases);
         }
-        service.address = network.addresses.values().next().cloned();
-        for further in network.addresses.values().skip(1) {
-            self.warn_ignored(&further.at, "a second `ipv4_address`");
+        service.address = self.only_address(&network.addresses, "ipv4_address");
+        network.ipv6_address = self.only_address(&network.ipv6_addresses, "ipv6_address");
+        Ok(())
+    }
+
+    /// A machine has one interface for all its networks.
+    fn only_address(&mut self, addresses: &BTreeMap<String, Spanned>, key: &str) -> Option<Spanned> {
+        for further in addresses.values().skip(1) {
+            self.warn_ignored(&further.at, &format!("a second `{key}`"));
+        }
+        addresses.values().next().cloned()
+    }
+
+    /// Warns if Docker would give the members of a network IPv6 addresses that names lack here.
+    fn check_ipv6(&mut self, definition: &Definition, name: &str, services: &[&mut Service]) -> Result<(), Error> {
+        let last = definition.layers.iter().rfind(|layer| get(&layer.node, "enable_ipv6").is_some());
+        let Some(Layer { node, scope }) = last else { return Ok(()) };
+        let is_dynamic = |service: &&mut Service| {
+            service.network.networks.contains_key(name) && service.network.ipv6_address.is_none()
+        };
+        if self.within(scope, |reader| reader.flag(node, "enable_ipv6", false))? && services.iter().any(is_dynamic) {
+            self.warn(
+                &definition.name.at,
+                "only the names of services with an `ipv6_address` resolve to IPv6 addresses",
+            );
         }
         Ok(())
     }

@@ -72,7 +72,7 @@ impl Reader<'_> {
             }
         }
         self.resolve(drafts, &name, &sections);
-        if request.builds { self.builds(&sections) } else { Ok(()) }
+        if request.builds { self.builds(&sections, &name) } else { Ok(()) }
     }
 
     fn project_name(&mut self, documents: &[Node]) -> Result<String, Error> {
@@ -157,7 +157,7 @@ impl Reader<'_> {
             for (name, condition) in &draft.service.depends_on {
                 if !all.contains(name) {
                     self.report(Err(undefined("service", &condition.with(name), all.iter())));
-                } else if !active.contains(name) && !draft.optional.contains(name) {
+                } else if !active.contains(name) && !draft.service.optional_dependencies.contains(name) {
                     let error = Error::new(&condition.at, format!("the service `{name}` is in no active profile"));
                     self.report(Err(error.help("enable its profile with `--profile` or `COMPOSE_PROFILES`")));
                 }

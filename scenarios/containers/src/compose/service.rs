@@ -1,6 +1,7 @@
 //! Applies the keys of one service. Scalars and commands replace earlier values; the rest merge.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::path::PathBuf;
 
 use super::reader::{Keys, Reader, get, items, require};
 use super::resources::Grant;
@@ -42,8 +43,8 @@ pub(super) struct Draft {
     pub(super) service: Service,
     /// Whether none of its profiles is enabled.
     pub(super) is_inactive: bool,
-    /// The dependencies with `required: false`.
-    pub(super) optional: BTreeSet<String>,
+    /// The value of `disable` in its health check, which is independent of `test`.
+    disables_healthcheck: Option<Spanned<bool>>,
     /// The secrets and configs, by target.
     pub(super) grants: BTreeMap<String, Grant>,
     /// The services whose volumes it mounts, each with whether they are read-only.
@@ -93,7 +94,7 @@ impl Reader<'_> {
             "configs" => self.grants(draft, "config", node)?,
             "volumes_from" => self.volume_sources(draft, node)?,
             "label_file" => self.label_files(draft, node)?,
-            "depends_on" => self.dependencies(draft, node)?,
+            "depends_on" => self.dependencies(service, node)?,
             "dns" | "dns_opt" | "dns_search" | "domainname" | "extra_hosts" | "links" | "network_mode" | "networks" => {
                 self.network_setting(service, key, node)?
             }
@@ -108,6 +109,9 @@ impl Reader<'_> {
             "healthcheck" => {
                 let check = service.healthcheck.get_or_insert_with(|| node.with(Healthcheck::default()));
                 self.healthcheck(&mut check.value, node)?;
+                if get(node, "disable").is_some() {
+                    draft.disables_healthcheck = Some(node.with(self.flag(node, "disable", false)?));
+                }
             }
             "restart" => {
                 let expected = "`no`, `always`, `unless-stopped` or `on-failure[:N]`";
@@ -150,20 +154,23 @@ impl Reader<'_> {
         Ok(())
     }
 
-    fn dependencies(&mut self, draft: &mut Draft, node: &Node) -> Result<(), Error> {
+    /// Only the short form replaces the options of an earlier file with their defaults (compose-go,
+    /// `override/merge.go`, `mergeDependsOn`).
+    fn dependencies(&mut self, service: &mut Service, node: &Node) -> Result<(), Error> {
         const EXPECTED: &str = "`service_started`, `service_healthy` or `service_completed_successfully`";
+        let merges = matches!(node.value, Value::Map(_));
         for (name, options) in self.named(node)? {
             self.keys(&options, &DEPENDENCY)?;
+            let earlier = service.depends_on.get(&name.value).filter(|_| merges);
             let condition = match get(&options, "condition") {
                 Some(node) => self.parsed(node, EXPECTED, condition)?.value,
-                None => Condition::Started,
+                None => earlier.map_or(Condition::Started, |earlier| earlier.value),
             };
-            if self.flag(&options, "required", true)? {
-                draft.optional.remove(&name.value);
-            } else {
-                draft.optional.insert(name.value.clone());
+            let was_optional = service.optional_dependencies.remove(&name.value) && merges;
+            if !self.flag(&options, "required", !was_optional)? {
+                service.optional_dependencies.insert(name.value.clone());
             }
-            draft.service.depends_on.insert(name.value.clone(), name.with(condition));
+            service.depends_on.insert(name.value.clone(), name.with(condition));
         }
         Ok(())
     }
@@ -181,9 +188,6 @@ impl Reader<'_> {
                 "retries" => check.retries = self.count(value)?,
                 _ => {}
             }
-        }
-        if self.flag(node, "disable", false)? {
-            check.test = Some(node.with(Vec::new()));
         }
         Ok(())
     }
@@ -205,12 +209,26 @@ impl Reader<'_> {
     /// Resolves the settings that depend on all files.
     pub(super) fn finish(&mut self, draft: Draft) -> Result<Service, Error> {
         let mut service = draft.service;
+        if let Some((check, flag)) = service.healthcheck.as_mut().zip(draft.disables_healthcheck)
+            && flag.value
+        {
+            check.value.test = Some(flag.with(Vec::new()));
+        }
         let own =
             draft.environment.iter().filter_map(|(name, value)| Some((name.value.clone(), value.clone()?))).collect();
+        // A later entry for the same file replaces the earlier one (compose-go,
+        // `override/uncity.go`).
+        let mut files: Vec<(Spanned<PathBuf>, &Node)> = Vec::new();
         for (node, scope) in &draft.env_files {
             let written = self.short_form(node, &ENV_FILE, "path")?;
             let path = self.within(scope, |reader| reader.text(written).map(|path| reader.host_path(&path.value)))?;
             let file = written.with(self.directory.join(path));
+            match files.iter_mut().find(|(known, _)| known.value == file.value) {
+                Some(known) => *known = (file, node),
+                None => files.push((file, node)),
+            }
+        }
+        for (file, node) in files {
             let raw =
                 get(node, "format").map(|format| self.parsed(format, "`raw`", |text| (text == "raw").then_some(())));
             let is_required = self.flag(node, "required", true)?;

@@ -254,3 +254,19 @@ fn settings_that_are_not_simulated_are_warnings() {
     )));
     assert!(many.len() == 101 && many[100].ends_with("further warnings are omitted"), "{many:?}");
 }
+
+/// compose-go, `override/merge.go` and `uncity.go`.
+#[test]
+fn later_files_merge_key_by_key() {
+    let test = |first: &str, second: &str| {
+        let files = [first, second].map(|keys| with_keys(&format!("healthcheck: {{{keys}}}")));
+        let service = services(&[("a.yaml", &files[0]), ("b.yaml", &files[1])]).remove(0);
+        value(value(service.healthcheck).test).join(" ")
+    };
+    assert_eq!(test("test: [CMD, up], disable: true", "disable: false"), "up");
+    assert_eq!(test("disable: true", "test: [CMD, up]"), "");
+
+    let required = with_keys("env_file: [missing.env]");
+    let optional = with_keys("env_file: [{path: missing.env, required: false}]");
+    assert_eq!(services(&[("a.yaml", &required), ("b.yaml", &optional)]).len(), 1);
+}

@@ -31,6 +31,8 @@ pub struct Build {
     pub image: String,
     /// A directory or a URL.
     pub context: PathBuf,
+    /// The images of other services that it starts from.
+    pub bases: Vec<String>,
     /// The options, as Docker spells them.
     pub options: Vec<String>,
     /// The variables that the options refer to.
@@ -123,8 +125,16 @@ impl Engine {
     pub fn pull(&self, name: &str) -> Result<(), Error> {
         reference::check(name)?;
         (self.note)(&format!("pulling `{name}` with `{self}`"));
-        self.run(&mut self.command(&["pull", "--platform", PLATFORM, name]), "")
+        self.run(&mut self.command(&["pull", "--platform", PLATFORM, &reference::qualified(name)]), "")
             .at(format_args!("cannot pull `{name}`"))
+    }
+
+    /// Returns whether a build may stay in the cache of a builder, unless it has `--load`. The
+    /// legacy builder refuses that option.
+    fn uses_buildx(&self) -> bool {
+        let is_legacy =
+            env::var("DOCKER_BUILDKIT").is_ok_and(|flag| ["0", "f", "false"].contains(&&*flag.to_lowercase()));
+        !is_legacy && self.query(&["buildx", "version"]).is_ok()
     }
 
     /// Builds an image.
@@ -132,10 +142,11 @@ impl Engine {
     /// # Errors
     /// If the engine fails.
     pub fn build(&self, build: &Build) -> Result<(), Error> {
-        let Build { image, context, options, environment, input } = build;
+        let Build { image, context, options, environment, input, .. } = build;
         reference::check(image)?;
         (self.note)(&format!("building `{image}` with `{self}`"));
         let mut command = self.command(&["build", "--tag", image]);
+        command.args(self.uses_buildx().then_some("--load"));
         command.args(options).arg("--").arg(context).envs(environment.iter().cloned());
         // Podman's default format has no `HEALTHCHECK`.
         command.env("BUILDAH_FORMAT", "docker");

@@ -27,6 +27,16 @@ pub(super) fn check(name: &str) -> Result<(), Error> {
     Err(Error::new(format!("`{name}` is not a valid image name")).help("start a path with `./`"))
 }
 
+/// Returns a name with the registry that Docker implies. Podman may have no default registry
+/// (containers-registries.conf(5)).
+pub(super) fn qualified(name: &str) -> String {
+    match name.split_once('/') {
+        Some((first, _)) if first.contains(['.', ':']) || first == "localhost" => name.to_owned(),
+        Some(_) => format!("docker.io/{name}"),
+        None => format!("docker.io/library/{name}"),
+    }
+}
+
 /// Returns whether two names differ only in their separators.
 pub(super) fn is_alike(one: &str, other: &str) -> bool {
     const SEPARATORS: [char; 5] = ['/', ':', '@', '_', '-'];

@@ -35,6 +35,8 @@ mod state;
 mod tracing;
 mod x86_64;
 
+use std::panic::Location;
+
 use crate::Error;
 pub(crate) use breakpoints::function_coverage;
 pub(crate) use kernel::Kernel;
@@ -43,16 +45,29 @@ pub(crate) use sandbox::root::index_image;
 pub(crate) use sandbox::tracer::unrestricted;
 pub(crate) use x86_64::cpuid::describe as processor;
 
+impl Error {
+    /// Explains why the host has refused a thread, a process or memory, if it is at a limit.
+    fn of_exhausted_host(errno: nix::Error) -> Option<Error> {
+        let (resource, remedy) = match errno {
+            nix::Error::EAGAIN => ("threads and processes", "raise `ulimit -u`, or the container's `--pids-limit`"),
+            nix::Error::ENOMEM => ("memory", "lower `--jobs` or `--snapshot-memory`, or add memory"),
+            _ => return None,
+        };
+        Some(Error(format!("the host allows no more {resource}; {remedy}")))
+    }
+}
+
 impl From<nix::Error> for Error {
     #[track_caller]
     fn from(error: nix::Error) -> Error {
-        Error(format!("the supervisor lost control of a process: {error}, at {}", std::panic::Location::caller()))
+        let unexpected = format!("the supervisor lost control of a process: {error}, at {}", Location::caller());
+        Error::of_exhausted_host(error).unwrap_or(Error(unexpected))
     }
 }
 
 impl From<std::io::Error> for Error {
     #[track_caller]
     fn from(error: std::io::Error) -> Error {
-        Error(format!("the supervisor cannot access a file: {error}, at {}", std::panic::Location::caller()))
+        Error(format!("the supervisor cannot access a file: {error}, at {}", Location::caller()))
     }
 }

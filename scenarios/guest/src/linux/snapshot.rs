@@ -96,7 +96,7 @@ impl Kernel {
             deep [scheduler, network, threads, processes, timers, console, jobs, records, sockets, descriptors,
                 exclusive, rings, files, data]
             clone [rng, time, outside, main, real_init, signal_timers, turn, ipc, started_jobs, output_bytes,
-                outputs, busy_slices, ends_slice, procfs, processor, breakpoints, tracking, config]
+                outputs, busy_slices, ends_slice, procfs, processor, breakpoints, tracking, config, refusals]
         }
     }
 

@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use super::abi::{
     EAGAIN, EINVAL, ENETUNREACH, ENOBUFS, ENODEV, ENOENT, EOPNOTSUPP, EPERM, Edges, Events, IN, OUT, Result, when,
 };
-use super::network::interface::{Interface, LOOPBACK, interfaces, ipv6_of, machine_of};
+use super::network::interface::{Interface, LOOPBACK, ipv6_of, machine_of};
 use super::options::Options;
 use super::socket::DATAGRAM_OVERHEAD;
 use super::socket::message::{Address, Incoming};
@@ -29,7 +29,7 @@ const SCOPE_HOST: u8 = 254;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Netlink {
-    address: Ipv4Addr,
+    interfaces: [Interface; 2],
     pub(crate) port: u32,
     pub(crate) kind: i32,
     pub(crate) protocol: i32,
@@ -107,9 +107,9 @@ fn route(interface: &Interface, to: IpAddr, prefix: u8) -> Vec<u8> {
 }
 
 impl Netlink {
-    pub(crate) fn new(address: Ipv4Addr, kind: i32, protocol: i32, port: u32) -> Netlink {
+    pub(crate) fn new(interfaces: [Interface; 2], kind: i32, protocol: i32, port: u32) -> Netlink {
         Netlink {
-            address,
+            interfaces,
             port,
             kind,
             protocol,
@@ -121,7 +121,7 @@ impl Netlink {
 
     /// All lists but those of links, addresses and routes are empty.
     fn list(&self, kind: u16, family: Option<u8>) -> Vec<Vec<u8>> {
-        let all @ [_, ethernet] = &interfaces(self.address);
+        let all @ [_, ethernet] = &self.interfaces;
         let mut list = match kind {
             GET_LINK => return all.iter().map(link).collect(),
             GET_ADDRESS => {
@@ -131,7 +131,7 @@ impl Netlink {
             GET_ROUTE => vec![
                 route(ethernet, Ipv4Addr::UNSPECIFIED.into(), 0),
                 route(ethernet, (ethernet.ipv4 & ethernet.netmask()).into(), ethernet.ipv4_prefix),
-                route(ethernet, ipv6_of(Ipv4Addr::UNSPECIFIED).into(), ethernet.ipv6_prefix),
+                route(ethernet, ethernet.ipv6_network(ethernet.ipv6).into(), ethernet.ipv6_prefix),
             ],
             _ => Vec::new(),
         };
@@ -141,7 +141,7 @@ impl Netlink {
 
     /// Looks up one link by index or name, or the route to one address.
     fn get(&self, kind: u16, request: &[u8]) -> Result<Vec<u8>> {
-        let all @ [loopback, ethernet] = &interfaces(self.address);
+        let all @ [loopback, ethernet] = &self.interfaces;
         match kind {
             GET_LINK => {
                 let (fixed, attributes) = request.split_at_checked(16).ok_or(EINVAL)?;
@@ -155,13 +155,15 @@ impl Netlink {
                     Some(&octets) => (Ipv6Addr::from(octets).into(), 128),
                     None => ((*octets.first_chunk::<4>().ok_or(EINVAL)?).into(), 32),
                 };
+                let network = ethernet.ipv6_network(ethernet.ipv6);
+                let is_on_link = matches!(to, IpAddr::V6(ip) if ethernet.ipv6_network(ip) == network);
                 match machine_of(to) {
                     _ if to.is_loopback() => Ok(route(loopback, to, prefix)),
-                    Some(own) if own == self.address => {
+                    machine if machine == Some(ethernet.ipv4) || to == ethernet.ipv6 => {
                         Ok(route(&Interface { index: LOOPBACK, ..*ethernet }, to, prefix))
                     }
-                    Some(_) => Ok(route(ethernet, to, prefix)),
-                    None => Err(ENETUNREACH),
+                    None if !is_on_link || network == ipv6_of(Ipv4Addr::UNSPECIFIED) => Err(ENETUNREACH),
+                    _ => Ok(route(ethernet, to, prefix)),
                 }
             }
             _ => Err(EOPNOTSUPP),

@@ -36,6 +36,8 @@ pub(crate) struct Network {
     address: Ipv4Addr,
     /// The machines that it can reach.
     hosts: Vec<(String, Ipv4Addr)>,
+    /// Those among them that are stopped containers.
+    stopped: Vec<Ipv4Addr>,
     options: NetworkOptions,
     /// The clients of the queries that have been forwarded, by port.
     forwarded: BTreeMap<u16, SocketAddr>,
@@ -47,7 +49,8 @@ pub(crate) struct Network {
     outgoing: VecDeque<Packet>,
 }
 
-duplicate!(Network: deep [sockets, membership] clone [address, hosts, options, forwarded, dns_outage, counter, outgoing]);
+duplicate!(Network: deep [sockets, membership] clone [address, hosts, stopped, options, forwarded, dns_outage, counter,
+    outgoing]);
 
 fn interface_of(ip: IpAddr) -> u32 {
     if ip.is_loopback() { LOOPBACK } else { ETHERNET }
@@ -64,6 +67,7 @@ impl Network {
         Network {
             address,
             hosts,
+            stopped: Vec::new(),
             options,
             forwarded: BTreeMap::new(),
             dns_outage: resolver::Outage::default(),
@@ -72,6 +76,13 @@ impl Network {
             counter: nonce,
             outgoing: VecDeque::new(),
         }
+    }
+
+    /// Drops the sockets that have outlived their processes. The faults in force remain.
+    pub(crate) fn restart(&mut self, nonce: u32) {
+        self.sockets = Table::default();
+        self.counter = nonce;
+        self.forget_queries();
     }
 
     pub(crate) fn socket(&mut self, udp: bool, ipv6: bool) -> Shared {
@@ -224,6 +235,18 @@ impl Network {
         }
     }
 
+    /// Fails the connection of a request to a stopped container, if it has waited long enough.
+    fn gives_up_on_stopped_host(&mut self, packet: &Packet) -> bool {
+        if !packet.is_connection_request() || !self.stopped.contains(packet.to.ip()) {
+            return false;
+        }
+        let peer = SocketAddr::new(packet.destination, packet.to.port());
+        let is_sender = |socket: &Socket| socket.local.port() == packet.from.port() && socket.peer == Some(peer);
+        let Some(socket) = self.find(|socket| is_sender(socket) && !socket.is_udp()) else { return false };
+        let Role::Stream(stream) = &mut socket.borrow_mut().role else { return false };
+        stream.connection.on_missing_host()
+    }
+
     /// Returns when [`transmit`](Network::transmit) has something to do without further input.
     pub(crate) fn deadline(&self) -> Option<Nanos> {
         self.sockets.deadline()
@@ -235,9 +258,12 @@ impl Network {
         self.read_inbox(now);
         loop {
             let mut changed = self.sockets.advance(now, &mut |socket| advance(socket, now, &mut self.outgoing));
-            while let Some(packet) = self.outgoing.pop_front() {
+            while let Some(mut packet) = self.outgoing.pop_front() {
+                self.locate(&mut packet);
                 if self.is_local((*packet.to.ip()).into()) {
                     self.receive(packet, now);
+                    changed = true;
+                } else if self.gives_up_on_stopped_host(&packet) {
                     changed = true;
                 } else if let Some(packet) = self.pass_to_owner(packet) {
                     send(packet);

@@ -9,7 +9,7 @@ mod transfer;
 use std::collections::{BTreeMap, VecDeque};
 
 use self::info::Counters;
-use super::abi::{ECONNREFUSED, ECONNRESET, EPIPE, ETIMEDOUT, Edges, Errno, MILLISECOND, Nanos, SECOND};
+use super::abi::{ECONNREFUSED, ECONNRESET, EHOSTUNREACH, EPIPE, ETIMEDOUT, Edges, Errno, MILLISECOND, Nanos, SECOND};
 use super::options::Options;
 use super::packet::{ConnectionId, Flag, Segment};
 use super::pipe::copy;
@@ -21,6 +21,8 @@ const MIN_RTO: Nanos = 200 * MILLISECOND;
 /// Linux backs off to 120 s. A connection would then stall for longer than a run lasts.
 const MAX_RTO: Nanos = SECOND;
 const RETRANSMIT_TIMEOUT: Nanos = 924 * SECOND;
+/// Linux sends this many ARP requests, a second apart like the SYNs here: `mcast_solicit`, arp(7).
+const ARP_REQUESTS: u32 = 3;
 /// How long a closed socket waits for its peer's FIN.
 const ORPHAN_TIMEOUT: Nanos = 60 * SECOND;
 
@@ -148,6 +150,15 @@ impl Connection {
     fn fail(&mut self, error: Errno) {
         (self.state, self.error) = (State::Closed, Some(error));
         self.edges.wake_all();
+    }
+
+    /// Notes that no host has the address of a SYN. Returns whether the connection has failed.
+    pub(super) fn on_missing_host(&mut self) -> bool {
+        let gives_up = self.state == State::SynSent && self.sender.retries >= ARP_REQUESTS;
+        if gives_up {
+            self.fail(EHOSTUNREACH);
+        }
+        gives_up
     }
 
     pub(super) fn on_segment(&mut self, segment: Segment, now: Nanos, options: &Options) {

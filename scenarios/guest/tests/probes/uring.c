@@ -97,6 +97,17 @@ static void sockets(void) {
     BATCH("cancel", &r, OP(RECV, .fd = server, BUFFER(buffer)), OP(ASYNC_CANCEL, .addr = 0), OP(ASYNC_CANCEL, .addr = 77));
     BATCH("cancel by descriptor", &r, OP(RECV, .fd = server, BUFFER(buffer)), OP(POLL_ADD, .fd = server, .poll32_events = POLLIN),
           OP(ASYNC_CANCEL, .fd = server, .cancel_flags = IORING_ASYNC_CANCEL_FD | IORING_ASYNC_CANCEL_ALL));
+    int twin = MUST(dup(server)), by_file = IORING_ASYNC_CANCEL_FD;
+    BATCH("cancel by a duplicate", &r, OP(RECV, .fd = server, BUFFER(buffer)), OP(ASYNC_CANCEL, .fd = twin, .cancel_flags = by_file));
+    push(&r, 0, OP(RECV, .fd = twin, BUFFER(buffer)));
+    MUST(enter(&r, 0));
+    MUST(dup2(client, twin));
+    push(&r, 1, OP(ASYNC_CANCEL, .fd = twin, .cancel_flags = by_file));
+    push(&r, 2, OP(ASYNC_CANCEL, .fd = server, .cancel_flags = by_file));
+    show_results("cancel by a reused number", &r, 3);
+    MUST(close(twin));
+    BATCH("cancel by a closed descriptor", &r, OP(ASYNC_CANCEL, .fd = twin, .cancel_flags = by_file));
+    BATCH("offsets", &r, OP(READ, .fd = server, BUFFER(buffer), .off = 1), OP(WRITE, .fd = client, TEXT("x"), .off = 1));
     BATCH("remove a poll", &r, OP(POLL_ADD, .fd = server, .poll32_events = POLLIN), OP(POLL_REMOVE, .addr = 0));
     push(&r, 0, OP(SEND_ZC, .fd = client, TEXT("copy")));
     for (int done = 0; done < 2; done++) {

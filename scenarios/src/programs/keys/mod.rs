@@ -102,6 +102,8 @@ pub(crate) const CONDITION: Shape = Shape::Choice(&[
     ("started", "the group's programs have started"),
     ("healthy", "the group's health checks have succeeded"),
     ("completed", "the group's programs have exited with code 0"),
+    ("healthy-or-failed", "the group is healthy or unhealthy, or has no health check"),
+    ("completed-or-failed", "the group's programs have exited with any code"),
 ]);
 
 pub(crate) static PARAMS: &[Param] = &[
@@ -367,7 +369,8 @@ pub(crate) static GROUP: &[Param] = &[
     LOG,
     optional("hostnames", Shape::Names, "further host names; the first is the machine's own"),
     optional("address", Shape::Text, "a fixed IPv4 address"),
-    optional("depends-on", OPEN, "the groups that start first, each with `started`, `healthy` or `completed`"),
+    optional("ipv6-address", Shape::Text, "a fixed IPv6 address, to which the group's names resolve too"),
+    optional("depends-on", OPEN, "the groups that start first, each with a condition such as `healthy`"),
     optional("healthcheck", Shape::Table(HEALTHCHECK), "the check that shows when the service is ready"),
     optional(
         "restart",

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use shaketable_sim::id::NodeId;
 use shaketable_sim::param::{Args, Raw, Value, parse_table, suggest};
-use shaketable_sim::plan::{CLOCK, ClockPlan, Plan};
+use shaketable_sim::plan::{CLOCK, ClockPlan, NETWORK, Plan};
 use shaketable_sim::time::Span;
 
 use super::test_commands::configures_clients;
@@ -137,6 +137,13 @@ impl Reader {
         let names = node_names(&self.program);
         let mut plan = Plan::without_faults(names.len(), duration);
         plan.clients.count = 1;
+        // With another latency than that of the runs, a start-up could take much less time.
+        if let Some(lan) = self.program.lan_delay() {
+            let network = root.get("network").filter(|network| network.get("delay").is_some());
+            let stated =
+                network.map(|network| parse_table(&[NETWORK], network)).filter(|(_, errors)| errors.is_empty());
+            plan.network.delay = stated.map_or(lan, |(network, _)| network.delay("delay"));
+        }
         if let Some((clock, errors)) = root.get("clock").map(|clock| parse_table(&[CLOCK], clock))
             && errors.is_empty()
         {

@@ -101,7 +101,10 @@ impl Reader {
         for (index, group) in groups.iter().flat_map(|_| groups.iter().enumerate()) {
             let Service { depends_on, health_check, .. } = &group.software.service;
             let start = depends_on.iter().map(|(other, _)| ends[*other]).max().unwrap_or(Span::ZERO);
-            let own = health_check.as_ref().map(|check| check.start_period + check.interval.times(check.retries));
+            let own = health_check.as_ref().map(|check| {
+                let until_unhealthy = check.first_counted() + check.interval.times(check.retries - 1);
+                until_unhealthy.max(check.start_period + check.interval.times(check.retries))
+            });
             ends[index] = start + own.unwrap_or(Span::ZERO).min(MAX_START_TIMEOUT);
         }
         ends.into_iter().max().unwrap_or(Span::ZERO)

@@ -70,6 +70,7 @@ impl Reader {
                 // Maelstrom nodes read their messages there.
                 has_null_input: is_off("stdin-open") && self.program.maelstrom.is_none(),
                 emulates_docker: is_container,
+                starts_fresh: false,
                 limits,
             },
             stop_signal,

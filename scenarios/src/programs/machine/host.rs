@@ -177,6 +177,7 @@ impl Storage for Host {
     }
 
     fn disconnect(&self) -> Result<Vec<NodeId>, String> {
+        self.peers.borrow_mut().set_attached(self.node, false);
         let left = self.machine.borrow_mut().leave_neighbors();
         left.and_then(|()| self.neighbors_to_wake()).map_err(|error| error.to_string())
     }

@@ -36,6 +36,9 @@ pub(in crate::programs) struct Contact {
 pub(in crate::programs) struct Peers {
     outages: Outages,
     phases: BTreeMap<NodeId, Phase>,
+    /// The nodes whose programs run, and how often that has changed.
+    attached: BTreeSet<NodeId>,
+    pub(super) endpoint_changes: u64,
     /// Whether each program was restarted a few seconds ago.
     restarting: BTreeMap<NodeId, bool>,
     /// By client and server. The client has opened a connection.
@@ -81,6 +84,22 @@ impl Peers {
     pub(super) fn set_phase(&mut self, node: NodeId, phase: Phase, is_restarting: bool) {
         self.restarting.insert(node, is_restarting);
         self.phases.insert(node, phase);
+    }
+
+    pub(super) fn is_attached(&self, node: NodeId) -> bool {
+        self.attached.contains(&node)
+    }
+
+    pub(super) fn set_attached(&mut self, node: NodeId, is_attached: bool) {
+        let has_changed = if is_attached { self.attached.insert(node) } else { self.attached.remove(&node) };
+        self.endpoint_changes += u64::from(has_changed);
+    }
+
+    /// Notes that a client has not found a stopped server, which is like a refused connection.
+    pub(super) fn on_failed_lookup(&mut self, client: NodeId, server: NodeId) {
+        if self.phase(server) != Phase::Completed {
+            self.contacts.entry((client, server)).or_default().is_disrupted = true;
+        }
     }
 
     pub(super) fn set_clock_step(&mut self, node: NodeId, step: i64) {

@@ -1,30 +1,57 @@
-//! Tells the reader of a failure that a machine has refused an allocation. Programs often survive
-//! that, and fail later for a reason that seems unrelated.
+//! Applies what a machine has refused its programs to the verdict of a run.
+//!
+//! Programs often survive a refused allocation, and fail later for a reason that seems unrelated,
+//! so the report mentions it. A program that needs a missing feature is not at fault at all.
 
 use std::cell::RefCell;
 
+use shaketable_sim::protocol::internal::{Abort, Diagnosis};
 use shaketable_sim::run::Verdict;
 
 use crate::programs::spec::text::printable;
 
+/// The first refusal of each kind in a run.
+#[derive(Default)]
+struct Refusals {
+    allocation: Option<String>,
+    feature: Option<String>,
+}
+
 thread_local! {
-    /// The first refusal of this thread's run.
-    static FIRST: RefCell<Option<String>> = const { RefCell::new(None) };
+    static FIRST: RefCell<Refusals> = RefCell::default();
 }
 
 pub(in crate::programs) fn note(machine: &str, refusal: &str) {
     let text = || printable(&format!("on {machine}, {refusal}; `memory-mib` in [program.limits] sets that"));
-    FIRST.with_borrow_mut(|first| _ = first.get_or_insert_with(text));
+    FIRST.with_borrow_mut(|first| _ = first.allocation.get_or_insert_with(text));
 }
 
-/// Calls `run`, and adds its first refusal to the verdict that `verdict_of` selects.
-pub(in crate::programs) fn explain<T>(run: impl FnOnce() -> T, verdict_of: impl FnOnce(&mut T) -> &mut Verdict) -> T {
+pub(in crate::programs) fn note_unsupported(machine: &str, need: &str) {
+    let text = || printable(&format!("{machine}: {need}"));
+    FIRST.with_borrow_mut(|first| _ = first.feature.get_or_insert_with(text));
+}
+
+/// Returns the first missing feature that a program has needed since the last [`reset`].
+pub(in crate::programs) fn missing_feature() -> Option<String> {
+    FIRST.with_borrow(|first| first.feature.clone())
+}
+
+/// Forgets the refusals of this thread's previous run.
+pub(in crate::programs) fn reset() {
     FIRST.take();
-    let mut outcome = run();
-    match (verdict_of(&mut outcome), FIRST.take()) {
+}
+
+/// Applies the refusals since the last [`reset`] to a result.
+pub(in crate::programs) fn apply(verdict: &mut Verdict, diagnosis: &mut Diagnosis) {
+    let Refusals { allocation, feature } = FIRST.take();
+    if let Some(why) = feature.filter(|_| *verdict != Verdict::Pass) {
+        *verdict = Verdict::Inconclusive(format!("{} {why}", Abort::CannotSimulate));
+        *diagnosis = Diagnosis { abort: Some(Abort::CannotSimulate), ..Diagnosis::default() };
+        return;
+    }
+    match (verdict, allocation) {
         (Verdict::Violation(violation), Some(refusal)) => violation.story.push(refusal),
         (Verdict::Inconclusive(why), Some(refusal)) => *why += &format!("\n{refusal}"),
         _ => {}
     }
-    outcome
 }

@@ -147,6 +147,10 @@ impl Jobs {
         (!self.postponed.is_empty()).then(|| *self.retry_at.get_or_insert(now + RETRY))
     }
 
+    pub(super) fn is_idle(&self) -> bool {
+        self.running.is_empty()
+    }
+
     /// Judges the crash of a job's child process. Returns whether the job is a running command.
     pub(super) fn on_child_crash(&mut self, job: Job, description: &str, io: &mut Io<'_>) -> bool {
         let Some(running) = self.running.get(&job) else { return false };

@@ -13,7 +13,7 @@ use shaketable_reports::triage::Binary;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::protocol::internal::{PropertyState, RUNS_WITHOUT_WORKLOAD};
-use shaketable_sim::rng::Seed;
+use shaketable_sim::rng::{Delay, Seed};
 use shaketable_sim::run::{Checkpoint, Run, Verdict};
 use shaketable_sim::time::Span;
 use shaketable_sim::trace::TextSink;
@@ -154,7 +154,9 @@ impl Runtime for Supervised {
             }
             None => protocol.execute(setting, watch, None),
         };
-        let mut outcome = refusals::explain(|| self.inputs.track(run), |outcome| &mut outcome.run.verdict);
+        refusals::reset();
+        let mut outcome = self.inputs.track(run);
+        refusals::apply(&mut outcome.run.verdict, &mut outcome.diagnosis);
         outcome.diagnosis.is_restored = usage.end();
         outcome
     }
@@ -270,6 +272,10 @@ impl Runtime for Supervised {
             (is_declared || is_polled) && !group.software.service.rules.is_setup_job
         };
         NodeId::all(nodes).filter(is_dependency).collect()
+    }
+
+    fn lan_delay(&self) -> Option<Delay> {
+        self.program.lan_delay()
     }
 
     fn recovery_bound(&self) -> Span {

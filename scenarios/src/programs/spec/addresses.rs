@@ -22,7 +22,7 @@ pub(in crate::programs) fn mentions_address(raw: &Raw) -> bool {
 pub(in crate::programs) fn why_fixed(program: &Program) -> Option<String> {
     for group in &program.groups {
         let service = &group.software.service;
-        if service.address.is_some() {
+        if service.address.is_some() || service.ipv6_address.is_some() {
             return Some(format!("`{}` has a static address", group.name));
         } else if matches!(service.network.mode, NetworkMode::Host | NetworkMode::Of(_)) {
             return Some(format!("`{}` shares a network namespace", group.name));

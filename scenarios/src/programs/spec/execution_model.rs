@@ -62,6 +62,12 @@ pub(in crate::programs) enum Feature {
     AwaitedConvergence,
     /// A service may stall until a clock that was set back has caught up.
     ClockStalls,
+    /// Each start of a container is fresh, and a stopped one is off the network.
+    FreshContainers,
+    /// Dependents wait for Docker's schedule of health checks.
+    DockerHealthChecks,
+    /// Services have the latency of a LAN, and hunts slow their links.
+    LanLatency,
 }
 
 impl Feature {
@@ -75,6 +81,7 @@ impl Feature {
             DockerNetworks | ContainerProcess | ExaminedBindMounts | AllStorage => 3,
             HiddenOutput | LookupsInProvenance | Overcommit | JoinedMappings | IoUring => 3,
             BaselineProbes | StrictResponses | AwaitedConvergence | ClockStalls => 4,
+            FreshContainers | DockerHealthChecks | LanLatency => 4,
         }
     }
 }

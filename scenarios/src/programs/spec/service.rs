@@ -1,6 +1,6 @@
 //! The names, start order and restart policy of a group.
 
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use shaketable_guest::container::ProcessOptions;
 use shaketable_sim::protocol::groups::GroupRules;
@@ -13,14 +13,19 @@ pub(in crate::programs) struct Service {
     pub(in crate::programs) rules: GroupRules,
     pub(in crate::programs) hostnames: Vec<String>,
     pub(in crate::programs) address: Option<Ipv4Addr>,
+    pub(in crate::programs) ipv6_address: Option<Ipv6Addr>,
     pub(in crate::programs) network: Networking,
     /// The groups that start first, by index.
     pub(in crate::programs) depends_on: Vec<(usize, Condition)>,
     pub(in crate::programs) health_check: Option<HealthCheck>,
     /// Whether its health check was dropped, because the image lacks the executable.
     pub(in crate::programs) lacks_health_command: bool,
-    /// Whether another group waits until it is healthy.
+    /// Whether another group cannot start until it is healthy.
     pub(in crate::programs) gates_others: bool,
+    /// Whether another group waits for its health check, whatever the result.
+    pub(in crate::programs) delays_others: bool,
+    /// Whether it is a job whose dependents all tolerate its failure.
+    pub(in crate::programs) may_fail: bool,
     pub(in crate::programs) published: Vec<u16>,
     pub(in crate::programs) restart: Restart,
     pub(in crate::programs) restarts_after_outage: bool,
@@ -76,6 +81,8 @@ pub(in crate::programs) enum NetworkMode {
 pub(in crate::programs) enum Condition {
     Started,
     Healthy,
+    /// It is healthy or unhealthy, or has completed.
+    HealthyOrFailed,
     Completed,
 }
 
@@ -95,6 +102,20 @@ pub(in crate::programs) enum Restart {
     No,
     OnFailure,
     Always,
+}
+
+impl HealthCheck {
+    /// Returns how long Docker waits before a check, at this time after the start of a container
+    /// that is not yet healthy (moby, `daemon/health.go`, `monitor`).
+    pub(in crate::programs) fn wait_at(&self, uptime: Span) -> Span {
+        if uptime < self.start_period { self.start_interval } else { self.interval }
+    }
+
+    /// Returns the time of Docker's first check whose failure counts.
+    pub(in crate::programs) fn first_counted(&self) -> Span {
+        let step = self.wait_at(Span::ZERO);
+        step.times(self.start_period.as_nanos().div_ceil(step.as_nanos()).max(1))
+    }
 }
 
 impl Service {

@@ -1,12 +1,18 @@
 //! The members of groups, and their host names and addresses.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, Ipv6Addr};
 use std::ops::Range;
+
+use shaketable_sim::rng::Delay;
+use shaketable_sim::time::Span;
 
 use super::execution_model::Feature;
 use super::program::{Group, Program};
 use super::service::{NetworkMode, Service};
+
+/// The one-way latency between two servers in a data center.
+const LAN: Delay = Delay::Uniform(Span::micros(50), Span::micros(300));
 
 impl Program {
     pub(in crate::programs) fn has_services(&self) -> bool {
@@ -16,6 +22,11 @@ impl Program {
     /// Returns whether the state of a service's dependencies affects its restarts and checks.
     pub(in crate::programs) fn tracks_peers(&self) -> bool {
         self.model.has(Feature::PeerTracking) && self.has_services()
+    }
+
+    /// Returns the default latency between nodes, unless it is the simulator's.
+    pub(in crate::programs) fn lan_delay(&self) -> Option<Delay> {
+        (self.model.has(Feature::LanLatency) && self.has_services()).then_some(LAN)
     }
 
     pub(in crate::programs) fn services(&self) -> impl Iterator<Item = &Service> {
@@ -106,6 +117,24 @@ impl Program {
             NetworkMode::Of(other) => self.owning_group(other),
         };
         group.filter(|_| machine < nodes).map_or(machine, |group| self.members(group).start)
+    }
+
+    /// Returns whether a machine's network interface exists only while its program runs. That of a
+    /// shared namespace outlives its members.
+    pub(in crate::programs) fn has_endpoint(&self, machine: usize, nodes: usize) -> bool {
+        if machine >= nodes || !self.model.has(Feature::FreshContainers) {
+            return false;
+        }
+        let service = &self.group_of(machine, nodes).software.service;
+        let is_shared = || (0..nodes).any(|node| node != machine && self.network_owner(node, nodes) == machine);
+        service.rules.is_service && matches!(service.network.mode, NetworkMode::Own | NetworkMode::None) && !is_shared()
+    }
+
+    /// Returns the machines that have a static IPv6 address, each by its IPv4 address.
+    pub(in crate::programs) fn static_ipv6(&self, nodes: usize) -> Vec<(Ipv4Addr, Ipv6Addr)> {
+        let of_node =
+            |node| Some((self.address(node, nodes), self.group_of(node, nodes).software.service.ipv6_address?));
+        (0..nodes).filter_map(of_node).collect()
     }
 
     /// Returns the address of a machine. Unless it is fixed, the third byte is even for a node and

@@ -15,7 +15,7 @@ use shaketable_sim::time::Span;
 use super::Startup;
 use crate::programs::machine::config::Config;
 use crate::programs::machine::io::Action;
-use crate::programs::machine::observer;
+use crate::programs::machine::{observer, refusals};
 use crate::programs::spec::program::Program;
 use crate::programs::spec::text::printable;
 
@@ -133,6 +133,7 @@ pub(in crate::programs) fn boot(
         return Err("Maelstrom nodes have no start-up phase; use `trace` to see their logs".into());
     }
     let (config, cluster) = (Config::new(program, setting.args, setting.plan), Rc::default());
+    refusals::reset();
     let wanted = Observe { failures: true, ..Observe::default() };
     let mut startup = observer::with_outputs(wanted, || Startup::new(&config, &cluster, setting.seed))?;
     let (mut failures, mut ending) = (Failures::default(), None);
@@ -145,6 +146,7 @@ pub(in crate::programs) fn boot(
             ending = ending.take().or_else(|| config.violation(&other).map(|story| Ending::Exited(story.to_owned())))
         }
     })?;
+    let ending = ending.map(|failure| refusals::missing_feature().map_or(failure, Ending::Inconclusive));
     let otherwise = if startup.can_tell_readiness() { Ending::Ready(time) } else { Ending::Running(time) };
     for (node, guest) in NodeId::all(config.nodes).zip(startup.finish()) {
         if let Some(to) = export.map(|directory| directory.join(config.name(node))) {

@@ -12,6 +12,9 @@ impl Startup<'_> {
         match condition {
             Condition::Started => guest.has_started(),
             Condition::Healthy => !is_down && guest.has_started() && guest.is_ready() && !guest.has_completed(),
+            Condition::HealthyOrFailed => {
+                guest.has_started() && (guest.is_ready() || guest.is_unhealthy() || guest.has_completed())
+            }
             Condition::Completed => guest.has_completed(),
         }
     }
@@ -100,7 +103,9 @@ impl Startup<'_> {
         let mut dependencies = self.held().flat_map(|node| self.config.dependencies(node));
         match dependencies.find(|&unmet| !self.satisfies(unmet) && !self.members[unmet.0.index()].is_held)? {
             (node, Condition::Completed) => Some((node, "the job did not complete")),
-            (node, Condition::Started | Condition::Healthy) => Some((node, "the service did not become healthy")),
+            (node, Condition::Started | Condition::Healthy | Condition::HealthyOrFailed) => {
+                Some((node, "the service did not become healthy"))
+            }
         }
     }
 

@@ -1,6 +1,7 @@
 //! Reads `[[fault]]`: each item has one key, the kind of fault, whose table gives its targets and
 //! when it is injected.
 
+use shaketable_sim::faults::target::Target;
 use shaketable_sim::faults::trigger::{Trigger, WHEN};
 use shaketable_sim::faults::{FAULTS, FaultType, PlannedFault, SCHEDULE, Start};
 use shaketable_sim::id::NodeId;
@@ -16,6 +17,18 @@ use crate::scenario::render::TARGET_KEYS;
 /// The keys that say when a fault is injected. Each fault has exactly one of them, except that
 /// `when` may be combined with `after` or `on-message`.
 const STARTS: [&str; 5] = ["at", "every", "when", "after", "on-message"];
+
+/// Adds the words of a target, or of nested lists of targets, that are no built-in targets.
+fn collect_names<'a>(targets: &'a Raw, names: &mut Vec<&'a str>) {
+    match &targets.kind {
+        RawKind::Text(text) => {
+            let words = text.split(['(', ')']).map(str::trim);
+            names.extend(words.filter(|word| !word.is_empty() && word.parse::<Target>().is_err()));
+        }
+        RawKind::List(items) => items.iter().for_each(|item| collect_names(item, names)),
+        _ => {}
+    }
+}
 
 impl Parser<'_> {
     /// Reads all faults.
@@ -74,7 +87,12 @@ impl Parser<'_> {
             self.validate_hosted_fault(entry);
         }
         let raw = &entry.value;
-        let own: Vec<&str> = sections.protocol.iter().flat_map(|protocol| protocol.target_names()).collect();
+        let mut own: Vec<&str> = sections.protocol.iter().flat_map(|protocol| protocol.target_names()).collect();
+        if self.runs_programs() && sections.protocol.is_none() {
+            // The programs have not been loaded, so any name may be that of a service.
+            let targets = raw.entries().iter().filter(|entry| TARGET_KEYS.contains(&&*entry.key));
+            targets.for_each(|target| collect_names(&target.value, &mut own));
+        }
         let mut written = with_position_of_key(entry);
         if let RawKind::Table(entries) = &mut written.kind
             && self.runs_programs()

@@ -5,6 +5,7 @@ use shaketable_sim::plan::safeguards::{ASSIGNMENT, EXTEND_TO, Key, RANDOM, ROUND
 
 use super::sections::Sections;
 use super::{Parser, span};
+use crate::runtime::Driver;
 
 /// Programs handle some thousands of events per CPU second, so their limits are low.
 const STORM_MESSAGES: u64 = 5_000;
@@ -42,6 +43,7 @@ impl<'a> Parser<'a> {
                 set_default(&mut sections.clients, ASSIGNMENT, Value::Choice(RANDOM));
             }
         } else if self.runs_programs() {
+            self.use_lan(&mut sections.network);
             set_default(&mut sections.clients, ASSIGNMENT, Value::Choice(ROUND_ROBIN));
             set_default(&mut sections.limits, STORM, Value::Count(STORM_MESSAGES));
             if self.key_in("limits", "pending").is_none() {
@@ -54,6 +56,16 @@ impl<'a> Parser<'a> {
                 set_default(heal, EXTEND_TO, Value::Span(limit));
             }
         }
+    }
+
+    /// Gives services and their tests the latency of a LAN. Clients stand for remote users, and
+    /// their latency paces the workload, so they keep the general default.
+    fn use_lan(&self, network: &mut Args) {
+        let Some(lan) = self.runtime.lan_delay().filter(|_| self.key_in("network", "delay").is_none()) else { return };
+        if self.runtime.driver() == Driver::Clients && network.get("client-delay").is_none() {
+            network.set("client-delay", Value::Delay(network.delay("delay")));
+        }
+        network.set("delay", Value::Delay(lan));
     }
 
     fn validate_safeguards(&mut self, sections: &Sections) {

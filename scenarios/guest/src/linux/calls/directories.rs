@@ -161,6 +161,10 @@ impl Kernel {
                 let linked = nix::unistd::linkat(AT_FDCWD, Path::new(&from), AT_FDCWD, to, AtFlags::AT_SYMLINK_FOLLOW);
                 linked.map_err(|error| Errno(error as i32))?;
             }
+            Change::Mkdir | Change::Delete | Change::Rename => {
+                let entries: Vec<_> = names.iter().map(|name| (&*name.host, &name.parent)).collect();
+                self.forward_directory_change(call, &entries)?;
+            }
             _ => drop(self.forward(call)?),
         }
         if let [from, to] = &names[..] {

@@ -8,6 +8,7 @@ mod entries;
 mod inotify;
 mod listing;
 mod lookup;
+mod old_overlays;
 mod open;
 mod permissions;
 mod privileges;

@@ -1,14 +1,18 @@
 //! Large allocations. They follow Linux's default policy for the machine's memory, whatever the
 //! host has: one that exceeds all memory is refused, and untouched pages do not count.
 
+use std::fs;
+
 use nix::libc;
+use nix::sys::resource::Resource;
 use syscalls::Sysno;
 
-use crate::Output;
 use crate::linux::kernel::Kernel;
-use crate::linux::state::call::{Call, Outcome, Pointer, Reply, fail};
+use crate::linux::sandbox::limits::is_lower_on_host;
+use crate::linux::state::call::{Call, Failure, Outcome, Pointer, Reply, fail};
 use crate::linux::tracing::status::mappings;
 use crate::model::abi::ENOMEM;
+use crate::{Error, Output};
 
 impl Kernel {
     /// Returns whether an allocation exceeds the memory, and reports the first one of a process.
@@ -31,7 +35,24 @@ impl Kernel {
         }
         let mut args = call.args;
         args[3] |= libc::MAP_NORESERVE as u64;
-        self.execute(call, Sysno::mmap, &args).map(Outcome::Return)
+        let mapped = self.execute(call, Sysno::mmap, &args);
+        if matches!(mapped, Err(Failure::Errno(ENOMEM))) {
+            self.check_host_memory(call, len)?;
+        }
+        mapped.map(Outcome::Return)
+    }
+
+    /// Ends the run if the host restricts the address space, and so may have refused a mapping.
+    fn check_host_memory(&self, call: &Call, len: u64) -> Result<(), Error> {
+        let is_strict = || fs::read_to_string("/proc/sys/vm/overcommit_memory").is_ok_and(|mode| mode.trim() == "2");
+        let remedy = if is_lower_on_host(Resource::RLIMIT_AS, self.limit(call.process, libc::RLIMIT_AS)[0]) {
+            "raise `ulimit -Hv`"
+        } else if is_strict() {
+            "run `sudo sysctl vm.overcommit_memory=0`"
+        } else {
+            return Ok(());
+        };
+        Err(Error(format!("the host has refused to map {} MiB; {remedy}", len >> 20)))
     }
 
     pub(super) fn mremap(&mut self, call: &Call, start: Pointer, old_len: u64, new_len: u64) -> Reply {

@@ -106,7 +106,11 @@ impl Kernel {
             Stop::Cloned => Ok(Pid::from_raw(ptrace::getevent(parent.tid)? as i32)),
             // The cause may be the chosen id, so only a run without snapshots has the true result.
             Stop::Syscall if id.is_some() => Err(self.expose("a `clone` that fails")),
-            Stop::Syscall => Err(Errno(-parent.result()? as i32).into()),
+            Stop::Syscall => {
+                // The guest's own limits have been checked, so these errors depend on the host.
+                let errno = -parent.result()? as i32;
+                Err(Error::of_exhausted_host(nix::Error::from_raw(errno)).map_or(Errno(errno).into(), Failure::from))
+            }
             other => Err(other.unexpected().into()),
         }
     }

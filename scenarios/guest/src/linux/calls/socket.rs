@@ -78,7 +78,7 @@ impl Kernel {
             (AF_UNIX, SOCK_DGRAM | SOCK_RAW, 0 | AF_UNIX) => unix(Framing::Datagrams),
             (AF_UNIX, libc::SOCK_SEQPACKET, 0 | AF_UNIX) => unix(Framing::SequencedPackets),
             (AF_NETLINK, kind @ (SOCK_DGRAM | SOCK_RAW), libc::NETLINK_ROUTE | libc::NETLINK_SOCK_DIAG) => {
-                let socket = Netlink::new(self.config.address, kind, protocol, call.process as u32);
+                let socket = Netlink::new(self.config.interfaces(), kind, protocol, call.process as u32);
                 Ok(Kind::Netlink(Box::new(RefCell::new(socket))))
             }
             (AF_INET, kind @ (SOCK_DGRAM | SOCK_RAW), libc::IPPROTO_ICMP)

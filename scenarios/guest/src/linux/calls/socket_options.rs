@@ -14,7 +14,6 @@ use crate::model::abi::{
     EDOM, EINVAL, ENODEV, ENOENT, ENOPROTOOPT, EOPNOTSUPP, EPERM, MICROSECOND, Nanos, Result, SECOND,
 };
 use crate::model::file::{File, Kind};
-use crate::model::network::interface::interfaces;
 use crate::model::options::BUFFER_SIZE;
 use crate::model::socket::Icmp;
 use crate::model::socket::message::Credentials;
@@ -104,7 +103,7 @@ impl Kernel {
         if let Some(option) = icmp::Setting::find(identity(file), level, name) {
             return option.set(&mut *file.options()?, bytes);
         }
-        let (options, all) = (&mut *file.options()?, interfaces(self.config.address));
+        let (options, all) = (&mut *file.options()?, self.config.interfaces());
         let value = match field(bytes, 0) {
             Err(_) if level == SOL_IP => Ok(bytes.first().map_or(0, |&byte| byte.into())),
             word => word.map(i32::from_le_bytes),
@@ -178,7 +177,7 @@ impl Kernel {
             }
             (SOL_SOCKET, libc::SO_BINDTODEVICE, _) => {
                 let device = file.options()?.device;
-                let interface = interfaces(self.config.address).into_iter().find(|one| Some(one.index) == device);
+                let interface = self.config.interfaces().into_iter().find(|one| Some(one.index) == device);
                 interface.map_or_else(Vec::new, |interface| format!("{}\0", interface.name).into())
             }
             (SOL_TCP, libc::TCP_INFO, Kind::Inet(socket)) => socket.borrow().info(self.time.now).bytes.into(),

@@ -2,6 +2,7 @@
 
 mod operations;
 mod register;
+mod unsupported;
 
 use std::fs;
 use std::rc::Rc;
@@ -14,6 +15,7 @@ use super::poll::{Mask, read_mask};
 use crate::Error;
 use crate::linux::kernel::Kernel;
 use crate::linux::state::call::{Call, Failure, Fd, OnSignal, Outcome, Pointer, Reply, count, descriptor_path, fail};
+use crate::linux::state::refusals::Attempt;
 use crate::linux::state::ring::Ring;
 use crate::linux::state::ring::memory::RingMemory;
 use crate::linux::state::ring::request::{Action, Request};
@@ -88,6 +90,9 @@ impl Kernel {
         }
         let mut bytes = call.memory.read(parameters, PARAMETERS)?;
         let [completions, flags] = [4, 8].map(|offset| i32_at(&bytes, offset) as u32);
+        if flags & !SUPPORTED_FLAGS != 0 {
+            self.refuse_feature(call, &unsupported::of_setup(flags & !SUPPORTED_FLAGS), Attempt::Call);
+        }
         check_setup_flags(flags)?;
         let entries = queue_size(entries, MAX_ENTRIES, flags)?;
         let capacity = if flags & CQSIZE == 0 { 2 * entries } else { queue_size(completions, 2 * MAX_ENTRIES, flags)? };
@@ -112,6 +117,7 @@ impl Kernel {
 
         let file = File::new(Kind::Device(Box::new(Ring::new(memory, flags, call.tid))), false);
         self.rings.add(&file);
+        self.refusals.on_fallback(call.process);
         self.install(call, fd, file)
     }
 
@@ -132,6 +138,7 @@ impl Kernel {
         argument: (Pointer, u64),
     ) -> Reply {
         if flags & !(GETEVENTS | SQ_WAKEUP_AND_WAIT | EXT_ARG) != 0 && self.config.has_io_uring {
+            self.refuse_feature(call, &format!("the flags {flags:#x} for entering a ring"), Attempt::Call);
             return fail(EINVAL);
         }
         let file = self.ring_file(call, fd)?;
@@ -192,6 +199,9 @@ impl Kernel {
         for _ in 0..most.min(ring.memory.submissions()) {
             let Some(entry) = ring.memory.take_submission()?.map(Entry::new) else { break };
             taken += 1;
+            if let Some((feature, attempt)) = entry.unsupported_feature() {
+                self.refuse_feature(call, &feature, attempt);
+            }
             let previous = link.last().map(|(request, _)| &request.action);
             let prepared = operations::prepare(&entry, previous, call.memory, ring, self.time);
             let error = prepared.as_ref().err().copied();

@@ -42,6 +42,7 @@ impl Adoption {
         if !config.container.models_all_storage {
             return Adoption::default();
         }
+        let empties_dev = config.container.image.is_some() && config.container.process.starts_fresh;
         let overlays = root.overlays.iter().map(|overlay| overlay.merged.device);
         let peers = root.shared.as_ref().map(|shared| {
             let shared = shared.borrow();
@@ -49,7 +50,7 @@ impl Adoption {
         });
         Adoption {
             devices: overlays.chain(peers.as_ref().map(|peers| peers.device)).collect(),
-            unmodelled_device: Some(root.dev_device),
+            unmodelled_device: Some(root.dev_device).filter(|_| !empties_dev),
             peers,
             ..Adoption::default()
         }

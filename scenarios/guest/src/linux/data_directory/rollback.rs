@@ -10,6 +10,7 @@ use std::io;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{FileExt, MetadataExt, PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 
 use nix::sys::stat::{Mode, SFlag, mknod};
 use shaketable_sim::faults::DiskAfterCrash;
@@ -19,7 +20,7 @@ use shaketable_sim::time::Ppm;
 
 use super::DataDirectory;
 use super::adoption::FIRST_ID;
-use crate::linux::sandbox::root::{HOST, Root, sorted_entries};
+use crate::linux::sandbox::root::{DirectoryChange, HOST, Overlay, Root, sorted_entries};
 use crate::linux::tracing::identity::Identity;
 use crate::model::disk::{Entry, Id, Inode, Kind, Unsynced};
 use crate::model::metadata::{Key, accessible_mode};
@@ -30,6 +31,7 @@ type Replaced = Vec<(Key, Key)>;
 /// The real files of one file system that have an id.
 struct Tree {
     root: PathBuf,
+    overlay: Option<Rc<Overlay>>,
     /// One path of each, without symbolic links below `root`.
     paths: BTreeMap<Id, PathBuf>,
     /// The files that have been recreated or linked, each after an earlier inode of the same file.
@@ -49,20 +51,10 @@ fn fill(path: &Path, inode: &Inode) -> io::Result<()> {
     fs::set_permissions(path, Permissions::from_mode(accessible_mode(inode.mode, inode.kind == Kind::Directory)))
 }
 
-fn create(path: &Path, inode: &Inode) -> io::Result<()> {
-    match &inode.kind {
-        Kind::File => drop(File::create_new(path)?),
-        Kind::Directory => fs::create_dir(path)?,
-        Kind::Symlink(target) => symlink(OsStr::from_bytes(target), path)?,
-        Kind::Special(kind) => mknod(path, SFlag::from_bits_truncate(*kind), Mode::empty(), 0)?,
-    }
-    fill(path, inode)
-}
-
 impl Tree {
-    /// Finds the files below `root` whose names are in `listed`: an overlay's upper layer, or
-    /// `root`.
-    fn find(data: &DataDirectory, root: PathBuf, listed: &Path) -> io::Result<Tree> {
+    /// Finds the files below `root`. Of an overlay, it lists only the upper layer.
+    fn find(data: &DataDirectory, root: PathBuf, overlay: Option<Rc<Overlay>>) -> io::Result<Tree> {
+        let listed = overlay.as_ref().map_or_else(|| root.clone(), |overlay| overlay.upper.path());
         let device = fs::metadata(&root)?.dev();
         let mut paths = BTreeMap::new();
         let mut pending = vec![PathBuf::from(".")];
@@ -76,7 +68,30 @@ impl Tree {
                 pending.extend(children.iter().filter_map(|child| Some(name.join(child.file_name()?))));
             }
         }
-        Ok(Tree { root, paths, replaced: Vec::new() })
+        Ok(Tree { root, overlay, paths, replaced: Vec::new() })
+    }
+
+    fn relative<'a>(&self, path: &'a Path) -> &'a Path {
+        path.strip_prefix(&self.root).unwrap_or(path)
+    }
+
+    /// Completes a change that has failed, if the host's overlayfs is the reason.
+    fn emulate(&self, change: DirectoryChange<'_>, error: io::Error) -> io::Result<()> {
+        match self.overlay.as_ref().zip(error.raw_os_error()) {
+            Some((overlay, errno)) if overlay.must_emulate(change, errno) => overlay.emulate(change),
+            _ => Err(error),
+        }
+    }
+
+    fn create(&self, path: &Path, inode: &Inode) -> io::Result<()> {
+        let change = DirectoryChange::Create(self.relative(path), 0o700);
+        match &inode.kind {
+            Kind::File => drop(File::create_new(path)?),
+            Kind::Directory => fs::create_dir(path).or_else(|error| self.emulate(change, error))?,
+            Kind::Symlink(target) => symlink(OsStr::from_bytes(target), path)?,
+            Kind::Special(kind) => mknod(path, SFlag::from_bits_truncate(*kind), Mode::empty(), 0)?,
+        }
+        fill(path, inode)
     }
 
     fn path_of(&self, (directory, name): &Entry) -> Option<PathBuf> {
@@ -84,7 +99,8 @@ impl Tree {
     }
 
     fn rename(&mut self, id: Id, from: &Path, to: &Path) -> io::Result<()> {
-        fs::rename(from, to)?;
+        let change = DirectoryChange::Rename(self.relative(from), self.relative(to));
+        fs::rename(from, to).or_else(|error| self.emulate(change, error))?;
         if fs::symlink_metadata(to)?.is_dir() {
             for path in self.paths.values_mut() {
                 if let Ok(rest) = path.strip_prefix(from) {
@@ -145,7 +161,7 @@ impl Tree {
             (Some(from), _) if from.parent() == Some(stash) => return self.rename(id, &from, path),
             (Some(from), _) if fs::symlink_metadata(&from)?.is_dir() => return Ok(()),
             (Some(from), _) => fs::hard_link(from, path)?,
-            (None, Some(inode)) => create(path, inode)?,
+            (None, Some(inode)) => self.create(path, inode)?,
             (None, None) => return Ok(()),
         }
         let file = fs::symlink_metadata(path)?;
@@ -160,13 +176,12 @@ impl DataDirectory {
     fn adopted_trees(&self, root: &Root) -> io::Result<Vec<Tree>> {
         let mut trees = Vec::new();
         for overlay in root.overlays.iter().filter(|overlay| self.adopts(overlay.merged.device)) {
-            trees.push(Tree::find(self, overlay.merged.path(), &overlay.upper.path())?);
+            trees.push(Tree::find(self, overlay.merged.path(), Some(Rc::clone(overlay)))?);
         }
         if let Some(shared) = root.shared.as_ref().filter(|_| {
             self.shared_device().is_some_and(|device| root.overlays.iter().all(|one| one.merged.device != device))
         }) {
-            let top = shared.borrow().root.path();
-            trees.push(Tree::find(self, top.clone(), &top)?);
+            trees.push(Tree::find(self, shared.borrow().root.path(), None)?);
         }
         Ok(trees)
     }

@@ -99,6 +99,10 @@ impl Kernel {
             self.forget_thread(tid);
             self.report_exit(tid, status);
         }
+        if let Some(feature) = self.refusals.on_exit(pid, status, self.time.now) {
+            let name = String::from_utf8_lossy(&name);
+            self.report_unsupported(name.trim_end_matches(['\0', '\n']), &feature);
+        }
         self.sandbox.reap_orphans();
         self.end_vfork(pid)?;
         self.data.forget_program(pid);

@@ -23,6 +23,7 @@ use crate::linux::state::files::Files;
 use crate::linux::state::ipc::Ipc;
 use crate::linux::state::processor::Processor;
 use crate::linux::state::procfs::Procfs;
+use crate::linux::state::refusals::Refusals;
 use crate::linux::state::ring::Rings;
 use crate::linux::state::sockets::Sockets;
 use crate::linux::state::task::{Process, Thread};
@@ -75,6 +76,7 @@ pub(crate) struct Kernel {
     pub(super) descriptors: Descriptors,
     pub(super) exclusive: Exclusive,
     pub(super) rings: Rings,
+    pub(super) refusals: Refusals,
     pub(super) files: Files,
     pub(super) procfs: Procfs,
     /// A cache, which depends only on the configuration.
@@ -125,6 +127,7 @@ impl Kernel {
             root,
             exclusive: Exclusive::default(),
             rings: Rings::default(),
+            refusals: Refusals::default(),
             procfs: Procfs::default(),
             proc_entries: OnceCell::new(),
             processor: Processor::default(),

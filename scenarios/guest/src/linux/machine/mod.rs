@@ -1,6 +1,7 @@
 //! A [`Kernel`] as a [`Machine`].
 
 mod attach;
+mod container;
 mod launch;
 
 use std::path::{Path, PathBuf};
@@ -11,8 +12,7 @@ use shaketable_sim::protocol::internal::{DiskCounts, PowerLoss, Preemption};
 use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::time::{Instant, Ppm, Span};
 
-use crate::linux::kernel::{INIT, Kernel, NO_PROCESS, new_network};
-use crate::linux::state::ipc::Ipc;
+use crate::linux::kernel::{Kernel, NO_PROCESS, new_network};
 use crate::linux::tracing::identity;
 use crate::linux::tracing::signals::LAST_SIGNAL;
 use crate::model::file::{File, Kind};
@@ -152,15 +152,7 @@ impl Machine for Kernel {
     }
 
     fn spawn(&mut self, command: &Command) -> Result<(), Error> {
-        if self.config.container.process.is_init {
-            self.kill_process(INIT)?;
-            // Each start of a container has new PID and IPC namespaces.
-            if self.processes.is_empty() {
-                self.hide_host_process()?;
-                self.ipc = Ipc::default();
-                self.sandbox.reboot();
-            }
-        }
+        self.renew_container()?;
         (self.main, self.console) = self.start_program(command)?;
         Ok(())
     }

@@ -66,6 +66,11 @@ pub(in crate::linux) fn on_host(resource: Resource, soft: u64, config: &Config) 
     Ok(to_bytes(&[soft, hard]))
 }
 
+/// Returns whether the host enforces a lower limit than the guest's `soft` one.
+pub(in crate::linux) fn is_lower_on_host(resource: Resource, soft: u64) -> bool {
+    getrlimit(resource).is_ok_and(|(_, hard)| hard < soft)
+}
+
 /// Returns the size of the memory that guests see.
 pub(in crate::linux) fn memory(config: &Config) -> u64 {
     if config.overcommits { config.limits.memory } else { 8 << 30 }

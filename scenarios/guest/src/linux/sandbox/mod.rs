@@ -93,7 +93,10 @@ impl Sandbox {
             | CloneFlags::CLONE_NEWNET
             | CloneFlags::CLONE_NEWIPC;
         let inheriting = INHERITORS.read();
-        let pid = sys::fork_idle(namespaces).map_err(|error| refusal("creating namespaces", error.desc()))?;
+        let explain = |error: Errno| {
+            Error::of_exhausted_host(error).unwrap_or_else(|| refusal("creating namespaces", error.desc()))
+        };
+        let pid = sys::fork_idle(namespaces).map_err(explain)?;
         let guard = Rc::new(ProcessGuard(vec![pid]));
         let options = Options::PTRACE_O_EXITKILL
             | Options::PTRACE_O_TRACESECCOMP
@@ -102,7 +105,7 @@ impl Sandbox {
             | Options::PTRACE_O_TRACEFORK
             | Options::PTRACE_O_TRACEVFORK
             | Options::PTRACE_O_TRACEEXEC;
-        ptrace::seize(pid, options).map_err(|error| refusal("ptrace", error.desc()))?;
+        ptrace::seize(pid, options).map_err(refusal::of_ptrace)?;
         ptrace::interrupt(pid)?;
         wait_any(pid)?;
         for (file, content) in [

@@ -3,10 +3,13 @@
 use std::fmt::Display;
 use std::{fs, io};
 
+use nix::errno::Errno;
 use nix::unistd::{geteuid, gettid};
 
 use crate::Error;
 use crate::linux::tracing::status::Status;
+
+const APPARMOR: &str = "kernel.apparmor_restrict_unprivileged_userns";
 
 const GENERAL_REMEDY: &str = "use Linux 5.12 or later; in Docker, add `--security-opt apparmor=unconfined \
     --security-opt seccomp=seccomp.json`, with the profile `docs/examples/seccomp.json` of this package";
@@ -17,9 +20,24 @@ pub(super) fn refusal(step: &str, cause: impl Display) -> Error {
         let value = fs::read_to_string(format!("/proc/sys/{}", name.replace('.', "/"))).ok()?;
         value.trim().parse::<u64>().ok()
     };
-    let remedy =
-        remedy(&setting).map_or_else(|| GENERAL_REMEDY.to_owned(), |change| format!("run `sudo sysctl {change}`"));
+    let remedy = match remedy(&setting) {
+        None => GENERAL_REMEDY.to_owned(),
+        Some(change) if change.starts_with(APPARMOR) => format!(
+            "install the Debian package, which has an AppArmor profile, or run `sudo sysctl {change}` after each boot"
+        ),
+        Some(change) => format!("run `sudo sysctl {change}`"),
+    };
     explain(step, &cause, &remedy)
+}
+
+/// Explains a failure to trace a process. No setting adds `ptrace` to an emulator of user space.
+pub(super) fn of_ptrace(cause: Errno) -> Error {
+    if cause != Errno::ENOSYS {
+        return refusal("ptrace", cause.desc());
+    }
+    let remedy =
+        "an emulator such as Docker Desktop's on Apple Silicon lacks it; use an x86-64 host or virtual machine";
+    explain("ptrace", &cause.desc(), remedy)
 }
 
 /// Explains a failure to map the user. Since Linux 5.12, only mapping root needs a capability.
@@ -42,7 +60,7 @@ fn remedy(setting: &dyn Fn(&str) -> Option<u64>) -> Option<String> {
         ["user", "net", "pid", "mnt", "ipc"].map(|kind| (format!("user.max_{kind}_namespaces"), 0..=0, 10_000));
     let switches = [
         ("kernel.unprivileged_userns_clone".to_owned(), 0..=0, 1),
-        ("kernel.apparmor_restrict_unprivileged_userns".to_owned(), 1..=1, 0),
+        (APPARMOR.to_owned(), 1..=1, 0),
         ("kernel.yama.ptrace_scope".to_owned(), 2..=3, 1),
     ];
     let mut settings = limits.into_iter().chain(switches);

@@ -4,9 +4,11 @@
 mod etc;
 pub(in crate::linux) mod members;
 mod mounts;
+mod opaque;
 mod overlay;
 pub(in crate::linux) mod paths;
 mod shared;
+mod volatile;
 mod volumes;
 
 use std::cell::RefCell;
@@ -22,6 +24,7 @@ use nix::libc;
 use nix::unistd::{Pid, symlinkat};
 use syscalls::Sysno;
 
+pub(in crate::linux) use self::opaque::DirectoryChange;
 pub(crate) use self::overlay::index_image;
 pub(in crate::linux) use self::overlay::{Overlay, image_inode};
 use self::paths::set_mode;
@@ -76,6 +79,10 @@ pub(in crate::linux) struct Root {
     /// The directory [`HOST`].
     pub(in crate::linux) hidden: Handle,
     temporary: Vec<(PathBuf, Handle)>,
+    /// Those of `temporary` that a container has as a tmpfs.
+    container_tmpfs: Vec<PathBuf>,
+    /// An image's `/dev`, and its initial entries.
+    dev: Option<(Handle, Vec<PathBuf>)>,
     /// The volumes that follow the durability model.
     pub(in crate::linux) disk: Store,
     /// The inodes of `disk` that are mounted or are mount points, and so cannot be replaced.
@@ -134,19 +141,6 @@ impl Root {
     pub(in crate::linux) fn pseudo_file_system(&self, device: u64) -> Option<u64> {
         let types = [(&self.proc, libc::PROC_SUPER_MAGIC), (&self.sys, libc::SYSFS_MAGIC)];
         types.into_iter().find(|(handle, _)| handle.device == device).map(|(_, magic)| magic as u64)
-    }
-
-    pub(in crate::linux) fn empty_temporary_directories(&self) -> Result<(), Error> {
-        for (directory, handle) in &self.temporary {
-            for entry in sorted_entries(&handle.path())? {
-                let shown = directory.join(entry.file_name().unwrap_or_default());
-                if !self.mounts.iter().any(|mount| mount.path.starts_with(&shown)) {
-                    // A guest may have made a directory read-only; that one stays.
-                    let _ = fs::remove_file(&entry).or_else(|_| fs::remove_dir_all(&entry));
-                }
-            }
-        }
-        Ok(())
     }
 }
 
@@ -212,6 +206,11 @@ impl Sandbox {
         // These are opened first, because a volume may cover one.
         let read_only = read_only.iter().map(|directory| self.handle(directory)).collect::<io::Result<Vec<_>>>()?;
         self.mount_all(&mut root, config, &writable)?;
+        if image.is_some() {
+            let dev = self.handle("/dev")?;
+            let entries = sorted_entries(&dev.path())?;
+            root.dev = Some((dev, entries));
+        }
         self.unmount(HOST)?;
         root.hidden = self.handle(HOST)?;
         fs::create_dir(self.host_path(HOST_PROCESS))?;
@@ -274,6 +273,8 @@ impl Sandbox {
             sys,
             hidden,
             temporary,
+            container_tmpfs: vec!["/dev/shm".into()],
+            dev: None,
             disk,
             mounted_inodes,
             shared,

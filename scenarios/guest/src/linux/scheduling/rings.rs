@@ -13,9 +13,9 @@ use crate::Error;
 use crate::linux::kernel::Kernel;
 use crate::linux::state::call::{Call, Failure, Fd, Outcome, Reply};
 use crate::linux::state::ring::Ring;
-use crate::linux::state::ring::request::{Action, Operation, Progress};
+use crate::linux::state::ring::request::{Action, Operation, Progress, Request, Selection};
 use crate::linux::x86_64::vdso::{STAGING_ADDRESS, STAGING_SIZE};
-use crate::model::abi::{Events, IN, MICROSECOND, MILLISECOND, Nanos, OUT, RDHUP};
+use crate::model::abi::{ESPIPE, Events, IN, MICROSECOND, MILLISECOND, Nanos, OUT, RDHUP};
 use crate::model::epoll::EDGE_TRIGGERED;
 use crate::model::file::File;
 use crate::model::scheduler::{Tid, Until};
@@ -80,9 +80,31 @@ impl Kernel {
             Action::Poll { fd, events: wanted, repeats } => {
                 self.advance_poll(ring, (id, tid), (fd, wanted, repeats), events)
             }
+            Action::Cancel { selection: Selection::Descriptor(fd), all } => {
+                self.cancel_by_file(ring, (id, tid), fd, all)
+            }
             _ => ring.requests.borrow_mut().perform(id, self.time.now),
         }
         Ok(())
+    }
+
+    /// Cancels the requests on the file of a descriptor, whichever descriptor they have named.
+    fn cancel_by_file(&self, ring: &Ring, (id, tid): (u64, Tid), fd: Fd, all: bool) {
+        let (mut requests, now) = (ring.requests.borrow_mut(), self.time.now);
+        let call = self.call_of(tid, Sysno::io_uring_enter, [0; 6]);
+        if self.check_open(&call, fd).is_err() {
+            return requests.complete(id, -libc::EBADF, true, now);
+        }
+        let wanted = self.file(&call, fd);
+        let uses_file = |request: &Request| {
+            let Some(own_fd) = request.fd() else { return false };
+            match (request.held_file().or_else(|| self.file(&call, own_fd)), &wanted) {
+                (Some(own), Some(wanted)) => Rc::ptr_eq(&own, wanted),
+                (own, wanted) => own.is_none() && wanted.is_none() && own_fd == fd,
+            }
+        };
+        let result = requests.cancel_matching(id, &uses_file, all, now);
+        requests.complete(id, result, result < 0, now);
     }
 
     fn call_of(&self, tid: Tid, number: Sysno, args: [u64; 6]) -> Call {
@@ -182,7 +204,11 @@ impl Kernel {
     /// Makes one attempt at an operation, in the name of its submitter.
     fn attempt_operation(&mut self, call: &mut Call, operation: &Operation, file: Option<&File>) -> Reply {
         if matches!(call.number, Sysno::preadv2 | Sysno::pwritev2) && file.is_some_and(|file| !file.is_regular()) {
-            call.args[3] = u64::MAX; // A stream has no offsets.
+            // A pipe ignores the offset, and a socket refuses it (`sock_read_iter`).
+            let offset = std::mem::replace(&mut call.args[3], u64::MAX);
+            if ![0, u64::MAX].contains(&offset) && file.is_some_and(File::is_socket) {
+                return Err(ESPIPE.into());
+            }
         }
         // A request waits for its file, whatever that has been set to.
         let modes =

@@ -12,6 +12,7 @@ pub(super) mod load;
 pub(super) mod locks;
 pub(super) mod processor;
 pub(super) mod procfs;
+pub(super) mod refusals;
 pub(super) mod ring;
 pub(super) mod settings;
 pub(super) mod sockets;

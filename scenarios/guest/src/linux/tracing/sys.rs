@@ -111,6 +111,16 @@ pub(in crate::linux) fn copy_descriptor(process: Pid, fd: c_int) -> Result<Owned
     create(libc::SYS_pidfd_getfd, process.as_raw_fd(), fd)
 }
 
+/// Remounts the file system of a descriptor from `fspick`, which drops its unused cached lookups.
+pub(in crate::linux) fn reconfigure(context: &OwnedFd) -> Result<()> {
+    const FSCONFIG_CMD_RECONFIGURE: c_uint = 7;
+    // SAFETY: This command takes no pointer.
+    let result = unsafe {
+        libc::syscall(libc::SYS_fsconfig, context.as_raw_fd(), FSCONFIG_CMD_RECONFIGURE, 0_usize, 0_usize, 0)
+    };
+    Errno::result(result).map(drop)
+}
+
 /// Returns whether a tracee's descriptor has the same open file description as `own`.
 pub(in crate::linux) fn same_description(own: &OwnedFd, tid: Pid, fd: c_int) -> Result<bool> {
     let (own, fd) = (i64::from(own.as_raw_fd()), i64::from(fd));

@@ -76,7 +76,8 @@ impl Remote {
             None => tracee.inject_until_event(Sysno::clone, &[flags as u64])?,
         };
         if stop != Stop::Cloned {
-            return Err(Error(format!("cannot fork: {}", Errno::from_raw(-tracee.result()? as i32).desc())));
+            let errno = Errno::from_raw(-tracee.result()? as i32);
+            return Err(Error::of_exhausted_host(errno).unwrap_or(Error(format!("cannot fork: {}", errno.desc()))));
         }
         let tid = Pid::from_raw(ptrace::getevent(self.tid)? as i32);
         tracee.complete()?;

@@ -4,15 +4,16 @@ use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
 use super::interface::ipv6_of;
+use crate::network::NetworkOptions;
 
 pub(super) const PORT: u16 = 53;
 
 const HEADER_LEN: usize = 12;
 /// The limit on a response without EDNS. Further addresses are omitted, because there is no TCP.
 const MAX_RESPONSE: usize = 512;
-const A_RECORD_LEN: usize = 16;
 const A: u16 = 1;
 const PTR: u16 = 12;
+const AAAA: u16 = 28;
 const ANY: u16 = 255;
 const INTERNET: u16 = 1;
 const FORMAT_ERROR: u8 = 1;
@@ -38,24 +39,28 @@ fn question(body: &[u8]) -> Option<&[u8]> {
 }
 
 /// Returns the type and data of each record of a name. An address has only its first name.
-fn records(wanted: &[u8], hosts: &[(String, Ipv4Addr)]) -> Vec<(u16, Vec<u8>)> {
+fn records(wanted: &[u8], hosts: &[(String, Ipv4Addr)], options: &NetworkOptions) -> Vec<(u16, Vec<u8>)> {
     let is = |name: &str| name.len() + 2 == wanted.len() && encode(name).eq_ignore_ascii_case(wanted);
     let hosts = hosts.iter().map(|(name, ip)| (name.as_str(), *ip));
     let is_reverse = wanted.to_ascii_lowercase().ends_with(&encode("arpa"));
     let is_address = |ip: Ipv4Addr| {
         let reversed = Ipv4Addr::from_bits(ip.to_bits().swap_bytes());
-        let nibbles: String =
-            format!("{:032x}", ipv6_of(ip).to_bits()).chars().rev().flat_map(|one| [one, '.']).collect();
+        let ipv6 = options.static_ipv6_of(ip).unwrap_or_else(|| ipv6_of(ip));
+        let nibbles: String = format!("{:032x}", ipv6.to_bits()).chars().rev().flat_map(|one| [one, '.']).collect();
         is(&format!("{reversed}.in-addr.arpa")) || is(&format!("{nibbles}ip6.arpa"))
     };
-    let all = hosts.chain([("localhost", Ipv4Addr::LOCALHOST)]).filter_map(|(name, ip)| {
+    let mut all = Vec::new();
+    for (name, ip) in hosts.chain([("localhost", Ipv4Addr::LOCALHOST)]) {
         if is_reverse && is_address(ip) {
-            return Some((PTR, encode(name)));
+            all.push((PTR, encode(name)));
+        } else if is(name) {
+            all.push((A, ip.octets().to_vec()));
+            all.extend(options.static_ipv6_of(ip).map(|ipv6| (AAAA, ipv6.octets().to_vec())));
         }
-        is(name).then(|| (A, ip.octets().to_vec()))
-    });
+    }
     let mut seen = BTreeSet::new();
-    all.filter(|(kind, data)| seen.insert((*kind == A).then(|| data.clone()))).collect()
+    all.retain(|(kind, data)| seen.insert((*kind != PTR).then(|| data.clone())));
+    all
 }
 
 /// Returns the addresses of the name in a query, whichever type of record it asks for.
@@ -67,7 +72,7 @@ pub(super) fn addresses(query: &[u8], hosts: &[(String, Ipv4Addr)]) -> Vec<Ipv4A
 
 /// Returns a response with an error code and no records.
 pub(super) fn fail(query: &[u8], code: u8) -> Option<Vec<u8>> {
-    let mut response = respond(query, &[], 0)?;
+    let mut response = respond(query, &[], &NetworkOptions::default(), 0)?;
     response[3] = (response[3] & 0xf0) | code;
     Some(response)
 }
@@ -77,7 +82,12 @@ pub(super) fn is_name_error(response: &[u8]) -> bool {
 }
 
 /// Returns the response to a datagram, if that is a query. `rotation` selects the first record.
-pub(super) fn respond(query: &[u8], hosts: &[(String, Ipv4Addr)], rotation: usize) -> Option<Vec<u8>> {
+pub(super) fn respond(
+    query: &[u8],
+    hosts: &[(String, Ipv4Addr)],
+    options: &NetworkOptions,
+    rotation: usize,
+) -> Option<Vec<u8>> {
     let (header, body) = query.split_first_chunk::<HEADER_LEN>().filter(|(header, _)| header[2] & 0x80 == 0)?;
     let response = |code: u8, question: &[u8], answers: &[Vec<u8>]| {
         // An authoritative response, with the query's opcode and RD bit, and recursion available.
@@ -97,26 +107,35 @@ pub(super) fn respond(query: &[u8], hosts: &[(String, Ipv4Addr)], rotation: usiz
         let start = [0xc000 | HEADER_LEN as u16, *kind, INTERNET].map(u16::to_be_bytes).concat();
         [&start[..], &TTL_SECONDS.to_be_bytes(), &(data.len() as u16).to_be_bytes(), data].concat()
     };
-    let (mut records, room) = (records(name, hosts), (MAX_RESPONSE - HEADER_LEN - question.len()) / A_RECORD_LEN);
+    let mut records = records(name, hosts, options);
     let first = rotation.checked_rem(records.len()).unwrap_or(0);
     records.rotate_left(first);
     let wanted = records.iter().filter(|(kind, _)| [*kind, ANY].contains(&u16::from_be_bytes([high, low])));
-    let answers: Vec<_> = wanted.take(room).map(answer).collect();
+    let mut len = HEADER_LEN + question.len();
+    let fits = |answer: &Vec<u8>| {
+        len += answer.len();
+        len <= MAX_RESPONSE
+    };
+    let answers: Vec<_> = wanted.map(answer).take_while(fits).collect();
     response(if records.is_empty() { NAME_ERROR } else { 0 }, question, &answers)
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{FORMAT_ERROR, HEADER_LEN, respond};
+    use super::{FORMAT_ERROR, HEADER_LEN, NetworkOptions};
+
+    fn respond(query: &[u8]) -> Option<Vec<u8>> {
+        super::respond(query, &[], &NetworkOptions::default(), 0)
+    }
 
     #[test]
     fn truncated_queries_get_an_error_and_responses_get_nothing() {
         let query = b"id\x01\0\0\x01\0\0\0\0\0\0\x09LocalHost\0\0\x01\0\x01";
-        let response = respond(query, &[], 0).unwrap();
+        let response = respond(query).unwrap();
         assert!(response.ends_with(&[0, 4, 127, 0, 0, 1]));
-        assert_eq!(respond(&response, &[], 0), None);
+        assert_eq!(respond(&response), None);
         for len in 0..query.len() {
-            let code = respond(&query[..len], &[], 0).map(|response| response[3] & 0xf);
+            let code = respond(&query[..len]).map(|response| response[3] & 0xf);
             assert_eq!(code, (len >= HEADER_LEN).then_some(FORMAT_ERROR));
         }
     }

@@ -2,6 +2,9 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
+use crate::Config;
+use crate::network::NetworkOptions;
+
 pub(crate) const LOOPBACK: u32 = 1;
 pub(crate) const ETHERNET: u32 = 2;
 
@@ -21,12 +24,12 @@ pub(crate) struct Interface {
     pub(crate) ipv6_prefix: u8,
 }
 
-/// Returns the IPv6 address of a machine: its IPv4 address within `fd00::/64`.
+/// Returns the default IPv6 address of a machine: its IPv4 address within `fd00::/64`.
 pub(crate) fn ipv6_of(machine: Ipv4Addr) -> Ipv6Addr {
     Ipv6Addr::from_bits(0xfd << 120 | u128::from(machine.to_bits()))
 }
 
-/// Returns the IPv4 address of the machine that would own an address.
+/// Returns the IPv4 address of the machine that would own an address, unless that is static.
 pub(crate) fn machine_of(ip: IpAddr) -> Option<Ipv4Addr> {
     match ip {
         IpAddr::V4(ip) => Some(ip),
@@ -34,7 +37,25 @@ pub(crate) fn machine_of(ip: IpAddr) -> Option<Ipv4Addr> {
     }
 }
 
-pub(crate) fn interfaces(machine: Ipv4Addr) -> [Interface; 2] {
+impl NetworkOptions {
+    pub(crate) fn static_ipv6_of(&self, machine: Ipv4Addr) -> Option<Ipv6Addr> {
+        self.static_ipv6.iter().find(|(owner, _)| *owner == machine).map(|(_, ip)| *ip)
+    }
+
+    /// Returns the IPv4 address of the machine that would own any address.
+    pub(crate) fn machine_of(&self, ip: IpAddr) -> Option<Ipv4Addr> {
+        let owner = self.static_ipv6.iter().find(|(_, address)| ip == *address);
+        owner.map(|(machine, _)| *machine).or_else(|| machine_of(ip))
+    }
+}
+
+impl Config {
+    pub(crate) fn interfaces(&self) -> [Interface; 2] {
+        interfaces(self.address, &self.network)
+    }
+}
+
+pub(crate) fn interfaces(machine: Ipv4Addr, options: &NetworkOptions) -> [Interface; 2] {
     let [a, b, c, d] = machine.octets();
     let loopback = Interface {
         index: LOOPBACK,
@@ -57,7 +78,7 @@ pub(crate) fn interfaces(machine: Ipv4Addr) -> [Interface; 2] {
         flags: 0x1_1043, // UP, BROADCAST, RUNNING, MULTICAST, LOWER_UP
         ipv4: machine,
         ipv4_prefix: 16,
-        ipv6: ipv6_of(machine),
+        ipv6: options.static_ipv6_of(machine).unwrap_or_else(|| ipv6_of(machine)),
         ipv6_prefix: 64,
     };
     [loopback, ethernet]
@@ -71,6 +92,11 @@ impl Interface {
 
     pub(crate) fn netmask(&self) -> Ipv4Addr {
         Ipv4Addr::from_bits(u32::MAX << (32 - self.ipv4_prefix))
+    }
+
+    /// Returns the part of an IPv6 address that its prefix length covers.
+    pub(crate) fn ipv6_network(&self, ip: Ipv6Addr) -> Ipv6Addr {
+        ip & Ipv6Addr::from_bits(u128::MAX << (128 - self.ipv6_prefix))
     }
 
     pub(crate) fn broadcast(&self) -> Ipv4Addr {

@@ -35,10 +35,17 @@ impl Network {
     pub(crate) fn set_addressing(&mut self, addressing: &Addressing) {
         self.address = addressing.address;
         self.hosts.clone_from(&addressing.hosts);
+        self.stopped.clone_from(&addressing.stopped);
         self.dns_outage.error = addressing.dns_error;
         for (client, query) in mem::take(&mut self.dns_outage.unanswered) {
             self.resolve(client, query);
         }
+    }
+
+    /// Forgets the queries of processes that have ended.
+    pub(super) fn forget_queries(&mut self) {
+        self.forwarded.clear();
+        self.dns_outage.unanswered.clear();
     }
 
     pub(crate) fn take_failed_lookups(&mut self) -> BTreeSet<Ipv4Addr> {
@@ -78,7 +85,11 @@ impl Network {
         // With a fixed step, a client that makes two lookups for each request would stay with one
         // of two replicas. The query's random id separates the seeds that share a start-up.
         let rotation = if self.options.rotates_answers { digest_of(&(self.next_number(), &query)) >> 32 } else { 0 };
-        let Some(response) = dns::respond(&query, &self.hosts, rotation as usize) else { return };
+        let running: Vec<_> = self.hosts.iter().filter(|(_, host)| !self.stopped.contains(host)).cloned().collect();
+        let Some(response) = dns::respond(&query, &running, &self.options, rotation as usize) else { return };
+        if dns::is_name_error(&response) {
+            self.dns_outage.failed.extend(dns::addresses(&query, &self.hosts));
+        }
         match self.forwarder().filter(|_| dns::is_name_error(&response)) {
             Some(server) => {
                 self.forwarded.insert(client.port(), client);

@@ -5,9 +5,10 @@ use std::rc::Rc;
 
 use shaketable_sim::digest::digest_of;
 
-use super::interface::{ETHERNET, LOOPBACK, interfaces, machine_of};
+use super::interface::{ETHERNET, LOOPBACK, interfaces};
 use super::{Network, interface_of};
 use crate::model::abi::{EACCES, EADDRINUSE, EADDRNOTAVAIL, EAFNOSUPPORT, EINVAL, ENETUNREACH, ENODEV, Result};
+use crate::model::packet::Packet;
 use crate::model::socket::message::Outgoing;
 use crate::model::socket::{Icmp, Shared, Socket};
 
@@ -25,18 +26,27 @@ pub(super) fn compete(one: &Socket, other: &Socket) -> bool {
 
 impl Network {
     pub(super) fn is_local(&self, ip: IpAddr) -> bool {
-        ip.is_loopback() || ip.is_unspecified() || machine_of(ip) == Some(self.address)
+        ip.is_loopback() || ip.is_unspecified() || self.options.machine_of(ip) == Some(self.address)
     }
 
     pub(super) fn is_reachable(&self, ip: IpAddr) -> bool {
-        self.is_local(ip) || self.hosts.iter().any(|(_, host)| machine_of(ip) == Some(*host))
+        self.is_local(ip) || self.hosts.iter().any(|(_, host)| self.options.machine_of(ip) == Some(*host))
+    }
+
+    /// Names the machines of a packet's static IPv6 addresses, which only the options tell.
+    pub(super) fn locate(&self, packet: &mut Packet) {
+        for (ip, end) in [(packet.source, &mut packet.from), (packet.destination, &mut packet.to)] {
+            if let Some((machine, _)) = self.options.static_ipv6.iter().find(|(_, address)| ip == *address) {
+                end.set_ip(*machine);
+            }
+        }
     }
 
     /// Returns whether an address is for multicast or broadcast.
     pub(super) fn is_group(&self, ip: IpAddr) -> bool {
         ip.is_multicast()
             || ip == Ipv4Addr::BROADCAST
-            || (interfaces(self.address).iter().any(|one| ip == one.broadcast())
+            || (interfaces(self.address, &self.options).iter().any(|one| ip == one.broadcast())
                 && self.hosts.iter().all(|(_, host)| ip != *host))
     }
 
@@ -110,7 +120,8 @@ impl Network {
         } else {
             interface_of(ip)
         };
-        let interface = interfaces(self.address).into_iter().find(|one| one.index == index).ok_or(ENODEV)?;
+        let interface =
+            interfaces(self.address, &self.options).into_iter().find(|one| one.index == index).ok_or(ENODEV)?;
         let from = source.unwrap_or(if ip.is_ipv4() { interface.ipv4.into() } else { interface.ipv6.into() });
         // Programs connect a UDP socket to a public address to learn their own.
         let has_route = self.is_reachable(ip) || (socket.is_udp() && (ip.is_ipv4() || ip.is_multicast()));
@@ -154,7 +165,7 @@ impl Network {
             return Some(Rc::clone(best));
         }
         equals.retain(|socket| rank(socket) == rank(&best));
-        let hash = digest_of(&(machine_of(from.ip()).map_or(0, Ipv4Addr::to_bits), from.port()));
+        let hash = digest_of(&(self.options.machine_of(from.ip()).map_or(0, Ipv4Addr::to_bits), from.port()));
         Some(Rc::clone(equals[(hash >> 32) as usize % equals.len()]))
     }
 }

@@ -91,7 +91,7 @@ impl Network {
     }
 
     pub(crate) fn mtu(&self, to: IpAddr) -> usize {
-        interfaces(self.address)[usize::from(!self.is_local(to))].mtu as usize
+        interfaces(self.address, &self.options)[usize::from(!self.is_local(to))].mtu as usize
     }
 
     pub(super) fn receive_datagram(

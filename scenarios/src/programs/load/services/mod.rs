@@ -25,7 +25,7 @@ const MAX_HOSTNAMES: usize = 32;
 const MAX_LABEL: usize = 63;
 const MAX_HOSTNAME: usize = 253;
 
-const KEYS: [&str; 6] = ["hostnames", "address", "depends-on", "healthcheck", "restart", "post-start"];
+const KEYS: [&str; 7] = ["hostnames", "address", "ipv6-address", "depends-on", "healthcheck", "restart", "post-start"];
 
 /// Returns the items of a list, which may be written as its only item.
 fn items(list: Option<&Raw>) -> &[Raw] {
@@ -58,9 +58,15 @@ impl Reader {
         for (index, &(_, value, place)) in (1..).zip(&groups) {
             if let Value::Table(table) = value {
                 let name = self.program.groups[index].name;
-                let mut conditions = groups.iter().filter_map(|(.., other)| text(other.get("depends-on")?.get(name)));
-                let gates_others = conditions.any(|condition| condition == "healthy");
-                self.program.groups[index].software.service = self.service(index, table, place, gates_others);
+                let condition =
+                    |(.., other): &(_, _, &'_ Raw)| text(other.get("depends-on")?.get(name)).map(str::to_owned);
+                let conditions: Vec<String> = groups.iter().filter_map(condition).collect();
+                let is_awaited = |wanted: &str| conditions.iter().any(|condition| condition == wanted);
+                self.program.groups[index].software.service = Service {
+                    delays_others: is_awaited("healthy") || is_awaited("healthy-or-failed"),
+                    may_fail: is_awaited("completed-or-failed") && !is_awaited("completed"),
+                    ..self.service(index, table, place, is_awaited("healthy"))
+                };
             }
         }
         for (index, &(.., place)) in (1..).zip(&groups) {
@@ -92,6 +98,7 @@ impl Reader {
         }
         service.hostnames = self.hostnames(raw.get("hostnames"));
         service.address = raw.get("address").and_then(|address| self.address(index, address));
+        service.ipv6_address = raw.get("ipv6-address").and_then(|address| self.ipv6_address(index, address));
         service.gates_others = gates_others;
         let is_container = service.rules.is_service && self.program.model.has(Feature::ServiceReadiness);
         // Docker marks such a container as unhealthy, and runs it.
@@ -267,7 +274,8 @@ impl Reader {
         };
         let condition = match text(Some(raw)) {
             Some("healthy") => Condition::Healthy,
-            Some("completed") => Condition::Completed,
+            Some("healthy-or-failed") => Condition::HealthyOrFailed,
+            Some("completed" | "completed-or-failed") => Condition::Completed,
             _ => Condition::Started,
         };
         let software @ Software { service, .. } = &groups[other].software;

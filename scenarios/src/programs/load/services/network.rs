@@ -1,6 +1,6 @@
 //! Reads the networks of a group, and its settings for name resolution.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv6Addr};
 
 use shaketable_sim::param::{ParamError, Raw, suggest};
 use shaketable_sim::protocol::groups::FAULT_CLASSES;
@@ -9,7 +9,8 @@ use super::{MAX_HOSTNAME, MAX_LABEL, Reader, text, texts};
 use crate::programs::spec::service::{NetworkMode, Networking};
 use crate::programs::spec::text::printable;
 
-const KEYS: [&str; 9] = [
+const KEYS: [&str; 10] = [
+    "ipv6-address",
     "networks",
     "network-mode",
     "container-name",
@@ -94,6 +95,21 @@ impl Reader {
         Ok(network)
     }
 
+    pub(super) fn ipv6_address(&mut self, group: usize, raw: &Raw) -> Option<Ipv6Addr> {
+        // Machines have their default addresses in `fd00::/64`, but never in `fd00::/104`.
+        let may_be_default = |ip: &Ipv6Addr| ip.to_bits() >> 32 == 0xfd << 88 && ip.octets()[12] != 0;
+        let is_usable = |ip: &Ipv6Addr| ip.segments()[0] != 0 && !ip.is_multicast() && !may_be_default(ip);
+        let is_taken = |ip| self.program.services().any(|service| service.ipv6_address == Some(ip));
+        let message = match text(Some(raw))?.parse().ok().filter(is_usable) {
+            None => "expected the IPv6 address of a host, such as `fd00:1::5`",
+            Some(_) if self.program.groups[group].nodes > 1 => "a group with a fixed address must have one node",
+            Some(address) if is_taken(address) => "another group has this address",
+            address => return address,
+        };
+        self.errors.push(raw.error(message));
+        None
+    }
+
     fn valid_name(&mut self, name: &str, longest: usize, place: &Raw) -> String {
         self.check_hostname(name, longest, place);
         name.to_owned()
@@ -125,7 +141,7 @@ impl Reader {
         let service = &mut self.program.groups[index].software.service;
         if owner.is_none() {
             self.errors.push(place.error("the network modes form a cycle"));
-        } else if owner != Some(index) && service.address.is_some() {
+        } else if owner != Some(index) && (service.address.is_some() || service.ipv6_address.is_some()) {
             self.errors.push(place.error("a group that shares a network cannot have an `address`"));
         } else if owner != Some(index) {
             // Its packets travel on the owner's links, so faults on its own would be wasted.

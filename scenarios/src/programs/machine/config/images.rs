@@ -48,6 +48,8 @@ impl Config {
         }
         hardware.container.unlisted = self.program.own_files();
         hardware.container.process.clone_from(&self.software(machine).process.options);
+        hardware.container.process.starts_fresh = self.program.model.has(Feature::FreshContainers)
+            && (container.image.is_some() || self.software(machine).service.rules.is_service);
         hardware.container.layers = self.program.layers.iter().map(|(layer, _)| layer.clone()).collect();
         hardware.container.models_all_storage = self.program.model.has(Feature::AllStorage);
         hardware.container.mounts.clone_from(&container.mounts);

@@ -141,10 +141,18 @@ impl Config {
         let source = self.settings_source(machine);
         let Networking { name_servers, resolver, domain, .. } = self.networking(source);
         let reachable = |server: &IpAddr| records.iter().map(|(_, ip)| *ip).find(|ip| server == ip);
+        let static_ipv6 = self.program.static_ipv6(self.nodes);
+        let mut hosts_file = self.hosts_file(source, records);
+        for (machine, ipv6) in &static_ipv6 {
+            let names = hosts_file.iter().filter(|(_, ip)| ip == machine).map(|(names, _)| names.clone());
+            hosts_file.extend(names.map(|names| (names, IpAddr::V6(*ipv6))).collect::<Vec<_>>());
+        }
         NetworkOptions {
+            starts_fresh: self.program.has_endpoint(machine, self.nodes),
+            static_ipv6,
             has_icmp: true,
             rotates_answers: true,
-            hosts_file: Some(self.hosts_file(source, records)),
+            hosts_file: Some(hosts_file),
             resolver: resolver.clone(),
             forwarder: name_servers.iter().find_map(reachable),
             domain: domain.clone(),

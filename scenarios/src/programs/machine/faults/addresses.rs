@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
-use shaketable_guest::network::Addressing;
+use shaketable_guest::network::{Addressing, NetworkOptions};
 use shaketable_sim::id::NodeId;
 use shaketable_sim::protocol::internal::DnsError;
 
@@ -33,25 +33,34 @@ impl Addresses {
         !self.0.is_empty() && self.of(config.machine_at(address), config) != address
     }
 
-    pub(super) fn addressing(&self, me: NodeId, dns_error: Option<DnsError>, config: &Config) -> Addressing {
+    pub(super) fn addressing(
+        &self,
+        me: NodeId,
+        dns_error: Option<DnsError>,
+        stopped: &[NodeId],
+        config: &Config,
+    ) -> Addressing {
+        let stopped: Vec<Ipv4Addr> = stopped.iter().map(|node| self.of(*node, config)).collect();
         let original = config.program.address(me.index(), config.nodes);
         let address = self.of(me, config);
         let mut hosts = config.dns_records(me.index());
-        let lines = config.network_options(me.index(), &hosts).hosts_file;
+        let NetworkOptions { hosts_file: lines, static_ipv6, .. } = config.network_options(me.index(), &hosts);
         let mut hosts_file =
             lines.unwrap_or_else(|| hosts.iter().map(|(name, ip)| (name.clone(), IpAddr::V4(*ip))).collect());
         // The affected names are left to the name server. That also changes the size of the file,
         // by which Go's resolver notices that its copy is out of date.
         for (name, ip) in hosts.iter_mut() {
             let current = self.of(config.machine_at(*ip), config);
-            if *ip != original && (dns_error.is_some() || current != *ip) {
-                hosts_file.retain(|(listed_name, listed_ip)| listed_name != name || listed_ip != ip);
+            if *ip != original && (dns_error.is_some() || current != *ip || stopped.contains(&current)) {
+                let ipv6 = static_ipv6.iter().find(|(machine, _)| machine == ip).map(|(_, ipv6)| IpAddr::V6(*ipv6));
+                let is_own = |listed: &IpAddr| listed == ip || Some(*listed) == ipv6;
+                hosts_file.retain(|(listed_name, listed_ip)| listed_name != name || !is_own(listed_ip));
             }
             *ip = current;
         }
         for (_, ip) in hosts_file.iter_mut().filter(|(_, ip)| *ip == original) {
             *ip = address.into();
         }
-        Addressing { address, hosts, hosts_file, dns_error }
+        Addressing { address, hosts, hosts_file, dns_error, stopped }
     }
 }

@@ -189,8 +189,8 @@ impl Faults {
         })
     }
 
-    pub(super) fn addressing(&self, machine: NodeId, config: &Config) -> Addressing {
+    pub(super) fn addressing(&self, machine: NodeId, stopped: &[NodeId], config: &Config) -> Addressing {
         let dns_error = self.dns_fault(machine).map(|(_, error)| error);
-        self.addresses.addressing(machine, dns_error, config)
+        self.addresses.addressing(machine, dns_error, stopped, config)
     }
 }

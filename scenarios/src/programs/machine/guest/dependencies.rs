@@ -47,7 +47,7 @@ impl Guest {
         let is_unmet = |&(node, condition): &(NodeId, Condition)| match condition {
             Condition::Started => peers.phase(node) == Phase::Down,
             Condition::Healthy => peers.phase(node) < Phase::Healthy,
-            Condition::Completed => false,
+            Condition::HealthyOrFailed | Condition::Completed => false,
         };
         let awaits_heal = self.activity == Activity::AwaitsHeal && self.healed_at.is_none() && !peers.has_quiet_periods;
         let awaited = self.config.dependencies(self.me).filter(|_| is_ordered).find(is_unmet);
@@ -79,7 +79,8 @@ impl Guest {
             _ if self.is_stopped => Phase::Down,
             Activity::Stopped | Activity::AwaitsHeal | Activity::Awaits(_) => Phase::Down,
             _ if self.log.is_starting || health.is_some_and(Health::is_failing) => Phase::Starting,
-            _ if health.is_some_and(|health| health.problem().is_none()) => Phase::Healthy,
+            _ if health.is_some_and(|health| health.admits_dependents(self.now)) => Phase::Healthy,
+            _ if health.is_some_and(|health| health.problem().is_none()) => Phase::Up,
             Activity::StartingSince(_) => Phase::Starting,
             Activity::Running if health.is_some() => Phase::Up,
             Activity::Running => Phase::Healthy,

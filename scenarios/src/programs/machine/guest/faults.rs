@@ -60,11 +60,7 @@ impl Guest {
                 }
                 Task::NoteDrop(connection) => self.note_severed(connection, "silently dropped", io),
                 Task::Receive(packet) => self.deliver(packet),
-                Task::UpdateAddressing => {
-                    let addressing = self.cluster.faults.borrow().addressing(self.me, &self.config);
-                    self.probes.address = addressing.address;
-                    self.host.machine.borrow_mut().set_addressing(&addressing);
-                }
+                Task::UpdateAddressing => self.update_addressing(),
                 Task::Recreate => self.recreate(io)?,
                 Task::KillChild { fault, seed } => self.kill_child(fault, seed, io)?,
             }
@@ -118,9 +114,10 @@ impl Guest {
         Ok(())
     }
 
-    pub(super) fn on_failed_lookup(&self, address: Ipv4Addr, io: &mut Io<'_>) {
-        let Some((fault, _)) = self.cluster.faults.borrow().dns_fault(self.me) else { return };
+    pub(super) fn on_failed_lookup(&mut self, address: Ipv4Addr, io: &mut Io<'_>) {
         let server = self.config.machine_at(address);
+        let outage = self.cluster.faults.borrow().dns_fault(self.me);
+        let Some((fault, _)) = outage else { return self.on_lookup_of_stopped(server, io) };
         self.cluster.peers.borrow_mut().disturb(self.me, server);
         report_effect(fault, &format!("a lookup of {} fails", self.config.name(server)), io);
     }

@@ -7,11 +7,30 @@ use super::Guest;
 use crate::programs::machine::io::{Action, Io};
 use crate::programs::machine::log::Log;
 use crate::programs::machine::overtime::FinalProbes;
+use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::service::HealthCheck;
 
 /// The longest time between checks while a service is not healthy. Otherwise a long `interval`
 /// would count as time that the service needs to recover.
 const POLL: Span = Span::secs(1);
+
+/// The longest time for which a dependent's restart waits for Docker's first check. That time
+/// counts towards the recovery.
+const MAX_FIRST_CHECK: Span = Span::secs(30);
+
+/// How a program's checks are scheduled. Unless a dependent could tell, they come sooner than under
+/// Docker, which saves idle time.
+#[derive(Clone, Copy)]
+pub(super) struct Rules {
+    /// Whether checks become rarer during a long failure.
+    backs_off: bool,
+    /// Whether no failure counts before Docker's first check outside the start period.
+    counts_as_docker: bool,
+    /// Whether checks have Docker's times, because a dependent waits for them in the start-up.
+    is_exact: bool,
+    /// Whether a dependent's restart waits for the time of Docker's first check.
+    delays_restarts: bool,
+}
 
 /// When checks run. They cost CPU time, so they run only while something reads their result.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -35,7 +54,10 @@ enum Status {
 pub(super) struct Health {
     check: HealthCheck,
     status: Status,
-    start_period_end: Instant,
+    is_exact: bool,
+    started: Instant,
+    /// When dependents may first take it for healthy.
+    first_result: Instant,
     /// The running check, with its output.
     probe: Option<(Job, Log)>,
     /// When the running check times out, or else when the next one starts.
@@ -49,17 +71,22 @@ pub(super) struct Health {
 }
 
 impl Health {
-    pub(super) fn new(check: &HealthCheck, now: Instant, backs_off: bool) -> Health {
+    pub(super) fn new(check: &HealthCheck, now: Instant, rules: Rules) -> Health {
+        let uncounted =
+            if rules.counts_as_docker { check.first_counted() } else { check.interval.max(check.start_period) };
+        let first_check = check.wait_at(Span::ZERO).min(MAX_FIRST_CHECK);
         let mut health = Health {
             check: check.clone(),
             status: Status::Starting,
-            start_period_end: now + check.start_period,
+            is_exact: rules.is_exact,
+            started: now,
+            first_result: if rules.delays_restarts { now + first_check } else { now },
             probe: None,
             due: now,
             failures: 0,
-            counts_from: now + check.interval.max(check.start_period),
+            counts_from: now + uncounted,
             last_failure: None,
-            backs_off_from: backs_off.then_some(now),
+            backs_off_from: rules.backs_off.then_some(now),
         };
         health.schedule(now);
         health
@@ -67,7 +94,7 @@ impl Health {
 
     /// Discards the result from before the faults.
     pub(super) fn reset(&mut self, now: Instant) {
-        (self.status, self.last_failure) = (Status::Starting, None);
+        (self.status, self.last_failure, self.is_exact) = (Status::Starting, None, false);
         self.backs_off_from = self.backs_off_from.and(Some(now));
         // A check that is still running ends as a timeout: it may be blocked by an ended fault.
         self.due = now;
@@ -80,6 +107,10 @@ impl Health {
 
     pub(super) fn is_unhealthy(&self) -> bool {
         self.status == Status::Unhealthy
+    }
+
+    pub(super) fn admits_dependents(&self, now: Instant) -> bool {
+        self.status == Status::Healthy && now >= self.first_result
     }
 
     /// Describes why the program is not healthy, unless it is.
@@ -104,7 +135,10 @@ impl Health {
             let ending = format!("the health check {failure}");
             io.actions.push(Action::Log(format!("({ending})")));
             self.last_failure = Some(log.after(&ending));
-            if now >= self.counts_from {
+            // While a check runs, `due` is its timeout. Docker looks at the time of its start.
+            let began_late = self.due >= self.started + self.check.start_period + self.check.timeout;
+            let counts = if self.is_exact { began_late } else { now >= self.counts_from };
+            if counts {
                 (self.failures, self.counts_from) = (self.failures + 1, now + self.check.interval);
             }
             if self.failures >= self.check.retries {
@@ -123,9 +157,11 @@ impl Health {
     fn schedule(&mut self, now: Instant) {
         let waited = now.since(self.backs_off_from.unwrap_or(now));
         let poll = POLL.max(Span::nanos(waited.as_nanos() / 16));
+        let uptime = now.since(self.started);
         let wait = match self.status {
             Status::Healthy => self.check.interval,
-            Status::Starting if now < self.start_period_end => self.check.start_interval.min(poll),
+            _ if self.is_exact => self.check.wait_at(uptime),
+            Status::Starting if uptime < self.check.start_period => self.check.start_interval.min(poll),
             Status::Starting | Status::Unhealthy => self.check.interval.min(poll),
         };
         self.due = now + wait;
@@ -133,6 +169,23 @@ impl Health {
 }
 
 impl Guest {
+    pub(super) fn health_rules(&self) -> Rules {
+        let model = self.config.program.model;
+        let follows_docker = model.has(Feature::DockerHealthChecks) && self.service().rules.is_service;
+        let is_startup = self.cluster.head_starts.borrow().is_empty();
+        Rules {
+            backs_off: model.has(Feature::HealthCheckBackoff),
+            counts_as_docker: follows_docker,
+            is_exact: follows_docker && is_startup && self.service().delays_others,
+            delays_restarts: follows_docker && !is_startup && self.gates_restarts(),
+        }
+    }
+
+    /// Returns when the dependents of a program that is healthy may learn that.
+    pub(super) fn next_admission(&self) -> Option<Instant> {
+        Some(self.health.as_ref()?.first_result).filter(|at| *at > self.now)
+    }
+
     fn gates_restarts(&self) -> bool {
         self.service().gates_others && self.config.program.tracks_peers()
     }

@@ -14,7 +14,6 @@ use crate::programs::keys::NO_UNPLANNED_EXIT;
 use crate::programs::machine::io::{Action, Io};
 use crate::programs::machine::log::Log;
 use crate::programs::machine::overtime::Failure;
-use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::service::{Restart, Service};
 
 pub(super) const POST_START: &str = "post-start";
@@ -109,15 +108,16 @@ impl Guest {
         self.log.is_starting &= !self.has_completed();
         // The test machine has no program.
         if self.is_stopped || self.has_completed() || command.executable.is_empty() || !self.admit_start() {
+            self.detach_endpoint(Instant::ZERO);
             return Ok(());
         }
+        self.attach_endpoint();
         let is_loading = software.service.needs_startup();
         let (latest, next_hook) = (self.now, is_loading.then_some(0));
         self.starts = Starts { latest, is_loading, next_hook, restart_at: None, failure: None, ..self.starts };
         let check =
             software.service.health_check.as_ref().filter(|_| !config.program.discovery.unhealthy.contains(&self.me));
-        self.health =
-            check.map(|check| Health::new(check, self.now, config.program.model.has(Feature::HealthCheckBackoff)));
+        self.health = check.map(|check| Health::new(check, self.now, self.health_rules()));
         let mut machine = self.host.machine.borrow_mut();
         machine.spawn(&self.config.command(command, self.me))?;
         machine.write_stdin(&input);
@@ -134,6 +134,7 @@ impl Guest {
         self.has_lost_child = false;
         self.health = None;
         self.activity = Activity::Stopped;
+        self.detach_endpoint(self.now);
         self.starts = Starts { next_hook: None, restart_at: None, failure: None, ..self.starts };
         self.host.machine.borrow_mut().kill_all()
     }
@@ -156,7 +157,10 @@ impl Guest {
     }
 
     pub(super) fn on_exit(&mut self, status: ExitStatus, io: &mut Io<'_>) -> Result<(), Error> {
-        let has_failed = status != ExitStatus::Code(0);
+        self.detach_endpoint(self.now);
+        let is_tolerated =
+            self.service().may_fail && self.is_set_up() && !status.is_crash() && !self.may_restart(status);
+        let has_failed = status != ExitStatus::Code(0) && !is_tolerated;
         let is_expected = !has_failed && (!self.is_set_up() || self.config.program.discovery.jobs.contains(&self.me));
         self.cluster.peers.borrow_mut().disruptions += u64::from(!is_expected);
         if self.service().restart_window.is_some_and(|window| self.now.since(self.starts.latest) >= window) {
@@ -176,13 +180,17 @@ impl Guest {
         } else if self.follows_lost_child(status) {
             self.restart_after_lost_child(status, io)?;
         } else if self.may_restart(status) {
+            if has_failed && self.now < self.starts.latest + STABLE {
+                self.advise_on_lookup(io);
+            }
             self.restart_later(status, io)?;
-        } else if let Some(dependency) = self.outage_behind(status).filter(|_| !self.has_bad_disk()) {
+        } else if let Some(dependency) = self.outage_behind(status).filter(|_| !self.has_bad_disk() && !is_tolerated) {
             self.restart_after_outage(dependency, status, io)?;
         } else if !has_failed && self.service().rules.is_service {
             self.host.has_completed.set(true);
             self.report_completion(io);
-            self.clean_up("has completed", io)?;
+            let ending = if status == ExitStatus::Code(0) { "has completed".to_owned() } else { status.to_string() };
+            self.clean_up(&ending, io)?;
         } else if self.host.machine.borrow().has_disk_error() {
             io.actions.push(Action::Exited(None));
         } else {

@@ -1,6 +1,7 @@
 //! A program on its machine, from one boot to the next crash.
 
 mod dependencies;
+mod endpoint;
 mod evidence;
 mod faults;
 mod health;
@@ -40,6 +41,7 @@ use super::{observer, snapshots};
 use crate::programs::spec::template::CommandLine;
 use crate::programs::spec::text::printable;
 use dependencies::Activity;
+use endpoint::Endpoint;
 use health::Health;
 use life_cycle::{POST_START, Starts};
 
@@ -107,6 +109,7 @@ pub(in crate::programs) struct Guest {
     commands: Commands,
     starts: Starts,
     activity: Activity,
+    endpoint: Endpoint,
     pub(in crate::programs) probes: Probes,
     /// When this boot learned of the heal.
     healed_at: Option<Instant>,
@@ -180,6 +183,7 @@ impl Guest {
             commands: Commands::default(),
             starts: Starts::default(),
             activity: Activity::Stopped,
+            endpoint: Endpoint::default(),
             probes: Probes::new((address, config.program.model), config.program.discovery.probes_of(me), false, now),
             healed_at: None,
             restarted_at: None,
@@ -187,6 +191,7 @@ impl Guest {
             checking: Checking::Never,
         };
         guest.set_time(io);
+        guest.detach_endpoint(Instant::ZERO);
         let mut machine = host.machine.borrow_mut();
         machine.reboot(rng)?;
         for (path, template) in software.files.iter().filter(|_| is_new) {
@@ -204,6 +209,7 @@ impl Guest {
     /// Starts the program, or first the setup command if the disk is new.
     pub(in crate::programs) fn launch(&mut self, io: &Io<'_>) -> Result<(), Error> {
         self.set_time(io);
+        self.attach_endpoint();
         match self.config.software(self.me).setup.as_ref().filter(|_| !self.host.is_set_up.get()) {
             Some(setup) => self.host.machine.borrow_mut().spawn(&self.config.command(setup, self.me)),
             None => self.start(),
@@ -324,6 +330,7 @@ impl Guest {
     /// Runs the machine. Returns the lines of standard output, if they are messages and not a log.
     pub(in crate::programs) fn run(&mut self, io: &mut Io<'_>) -> Vec<String> {
         self.set_time(io);
+        self.update_stopped_peers();
         let prepared = self
             .perform_fault_tasks(io)
             .and_then(|()| self.enforce_grace_period())
@@ -382,6 +389,7 @@ impl Guest {
                     io.actions.push(Action::Log(printable(&format!("({refusal})"))));
                     super::refusals::note(&self.config.name(self.me), &refusal);
                 }
+                Output::Unsupported(need) => super::refusals::note_unsupported(&self.config.name(self.me), &need),
                 Output::Preempted(stall) => {
                     self.host.stalls.set(self.host.stalls.get() + 1);
                     io.actions.push(Action::Log(printable(&format!("(preempted {stall})"))));
@@ -401,7 +409,8 @@ impl Guest {
         self.wake_neighbors(io);
         let task = self.cluster.faults.borrow().has_tasks(self.me).then_some(self.now);
         let wakeups = [self.host.machine.borrow().next_wakeup(), self.starts.restart_at, self.next_check(), retry];
-        let wakeup = wakeups.into_iter().flatten().chain(self.kill_at).chain(probe).chain(client).chain(task).min();
+        let wakeup =
+            wakeups.into_iter().chain([self.next_admission(), self.kill_at, probe, client, task]).flatten().min();
         io.actions.extend(wakeup.map(|at| Action::WakeAfter(at.max(self.now).since(self.now))));
         lines
     }

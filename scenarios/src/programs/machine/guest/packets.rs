@@ -10,7 +10,7 @@ impl Guest {
     pub(in crate::programs) fn receive(&mut self, packet: Packet, io: &Io<'_>) {
         self.set_time(io);
         // An address may have changed while the packet was in flight.
-        if !self.cluster.faults.borrow().has_stale_address(&packet, &self.config) {
+        if !self.cluster.faults.borrow().has_stale_address(&packet, &self.config) && self.accepts(&packet) {
             self.deliver(packet);
         }
     }
@@ -27,6 +27,9 @@ impl Guest {
     }
 
     pub(super) fn send(&self, packet: Packet, io: &mut Io<'_>) {
+        if !self.exchanges_packets_with(*packet.to.ip()) {
+            return;
+        }
         let ports = [packet.to.port(), packet.from.port()];
         let named = self.config.program.ports.iter().find(|(_, port)| ports.contains(port));
         let (to, kind) = (self.config.machine_at(*packet.to.ip()), named.map_or(OTHER_PORT, |(name, _)| name));

@@ -5,11 +5,13 @@
 
 use shaketable_sim::faults::trigger::{Occasion, Phase, State, Trigger};
 use shaketable_sim::faults::{PlannedFault, Start};
+use shaketable_sim::rng::Delay;
 use shaketable_sim::time::{Instant, Span};
 
-use super::builder::{Builder, Choice, STOPS};
+use super::builder::{Builder, Choice, STOPS, with_delay};
 use super::{OUTAGES, earliest};
 use crate::runtime::Driver;
+use crate::scenario::auto::disruption::fault;
 use crate::scenario::auto::sample::{log_uniform, percent, scale, weighted};
 
 /// The faults that leave a request without its response for a while.
@@ -35,6 +37,9 @@ const ABSENCES: &[Choice] =
 /// Retry budgets, watchdogs and leases expire within this range, in milliseconds.
 const OUTAGE_MILLIS: (u64, u64) = (5_000, 60_000);
 
+/// From the latency between two zones to that of an overloaded server, in milliseconds.
+const SLOWNESS_MILLIS: (u64, u64) = (2, 500);
+
 impl Builder<'_> {
     /// Stalls a service, and stops others while they wait for it.
     pub(super) fn stall_and_stop(&mut self, start: Span) -> Span {
@@ -46,6 +51,15 @@ impl Builder<'_> {
             self.timed(STOPS, &stopped, start + offset, down);
         }
         lasting
+    }
+
+    /// Restarts a service while a dependency is stopped, and so has no name.
+    pub(super) fn restart_in_outage(&mut self, start: Span) -> Span {
+        let (stopped, outage) = (self.dependency(), Span::millis(self.rng.between(1_500, 5_000)));
+        let Some(restarted) = (0..8).map(|_| self.any_node()).find(|node| *node != stopped) else { return Span::ZERO };
+        let outage = self.timed(RESTARTS, &stopped, start, outage);
+        self.timed(RESTARTS, &restarted, start + scale(outage, 10), scale(outage, 10));
+        outage
     }
 
     /// Interrupts an exchange in which a service has just sent a packet.
@@ -70,6 +84,20 @@ impl Builder<'_> {
         let (node, lasting) = (self.any_node(), self.units(50, 300));
         self.timed(CONNECTION_FAULTS, &node, start, lasting);
         Span::ZERO
+    }
+
+    /// Delays the responses of a service. On a LAN, nothing else widens the races between requests.
+    pub(super) fn slow_dependency(&mut self, start: Span) -> Span {
+        let node = self.dependency();
+        let has_clients = self.scenario.runtime.driver() != Driver::Programs;
+        let is_alone = self.scenario.plan.nodes == 1;
+        let to = if has_clients && (is_alone || percent(self.rng, 25)) { "clients" } else { "all" };
+        let delay = Delay::Fixed(self.millis(SLOWNESS_MILLIS));
+        let lasting = self.units(100, 600);
+        let slow = with_delay(fault("slow-link", &[("from", node.as_str()), ("to", to), ("by", "0s")]), delay);
+        self.add([slow.lasting(lasting, lasting).at(start)]);
+        // Other faults may follow while it lasts.
+        scale(lasting, 25)
     }
 
     /// An event that an orchestrator or the kernel causes.

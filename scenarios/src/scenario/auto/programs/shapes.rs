@@ -59,8 +59,10 @@ fn shape_at(mut position: u64, has_services: bool) -> (Shape, u64) {
 impl Builder<'_> {
     /// Returns the enabled episode types with their weights in sequence, or as families.
     fn episode_types(&self, shape: Shape) -> Vec<(u32, Episode<Self>)> {
+        // Seeds of earlier execution models, which have no LAN, keep their episodes.
+        let on_lan = u32::from(self.scenario.runtime.lan_delay().is_some());
         // The weights are for a cluster, for an application, and as a family.
-        let table: [(&str, [u32; 3], Episode<Self>); 20] = [
+        let table: [(&str, [u32; 3], Episode<Self>); 22] = [
             ("failovers", [4, 0, 0], Self::failover),
             ("failovers", [3, 0, 1], Self::catch_up),
             ("failovers", [0, 0, 4], Self::quick_failover),
@@ -72,11 +74,13 @@ impl Builder<'_> {
             ("periodic", [0, 0, 4], Self::degraded_link),
             ("periodic", [1, 3, 2], Self::connection_fault),
             ("periodic", [1, 2, 0], Self::platform_event),
+            ("periodic", [0, 3 * on_lan, on_lan], Self::slow_dependency),
             ("bursts", [3, 0, 0], Self::burst),
             ("bursts", [2, 0, 0], Self::quorum_handover),
             ("bursts", [2, 0, 0], Self::crash_in_slow_sync),
             ("bursts", [1, 1, 3], Self::interrupted_recovery),
             ("bursts", [0, 8, 1], Self::stall_and_stop),
+            ("bursts", [0, 6 * on_lan, on_lan], Self::restart_in_outage),
             ("blackouts", [2, 1, 1], Self::blackout),
             ("triggers", [5, 1, 5], Self::at_crash_point),
             ("triggers", [5, 1, 1], Self::at_milestone),

@@ -45,6 +45,12 @@ fn provide(program: &Raw, builds: &[Build], base: &Path) -> Result<(), Error> {
     let cache = Cache::of_user()?;
     let engines = engines()?;
     let engine = Engine::running(&engines)?;
+    // Each build follows those of its base images.
+    for build in builds.iter().rev() {
+        if needed.contains(&*build.image) {
+            needed.extend(build.bases.iter().map(String::as_str));
+        }
+    }
     for build in builds.iter().filter(|build| needed.remove(&*build.image)) {
         if let Some(path) = image::on_disk(&build.image, base, &images, &cache)? {
             let message = format!("{} would hide the new image `{}`", path.display(), build.image);

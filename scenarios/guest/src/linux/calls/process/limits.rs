@@ -7,12 +7,12 @@ use syscalls::Sysno;
 
 use crate::Error;
 use crate::linux::kernel::Kernel;
-use crate::linux::sandbox::limits::{ENFORCED, MAX_OPEN, on_host};
+use crate::linux::sandbox::limits::{ENFORCED, MAX_OPEN, is_lower_on_host, on_host};
 use crate::linux::state::call::{Call, Failure, OK, Pointer, Reply, fail};
 use crate::linux::state::credentials::Capability;
 use crate::linux::tracing::memory::to_bytes;
 use crate::linux::x86_64::vdso::SCRATCH_ADDRESS;
-use crate::model::abi::{EBADF, EINVAL, EMFILE, EPERM, ESRCH, Errno};
+use crate::model::abi::{EBADF, EFBIG, EINVAL, EMFILE, EPERM, ESRCH, Errno};
 use crate::model::scheduler::Tid;
 
 impl Kernel {
@@ -60,8 +60,12 @@ impl Kernel {
         Ok(self.limit(call.process, libc::RLIMIT_NOFILE)[0] > getrlimit(Resource::RLIMIT_NOFILE)?.1)
     }
 
-    /// Ends the run if a call has failed only because the host allows fewer open files.
+    /// Ends the run if a call has failed only because the host allows fewer or smaller files.
     pub(in crate::linux) fn check_file_limit(&self, call: &Call, errno: Errno) -> Result<(), Failure> {
+        let size = || self.limit(call.process, libc::RLIMIT_FSIZE)[0];
+        if errno == EFBIG && is_lower_on_host(Resource::RLIMIT_FSIZE, size()) {
+            return Err(Error("a file is larger than the host allows; raise `ulimit -Hf`".to_owned()).into());
+        }
         let fd = match (call.number, errno) {
             (_, EMFILE) => None,
             (Sysno::dup2 | Sysno::dup3, EBADF) => Some(call.args[1] as u32),

@@ -11,7 +11,7 @@ use crate::linux::tracing::memory::{i32_at, time_bytes, u64_at};
 use crate::model::abi::{ECONNREFUSED, EINVAL, ENOBUFS, EPERM, Errno, MICROSECOND};
 use crate::model::clock::Clock;
 use crate::model::file::{File, Kind};
-use crate::model::network::interface::{Interface, interfaces};
+use crate::model::network::interface::Interface;
 use crate::model::options::Options;
 use crate::model::socket::Socket;
 use crate::model::socket::message::{Address, Credentials, Header, Incoming, Notification, Outgoing};
@@ -191,7 +191,7 @@ impl Kernel {
             }
         }
         if let Some(header) = incoming.header {
-            control.put_header(&options, header, &interfaces(self.config.address)[header.interface as usize - 1]);
+            control.put_header(&options, header, &self.config.interfaces()[header.interface as usize - 1]);
         }
         let credentials = match file.kind {
             Kind::Unix(_) => Some(incoming.credentials.unwrap_or(NOBODY)),

@@ -9,7 +9,7 @@ use crate::linux::state::call::{Call, OK, Pointer, Reply, fail};
 use crate::linux::tracing::memory::i32_at;
 use crate::model::abi::{EINVAL, ENODEV, ENOTTY, EOPNOTSUPP, EPERM};
 use crate::model::file::{File, Kind};
-use crate::model::network::interface::{Interface, LOOPBACK, interfaces};
+use crate::model::network::interface::{Interface, LOOPBACK};
 use crate::model::socket::message::Address;
 
 const SIOCOUTQ: u64 = 0x5411;
@@ -85,7 +85,7 @@ impl Kernel {
             (SIOCOUTQ, Kind::Unix(socket)) => socket.unsent(),
             (SIOCOUTQNSD, Kind::Inet(socket)) if file.is_stream() => socket.borrow().info(self.time.now).unsent,
             (SIOCATMARK, Kind::Inet(socket)) if file.is_stream() => socket.borrow().is_at_mark().into(),
-            (request, _) => return query_interface(call, &interfaces(self.config.address), request, argument),
+            (request, _) => return query_interface(call, &self.config.interfaces(), request, argument),
         };
         call.free = false; // The program may poll this value.
         call.memory.write(argument, &(value as u32).to_le_bytes())?;

@@ -12,7 +12,6 @@ use crate::linux::tracing::memory::{Buffers, Data, time_bytes};
 use crate::model::abi::{EAGAIN, EINVAL, EISCONN, EMSGSIZE, EOPNOTSUPP, EPERM, EPIPE, ERR, HUP, IN, OUT, RDHUP};
 use crate::model::epoll::Pollable;
 use crate::model::file::{File, Kind};
-use crate::model::network::interface::machine_of;
 use crate::model::socket::PRI;
 use crate::model::socket::message::{Address, Credentials, Incoming, Outgoing};
 use crate::model::unix::{Endpoint, Framing};
@@ -150,7 +149,7 @@ impl Kernel {
         send: impl FnOnce(&mut Kernel, &mut Call) -> Reply,
     ) -> Reply {
         let peer = if let Kind::Inet(socket) = &file.kind { socket.borrow().peer().ok() } else { None };
-        let peer = peer.and_then(|peer| machine_of(peer.ip()));
+        let peer = peer.and_then(|peer| self.config.network.machine_of(peer.ip()));
         let is_response = peer.is_some_and(|peer| self.config.clients.contains(&peer));
         if is_response && !call.announced {
             return self.announce(call, Point::BeforeResponse);

@@ -71,6 +71,7 @@ pub(super) fn is_forbidden_in_containers(number: Sysno) -> bool {
     let is_in = |family: &[Entry]| family.iter().any(|entry| entry.number == number);
     match number {
         // The supervisor needs these.
+        fsconfig | fspick => false,
         mount | mount_setattr | move_mount | open_tree | pidfd_getfd | pivot_root | ptrace | umount2 => false,
         add_key | keyctl | request_key | quotactl | quotactl_fd | open_by_handle_at | userfaultfd => true,
         _ => is_in(unavailable::PRIVILEGED) || is_in(unavailable::OBSOLETE),

@@ -3,7 +3,9 @@
 use nix::libc;
 use syscalls::Sysno;
 
+use super::unsupported::{FILES, PROVIDED_BUFFERS};
 use crate::linux::state::call::{Fd, Pointer};
+use crate::linux::state::refusals::Attempt;
 use crate::linux::state::ring::Ring;
 use crate::linux::state::ring::memory::SUBMISSION_SIZE;
 use crate::linux::state::ring::request::{Action, Expiry, Operation, Selection};
@@ -84,6 +86,20 @@ pub(super) fn is_supported(code: u8) -> bool {
         || matches!(code, SOCKET | SEND_ZC | SENDMSG_ZC | FTRUNCATE)
 }
 
+fn is_message(code: u8) -> bool {
+    matches!(code, SEND | RECV | SENDMSG | RECVMSG | SEND_ZC | SENDMSG_ZC)
+}
+
+fn known_options(code: u8) -> u16 {
+    match code {
+        READ | WRITE | READV | WRITEV | READ_FIXED | WRITE_FIXED => u16::MAX, // It is a priority.
+        ACCEPT => MULTISHOT,
+        SEND_ZC => POLL_FIRST | FIXED_BUFFER,
+        _ if is_message(code) => POLL_FIRST,
+        _ => 0,
+    }
+}
+
 /// An `io_uring_sqe`.
 pub(super) struct Entry {
     code: u8,
@@ -120,6 +136,24 @@ impl Entry {
             personality: word(42) as u16,
             index: word(44),
         }
+    }
+
+    /// Names what it asks for, if Linux may have that and the machine does not.
+    pub(super) fn unsupported_feature(&self) -> Option<(String, Attempt)> {
+        let Entry { code, flags, .. } = *self;
+        let has_options = self.options & !known_options(code) != 0
+            || self.personality != 0
+            || (code == POLL_REMOVE && self.len != 0)
+            || (code == NOP && self.operation_flags != 0);
+        Some(match code {
+            _ if !is_supported(code) => (format!("the operation {code}"), Attempt::Submission),
+            NOP if !has_options => return None,
+            _ if flags & FIXED_FILE != 0 => (FILES.to_owned(), Attempt::Reliance),
+            _ if flags & BUFFER_SELECT != 0 => (PROVIDED_BUFFERS.to_owned(), Attempt::Reliance),
+            OPENAT | ACCEPT | SOCKET | CLOSE if self.index != 0 => (FILES.to_owned(), Attempt::Submission),
+            _ if has_options => (format!("an option of the operation {code}"), Attempt::Submission),
+            _ => return None,
+        })
     }
 }
 
@@ -233,15 +267,8 @@ fn operation(entry: &Entry, memory: Memory) -> Result<Operation> {
     let &Entry { code, offset, address, len, options, index, .. } = entry;
     let (fd, flags) = (entry.fd as u64, u64::from(entry.operation_flags));
     let mut stage = Stage { memory, bytes: Vec::new() };
-    let is_message = matches!(code, SEND | RECV | SENDMSG | RECVMSG | SEND_ZC | SENDMSG_ZC);
-    let known_options = match code {
-        READ | WRITE | READV | WRITEV | READ_FIXED | WRITE_FIXED => u16::MAX, // It is a priority.
-        ACCEPT => MULTISHOT,
-        SEND_ZC => POLL_FIRST | FIXED_BUFFER,
-        _ if is_message => POLL_FIRST,
-        _ => 0,
-    };
-    if options & !known_options != 0 || (index != 0 && !matches!(code, SEND | SEND_ZC)) {
+    let is_message = is_message(code);
+    if options & !known_options(code) != 0 || (index != 0 && !matches!(code, SEND | SEND_ZC)) {
         return Err(EINVAL);
     }
     let quiet = flags | libc::MSG_NOSIGNAL as u64;

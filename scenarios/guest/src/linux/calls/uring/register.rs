@@ -3,8 +3,10 @@
 use std::ops::Range;
 
 use super::operations::{LAST_OPERATION, is_supported};
+use super::unsupported::of_registration;
 use crate::linux::kernel::Kernel;
 use crate::linux::state::call::{Call, Fd, OK, Pointer, Reply, count, fail};
+use crate::linux::state::refusals::Attempt;
 use crate::linux::state::ring::Ring;
 use crate::model::abi::{EBUSY, EFAULT, EINVAL, ENXIO, EOPNOTSUPP, Result};
 use crate::model::file::Kind;
@@ -107,7 +109,11 @@ impl Kernel {
             }
             (UNREGISTER_EVENTFD, 0, 0) => ring.eventfd.take().map_or(fail(ENXIO), |_| OK),
             (PROBE, 1.., ..=256) => probe(call, argument, len),
-            _ => fail(EINVAL),
+            (UNREGISTER_BUFFERS | EVENTFD | UNREGISTER_EVENTFD | PROBE | BUFFERS2 | BUFFERS_UPDATE, ..) => fail(EINVAL),
+            _ => {
+                self.refuse_feature(call, &of_registration(command), Attempt::Call);
+                fail(EINVAL)
+            }
         }
     }
 }

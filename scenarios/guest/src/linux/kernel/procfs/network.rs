@@ -7,7 +7,7 @@ use super::tree::{Entries, Node};
 use crate::Config;
 use crate::linux::kernel::Kernel;
 use crate::model::file::Summary;
-use crate::model::network::interface::{ETHERNET, Interface, interfaces};
+use crate::model::network::interface::{ETHERNET, Interface};
 
 const SETTINGS: &[(&str, &str)] = &[
     ("core/rmem_default", "212992"),
@@ -34,7 +34,7 @@ const DEVICE_HEADER: &str = "Inter-|   Receive                                  
     bytes    packets errs drop fifo colls carrier compressed\n";
 
 pub(super) fn entries(config: &Config) -> Entries {
-    let all @ [_, ethernet] = interfaces(config.address);
+    let all @ [_, ethernet] = config.interfaces();
     let counters = all.map(|one| format!("{:>6}:{}\n", one.name, "       0".repeat(16))).concat();
     let addresses = all.map(|Interface { ipv6, index, ipv6_prefix, name, .. }| {
         let scope = if ipv6.is_loopback() { 0x10 } else { 0 };

@@ -37,7 +37,36 @@ fn hosts_file(config: &Config) -> String {
     hosts
 }
 
+/// Returns the files that Docker writes at each start.
+fn generated_files(config: &Config) -> [(&'static str, String); 3] {
+    [
+        ("/etc/hosts", hosts_file(config)),
+        ("/etc/hostname", format!("{}\n", config.name)),
+        ("/etc/resolv.conf", format!("nameserver {NAME_SERVER}\n{}", config.network.resolver)),
+    ]
+}
+
 impl Sandbox {
+    /// Undoes a container's changes to the generated files.
+    pub(in crate::linux) fn renew_etc(&self, config: &Config) {
+        for (path, content) in generated_files(config) {
+            // A program may have made `/etc` unwritable.
+            let _ = self.renew_file(path, &content);
+        }
+    }
+
+    fn renew_file(&self, path: &str, content: &str) -> io::Result<()> {
+        let name = Path::new(path).file_name().unwrap_or_default();
+        let on_host = self.host_path(self.resolve("/etc")?).join(name);
+        let Some(file) = fs::symlink_metadata(&on_host).ok().filter(fs::Metadata::is_file) else {
+            self.unlink(path)?;
+            return self.write(path, content.as_bytes());
+        };
+        let is_mounted = file.dev() != self.handle("/")?.device;
+        let is_unchanged = file.len() == content.len() as u64 && fs::read(&on_host)? == content.as_bytes();
+        if is_mounted || is_unchanged { Ok(()) } else { fs::write(on_host, content) }
+    }
+
     /// Replaces the generated part of `/etc/hosts`. It keeps the lines that a program has added,
     /// and skips a file that is mounted or has other changes.
     pub(in crate::linux) fn update_hosts_file(&self, old: &Config, new: &Config) -> io::Result<()> {
@@ -52,12 +81,8 @@ impl Sandbox {
     }
 
     pub(super) fn write_etc(&self, config: &Config) -> io::Result<()> {
-        for (path, content) in [
-            ("/etc/hosts", hosts_file(config)),
-            ("/etc/hostname", format!("{}\n", config.name)),
-            ("/etc/resolv.conf", format!("nameserver {NAME_SERVER}\n{}", config.network.resolver)),
-            ("/etc/host.conf", "multi on\n".to_owned()),
-        ] {
+        for (path, content) in generated_files(config).into_iter().chain([("/etc/host.conf", "multi on\n".to_owned())])
+        {
             self.unlink(path)?;
             self.write(path, content.as_bytes())?;
         }

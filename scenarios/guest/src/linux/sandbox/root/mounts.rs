@@ -130,6 +130,7 @@ impl Sandbox {
             set_mode(&host, 0o1777)?;
             let handle = self.handle(&target)?;
             root.devices.push(handle.device);
+            root.container_tmpfs.push(target.clone());
             root.temporary.push((target.clone(), handle));
         }
         let mounted = fs::metadata(&host)?;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs::{self, Metadata};
 use std::io;
+use std::os::fd::OwnedFd;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
@@ -15,12 +16,16 @@ use super::volumes::Store;
 use super::{HOST, Handle};
 use crate::Error;
 use crate::container::{Attributes, Image, Layer};
-use crate::linux::sandbox::Arg::Number;
+use crate::linux::sandbox::Arg::{Data, Number};
+use crate::linux::sandbox::refusal::refusal;
 use crate::linux::sandbox::{Sandbox, path};
 use crate::model::metadata::{FIXED_TIME, ImageFile, Owner, Timestamp};
 
 /// Where the layers of an overlay are while it is being mounted.
 const PARTS: &str = "/.overlay";
+
+/// Makes any host behave like Linux before 6.6, for tests.
+const NO_USER_ATTRIBUTES: &str = "SHAKETABLE_INTERNAL_NO_USER_XATTR";
 
 /// A mounted overlay.
 pub(in crate::linux) struct Overlay {
@@ -29,6 +34,8 @@ pub(in crate::linux) struct Overlay {
     pub(in crate::linux) upper: Handle,
     /// The host's directories. They are on one file system, and have no path in common.
     pub(in crate::linux) lowers: Vec<PathBuf>,
+    /// A descriptor from `fspick`, if the writable layer lacks user attributes.
+    pub(super) context: Option<OwnedFd>,
 }
 
 /// With `xino`, overlayfs marks the inode numbers of the lower layers' files in these bits.
@@ -87,18 +94,30 @@ impl Sandbox {
         let names: Vec<String> = (0..lowers.len()).map(|index| format!("{PARTS}/{index}")).collect();
         lowers.iter().zip(&names).try_for_each(|(lower, name)| self.show(lower, Path::new(name)))?;
         let [writable, upper, work] = ["", "upper", "work"].map(|name| format!("{PARTS}/writable/{name}"));
-        self.mount_tmpfs(&self.make_directory(writable)?, size)?;
+        self.mount_tmpfs(&self.make_directory(&writable)?, size)?;
         self.unlink(target)?;
         [&upper, &work, target].into_iter().try_for_each(|name| self.make_directory(name).map(drop))?;
+        // Without this option, overlayfs needs attributes that only the host's root can set.
+        let is_imitated = std::env::var_os(NO_USER_ATTRIBUTES).is_some();
+        let attributes = if is_imitated { "" } else { ",userxattr" };
         let options =
-            format!("lowerdir={},upperdir={upper},workdir={work},userxattr,xino=on,index=off", names.join(":"));
+            format!("lowerdir={},upperdir={upper},workdir={work},xino=on,index=off{attributes}", names.join(":"));
+        let probe = [path(&writable), path("user.probe"), Data(b""), Number(0), Number(0)];
+        let has_attributes = !is_imitated && self.call(Sysno::setxattr, &probe).is_ok();
         let flags = Number(libc::MS_NODEV | libc::MS_NOSUID);
         self.call(Sysno::mount, &[path("overlay"), path(target), path("overlay"), flags, path(&options)])
             .map_err(|error| Error(format!("cannot mount {} with overlayfs: {error}", lowers[0].display())))?;
-        let overlay = Overlay { merged: self.handle(target)?, upper: self.handle(upper)?, lowers };
+        let context = (!has_attributes).then(|| self.pick(target)).transpose()?;
+        let overlay = Overlay { merged: self.handle(target)?, upper: self.handle(upper)?, lowers, context };
         self.unmount(PARTS)?;
         fs::remove_dir(self.host_path(PARTS))?;
         Ok(overlay)
+    }
+
+    /// Returns a descriptor through which the supervisor can reconfigure a mounted file system.
+    fn pick(&mut self, mount: &str) -> Result<OwnedFd, Error> {
+        let picked = self.call(Sysno::fspick, &[Number(0), path(mount), Number(0)]);
+        self.take_descriptor(picked.map_err(|error| refusal("fspick", error))?)
     }
 
     /// Mounts a store that starts with the volumes of these layers.

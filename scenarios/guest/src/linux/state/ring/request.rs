@@ -145,13 +145,18 @@ impl Request {
         }
     }
 
+    /// Returns the simulated file that it has begun to use. Its descriptor may be closed by now.
+    pub(in crate::linux) fn held_file(&self) -> Option<Rc<File>> {
+        let held = self.progress.call.iter().flat_map(|call| &call.held).map(|(_, file)| file);
+        held.chain(self.progress.awaited.iter().map(|(file, _)| file)).next().cloned()
+    }
+
     pub(super) fn is_in(&self, selection: Selection) -> bool {
         match (selection, &self.action) {
             (_, Action::LinkTimeout(_)) => false,
             (Selection::UserData(wanted), _)
             | (Selection::Poll(wanted), Action::Poll { .. })
             | (Selection::Timeout(wanted), Action::Timeout { .. }) => self.user_data == wanted,
-            (Selection::Descriptor(fd), _) => self.fd() == Some(fd),
             (selection, _) => matches!(selection, Selection::Any),
         }
     }

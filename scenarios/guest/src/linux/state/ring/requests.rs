@@ -227,19 +227,19 @@ impl Requests {
                 return self.cancel(guarded, now);
             }
             Action::UpdateTimeout { user_data, expiry } => self.update_timeout(user_data, expiry, now),
-            Action::Cancel { selection, all } => self.cancel_selection(id, selection, all, now),
+            Action::Cancel { selection, all } => self.cancel_matching(id, &|one| one.is_in(selection), all, now),
             Action::Call(_) | Action::Poll { .. } => unreachable!("these need their process"),
         };
         self.complete(id, result, result < 0, now);
     }
 
-    fn select(&self, selection: Selection) -> impl Iterator<Item = u64> {
+    fn select(&self, matches: impl Fn(&Request) -> bool) -> impl Iterator<Item = u64> {
         let is_active = |id: &u64, request: &Request| !request.has_predecessor && !self.deferred.contains(id);
-        self.pending.iter().filter(move |(id, one)| is_active(id, one) && one.is_in(selection)).map(|(&id, _)| id)
+        self.pending.iter().filter(move |(id, one)| is_active(id, one) && matches(one)).map(|(&id, _)| id)
     }
 
     fn update_timeout(&mut self, user_data: u64, expiry: Expiry, now: Nanos) -> i32 {
-        let Some(id) = self.select(Selection::Timeout(user_data)).next() else { return -ENOENT };
+        let Some(id) = self.select(|one| one.is_in(Selection::Timeout(user_data))).next() else { return -ENOENT };
         self.counting.remove(&id);
         self.schedule(id, Some(expiry.deadline(now)));
         0
@@ -259,9 +259,16 @@ impl Requests {
         }
     }
 
-    fn cancel_selection(&mut self, own: u64, selection: Selection, all: bool, now: Nanos) -> i32 {
+    /// Executes the cancellation `own`, and returns its result.
+    pub(in crate::linux) fn cancel_matching(
+        &mut self,
+        own: u64,
+        matches: &dyn Fn(&Request) -> bool,
+        all: bool,
+        now: Nanos,
+    ) -> i32 {
         let ids: Vec<u64> =
-            self.select(selection).filter(|&id| id < own).take(if all { usize::MAX } else { 1 }).collect();
+            self.select(matches).filter(|&id| id < own).take(if all { usize::MAX } else { 1 }).collect();
         let result = match ids.first() {
             _ if all => ids.len() as i32,
             None => -ENOENT,

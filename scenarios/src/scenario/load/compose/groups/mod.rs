@@ -160,6 +160,7 @@ fn group(service: &Service, directory: &Path) -> Raw {
         ("tmpfs", list(tmpfs.map(|(target, mount)| text(mount, target)))),
         ("hostnames", hostnames(service)),
         ("address", service.address.as_ref().map(verbatim)),
+        ("ipv6-address", service.network.ipv6_address.as_ref().map(verbatim)),
         ("depends-on", (!service.depends_on.is_empty()).then(|| dependencies(service))),
         ("healthcheck", service.healthcheck.as_ref().map(healthcheck).filter(|check| !check.entries().is_empty())),
         ("publish", list(service.ports.iter().map(|port| text(name, port.to_string())))),
@@ -215,10 +216,12 @@ fn hostnames(service: &Service) -> Option<Raw> {
 fn dependencies(service: &Service) -> Raw {
     let mut dependencies = table(&service.name, []);
     for (name, condition) in &service.depends_on {
-        let word = match condition.value {
-            Condition::Started => "started",
-            Condition::Healthy => "healthy",
-            Condition::Completed => "completed",
+        let word = match (condition.value, service.optional_dependencies.contains(name)) {
+            (Condition::Started, _) => "started",
+            (Condition::Healthy, false) => "healthy",
+            (Condition::Healthy, true) => "healthy-or-failed",
+            (Condition::Completed, false) => "completed",
+            (Condition::Completed, true) => "completed-or-failed",
         };
         set_default(&mut dependencies, &group_name(name), text(condition, word));
     }

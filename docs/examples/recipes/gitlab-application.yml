@@ -1,0 +1,48 @@
+# Tests an application without Rust: regression cases for each merge request, and a hunt in scheduled pipelines.
+#
+# Copy it to .gitlab-ci.yml, set the variable SHAKETABLE_WHEEL to the URL or path of a wheel, and name your scenario below.
+#
+# Shaketable needs user namespaces, which a runner's containers forbid by default. Give a runner the tag `shaketable`, and
+# these lines in its config.toml, with the content of docs/examples/seccomp.json in place of PROFILE:
+#
+#     [runners.docker]
+#     security_opt = ["apparmor=unconfined", '''seccomp=PROFILE''']
+variables:
+  SCENARIO: app.toml
+
+workflow:
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "merge_request_event" || $CI_PIPELINE_SOURCE == "schedule"
+
+images:
+  stage: build
+  image: docker:28
+  services:
+    - docker:28-dind
+  script:
+    - docker compose pull --ignore-buildable
+    - docker compose build
+    - mkdir -p images
+    - docker compose config --images | xargs docker save -o images/all.tar
+  artifacts:
+    paths: [images]
+    expire_in: 1 day
+
+shaketable:
+  stage: test
+  tags: [shaketable]
+  image: python:3.13-slim
+  timeout: 3h
+  before_script:
+    - pip install "$SHAKETABLE_WHEEL"
+  script:
+    - if [ -d scenarios/regressions ]; then shaketable regress run; fi
+    - |
+      if [ "$CI_PIPELINE_SOURCE" = schedule ]; then
+        shaketable hunt "$SCENARIO" --for 2h --report shaketable-out/report.html
+      else
+        shaketable run "$SCENARIO" --strategy auto --seeds 0..32 --report shaketable-out/report.html
+      fi
+  artifacts:
+    when: always
+    paths: [shaketable-out]
