@@ -55,6 +55,12 @@ pub trait CommandSchedule<S: Spec> {
     /// Returns the next step, with the operation if it is a start.
     fn next(&self, view: &CommandView, history: &History<S>) -> (CommandStep, Option<S::Op>);
 
+    /// Returns the earliest time at which [`CommandStep::Wait`] can give way to another step,
+    /// unless a command ends before. A script of a run's commands must give the same times.
+    fn idle_until(&self, view: &CommandView, _history: &History<S>) -> Instant {
+        view.now
+    }
+
     /// Returns whether a type of fault must skip the machines on which a command is running.
     fn protects_from(&self, _fault: &str) -> bool {
         false

@@ -41,11 +41,11 @@ fn a_clock_keeps_running_after_a_step_of_a_day() {
 #[test]
 fn applications_get_long_outages_that_spare_the_clients() {
     let project = script("outages", "", "");
-    let runs: Vec<_> = generated(&project, SERVICES, "auto", 90).iter().map(|run| faults(run)).collect();
+    let runs: Vec<_> = generated(&project, SERVICES, "auto", 110).iter().map(|run| faults(run)).collect();
     let is_outage = |run: &&Vec<(String, Value)>| matches!(&run[..], [only] if only.1["node"] == "db" && duration(only) >= Some(Span::secs(5)));
-    assert!(runs.iter().filter(is_outage).count() >= 6);
+    assert!(runs.iter().filter(is_outage).count() >= 7);
     let count = |kind: &str| runs.iter().filter(|run| run.iter().any(|(other, _)| other == kind)).count();
-    assert!((17..=28).contains(&count("clock-jump")), "{}", count("clock-jump"));
+    assert!((21..=34).contains(&count("clock-jump")), "{}", count("clock-jump"));
     let connections = ["reset-connection", "drop-connection", "lose-response", "fail-dns", "change-address"];
     for kind in
         connections.into_iter().chain(["rolling-restart", "kill-child", "full-disk", "fail-sync", "hold", "slow-link"])

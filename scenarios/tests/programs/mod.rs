@@ -29,6 +29,7 @@ mod harnesses;
 mod history;
 mod hosts;
 mod identity;
+mod idle_time;
 mod images;
 mod interrupts;
 mod life_cycle;

@@ -39,9 +39,10 @@ fn compare(project: &Project, command: &str, pointer: &str, code: i32) -> String
 #[test]
 fn state_is_restored_exactly_or_runs_from_the_start() {
     let project = Project::new("states", "kinds");
-    let restored = "maps deleted listing attribute holes settings flags memfd lock lock-query tmpfile";
-    let refused = "seal memfd-mode memfd-lock held-lock mapped-lock owner signal protected private other-name \
-                   replaced fifo symlink no-directory no-cwd segment no-segment";
+    let restored = "maps deleted listing attribute holes settings flags memfd lock lock-query tmpfile signal async \
+                    segment segment-users other-name semaphore library deleted-library";
+    let refused = "seal memfd-mode memfd-lock held-lock mapped-lock owner protected private replaced fifo symlink \
+                   no-directory no-cwd no-segment";
     for (kinds, is_refused) in [(restored, false), (refused, true)] {
         for kind in kinds.split(' ') {
             write_scenario(&project, kind, "0..3");
@@ -52,6 +53,23 @@ fn state_is_restored_exactly_or_runs_from_the_start() {
             assert_eq!(text.contains("restored 0 "), is_refused, "{kind}: {text}");
         }
     }
+}
+
+/// Returns the number of restores in a sweep of one job, whose runs all equal those from the start.
+fn restores(project: &Project, arguments: &str, seeds: &str) -> u64 {
+    write_scenario(project, arguments, seeds);
+    let text = project.expect(&["run", "s.toml", "--twice", "--jobs=1", "--snapshot-memory=1GiB"], 0);
+    assert!(!text.contains(MISMATCH), "{text}");
+    let count = text.split("restored ").nth(1).and_then(|rest| rest.split(' ').next()?.parse().ok());
+    count.unwrap_or_else(|| panic!("{text}"))
+}
+
+#[test]
+fn a_lost_or_refused_snapshot_does_not_cost_all_later_runs() {
+    let project = Project::new("states", "retry");
+    let count = restores(&project, "rare-seal 6", "0..24");
+    assert!((12..23).contains(&count), "{count}");
+    assert_eq!(restores(&project, "vfork", "0..6"), 4);
 }
 
 #[test]

@@ -113,6 +113,29 @@ int main(int argc, char **argv) {
     KIND("no-directory") { mkdir("a", 0700); fd = open("a", O_RDONLY); rmdir("a"); ready(); close(fd); SHOW(disk().f_ffree); }
     KIND("no-cwd") { mkdir("a", 0700); SHOW(chdir("a")); rmdir("../a"); ready(); SHOW(chdir("/")); SHOW(disk().f_ffree); }
     KIND("segment") { shmat(fd = shmget(0, PAGE, 0600), NULL, 0); ready(); shmctl(fd, IPC_STAT, &segment); SHOW(segment.shm_cpid); }
+    KIND("segment-users") {
+        shmat(fd = shmget(0, PAGE, 0600), NULL, 0); if (!fork()) { shmdt(shmat(fd, NULL, 0)); pause(); } usleep(1000); ready();
+        shmctl(fd, IPC_STAT, &segment); SHOW(segment.shm_lpid); SHOW(segment.shm_nattch); SHOW(segment.shm_perm.mode);
+        segment.shm_perm.mode = 0666; SHOW(shmctl(fd, IPC_SET, &segment));
+    }
+    KIND("async") {
+        int pair[2]; sigset_t io; sigemptyset(&io); sigaddset(&io, SIGIO); sigprocmask(SIG_BLOCK, &io, NULL);
+        socketpair(AF_UNIX, SOCK_STREAM, 0, pair); fcntl(*pair, F_SETOWN, getpid()); fcntl(*pair, F_SETFL, O_ASYNC); ready();
+        SHOW(fcntl(*pair, F_GETOWN)); SHOW(write(pair[1], "x", 1)); SHOW(sigwaitinfo(&io, NULL)); fcntl(*pair, F_SETOWN, 0);
+    }
+    KIND("semaphore") {
+        memory = map(RW, MAP_SHARED, fd = create("/dev/shm/a")); close(fd); unlink("/dev/shm/a"); *memory = 3; ready(); SHOW(++*memory);
+    }
+    KIND("library") { memory = map(RW, MAP_PRIVATE, fd = create("/tmp/a")); close(fd); *memory = 7; ready(); SHOW(++*memory); unlink("/tmp/a"); }
+    KIND("deleted-library") { memory = map(RW, MAP_PRIVATE, fd = create("a")); close(fd); unlink("a"); ready(); SHOW(++*memory); }
+    /* One run in `argv[2]` loses its snapshot. */
+    KIND("rare-seal") { fd = memfd_create("a", MFD_ALLOW_SEALING); ready(); if (one_in(atoi(argv[2]))) fcntl(fd, F_ADD_SEALS, F_SEAL_SEAL); }
+    /* After a long start-up, it becomes ready during a `vfork`. */
+    KIND("vfork") {
+        for (int step = 0; step < 400; step++) usleep(1000);
+        if (!vfork()) { if (write(2, "ready\n", 6)) usleep(1000); _exit(0); }
+        SHOW(one_in(2));
+    }
     KIND("no-segment") {
         memory = shmat(fd = shmget(0, PAGE, 0600), NULL, 0); shmctl(fd, IPC_RMID, NULL); ready();
         shmdt(memory); SHOW(shmat(fd, NULL, 0));

@@ -35,6 +35,8 @@ pub struct Hosting {
     /// Whether clients read all data back after a fault, and a run is extended until a write has
     /// succeeded after the heal.
     pub verifies_recovery: bool,
+    /// Whether clients pause for longer during a long outage.
+    pub backs_off: bool,
     /// Whether a clock fault outside the fault model excuses a violation.
     pub relies_on_clock: bool,
 }

@@ -61,6 +61,8 @@ pub(super) trait Operations {
     fn protects_commands_from(&self, fault: &str) -> bool;
     /// Returns the next step of the test commands. If it is a start, that is the next operation.
     fn next_command(&mut self, view: &CommandView) -> CommandStep;
+    /// Returns until when the test commands need no further step.
+    fn commands_idle_until(&self, view: &CommandView) -> Instant;
     fn has_final_reads(&self) -> bool;
     /// Calls [`HostedWorkload::reads_back`].
     fn reads_back(&self) -> bool;
@@ -218,6 +220,12 @@ impl<S: Spec> Operations for TypedOperations<'_, S> {
             self.final_read = Some((op, Some(machine)));
         }
         step
+    }
+
+    #[cold]
+    fn commands_idle_until(&self, view: &CommandView) -> Instant {
+        let schedule = self.hosted.and_then(|hosted| hosted.commands());
+        schedule.map_or(view.now, |schedule| schedule.idle_until(view, &self.values.history))
     }
 
     fn reads_back(&self) -> bool {

@@ -5,6 +5,7 @@
 //! last snapshot before it, and executes the calls in between. Machines that share volumes or
 //! sockets affect each other without calls, so they have one recording.
 
+mod backoff;
 mod cluster;
 mod machine;
 mod pool;
@@ -12,6 +13,7 @@ mod request;
 
 use std::collections::BTreeMap;
 
+use self::backoff::Backoff;
 use self::cluster::Cluster;
 pub(crate) use self::machine::{Recorded, SharedRecording};
 use self::pool::Reservation;
@@ -28,6 +30,18 @@ const LONG_REPEAT: usize = 1_000;
 
 const MAX_SNAPSHOTS: usize = 3;
 
+/// The numbers of calls before a refused snapshot at which earlier ones are tried. Some obstacles
+/// pass, such as a `vfork`. A later snapshot would serve only one seed.
+const EARLY_ATTEMPTS: [usize; 3] = [512, 128, 32];
+
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+enum EarlyAttempts {
+    #[default]
+    Unneeded,
+    Due,
+    Made,
+}
+
 struct Step {
     machine: usize,
     request: Request,
@@ -43,9 +57,9 @@ struct Recording {
     steps: Vec<Step>,
     /// Each with the number of steps before it, in ascending order.
     snapshots: Vec<(usize, Saved, Reservation)>,
-    /// Whether a restore has failed or a guest could notice one, so that further snapshots would be
-    /// wasted.
-    avoids_snapshots: bool,
+    /// A snapshot is lost if its restore fails, or if a guest could notice it.
+    backoff: Backoff,
+    early_attempts: EarlyAttempts,
     cluster: Cluster,
 }
 
@@ -87,10 +101,20 @@ impl Recording {
                 }
                 Err(cause) => self.cluster.note(&cause.0),
             }
-            self.avoids_snapshots = true;
+            self.backoff.on_loss();
         }
         self.discard_cluster();
-        repeat(&mut self.cluster, &self.steps)
+        let (mut done, len) = (0, self.steps.len());
+        if self.early_attempts == EarlyAttempts::Due && len >= LONG_REPEAT && self.backoff.allows_snapshots() {
+            self.early_attempts = EarlyAttempts::Made;
+            for position in EARLY_ATTEMPTS.map(|calls| len - calls) {
+                done += repeat(&mut self.cluster, &self.steps[done..position])?;
+                self.take_snapshot(position);
+                // The latest one saves the most.
+                self.snapshots.drain(..self.snapshots.len().saturating_sub(1));
+            }
+        }
+        Ok(done + repeat(&mut self.cluster, &self.steps[done..])?)
     }
 
     fn discard_cluster(&mut self) {
@@ -98,15 +122,23 @@ impl Recording {
         self.snapshots.clear();
     }
 
-    fn take_snapshot(&mut self) {
-        if self.avoids_snapshots || self.snapshots.last().is_some_and(|(position, ..)| *position == self.steps.len()) {
+    /// Saves the cluster, which has executed this many steps.
+    fn take_snapshot(&mut self, position: usize) {
+        if !self.backoff.allows_snapshots() || self.snapshots.last().is_some_and(|(last, ..)| *last == position) {
             return;
         } else if self.snapshots.len() == MAX_SNAPSHOTS {
             self.snapshots.remove(1); // The first one serves the most runs.
         }
         match self.cluster.save() {
-            Ok(saved) => self.snapshots.extend(pool::reserve(saved.bytes).map(|room| (self.steps.len(), saved, room))),
-            Err(cause) => self.cluster.note(&cause.0),
+            Ok(saved) => self.snapshots.extend(pool::reserve(saved.bytes).map(|room| (position, saved, room))),
+            Err(cause) if self.snapshots.is_empty() => {
+                self.cluster.note(&cause.0);
+                if self.early_attempts == EarlyAttempts::Unneeded {
+                    self.early_attempts = EarlyAttempts::Due;
+                }
+            }
+            // The machine still has an earlier snapshot.
+            Err(_) => {}
         }
     }
 
@@ -182,7 +214,7 @@ impl Player {
                 Ok(repeated) => {
                     self.restored_at = self.recording.steps.len() - repeated;
                     if repeated >= LONG_REPEAT && self.is_cached {
-                        self.recording.take_snapshot();
+                        self.recording.take_snapshot(self.recording.steps.len());
                     }
                 }
                 Err(error) => (self.failure, self.is_cached) = (Some(error), false),
@@ -218,7 +250,7 @@ impl Player {
         let is_kept = !self.has_ended && self.is_cached && self.response_bytes < capacity;
         // All machines are reseeded in a row, and need only one snapshot.
         if is_kept && request.is_reseed() && !self.recording.steps.last().is_some_and(|last| last.request.is_reseed()) {
-            self.recording.take_snapshot();
+            self.recording.take_snapshot(self.recording.steps.len());
         }
         let mut loops = Vec::new();
         let response = loop {
@@ -229,7 +261,7 @@ impl Player {
                 _ if self.has_ended => break result?,
                 (Some(state), _) => {
                     self.recording.cluster.note(&format!("snapshots do not cover {state}"));
-                    self.recording.avoids_snapshots = true;
+                    self.recording.backoff.on_loss();
                     self.recording.discard_cluster();
                 }
                 // How far the thread has got depends on real time, so the machine must go back.
@@ -248,6 +280,7 @@ impl Player {
 impl Drop for Player {
     fn drop(&mut self) {
         self.branch_starts.values().copied().for_each(cache::count_branch);
+        self.recording.backoff.on_end(self.restored_at > 0);
         if self.is_cached && !std::thread::panicking() {
             pool::put(std::mem::take(&mut self.recording));
         }

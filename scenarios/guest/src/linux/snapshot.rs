@@ -1,7 +1,7 @@
 //! Saves and restores the whole state of machines. See `docs/internals/snapshots.md`.
 //!
 //! - `process` freezes a copy of each process, and forks it again. `thread` recreates its threads.
-//! - `descriptors` and `shared_memory` cover the state that a fork does not copy.
+//! - `descriptors`, `shared_memory` and `mapped_files` cover the state that a fork does not copy.
 //! - `tree` covers the file systems, and `channel` passes reopened files to a process.
 //! - `exposure` detects the later calls that a snapshot could affect.
 //!
@@ -9,6 +9,7 @@
 
 mod channel;
 mod descriptors;
+mod mapped_files;
 mod process;
 mod shared_memory;
 mod thread;
@@ -25,6 +26,7 @@ use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::unistd::Pid;
 
 use self::descriptors::OpenFiles;
+use self::mapped_files::{MappedFiles, MarkedFile};
 use self::process::FrozenProcess;
 use self::shared_memory::SharedMemory;
 use self::tree::Tree;
@@ -65,6 +67,7 @@ struct SavedMachine {
     mapped: Vec<(Id, PathBuf, bool)>,
     files: OpenFiles,
     memory: SharedMemory,
+    libraries: Vec<MarkedFile>,
     last_id: Tid,
     clock_page: Vec<u64>,
     member: Option<SavedMember>,
@@ -119,7 +122,8 @@ impl SavedMachine {
         }
         let (mut files, mut memory) = (OpenFiles::default(), SharedMemory::new(kernel, &boot)?);
         let pids: Vec<Tid> = kernel.processes.keys().copied().collect();
-        let freeze = |pid| FrozenProcess::new(kernel, pid, &mut files, &mut memory);
+        let mut libraries = MappedFiles::new(trees);
+        let freeze = |pid| FrozenProcess::new(kernel, pid, &mut files, (&mut memory, &mut libraries));
         let processes = pids.into_iter().map(freeze).collect::<Result<Vec<_>, _>>()?;
         memory.check_complete()?;
         files.check_mapped_locks()?;
@@ -130,6 +134,7 @@ impl SavedMachine {
             mapped,
             files,
             memory,
+            libraries: libraries.marked,
             last_id: boot.last_id(),
             clock_page: kernel.root.clock.save(),
             member: kernel.data.save_member(&kernel.host_threads()),
@@ -220,6 +225,7 @@ impl Saved {
         if !kernels.iter().map(|kernel| kernel.sandbox.id()).eq(self.machines.iter().map(|saved| saved.init)) {
             return Err(Error("the snapshot is of another machine".to_owned()));
         }
+        self.machines.iter().flat_map(|saved| &saved.libraries).try_for_each(MarkedFile::check_unchanged)?;
         for (kernel, saved) in kernels.iter_mut().zip(&self.machines) {
             kernel.discard_processes();
             kernel.sandbox.enter(&saved.boot)?;

@@ -26,9 +26,13 @@ pub(crate) struct File {
     pub(crate) nonblocking: Cell<bool>,
     pub(crate) receive_timeout: Cell<Option<Nanos>>,
     pub(crate) send_timeout: Cell<Option<Nanos>>,
+    /// The fields of `f_owner_ex`.
+    pub(crate) owner: Cell<(i32, i32)>,
+    /// The value of `F_SETSIG`.
+    pub(crate) signal: Cell<i32>,
 }
 
-duplicate!(File: deep [kind] clone [nonblocking, receive_timeout, send_timeout]);
+duplicate!(File: deep [kind] clone [nonblocking, receive_timeout, send_timeout, owner, signal]);
 
 impl Drop for File {
     fn drop(&mut self) {
@@ -86,8 +90,8 @@ pub(crate) enum Summary {
 
 impl File {
     pub(crate) fn new(kind: Kind, nonblocking: bool) -> Rc<File> {
-        let (receive_timeout, send_timeout) = Default::default();
-        Rc::new(File { kind, nonblocking: Cell::new(nonblocking), receive_timeout, send_timeout })
+        let (receive_timeout, send_timeout, owner, signal) = Default::default();
+        Rc::new(File { kind, nonblocking: Cell::new(nonblocking), receive_timeout, send_timeout, owner, signal })
     }
 
     /// Returns the file that a child process gets. A `signalfd` reports the child's own signals.

@@ -68,6 +68,8 @@ pub(in crate::programs) enum Feature {
     DockerHealthChecks,
     /// Services have the latency of a LAN, and hunts slow their links.
     LanLatency,
+    /// Tests wait without periodic events, and clients back off during a long outage.
+    FreeIdleTime,
 }
 
 impl Feature {
@@ -81,7 +83,7 @@ impl Feature {
             DockerNetworks | ContainerProcess | ExaminedBindMounts | AllStorage => 3,
             HiddenOutput | LookupsInProvenance | Overcommit | JoinedMappings | IoUring => 3,
             BaselineProbes | StrictResponses | AwaitedConvergence | ClockStalls => 4,
-            FreshContainers | DockerHealthChecks | LanLatency => 4,
+            FreshContainers | DockerHealthChecks | LanLatency | FreeIdleTime => 4,
         }
     }
 }

@@ -217,6 +217,7 @@ fn hosting(program: &Program) -> Hosting {
         pins_clients: program.maelstrom.is_some_and(|options| options.pins_clients),
         // Maelstrom defines its own workloads.
         verifies_recovery: program.model.has(Feature::VerifiedRecovery) && !is_maelstrom,
+        backs_off: program.model.has(Feature::FreeIdleTime) && !is_maelstrom,
         relies_on_clock: program.relies_on_clock,
     }
 }

@@ -8,7 +8,8 @@ use crate::time::{Instant, Span};
 use crate::world::clients::Client;
 use crate::world::{Core, Event};
 
-/// The interval of the schedule's steps. A script of a run's commands thus has the same events.
+/// The schedule's steps are at multiples of this time. A script of a run's commands thus has the
+/// same events.
 const TICK: Span = Span::millis(10);
 
 #[derive(Clone)]
@@ -17,15 +18,29 @@ pub(super) struct TestCommands {
     incarnations: Vec<u32>,
     /// The last step before the heal at which a command was running.
     last_busy: Option<Instant>,
+    /// Whether a command was running at the previous step, and that preceded the heal.
+    was_busy: bool,
+    /// The time of the next step. A tick at another time has been replaced by an earlier one.
+    next_step: Instant,
     is_finished: bool,
+}
+
+/// Returns the first multiple of [`TICK`] that is not before `at`.
+fn tick_from(at: Instant) -> Instant {
+    Instant::ZERO + TICK.times(at.as_nanos().div_ceil(TICK.as_nanos()))
 }
 
 impl Core<'_> {
     /// Starts the schedule, if there is one. It then decides when the run ends.
     pub(in crate::world) fn start_test_commands(&mut self) {
         if self.operations.has_commands() {
-            let commands =
-                TestCommands { incarnations: vec![0; self.clients.len()], last_busy: None, is_finished: false };
+            let commands = TestCommands {
+                incarnations: vec![0; self.clients.len()],
+                last_busy: None,
+                was_busy: false,
+                next_step: self.now,
+                is_finished: false,
+            };
             self.hosted_mut().test_commands = Some(commands);
             self.end = Instant::MAX;
             self.push(self.now, Event::TestTick);
@@ -75,18 +90,37 @@ impl Core<'_> {
     #[cold]
     #[inline(never)]
     pub(in crate::world) fn on_test_tick(&mut self) {
+        if self.test_commands().is_some_and(|commands| commands.next_step != self.now) {
+            return;
+        }
         let started = self.operations.len();
+        let mut idle_until = self.now;
         match self.crashed_slot() {
             Some(slot) => self.give_up(slot),
-            None => self.step_test_commands(),
+            None => idle_until = self.step_test_commands(),
         }
         if self.awaits_test_commands() {
             // Several commands can start at one instant.
-            self.push(if self.operations.len() > started { self.now } else { self.now + TICK }, Event::TestTick);
+            let has_started = self.operations.len() > started;
+            self.schedule_step(if has_started { self.now } else { tick_from(idle_until).max(self.now + TICK) });
         }
     }
 
-    fn step_test_commands(&mut self) {
+    fn schedule_step(&mut self, at: Instant) {
+        self.test_commands_mut().next_step = at;
+        self.push(at, Event::TestTick);
+    }
+
+    /// Lets an idle schedule see that a command has ended.
+    pub(super) fn wake_test_commands(&mut self) {
+        let soonest = tick_from(self.now + Span::nanos(1));
+        if self.awaits_test_commands() && soonest < self.test_commands_mut().next_step {
+            self.schedule_step(soonest);
+        }
+    }
+
+    /// Returns until when no further step is needed.
+    fn step_test_commands(&mut self) -> Instant {
         let view = CommandView {
             seed: self.seed,
             now: self.now,
@@ -95,11 +129,18 @@ impl Core<'_> {
             available: NodeId::all(self.machines.len()).map(|machine| self.accepts_commands(machine)).collect(),
             is_healed: self.healed.is_some(),
         };
-        if !view.is_healed && view.running.iter().any(Option::is_some) {
-            self.test_commands_mut().last_busy = Some(view.now);
+        let commands = self.test_commands_mut();
+        let is_busy = !view.is_healed && view.running.iter().any(Option::is_some);
+        if is_busy {
+            commands.last_busy = Some(view.now);
+        } else if commands.was_busy {
+            // The steps in between were skipped.
+            let previous_tick = Instant::nanos(view.now.as_nanos().saturating_sub(TICK.as_nanos()));
+            commands.last_busy = commands.last_busy.max(Some(previous_tick));
         }
+        commands.was_busy = is_busy;
         match self.operations.next_command(&view) {
-            CommandStep::Wait => {}
+            CommandStep::Wait => return self.operations.commands_idle_until(&view),
             CommandStep::Start(slot, machine) => {
                 let incarnation = self.machines[machine.index()].incarnation;
                 self.test_commands_mut().incarnations[slot.index()] = incarnation;
@@ -114,6 +155,7 @@ impl Core<'_> {
                 self.end_after_recovery();
             }
         }
+        view.now
     }
 
     fn count_early_end(&mut self) {

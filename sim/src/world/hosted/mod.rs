@@ -26,6 +26,11 @@ pub(super) use applications::demands_recovery;
 /// Fewer reads or writes may all fail by chance.
 const MIN_FAILURES: usize = 5;
 
+/// A client that has not been served for this long pauses for a sixteenth of the further time, up
+/// to the maximum. Each failing request costs CPU time, and shows nothing new.
+const BACKOFF_AFTER: Span = Span::secs(5);
+const MAX_BACKOFF: Span = Span::secs(2);
+
 /// Everything that the core knows about programs.
 #[derive(Clone)]
 pub(super) struct Hosted {
@@ -103,6 +108,7 @@ impl Core<'_> {
     pub(super) fn on_hosted_answer(&mut self, id: RequestId, answer: Result<Handle, Option<NodeId>>) {
         let client = id.op.client;
         self.mark(26, client.index(), 0);
+        self.wake_test_commands();
         // Triggers need a node of the cluster, which the test machine is not.
         let responder = self.clients[client.index()].target().min(NodeId::at(self.plan.nodes - 1));
         match answer {
@@ -124,6 +130,21 @@ impl Core<'_> {
         self.push(self.now, Event::HostedRequest { id, op });
         if !self.has_test_commands() {
             self.wake_at(id.op.client, give_up);
+        }
+    }
+
+    /// Returns the earliest time of a client's next request. No pause outlasts the faults, or falls
+    /// within the stated time for recovery.
+    #[cold]
+    #[inline(never)]
+    pub(super) fn end_of_backoff(&self, client: ClientId, free: Instant) -> Instant {
+        let backs_off = self.hosting().is_some_and(|hosting| hosting.backs_off);
+        let Some(since) = self.clients[client.index()].unserved_since.filter(|_| backs_off) else { return free };
+        let pause = |since: Instant| Span::nanos(free.since(since.min(free)).as_nanos() / 16).min(MAX_BACKOFF);
+        match self.plan.heal {
+            Some(heal) if free >= heal.at => free + pause((since + BACKOFF_AFTER).max(heal.at + heal.within)),
+            Some(heal) => (free + pause(since + BACKOFF_AFTER)).min(heal.at),
+            None => free,
         }
     }
 

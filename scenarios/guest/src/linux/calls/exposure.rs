@@ -14,8 +14,8 @@ use crate::linux::kernel::Kernel;
 use crate::linux::state::call::{Call, Failure, descriptor_path};
 use crate::linux::state::exposure::Exposure;
 
-/// `FIOGETOWN` and `SIOCGPGRP`.
-const OWNER_REQUESTS: [i32; 2] = [0x8903, 0x8904];
+const F_GETSIG: i32 = 11;
+const F_GETOWN_EX: i32 = 16;
 
 /// `F_SETOWN`, `F_SETSIG` and `F_SETOWN_EX`. Only `O_ASYNC` or a query shows their effect.
 const OWNER_COMMANDS: [i32; 3] = [libc::F_SETOWN, 10, 15];
@@ -30,6 +30,13 @@ impl Kernel {
         }
     }
 
+    /// Notes that a call's result may differ if the machine has a snapshot.
+    pub(super) fn notice(&mut self, state: &'static str) {
+        if self.exposure == Exposure::Unnoticed {
+            self.exposure = Exposure::Noticed(state);
+        }
+    }
+
     /// Ends a call whose result a restore has affected. The recording then executes it again.
     pub(super) fn expose(&mut self, state: &'static str) -> Failure {
         self.exposure = Exposure::Noticed(state);
@@ -37,7 +44,7 @@ impl Kernel {
     }
 
     fn exposed_state(&self, call: &Call) -> Option<&'static str> {
-        const SIGNALS: &str = "signal-driven I/O";
+        const SIGNALS: &str = "signal-driven I/O on a regular file";
         let [fd, command, argument, ..] = call.args.map(|argument| argument as i32);
         // A restore reopens only the machine's own files and directories.
         let if_kept = || {
@@ -45,12 +52,15 @@ impl Kernel {
             let is_reopened = self.root.devices.contains(&file.dev()) && (file.is_file() || file.is_dir());
             (!is_reopened).then_some("the locks and modes of files outside the machine's file systems")
         };
+        // The model has the owner and the signal of a simulated file.
+        let if_real = || self.file(call, fd).is_none().then_some(SIGNALS);
         match call.number {
             Sysno::flock | Sysno::fchmod => if_kept(),
             Sysno::fcntl => match command {
                 libc::F_DUPFD | libc::F_DUPFD_CLOEXEC | libc::F_GETFD | libc::F_SETFD | libc::F_GETFL => None,
                 libc::F_GETPIPE_SZ | libc::F_SETPIPE_SZ | libc::F_GET_SEALS => None,
-                libc::F_SETFL => (argument & libc::O_ASYNC != 0).then_some(SIGNALS),
+                libc::F_SETFL if argument & libc::O_ASYNC == 0 => None,
+                libc::F_SETFL | libc::F_GETOWN | F_GETSIG | F_GETOWN_EX => if_real(),
                 // Without a lock, a query has the same result after a restore. Programs use one to
                 // detect the kernel's features.
                 libc::F_GETLK | libc::F_OFD_GETLK if self.descriptors.shared_locks.is_empty() => None,
@@ -58,12 +68,12 @@ impl Kernel {
                 // The supervisor refuses the commands of newer kernels, such as RocksDB's write
                 // hints.
                 _ if command > libc::F_GET_SEALS || OWNER_COMMANDS.contains(&command) => None,
-                _ => Some("the seals, owners and leases of descriptors"),
+                _ => Some("the seals and leases of descriptors"),
             },
-            Sysno::ioctl if command == libc::FIOASYNC as i32 || OWNER_REQUESTS.contains(&command) => Some(SIGNALS),
+            Sysno::ioctl if command == libc::FIOASYNC as i32 => if_real(),
             // A reboot removes all segments.
-            Sysno::shmctl if command != libc::IPC_RMID && self.ipc.has_had_segments() => {
-                Some("the status of System V segments")
+            Sysno::shmctl if command > libc::IPC_STAT && self.ipc.has_had_segments() => {
+                Some("the list of all System V segments")
             }
             _ => None,
         }

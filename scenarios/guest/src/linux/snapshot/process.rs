@@ -10,6 +10,7 @@ use syscalls::Sysno;
 
 use super::channel::Channel;
 use super::descriptors::{OpenFiles, Table};
+use super::mapped_files::MappedFiles;
 use super::shared_memory::{AddressSpace, SegmentIds, SharedMemory};
 use super::thread::SavedThread;
 use super::unsupported;
@@ -61,7 +62,7 @@ impl FrozenProcess {
         kernel: &mut Kernel,
         pid: Tid,
         files: &mut OpenFiles,
-        memory: &mut SharedMemory,
+        memory: (&mut SharedMemory, &mut MappedFiles<'_>),
     ) -> Result<FrozenProcess, Error> {
         let Process { host, membership, .. } = kernel.processes[&pid];
         let membership =

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::os::unix::fs::MetadataExt;
-use std::path::Path;
 
 use nix::libc;
 use nix::unistd::Pid;
@@ -11,6 +10,7 @@ use syscalls::Sysno;
 
 use super::channel::Receive;
 use super::descriptors::OpenFiles;
+use super::mapped_files::MappedFiles;
 use super::unsupported;
 use crate::Error;
 use crate::linux::kernel::Kernel;
@@ -20,8 +20,7 @@ use crate::linux::tracing::memory::Memory;
 use crate::linux::tracing::status::Mapping;
 use crate::linux::tracing::sys::PAGE;
 use crate::linux::x86_64::remote::Remote;
-use crate::linux::x86_64::vdso::{self, CLOCK_ADDRESS};
-use crate::linux::x86_64::voidstar;
+use crate::linux::x86_64::vdso::CLOCK_ADDRESS;
 
 /// The size of the largest mapping whose content is read.
 const MAX_CONTENT: u64 = 1 << 30;
@@ -120,23 +119,6 @@ fn len(mapping: &Mapping) -> u64 {
     mapping.range.end - mapping.range.start
 }
 
-/// Accepts a private mapping only if it is anonymous, or of a file that guests have not written.
-/// The frozen process would keep any other file busy, and lose its own pages if a run truncated it.
-fn check_private(kernel: &Kernel, mapping: &Mapping) -> Result<(), Error> {
-    let Some(name) = mapping.name.strip_prefix('/') else { return Ok(()) };
-    let is_constant = |file: fs::Metadata| match kernel.root.overlays.first() {
-        Some(image) if [file.dev(), image.merged.device] == [kernel.root.devices[0]; 2] => {
-            image.upper.path().join(name).symlink_metadata().is_err()
-        }
-        _ => !kernel.root.devices.contains(&file.dev()) || kernel.is_unchanged((file.dev(), file.ino())),
-    };
-    let is_bundled = mapping.name == vdso::PATH || Path::new(name).file_name() == Path::new(voidstar::PATH).file_name();
-    if is_bundled || fs::metadata(kernel.sandbox.host_path(&mapping.name)).is_ok_and(is_constant) {
-        return Ok(());
-    }
-    unsupported("an executable, a library or another private mapping of a writable or deleted file")
-}
-
 impl Region {
     fn new(
         kernel: &Kernel,
@@ -144,7 +126,7 @@ impl Region {
         mapping: Mapping,
         access: i32,
         files: &mut OpenFiles,
-        memory: &mut SharedMemory,
+        (memory, mapped): (&mut SharedMemory, &MappedFiles<'_>),
     ) -> Result<Region, Error> {
         let (key, is_named) = ((mapping.device, mapping.inode), !mapping.name.ends_with(" (deleted)"));
         let path = kernel.sandbox.host_path(&mapping.name);
@@ -153,7 +135,9 @@ impl Region {
         // The inode number of a segment is its id.
         let id = kernel.ipc.guest_segment(mapping.inode as i32);
         let segment = memory.segments.get_mut(&id).filter(|_| mapping.name.starts_with("/SYSV"));
-        let source = match (is_own.then_some(path).or_else(|| files.deleted_path(key)), segment) {
+        // `sem_open` maps a file, and then gives it another name.
+        let other_name = || files.deleted_path(key).or_else(|| mapped.path_of(&mapping).filter(|_| !is_named));
+        let source = match (is_own.then_some(path).or_else(other_name), segment) {
             (Some(path), _) => Source::File(files.add(path, access)),
             (None, Some(segment)) if len(&mapping) < segment.size => return unsupported("a split System V segment"),
             (None, Some(segment)) => {
@@ -163,7 +147,9 @@ impl Region {
             (None, None) if is_named || ANONYMOUS.iter().any(|prefix| mapping.name.starts_with(prefix)) => {
                 Source::Inherited
             }
-            (None, None) => return unsupported("a shared mapping of a deleted file or a removed segment"),
+            // Only its mappings can change it, so it is like anonymous memory.
+            (None, None) if MappedFiles::is_unreachable_in_memory(kernel, &mapping) => Source::Inherited,
+            (None, None) => return unsupported("a shared mapping of a removed segment, or of an open deleted file"),
         };
         let has_file = is_named || matches!(source, Source::File(_)) || files.has_anonymous(key);
         if !has_file && !is_writable && matches!(source, Source::Inherited) {
@@ -210,7 +196,7 @@ impl AddressSpace {
         kernel: &Kernel,
         process: Pid,
         files: &mut OpenFiles,
-        memory: &mut SharedMemory,
+        (memory, mapped): (&mut SharedMemory, &mut MappedFiles<'_>),
     ) -> Result<AddressSpace, Error> {
         let (mut space, mut current) = (AddressSpace::default(), None);
         // Each mapping begins with its line from `maps`, and ends with its flags.
@@ -225,10 +211,10 @@ impl AddressSpace {
                 let advice = ADVICE.iter().filter(|(flag, _)| flags.contains(flag));
                 space.advice.extend(advice.map(|&(_, pair)| (mapping.range.start, len(&mapping), pair)));
                 if mapping.permissions.ends_with('p') {
-                    check_private(kernel, &mapping)?;
+                    mapped.add_private(kernel, process, &mapping)?;
                 } else if mapping.range.start != CLOCK_ADDRESS {
                     let access = if flags.contains("mw") { libc::O_RDWR } else { libc::O_RDONLY };
-                    let region = Region::new(kernel, process, mapping, access, files, memory)?;
+                    let region = Region::new(kernel, process, mapping, access, files, (memory, mapped))?;
                     space.bytes += region.content.as_ref().map_or(0, |pages| (2 * PAGE * pages.len()) as u64);
                     space.regions.push(region);
                 }

@@ -35,13 +35,7 @@ pub(in crate::linux) struct Watch {
     pub(in crate::linux) seen: (Events, u64),
 }
 
-impl Duplicate for Watch {
-    fn duplicate(&self, copier: &mut Copier) -> Self {
-        // The host's kernel knows the owner, as a process that a restore replaces.
-        copier.refuse_if(true, "descriptors with `O_ASYNC`");
-        Watch { file: Weak::new(), ..*self }
-    }
-}
+duplicate!(Watch: deep [file] clone [owner, seen]);
 
 impl Watch {
     /// Returns whether input has arrived or output has become possible since the last check.

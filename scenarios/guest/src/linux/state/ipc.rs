@@ -51,6 +51,9 @@ pub(in crate::linux) struct Object {
     pub(in crate::linux) ids: [u32; 4],
     pub(in crate::linux) stamps: [u64; 3],
     pub(in crate::linux) semaphores: u64,
+    /// The process that has created a segment, and the last that has attached or detached it. The
+    /// host's kernel would name the processes of a restore.
+    pub(in crate::linux) processes: [Tid; 2],
 }
 
 /// An element of the argument of `semop`.

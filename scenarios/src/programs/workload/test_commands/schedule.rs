@@ -12,6 +12,7 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::time::{Instant, Ppm, Span};
 
 use crate::programs::keys::search::COMMAND_WINDOW;
+use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::Program;
 use crate::programs::spec::test_commands::operation::{Commands, Ending, Start};
 use crate::programs::spec::test_commands::{DEFAULT_WITHIN, Kind, LONG_WITHIN, Launch, Tests, stated_template};
@@ -41,6 +42,7 @@ pub(super) struct Schedule {
     program: Arc<Program>,
     seed: Seed,
     template: Option<&'static str>,
+    test_machine: usize,
     /// The lines of each slot, without `during` and `after`: those always run.
     script: Option<Vec<Vec<(Instant, Start)>>>,
     heal: Instant,
@@ -79,6 +81,7 @@ impl Schedule {
             program: Arc::clone(program),
             seed,
             template,
+            test_machine: setting.plan.nodes,
             script: setting.script.map(|_| (0..=tests.concurrency).map(lines_of).collect()),
             heal,
             window,
@@ -96,6 +99,21 @@ impl Schedule {
 impl CommandSchedule<Commands> for Schedule {
     fn protects_from(&self, fault: &str) -> bool {
         self.protects_commands && ends_processes(fault)
+    }
+
+    fn idle_until(&self, view: &CommandView, history: &History<Commands>) -> Instant {
+        let tests = self.program.tests.as_ref().expect("only tests have a schedule");
+        // The commands of a template start at sampled times, and wait for their machines.
+        let is_waiting = self.template.is_some() || !view.available[self.test_machine];
+        if is_waiting || !self.program.model.has(Feature::FreeIdleTime) {
+            return view.now;
+        } else if !view.is_healed {
+            return self.heal;
+        }
+        let starts = view.running.iter().flatten().map(|&index| history[index].invoked.at.max(self.heal));
+        let limits = [DEFAULT_WITHIN, LONG_WITHIN, LONG_WITHIN.times(4), GRACE].into_iter().chain(tests.within);
+        let deadlines = starts.chain([self.heal]).flat_map(|start| limits.clone().map(move |limit| start + limit));
+        deadlines.chain([self.end]).filter(|at| *at > view.now).min().unwrap_or(view.now)
     }
 
     fn next(&self, view: &CommandView, history: &History<Commands>) -> Step {

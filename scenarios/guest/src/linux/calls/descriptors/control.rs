@@ -13,7 +13,7 @@ use crate::model::file::{File, Kind};
 use crate::model::pipe::Pipe;
 
 const F_SETSIG: i32 = 10;
-pub(super) const F_GETSIG: i32 = 11;
+const F_GETSIG: i32 = 11;
 const F_SETOWN_EX: i32 = 15;
 pub(super) const F_GETOWN_EX: i32 = 16;
 const DN_MULTISHOT: u32 = 1 << 31;
@@ -54,7 +54,17 @@ impl Kernel {
             }
             // Without events, it only removes a watch.
             (libc::F_NOTIFY, _) if argument as u32 & !DN_MULTISHOT == 0 => self.check_open(call, fd).and(OK),
-            (libc::F_SETOWN | F_SETOWN_EX | F_SETSIG, Some(file)) => self.set_signal_owner(call, fd, &file),
+            (libc::F_SETOWN | F_SETOWN_EX, Some(file)) => self.set_owner(call, fd, &file),
+            (F_SETSIG, Some(file)) => self.set_io_signal(call, &file, argument as i32),
+            (libc::F_GETOWN | F_GETOWN_EX | F_GETSIG, Some(file)) => {
+                call.free = true;
+                if command == F_GETOWN_EX {
+                    call.memory.write(argument, &self.owner_of(&file).map(i32::to_le_bytes).concat())?;
+                    return OK;
+                }
+                let value = if command == F_GETSIG { file.signal.get() } else { self.signed_owner(&file) };
+                Ok(Outcome::Return(value.into()))
+            }
             (
                 libc::F_GETFD
                 | libc::F_SETFD
@@ -83,12 +93,7 @@ impl Kernel {
         let of_placeholder = flags & !libc::O_ASYNC | libc::O_NONBLOCK;
         self.execute(call, Sysno::fcntl, &[fd as u64, libc::F_SETFL as u64, of_placeholder as u64])?;
         file.nonblocking.set(flags & libc::O_NONBLOCK != 0);
-        self.set_async(call, fd, file, flags & libc::O_ASYNC != 0).and(OK)
-    }
-
-    fn set_signal_owner(&mut self, call: &Call, fd: Fd, file: &Rc<File>) -> Reply {
-        self.forward(call)?;
-        self.set_async(call, fd, file, self.is_async(file)).and(OK)
+        self.set_async(file, flags & libc::O_ASYNC != 0).and(OK)
     }
 
     pub(in crate::linux::calls) fn ioctl(&mut self, call: &mut Call, fd: Fd, request: u32, argument: Pointer) -> Reply {
@@ -110,10 +115,12 @@ impl Kernel {
             }
             (libc::FIOASYNC, Some(file)) => match call.memory.read_i32(argument)? != 0 {
                 true if !supports_async(&file) => fail(ENOTTY),
-                enabled => self.set_async(call, fd, &file, enabled).and(OK),
+                enabled => self.set_async(&file, enabled).and(OK),
             },
-            (FIOSETOWN | SIOCSPGRP, Some(file)) if file.is_socket() => self.set_signal_owner(call, fd, &file),
-            (FIOGETOWN | SIOCGPGRP, Some(file)) if file.is_socket() => Ok(Outcome::Pass),
+            (FIOSETOWN | SIOCSPGRP, Some(file)) if file.is_socket() => self.set_owner(call, fd, &file),
+            (FIOGETOWN | SIOCGPGRP, Some(file)) if file.is_socket() => {
+                store(call, argument, self.signed_owner(&file) as usize)
+            }
             (RNDGETENTCNT, Some(file)) if matches!(file.kind, Kind::Random) => store(call, argument, ENTROPY),
             (_, Some(file)) if file.is_socket() => self.socket_ioctl(call, &file, request, argument),
             (_, Some(file)) => {

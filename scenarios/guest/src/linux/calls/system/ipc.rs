@@ -26,6 +26,9 @@ const SHM_INFO: i32 = 14;
 const OWNER: usize = 4;
 const MODE: usize = 20;
 
+/// The offset of `shm_cpid` and `shm_lpid`.
+const PROCESSES: u64 = 80;
+
 /// The offset of the resident and swapped pages in `shm_info`.
 const RESIDENT: u64 = 16;
 
@@ -35,6 +38,12 @@ impl Kernel {
             object.stamps[stamp as usize] = self.time.read(Clock::Wall) / SECOND;
         }
         self.scheduler.notify();
+    }
+
+    fn stamp_segment(&mut self, call: &Call, id: i32, stamp: Stamp) {
+        let process = self.real_id(call.process);
+        self.ipc.objects.entry((Family::Memory, id)).and_modify(|segment| segment.processes[1] = process);
+        self.stamp_ipc(Family::Memory, id, stamp);
     }
 
     pub(in crate::linux) fn ipc_get(&mut self, call: &Call, family: Family, semaphores: u16, flags: i32) -> Reply {
@@ -55,7 +64,8 @@ impl Kernel {
             }
             let own = self.credentials(call.tid);
             let ids = [own.user, own.group, own.user, own.group].map(|ids| ids.effective);
-            self.ipc.objects.insert((family, id), Object { ids, stamps: [0; 3], semaphores });
+            let processes = [self.real_id(call.process), 0];
+            self.ipc.objects.insert((family, id), Object { ids, stamps: [0; 3], semaphores, processes });
             self.stamp_ipc(family, id, Stamp::Changed);
         }
         count(id as usize)
@@ -98,12 +108,19 @@ impl Kernel {
         self.execute(call, call.number, &args)
     }
 
-    fn correct_ipc_status(&self, call: &Call, family: Family, id: i32, status: Pointer) -> Result<(), Errno> {
+    fn correct_ipc_status(&mut self, call: &Call, family: Family, id: i32, status: Pointer) -> Result<(), Errno> {
         // A removed segment exists until it is detached.
         let removed = ([self.config.user; 4], [0; 3]);
         let (ids, stamps) = self.ipc.objects.get(&(family, id)).map_or(removed, |object| (object.ids, object.stamps));
         for (offset, stamp) in family.layout().1.into_iter().zip(stamps) {
             call.memory.write(status + offset as u64, &stamp.to_le_bytes())?;
+        }
+        match self.ipc.objects.get(&(family, id)) {
+            _ if family != Family::Memory => {}
+            Some(segment) => {
+                call.memory.write(status + PROCESSES, &segment.processes.map(i32::to_le_bytes).concat())?
+            }
+            None => self.notice("the status of a removed System V segment"),
         }
         call.memory.write(status + OWNER as u64, &ids.map(u32::to_le_bytes).concat())
     }
@@ -113,6 +130,9 @@ impl Kernel {
         let owner = [OWNER, OWNER + 4].map(|offset| i32_at(&bytes, offset) as u32);
         bytes[OWNER..MODE].copy_from_slice(&self.config.user.to_le_bytes().repeat(4));
         call.memory.write(SCRATCH_ADDRESS, &bytes)?;
+        if family == Family::Memory {
+            args[0] = self.ipc.host_segment(id) as u64;
+        }
         args[if family == Family::Semaphores { 3 } else { 2 }] = SCRATCH_ADDRESS;
         self.execute(call, call.number, &args)?;
         self.ipc.objects.entry((family, id)).and_modify(|object| object.ids[..2].copy_from_slice(&owner));
@@ -122,7 +142,7 @@ impl Kernel {
 
     pub(in crate::linux) fn shmat(&mut self, call: &Call, id: i32) -> Reply {
         let address = self.forward_segment(call, id)?;
-        self.stamp_ipc(Family::Memory, id, Stamp::Used);
+        self.stamp_segment(call, id, Stamp::Used);
         Ok(Outcome::Return(address))
     }
 
@@ -131,7 +151,7 @@ impl Kernel {
         self.forward(call)?;
         // The inode number of a segment is its id.
         let id = mapping.map_or(-1, |mapping| self.ipc.guest_segment(mapping.inode as i32));
-        self.stamp_ipc(Family::Memory, id, Stamp::Released);
+        self.stamp_segment(call, id, Stamp::Released);
         OK
     }
 

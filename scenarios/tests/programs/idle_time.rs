@@ -1,0 +1,47 @@
+//! Time in which nothing happens costs no events.
+
+use serde_json::Value;
+
+use super::project::Project;
+use crate::common::{file, folder};
+
+const OLD_MODEL: &str = "execution-model = 3\n";
+
+/// Returns the result of a scenario's only run.
+fn run(project: &Project, scenario: &str, code: i32) -> Value {
+    file(&project.0, "s.toml", scenario);
+    project.json("run s.toml --seed=0", code)["scenarios"][0].take()
+}
+
+fn events(result: &Value) -> u64 {
+    result["coverage"]["events"].as_u64().unwrap_or_else(|| panic!("{result}"))
+}
+
+#[test]
+fn an_idle_day_with_a_test_has_few_events() {
+    let project = Project(folder("programs-idle-day"));
+    let scenario = |duration: &str, lines: &str| {
+        format!(
+            "protocol = 'program'\nduration = '{duration}'\n[program]\n{lines}\
+             groups.app = {{ role = 'service', command = 'sleep infinity' }}\n\
+             test = {{ during = 'sleep 50', after = 'sleep 1' }}\n"
+        )
+    };
+    assert!(events(&run(&project, &scenario("40h", ""), 0)) < 100);
+    assert!(events(&run(&project, &scenario("100s", OLD_MODEL), 0)) > 5_000);
+}
+
+#[test]
+fn clients_back_off_during_a_long_outage_and_resume_at_the_heal() {
+    let project = Project::new("store", "backoff");
+    let scenario = |lines: &str| {
+        format!(
+            "protocol = 'program'\nnodes = 1\nduration = '62s'\nheal = {{ at = '60s', within = '2s' }}\n\
+             [program]\n{lines}command = './store serve {{name}} {{data}}'\nlog.ready = 'is ready'\n\
+             [clients]\ncommand = './store client'\nworkload = 'register'\ncount = 1\npause = '50ms'\n\
+             [[fault]]\nkill = {{ node = 'n1', at = '1s', for = '59s' }}\n"
+        )
+    };
+    let [new, old] = ["", OLD_MODEL].map(|lines| events(&run(&project, &scenario(lines), 0)));
+    assert!(new * 3 < old, "{new} events, and {old} without a backoff");
+}
