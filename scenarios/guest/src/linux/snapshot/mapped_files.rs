@@ -8,7 +8,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, UNIX_EPOCH};
 
 use nix::unistd::Pid;
 
@@ -20,13 +20,16 @@ use crate::linux::tracing::identity::Identity;
 use crate::linux::tracing::status::Mapping;
 use crate::linux::x86_64::{vdso, voidstar};
 
-/// No write gives a file a modification time this early.
-const LAST_MARK: Duration = Duration::from_secs(1);
+/// Returns the mark of a file: the nanoseconds of a modification time in the first second of 1970.
+fn mark_of(file: &File) -> Result<Option<i64>, Error> {
+    let file = file.metadata()?;
+    Ok((file.mtime() == 0).then_some(file.mtime_nsec()))
+}
 
 /// A file with a modification time that any write replaces. Guests see the times of the model.
 pub(super) struct MarkedFile {
     file: File,
-    mark: SystemTime,
+    mark: Option<i64>,
 }
 
 impl MarkedFile {
@@ -34,14 +37,14 @@ impl MarkedFile {
         static MARKS: AtomicU64 = AtomicU64::new(0);
         let file = File::open(path)?;
         // An earlier snapshot may rely on the present mark.
-        if file.metadata()?.modified()? > UNIX_EPOCH + LAST_MARK {
+        if mark_of(&file)?.is_none() {
             file.set_modified(UNIX_EPOCH + Duration::from_nanos(MARKS.fetch_add(1, Relaxed)))?;
         }
-        Ok(MarkedFile { mark: file.metadata()?.modified()?, file })
+        Ok(MarkedFile { mark: mark_of(&file)?, file })
     }
 
     pub(super) fn check_unchanged(&self) -> Result<(), Error> {
-        let is_unchanged = self.file.metadata()?.modified()? == self.mark;
+        let is_unchanged = mark_of(&self.file)? == self.mark;
         if is_unchanged { Ok(()) } else { unsupported("a change to a library or another privately mapped file") }
     }
 }
