@@ -59,7 +59,7 @@ fn a_power_loss_finds_a_wrong_order_of_syncs_and_shards_divide_the_sites() {
     let merged: Value = serde_json::from_str(&merged.stdout).expect("JSON");
     assert!(sites(&merged, "failed").contains(&"sync index") && sites(&merged, "pending").is_empty(), "{merged}");
     project.build("journal", &["-O2"]);
-    assert!(project.expect(&["merge"], 1).contains("the tested system has changed"));
+    assert!(project.expect(&["merge"], 2).contains("the tested system has changed"));
 }
 
 #[test]

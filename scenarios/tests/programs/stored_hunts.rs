@@ -73,13 +73,14 @@ fn merge_checks_the_cases_again_after_a_change_and_counts_no_old_run() {
     shard(&project, 1);
     shard(&project, 2);
     edit(&project, "server.sh", "mkdir", "sleep 0.1; mkdir");
-    let merged = project.json("merge shards --out=changed", 1);
+    let merged = project.json("merge shards --out=changed", 2);
+    assert_eq!(merged["exit"], 2);
     assert_eq!(
         (&merged["runs"], &merged["found"][0]["causes"][0]["cause"]),
         (&0.into(), &"panic: stale lock file".into())
     );
     file(&project.0, "server.sh", CORRECT);
-    assert_has(&project.expect(&["merge", "shards", "--out=fixed"], 4), &["do not count here"]);
+    assert_has(&project.expect(&["merge", "shards", "--out=fixed"], 2), &["do not count here"]);
 }
 
 #[test]

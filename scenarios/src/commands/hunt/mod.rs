@@ -169,8 +169,7 @@ pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<E
 /// # Errors
 /// If the report cannot be printed.
 pub(super) fn merge(merged: Merged, out: &Path, output: &Output<'_>) -> io::Result<Exit> {
-    let of_shards = if merged.mixture.is_some() { Exit::Nondeterministic } else { Exit::Pass };
-    let opened = match open_merged(merged, out, output) {
+    let (opened, refusal) = match open_merged(merged, out, output) {
         Ok(opened) => opened,
         Err(error) => return Ok(refuse(&error)),
     };
@@ -178,7 +177,7 @@ pub(super) fn merge(merged: Merged, out: &Path, output: &Output<'_>) -> io::Resu
         let folder = quoted(&opened.store.folder);
         tell(&format!("to resume the merged hunt, repeat its command without the shard, and with `--out {folder}`\n"));
     }
-    run(opened, Limits { runs: Some(0), ..Limits::default() }, output, &|exit| exit.or(of_shards))
+    run(opened, Limits { runs: Some(0), ..Limits::default() }, output, &|exit| refusal.unwrap_or(exit))
 }
 
 /// Reads the scenarios, and gives them the strategy of the hunt.
@@ -227,7 +226,8 @@ fn open(args: &HuntArgs, output: &Output<'_>) -> Result<Opened, LoadError> {
     Ok(Opened { scenarios, search, store, state, collector, executions, stopped_shards: Vec::new() })
 }
 
-fn open_merged(merged: Merged, out: &Path, output: &Output<'_>) -> Result<Opened, LoadError> {
+/// Also returns an exit code if the runs of the shards are refused. Their cases are always kept.
+fn open_merged(merged: Merged, out: &Path, output: &Output<'_>) -> Result<(Opened, Option<Exit>), LoadError> {
     let executions = ExecutionCounts::now();
     let search = Search::from_str(&merged.identity.strategy, false).ok();
     let with_help = |(LoadError::Wrong(error) | LoadError::Nothing(error))| {
@@ -237,23 +237,24 @@ fn open_merged(merged: Merged, out: &Path, output: &Output<'_>) -> Result<Opened
     let identity = Identity::new(&scenarios, &search.name());
     let build = Build { scenarios: &scenarios, is_guided: search == Search::Guided };
     merged.check_scenarios(&identity)?;
-    let obstacle = match &merged.mixture {
-        Some(why) => Some(format!("error: {why}")),
+    let refusal = match &merged.mixture {
+        Some(why) => Some((Exit::Nondeterministic, why.clone())),
         None => merged
             .local_changes(&identity, build)
-            .map(|why| format!("warning: the runs of this hunt do not count here: {why}")),
+            .map(|why| (Exit::Usage, format!("the runs of this hunt do not count here: {why}"))),
     };
     let folder = out.join(identity.name());
     let collector = Collector::new((output.report, output.baseline), &folder, output.tables, output.look.quiet)?;
     let (store, earlier) = Store::open(&folder, (identity, build), Some(merged.base), || merged.base)?;
     let stopped_shards = merged.stopped_shards.clone();
     let mut state = merged.install(&store, &earlier)?.of(&scenarios);
-    if let Some(obstacle) = obstacle {
-        tell(&format!("{obstacle}; only the saved cases are checked again\n"));
+    if let Some((_, why)) = &refusal {
+        tell(&format!("error: {why}; only the saved cases are checked again\n"));
         state = State::new(&scenarios);
     }
     warn(&recall(&mut state, &scenarios, &store, &output.tables));
-    Ok(Opened { scenarios, search, store, state, collector, executions, stopped_shards })
+    let opened = Opened { scenarios, search, store, state, collector, executions, stopped_shards };
+    Ok((opened, refusal.map(|(exit, _)| exit)))
 }
 
 /// Returns the state to continue from. Runs of another build or system say nothing about this one.
