@@ -17,7 +17,7 @@ use crate::programs::machine::io::{Action, Io};
 /// The time that the deletion takes. Until then, the kernel completes the closed connections.
 const CLEANUP: Span = Span::millis(100);
 
-/// A machine's own endpoint, and what it knows of the others.
+/// The state of a machine's network endpoint, and its resolver's list of stopped peers.
 #[derive(Default)]
 pub(super) struct Endpoint {
     /// When its program ended, or [`Instant::ZERO`] if it has not started.

@@ -138,7 +138,7 @@ impl Entry {
         }
     }
 
-    /// Names what it asks for, if Linux may have that and the machine does not.
+    /// Returns the requested feature, if Linux may support it and the model does not.
     pub(super) fn unsupported_feature(&self) -> Option<(String, Attempt)> {
         let Entry { code, flags, .. } = *self;
         let has_options = self.options & !known_options(code) != 0

@@ -36,8 +36,8 @@ impl Root {
         self.temporary.iter().try_for_each(|(directory, handle)| self.empty(directory, handle, &[]))
     }
 
-    /// Empties `/dev/shm` and the container's tmpfs mounts, and removes what it has added to
-    /// `/dev`.
+    /// Empties `/dev/shm` and the container's tmpfs mounts, and removes the files that it has
+    /// created in `/dev`.
     pub(in crate::linux) fn empty_container_tmpfs(&self) -> Result<(), Error> {
         for (directory, handle) in self.temporary.iter().filter(|(path, _)| self.container_tmpfs.contains(path)) {
             self.empty(directory, handle, &[])?;
