@@ -101,7 +101,8 @@ class PipelineTest(unittest.TestCase):
         steps = [replace(step, script="true", tools=()) for step in STEPS]
         names = {step.name for step in steps}
         always = {"release", "test-build", "tests", "samples", "lint", "lint-scripts", "book"}
-        of_programs = {"servers", "harnesses", "podman", "packages", "portability", "schemas"}
+        of_hosts = {"patched-cpuid", "old-kernel", "podman", "portability"}
+        of_programs = of_hosts | {"servers", "harnesses", "packages", "schemas"}
         for changed, expected in {
             ".ci/run": names,
             "sim/src/lib.rs": names - {"viewer"},
