@@ -1,11 +1,14 @@
-//! Checks the properties over the whole past, without any optimisation, and generates random
-//! histories on which the monitor must agree.
+//! Checks the properties over the whole past again at each step, and generates random histories on
+//! which the monitor must agree.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::*;
 use crate::scale::scaled;
+
+/// A proposal, with the digest of its value.
+type Proposed = (Slot, Ballot, u64);
 
 /// Keeps every state and every crash, in order.
 #[derive(Default)]
@@ -58,7 +61,7 @@ impl Twin {
         chosen.min_by_key(|vote| vote.ballot).map(|vote| (vote.value.clone(), vote.ballot))
     }
 
-    fn proposed(&self) -> BTreeSet<(Slot, Ballot, String)> {
+    fn proposed(&self) -> BTreeSet<Proposed> {
         let leads = self.all().filter_map(|(_, state)| state.leads.as_ref());
         let of = |(ballot, _, proposals): &(Ballot, Slot, Map<Slot, Proposal<u64>>)| {
             let ballot = *ballot;
@@ -70,7 +73,7 @@ impl Twin {
 
     /// Returns whether a node has accepted a value in a ballot, and has not lost that vote in a
     /// crash.
-    fn voted(&self, id: usize, slot: Slot, ballot: Ballot, value: &str) -> bool {
+    fn voted(&self, id: usize, slot: Slot, ballot: Ballot, value: u64) -> bool {
         let (mut voted, mut last) = (false, 0);
         for (life, state) in self.states(id) {
             let vote = state.ledger.vote(slot);
@@ -83,23 +86,21 @@ impl Twin {
 
     /// Returns whether two values can be decided in one slot: one is proposed although another is
     /// chosen in a lower ballot, or without asking enough acceptors, or against what they reported.
-    fn may_disagree(&self) -> bool {
-        let proposed = self.proposed();
-        let voters = |(slot, ballot, value): &(Slot, Ballot, String)| -> BTreeSet<usize> {
-            (0..NODES).filter(|&id| self.voted(id, *slot, *ballot, value)).collect()
+    fn may_disagree(&self, proposed: &BTreeSet<Proposed>) -> bool {
+        let voters_of = |(slot, ballot, value): &Proposed| -> BTreeSet<usize> {
+            (0..NODES).filter(|&id| self.voted(id, *slot, *ballot, *value)).collect()
         };
-        let overrules = |new: &(Slot, Ballot, String), old: &(Slot, Ballot, String)| {
-            old.0 == new.0 && old.1 < new.1 && old.2 != new.2 && voters(old).len() >= QUORUM
+        let voters: BTreeMap<&Proposed, _> = proposed.iter().map(|one| (one, voters_of(one))).collect();
+        let overrules = |new: &Proposed, old: &Proposed| {
+            old.0 == new.0 && old.1 < new.1 && old.2 != new.2 && voters[old].len() >= QUORUM
         };
         let unprepared = |state: &State| {
             let (Some((ballot, promises)), Some((_, _, proposals))) = (&state.counted, &state.leads) else {
                 return false;
             };
             let wrong = |(slot, proposal): (&Slot, &Proposal<u64>)| {
-                let reported = |old: &&(Slot, Ballot, String)| {
-                    let accepted = voters(old).into_iter().any(|id| promises.contains(NodeId::at(id)));
-                    old.0 == *slot && old.1 < *ballot && accepted
-                };
+                let accepted = |old: &Proposed| voters[old].iter().any(|&id| promises.contains(NodeId::at(id)));
+                let reported = |old: &&Proposed| old.0 == *slot && old.1 < *ballot && accepted(old);
                 let highest = proposed.iter().filter(reported).max_by_key(|old| old.1);
                 promises.len() < QUORUM || highest.is_some_and(|old| old.2 != told(&proposal.value))
             };
@@ -139,22 +140,28 @@ impl Twin {
         if places.len() < proposed.len() || self.ballot_reused() {
             broken.insert(ONE_VALUE_PER_BALLOT);
         }
-        if self.may_disagree() {
+        if self.may_disagree(&proposed) {
             broken.insert(AGREEMENT);
         }
+        let slots: Vec<Slot> = self.slots().collect();
+        let highest_promise = |id| self.states(id).iter().map(|(_, state)| state.promised).max();
+        let highest_promises: Vec<Option<Ballot>> = (0..NODES).map(highest_promise).collect();
+        let mut snapshots = BTreeMap::new();
         for (id, state) in self.all() {
-            for slot in self.slots() {
+            for &slot in &slots {
                 if let Some(vote) = state.ledger.vote(slot)
                     && !proposed.contains(&(slot, vote.ballot, told(&vote.value)))
                 {
                     broken.insert(VALIDITY);
                 }
                 if let Some(value) = state.ledger.chosen(slot) {
-                    match (known.get(&slot), self.chosen_in(slot, value)) {
-                        (Some((other, _)), _) if other != value => drop(broken.insert(AGREEMENT)),
-                        (None, None) => drop(broken.insert(CHOSEN_BY_QUORUM)),
-                        (None, Some(ballot)) => drop(known.insert(slot, (value.clone(), ballot))),
-                        (Some(_), _) => {}
+                    match known.get(&slot) {
+                        Some((other, _)) if other != value => drop(broken.insert(AGREEMENT)),
+                        Some(_) => {}
+                        None => match self.chosen_in(slot, value) {
+                            Some(ballot) => drop(known.insert(slot, (value.clone(), ballot))),
+                            None => drop(broken.insert(CHOSEN_BY_QUORUM)),
+                        },
                     }
                 }
             }
@@ -167,7 +174,7 @@ impl Twin {
                 }
             }
             let start = state.ledger.start();
-            if self.all().any(|(_, other)| other.ledger.start() == start && other.snapshot != state.snapshot) {
+            if *snapshots.entry(start).or_insert(state.snapshot) != state.snapshot {
                 broken.insert(SAME_STATE);
             }
             let missing = |slot| slot > start && state.ledger.chosen(slot).is_none();
@@ -175,17 +182,15 @@ impl Twin {
                 broken.insert(IN_ORDER);
             }
             if let Some((ballot, promises)) = &state.counted {
-                let made = |acceptor: NodeId| {
-                    acceptor.index() == id
-                        || self.states(acceptor.index()).iter().any(|(_, state)| state.promised >= *ballot)
-                };
+                let made =
+                    |acceptor: NodeId| acceptor.index() == id || highest_promises[acceptor.index()] >= Some(*ballot);
                 if !promises.iter().all(made) {
                     broken.insert(PROMISE_KEPT);
                 }
             }
         }
         for id in 0..NODES {
-            self.changes(id, &mut broken);
+            self.changes(id, &slots, &mut broken);
         }
         for (slot, (_, ballot)) in known.iter() {
             let holds = |id: &usize| {
@@ -203,7 +208,7 @@ impl Twin {
     }
 
     /// Checks each state of a node against the one before.
-    fn changes(&self, id: usize, broken: &mut BTreeSet<&'static str>) {
+    fn changes(&self, id: usize, slots: &[Slot], broken: &mut BTreeSet<&'static str>) {
         let states = self.states(id);
         for pair in states.windows(2) {
             let [(life, before), (next_life, after)] = pair else { continue };
@@ -217,7 +222,7 @@ impl Twin {
                 let (old, new) = (before.ledger.vote(slot), after.ledger.vote(slot));
                 new.is_some_and(|new| old.map(|old| old.ballot) != Some(new.ballot) && new.ballot < before.promised)
             };
-            if self.slots().any(below) {
+            if slots.iter().copied().any(below) {
                 broken.insert(ACCEPTED_BELOW_PROMISE);
             }
         }
@@ -236,8 +241,8 @@ impl Twin {
     }
 }
 
-fn told(value: &Value<u64>) -> String {
-    format!("{value:?}")
+fn told(value: &Value<u64>) -> u64 {
+    digest_of(value)
 }
 
 /// Returns the value that a leader has to propose: that of the highest ballot which those who
