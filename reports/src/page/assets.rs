@@ -1,5 +1,7 @@
 //! The files of the viewer, which become part of every page.
 
+use std::sync::LazyLock;
+
 /// The element that the style sheet replaces.
 const STYLE: &str = "<link rel=\"stylesheet\" href=\"style.css\">";
 
@@ -24,6 +26,9 @@ scripts! {
     "events.js" "dom.js" "app.js" "overview.js" "stage.js" "bars.js" "cause.js" "side.js" "inspector.js"
     "grid.js" "table.js" "log.js" "requests.js" "chart.js" "plots.js" "keys.js" "main.js"
 }
+
+/// The page with all files in it, without a title and data. A command may write many pages.
+static VIEWER: LazyLock<String> = LazyLock::new(viewer);
 
 /// Size of all files, in bytes.
 pub(super) fn bytes() -> usize {
@@ -88,17 +93,24 @@ fn push_without_spaces(text: &mut String, line: &str, syntax: &Syntax) {
     }
 }
 
+fn viewer() -> String {
+    let template = compact(asset!("page.html"), &HTML);
+    let (head, mut rest) = template.split_once(STYLE).expect("the template has the style sheet");
+    let mut page = format!("{head}<style>\n{}</style>", compact(asset!("style.css"), &CSS));
+    for (name, script) in SCRIPTS {
+        let element = format!("<script src=\"{name}\"></script>");
+        let (before, after) = rest.split_once(&element).expect("the template has the scripts in this order");
+        page.extend([before, "<script>\n", &compact(script, &SCRIPT), "</script>"]);
+        rest = after;
+    }
+    page + rest
+}
+
 /// The page with all files and the data in it.
 pub(super) fn inlined(title: &str, data: &str) -> String {
-    let style = format!("<style>\n{}</style>", compact(asset!("style.css"), &CSS));
-    let mut page = compact(asset!("page.html"), &HTML).replace(STYLE, &style);
-    for (name, script) in SCRIPTS {
-        let element = format!("<script>\n{}</script>", compact(script, &SCRIPT));
-        page = page.replace(&format!("<script src=\"{name}\"></script>"), &element);
-    }
     let title = title.replace('&', "&amp;").replace('<', "&lt;");
-    page.replace("<title>Shaketable</title>", &format!("<title>{title} · Shaketable</title>"))
-        .replace(DATA, &DATA.replace("></script>", &format!(">{data}</script>")))
+    let page = VIEWER.replacen("<title>Shaketable</title>", &format!("<title>{title} · Shaketable</title>"), 1);
+    page.replacen(DATA, &DATA.replace("></script>", &format!(">{data}</script>")), 1)
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::Path;
 
+use memchr::memmem;
 use shaketable_guest::AccessKind;
 use shaketable_reports::triage::Binary;
 
@@ -37,17 +38,19 @@ fn version(file: &Path) -> Option<String> {
     packaged.or_else(|| go_module(&fs::read(file).ok()?))
 }
 
-/// Returns the stem of the first file with this extension whose text matches.
-fn find_listing(directory: &Path, extension: &str, matches: &dyn Fn(&str) -> bool) -> Option<String> {
+/// Returns the stem of the first file with this extension that contains one of the texts.
+fn find_listing(directory: &Path, extension: &str, texts: &[String]) -> Option<String> {
     let paths = fs::read_dir(directory).ok()?.flatten().map(|entry| entry.path());
-    let listings = paths.filter(|path| path.extension().is_some_and(|other| other == extension));
-    let found = listings.filter(|path| fs::read_to_string(path).is_ok_and(|text| matches(&text))).min()?;
+    let mut listings: Vec<_> = paths.filter(|path| path.extension().is_some_and(|other| other == extension)).collect();
+    listings.sort();
+    let matches = |content: Vec<u8>| texts.iter().any(|text| memmem::find(&content, text.as_bytes()).is_some());
+    let found = listings.into_iter().find(|path| fs::read(path).is_ok_and(matches))?;
     Some(found.file_stem()?.to_str()?.to_owned())
 }
 
 fn conda_package(prefix: &Path, file: &str) -> Option<String> {
     let quoted = format!("\"{file}\"");
-    let stem = find_listing(&prefix.join("conda-meta"), "json", &|text| text.contains(&quoted))?;
+    let stem = find_listing(&prefix.join("conda-meta"), "json", &[quoted])?;
     let (name, version) = stem.rsplit_once('-')?.0.rsplit_once('-')?;
     Some(format!("{name} {version}"))
 }
@@ -56,7 +59,7 @@ fn debian_package(root: &Path, file: &str) -> Option<String> {
     let database = root.join("var/lib/dpkg");
     // With a merged /usr, a package may list the path without it.
     let lines = [file, file.trim_start_matches("usr/")].map(|path| format!("\n/{path}\n"));
-    let stem = find_listing(&database.join("info"), "list", &|text| lines.iter().any(|line| text.contains(line)))?;
+    let stem = find_listing(&database.join("info"), "list", &lines)?;
     let (name, status) = (stem.split(':').next()?, fs::read_to_string(database.join("status")).ok()?);
     let mut fields = status.lines().skip_while(|line| line.strip_prefix("Package: ") != Some(name));
     Some(format!("{name} {}", fields.find_map(|line| line.strip_prefix("Version: "))?))
