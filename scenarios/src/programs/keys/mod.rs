@@ -1,11 +1,13 @@
 //! The keys of `[program]`. The schema and `explain` need them in every build.
 //!
+//! - `maelstrom` has those of `[program.maelstrom]`.
 //! - `operations` has those of `[program.operations]`.
 //! - `search` has those that searches write into their runs.
 //! - `lists` tells the keys that a scenario has chosen from the declared ones.
 
 #[cfg(feature = "programs")]
 mod lists;
+mod maelstrom;
 pub(crate) mod operations;
 mod params;
 pub(crate) mod search;
@@ -20,6 +22,7 @@ use search::{COMMAND_WINDOW, CRASH_SITES, RESEED};
 
 #[cfg(feature = "programs")]
 pub(super) use lists::is_list;
+pub(crate) use maelstrom::{AVAILABILITY, MAELSTROM, MAELSTROM_KEYS, TOPOLOGIES};
 pub(crate) use params::optional;
 
 /// The kind of the remark on a failure that needs a clock fault.
@@ -50,12 +53,6 @@ pub(crate) const NO_UNPLANNED_EXIT_DOC: &str = "a program runs until a fault kil
 /// The name and the description of the invariant of programs that report readiness.
 pub(crate) const READY_AFTER_HEAL: (&str, &str) =
     ("ready-after-heal", "after the heal, each node is ready, according to its log, its health check and its ports");
-
-/// The value of `interface` for Maelstrom nodes, and the key of `[program]` with their settings.
-pub(crate) const MAELSTROM: &str = "maelstrom";
-
-/// The invariant of Maelstrom nodes that the key of the same name enables.
-pub(crate) const AVAILABILITY: &str = "availability";
 
 pub(crate) const DOC: &str = "unmodified Linux programs as nodes; see docs/guides/programs.md";
 
@@ -285,56 +282,6 @@ pub(crate) static LIMITS: &[Param] = &[
     Param::count("output-mib", 1..=4096, 64, "stdout and stderr between two crashes, in MiB"),
     optional("open-files", Shape::Count(16, 1 << 20), "open files of each process; by default 4096, hard limit 65536"),
     Param::span("compute", "30s", "real CPU time of a thread between two system calls"),
-];
-
-pub(crate) const TOPOLOGIES: &[(&str, &str)] = &[
-    ("grid", "a square grid, in which a node has up to four neighbors"),
-    ("line", "each node is connected to the previous and the next one"),
-    ("total", "each node is connected to all others"),
-    ("tree", "the same as `tree2`"),
-    ("tree2", "a tree with two children per node"),
-    ("tree3", "a tree with three children per node"),
-    ("tree4", "a tree with four children per node"),
-];
-
-/// The keys of `[program.maelstrom]`.
-pub(crate) static MAELSTROM_KEYS: &[Param] = &[
-    Param::choice(
-        "first-node",
-        &[
-            ("n1", "programs use the same names as scenarios and reports"),
-            ("n0", "programs count from n0, which is the last node in scenarios and reports; other names are the same"),
-        ],
-        "n1",
-        "the first name in `node_ids`",
-    ),
-    optional("topology", Shape::Choice(TOPOLOGIES), "the neighbors of each node in `broadcast`; a grid by default"),
-    Param::choice(
-        "clients",
-        &[
-            ("failover", "a client switches to another node after an operation fails or times out"),
-            ("pinned", "clients are assigned to the nodes in turn, and never switch"),
-        ],
-        "failover",
-        "how clients choose their node",
-    ),
-    Param::choice(
-        "values",
-        &[
-            ("unique", "large integers that identify the operation"),
-            ("small", "0 to 4 in `lin-kv`; otherwise consecutive integers, for each key"),
-        ],
-        "unique",
-        "the values that clients write",
-    ),
-    optional(
-        "writes-per-key",
-        Shape::Count(1, 1_000_000),
-        "with small values, the number of writes after which a new key replaces a key; 16 by default",
-    ),
-    Param::flag("liveness", true, "check that every client is served after the heal"),
-    optional(AVAILABILITY, Shape::Odds, "the fraction of all operations that must succeed"),
-    Param::count("revision", 1..=2, 2, "the revision of the interface; 1 replays saved cases that lack this table"),
 ];
 
 /// The keys of `[program.groups.NAME]`. They replace those of `[program]`, or add to its tables.

@@ -1,0 +1,111 @@
+//! Runs a machine for one slice, and handles its outputs.
+
+use shaketable_guest::{Output, Probe};
+use shaketable_sim::node::Milestone;
+use shaketable_sim::protocol::internal::ProgramEvent;
+
+use super::Guest;
+use crate::programs::machine::io::{Action, Io};
+use crate::programs::machine::properties::is_sdk_banner;
+use crate::programs::machine::{inputs, observer, refusals};
+use crate::programs::spec::text::printable;
+
+impl Guest {
+    /// Runs the machine. Returns the lines of standard output, if they are messages and not a log.
+    pub(in crate::programs) fn run(&mut self, io: &mut Io<'_>) -> Vec<String> {
+        self.set_time(io);
+        self.update_stopped_peers();
+        let prepared = self
+            .perform_fault_tasks(io)
+            .and_then(|()| self.enforce_grace_period())
+            .and_then(|()| self.update_commands());
+        let outputs = prepared.and_then(|()| self.host.machine.borrow_mut().run());
+        let speaks = self.config.program.maelstrom.is_some() || self.config.is_client(self.me);
+        let mut lines = Vec::new();
+        let outputs = outputs.inspect_err(|error| self.abort(&error.to_string(), io)).unwrap_or_default();
+        observer::note_outputs(|| self.config.name(self.me), &outputs);
+        inputs::note(&self.config, self.me, &outputs);
+        self.note_local_servers();
+        for output in outputs {
+            match output {
+                Output::Packet(packet) if Probe::is_receiver(&packet) => self.probes.receive(&packet, self.now),
+                Output::Packet(packet) => self.send(packet, io),
+                Output::Stdout(line) if speaks && self.setup_input.is_none() && !is_sdk_banner(&line) => {
+                    lines.push(line)
+                }
+                Output::Stdout(line) | Output::Stderr(line) => self.add_to_log(&line, io),
+                Output::Exit(status) => {
+                    self.on_exit(status, io).unwrap_or_else(|error| self.abort(&error.to_string(), io))
+                }
+                Output::Point(point) if self.setup_input.is_none() && !self.config.is_client(self.me) => {
+                    io.actions.push(Action::Reached(point.milestone()));
+                }
+                Output::Site(site) if self.is_set_up() => io.actions.push(Action::Program(ProgramEvent::Site(site))),
+                Output::Entered(function) => io.actions.push(Action::Program(ProgramEvent::Entered(function))),
+                Output::JobLine(job, _) | Output::JobExit(job, _) if self.tests.owns(job) => {
+                    if self.host.machine.borrow().has_disk_error() {
+                        self.tests.on_disk_error();
+                    }
+                    self.tests.on_output(output, io);
+                }
+                Output::JobLine(job, line) if self.commands.owns(job) => {
+                    self.commands.on_line(job, &line, &mut self.cluster.ledger.borrow_mut().orders)
+                }
+                Output::JobExit(job, status) if self.commands.owns(job) => self.on_command_exit(job, status, io),
+                Output::JobLine(job, line) => self.on_job_line(job, &line, io),
+                Output::JobExit(job, status) => self.on_job_exit(job, status, io),
+                Output::Slowed(factor) if factor > self.host.slowdown.get() => {
+                    self.host.slowdown.set(factor);
+                    io.actions
+                        .push(Action::Log(format!("(the machine is busy: system calls take {factor} times as long)")));
+                }
+                Output::Record { file, line, job } => self.on_record(&file, &line, job, io),
+                Output::Crashed { description, job } => self.on_child_crash(&printable(&description), job, io),
+                Output::FatalSignal(crash) => self.on_fatal_signal(*crash, io),
+                Output::LookupFailed(address) => self.on_failed_lookup(address, io),
+                Output::Failed(call) => io.actions.push(Action::Failed(call)),
+                Output::Spinning(process) => {
+                    let note =
+                        format!("(a thread of {process} waits in a loop without a system call, and is preempted)");
+                    io.actions.push(Action::Log(printable(&note)));
+                }
+                Output::OutOfMemory(refusal) => {
+                    io.actions.push(Action::Log(printable(&format!("({refusal})"))));
+                    refusals::note(&self.config.name(self.me), &refusal);
+                }
+                Output::Unsupported(need) => refusals::note_unsupported(&self.config.name(self.me), &need),
+                Output::Preempted(stall) => {
+                    self.host.stalls.set(self.host.stalls.get() + 1);
+                    io.actions.push(Action::Log(printable(&format!("(preempted {stall})"))));
+                }
+                Output::Point(_) | Output::Site(_) | Output::Call(_) | Output::HostFile(_) | Output::Slowed(_) => {}
+            }
+        }
+        if !io.actions.iter().any(Action::ends_program) {
+            self.supervise(io).unwrap_or_else(|error| self.abort(&error.to_string(), io));
+        }
+        if self.config.program.tracks_peers() {
+            self.publish_phase();
+        }
+        let probe = self.advance_probes(io);
+        let client = self.advance_client(io);
+        let retry = self.tests.retry_postponed(&self.host, &self.config, self.now, io);
+        self.wake_neighbors(io);
+        let task = self.cluster.faults.borrow().has_tasks(self.me).then_some(self.now);
+        let wakeups = [self.host.machine.borrow().next_wakeup(), self.starts.restart_at, self.next_check(), retry];
+        let wakeup =
+            wakeups.into_iter().chain([self.next_admission(), self.kill_at, probe, client, task]).flatten().min();
+        io.actions.extend(wakeup.map(|at| Action::WakeAfter(at.max(self.now).since(self.now))));
+        lines
+    }
+
+    fn add_to_log(&mut self, line: &str, io: &mut Io<'_>) {
+        let elections = &self.cluster.elections;
+        let next_epoch = || elections.replace(elections.get() + 1) + 1;
+        let patterns = if self.setup_input.is_some() { &[][..] } else { &self.config.software(self.me).patterns };
+        let matched = self.log.add(line, patterns, &next_epoch);
+        io.actions.push(Action::Log(printable(line)));
+        io.actions.extend(matched.into_iter().map(|name| Action::Reached(Milestone { name, doc: "" })));
+        self.config.software(self.me).log_properties.check(&self.config.name(self.me), line, &mut io.actions);
+    }
+}
