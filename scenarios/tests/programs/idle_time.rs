@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use super::harnesses::{Harness, SCENARIO, TEMPLATES};
 use super::project::Project;
 use crate::common::{file, folder};
 
@@ -29,6 +30,31 @@ fn an_idle_day_with_a_test_has_few_events() {
     };
     assert!(events(&run(&project, &scenario("40h", ""), 0)) < 100);
     assert!(events(&run(&project, &scenario("100s", OLD_MODEL), 0)) > 5_000);
+}
+
+fn template(name: &str, driver: &str, script: &str) -> Harness {
+    let harness = Harness::new(name);
+    harness.app("reporter setup; sleep infinity", TEMPLATES).command(driver, script);
+    harness.command("eventually_b", "true");
+    harness
+}
+
+#[test]
+fn a_template_has_no_events_while_its_only_driver_sleeps() {
+    let harness = template("idle-template", "singleton_driver_a", "sleep infinity");
+    assert!(events(&run(&harness.0, &format!("duration = '40h'\n{SCENARIO}"), 0)) < 100);
+}
+
+#[test]
+fn a_template_sleeps_through_an_outage_and_resumes_at_its_end() {
+    // The driver fails from the second hour on. The heal is too late to start it.
+    let harness = template("resumed-template", "parallel_driver_a", "[ $(date +%H) = 00 ]");
+    for fault in ["kill", "crash", "pause", "terminate"] {
+        let outage = format!("[[fault]]\n{fault} = {{ node = 'app', at = '1ms', for = '1h' }}\n");
+        let result = run(&harness.0, &format!("duration = '4h'\n{SCENARIO}{outage}"), 1);
+        assert!(result.to_string().contains("parallel_driver_a` on app exited with code 1"), "{fault}: {result}");
+        assert!(events(&result) < 1_000, "{fault}: {result}");
+    }
 }
 
 #[test]

@@ -9,7 +9,7 @@ use crate::world::clients::Client;
 use crate::world::{Core, Event};
 
 /// The schedule's steps are at multiples of this time. A script of a run's commands thus has the
-/// same events.
+/// same events. An idle schedule skips its steps.
 const TICK: Span = Span::millis(10);
 
 #[derive(Clone)]
@@ -111,8 +111,8 @@ impl Core<'_> {
         self.push(at, Event::TestTick);
     }
 
-    /// Lets an idle schedule see that a command has ended.
-    pub(super) fn wake_test_commands(&mut self) {
+    /// Lets an idle schedule see the end of a command, or the crash or return of a machine.
+    pub(in crate::world) fn wake_test_commands(&mut self) {
         let soonest = tick_from(self.now + Span::nanos(1));
         if self.awaits_test_commands() && soonest < self.test_commands_mut().next_step {
             self.schedule_step(soonest);

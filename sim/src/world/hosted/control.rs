@@ -39,6 +39,7 @@ impl Core<'_> {
             was_last
         });
         self.send_control(&nodes, Control::Restart);
+        self.wake_test_commands();
     }
 
     /// Delivers the oldest instruction of a node.

@@ -42,7 +42,6 @@ pub(super) struct Schedule {
     program: Arc<Program>,
     seed: Seed,
     template: Option<&'static str>,
-    test_machine: usize,
     /// The lines of each slot, without `during` and `after`: those always run.
     script: Option<Vec<Vec<(Instant, Start)>>>,
     heal: Instant,
@@ -81,7 +80,6 @@ impl Schedule {
             program: Arc::clone(program),
             seed,
             template,
-            test_machine: setting.plan.nodes,
             script: setting.script.map(|_| (0..=tests.concurrency).map(lines_of).collect()),
             heal,
             window,
@@ -103,12 +101,11 @@ impl CommandSchedule<Commands> for Schedule {
 
     fn idle_until(&self, view: &CommandView, history: &History<Commands>) -> Instant {
         let tests = self.program.tests.as_ref().expect("only tests have a schedule");
-        // The commands of a template start at sampled times, and wait for their machines.
-        let is_waiting = self.template.is_some() || !view.available[self.test_machine];
-        if is_waiting || !self.program.model.has(Feature::FreeIdleTime) {
+        let state = State { schedule: self, tests, view, history };
+        if !self.program.model.has(Feature::FreeIdleTime) {
             return view.now;
         } else if !view.is_healed {
-            return self.heal;
+            return if state.can_start_workload() { view.now } else { self.heal };
         }
         let starts = view.running.iter().flatten().map(|&index| history[index].invoked.at.max(self.heal));
         let limits = [DEFAULT_WITHIN, LONG_WITHIN, LONG_WITHIN.times(4), GRACE].into_iter().chain(tests.within);
@@ -176,10 +173,10 @@ impl<'a> State<'a> {
         !self.schedule.has_drivers || self.started(Kind::is_driver).next().is_some()
     }
 
-    /// Starts a command, if its slot and machine are free and its kind allows it.
-    fn start(&self, slot: usize, launch: Launch<'_>) -> Option<Step> {
+    /// Returns whether the other commands allow one of this kind to start.
+    fn allows(&self, kind: Kind) -> bool {
         let first_driver = self.started(Kind::is_driver).next();
-        let is_allowed = match launch.command.kind {
+        match kind {
             Kind::Singleton => first_driver.is_none(),
             Kind::Parallel | Kind::Serial
                 if first_driver.is_some_and(|first| self.is(first, |kind| kind == Kind::Singleton)) =>
@@ -190,7 +187,21 @@ impl<'a> State<'a> {
             Kind::Serial => self.running(Kind::is_driver).next().is_none(),
             Kind::Anytime => self.is_driven(),
             Kind::During | Kind::After | Kind::First | Kind::Eventually | Kind::Finally => true,
-        };
+        }
+    }
+
+    /// Returns whether only its time keeps a command of the template from starting. This does not
+    /// depend on the script, so a scripted run has the steps of the sampled one.
+    fn can_start_workload(&self) -> bool {
+        let has_slot = self.view.running[..self.tests.concurrency].contains(&None);
+        let commands = self.tests.select(self.schedule.template, |kind| kind.is_workload() && self.allows(kind));
+        let mut machines = commands.iter().flat_map(|command| &command.places);
+        has_slot && machines.any(|(machine, _)| self.view.available[machine.index()])
+    }
+
+    /// Starts a command, if its slot and machine are free and its kind allows it.
+    fn start(&self, slot: usize, launch: Launch<'_>) -> Option<Step> {
+        let is_allowed = self.allows(launch.command.kind);
         (is_allowed && self.view.running[slot].is_none() && self.view.available[launch.machine.index()]).then(|| {
             let start = Start { command: launch.command.id.clone(), seed: launch.seed };
             (CommandStep::Start(ClientId::at(slot), launch.machine), Some(start))
