@@ -212,6 +212,23 @@ fn absolute_links_resolve_inside_the_machine() {
 }
 
 #[test]
+fn absolute_and_relative_paths_have_the_same_status() {
+    // The supervisor looks up an absolute path in the image, and the thread a relative one.
+    let paths = "etc/one var/db/old/ var/run var/run/app/../app/seed away loop etc/one/ etc/missing data/seed dev/null \
+                 dev/stdin proc/self/cwd ../../etc/two";
+    let mut node = Node::new(config(&[]));
+    for option in ["", "-L"] {
+        let mut status = |prefix: &str| {
+            let stat = format!("stat {option} -c '%F %u %a %h %s' {prefix}$path 2>&- || echo failed");
+            node.sh(&format!("for path in {paths}; do {stat}; done"))
+        };
+        let absolute = status("/");
+        assert_eq!(absolute, status("./"));
+        assert!(absolute.starts_with("regular file 5 644 2 8, directory") && absolute.contains("failed"), "{absolute}");
+    }
+}
+
+#[test]
 fn machines_share_the_content_and_metadata_of_a_volume() {
     let volumes = SharedVolumes::default();
     let mut reader = Node::sharing(&volumes, without_image(config(&[("/in", shared(true))])));

@@ -125,9 +125,29 @@ static void listing(void) {
     SHOW("rmdir", rmdir("many"));
 }
 
+/* The supervisor answers these without the thread if it can. */
+static void status_of_descriptors(void) {
+    struct stat s;
+    int fd = MUST(open("described", O_CREAT | O_RDWR, 0600));
+    MUST(symlink("described", "described-link"));
+    int link = MUST(open("described-link", O_PATH | O_NOFOLLOW));
+    CHECK("fstat of a link", syscall(SYS_fstat, link, &s) == 0 && S_ISLNK(s.st_mode));
+    SHOW("fstat of a closed descriptor", syscall(SYS_fstat, BAD_FD, &s));
+    SHOW("fstat of AT_FDCWD", syscall(SYS_fstat, AT_FDCWD, &s));
+    SHOW("fstat to a bad address", syscall(SYS_fstat, fd, bad_address));
+    CHECK("fstatat of AT_FDCWD", fstatat(AT_FDCWD, "", &s, AT_EMPTY_PATH) == 0 && S_ISDIR(s.st_mode));
+    SHOW("fstatat of an empty path", fstatat(fd, "", &s, 0));
+    SHOW("fstatat with an unknown flag", fstatat(AT_FDCWD, "/", &s, 1));
+    memset(&s, 1, sizeof s);
+    MUST(unlink("described"));
+    CHECK("fstat of a deleted file", fstat(fd, &s) == 0 && s.st_nlink == 0);
+    CHECK("it writes the whole structure", ((char *)&s)[sizeof s - 1] == 0);
+}
+
 int main(void) {
     timestamps();
     status();
     resolution();
     listing();
+    status_of_descriptors();
 }

@@ -5,6 +5,7 @@ mod accesses;
 mod attributes;
 mod copy_up;
 mod entries;
+mod host_status;
 mod inotify;
 mod listing;
 mod lookup;

@@ -2,6 +2,7 @@
 //! ones in memory.
 
 mod etc;
+mod host;
 pub(in crate::linux) mod members;
 mod mounts;
 mod opaque;
@@ -21,9 +22,10 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use nix::libc;
-use nix::unistd::{Pid, symlinkat};
+use nix::unistd::Pid;
 use syscalls::Sysno;
 
+use self::host::resolve;
 pub(in crate::linux) use self::opaque::DirectoryChange;
 pub(crate) use self::overlay::index_image;
 pub(in crate::linux) use self::overlay::{Overlay, image_inode};
@@ -38,7 +40,7 @@ use crate::linux::tracing::memory::to_bytes;
 use crate::linux::x86_64::vdso::{self, ClockPage};
 use crate::linux::x86_64::voidstar;
 use crate::model::metadata::{FIXED_TIME, Inode, Owner};
-use crate::{Config, Error, HOST_COMMANDS, PRIVATE, SCENARIO};
+use crate::{Config, Error, HOST_COMMANDS, SCENARIO};
 
 /// Where the host's root is during the set-up. Afterwards it holds the targets of some links in
 /// `/proc`, and cannot be listed.
@@ -74,6 +76,8 @@ pub(in crate::linux) struct Root {
     /// The device of `/dev`. Without an image, it is that of the root.
     pub(in crate::linux) dev_device: u64,
     pub(in crate::linux) mounts: Vec<Mount>,
+    /// The directory `/`.
+    pub(in crate::linux) top: Handle,
     pub(in crate::linux) proc: Handle,
     pub(in crate::linux) sys: Handle,
     /// The directory [`HOST`].
@@ -113,6 +117,10 @@ pub(in crate::linux) struct Handle {
 }
 
 impl Handle {
+    pub(in crate::linux) fn directory(&self) -> &File {
+        &self.directory
+    }
+
     pub(in crate::linux) fn path(&self) -> PathBuf {
         format!("/proc/self/fd/{}", self.directory.as_raw_fd()).into()
     }
@@ -142,18 +150,6 @@ impl Root {
         let types = [(&self.proc, libc::PROC_SUPER_MAGIC), (&self.sys, libc::SYSFS_MAGIC)];
         types.into_iter().find(|(handle, _)| handle.device == device).map(|(_, magic)| magic as u64)
     }
-}
-
-fn is_private(path: &Path) -> bool {
-    path.iter().nth(1).is_some_and(|top| PRIVATE.iter().any(|name| top == *name))
-}
-
-/// Resolves the host's symbolic links in a path that may not exist, such as `/var/run/server`.
-fn resolve(path: impl AsRef<Path>) -> PathBuf {
-    path.as_ref().iter().fold(PathBuf::new(), |parent, name| match parent.join(name) {
-        path if is_private(&path) => path,
-        path => path.canonicalize().unwrap_or(path),
-    })
 }
 
 pub(in crate::linux) fn sorted_entries(directory: &Path) -> io::Result<Vec<PathBuf>> {
@@ -231,7 +227,8 @@ impl Sandbox {
         self.unlink(DISK)?;
         self.mount_tmpfs(&self.make_directory(DISK)?, config.limits.disk)?;
         let mut disk = Store::new(self.handle(DISK)?);
-        let mut devices = vec![self.handle("/")?.device, disk.root.device];
+        let top = self.handle("/")?;
+        let mut devices = vec![top.device, disk.root.device];
         let mut mounts = vec![Mount { path: "/".into(), file_system: "ext4", device: Some(0), is_read_only: false }];
         let mut mount = |path: &Path, file_system, size| {
             self.create_directory(path);
@@ -254,8 +251,8 @@ impl Sandbox {
         }
         if has_image {
             // Overlayfs need not give its root the inode number of the image's.
-            let top = (devices[0], fs::metadata(self.host_path("/"))?.ino());
-            disk.inodes.insert(top, Inode::new(FIXED_TIME, Owner { user: 0, group: 0 }));
+            let key = (top.device, top.directory.metadata()?.ino());
+            disk.inodes.insert(key, Inode::new(FIXED_TIME, Owner { user: 0, group: 0 }));
             devices.push(self.handle("/dev")?.device);
             temporary.iter().try_for_each(|(_, handle)| set_mode(&handle.path(), 0o1777))?;
         }
@@ -269,6 +266,7 @@ impl Sandbox {
             devices,
             dev_device,
             mounts,
+            top,
             proc,
             sys,
             hidden,
@@ -301,35 +299,6 @@ impl Sandbox {
         let options = path("newinstance,ptmxmode=666,mode=620,max=256");
         self.call(Sysno::mount, &[path("devpts"), path("/dev/pts"), path("devpts"), Number(0), options])?;
         Ok(symlink("pts/ptmx", self.host_path("/dev/ptmx"))?)
-    }
-
-    /// Shows the host's top-level directories. The mount table omits them, as they vary by host.
-    ///
-    /// A read-only directory has no room for a `missing` mount point. Each ancestor of one is
-    /// therefore rebuilt from its entries, and added to `rebuilt`.
-    fn show_host(&mut self, missing: &[&PathBuf], rebuilt: &mut Vec<PathBuf>) -> Result<(), Error> {
-        let mut pending = sorted_entries(Path::new("/"))?;
-        pending.retain(|entry| {
-            !is_private(entry) && !entry.to_string_lossy().starts_with("/.") && (entry.is_dir() || entry.is_symlink())
-        });
-        while let Some(source) = pending.pop() {
-            let in_etc = |rest: &Path| Path::new(HOST_ETC).iter().chain(rest).collect();
-            let target = source.strip_prefix("/etc").map_or_else(|_| source.clone(), in_etc);
-            if let Ok(link) = fs::read_link(&source) {
-                symlink(link, self.host_path(&target))?;
-            } else if source == Path::new(voidstar::PATH) && missing.contains(&&source) {
-                // The bundled library replaces it.
-            } else if missing.iter().any(|point| point.starts_with(&source) && point.parent() != Some("/etc".as_ref()))
-            {
-                fs::create_dir(self.host_path(&target))?;
-                // A directory that the user cannot read appears empty.
-                pending.extend(sorted_entries(&source).unwrap_or_default());
-                rebuilt.push(target);
-            } else if source.is_dir() || source.is_file() {
-                self.show(&source, &target)?;
-            }
-        }
-        Ok(())
     }
 
     /// Creates a directory and its parents, with symbolic links resolved inside the machine. The
@@ -397,17 +366,5 @@ impl Sandbox {
     /// Mounts a file or directory of the host.
     fn show(&mut self, source: &Path, target: &Path) -> Result<(), Error> {
         self.bind(source, &self.make_mount_point(target, source.is_dir())?)
-    }
-
-    fn link_commands(&self, config: &Config) -> Result<(), Error> {
-        fs::create_dir(self.host_path(HOST_COMMANDS))?;
-        let commands = self.handle(HOST_COMMANDS)?;
-        for command in &config.commands {
-            match symlinkat(command, &commands.directory, command.file_name().unwrap_or_default()) {
-                Ok(()) | Err(nix::Error::EEXIST) => {}
-                Err(error) => return Err(io::Error::from(error).into()),
-            }
-        }
-        Ok(())
     }
 }

@@ -70,10 +70,14 @@ impl Handle {
 
     /// Resolves a path. `resolve` must confine it to `base`.
     pub(super) fn below(base: &Path, path: &Path, follows: bool, resolve: ResolveFlag) -> Result<Handle, Errno> {
+        Handle::resolve(&open_path(base)?, path, follows, resolve)
+    }
+
+    /// Like [`Handle::below`], for an open directory.
+    pub(super) fn resolve(base: &File, path: &Path, follows: bool, resolve: ResolveFlag) -> Result<Handle, Errno> {
         let flags = OFlag::O_PATH | OFlag::O_CLOEXEC | if follows { OFlag::empty() } else { OFlag::O_NOFOLLOW };
-        let base = open_path(base)?;
         loop {
-            match openat2(&base, path, OpenHow::new().flags(flags).resolve(resolve)) {
+            match openat2(base, path, OpenHow::new().flags(flags).resolve(resolve)) {
                 // The kernel gives up on `..` if any process on the host renames something.
                 Err(nix::Error::EAGAIN) => {}
                 result => return Handle::new(result.map_err(|error| Errno(error as i32))?.into()),
@@ -128,7 +132,7 @@ impl Kernel {
     }
 
     fn locate_absolute(&self, path: &Path, follows: bool) -> Option<Handle> {
-        Handle::below(&self.sandbox.host_path("/"), path, follows, ResolveFlag::RESOLVE_IN_ROOT).ok()
+        Handle::resolve(self.root.top.directory(), path, follows, ResolveFlag::RESOLVE_IN_ROOT).ok()
     }
 
     /// Resolves a path without a ptrace stop. This has the supervisor's permissions, and follows no

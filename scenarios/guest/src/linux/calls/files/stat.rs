@@ -1,6 +1,5 @@
 //! Reports the status of files and file systems, without the fields that vary between hosts.
 
-use std::mem::offset_of;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
@@ -8,14 +7,14 @@ use nix::libc;
 use nix::sys::statfs::fstatfs;
 use nix::sys::statvfs::fstatvfs;
 use shaketable_sim::faults::DiskTrouble;
-use syscalls::Sysno;
 
+use super::host_status::HostStatus;
 use super::lookup::{Handle, Target, as_path};
 use crate::SCENARIO;
 use crate::linux::kernel::Kernel;
 use crate::linux::state::call::{Call, Failure, OK, Pointer, Reply, fail};
 use crate::linux::tracing::identity::file_id;
-use crate::linux::tracing::memory::{to_bytes, u64_at};
+use crate::linux::tracing::memory::to_bytes;
 use crate::model::abi::{EBADF, EINVAL};
 use crate::model::metadata::{FIXED_TIME, Key, Owner, Times, Timestamp, checkout_mode};
 
@@ -84,34 +83,23 @@ impl Kernel {
             .or_insert(path.is_some_and(|path| is_scenario_path(&path, &self.root.binds)))
     }
 
-    /// Lets the host store a `stat` in `buffer`, and translates it.
+    /// Translates the host's status of a file. It may overwrite `buffer`.
     fn file_status(&mut self, call: &Call, target: Target, buffer: Pointer) -> Result<Status, Failure> {
         let path = self.prepare_target(call, target)?;
-        match target {
-            Target::Descriptor(fd) => self.execute(call, Sysno::fstat, &[fd as u64, buffer]),
-            Target::At(fd, path, flags) => {
-                self.execute(call, Sysno::newfstatat, &[fd as u64, path, buffer, flags as u64])
-            }
-        }?;
-        let real = call.memory.read(buffer, size_of::<libc::stat>())?;
-        macro_rules! field {
-            ($name:ident) => {
-                u64_at(&real, offset_of!(libc::stat, $name))
-            };
-        }
-        let (device, mode) = (field!(st_dev), field!(st_mode) as u32);
-        let (file, kind) = ((device, file_id(device, field!(st_ino))), mode & libc::S_IFMT);
-        let size = if kind == libc::S_IFDIR { BLOCK } else { field!(st_size) };
+        let real = self.host_status(call, target, &path, buffer)?;
+        let HostStatus { device, mode, .. } = real;
+        let (file, kind) = ((device, file_id(device, real.inode)), mode & libc::S_IFMT);
+        let size = if kind == libc::S_IFDIR { BLOCK } else { real.size };
         // ext4 stores a short link in the inode.
         let stored = if kind == libc::S_IFLNK && size < 60 { 0 } else { size };
         let sectors = |bytes: u64| bytes.div_ceil(BLOCK) * (BLOCK / SECTOR);
         let mut status = Status {
             device: self.shown_device(device),
             number: self.files.inode_number(file),
-            links: field!(st_nlink).min(1),
+            links: real.links.min(1),
             mode,
             owner: self.default_owner(),
-            special_device: field!(st_rdev),
+            special_device: real.special_device,
             size,
             sectors: sectors(stored),
             times: Times::all(FIXED_TIME),
@@ -122,19 +110,19 @@ impl Kernel {
             // The blocks, and the links of a directory, depend on the host's file system.
             status.sectors = status.sectors.max(sectors(self.file_inode(file).reserved));
             if kind != libc::S_IFDIR {
-                status.links = self.link_count((device, field!(st_ino)), field!(st_nlink));
+                status.links = self.link_count((device, real.inode), real.links);
             }
         } else if self.is_writable_device(device) || (kind == libc::S_IFREG && status.links == 0) {
             let reserved = self.file_inode(file).reserved;
-            status.links = field!(st_nlink);
+            status.links = real.links;
             if kind == libc::S_IFREG {
-                status.sectors = field!(st_blocks).min(status.sectors).max(sectors(reserved));
+                status.sectors = real.sectors.min(status.sectors).max(sectors(reserved));
             }
         } else if matches!(kind, libc::S_IFREG | libc::S_IFDIR) && !self.root.devices.contains(&device) {
             if self.is_in_scenario(call, target, &path, file) {
                 status.mode = kind | checkout_mode(mode);
             } else if kind == libc::S_IFREG {
-                status.times = Times::all(Timestamp::new(field!(st_mtime) as i64, 0));
+                status.times = Times::all(Timestamp::new(real.modified, 0));
             }
         }
         if let Some(inode) = self.files.inodes.get(&file) {
@@ -150,6 +138,7 @@ impl Kernel {
         let mut shown = vec![device, number, links, pair(mode, owner.user), owner.group.into()];
         shown.extend([special_device, size, BLOCK, sectors]);
         shown.extend([times.accessed, times.modified, times.changed].into_iter().flat_map(words));
+        shown.resize(size_of::<libc::stat>() / 8, 0);
         call.memory.write(buffer, &to_bytes(&shown))?;
         OK
     }
