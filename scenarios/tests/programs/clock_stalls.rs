@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use super::harnesses::{Harness, TEMPLATES};
 use super::project::{Project, assert_has};
 use crate::common::{file, folder};
 
@@ -65,4 +66,28 @@ fn a_crash_after_a_step_is_a_violation() {
     project.expect(&["replay", "s.toml", "--seed=0", "--trace=trace.ndjson"], 1);
     let trace = fs::read_to_string(project.0.join("trace.ndjson")).expect("a trace");
     assert_has(&trace, &[r#""advice":"a failure needs a clock fault; if the system"#]);
+}
+
+/// A test that waits for its node's clock to catch up, for at most a minute.
+const WAIT: &str = "
+start=$(date +%s)
+sleep 3
+waited=0
+until [ $(date +%s) -ge $start ]; do
+    sleep 2
+    waited=$((waited + 2))
+    [ $waited -lt 60 ] || exit 1
+done";
+
+#[test]
+fn a_test_that_only_waits_for_the_clock_gets_advice() {
+    let harness = Harness::new("stalled-test");
+    harness.app("reporter setup; sleep infinity", TEMPLATES);
+    let step = "[[fault]]\nclock-jump = { node = 'app', by = '-2h', at = '2s' }\n";
+    let (advice, violation) = ("stalls after its clock is set back", "violated: command/singleton_driver_a");
+    // The test ends without a further check, with a shorter deadline, or with damage from the step.
+    for (check, code, part) in [("", 0, advice), ("[ $waited -lt 30 ]", 0, advice), ("[ $waited = 0 ]", 1, violation)] {
+        harness.command("singleton_driver_a", &format!("{WAIT}\n{check}"));
+        harness.expect(step, code, part);
+    }
 }

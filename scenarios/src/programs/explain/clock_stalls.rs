@@ -41,13 +41,16 @@ fn nanos(span: Span) -> i64 {
     i64::try_from(span.as_nanos()).unwrap_or(i64::MAX)
 }
 
-/// Returns the control run for a violation that may be a stall. `plan` has the injected faults.
-pub(super) fn catch_up(plan: Plan, run: &Run<AnyService>, violation: &Violation) -> Option<CatchUp> {
-    plan.faults.iter().find_map(step_back)?;
+/// Returns the control runs for a violation that may be a stall, the strictest first. `plan` has
+/// the injected faults.
+pub(super) fn catch_ups(plan: Plan, run: &Run<AnyService>, violation: &Violation) -> Vec<CatchUp> {
+    if plan.faults.iter().find_map(step_back).is_none() {
+        return Vec::new();
+    }
     match (violation.check, violation.property.as_str()) {
-        ("invariant", name) if name == READY_AFTER_HEAL.0 => outlast_steps(plan),
-        ("command", _) => undo_steps(plan, run, violation.at),
-        _ => None,
+        ("invariant", name) if name == READY_AFTER_HEAL.0 => Vec::from_iter(outlast_steps(plan)),
+        ("command", _) => undo_times(&plan, run, violation.at).map(|at| undo_steps(plan.clone(), at)).collect(),
+        _ => Vec::new(),
     }
 }
 
@@ -69,12 +72,20 @@ fn outlast_steps(mut plan: Plan) -> Option<CatchUp> {
     Some(CatchUp { plan, stalled_until })
 }
 
-/// Undoes the steps late in the wait of a test, whose own deadline cannot be extended. Any damage
-/// until then remains.
-fn undo_steps(mut plan: Plan, run: &Run<AnyService>, failed_at: Instant) -> Option<CatchUp> {
-    let began = run.history.last()?.invoked.at.max(plan.heal?.at);
-    let waited = Some(failed_at.since(began)).filter(|waited| *waited >= MIN_WAIT)?;
-    let at = began + Span::nanos(waited.as_nanos() / 4 * 3);
+/// Returns when to undo the steps for a test, whose own deadlines cannot be extended. The late time
+/// preserves the most damage. The early one also meets a shorter deadline of the test.
+fn undo_times(plan: &Plan, run: &Run<AnyService>, failed_at: Instant) -> impl Iterator<Item = Instant> {
+    let began = run.history.last().zip(plan.heal).map(|(last, heal)| last.invoked.at.max(heal.at));
+    let began = began.filter(|began| failed_at >= *began + MIN_WAIT);
+    began.into_iter().flat_map(move |began| {
+        let late = began + Span::nanos(failed_at.since(began).as_nanos() / 4 * 3);
+        let early = Some(began + MIN_WAIT).filter(|early| *early < late);
+        [late].into_iter().chain(early)
+    })
+}
+
+/// Undoes the steps at a time. Any damage until then remains.
+fn undo_steps(mut plan: Plan, at: Instant) -> CatchUp {
     let undo = |fault: &PlannedFault| {
         // Only permanent faults follow the heal.
         let mut forward = PlannedFault { start: Start::At(at), until: Instant::MAX, permanent: true, ..fault.clone() };
@@ -83,5 +94,5 @@ fn undo_steps(mut plan: Plan, run: &Run<AnyService>, failed_at: Instant) -> Opti
     };
     let forward: Vec<PlannedFault> = plan.faults.iter().filter_map(undo).collect();
     plan.faults.extend(forward);
-    Some(CatchUp { plan, stalled_until: at })
+    CatchUp { plan, stalled_until: at }
 }

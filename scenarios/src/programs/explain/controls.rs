@@ -7,7 +7,7 @@ use shaketable_sim::plan::Plan;
 use shaketable_sim::protocol::internal::{EvidenceCounter, HOSTED_FAULTS, Remark, RemarkClass};
 use shaketable_sim::run::{Coverage, Verdict, Violation};
 
-use super::clock_stalls::catch_up;
+use super::clock_stalls::catch_ups;
 use crate::programs::keys::search::SUSPECT;
 use crate::programs::keys::{CLOCK_FAULT_ADVICE, FILE_SYSTEM, NO_UNPLANNED_EXIT};
 use crate::programs::machine::overtime::CONTROL_WAIT;
@@ -162,20 +162,26 @@ fn clock_stall(run: &mut Examination<'_>) -> Result<(), Cancelled> {
         return Ok(());
     };
     let applies = run.program.model.has(Feature::ClockStalls) && driver(run.program) != Driver::Clients;
-    let Some(catch_up) = applies.then(|| catch_up(run.with_injected_faults(), failed, violation)).flatten() else {
-        return Ok(());
-    };
-    if !run.passes(suspect.control.clone(), run.args())? {
+    let plans = if applies { catch_ups(run.with_injected_faults(), failed, violation) } else { Vec::new() };
+    let failed_at = violation.at;
+    if plans.is_empty() || !run.passes(suspect.control.clone(), run.args())? {
         return Ok(());
     }
-    let control = run.execute(catch_up.plan, run.args())?;
-    if control.run.verdict == Verdict::Pass && control.run.end >= catch_up.stalled_until {
-        // The counts of the control run lack the violation, and have the checks after it.
-        let Outcome { run: own, diagnosis } = &mut *run.outcome;
-        own.verdict = Verdict::Pass;
-        own.coverage = Coverage { events: own.coverage.events, ..control.run.coverage };
-        *diagnosis = Diagnosis { is_restored: diagnosis.is_restored, ..control.diagnosis };
-        Remark::new(RemarkClass::Advice, "clock-stall", REASON, REMEDY).add_to(&mut own.coverage);
+    for catch_up in plans {
+        let control = run.execute(catch_up.plan, run.args())?;
+        if control.run.verdict == Verdict::Pass && control.run.end >= catch_up.stalled_until {
+            // The counts of the control run lack the violation, and have the checks after it.
+            let Outcome { run: own, diagnosis } = &mut *run.outcome;
+            own.verdict = Verdict::Pass;
+            own.coverage = Coverage { events: own.coverage.events, ..control.run.coverage };
+            *diagnosis = Diagnosis { is_restored: diagnosis.is_restored, ..control.diagnosis };
+            Remark::new(RemarkClass::Advice, "clock-stall", REASON, REMEDY).add_to(&mut own.coverage);
+            break;
+        }
+        // Only an earlier failure shows that the clock has ended a wait.
+        if !matches!(&control.run.verdict, Verdict::Violation(other) if other.at < failed_at) {
+            break;
+        }
     }
     Ok(())
 }
