@@ -89,7 +89,7 @@ scale-test: ## Run the Slurm and Dask recipes on this machine. It names any pack
 	bash .ci/try-recipes slurm dask
 
 ##@ Benchmarks
-.PHONY: bench peers growth snapshots build-times detection mechanisms clean-hunts defects planted maze
+.PHONY: bench peers growth speed snapshots build-times detection mechanisms clean-hunts defects planted maze
 .PHONY: shrink-table rebuilds
 
 bench: ## Run the microbenchmarks and their references, and print the ratios.
@@ -101,6 +101,9 @@ peers: ## Compare speed with published simulators and consensus libraries.
 
 growth: binary ## Measure CPU time and memory at 1, 10 and 100 times the duration of a run. Example: ONLY="raft zab/lists"
 	.ci/bench/growth.py $(ONLY)
+
+speed: binary ## Compare the CPU time of five real systems with another binary and with native runs. Example: BASELINE=/usr/bin/shaketable ONLY=etcd
+	.ci/bench/speed.py $(BASELINE) --only '$(ONLY)'
 
 snapshots: binary ## Compare the digests and CPU time of the examples with and without snapshots.
 	.ci/bench/snapshots.py 50

@@ -6,7 +6,7 @@ import sys
 import unittest
 from typing import IO
 
-from timing import Process, measure
+from timing import TURN_SECONDS, Process, measure, measure_in_turns
 
 BURNED = 0.2
 # /proc rounds the user and the system time of reaped children down to clock ticks.
@@ -38,6 +38,17 @@ class Timing(unittest.TestCase):
     def test_a_measurement_has_the_output_and_the_exit_code(self) -> None:
         result = measure(python("import sys; print('x' * 200_000); sys.exit('failed')"))
         self.assertEqual((result.code, len(result.stdout), result.stderr), (1, 200_001, "failed\n"))
+
+    def test_commands_take_turns_and_keep_their_own_results(self) -> None:
+        # Each prints when its work began and ended, which takes several turns.
+        work = f"while time.process_time() < {4 * TURN_SECONDS}: pass"
+        code = f"import sys, time\nbegan = time.monotonic()\n{work}\nprint(began, time.monotonic())\nsys.exit(CODE)"
+        results = measure_in_turns([python(code.replace("CODE", status)) for status in ("0", "3")])
+        self.assertEqual([result.code for result in results], [0, 3])
+        starts, ends = zip(*(map(float, result.stdout.split()) for result in results), strict=True)
+        self.assertLess(max(starts), min(ends))
+        for result in results:
+            self.assertGreaterEqual(result.cpu_seconds, 4 * TURN_SECONDS - ROUNDING)
 
     def test_a_measurement_includes_descendants(self) -> None:
         result = measure(python(in_child(BURN + "memory = b'x' * 100_000_000")))

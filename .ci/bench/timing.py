@@ -7,7 +7,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, Any, Self
@@ -17,6 +17,7 @@ Output = IO[Any] | int | None
 
 RSS_UNIT = 1 if sys.platform == "darwin" else 1024
 POLL_SECONDS = 0.05
+TURN_SECONDS = 0.25
 
 
 class Process:
@@ -79,6 +80,11 @@ class Process:
         if self.is_running():
             os.kill(self._child.pid, signal.SIGINT)
 
+    def set_paused(self, is_paused: bool) -> None:
+        """Stops or continues a command that has its own group."""
+        if self.is_running():
+            os.killpg(self._child.pid, signal.SIGSTOP if is_paused else signal.SIGCONT)
+
     def cpu_seconds(self) -> float:
         """Returns the user and system time so far, which never decreases. Before the end, this needs Linux."""
         if self.is_running():
@@ -130,3 +136,29 @@ def measure(command: Command, *, cwd: Path | None = None, env: Mapping[str, str]
         stdout.seek(0)
         stderr.seek(0)
         return Measurement(code, stdout.read(), stderr.read(), process.cpu_seconds(), process.peak_megabytes)
+
+
+def measure_in_turns(commands: Sequence[Command], *, cwd: Path | None = None) -> list[Measurement]:
+    """Runs one command at a time, in short turns, so that a change of the host's speed affects all alike.
+
+    Each measurement has both output streams in `stdout`.
+    """
+    with ExitStack() as stack:
+        started = []
+        for command in commands:
+            output = stack.enter_context(tempfile.TemporaryFile("w+", errors="replace"))
+            process = stack.enter_context(Process(command, cwd=cwd, stdout=output, stderr=output, own_group=True))
+            process.set_paused(True)
+            started.append((process, output))
+        while running := [process for process, _ in started if process.is_running()]:
+            for process in running:
+                process.set_paused(False)
+                process.ends_within(TURN_SECONDS)
+                process.set_paused(True)
+        results = []
+        for process, output in started:
+            output.seek(0)
+            results.append(
+                Measurement(process.wait(), output.read(), "", process.cpu_seconds(), process.peak_megabytes)
+            )
+        return results
