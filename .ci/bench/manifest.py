@@ -1,6 +1,5 @@
 """Reads `defects.toml`, which lists the versions and the published or planted defects of one system."""
 
-import hashlib
 import re
 import tomllib
 from dataclasses import dataclass, field, replace
@@ -54,8 +53,8 @@ class Defect:
     """A regular expression that must also occur in the case, the report or the logs of the finding."""
     control: str = ""
     scenario: str = "scenario.toml"
-    tuned: bool = False
-    """Whether the search was developed with knowledge of this defect, so that it cannot be held out."""
+    held_out: bool = False
+    """Whether the search was developed without knowledge of this defect."""
     witness: Witness | None = None
     planted: bool = False
 
@@ -130,13 +129,9 @@ def full_name(system: System, defect: Defect) -> str:
 
 
 def split(defects: Selection) -> dict[str, Selection]:
-    """Holds out a third of all defects: among those that are not tuned, the ones whose names have the lowest hashes."""
-    names = [full_name(system, defect) for system, defect in defects if not defect.tuned]
-    names.sort(key=lambda name: hashlib.sha256(name.encode()).digest())
-    held_out = names[: round(len(defects) / 3)]
     return {
-        "tuning": [entry for entry in defects if full_name(*entry) not in held_out],
-        "held-out": [entry for entry in defects if full_name(*entry) in held_out],
+        "tuning": [(system, defect) for system, defect in defects if not defect.held_out],
+        "held-out": [(system, defect) for system, defect in defects if defect.held_out],
     }
 
 

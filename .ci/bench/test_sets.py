@@ -80,18 +80,12 @@ class Planted(unittest.TestCase):
 
 
 class Sets(unittest.TestCase):
-    def test_a_third_is_held_out_in_any_order_and_none_of_it_is_tuned(self) -> None:
-        defects = catalog()
-        held_out = split(defects)["held-out"]
-        self.assertEqual(len(held_out), round(len(defects) / 3))
-        self.assertFalse(any(defect.tuned for _, defect in held_out))
-        self.assertCountEqual(split(defects[::-1])["held-out"], held_out)
-
     def test_selecting_a_defect_does_not_change_its_set(self) -> None:
-        defects = catalog()
-        entry = split(defects)["held-out"][0]
-        self.assertEqual(select(defects, full_name(*entry), None), {"held-out": [entry]})
-        self.assertRaises(Error, select, defects, full_name(*entry), "tuning")
+        (system, first), other = catalog()[:2]
+        entry = (system, replace(first, held_out=True))
+        self.assertEqual(split([entry, other]), {"tuning": [other], "held-out": [entry]})
+        self.assertEqual(select([entry, other], full_name(*entry), None), {"held-out": [entry]})
+        self.assertRaises(Error, select, [entry, other], full_name(*entry), "tuning")
 
     def test_every_witness_has_its_plan(self) -> None:
         for system, defect in catalog():
