@@ -18,7 +18,7 @@ from manifest import STORE, SYSTEMS, System, Version, load
 
 KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
 PYTHON = "/usr/bin/python3"
-"""The interpreter that the scenarios use."""
+"""The interpreter that the scenarios use, unless a version's packages include another."""
 
 
 def mirror(label: str) -> str:
@@ -75,6 +75,12 @@ def extract_debian(version: Version, root: Path, store: Path) -> None:
             run("dpkg", "-x", *Path(downloads).glob("*.deb"), root)
 
 
+def interpreter(root: Path) -> Path:
+    """Returns the Python for which packages from PyPI are installed."""
+    packaged = root / "bin/python3"
+    return packaged if packaged.exists() else Path(PYTHON)
+
+
 def install(version: Version, store: Path) -> Path:
     """Returns the directory that contains the files of a version's packages."""
     pins = (version.source, version.packages, *version.pypi, *version.npm)
@@ -92,7 +98,7 @@ def install(version: Version, store: Path) -> Path:
         root.mkdir(exist_ok=True)
         if version.pypi:
             target = root / "site-packages"
-            run(PYTHON, "-m", "pip", "install", "--only-binary", ":all:", "--target", target, *version.pypi)
+            run(interpreter(root), "-m", "pip", "install", "--only-binary", ":all:", "--target", target, *version.pypi)
         if version.npm:
             run("npm", "install", "--ignore-scripts", "--no-audit", "--no-fund", "--prefix", root, *version.npm)
         complete.touch()

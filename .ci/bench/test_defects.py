@@ -10,7 +10,7 @@ from unittest.mock import patch
 from common import Error
 from defects import attribute, control_cell, time_to_find
 from hunts import Finding, Hunt, Options, Result
-from install import matches_pin, sources
+from install import PYTHON, interpreter, matches_pin, sources
 from manifest import SYSTEMS, Defect, System, Version, load
 
 LOST = Defect("lost", "", "", "1", ["assertion/durable"], control="2")
@@ -72,6 +72,12 @@ class Benchmark(unittest.TestCase):
     def test_a_pin_matches_only_its_upstream_version(self) -> None:
         self.assertTrue(matches_pin("1:3.5.16-4+b1", "3.5.16"))
         self.assertFalse(matches_pin("3.5.16-4", "3.5.1"))
+
+    def test_a_packaged_python_replaces_that_of_the_host(self) -> None:
+        self.assertEqual(interpreter(self.store), Path(PYTHON))
+        (self.store / "bin").mkdir()
+        (self.store / "bin/python3").touch()
+        self.assertEqual(interpreter(self.store), self.store / "bin/python3")
 
     def test_invalid_manifests_are_refused(self) -> None:
         defect = 'defect = [{ name = "a", url = "", symptom = "", affected = "9", signatures = [] }]'
