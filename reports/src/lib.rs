@@ -95,7 +95,9 @@ pub use {
     program::{call_program, command, limit_width, line_width},
     results::checks::{Check, CheckResult, Checklist, Stage, Verdicts, not_checked},
     results::evidence::Evidence,
-    results::hunt_details::{CrashSiteResults, Executions, FindingDetails, HuntDetails, MechanismTotals, Unreached},
+    results::hunt_details::{
+        CrashSiteResults, Executions, FindingDetails, HuntDetails, MechanismTotals, PatternResult, Unreached,
+    },
     results::needed_faults::{FaultComparison, NeededFaults},
     results::properties::{PropertyResult, add_properties_json},
     results::replay::replayed_json,

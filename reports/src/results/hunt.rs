@@ -7,7 +7,7 @@ use shaketable_sim::time::Span;
 
 use super::evidence::Evidence;
 use super::exit::Exit;
-use super::hunt_details::{FindingDetails, HuntDetails, Unreached};
+use super::hunt_details::{FindingDetails, HuntDetails, PatternResult, Unreached};
 use super::json::numbers;
 use super::properties::add_properties_json;
 use super::summary::{Nondeterminism, Notice};
@@ -146,6 +146,9 @@ impl Hunted {
             if let Some(results) = results {
                 json["scenarios"][index]["crash-sites"] = results.json();
             }
+        }
+        for (index, patterns) in details.patterns.iter().enumerate().filter(|(_, patterns)| !patterns.is_empty()) {
+            json["scenarios"][index]["patterns"] = patterns.iter().map(PatternResult::json).collect();
         }
         if !details.unreached.is_empty() {
             json["unreached"] = details.unreached.iter().map(Unreached::json).collect();

@@ -13,6 +13,8 @@ pub struct HuntDetails {
     pub findings: Vec<FindingDetails>,
     /// One entry for each scenario, in their order. `None` if it has no pass over crash sites.
     pub crash_sites: Vec<Option<CrashSiteResults>>,
+    /// One entry for each scenario, in their order. It is empty if the scenario has no list.
+    pub patterns: Vec<Vec<PatternResult>>,
     /// One entry for each scenario whose runs the `auto` strategy generates.
     pub unreached: Vec<Unreached>,
     /// The totals of `all` generated runs, and of those that use each mechanism.
@@ -46,6 +48,16 @@ pub struct CrashSiteResults {
     pub trials: usize,
     /// The number of trials that have not run.
     pub pending_trials: usize,
+}
+
+/// One pattern of faults on one target.
+pub struct PatternResult {
+    /// The name of the pattern.
+    pub name: String,
+    /// A node, a role or `all`.
+    pub target: String,
+    /// The result, in the terms of crash sites.
+    pub result: &'static str,
 }
 
 /// What the runs of one scenario never exercised.
@@ -102,6 +114,12 @@ impl CrashSiteResults {
     pub(super) fn json(&self) -> Value {
         let sites: Value = self.sites.iter().map(|(name, result)| json!({ "name": name, "result": result })).collect();
         json!({ "sites": sites, "omitted": self.omitted, "trials": self.trials, "pending-trials": self.pending_trials })
+    }
+}
+
+impl PatternResult {
+    pub(super) fn json(&self) -> Value {
+        json!({ "name": self.name, "target": self.target, "result": self.result })
     }
 }
 

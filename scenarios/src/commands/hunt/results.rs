@@ -1,5 +1,6 @@
 //! Converts the state of a hunt into the values of its report.
 
+use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -48,11 +49,13 @@ pub(super) fn span(time: Duration) -> Span {
     Span::nanos(u64::try_from(time.as_nanos()).unwrap_or(u64::MAX))
 }
 
+/// `threads` is given if the time for the rest of a list should be estimated.
 pub(super) fn grounds(
     scenarios: &[Scenario],
     state: &State,
     clocks: &[Clock],
     stopped_shards: &[Shard],
+    threads: Option<NonZeroUsize>,
 ) -> Vec<HuntedScenario> {
     let ground = |((scenario, lane), clock): ((&Scenario, &hunt::Lane), &Clock)| {
         let subject = Subject { scenario, side: Side::Own };
@@ -69,6 +72,8 @@ pub(super) fn grounds(
             reproduce: from_seed(&scenario.path, scenario.strategy, Side::Own, wavering.first),
         };
         let mut coverage = lane.judged_coverage(scenario, state.runs());
+        let threads = threads.and_then(|threads| u32::try_from(threads.get()).ok()).filter(|_| clock.runs > 0);
+        lane.add_progress(scenario, threads.map(|threads| clock.mean() / threads), &mut coverage);
         for shard in stopped_shards {
             let reason = format!("shard {shard} was stopped before the end of its budget");
             Remark::new(RemarkClass::Gap, Remark::UNFINISHED_SHARD, &reason, "resume it, and merge again")

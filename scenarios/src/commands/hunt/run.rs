@@ -104,6 +104,8 @@ pub(super) fn run(
 
     let pages = write_pages(runner.until_interrupt(), &mut cases, &state, strategy);
     warn(&cases.troubles);
+    // In JSON, only `speed` may depend on the host.
+    let timed_threads = matches!(output.format, Format::Human).then_some(runner.budget.threads);
     let done = Hunted {
         version: env!("CARGO_PKG_VERSION").to_owned(),
         strategy: search.name(),
@@ -111,7 +113,7 @@ pub(super) fn run(
         folder: folder.display().to_string(),
         interrupted: runner.is_interrupted(),
         elapsed: span(began.elapsed()),
-        grounds: grounds(&scenarios, &state, &clocks, &stopped_shards),
+        grounds: grounds(&scenarios, &state, &clocks, &stopped_shards, timed_threads),
         canaries: canaries(&scenarios, &state),
         prey: state.finds.iter().zip(pages).map(|(find, page)| prey(find, folder, strategy, page)).collect(),
     };

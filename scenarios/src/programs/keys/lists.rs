@@ -33,6 +33,7 @@ const SHADOWED_BY_LISTS: &[&str] = &[
     "crash-sites",
     "reseed",
     "command-window",
+    "expendable",
     OPERATIONS,
 ];
 

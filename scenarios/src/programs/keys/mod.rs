@@ -46,6 +46,9 @@ pub(crate) const START_DATE: &str = "start-date";
 /// The key of `[program]` that makes the writes of the start-up durable.
 pub(crate) const SYNC_STARTUP: &str = "sync-startup";
 
+/// The key of `[program]` with the groups that may lose a node permanently.
+pub(crate) const EXPENDABLE: &str = "expendable";
+
 /// The invariant that every program has.
 pub(crate) const NO_UNPLANNED_EXIT: &str = "no-unplanned-exit";
 pub(crate) const NO_UNPLANNED_EXIT_DOC: &str = "a program runs until a fault kills it";
@@ -174,6 +177,11 @@ pub(crate) static PARAMS: &[Param] = &[
     Param::span("writeback", "30s", "the age at which unsynced writes become durable"),
     Param::count("lost-disks", 0..=100, 0, "the number of nodes whose disk may be wiped or corrupted"),
     optional(
+        EXPENDABLE,
+        Shape::Names,
+        "the groups of which hunts stop one node permanently; by default, the leader of a cluster that elects another",
+    ),
+    optional(
         "relies-on-clock",
         Shape::Flag,
         "a violation that needs a clock step, or drift above 1%, is not a failure",
@@ -203,7 +211,7 @@ pub(crate) static PARAMS: &[Param] = &[
     optional("limits", Shape::Table(LIMITS), "limits on the resources of each machine"),
     optional(
         "execution-model",
-        Shape::Count(2, 3),
+        Shape::Count(2, 4),
         "the version of the execution model; by default the latest, or the one that a saved case was found with",
     ),
 ];

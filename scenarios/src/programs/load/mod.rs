@@ -25,7 +25,7 @@ use shaketable_sim::protocol::Duty;
 use shaketable_sim::protocol::internal::CrashPoint;
 use shaketable_sim::run::Coverage;
 
-use super::keys::{LIMITS, MAELSTROM, is_list};
+use super::keys::{EXPENDABLE, LIMITS, MAELSTROM, is_list};
 use super::spec::addresses::mentions_address;
 use super::spec::execution_model::{self, ExecutionModel, Feature};
 use super::spec::maelstrom::Options;
@@ -103,6 +103,7 @@ pub(super) fn load<'a>(
     reader.program.mentions_address = mentions_address(raw) || root.get("clients").is_some_and(mentions_address);
     reader.names(&args, raw);
     reader.groups(&args, raw, root);
+    reader.check_expendable(&args, raw);
     reader.containers(raw);
     reader.binds(raw);
     reader.processes(&args, raw);
@@ -300,6 +301,14 @@ impl Reader {
         match usize::try_from(nodes).unwrap_or(0).checked_sub(grouped) {
             None => self.errors.push(place.error(format!("the groups have {grouped} nodes, more than the cluster"))),
             Some(rest) => self.program.groups[0].nodes = rest,
+        }
+    }
+
+    fn check_expendable(&mut self, args: &Args, raw: &Raw) {
+        let (Some(Value::Names(names)), Some(place)) = (args.get(EXPENDABLE), raw.get(EXPENDABLE)) else { return };
+        let groups = || self.program.groups.iter().map(|group| group.name);
+        for name in names.iter().filter(|name| groups().all(|group| group != *name)) {
+            self.errors.push(place.error(format!("unknown group `{name}`")).help(suggest(name, groups())));
         }
     }
 

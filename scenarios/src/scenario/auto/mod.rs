@@ -40,7 +40,8 @@ use super::{Scenario, Strategy};
 use schedule::Schedule;
 
 pub(crate) use disruption::PAIRED_FAULTS;
-pub(crate) use programs::{BRANCHES, BranchPoint, OPERATOR_COMMAND, PROGRAM_MECHANISMS, SiteFault, SiteTrial};
+pub(crate) use programs::{BRANCHES, BranchPoint, OPERATOR_COMMAND, PROGRAM_MECHANISMS};
+pub(crate) use programs::{Pack, PatternTrial, Profile, SiteAim, SiteFault, SiteTrial, Slot};
 pub(crate) use setup::smallest_cluster;
 
 /// The mechanisms that shape a run, each with the percentage of seeds that use it.
@@ -82,7 +83,7 @@ pub(crate) const WITHOUT: Param = Param {
     doc: "the mechanisms that the `auto` strategy must not use: \"parameters\", \"boundaries\", \"environment\", \
           \"modes\", \"leases\", \"guarantees\", \"liveness\", \"aimed\", \"periodic\", \"bursts\", \"triggers\", \
           \"failovers\", \"reelections\", \"blackouts\", \"commands\", \"disk-loss\" or \"late-messages\"; for \
-          programs also \"outages\", \"crash-sites\" or \"branches\"; it never uses \"restarts\", \"stale-messages\" or \"priorities\"",
+          programs also \"outages\", \"patterns\", \"crash-sites\" or \"branches\"; it never uses \"restarts\", \"stale-messages\" or \"priorities\"",
 };
 
 /// Returns the names of the mechanisms.

@@ -1,5 +1,5 @@
 //! Runs programs once without faults, so that a broken set-up is not taken for the effect of one.
-//! In a guided hunt, this run also lists the crash sites.
+//! A guided hunt also plans its list of patterns and crash sites from this run.
 
 use std::borrow::Cow;
 
@@ -11,15 +11,17 @@ use shaketable_sim::time::Instant;
 use super::Hunt;
 use super::counting::count_doubt;
 use super::origin::RunOrigin;
+use super::patterns::PatternList;
 use super::prepared::PreparedRun;
 use super::scheduling::TURN;
 use super::sites::SitePass;
-use super::sources::site_seed;
+use super::sources::list_seed;
 use crate::execution::runner::Runner;
 use crate::programs::keys::NO_UNPLANNED_EXIT;
-use crate::registry::Abort;
+use crate::registry::{Abort, Outcome};
 use crate::runtime::Cancelled;
 use crate::runtime::executions::Purpose;
+use crate::scenario::auto::Profile;
 use crate::scenario::{Expected, Scenario, Strategy};
 
 /// An exit in this many different start-ups is not a race, which would deserve a case.
@@ -39,7 +41,7 @@ pub(super) fn calm_run(hunted: &Scenario, base: u64, is_guided: bool) -> Option<
         return None;
     }
     if let Some(listing) = hunted.site_listing().filter(|_| is_guided) {
-        return Some((listing, site_seed(base)));
+        return Some((listing, list_seed(base)));
     }
     let mut scenario = Scenario { strategy: Strategy::File, swarm: None, ..hunted.clone() };
     scenario.plan.faults.clear();
@@ -81,29 +83,40 @@ impl<'a> Hunt<'a> {
             if expects_pass(hunted) {
                 self.check_setup(runner, &one)?;
             }
-            if self.options.is_guided && hunted.site_listing().is_some() {
-                // After a counted run, the next start would not list the sites.
-                self.list_sites(if self.state.lanes[lane].runs > 0 { Runner::UNLIMITED } else { runner }, one)?;
+            if self.options.is_guided {
+                // After a counted run, the next start would not plan the list.
+                self.plan_list(if self.state.lanes[lane].runs > 0 { Runner::UNLIMITED } else { runner }, one)?;
             }
         }
         Ok(())
     }
 
-    /// Plans the pass over the crash sites. If the run without faults has failed, its continuation
-    /// lists them, so that a shallow bug does not prevent the pass. The cache has either run.
-    fn list_sites(&mut self, runner: Runner<'_>, one: PreparedRun<'_>) -> Result<(), Cancelled> {
+    /// Plans the patterns and the pass over the crash sites. If the run without faults has failed,
+    /// its continuation serves instead, so that a shallow bug does not prevent the list. The cache
+    /// has either run.
+    fn plan_list(&mut self, runner: Runner<'_>, one: PreparedRun<'_>) -> Result<(), Cancelled> {
         let (lane, known) = (one.lane, self.known_failures(one.lane, one.place));
-        let one = one.disabling(&known);
-        let outcome = runner.outcome(one.subject(), one.seed, Purpose::Setup)?;
-        let state = &mut self.state.lanes[lane];
-        let visits = &outcome.diagnosis.site_visits;
-        if outcome.run.verdict == Verdict::Pass {
-            state.sites = SitePass::new(&self.scenarios[lane], visits, known);
-        } else if !visits.is_empty() {
-            let reason = "no crash site was tried, because the run without faults does not pass";
-            let remedy = "correct that run first";
+        let (hunted, one) = (&self.scenarios[lane], one.disabling(&known));
+        let Outcome { run, diagnosis } = runner.outcome(one.subject(), one.seed, Purpose::Setup)?;
+        let (state, visits) = (&mut self.state.lanes[lane], &diagnosis.site_visits);
+        if run.verdict != Verdict::Pass {
+            let reason = "no pattern or crash site was tried, because the run without faults does not pass";
             // Reports show gaps only beside passing runs, and there may be none.
-            Remark::new(RemarkClass::Advice, "no-crash-sites", reason, remedy).add_to(&mut state.coverage);
+            let remark = Remark::new(RemarkClass::Advice, "no-crash-sites", reason, "correct that run first");
+            if !visits.is_empty() {
+                remark.add_to(&mut state.coverage);
+            }
+            return Ok(());
+        }
+
+        runner.prepare(hunted)?;
+        let has_sites = hunted.site_listing().is_some();
+        let writes = visits.iter().filter(|visit| visit.site.error.is_some());
+        let writers = has_sites.then(|| writes.map(|visit| visit.node).collect());
+        let profile = Profile { events: run.coverage.events, duration: run.end.since(Instant::ZERO), writers };
+        state.patterns = PatternList::new(hunted, &profile, known.clone());
+        if has_sites {
+            state.sites = SitePass::new(hunted, visits, known);
         }
         Ok(())
     }

@@ -248,6 +248,7 @@ impl Lane {
         self.branches.extend(other.branches.into_iter().map(|(place, made)| (place, convert(made))));
         self.archive.merge(other.archive, self.runs);
         self.sites.merge(other.sites);
+        self.patterns.merge(other.patterns);
         self.add_pairs(other.pairs);
         self.first_runs.append(other.first_runs);
         self.system.add(other.system);

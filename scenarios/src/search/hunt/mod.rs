@@ -11,7 +11,8 @@
 //! The modules:
 //!
 //! - `scheduling` divides the budget among scenarios, and `sources` makes the runs of each. For
-//!   programs, an `archive` keeps moments to branch at, and `sites` the crash sites.
+//!   programs, `patterns` and `sites` are the list that comes first, `progress` says how far it
+//!   is, and an `archive` keeps moments to branch at.
 //! - `counting` takes the results. `finds` keeps the cheapest case of each failure, `reduction`
 //!   removes its unneeded faults, and `known_failures` lets later runs continue past it.
 //! - `canary` plants bugs into some of the runs: a hunt that finds none of them would find nothing
@@ -33,7 +34,9 @@ mod ledger;
 mod limits;
 mod merge;
 mod origin;
+mod patterns;
 mod prepared;
+mod progress;
 mod recall;
 mod reduction;
 mod restart;
@@ -43,6 +46,7 @@ mod sources;
 mod state;
 mod store;
 mod trail;
+mod trial_result;
 mod yields;
 
 use std::collections::VecDeque;
@@ -85,7 +89,7 @@ const SAVE_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Options {
-    /// Whether programs also get trials of crash sites and branches.
+    /// Whether programs also get patterns, trials of crash sites and branches.
     pub(crate) is_guided: bool,
     /// Whether the first unexpected failure ends the hunt.
     pub(crate) fails_fast: bool,
@@ -147,7 +151,7 @@ pub(crate) struct Clock {
 }
 
 impl Clock {
-    fn mean(self) -> Duration {
+    pub(crate) fn mean(self) -> Duration {
         self.busy / u32::try_from(self.runs.max(1)).unwrap_or(u32::MAX)
     }
 }
@@ -192,9 +196,14 @@ impl<'a> Hunt<'a> {
             self.count(&one, finished);
         }
         let branches = self.branches();
-        let Hunt { sources, state, clocks, yields, removal_time, troubles, .. } = self;
+        let Hunt { scenarios, sources, state, clocks, yields, removal_time, troubles, .. } = self;
         let details = HuntDetails {
             crash_sites: state.lanes.iter().map(|lane| lane.sites.summary()).collect(),
+            patterns: scenarios
+                .iter()
+                .zip(&state.lanes)
+                .map(|(scenario, lane)| lane.patterns.summary(scenario))
+                .collect(),
             unreached: sources.iter().zip(&state.lanes).filter_map(|(sources, lane)| sources.unreached(lane)).collect(),
             mechanisms: yields.0,
             ..HuntDetails::default()

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::archive::Lineage;
+use crate::scenario::auto::{Pack, PatternTrial, SiteTrial};
 
 /// How a run was made.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -13,6 +14,24 @@ pub(crate) enum RunOrigin {
     From(usize, usize),
     /// As a branch of a run of programs, at the moment of this state.
     Branch(u64, Lineage),
-    /// As the trial of crash sites with this index.
+    /// As the trial of crash sites with this index. Only stored hunts have it.
     Trial(usize),
+    Sites(SiteRun),
+    Pattern(PatternTrial),
+}
+
+/// A run with faults at crash sites.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) enum SiteRun {
+    Alone(SiteTrial),
+    Packed(Pack),
+}
+
+impl SiteRun {
+    pub(super) fn trials(&self) -> Vec<SiteTrial> {
+        match self {
+            SiteRun::Alone(trial) => vec![*trial],
+            SiteRun::Packed(pack) => pack.slots.iter().map(|slot| slot.trial).collect(),
+        }
+    }
 }

@@ -74,7 +74,6 @@ impl Lane {
     /// scenario's first turn, which is then only a sample, unless no other scenario has run.
     pub(crate) fn judged_coverage(&self, scenario: &Scenario, all_runs: u64) -> Coverage {
         let mut coverage = self.coverage.clone();
-        self.sites.add_remark(&mut coverage);
         if self.runs == 0 {
             let remedy = "resume the hunt with a larger budget";
             Remark::new(RemarkClass::Gap, Remark::NO_RUNS, "no run has ended", remedy).add_to(&mut coverage);

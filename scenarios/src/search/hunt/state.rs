@@ -9,6 +9,7 @@ use shaketable_sim::run::Coverage;
 
 use super::archive::Archive;
 use super::origin::RunOrigin;
+use super::patterns::PatternList;
 use super::sites::SitePass;
 use super::trail::SavedCorpus;
 use crate::runtime::identity::SystemIdentity;
@@ -86,6 +87,8 @@ pub(crate) struct Lane {
     pub(super) archive: Archive,
     #[serde(default, skip_serializing_if = "SitePass::is_empty")]
     pub(crate) sites: SitePass,
+    #[serde(default, skip_serializing_if = "PatternList::is_empty")]
+    pub(super) patterns: PatternList,
     /// The milestones that triggered a generated fault, each with the fault's type, sorted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) pairs: Vec<(String, String)>,
@@ -120,9 +123,9 @@ impl Lane {
     /// Returns whether everything that an origin refers to exists.
     fn can_make(&self, made: &RunOrigin) -> bool {
         match *made {
-            RunOrigin::Anew | RunOrigin::Branch(..) => true,
+            RunOrigin::Anew | RunOrigin::Branch(..) | RunOrigin::Sites(_) | RunOrigin::Pattern(_) => true,
             RunOrigin::From(one, other) => one.max(other) < self.trail.len(),
-            RunOrigin::Trial(index) => self.sites.has_trial(index),
+            RunOrigin::Trial(index) => self.sites.stored_run(index).is_some(),
         }
     }
 }

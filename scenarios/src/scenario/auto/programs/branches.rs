@@ -62,7 +62,7 @@ impl Scenario {
         if has_faults {
             let node = point.machine.filter(|machine| *machine < self.plan.nodes).map(NodeId::at);
             end = builder.aim(&node.map_or("random".to_owned(), |node| node.to_string()), start);
-            end = end + builder.cold_restart(end);
+            end = end + builder.sample_audit(end);
         }
         if has_faults && percent(builder.rng, 30) {
             builder.overlap(end);

@@ -36,7 +36,7 @@ pub(super) const STALLS: &[Choice] = &[
     (6, "slow-disk", &[("by", "0s")]),
 ];
 
-const MAX_COLD_RESTARTS: u64 = 3;
+const MAX_AUDITS: u64 = 3;
 
 pub(super) struct Builder<'a> {
     pub(super) scenario: &'a Scenario,
@@ -50,8 +50,10 @@ pub(super) struct Builder<'a> {
     pub(super) has_crash_sites: bool,
     /// The fault types that this run avoids, because one fault often undoes the work of another.
     omitted: Vec<&'static str>,
-    /// The number of restarts of all nodes that may still follow an episode.
-    pub(super) cold_restarts: u64,
+    /// The number of audits that may still follow an episode.
+    pub(super) audits: u64,
+    /// The longest outage of a pattern.
+    pub(super) longest_outage: Span,
     pub(super) faults: Vec<PlannedFault>,
     pub(super) rng: &'a mut Stream,
 }
@@ -80,8 +82,8 @@ impl<'a> Builder<'a> {
         let unit = scale(window, if is_application { 20 } else { 12 }).min(Span::secs(1));
         let types = ["kill", "terminate", "crash", "isolate", "pause", "slow-disk"];
         let omitted = types.into_iter().filter(|_| percent(rng, 30)).collect();
-        // They erase the damage in memory, so half of the runs have none. Services restart slowly.
-        let has_cold_restarts = !scenario.has_services() && percent(rng, 50);
+        // Audits erase the damage in memory, so half of the runs have none. Services restart slowly.
+        let has_audits = !scenario.has_services() && percent(rng, 50);
         Builder {
             scenario,
             model: scenario.fault_model(),
@@ -90,7 +92,8 @@ impl<'a> Builder<'a> {
             is_application,
             has_crash_sites: has_crash_sites(config),
             omitted,
-            cold_restarts: if has_cold_restarts { MAX_COLD_RESTARTS } else { 0 },
+            audits: if has_audits { MAX_AUDITS } else { 0 },
+            longest_outage: window,
             faults: Vec::new(),
             rng,
         }

@@ -5,6 +5,7 @@ use shaketable_sim::time::{Instant, Span};
 
 use super::builder::{Builder, STOPS, is_restart, planned};
 use super::earliest;
+use crate::scenario::Scenario;
 use crate::scenario::auto::sample::{log_uniform, percent, scale};
 
 const LONGEST_STEP: Span = Span::secs(24 * 3600);
@@ -31,22 +32,44 @@ impl Sequel {
     }
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Direction {
+    Back,
+    Forward,
+}
+
+impl Scenario {
+    /// Maelstrom nodes get no steps either.
+    pub(super) fn may_step_clocks(&self) -> bool {
+        self.config.get("relies-on-clock") != Some(&Value::Flag(true)) && self.uses_sockets()
+    }
+}
+
 impl Builder<'_> {
-    /// Sets clocks back permanently, by more than the recovery bound.
-    pub(super) fn clock_step(&mut self, sequel: Sequel) {
+    /// Moves clocks permanently, by more than the recovery bound. Returns whether that is allowed.
+    pub(super) fn step_clocks(&mut self, node: &str, direction: Direction, start: Span) -> bool {
+        let jump = planned("clock-jump", node, &[("by", "0s")]).filter(|jump| self.scenario.may_generate(jump));
+        let Some(mut jump) = jump else { return false };
         let shortest = self.scenario.plan.extend_to().unwrap_or(self.scenario.plan.duration).times(2);
         let seconds = |span: Span| span.as_nanos().div_ceil(1_000_000_000);
-        let step = Span::secs(log_uniform(self.rng, seconds(shortest), seconds(LONGEST_STEP)));
-        let step = -i64::try_from(step.as_nanos()).unwrap_or(i64::MAX);
+        let size = Span::secs(log_uniform(self.rng, seconds(shortest), seconds(LONGEST_STEP)));
+        let size = i64::try_from(size.as_nanos()).unwrap_or(i64::MAX);
+        let step = if direction == Direction::Back { -size } else { size };
+        jump.args.set("by", Value::Shifts(step, step));
+        self.add([jump.at(start)]);
+        true
+    }
+
+    /// Sets clocks back during the episodes of a random run.
+    pub(super) fn clock_step(&mut self, sequel: Sequel) {
         let steps_all = sequel == Sequel::PeerRestart || percent(self.rng, 50);
         let node = if steps_all { "all".to_owned() } else { self.any_node() };
         // A step affects a running program only once it has started its periodic work.
         let first_percent = if sequel == Sequel::Nothing { 65 } else { 15 };
         let start = scale(self.window, self.rng.between(first_percent, 80));
-        let jump = planned("clock-jump", &node, &[("by", "0s")]).filter(|jump| self.scenario.may_generate(jump));
-        let Some(mut jump) = jump else { return };
-        jump.args.set("by", Value::Shifts(step, step));
-        self.add([jump.at(start)]);
+        if !self.step_clocks(&node, Direction::Back, start) {
+            return;
+        }
 
         // A later restart would clear the deadlines that the step has invalidated in memory.
         let quiet_from = match sequel {

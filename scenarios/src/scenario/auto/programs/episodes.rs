@@ -61,22 +61,6 @@ impl Builder<'_> {
         self.timed(STOPS, nodes, start, lasting) + self.unit
     }
 
-    /// May restart all nodes soon after an episode. Until then, memory and replicas hide the damage
-    /// that it has done to a disk, and the next compaction would repair it.
-    pub(super) fn cold_restart(&mut self, start: Span) -> Span {
-        const POWER_LOSSES: &[Choice] =
-            &[(5, "crash", &[("disk", "lose-unsynced")]), (2, "crash", &[("disk", "torn")]), (1, "kill", &[])];
-        if self.cold_restarts == 0 || !self.enables("blackouts") || percent(self.rng, 35) {
-            return Span::ZERO;
-        }
-        self.cold_restarts -= 1;
-        let delay = self.units(30, 250);
-        let down = self.units(2, 30);
-        self.extend_window(start + delay + down);
-        // The cluster needs about a unit to serve again.
-        delay + self.timed(POWER_LOSSES, "all", start + delay, down) + self.unit
-    }
-
     /// Overlapping or adjacent faults, so that successive quorums have few nodes in common.
     pub(super) fn burst(&mut self, start: Span) -> Span {
         let (mut offset, mut length) = (Span::ZERO, Span::ZERO);

@@ -4,18 +4,22 @@
 //! depends on.
 //!
 //! - An *episode* is a few related faults. `episodes` has those that any program can meet, and
-//!   `applications` those between services.
-//! - `shapes` arranges the episodes of a run: in sequence, overlapping, or on one dependency.
-//!   `clocks` and `preemption` add their faults to some runs.
+//!   `applications` those between services. `audits` expose the damage that they have done.
+//! - `patterns` has the known ways to fail, which a hunt tries first.
+//! - `shapes` arranges a random run: episodes in sequence or overlapping, or one pattern. `clocks`
+//!   and `preemption` add their faults to some runs.
 //! - `builder` samples their faults, on the time scale that `failover` measures.
-//! - `branches` and `trials` change another run: at a rare event, or at a crash site.
+//! - `branches`, `trials` and `packs` change another run: at a rare event, or at crash sites.
 
 mod applications;
+mod audits;
 mod branches;
 mod builder;
 mod clocks;
 mod episodes;
 mod failover;
+mod packs;
+mod patterns;
 mod preemption;
 mod shapes;
 mod trials;
@@ -39,6 +43,8 @@ use crate::scenario::{Scenario, Strategy};
 use builder::Builder;
 
 pub(crate) use branches::BranchPoint;
+pub(crate) use packs::{Pack, SiteAim, Slot};
+pub(crate) use patterns::{PatternTrial, Profile};
 pub(crate) use trials::{OPERATOR_COMMAND, SiteFault, SiteTrial};
 
 const OUTAGES: &str = "outages";
@@ -46,7 +52,7 @@ const CRASH_SITES: &str = "crash-sites";
 pub(crate) const BRANCHES: &str = "branches";
 
 /// The names in `[swarm] without` that apply only to programs.
-pub(crate) const PROGRAM_MECHANISMS: [&str; 3] = [OUTAGES, CRASH_SITES, BRANCHES];
+pub(crate) const PROGRAM_MECHANISMS: [&str; 4] = [OUTAGES, patterns::PATTERN_LIST, CRASH_SITES, BRANCHES];
 
 /// One in this many runs has crash sites. In a guided hunt, they also track function entries.
 const DETAILED_INTERVAL: u64 = 3;
@@ -84,12 +90,21 @@ impl Scenario {
         self.protocol.group_rules().any(|rules| rules.is_service && !rules.is_setup_job)
     }
 
+    pub(crate) fn states_faults(&self) -> bool {
+        self.plan.faults.iter().any(|fault| fault.kind.name != OPERATOR_COMMAND)
+    }
+
+    /// Returns whether two nodes run the same program.
+    pub(crate) fn share_group(&self, one: usize, other: usize) -> bool {
+        let groups = self.protocol.node_kinds(&self.config, self.plan.nodes);
+        groups.iter().all(|(_, nodes)| nodes.contains(&NodeId::at(one)) == nodes.contains(&NodeId::at(other)))
+    }
+
     /// Returns the run of a seed. Its faults are sorted by time.
     pub(in crate::scenario) fn with_dense_faults(&self, seed: Seed) -> Scenario {
         let rng = &mut seed.stream("dense faults");
         let mut run = Scenario { strategy: Strategy::File, swarm: None, ..self.clone() };
-        let states_faults = self.plan.faults.iter().any(|fault| fault.kind.name != OPERATOR_COMMAND);
-        if states_faults && seed.0 % STATED_INTERVAL == 2 {
+        if self.states_faults() && seed.0 % STATED_INTERVAL == 2 {
             return run;
         }
         run.plan.faults.retain(|_| percent(rng, 50));
@@ -107,6 +122,22 @@ impl Scenario {
         run
     }
 
+    /// Returns the run to which the patterns and the trials add their faults.
+    fn without_faults(&self) -> Scenario {
+        let lenient = self.with_time_to_recover().unwrap_or_else(|| self.clone());
+        let mut run = Scenario { strategy: Strategy::File, swarm: None, ..lenient };
+        // Operator commands start work that can fail too, such as a compaction.
+        run.plan.faults.retain(|fault| fault.kind.name == OPERATOR_COMMAND);
+        run.plan.states = false;
+        run.config = self.runtime.with_synced_startup(&run.config).unwrap_or(run.config);
+        run
+    }
+
+    /// Only services are meant for an orchestrator. Clients may resolve a name only once.
+    fn may_change_addresses(&self) -> bool {
+        self.has_services() && self.runtime.driver() != Driver::Clients
+    }
+
     fn may_use_crash_sites(&self) -> bool {
         self.uses_sockets() && self.freedom.enables(CRASH_SITES)
     }
@@ -116,7 +147,11 @@ impl Scenario {
         let end = Instant::ZERO + self.fault_window();
         faults.retain(|fault| earliest(fault) < end);
         faults.retain(|fault| disks.checked_sub(loses_disk(fault).into()).inspect(|left| disks = *left).is_some());
+        // The fault model of programs has no permanent faults. A pattern knows which they survive.
+        let is_loss = |fault: &mut PlannedFault| fault.permanent && fault.kind.name == "crash";
+        let losses: Vec<PlannedFault> = faults.extract_if(.., is_loss).collect();
         self.add_tolerated(faults);
+        self.plan.faults.extend(losses);
         self.plan.faults.compact_sort_by_key(earliest);
     }
 

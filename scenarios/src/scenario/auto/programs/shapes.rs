@@ -1,6 +1,5 @@
 //! Arranges the episodes of a run.
 
-use shaketable_sim::param::Value;
 use shaketable_sim::protocol::internal::PropertyEvent;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::time::Span;
@@ -38,16 +37,16 @@ enum Shape {
     Sequential,
     /// Independent families, of one type of episode each.
     Overlapping,
-    /// One kind of fault on one node.
-    Focused,
+    /// One pattern on one target.
+    Pattern,
     /// No episodes. Faults slow the workload, and some bugs need none.
     Calm,
 }
 
 /// Returns the shape at a position from 0 to 9,999, and the percentile within that shape's share.
 fn shape_at(mut position: u64, has_services: bool) -> (Shape, u64) {
-    let percentages = if has_services { [36, 16, 43] } else { [46, 42, 6] };
-    for (shape, share) in [Shape::Sequential, Shape::Overlapping, Shape::Focused].into_iter().zip(percentages) {
+    let percentages = if has_services { [45, 20, 30] } else { [46, 42, 6] };
+    for (shape, share) in [Shape::Sequential, Shape::Overlapping, Shape::Pattern].into_iter().zip(percentages) {
         if position < share * 100 {
             return (shape, position / share);
         }
@@ -103,10 +102,10 @@ impl Builder<'_> {
                 }
                 self.overlap(Span::ZERO);
             }
-            Shape::Focused => self.focus(percentile),
+            Shape::Pattern => self.sample_pattern(percentile),
             Shape::Calm => {}
         }
-        if shape == Shape::Focused && !self.faults.is_empty() {
+        if shape == Shape::Pattern && !self.faults.is_empty() {
             return;
         }
         if shape != Shape::Calm && self.faults.is_empty() {
@@ -159,7 +158,7 @@ impl Builder<'_> {
         let slot = Span::nanos((self.window - start).as_nanos().div_ceil(most));
         while start < self.window {
             let Some(episode) = self.add_episode(types, start) else { break };
-            let length = episode + self.cold_restart((start + episode).min(self.window));
+            let length = episode + self.sample_audit((start + episode).min(self.window));
             let gap = self.rng.span((Span::ZERO, longest_gap));
             start = start + (length + gap).max(slot);
         }
@@ -178,12 +177,10 @@ impl Builder<'_> {
     /// Adds the faults that take no time from the episodes.
     fn add_background(&mut self, seed: Seed, is_calm: bool) {
         let scenario = self.scenario;
-        // Focused runs have no step, and services have many of those. Maelstrom has no steps.
-        let share = if scenario.has_services() { CLOCK_STEPS * 7 / 4 } else { CLOCK_STEPS };
-        let relies_on_clock = scenario.config.get("relies-on-clock") == Some(&Value::Flag(true));
+        // Services get their steps only from patterns.
         let position = 9_999 - stratified(seed, 1);
-        if position < share * 100 && !relies_on_clock && scenario.uses_sockets() {
-            self.clock_step(Sequel::at(position / share, scenario.has_peers()));
+        if position < CLOCK_STEPS * 100 && scenario.may_step_clocks() && !scenario.has_services() {
+            self.clock_step(Sequel::at(position / CLOCK_STEPS, scenario.has_peers()));
         }
         if !is_calm && self.enables("triggers") && percent(self.rng, 40) {
             let start = self.rng.span((Span::ZERO, scale(self.window, 60)));

@@ -1,5 +1,5 @@
-//! The runs of the pass over crash sites. A *listing* shows the sites, and a *trial* repeats it
-//! with a fault at one of them.
+//! The runs of the pass over crash sites. A *listing* shows the sites, and a *trial* is a fault at
+//! one of them. Alone, a trial repeats the listing up to its visit; `packs` combines many.
 
 use serde::{Deserialize, Serialize};
 use shaketable_sim::faults::PlannedFault;
@@ -7,20 +7,21 @@ use shaketable_sim::id::NodeId;
 use shaketable_sim::param::Value;
 use shaketable_sim::time::{Instant, Ppm, Span};
 
+use super::audits::Audit;
 use super::builder::planned;
 use super::{AT_ONCE, earliest};
 use crate::programs::keys::search::{enable_crash_sites, has_crash_sites};
+use crate::scenario::Scenario;
 use crate::scenario::auto::sample::scale;
-use crate::scenario::{Scenario, Strategy};
 
 pub(crate) const OPERATOR_COMMAND: &str = "exec";
 
 /// How long a node is down in a trial.
-const DOWNTIME: Span = Span::millis(100);
+pub(super) const DOWNTIME: Span = Span::millis(100);
 
 /// The time from a disk error to the stop that reveals its damage. The program must have
 /// acknowledged more writes by then, but not yet have rewritten its files.
-const ERROR_TO_STOP: Span = Span::millis(250);
+pub(super) const ERROR_TO_STOP: Span = Span::millis(250);
 
 /// The percentages of the fault window at which a replica leaves and returns in the second listing.
 const ABSENCE: (u64, u64) = (10, 65);
@@ -44,6 +45,8 @@ pub(crate) enum SiteFault {
     UnsyncedStartup,
     /// No fault of its own: the run is the listing with a restart.
     None,
+    /// A kill of each node of a cluster when it reaches the site, so that no replica is intact.
+    KillEach,
 }
 
 impl SiteFault {
@@ -66,12 +69,7 @@ pub(crate) struct SiteTrial {
 impl Scenario {
     /// Returns the run without faults that lists the crash sites, unless they are turned off.
     pub(crate) fn site_listing(&self) -> Option<Scenario> {
-        let lenient = self.with_time_to_recover().unwrap_or_else(|| self.clone());
-        let mut run = Scenario { strategy: Strategy::File, swarm: None, ..lenient };
-        // Operator commands start work that has crash sites of its own, such as a compaction.
-        run.plan.faults.retain(|fault| fault.kind.name == OPERATOR_COMMAND);
-        run.plan.states = false;
-        run.config = self.runtime.with_synced_startup(&run.config).unwrap_or(run.config);
+        let mut run = self.without_faults();
         enable_crash_sites(&mut run.config);
         (self.may_use_crash_sites() && has_crash_sites(&run.config)).then_some(run)
     }
@@ -109,12 +107,21 @@ impl Scenario {
 
     /// Returns a fault for a crash site on this node, if the scenario allows it.
     pub(crate) fn site_fault(&self, fault: SiteFault, node: NodeId) -> Option<PlannedFault> {
-        let name = node.to_string();
+        self.site_fault_on(fault, node, &node.to_string())
+    }
+
+    /// The same with another name for the node, such as `it`.
+    pub(super) fn site_fault_on(&self, fault: SiteFault, node: NodeId, name: &str) -> Option<PlannedFault> {
         let planned = match fault {
-            SiteFault::Kill => planned("kill", &name, &[])?,
-            SiteFault::Torn => planned("crash", &name, &[("disk", "torn")])?,
+            SiteFault::Kill => planned("kill", name, &[])?,
+            SiteFault::KillEach => {
+                let is_possible = self.site_fault(SiteFault::Blackout, node).is_some() && !self.has_services();
+                let kill = planned("kill", name, &[]).filter(|_| is_possible)?;
+                PlannedFault { times: self.exposed_nodes("kill").len() as u32, ..kill }
+            }
+            SiteFault::Torn => planned("crash", name, &[("disk", "torn")])?,
             SiteFault::PowerLoss(share) => {
-                let mut crash = planned("crash", &name, &[("disk", "exact")])?;
+                let mut crash = planned("crash", name, &[("disk", "exact")])?;
                 crash.args.set("keep", Value::Odds(Ppm::new(share.min(Ppm::ONE.parts()))));
                 crash
             }
@@ -123,8 +130,8 @@ impl Scenario {
                 let is_possible = is_exposed && self.has_peers() && self.freedom.enables("blackouts");
                 planned("crash", "all", &[("disk", "lose-unsynced")]).filter(|_| is_possible)?
             }
-            SiteFault::FailedSync => planned("fail-sync", &name, &[])?,
-            SiteFault::FullDisk => planned("full-disk", &name, &[])?,
+            SiteFault::FailedSync => planned("fail-sync", name, &[])?,
+            SiteFault::FullDisk => planned("full-disk", name, &[])?,
             SiteFault::UnsyncedStartup => {
                 return self.runtime.with_synced_startup(&self.config).and(self.widest_power_loss(node));
             }
@@ -139,36 +146,47 @@ impl Scenario {
         self.site_fault(SiteFault::Blackout, node).or_else(|| self.site_fault(SiteFault::PowerLoss(0), node))
     }
 
-    fn widest_kill(&self, node: NodeId) -> Option<PlannedFault> {
+    pub(super) fn widest_kill(&self, node: NodeId) -> Option<PlannedFault> {
         let is_allowed =
             |kill: &PlannedFault| self.site_fault(SiteFault::Blackout, node).is_some() && self.may_generate(kill);
         let of_all = planned("kill", "all", &[]).filter(is_allowed).map(|kill| kill.lasting(DOWNTIME, DOWNTIME));
         of_all.or_else(|| self.site_fault(SiteFault::Kill, node))
     }
 
-    /// Returns the run of a trial.
+    /// Returns the faults that reveal the damage of a trial's disk error: an audit in a cluster.
+    pub(super) fn stop_after_error(&self, trial: SiteTrial) -> Option<Audit> {
+        let node = NodeId::at(trial.node);
+        // A power loss could undo the rename of a file whose write has failed.
+        let kill = self.widest_kill(node).filter(|_| trial.fault == SiteFault::FullDisk);
+        let stop = kill.or_else(|| self.widest_power_loss(node))?;
+        let unit = self.recovery_unit();
+        let stops_all = self.site_fault(SiteFault::Blackout, node).is_some();
+        Some(if stops_all { self.audit(stop, unit) } else { Audit { faults: vec![stop], length: DOWNTIME + unit } })
+    }
+
+    /// Returns the run with only this trial.
     pub(crate) fn site_trial(&self, trial: SiteTrial) -> Option<Scenario> {
         let mut run = self.site_listing().filter(|_| trial.node < self.plan.nodes)?;
         let node = NodeId::at(trial.node);
         let visit = trial.at.since(Instant::ZERO);
         let mut faults = Vec::new();
-        let mut last_start = visit + AT_ONCE;
+        let mut end = visit + AT_ONCE + DOWNTIME.times(2);
         match trial.fault {
-            SiteFault::None => last_start = self.fault_window() - DOWNTIME.times(2),
+            SiteFault::None => end = self.fault_window(),
             SiteFault::FailedSync | SiteFault::FullDisk => {
-                last_start = visit + ERROR_TO_STOP;
                 faults.push(self.site_fault(trial.fault, node)?.at(visit));
-                // A power loss could undo the rename of a file whose write has failed.
-                let kill = self.widest_kill(node).filter(|_| trial.fault == SiteFault::FullDisk);
-                faults.extend(kill.or_else(|| self.widest_power_loss(node)).map(|stop| stop.at(last_start)));
+                if let Some(stop) = self.stop_after_error(trial) {
+                    end = visit + ERROR_TO_STOP + stop.length;
+                    faults.extend(stop.starting(visit + ERROR_TO_STOP));
+                }
             }
-            _ => faults.push(self.site_fault(trial.fault, node)?.at(last_start)),
+            _ => faults.push(self.site_fault(trial.fault, node)?.at(visit + AT_ONCE)),
         }
         if trial.fault == SiteFault::UnsyncedStartup {
             run.config = self.config.clone();
             enable_crash_sites(&mut run.config);
         }
-        run.move_heal(run.nearest_window(last_start + DOWNTIME.times(2)));
+        run.move_heal(run.nearest_window(end));
         if trial.after_restart {
             run.plan.faults.extend(self.listing_restarts().into_iter().map(|(_, kill)| kill));
         }

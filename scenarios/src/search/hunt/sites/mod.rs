@@ -1,71 +1,56 @@
 //! The pass over all crash sites.
 //!
 //! It injects faults at each place where a program changes its disk, or sends something while data
-//! is unsynced. The run without faults lists most sites. One of the trials restarts a node instead,
-//! and adds the sites of the recovery.
+//! is unsynced. The run without faults lists most sites, and the recoveries of the trials add theirs.
+//!
+//! A run packs many trials. A trial runs alone, at its exact visit in the listing, if no trigger
+//! can place it, if packs keep missing it, or if its pack has failed.
+//!
+//! `plan` selects the trials, and `results` judges them.
 
 mod plan;
+mod results;
 
 use serde::{Deserialize, Serialize};
-use shaketable_reports::{CrashSiteResults, counted};
-use shaketable_sim::faults::InjectedFault;
+use shaketable_reports::CrashSiteResults;
 use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::{EvidenceCounter, Remark, RemarkClass, SiteKind, SiteVisit};
-use shaketable_sim::run::{Coverage, Run, Verdict};
+use shaketable_sim::protocol::internal::SiteVisit;
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::Instant;
 
-use crate::registry::AnyService;
+use super::origin::SiteRun;
+use super::trial_result::TrialResult;
 use crate::scenario::Scenario;
-use crate::scenario::auto::{OPERATOR_COMMAND, SiteFault, SiteTrial};
+use crate::scenario::auto::{SiteAim, SiteFault, SiteTrial};
 use crate::sweep::shards::Shard;
-use plan::{Stage, distinct_sites};
+use plan::{Candidate, Listing, Stage};
 
 const MAX_SITES: usize = 200;
 
-/// The most failing sites that a summary names.
-const SHOWN_SITES: usize = 3;
-
 const STARTUP_SITE: &str = "end of the start-up";
 
-/// A site's result is the greatest of those of its trials.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-enum TrialResult {
-    /// The site's operation cannot fail with this disk error. Its other trials decide.
-    Inapplicable,
-    /// The run has passed, but has checked nothing that the fault could have damaged.
-    Unchecked,
-    Tolerated,
-    Pending,
-    /// The run had no verdict, missed the site, or lacked its fault or its final checks.
-    Undecided,
-    Failed,
-}
+/// The trials that a pack is assumed to complete, before the first has run.
+const USUAL_PACK: u64 = 8;
 
-impl TrialResult {
-    fn name(self) -> &'static str {
-        match self {
-            TrialResult::Inapplicable => "inapplicable",
-            TrialResult::Unchecked => "unchecked",
-            TrialResult::Tolerated => "tolerated",
-            TrialResult::Pending => "pending",
-            TrialResult::Undecided => "undecided",
-            TrialResult::Failed => "failed",
-        }
-    }
-}
-
-/// One run of the pass.
+/// One fault at one site.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 struct Trial {
-    /// Indexes of sites. One response can belong to several, and the second listing has none.
+    /// Indexes of sites. A merged trial has several, and the second listing has none.
     sites: Vec<usize>,
     #[serde(flatten)]
     run: SiteTrial,
     #[serde(default)]
     stage: Stage,
     result: TrialResult,
+    /// `None` if it needs its exact visit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    aim: Option<SiteAim>,
+    /// Whether it must not share a run.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_alone: bool,
+    /// The number of passing packs in which it was never injected.
+    #[serde(default)]
+    misses: u8,
 }
 
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
@@ -78,40 +63,23 @@ pub(crate) struct SitePass {
     /// The properties that fail even without faults, and so say nothing about a site.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     ignored: Vec<String>,
+    /// The number of packs, and of the trials that they have injected.
+    #[serde(default)]
+    packed: (u32, u32),
 }
 
 impl Trial {
-    fn new(sites: Vec<usize>, stage: Stage, run: SiteTrial) -> Trial {
-        Trial { sites, run, stage, result: TrialResult::Pending }
+    fn new(sites: Vec<usize>, stage: Stage, run: SiteTrial, aim: Option<SiteAim>) -> Trial {
+        Trial { sites, run, stage, result: TrialResult::Pending, aim, is_alone: false, misses: 0 }
     }
 
-    /// Returns whether a passing run has checked something across the trial's fault: data from
-    /// before it, or the recovery from a disk that the program was changing.
-    fn has_obligation(&self, run: &Run<AnyService>, visits: &[SiteVisit]) -> bool {
-        let SiteTrial { at, node, fault, .. } = self.run;
-        let is_own =
-            |visit: &&SiteVisit| fault == SiteFault::UnsyncedStartup || (visit.at, visit.node.index()) == (at, node);
-        let changes_disk = |visit: &SiteVisit| matches!(visit.site.kind, SiteKind::Commit | SiteKind::Change);
-        fault == SiteFault::None
-            || fault.is_disk_error()
-            || EvidenceCounter::ObligationChecked.get(&run.coverage) > 0
-            || visits.iter().filter(is_own).any(changes_disk)
+    /// Returns whether its site is in no listing, so that it has no exact visit.
+    fn is_discovered(&self) -> bool {
+        self.aim.as_ref().is_some_and(|aim| aim.follows.is_some())
     }
 
-    /// Returns whether the trial's own fault has acted at its site.
-    fn has_acted(&self, run: &Run<AnyService>, visits: &[SiteVisit]) -> bool {
-        let SiteTrial { at, node, fault, after_restart } = self.run;
-        let has_visited = visits.iter().any(|visit| (visit.at, visit.node.index()) == (at, node));
-        let is_stop = |fault: &InjectedFault| fault.at > at && fault.kind != OPERATOR_COMMAND;
-        let has_stopped = run.applied.iter().any(is_stop) && run.coverage.faults_acted > 0;
-        match fault {
-            SiteFault::None => after_restart,
-            SiteFault::FailedSync | SiteFault::FullDisk => run.coverage.syncs_failed + run.coverage.writes_refused > 0,
-            SiteFault::UnsyncedStartup => has_stopped,
-            SiteFault::Kill | SiteFault::PowerLoss(_) | SiteFault::Torn | SiteFault::Blackout => {
-                has_visited && has_stopped
-            }
-        }
+    fn shared_aim(&self) -> Option<&SiteAim> {
+        self.aim.as_ref().filter(|_| !self.is_alone)
     }
 }
 
@@ -120,46 +88,78 @@ impl SitePass {
     /// this run has violated.
     pub(super) fn new(scenario: &Scenario, visits: &[SiteVisit], ignored: Vec<String>) -> SitePass {
         let mut pass = SitePass { ignored, ..SitePass::default() };
-        pass.add_sites(scenario, &visits.iter().collect::<Vec<_>>(), false);
+        pass.add_sites(scenario, &Listing::new(scenario, visits.iter().collect(), false), None);
         // Without sites, the programs store nothing that a restart could recover.
         let Some(node) = pass.trials.first().map(|trial| trial.run.node) else { return pass };
         if !scenario.listing_restarts().is_empty() {
             let listing = SiteTrial { at: Instant::ZERO, node, fault: SiteFault::None, after_restart: true };
-            pass.trials.insert(0, Trial::new(Vec::new(), Stage::Likely, listing));
+            pass.trials.insert(0, Trial::new(Vec::new(), Stage::Likely, listing, None));
         }
         let fault = SiteFault::UnsyncedStartup;
         if scenario.site_fault(fault, NodeId::at(node)).is_some() {
             let run = SiteTrial { at: Instant::ZERO, node, fault, after_restart: false };
-            pass.trials.insert(0, Trial::new(vec![pass.names.len()], Stage::Urgent, run));
+            pass.trials.insert(0, Trial::new(vec![pass.names.len()], Stage::Urgent, run, None));
             pass.names.push(STARTUP_SITE.to_owned());
         }
         pass
     }
 
-    /// Appends the sites of a listing, and their trials.
-    fn add_sites(&mut self, scenario: &Scenario, visits: &[&SiteVisit], after_restart: bool) {
+    /// Appends the sites of a listing, and their trials. If the listing is the recovery from another
+    /// trial, `follows` is that trial's site and fault.
+    fn add_sites(&mut self, scenario: &Scenario, listing: &Listing<'_>, follows: Option<&(String, SiteFault)>) {
         let allows = |fault: SiteFault, node: NodeId| scenario.site_fault(fault, node).is_some();
-        let mut sites = distinct_sites(scenario, visits, after_restart);
-        sites.retain(|site| allows(SiteFault::Kill, site.last.node) || allows(SiteFault::PowerLoss(0), site.last.node));
-        sites.compact_sort_by_key(|site| site.last.site.kind);
+        let mut sites: Vec<_> = listing.sites.iter().collect();
+        sites.retain(|site| {
+            let node = listing.first_visit(site).node;
+            allows(SiteFault::Kill, node) || allows(SiteFault::PowerLoss(0), node)
+        });
+        sites.compact_sort_by_key(|site| listing.first_visit(site).site.kind);
         let room = MAX_SITES.saturating_sub(self.names.len());
-        self.omitted += sites.len().saturating_sub(room);
+        // The same sites would be discovered, and counted, again.
+        self.omitted += if follows.is_none() { sites.len().saturating_sub(room) } else { 0 };
         sites.truncate(room);
 
         let mut planned = Vec::new();
         for site in sites {
-            let trials = site.trials(scenario.has_peers()).into_iter();
-            let allowed = trials.filter(|(_, _, run)| allows(run.fault, NodeId::at(run.node)));
-            planned.extend(allowed.map(|trial| (trial, self.names.len())));
-            self.names.push(site.name);
+            let can_black_out = allows(SiteFault::Blackout, listing.first_visit(site).node);
+            let mut candidates = listing.candidates(site, can_black_out);
+            candidates.retain(|candidate| allows(candidate.run.fault, NodeId::at(candidate.run.node)));
+            if follows.is_some() {
+                candidates.retain(|candidate| candidate.aim.is_some() && candidate.stage <= Stage::Recovery);
+            }
+            planned.extend(candidates.into_iter().map(|candidate| (candidate, listing.rank(site), self.names.len())));
+            self.names.push(site.name.clone());
         }
-        // In the order of time, a trial can continue from the snapshot of the one before.
-        planned.compact_sort();
-        for ((stage, _, run), site) in planned {
-            match self.trials.iter_mut().find(|known| known.run == run) {
-                Some(known) if known.sites.contains(&site) => {}
-                Some(known) => known.sites.push(site),
-                None => self.trials.push(Trial::new(vec![site], stage, run)),
+        // A file that is unsynced at most responses is probably meant to be. The others come first.
+        let round = |candidate: &Candidate| if candidate.stage == Stage::Urgent { 0 } else { candidate.repetition };
+        planned.compact_sort_by_key(|(candidate, rank, _)| (candidate.stage, round(candidate), *rank));
+        self.add_trials(scenario, planned.into_iter().map(|(candidate, _, site)| (candidate, site)), follows);
+    }
+
+    /// Appends candidates with their sites. Those that would leave the same files become one trial.
+    fn add_trials(
+        &mut self,
+        scenario: &Scenario,
+        candidates: impl Iterator<Item = (Candidate, usize)>,
+        follows: Option<&(String, SiteFault)>,
+    ) {
+        let first = self.trials.len();
+        let mut repetitions: Vec<usize> = Vec::new();
+        for (Candidate { stage, repetition, run, aim }, site) in candidates {
+            let aim = aim.map(|aim| SiteAim { follows: follows.cloned(), ..aim });
+            let is_equivalent = |(known, known_repetition): &(&mut Trial, &usize)| {
+                let has_same_aim = known.aim.is_some()
+                    && (known.run.fault, &known.aim, **known_repetition) == (run.fault, &aim, repetition)
+                    && scenario.share_group(known.run.node, run.node);
+                known.run == run || has_same_aim
+            };
+            match self.trials[first..].iter_mut().zip(&repetitions).find(is_equivalent) {
+                Some((known, _)) if known.sites.contains(&site) => {}
+                Some((known, _)) => known.sites.push(site),
+                None => {
+                    self.trials.push(Trial::new(vec![site], stage, run, aim));
+                    repetitions.push(repetition);
+                }
             }
         }
     }
@@ -168,122 +168,110 @@ impl SitePass {
         self.trials.is_empty()
     }
 
-    pub(super) fn has_trial(&self, index: usize) -> bool {
-        index < self.trials.len()
+    /// Returns the run of a trial that a released version has planned.
+    pub(super) fn stored_run(&self, index: usize) -> Option<SiteRun> {
+        self.trials.get(index).map(|trial| SiteRun::Alone(trial.run))
     }
 
-    pub(super) fn is_urgent(&self, index: usize) -> bool {
-        self.trials[index].stage == Stage::Urgent
-    }
-
-    /// Returns the indexes of the trials that a shard has yet to run, in their order. Every shard
-    /// needs the second listing.
-    pub(super) fn pending(&self, shard: Shard) -> Vec<usize> {
-        let is_own = |trial: &Trial| trial.sites.first().is_none_or(|site| shard.owns(*site));
-        let is_due = |trial: &Trial| trial.result == TrialResult::Pending && is_own(trial);
-        let mut pending: Vec<usize> = (0..self.trials.len()).filter(|&index| is_due(&self.trials[index])).collect();
-        pending.compact_sort_by_key(|&index| (self.trials[index].stage, index));
+    /// Returns the trials that a shard has yet to run, in their order. Every shard needs the second
+    /// listing, and no other knows the sites that it has discovered.
+    fn pending(&self, shard: Shard) -> Vec<&Trial> {
+        let is_own = |trial: &Trial| trial.is_discovered() || trial.sites.first().is_none_or(|site| shard.owns(*site));
+        let is_due = |trial: &&Trial| trial.result == TrialResult::Pending && is_own(trial);
+        let mut pending: Vec<&Trial> = self.trials.iter().filter(is_due).collect();
+        pending.compact_sort_by_key(|trial| trial.stage);
         pending
     }
 
-    /// Returns the run of a trial.
-    pub(super) fn run(&self, scenario: &Scenario, index: usize) -> Option<Scenario> {
-        scenario.site_trial(self.trials.get(index)?.run)
+    pub(super) fn has_pending(&self, shard: Shard) -> bool {
+        !self.pending(shard).is_empty()
     }
 
-    /// Records the result of a trial. `repeated` are the known failures in its run, which its
-    /// verdict omits.
-    pub(super) fn record(
-        &mut self,
+    /// Returns the next run of a shard, apart from the trials that are `taken` by earlier ones.
+    pub(super) fn next_run(
+        &self,
         scenario: &Scenario,
-        index: usize,
-        run: &Run<AnyService>,
-        repeated: &[String],
-        visits: &[SiteVisit],
-    ) {
-        let repeats_failure = repeated.iter().any(|property| !self.ignored.contains(property));
-        let trial = &mut self.trials[index];
-        let count = |counter: EvidenceCounter| counter.get(&run.coverage);
-        let is_checked = count(EvidenceCounter::FinalChecksCompleted) >= count(EvidenceCounter::HasFinalChecks);
-        trial.result = match (trial.has_acted(run, visits), &run.verdict) {
-            (true, Verdict::Violation(_)) => TrialResult::Failed,
-            (true, _) if repeats_failure => TrialResult::Failed,
-            (true, Verdict::Pass) if is_checked && trial.has_obligation(run, visits) => TrialResult::Tolerated,
-            (true, Verdict::Pass) if is_checked => TrialResult::Unchecked,
-            (false, Verdict::Pass) if trial.run.fault.is_disk_error() => TrialResult::Inapplicable,
-            _ => TrialResult::Undecided,
+        shard: Shard,
+        taken: &[SiteTrial],
+        only_urgent: bool,
+    ) -> Option<SiteRun> {
+        let mut pending = self.pending(shard);
+        pending.retain(|trial| !taken.contains(&trial.run));
+        let first = *pending.first().filter(|trial| !only_urgent || trial.stage == Stage::Urgent)?;
+        let candidates: Vec<(SiteTrial, &SiteAim)> = match &first.aim {
+            Some(_) if !first.is_alone => {
+                pending.iter().filter_map(|trial| Some((trial.run, trial.shared_aim()?))).collect()
+            }
+            Some(aim) if first.is_discovered() => vec![(first.run, aim)],
+            _ => return Some(SiteRun::Alone(first.run)),
         };
-        if trial.run.fault == SiteFault::None && trial.result == TrialResult::Tolerated {
-            let restarted: Vec<NodeId> = scenario.listing_restarts().into_iter().map(|(node, _)| node).collect();
-            let since = scenario.listing_restart_time();
-            let recovery = visits.iter().filter(|visit| visit.at >= since && restarted.contains(&visit.node));
-            self.add_sites(scenario, &recovery.collect::<Vec<_>>(), true);
-        }
+        Some(SiteRun::Packed(scenario.pack(&candidates)))
     }
 
-    /// Adds the results of another shard. It has the same trials, as far as it has listed them.
-    pub(super) fn merge(&mut self, mut other: SitePass) {
-        if other.trials.len() > self.trials.len() {
-            std::mem::swap(self, &mut other);
+    /// Estimates the number of runs for a shard's pending trials.
+    pub(super) fn remaining_runs(&self, shard: Shard) -> u64 {
+        let pending = self.pending(shard);
+        let packable = pending.iter().filter(|trial| trial.shared_aim().is_some()).count() as u64;
+        let (packs, injected) = self.packed;
+        let per_pack = u64::from(injected).checked_div(packs.into()).unwrap_or(USUAL_PACK).max(1);
+        pending.len() as u64 - packable + packable.div_ceil(per_pack)
+    }
+
+    /// Adds the results of another shard, and the sites that only it has listed or discovered.
+    pub(super) fn merge(&mut self, other: SitePass) {
+        if self.is_empty() {
+            *self = other;
+            return;
         }
-        for (own, other) in self.trials.iter_mut().zip(other.trials) {
-            if own.result == TrialResult::Pending {
-                own.result = other.result;
+        let mut index_of = |name: String| {
+            let known = self.names.iter().position(|own| *own == name);
+            known.unwrap_or_else(|| {
+                self.names.push(name);
+                self.names.len() - 1
+            })
+        };
+        let indexes: Vec<usize> = other.names.into_iter().map(&mut index_of).collect();
+        for mut trial in other.trials {
+            trial.sites = trial.sites.iter().filter_map(|site| indexes.get(*site).copied()).collect();
+            match self.trials.iter_mut().find(|own| own.run == trial.run) {
+                Some(own) if own.result == TrialResult::Pending && (trial.is_alone || !own.is_alone) => *own = trial,
+                Some(own) if own.result == TrialResult::Pending => own.result = trial.result,
+                Some(_) => {}
+                None => self.trials.push(trial),
             }
         }
+        self.omitted = self.omitted.max(other.omitted);
+        self.packed = (self.packed.0.saturating_add(other.packed.0), self.packed.1.saturating_add(other.packed.1));
     }
 
-    fn results(&self) -> impl Iterator<Item = (&str, TrialResult)> {
+    fn trials_of(&self, site: usize) -> impl Iterator<Item = &Trial> {
+        self.trials.iter().filter(move |trial| trial.sites.contains(&site))
+    }
+
+    /// Returns each site with the greatest result of its trials.
+    pub(super) fn results(&self) -> impl Iterator<Item = (&str, TrialResult)> {
         self.names.iter().enumerate().map(|(site, name)| {
-            let trials = self.trials.iter().filter(|trial| trial.sites.contains(&site));
-            (name.as_str(), trials.map(|trial| trial.result).max().unwrap_or(TrialResult::Pending))
+            (name.as_str(), self.trials_of(site).map(|trial| trial.result).max().unwrap_or(TrialResult::Undecided))
         })
     }
 
-    fn names_with(&self, wanted: TrialResult) -> Vec<&str> {
-        self.results().filter(|(_, result)| *result == wanted).map(|(name, _)| name).collect()
+    /// Returns the number of sites at which at least one trial has ended.
+    pub(super) fn tried_sites(&self) -> usize {
+        let is_tried = |site: &usize| self.trials_of(*site).any(|trial| trial.result != TrialResult::Pending);
+        (0..self.names.len()).filter(is_tried).count()
     }
 
-    /// Adds the summary for reports.
-    pub(super) fn add_remark(&self, coverage: &mut Coverage) {
-        if self.is_empty() {
-            return;
-        }
-        let count = |result| self.names_with(result).len();
-        let all = counted(self.names.len().saturating_add(self.omitted) as u64, "crash site");
-        let mut text = format!("{} of {all} tolerated", count(TrialResult::Tolerated));
-        if let failed @ [_, ..] = &self.names_with(TrialResult::Failed)[..] {
-            let shown = failed[..failed.len().min(SHOWN_SITES)].join("; ");
-            let more = if failed.len() > SHOWN_SITES { "; …" } else { "" };
-            text += &format!(", {} failed ({shown}{more})", failed.len());
-        }
-        let others = [
-            (count(TrialResult::Unchecked), "unchecked"),
-            (count(TrialResult::Undecided), "undecided"),
-            (count(TrialResult::Pending), "unfinished"),
-            (self.omitted, "beyond the limit"),
-        ];
-        for (sites, label) in others.into_iter().filter(|(sites, _)| *sites > 0) {
-            text += &format!(", {sites} {label}");
-        }
-        if !self.ignored.is_empty() {
-            text += &format!(", ignoring {} of the run without faults", counted(self.ignored.len() as u64, "failure"));
-        }
-        let remedy = match self.pending(Shard::WHOLE).len() {
-            0 => String::new(),
-            left => format!("resume the hunt for the remaining {left} of {} trials", self.trials.len()),
-        };
-        Remark::new(RemarkClass::Checked, "crash-sites", &text, &remedy).add_to(coverage);
-        if count(TrialResult::Unchecked) > 0 {
-            let reason = "crash sites across which no data was checked";
-            let remedy = "read the acknowledged data back after the faults";
-            Remark::new(RemarkClass::Gap, "unchecked-sites", reason, remedy).add_to(coverage);
-        }
-        let listing = self.trials.iter().find(|trial| trial.run.fault == SiteFault::None);
-        if listing.is_some_and(|listing| listing.result > TrialResult::Pending) {
-            let reason = "the crash sites of a recovery, because the run with one restart does not pass";
-            Remark::new(RemarkClass::Gap, "recovery-sites", reason, "").add_to(coverage);
-        }
+    pub(super) fn ignored(&self) -> &[String] {
+        &self.ignored
+    }
+
+    /// Returns whether the run with one restart has ended without listing the sites of its recovery.
+    pub(super) fn lacks_recovery_sites(&self) -> bool {
+        self.second_listing().is_some_and(|result| result > TrialResult::Pending)
+    }
+
+    fn second_listing(&self) -> Option<TrialResult> {
+        self.trials.iter().find(|trial| trial.run.fault == SiteFault::None).map(|trial| trial.result)
     }
 
     /// Returns each site with its result; `None` if there is no pass.

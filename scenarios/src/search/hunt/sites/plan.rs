@@ -2,23 +2,37 @@
 
 use serde::{Deserialize, Serialize};
 use shaketable_sim::faults::DiskTrouble;
+use shaketable_sim::id::NodeId;
 use shaketable_sim::protocol::internal::{SiteKind, SiteVisit};
-use shaketable_sim::time::{Instant, Ppm};
+use shaketable_sim::time::{Instant, Ppm, Span};
 
 use crate::scenario::Scenario;
-use crate::scenario::auto::{SiteFault, SiteTrial};
+use crate::scenario::auto::{SiteAim, SiteFault, SiteTrial};
 
-/// The most visits of a sync or a response that are tried, besides the last one.
-const MAX_CONTEXTS: usize = 32;
+/// Precedes the name of a sync's site in that of its start.
+const START_OF: &str = "start to ";
 
-/// The same after a restart, where only the first visits belong to the recovery.
-const MAX_RECOVERY_CONTEXTS: usize = 3;
+/// The most visits of a sync or a rename that are tried for their context.
+const MAX_CONTEXTS: usize = 6;
 
 /// The number of preceding syncs and renames that distinguish the visits of a site.
-const CONTEXT: usize = 8;
+const CONTEXT: usize = 4;
 
 /// With more unsynced operations than this, the prefixes are evenly spaced.
-const MAX_PREFIXES: u32 = 16;
+const MAX_PREFIXES: u32 = 8;
+
+/// A site with fewer visits may not be reached within its turn in a pack.
+const FREQUENT_VISITS: usize = 8;
+
+/// A write tears only if it crosses a sector, so small ones need many attempts.
+const TORN_WRITES: usize = 24;
+
+/// Of a fault with more repetitions than this, this many keep its stage.
+const EARLY_REPETITIONS: usize = 8;
+
+/// The most repetitions for services. Their sites are mostly those of a database, which restarts
+/// slowly.
+const SERVICE_REPETITIONS: usize = 3;
 
 /// The order of the trials. The earlier stages find the most bugs for their cost.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
@@ -37,119 +51,219 @@ pub(super) enum Stage {
     Prefixes,
 }
 
-/// The position of a visit among those of its site, in the order of their trials.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Position {
-    First,
-    Last,
-    Between,
+/// A trial before it is merged with its equivalents.
+pub(super) struct Candidate {
+    pub(super) stage: Stage,
+    /// Distinguishes the trials of one fault at one site.
+    pub(super) repetition: usize,
+    pub(super) run: SiteTrial,
+    /// `None` if the trial needs its exact visit.
+    pub(super) aim: Option<SiteAim>,
 }
 
-/// A site with the visits to try.
-pub(super) struct Site<'a> {
+pub(super) struct Site {
     pub(super) name: String,
+    /// Indexes in the listing.
+    visits: Vec<usize>,
+}
+
+/// The visits of a run, and their sites.
+pub(super) struct Listing<'a> {
+    visits: Vec<&'a SiteVisit>,
+    pub(super) sites: Vec<Site>,
+    /// For each visit, the index of its site.
+    site_of: Vec<usize>,
+    middle: Instant,
     after_restart: bool,
-    /// The first visits that follow different syncs. One file often serves several kinds of update.
-    visits: Vec<(&'a SiteVisit, [&'a str; CONTEXT])>,
-    pub(super) last: &'a SiteVisit,
-    /// A visit whose operation can fail, with data before it and time after it.
-    failable: Option<&'a SiteVisit>,
+    most_repetitions: usize,
 }
 
-/// Groups visits by site. The nodes of a group run the same program, so they share their sites.
-pub(super) fn distinct_sites<'a>(scenario: &Scenario, visits: &[&'a SiteVisit], after_restart: bool) -> Vec<Site<'a>> {
-    let groups = scenario.protocol.node_kinds(&scenario.config, scenario.plan.nodes);
-    let suffix = if after_restart { " after a restart" } else { "" };
-    let max_contexts = if after_restart { MAX_RECOVERY_CONTEXTS } else { MAX_CONTEXTS };
-    let middle = Instant::nanos(scenario.fault_window().as_nanos() / 2);
-    let mut last_syncs = vec![[""; CONTEXT]; scenario.plan.nodes];
-    let mut sites: Vec<Site<'a>> = Vec::new();
-    for &visit in visits {
-        let group = groups.iter().find(|(_, nodes)| nodes.contains(&visit.node));
-        let prefix = group.map_or_else(String::new, |(group, _)| format!("{group}: "));
-        let name = format!("{prefix}{}{suffix}", visit.site.name);
-        let context = last_syncs[visit.node.index()];
-        if visit.site.kind == SiteKind::Commit {
-            let recent = &mut last_syncs[visit.node.index()];
-            recent.rotate_right(1);
-            recent[0] = &visit.site.name;
-        }
-        let failable = visit.site.error.map(|_| visit);
-        let Some(site) = sites.iter_mut().find(|site| site.name == name) else {
-            sites.push(Site { name, after_restart, visits: vec![(visit, context)], last: visit, failable });
-            continue;
-        };
-        site.last = visit;
-        if site.failable.is_none() || visit.at < middle {
-            site.failable = failable.or(site.failable);
-        }
-        let has_room = visit.site.kind != SiteKind::Change && site.visits.len() < max_contexts;
-        if has_room && site.visits.iter().all(|(_, known)| *known != context) {
-            site.visits.push((visit, context));
-        }
+/// Returns the name of a visit's site. The nodes of a group run the same program, so they share it.
+pub(super) fn site_name(groups: &[(&str, Vec<NodeId>)], visit: &SiteVisit) -> String {
+    let group = groups.iter().find(|(_, nodes)| nodes.contains(&visit.node));
+    group.map_or_else(|| visit.site.name.clone(), |(group, _)| format!("{group}: {}", visit.site.name))
+}
+
+pub(super) fn recovery_name(name: &str) -> String {
+    format!("{name} after a restart")
+}
+
+pub(super) fn is_send(visit: &SiteVisit) -> bool {
+    visit.site.kind <= SiteKind::Response
+}
+
+fn ends_sync(visit: &SiteVisit) -> bool {
+    visit.site.error == Some(DiskTrouble::FailSync)
+}
+
+/// Returns whether a fault after this step can leave other files or promises than one before it.
+fn matters_to(fault: SiteFault, visit: &SiteVisit) -> bool {
+    match fault {
+        SiteFault::Kill | SiteFault::KillEach => !ends_sync(visit) && !visit.site.name.starts_with(START_OF),
+        SiteFault::PowerLoss(0) => ends_sync(visit) || is_send(visit),
+        SiteFault::Torn => !visit.site.name.starts_with(START_OF),
+        _ => true,
     }
-    sites
 }
 
-/// Returns the stops for a kind of site, each with its stage at the first and the last visit.
-fn stops(kind: SiteKind) -> Vec<(Stage, SiteFault)> {
-    use SiteFault::{Blackout, Kill, PowerLoss};
+/// Returns the stops for a kind of site, each with its stage and its most repetitions. Replicas hide
+/// what a single node loses, so the widest power loss comes first.
+fn stops(visit: &SiteVisit, can_black_out: bool) -> Vec<(Stage, SiteFault, usize)> {
+    use SiteFault::{Blackout, Kill, KillEach, PowerLoss, Torn};
     use Stage::{Likely, Plausible, Remaining, Urgent};
-    match kind {
-        SiteKind::UnsyncedResponse => vec![(Urgent, PowerLoss(0)), (Urgent, Blackout), (Plausible, Kill)],
-        SiteKind::UnsyncedMessage => vec![(Likely, Blackout), (Plausible, PowerLoss(0)), (Remaining, Kill)],
-        SiteKind::Response => vec![(Likely, Kill), (Likely, Blackout), (Remaining, PowerLoss(0))],
-        SiteKind::Commit => vec![(Likely, Kill), (Plausible, PowerLoss(0)), (Remaining, Blackout)],
-        SiteKind::Change => vec![(Plausible, Kill), (Remaining, PowerLoss(0))],
+    let widest = if can_black_out { Blackout } else { PowerLoss(0) };
+    let mut stops = match visit.site.kind {
+        SiteKind::UnsyncedResponse => vec![(Urgent, widest, 16), (Plausible, Kill, 1), (Remaining, Torn, 1)],
+        SiteKind::UnsyncedMessage => vec![(Likely, widest, 3), (Remaining, Kill, 1), (Remaining, Torn, 1)],
+        SiteKind::Response => vec![(Likely, Kill, 2), (Likely, widest, 4)],
+        SiteKind::Commit => vec![(Likely, Kill, 2), (Plausible, KillEach, 1), (Remaining, widest, 1)],
+        SiteKind::Change => vec![(Likely, Kill, 2), (Likely, Torn, TORN_WRITES), (Plausible, KillEach, 1)],
+    };
+    stops.push((Plausible, PowerLoss(0), 1));
+    stops
+}
+
+impl<'a> Listing<'a> {
+    pub(super) fn new(scenario: &Scenario, visits: Vec<&'a SiteVisit>, after_restart: bool) -> Listing<'a> {
+        let groups = scenario.protocol.node_kinds(&scenario.config, scenario.plan.nodes);
+        let (mut sites, mut site_of): (Vec<Site>, Vec<usize>) = (Vec::new(), Vec::new());
+        for (index, visit) in visits.iter().enumerate() {
+            let name = site_name(&groups, visit);
+            let name = if after_restart { recovery_name(&name) } else { name };
+            let site = sites.iter().position(|site| site.name == name).unwrap_or(sites.len());
+            if site == sites.len() {
+                sites.push(Site { name, visits: Vec::new() });
+            }
+            sites[site].visits.push(index);
+            site_of.push(site);
+        }
+        let middle = Instant::nanos(scenario.fault_window().as_nanos() / 2);
+        let most_repetitions = if scenario.has_services() { SERVICE_REPETITIONS } else { usize::MAX };
+        Listing { visits, sites, site_of, middle, after_restart, most_repetitions }
     }
-}
 
-/// Returns the power losses that keep a part of a visit's unsynced operations.
-fn partial_losses(visit: &SiteVisit) -> Vec<(Stage, SiteFault)> {
-    let steps = visit.site.unsynced.min(MAX_PREFIXES);
-    let prefix = |step: u32| (Stage::Prefixes, SiteFault::PowerLoss((step * Ppm::ONE.parts()).div_ceil(steps)));
-    let torn = (steps > 0).then_some((Stage::Remaining, SiteFault::Torn));
-    torn.into_iter().chain((1..steps).map(prefix)).collect()
-}
+    pub(super) fn first_visit(&self, site: &Site) -> &'a SiteVisit {
+        self.visits[site.visits[0]]
+    }
 
-impl Site<'_> {
-    /// Returns the trials of this site, whether or not the scenario allows their faults.
-    pub(super) fn trials(&self, has_peers: bool) -> Vec<(Stage, Position, SiteTrial)> {
-        let after_restart = self.after_restart;
-        let mut trials = Vec::new();
-        let mut add = |visit: &SiteVisit, position: Position, (stage, fault): (Stage, SiteFault)| {
-            trials.push((stage, position, SiteTrial { at: visit.at, node: visit.node.index(), fault, after_restart }));
-        };
-        let between_stage = match (after_restart, has_peers) {
-            (true, _) => Stage::Recovery,
-            // Replicas hide most of what a single stop can damage.
-            (false, true) => Stage::Plausible,
-            (false, false) => Stage::Likely,
-        };
-        let first = self.visits[0].0;
-        for (stage, fault) in stops(first.site.kind) {
-            let is_likely = stage <= Stage::Likely;
-            if after_restart {
-                add(first, Position::First, (stage.max(Stage::Recovery), fault));
-            } else {
-                add(first, Position::First, (stage, fault));
-                add(self.last, Position::Last, (stage, fault));
+    /// Returns the earlier visits of the same node, from the latest.
+    fn predecessors(&self, index: usize) -> impl Iterator<Item = usize> {
+        (0..index).rev().filter(move |earlier| self.visits[*earlier].node == self.visits[index].node)
+    }
+
+    /// Returns the earliest visit at which a fault has the same effect as at this one.
+    fn equivalent(&self, index: usize, fault: SiteFault) -> usize {
+        let visit = self.visits[index];
+        if is_send(visit) {
+            // A send has a site for each unsynced file. Files that are always unsynced together
+            // need only one trial.
+            let count = |index: usize| self.sites[self.site_of[index]].visits.len();
+            let together = self.predecessors(index).take_while(|earlier| self.visits[*earlier].at == visit.at);
+            let alike =
+                |other: &usize| self.visits[*other].site.kind == visit.site.kind && count(*other) == count(index);
+            return together.filter(alike).last().unwrap_or(index);
+        }
+        let mut steps = std::iter::once(index).chain(self.predecessors(index));
+        steps.find(|step| matters_to(fault, self.visits[*step])).unwrap_or(index)
+    }
+
+    fn is_frequent(&self, site: &Site) -> bool {
+        let last = self.visits[site.visits[site.visits.len() - 1]];
+        site.visits.len() >= FREQUENT_VISITS && last.at >= self.middle
+    }
+
+    fn candidate(&self, index: usize, (stage, fault): (Stage, SiteFault), repetition: usize) -> Candidate {
+        let index = self.equivalent(index, fault);
+        let (visit, site) = (self.visits[index], &self.sites[self.site_of[index]]);
+        // A later trial of a rare site should meet a later visit.
+        let since = if repetition == 0 { Span::ZERO } else { visit.at.min(self.middle).since(Instant::ZERO) };
+        let rare_since = (!self.after_restart && !self.is_frequent(site)).then_some(since);
+        let prefix = if fault == SiteFault::FailedSync { START_OF } else { "" };
+        let aim = SiteAim { site: format!("{prefix}{}", visit.site.name), rare_since, follows: None };
+        let run = SiteTrial { at: visit.at, node: visit.node.index(), fault, after_restart: self.after_restart };
+        Candidate { stage, repetition, run, aim: Some(aim) }
+    }
+
+    /// Returns a trial that no trigger can place.
+    fn exact(&self, index: usize, choice: (Stage, SiteFault)) -> Candidate {
+        Candidate { aim: None, ..self.candidate(index, choice, 0) }
+    }
+
+    /// Returns the trials of a site, whether or not the scenario allows their faults.
+    pub(super) fn candidates(&self, site: &Site, can_black_out: bool) -> Vec<Candidate> {
+        // Only the first visit after a restart belongs to the recovery.
+        let visits = if self.after_restart { &site.visits[..1] } else { &site.visits[..] };
+        let most = visits.len().min(if self.is_frequent(site) { self.most_repetitions } else { 2 });
+        let unsynced = |index: &usize| self.visits[*index].site.unsynced;
+        let fullest = visits.iter().copied().max_by_key(unsynced).unwrap_or(visits[0]);
+
+        let mut candidates = Vec::new();
+        for (stage, fault, repetitions) in stops(self.first_visit(site), can_black_out) {
+            if fault == SiteFault::Torn && unsynced(&fullest) == 0 {
+                continue;
             }
-            // These visits are many, so they get only the most promising faults.
-            for (visit, _) in self.visits[1..].iter().filter(|_| is_likely) {
-                add(visit, Position::Between, (between_stage, fault));
+            let count = repetitions.min(most);
+            for repetition in 0..count {
+                let index = visits[repetition * (visits.len() - 1) / (count - 1).max(1)];
+                let is_early = count > EARLY_REPETITIONS && repetition < EARLY_REPETITIONS;
+                let stays = repetition == 0 || stage == Stage::Urgent || is_early;
+                let stage = if stays { stage } else { stage.max(Stage::Plausible) };
+                let stage = if self.after_restart { stage.max(Stage::Recovery) } else { stage };
+                candidates.push(self.candidate(index, (stage, fault), repetition));
             }
         }
-        // The last visit has the most data to lose, but it no longer belongs to a recovery.
-        let fullest = if after_restart { first } else { self.last };
-        for loss in partial_losses(fullest) {
-            add(fullest, Position::Last, loss);
+        candidates.extend(self.partial_losses(fullest, unsynced(&visits[0])));
+        candidates.extend(self.disk_error(visits));
+        candidates.extend(self.contexts(visits));
+        candidates
+    }
+
+    /// Returns the power losses that keep a part of the unsynced operations of a visit. `usual` is
+    /// their number at the first visit of its site.
+    fn partial_losses(&self, index: usize, usual: u32) -> Vec<Candidate> {
+        let visit = self.visits[index];
+        if !is_send(visit) {
+            // A prefix leaves the files of a kill at an earlier site. Only a batch can tear in new ways.
+            let is_batch = visit.site.unsynced > usual && matters_to(SiteFault::Torn, visit);
+            return Vec::from_iter(is_batch.then(|| self.exact(index, (Stage::Plausible, SiteFault::Torn))));
         }
-        if let Some(visit) = self.failable {
-            let stage = if after_restart { Stage::Remaining } else { Stage::DiskErrors };
-            let is_sync = visit.site.error == Some(DiskTrouble::FailSync);
-            add(visit, Position::First, (stage, if is_sync { SiteFault::FailedSync } else { SiteFault::FullDisk }));
+        let steps = visit.site.unsynced.min(MAX_PREFIXES);
+        let share = |step: u32| SiteFault::PowerLoss((step * Ppm::ONE.parts()).div_ceil(steps));
+        (1..steps).map(|step| self.candidate(index, (Stage::Prefixes, share(step)), 0)).collect()
+    }
+
+    /// Returns the trial in which the operation itself fails, with data before it and time after it.
+    fn disk_error(&self, visits: &[usize]) -> Option<Candidate> {
+        let failable = || visits.iter().copied().filter(|index| self.visits[*index].site.error.is_some());
+        let index = failable().rfind(|index| self.visits[*index].at < self.middle).or_else(|| failable().next())?;
+        let stage = if self.after_restart { Stage::Remaining } else { Stage::DiskErrors };
+        Some(match ends_sync(self.visits[index]) {
+            true => self.candidate(index, (stage, SiteFault::FailedSync), 0),
+            // A trigger follows its operation, and so comes too late to fail it.
+            false => self.exact(index, (stage, SiteFault::FullDisk)),
+        })
+    }
+
+    /// Returns kills at the first visits that follow other syncs than the site's first. One file
+    /// often serves several kinds of update.
+    fn contexts(&self, visits: &[usize]) -> Vec<Candidate> {
+        let is_commit = |index: &usize| self.visits[*index].site.kind == SiteKind::Commit;
+        let mut known: Vec<Vec<usize>> = Vec::new();
+        let mut candidates = Vec::new();
+        for &index in visits.iter().take_while(|index| is_commit(index) && visits.len() >= FREQUENT_VISITS) {
+            let commits = self.predecessors(index).filter(is_commit).take(CONTEXT);
+            let context: Vec<usize> = commits.map(|commit| self.site_of[commit]).collect();
+            if !known.contains(&context) && known.len() <= MAX_CONTEXTS {
+                candidates.extend((!known.is_empty()).then(|| self.exact(index, (Stage::Remaining, SiteFault::Kill))));
+                known.push(context);
+            }
         }
-        trials
+        candidates
+    }
+
+    /// Orders the sites of one stage: the promising kinds first, and of those the rare sites, whose
+    /// code is the least tested.
+    pub(super) fn rank(&self, site: &Site) -> (bool, usize) {
+        (self.first_visit(site).site.kind > SiteKind::UnsyncedMessage, site.visits.len())
     }
 }

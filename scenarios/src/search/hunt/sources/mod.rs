@@ -3,6 +3,7 @@
 mod branch;
 mod fresh;
 mod generated;
+mod pattern;
 mod trial;
 
 use std::borrow::Cow;
@@ -27,9 +28,8 @@ use crate::sweep::shards::Shard;
 use branch::Branches;
 use fresh::Fresh;
 use generated::Generated;
+use pattern::Patterns;
 use trial::Trials;
-
-pub(super) use trial::site_seed;
 
 /// Runs of one kind come in blocks, because several defaults depend on the seed modulo 4.
 const BLOCK: usize = 4;
@@ -84,25 +84,63 @@ pub(super) struct Counted<'a> {
 /// The sources of a turn in their order, each with its most runs.
 type Turn = Vec<(&'static dyn Source, usize)>;
 
-/// Returns the turn of a guided hunt of programs.
-///
-/// Fresh runs find the most defects, so the others get a large share only where they are cheap.
-fn guided_turn(scenario: &Scenario) -> Turn {
-    let (urgent, fresh, trials, repetitions) = match scenario.runtime.driver() {
+/// Returns the seed of the run without faults, the patterns and the trials. It is one whose clients
+/// read all data back right after a fault.
+pub(super) fn list_seed(base: u64) -> Seed {
+    Seed(base - base % BLOCK as u64)
+}
+
+/// The runs of the list between two blocks of fresh runs.
+const LIST_RUNS: usize = 2 * BLOCK;
+
+/// The most runs with urgent trials at the start of a turn.
+const URGENT_RUNS: usize = 3;
+
+/// The number of such sequences in a turn, and the branches at its end.
+const SEQUENCES: usize = 3;
+const EARLY_BRANCHES: usize = BLOCK;
+
+/// Returns the length of the turns that have this many runs of the list.
+pub(super) fn list_runs(list: u64) -> u64 {
+    let turn = SEQUENCES * (LIST_RUNS + BLOCK) + EARLY_BRANCHES;
+    list.saturating_mul(turn as u64).div_ceil((SEQUENCES * LIST_RUNS) as u64)
+}
+
+/// Returns the turn of a guided hunt of programs, until it has finished its list.
+fn list_turn(scenario: &Scenario, lane: &Lane, shard: Shard) -> Turn {
+    let patterns = match (lane.patterns.pending(shard).next(), lane.sites.has_pending(shard)) {
+        (None, _) => 0,
+        (Some(_), false) => LIST_RUNS,
         // Most of their sites are in a database, instead of in the application.
-        _ if scenario.has_services() => (0, 4 * BLOCK, BLOCK, 2),
-        // Every run must wait for the end of the commands, however early its last fault is.
-        Driver::Commands(_) => (BLOCK, BLOCK, BLOCK / 2, 6),
-        Driver::Clients | Driver::Programs => (BLOCK, BLOCK, 2 * BLOCK, 3),
+        (Some(_), true) if scenario.has_services() => LIST_RUNS - 2,
+        (Some(_), true) => LIST_RUNS / 2,
     };
-    // Urgent trials are cheaper than fresh runs, and more likely to fail.
-    let mut turn: Turn = vec![(&Trials::Urgent, urgent)];
-    for _ in 0..repetitions {
-        turn.push((&Fresh, fresh));
-        turn.push((&Trials::All, trials));
+    let trials = LIST_RUNS - patterns;
+    let mut turn: Turn = vec![(&Trials::Urgent, if scenario.has_services() { 0 } else { URGENT_RUNS })];
+    for _ in 0..SEQUENCES {
+        for _ in 0..2 {
+            turn.push((&Patterns, patterns / 2));
+            turn.push((&Trials::All, trials / 2));
+        }
+        turn.push((&Fresh, BLOCK));
     }
-    turn.push((&Branches, SIBLINGS as usize));
+    turn.push((&Branches, EARLY_BRANCHES));
+    // A hunt must soon find what a sweep of the file finds.
+    if scenario.states_faults() {
+        turn.insert(0, (&Fresh, BLOCK));
+    }
     turn
+}
+
+/// Returns the turn after the list. Branches get a larger share where they are cheap.
+fn random_turn(scenario: &Scenario) -> Turn {
+    let blocks = match scenario.runtime.driver() {
+        _ if scenario.has_services() => 8,
+        // Every run must wait for the end of the commands, however early its last fault is.
+        Driver::Commands(_) => 6,
+        Driver::Clients | Driver::Programs => 3,
+    };
+    vec![(&Fresh, blocks * BLOCK), (&Branches, SIBLINGS as usize)]
 }
 
 /// The sources of one scenario.
@@ -114,25 +152,27 @@ pub(super) struct Sources<'a> {
     base: u64,
     shard: Shard,
     fresh: &'static dyn Source,
-    turn: Turn,
 }
 
 impl<'a> Sources<'a> {
     pub(super) fn new(hunted: &'a Scenario, base: u64, shard: Shard, is_guided: bool) -> Sources<'a> {
         let fresh: &'static dyn Source = if hunted.samples_mechanisms() { &Generated } else { &Fresh };
-        let mut sources = Sources { hunted, recording: None, base, shard, fresh, turn: vec![(fresh, TURN as usize)] };
-        if is_guided && hunted.has_dense_faults() {
-            sources.recording.insert(hunted.clone()).plan.states = true;
-            sources.turn = guided_turn(hunted);
-        }
-        sources
+        let mut recording = (is_guided && hunted.has_dense_faults()).then(|| hunted.clone());
+        recording.iter_mut().for_each(|scenario| scenario.plan.states = true);
+        Sources { hunted, recording, base, shard, fresh }
     }
 
     /// Returns the runs of the scenario's next turn, each with its index.
     pub(super) fn turn(&self, lane: &Lane) -> impl Iterator<Item = (u64, RunOrigin)> {
+        let has_list = lane.patterns.pending(self.shard).next().is_some() || lane.sites.has_pending(self.shard);
+        let shares = match self.recording {
+            None => vec![(self.fresh, TURN as usize)],
+            Some(_) if has_list => list_turn(self.hunted, lane, self.shard),
+            Some(_) => random_turn(self.hunted),
+        };
         let mut turn = Vec::new();
-        for (source, count) in &self.turn {
-            source.extend(self, lane, &mut turn, *count);
+        for (source, count) in shares {
+            source.extend(self, lane, &mut turn, count);
         }
         (0..).map(|ahead| self.place(lane, ahead)).zip(turn)
     }
@@ -141,7 +181,8 @@ impl<'a> Sources<'a> {
         match origin {
             RunOrigin::Anew | RunOrigin::From(..) => self.fresh,
             RunOrigin::Branch(..) => &Branches,
-            RunOrigin::Trial(_) => &Trials::All,
+            RunOrigin::Trial(_) | RunOrigin::Sites(_) => &Trials::All,
+            RunOrigin::Pattern(_) => &Patterns,
         }
     }
 
@@ -158,7 +199,7 @@ impl<'a> Sources<'a> {
         Seed(self.base.saturating_add(place))
     }
 
-    /// Returns the scenario from which trials and branches derive.
+    /// Returns the scenario from which branches derive.
     fn template(&self) -> &Scenario {
         self.recording.as_ref().unwrap_or(self.hunted)
     }

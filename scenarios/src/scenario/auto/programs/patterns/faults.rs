@@ -1,0 +1,300 @@
+//! The faults of each pattern. A function adds none if the scenario rules out the essential one.
+
+use shaketable_sim::faults::PlannedFault;
+use shaketable_sim::id::NodeId;
+use shaketable_sim::rng::Delay;
+use shaketable_sim::time::Span;
+
+use super::OUTAGE;
+use crate::runtime::Driver;
+use crate::scenario::auto::disruption::fault;
+use crate::scenario::auto::programs::audits::POWER_LOSS;
+use crate::scenario::auto::programs::builder::{Builder, Choice, after, with_delay};
+use crate::scenario::auto::programs::clocks::Direction;
+use crate::scenario::auto::sample::scale;
+
+const KILL: &[Choice] = &[(1, "kill", &[])];
+const PAUSE: &[Choice] = &[(1, "pause", &[])];
+const FULL_DISK: &[Choice] = &[(1, "full-disk", &[])];
+const FAILED_SYNC: &[Choice] = &[(1, "fail-sync", &[])];
+
+/// Connection pools, sessions and tokens expire within this time.
+pub(super) const IDLE_PERIOD: Span = Span::secs(48 * 3600);
+
+/// The work between a disk error and the restart. A log crosses several blocks in this time.
+const WORK: Span = Span::secs(6);
+
+/// The timeouts of clients do not depend on the length of a run, so neither do these stalls.
+const STALLS: [Span; 3] = [Span::millis(600), Span::millis(1_800), Span::secs(4)];
+
+impl Builder<'_> {
+    /// Adds a fault, and postpones the heal for it if possible. Returns when it ends.
+    fn inject(&mut self, choices: &[Choice], node: &str, start: Span, lasting: Span) -> Span {
+        self.extend_window(start + lasting + self.unit);
+        start + self.timed(choices, node, start, lasting)
+    }
+
+    /// The same for a fault of links.
+    fn inject_link(&mut self, link: PlannedFault, start: Span, lasting: Span) -> Span {
+        self.extend_window(start + lasting + self.unit);
+        self.add([link.lasting(lasting, lasting).at(start)]);
+        start + lasting
+    }
+
+    /// Spreads a fault over the rest of the window. Each lasts for a third of its share.
+    fn spread(&mut self, choices: &[Choice], node: &str, start: Span, times: u64) {
+        let period = scale(self.window.max(start) - start, 100 / times);
+        for index in 0..times {
+            let jitter = self.rng.span((Span::ZERO, scale(period, 30)));
+            self.timed(choices, node, start + period.times(index) + jitter, scale(period, 33));
+        }
+    }
+
+    /// Returns the other ends of a node's links: its peers, or else its clients.
+    fn neighbors(&self) -> &'static str {
+        if self.scenario.plan.nodes > 1 { "all" } else { "clients" }
+    }
+}
+
+pub(super) fn restarts(run: &mut Builder<'_>, node: &str, start: Span) {
+    run.spread(KILL, node, start, 5);
+}
+
+/// Each restart comes after the clients have reconnected, even with a backoff of seconds.
+pub(super) fn spaced_restarts(run: &mut Builder<'_>, node: &str, mut start: Span) {
+    for _ in 0..5 {
+        let gap = run.rng.span((Span::secs(3), Span::secs(5)));
+        start = run.inject(KILL, node, start, Span::secs(1)) + gap;
+    }
+}
+
+pub(super) fn power_losses(run: &mut Builder<'_>, node: &str, start: Span) {
+    run.spread(POWER_LOSS, node, start, 3);
+}
+
+pub(super) fn lost_responses(run: &mut Builder<'_>, node: &str, start: Span) {
+    run.spread(&[(1, "lose-response", &[])], node, start, 6);
+}
+
+pub(super) fn pauses(run: &mut Builder<'_>, node: &str, mut start: Span) {
+    for lasting in STALLS {
+        let gap = run.units(30, 100);
+        start = run.inject(PAUSE, node, start, lasting) + gap;
+    }
+}
+
+/// Holds the packets of a node in one direction, and then in the other, beyond a request's deadline.
+pub(super) fn held_links(run: &mut Builder<'_>, node: &str, mut start: Span) {
+    let others = run.neighbors();
+    for lasting in [STALLS[1], STALLS[0], STALLS[1]] {
+        for (from, to) in [(node, others), (others, node)] {
+            let gap = run.units(30, 100);
+            start = run.inject_link(fault("hold", &[("from", from), ("to", to)]), start, lasting) + gap;
+        }
+    }
+}
+
+/// Delays the packets to a node more and more, so that responses arrive after their retries.
+pub(super) fn slow_links(run: &mut Builder<'_>, node: &str, start: Span) {
+    const STEPS: u64 = 5;
+    const STEP: Span = Span::millis(700);
+    let link = fault("slow-link", &[("from", run.neighbors()), ("to", node), ("by", "0s")]);
+    let end = start + STEP.times(STEPS) + STALLS[2];
+    for step in 0..STEPS {
+        let begin = start + STEP.times(step);
+        run.inject_link(with_delay(link.clone(), Delay::Fixed(Span::millis(250))), begin, end - begin);
+    }
+}
+
+/// A power loss closes no connection. A client that only waits for data never learns of it.
+pub(super) fn half_open_connections(run: &mut Builder<'_>, node: &str, start: Span) {
+    let end = run.inject(&[(1, "drop-connection", &[("connections", "all")])], node, start, STALLS[1]);
+    if !run.faults.is_empty() {
+        run.inject(POWER_LOSS, node, end + run.unit, scale(run.unit, 30));
+    }
+}
+
+/// Returns the length of the first outage, which costs a fraction of the longest.
+fn first_outage(run: &Builder<'_>) -> Span {
+    scale(run.longest_outage, 20).max(OUTAGE).min(run.longest_outage)
+}
+
+pub(super) fn outage(run: &mut Builder<'_>, node: &str, start: Span) {
+    run.inject(KILL, node, start, first_outage(run));
+}
+
+pub(super) fn long_outage(run: &mut Builder<'_>, node: &str, start: Span) {
+    if run.longest_outage > first_outage(run) {
+        run.inject(KILL, node, start, run.longest_outage);
+    }
+}
+
+pub(super) fn isolation(run: &mut Builder<'_>, node: &str, start: Span) {
+    run.inject(&[(1, "isolate", &[])], node, start, OUTAGE.min(run.longest_outage));
+}
+
+/// A pause of all nodes expires the same timeouts as an idle period, and costs no events. Clients,
+/// templates and nodes that cannot be paused would keep running.
+pub(super) fn idle_period(run: &mut Builder<'_>, all: &str, start: Span) {
+    let scenario = run.scenario;
+    let groups = scenario.protocol.group_rules();
+    let pauses_all = groups.filter(|rules| !rules.is_setup_job).all(|rules| rules.exemption("pause").is_none());
+    let is_free = pauses_all && matches!(scenario.runtime.driver(), Driver::Programs | Driver::Commands(1));
+    run.inject(PAUSE, all, start, if is_free { IDLE_PERIOD } else { run.longest_outage });
+}
+
+pub(super) fn permanent_loss(run: &mut Builder<'_>, node: &str, start: Span) {
+    // The others need time to discover the node first.
+    let start = start.max(scale(run.window, 60));
+    let loss = run.fault(&[(1, "crash", &[])], node, Span::ZERO);
+    run.add(loss.map(|loss| PlannedFault { lasting: None, permanent: true, ..loss.at(start) }));
+}
+
+pub(super) fn new_address(run: &mut Builder<'_>, node: &str, start: Span) {
+    if run.scenario.may_change_addresses() {
+        run.inject(&[(1, "change-address", &[])], node, start, scale(run.unit, 50));
+    }
+}
+
+/// Fails name lookups, and makes the clients of a node need one. No restart may overlap it,
+/// because many programs rightly exit if a lookup fails during their start.
+pub(super) fn failed_lookups(run: &mut Builder<'_>, node: &str, start: Span) {
+    let (delay, lasting) = (run.units(10, 100), run.units(200, 400));
+    run.timed(&[(1, "fail-dns", &[])], "all", start, lasting);
+    if !run.faults.is_empty() {
+        run.timed(&[(1, "reset-connection", &[("connections", "all")])], node, start + delay, delay);
+    }
+}
+
+/// The nodes of other scenarios than services may be scripts that restart no child.
+pub(super) fn killed_child(run: &mut Builder<'_>, node: &str, start: Span) {
+    if run.scenario.has_services() {
+        run.spread(&[(1, "kill-child", &[])], node, start, 2);
+    }
+}
+
+pub(super) fn rolling_restart(run: &mut Builder<'_>, all: &str, start: Span) {
+    let lasting = run.unit.times(run.scenario.plan.nodes as u64);
+    run.inject(&[(1, "rolling-restart", &[])], all, start, lasting);
+}
+
+/// A kill keeps what the program has written after the error.
+pub(super) fn full_disk(run: &mut Builder<'_>, node: &str, start: Span) {
+    work_after_disk_error(run, FULL_DISK, KILL, node, start);
+}
+
+/// Only a power loss shows that the pages of a failed sync were never written.
+pub(super) fn failed_syncs(run: &mut Builder<'_>, node: &str, start: Span) {
+    work_after_disk_error(run, FAILED_SYNC, POWER_LOSS, node, start);
+}
+
+fn work_after_disk_error(run: &mut Builder<'_>, error: &[Choice], stop: &[Choice], node: &str, start: Span) {
+    const DOWNTIME: Span = Span::millis(200);
+    let end = run.timed(error, node, start, Span::millis(500));
+    if run.faults.is_empty() {
+        return;
+    }
+    run.extend_window(end + WORK + DOWNTIME);
+    let restart = (end + WORK).min(scale(run.window, 92));
+    // Replicas would hide the damage of one node.
+    let is_replica = run.scenario.has_peers() && !run.scenario.has_services();
+    if !is_replica || run.audit(stop, restart) == Span::ZERO {
+        run.timed(stop, node, restart, DOWNTIME);
+    }
+}
+
+/// Services restart slowly, so they get only one.
+pub(super) fn audits(run: &mut Builder<'_>, _: &str, mut start: Span) {
+    if run.scenario.has_services() {
+        run.audit(POWER_LOSS, scale(run.window, 60));
+        return;
+    }
+    for _ in 0..4 {
+        let work = run.units(30, 100);
+        start = start + run.audit(POWER_LOSS, start) + work;
+    }
+}
+
+pub(super) fn audited_disk_errors(run: &mut Builder<'_>, all: &str, mut start: Span) {
+    let followers = if run.model.leaders { "not(leader)" } else { "majority" };
+    for (error, node, lasting) in [
+        (FAILED_SYNC, followers, Span::millis(150)),
+        (FULL_DISK, all, Span::millis(1_500)),
+        (FAILED_SYNC, all, Span::millis(150)),
+        (FULL_DISK, followers, Span::millis(1_500)),
+        (FAILED_SYNC, followers, Span::millis(300)),
+    ] {
+        let known = run.faults.len();
+        let end = run.inject(error, node, start, lasting);
+        if run.faults.len() > known {
+            start = end + run.audit(POWER_LOSS, end) + scale(run.unit, 50);
+        }
+    }
+}
+
+/// A node returns from an absence, and another leaves, so that the first must complete the quorum.
+pub(super) fn audited_catch_up(run: &mut Builder<'_>, _: &str, mut start: Span) {
+    let nodes = run.scenario.exposed_nodes("kill");
+    for (returning, leaving) in nodes.iter().zip(nodes.iter().cycle().skip(1)).take(3) {
+        let (absence, overlap) = (run.units(200, 600), run.units(60, 150));
+        let back = run.inject(KILL, &returning.to_string(), start, absence);
+        let end = run.inject(KILL, &leaving.to_string(), back, overlap);
+        start = end + run.audit(POWER_LOSS, back + scale(overlap, 90));
+    }
+}
+
+/// Clients leave a node when it fails, and would never test its state after the restart.
+pub(super) fn returning_clients(run: &mut Builder<'_>, _: &str, start: Span) {
+    const RESTARTS: u64 = 5;
+    if run.scenario.runtime.driver() != Driver::Clients {
+        return;
+    }
+    let avoided = if run.model.leaders { "leader".to_owned() } else { NodeId::at(0).to_string() };
+    let period = run.unit.times(2);
+    run.inject_link(fault("cut", &[("from", "clients"), ("to", &avoided)]), start, period.times(RESTARTS + 1));
+    if run.faults.is_empty() {
+        return;
+    }
+    for index in 1..=RESTARTS {
+        run.inject(KILL, &format!("not({avoided})"), start + period.times(index), Span::millis(10));
+    }
+}
+
+/// A voter that forgets its vote or its term elects a second leader.
+pub(super) fn restarts_during_elections(run: &mut Builder<'_>, _: &str, mut start: Span) {
+    if !run.scenario.elects_among_three() || !run.enables("triggers") {
+        return;
+    }
+    for _ in 0..3 {
+        run.extend_window(start + run.unit.times(6));
+        let stop = run.fault(POWER_LOSS, "follower", Span::millis(1));
+        run.add(stop.map(|stop| PlannedFault { times: 3, ..after("leader", start, Span::ZERO, stop) }));
+        start = start + run.contested_election(start) + run.unit;
+    }
+}
+
+pub(super) fn earlier_clock(run: &mut Builder<'_>, all: &str, _: Span) {
+    // A step affects a running program only once it has started its periodic work.
+    run.step_clocks(all, Direction::Back, scale(run.window, 65));
+}
+
+pub(super) fn later_clock(run: &mut Builder<'_>, all: &str, _: Span) {
+    run.step_clocks(all, Direction::Forward, scale(run.window, 65));
+}
+
+pub(super) fn restart_with_earlier_clock(run: &mut Builder<'_>, node: &str, start: Span) {
+    restart_after_step(run, node, Direction::Back, start);
+}
+
+pub(super) fn restart_with_later_clock(run: &mut Builder<'_>, node: &str, start: Span) {
+    restart_after_step(run, node, Direction::Forward, start);
+}
+
+/// The others stall, so that the node restarts with unfinished work whose times it has stored.
+fn restart_after_step(run: &mut Builder<'_>, node: &str, direction: Direction, start: Span) {
+    let stall = scale(run.window, 50).min(Span::secs(2));
+    if run.step_clocks("all", direction, start + scale(stall, 50)) {
+        run.inject(PAUSE, &format!("not({node})"), start, stall);
+        run.inject(KILL, node, start + scale(stall, 75), scale(stall, 10));
+    }
+}

@@ -1,0 +1,110 @@
+//! The nodes and roles to which a pattern applies.
+
+use shaketable_sim::id::NodeId;
+use shaketable_sim::param::Value;
+use shaketable_sim::sort::CompactSort;
+
+use crate::programs::keys::EXPENDABLE;
+use crate::runtime::Driver;
+use crate::scenario::Scenario;
+
+pub(super) const FOLLOWER: &str = "follower";
+
+#[derive(Clone, Copy)]
+pub(super) enum Targets {
+    /// Each service that others depend on, and each role of a cluster. Their callers are spared,
+    /// because a restart would repair one that is stuck.
+    Dependencies,
+    /// One node of each group.
+    Groups,
+    /// One node of each group that writes to its disk.
+    Writers,
+    /// The nodes whose permanent loss the system must survive.
+    Expendable,
+    /// All nodes together.
+    System,
+    /// The same, if they are at least three replicas.
+    Cluster,
+}
+
+struct Group {
+    name: &'static str,
+    nodes: Vec<NodeId>,
+    is_service: bool,
+}
+
+impl Scenario {
+    /// Returns the targets as a fault names them. `writers` is `None` if any node may write.
+    pub(super) fn targets(&self, targets: Targets, writers: Option<&[NodeId]>) -> Vec<String> {
+        let groups = self.exposed_groups();
+        let first_node = |group: &Group| group.nodes[0].to_string();
+        let writes = |group: &&Group| writers.is_none_or(|all| group.nodes.iter().any(|node| all.contains(node)));
+        match targets {
+            Targets::Dependencies => self.dependency_targets(&groups),
+            Targets::Groups => groups.iter().map(first_node).collect(),
+            Targets::Writers => groups.iter().filter(writes).map(first_node).collect(),
+            Targets::Expendable => self.expendable_targets(&groups),
+            Targets::Cluster if !groups.iter().any(Group::is_cluster) => Vec::new(),
+            Targets::System | Targets::Cluster => vec!["all".to_owned()],
+        }
+    }
+
+    /// Returns the groups that accept some faults, with the dependencies first.
+    fn exposed_groups(&self) -> Vec<Group> {
+        let kinds = self.protocol.node_kinds(&self.config, self.plan.nodes);
+        if kinds.is_empty() {
+            return vec![Group { name: "server", nodes: NodeId::all(self.plan.nodes).collect(), is_service: false }];
+        }
+        let mut groups = Vec::new();
+        for (rules, (name, nodes)) in self.protocol.group_rules().zip(kinds) {
+            if !rules.is_setup_job && rules.exempt.contains(&false) && !nodes.is_empty() {
+                groups.push(Group { name, nodes, is_service: rules.is_service });
+            }
+        }
+        let dependencies = self.runtime.dependencies(self.plan.nodes);
+        groups.compact_sort_by_key(|group| !dependencies.contains(&group.nodes[0]));
+        groups
+    }
+
+    fn dependency_targets(&self, groups: &[Group]) -> Vec<String> {
+        let dependencies = self.runtime.dependencies(self.plan.nodes);
+        let has_leader = self.fault_model().leaders;
+        let mut targets = Vec::new();
+        for Group { nodes, is_service, .. } in groups {
+            let (first, last) = (nodes[0], nodes[nodes.len() - 1]);
+            let own = match (is_service, first == last) {
+                (true, _) if !dependencies.is_empty() && !dependencies.contains(&first) => Vec::new(),
+                (true, _) | (false, true) => vec![first.to_string()],
+                (false, false) if has_leader => vec!["leader".to_owned(), FOLLOWER.to_owned()],
+                // Without a known leader, the first node is often the primary.
+                (false, false) => vec![first.to_string(), last.to_string()],
+            };
+            for target in own {
+                if !targets.contains(&target) {
+                    targets.push(target);
+                }
+            }
+        }
+        targets
+    }
+
+    fn expendable_targets(&self, groups: &[Group]) -> Vec<String> {
+        if let Some(Value::Names(names)) = self.config.get(EXPENDABLE) {
+            let named = groups.iter().filter(|group| names.iter().any(|name| name == group.name));
+            return named.map(|group| group.nodes[0].to_string()).collect();
+        }
+        // Only an observed election shows that a cluster is meant to replace a node. A test command
+        // may expect every node after the heal.
+        let replaces_leader = groups.iter().any(Group::is_cluster)
+            && self.runtime.driver() == Driver::Clients
+            && self.fault_model().leaders
+            && self.failover_time().is_some();
+        Vec::from_iter(replaces_leader.then(|| "leader".to_owned()))
+    }
+}
+
+impl Group {
+    fn is_cluster(&self) -> bool {
+        !self.is_service && self.nodes.len() >= 3
+    }
+}

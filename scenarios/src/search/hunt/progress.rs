@@ -1,0 +1,111 @@
+//! Says how far a hunt has got through its list of patterns and crash sites.
+
+use std::time::Duration;
+
+use shaketable_reports::counted;
+use shaketable_sim::protocol::internal::{Remark, RemarkClass};
+use shaketable_sim::run::Coverage;
+use shaketable_sim::time::Span;
+
+use super::sources::list_runs;
+use super::state::Lane;
+use super::trial_result::TrialResult;
+use crate::scenario::Scenario;
+use crate::sweep::shards::Shard;
+
+/// The most failing patterns or sites that a summary names.
+const SHOWN_FAILURES: usize = 3;
+
+/// Describes the failures among some results, and those that show nothing.
+fn outcomes(results: &[(String, TrialResult)]) -> String {
+    let with = |wanted: TrialResult| results.iter().filter(move |(_, result)| *result == wanted);
+    let failed: Vec<&str> = with(TrialResult::Failed).map(|(name, _)| name.as_str()).collect();
+    let mut text = match failed.len() {
+        0 => "none failed".to_owned(),
+        count @ ..=SHOWN_FAILURES => format!("{count} failed ({})", failed.join("; ")),
+        count => format!("{count} failed ({}; …)", failed[..SHOWN_FAILURES].join("; ")),
+    };
+    for result in [TrialResult::Unchecked, TrialResult::Undecided] {
+        match with(result).count() {
+            0 => {}
+            count => text += &format!(", {count} {}", result.name()),
+        }
+    }
+    text
+}
+
+fn remain(count: usize) -> &'static str {
+    if count == 1 { "remains" } else { "remain" }
+}
+
+/// Rounds an estimate up to a time that does not look exact.
+fn rounded(time: Duration) -> Span {
+    let seconds = time.as_secs() + 1;
+    Span::secs(if seconds <= 90 { seconds.next_multiple_of(10) } else { seconds.next_multiple_of(60) })
+}
+
+impl Lane {
+    /// Adds the remarks on the list. `run_time` is the mean wall time of a run, if it is known.
+    pub(crate) fn add_progress(&self, scenario: &Scenario, run_time: Option<Duration>, coverage: &mut Coverage) {
+        let mut add =
+            |class, kind, reason: &str, remedy: &str| Remark::new(class, kind, reason, remedy).add_to(coverage);
+        if !self.patterns.is_empty() {
+            add(RemarkClass::Checked, "patterns", &self.pattern_progress(scenario), "");
+        }
+        if let Some(text) = self.site_progress() {
+            add(RemarkClass::Checked, "crash-sites", &text, "");
+        }
+        let list = self.patterns.pending(Shard::WHOLE).count() as u64 + self.sites.remaining_runs(Shard::WHOLE);
+        if list > 0 {
+            let runs = list_runs(list);
+            let time = run_time.map(|each| each.saturating_mul(u32::try_from(runs).unwrap_or(u32::MAX)));
+            let time = time.map_or(String::new(), |time| format!(" ({})", rounded(time)));
+            let remedy = format!("resume the hunt for about {}{time}", counted(runs, "more run"));
+            add(RemarkClass::Gap, "unfinished-list", "the remaining patterns and crash sites", &remedy);
+        }
+        if let Some(longest) = self.patterns.longest_outage() {
+            let reason = format!("outages longer than {}", scenario.longest_outage(longest));
+            add(RemarkClass::Gap, "longer-outages", &reason, "state one in a [[fault]] if it matters");
+        }
+        if self.sites.results().any(|(_, result)| result == TrialResult::Unchecked) {
+            let remedy = "read the acknowledged data back after the faults";
+            add(RemarkClass::Gap, "unchecked-sites", "crash sites across which no data was checked", remedy);
+        }
+        if self.sites.lacks_recovery_sites() {
+            let reason = "the crash sites of a recovery, because the run with one restart does not pass";
+            add(RemarkClass::Gap, "recovery-sites", reason, "fix that failure first");
+        }
+    }
+
+    fn pattern_progress(&self, scenario: &Scenario) -> String {
+        let named = |(name, target, result): (&str, String, TrialResult)| match target.as_str() {
+            "all" => (name.to_owned(), result),
+            _ => (format!("{target}: {name}"), result),
+        };
+        let results: Vec<_> = self.patterns.results(scenario).map(named).collect();
+        let left = self.patterns.pending(Shard::WHOLE).count();
+        let all = counted(results.len() as u64, "fault pattern");
+        let mut text = format!("{} of {all} tried, {}", results.len() - left, outcomes(&results));
+        if left > 0 {
+            text += &format!(", {left} {}", remain(left));
+        }
+        text
+    }
+
+    fn site_progress(&self) -> Option<String> {
+        let summary = self.sites.summary()?;
+        let results: Vec<_> = self.sites.results().map(|(name, result)| (name.to_owned(), result)).collect();
+        let all = counted(results.len().saturating_add(summary.omitted) as u64, "crash site");
+        let mut text = format!("{} of {all} tried, {}", self.sites.tried_sites(), outcomes(&results));
+        if summary.omitted > 0 {
+            text += &format!(", {} beyond the limit", summary.omitted);
+        }
+        if let left @ 1.. = summary.pending_trials {
+            text += &format!("; {left} of their {} {}", counted(summary.trials as u64, "trial"), remain(left));
+        }
+        if let ignored @ 1.. = self.sites.ignored().len() {
+            text += &format!("; ignoring {} of the run without faults", counted(ignored as u64, "failure"));
+        }
+        Some(text)
+    }
+}

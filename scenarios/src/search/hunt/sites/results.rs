@@ -1,0 +1,201 @@
+//! Judges the trials of a run, and adds the sites of its recoveries.
+
+use shaketable_sim::faults::InjectedFault;
+use shaketable_sim::id::NodeId;
+use shaketable_sim::protocol::groups::ends_processes;
+use shaketable_sim::protocol::internal::{EvidenceCounter, SiteKind, SiteVisit};
+use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::time::{Instant, Span};
+
+use super::plan::{Listing, Stage, is_send, recovery_name, site_name};
+use super::{SitePass, Trial};
+use crate::registry::AnyService;
+use crate::scenario::Scenario;
+use crate::scenario::auto::{OPERATOR_COMMAND, Pack, SiteFault, SiteTrial, Slot};
+use crate::search::hunt::origin::SiteRun;
+use crate::search::hunt::trial_result::TrialResult;
+
+/// After this many packs without its injection, a trial runs alone.
+const MAX_MISSES: u8 = 2;
+
+/// A trigger injects its fault this long after the visit.
+const TRIGGER_DELAY: Span = Span::nanos(1);
+
+/// A recovery ends with the node's first send, or after this time.
+const LONGEST_RECOVERY: Span = Span::secs(1);
+
+/// A run of the pass, with the visits of its sites.
+#[derive(Clone, Copy)]
+struct Observed<'a> {
+    scenario: &'a Scenario,
+    run: &'a Run<AnyService>,
+    visits: &'a [SiteVisit],
+    /// The result that follows from its verdict alone.
+    result: TrialResult,
+}
+
+impl<'a> Observed<'a> {
+    /// Returns the result of an injected trial. A pass counts only if the run has checked something
+    /// across the fault: data from before it, or the recovery from a disk that was being changed.
+    fn result_of<'v>(self, fault: SiteFault, mut own_visits: impl Iterator<Item = &'v SiteVisit>) -> TrialResult {
+        let has_obligation = fault == SiteFault::None
+            || fault.is_disk_error()
+            || EvidenceCounter::ObligationChecked.get(&self.run.coverage) > 0
+            || own_visits.any(|visit| matches!(visit.site.kind, SiteKind::Commit | SiteKind::Change));
+        if self.result == TrialResult::Tolerated && !has_obligation { TrialResult::Unchecked } else { self.result }
+    }
+
+    fn result_alone(self, trial: SiteTrial) -> TrialResult {
+        let SiteTrial { at, node, fault, after_restart } = trial;
+        let Run { applied, coverage, .. } = self.run;
+        let is_own =
+            |visit: &&SiteVisit| fault == SiteFault::UnsyncedStartup || (visit.at, visit.node.index()) == (at, node);
+        let is_stop = |fault: &InjectedFault| fault.at > at && fault.kind != OPERATOR_COMMAND;
+        let has_stopped = applied.iter().any(is_stop) && coverage.faults_acted > 0;
+        let has_acted = match fault {
+            SiteFault::None => after_restart,
+            SiteFault::FailedSync | SiteFault::FullDisk => coverage.syncs_failed + coverage.writes_refused > 0,
+            SiteFault::UnsyncedStartup => has_stopped,
+            _ => has_stopped && self.visits.iter().any(|visit| is_own(&visit)),
+        };
+        match has_acted {
+            true => self.result_of(fault, self.visits.iter().filter(is_own)),
+            false if fault.is_disk_error() && self.run.verdict == Verdict::Pass => TrialResult::Inapplicable,
+            false => TrialResult::Undecided,
+        }
+    }
+
+    fn injected_after(self, visit: &SiteVisit) -> impl Iterator<Item = &'a InjectedFault> {
+        let at = visit.at + TRIGGER_DELAY;
+        self.run.applied.iter().filter(move |fault| fault.at == at && fault.acted > 0)
+    }
+
+    /// Returns the visit that has triggered the fault of a slot.
+    fn trigger_of(self, slot: &Slot) -> Option<&'a SiteVisit> {
+        let kind = self.scenario.site_fault(slot.trial.fault, NodeId::at(slot.trial.node))?.kind.name;
+        let period = Instant::ZERO + slot.since..slot.until.map_or(Instant::MAX, |until| Instant::ZERO + until);
+        let mut visits = self.visits.iter().filter(|visit| period.contains(&visit.at));
+        visits.find(|visit| visit.site.name == slot.aim.site && self.injected_after(visit).any(|one| one.kind == kind))
+    }
+
+    /// Returns whether a slot's fault has hit the intended program, and no other stop has hidden it.
+    fn is_clean(self, slot: &Slot, visit: &SiteVisit) -> bool {
+        let stops = self.injected_after(visit).filter(|fault| ends_processes(fault.kind)).count();
+        let own_stops = usize::from(!slot.trial.fault.is_disk_error());
+        stops == own_stops && self.scenario.share_group(slot.trial.node, visit.node.index())
+    }
+}
+
+impl SitePass {
+    /// Records the results of a run. `repeated` are its known failures, which its verdict omits.
+    pub(in crate::search::hunt) fn record(
+        &mut self,
+        scenario: &Scenario,
+        planned: &SiteRun,
+        run: &Run<AnyService>,
+        repeated: &[String],
+        visits: &[SiteVisit],
+    ) {
+        let observed = Observed { scenario, run, visits, result: TrialResult::of_run(run, repeated, &self.ignored) };
+        match planned {
+            SiteRun::Alone(trial) => self.record_alone(*trial, observed),
+            SiteRun::Packed(pack) => self.record_pack(pack, observed),
+        }
+    }
+
+    fn trial_mut(&mut self, run: SiteTrial) -> Option<&mut Trial> {
+        self.trials.iter_mut().find(|trial| trial.run == run)
+    }
+
+    fn record_alone(&mut self, run: SiteTrial, observed: Observed<'_>) {
+        let Some(trial) = self.trial_mut(run) else { return };
+        trial.result = observed.result_alone(run);
+        if run.fault == SiteFault::None && trial.result == TrialResult::Tolerated {
+            self.add_second_listing(observed);
+        }
+    }
+
+    fn record_pack(&mut self, pack: &Pack, observed: Observed<'_>) {
+        let triggers: Vec<Option<&SiteVisit>> = pack.slots.iter().map(|slot| observed.trigger_of(slot)).collect();
+        let injected = triggers.iter().flatten().count();
+        self.packed = (self.packed.0.saturating_add(1), self.packed.1.saturating_add(injected as u32));
+        let has_passed = observed.result == TrialResult::Tolerated;
+        let failed_at =
+            if let Verdict::Violation(violation) = &observed.run.verdict { violation.at } else { Instant::MAX };
+        let last_before_failure = triggers.iter().flatten().map(|visit| visit.at).filter(|at| *at < failed_at).max();
+
+        for (slot, trigger) in pack.slots.iter().zip(&triggers) {
+            let Some(trial) = self.trial_mut(slot.trial) else { continue };
+            match trigger {
+                Some(visit) if observed.is_clean(slot, visit) && (has_passed || pack.slots.len() == 1) => {
+                    trial.result = observed.result_of(slot.trial.fault, std::iter::once(*visit));
+                }
+                // Each suspect runs alone. The failure has its case already, so most can wait.
+                Some(visit) if !has_passed && pack.slots.len() > 1 => {
+                    trial.is_alone = true;
+                    if Some(visit.at) != last_before_failure {
+                        trial.stage = trial.stage.max(Stage::Plausible);
+                    }
+                }
+                // The failure may have ended the run before its turn.
+                None if !has_passed && injected > 0 => {}
+                Some(_) | None => trial.count_miss(),
+            }
+        }
+        // Shards divide the sites of the second listing by their indexes, which must therefore agree.
+        if has_passed && self.second_listing() != Some(TrialResult::Pending) {
+            self.discover_sites(pack, &triggers, observed);
+        }
+    }
+
+    fn knows(&self, name: &str) -> bool {
+        let recovery = recovery_name(name);
+        self.names.iter().any(|known| known == name || *known == recovery)
+    }
+
+    /// Adds the sites of the run with one restart: those of the recovery, and any new ones later.
+    fn add_second_listing(&mut self, Observed { scenario, visits, .. }: Observed<'_>) {
+        let groups = scenario.protocol.node_kinds(&scenario.config, scenario.plan.nodes);
+        let since = scenario.listing_restart_time();
+        let mut listed = Vec::new();
+        for (node, _) in scenario.listing_restarts() {
+            let own = || visits.iter().filter(move |visit| visit.at >= since && visit.node == node);
+            let first_send = own().find(|visit| is_send(visit)).map_or(Instant::MAX, |send| send.at);
+            let recovered = first_send.min(since + LONGEST_RECOVERY);
+            listed.extend(own().filter(|visit| visit.at <= recovered || !self.knows(&site_name(&groups, visit))));
+        }
+        self.add_sites(scenario, &Listing::new(scenario, listed, true), None);
+    }
+
+    /// Adds the sites that no earlier run has reached. Each follows the last stop of its node.
+    fn discover_sites(&mut self, pack: &Pack, triggers: &[Option<&SiteVisit>], observed: Observed<'_>) {
+        let Observed { scenario, visits, .. } = observed;
+        let groups = scenario.protocol.node_kinds(&scenario.config, scenario.plan.nodes);
+        let mut seen: Vec<(NodeId, &str)> = Vec::new();
+        for visit in visits {
+            if seen.contains(&(visit.node, &visit.site.name)) {
+                continue;
+            }
+            seen.push((visit.node, &visit.site.name));
+            let injected = pack.slots.iter().zip(triggers).filter_map(|(slot, trigger)| Some((slot, (*trigger)?)));
+            let own = injected.filter(|(_, trigger)| trigger.node == visit.node && trigger.at < visit.at);
+            let Some((slot, _)) = own.max_by_key(|(_, trigger)| trigger.at) else { continue };
+            // A chain of three stops is left to random runs.
+            let is_first_stop = !slot.trial.after_restart && !slot.trial.fault.is_disk_error();
+            if is_first_stop && !self.knows(&site_name(&groups, visit)) {
+                let follows = (slot.aim.site.clone(), slot.trial.fault);
+                self.add_sites(scenario, &Listing::new(scenario, vec![visit], true), Some(&follows));
+            }
+        }
+    }
+}
+
+impl Trial {
+    fn count_miss(&mut self) {
+        self.misses = self.misses.saturating_add(1);
+        if self.is_alone {
+            self.result = TrialResult::Undecided;
+        }
+        self.is_alone |= self.misses >= MAX_MISSES;
+    }
+}
