@@ -90,7 +90,7 @@ scale-test: ## Run the Slurm and Dask recipes on this machine. It names any pack
 
 ##@ Benchmarks
 .PHONY: bench peers growth speed snapshots build-times detection mechanisms clean-hunts defects planted maze
-.PHONY: shrink-table rebuilds
+.PHONY: rates shrink-table rebuilds
 
 bench: ## Run the microbenchmarks and their references, and print the ratios.
 	cargo bench -p shaketable-sim -p shaketable-protocols --features benchmarks
@@ -123,6 +123,9 @@ clean-hunts: binary ## Count false alarms in a hunt of ten CPU minutes for each 
 
 defects: binary ## Measure the CPU time that a hunt needs for published defects of real servers. Example: ONLY=etcd SET=tuning FOR=120
 	.ci/bench/defects.py --only '$(or $(ONLY),^(?!raft ))' --for $(or $(FOR),1800) $(if $(SET),--set $(SET))
+
+rates: binary ## Compare how often the hunts of two binaries hit the planted defects, in 28 CPU minutes. Example: BASELINE=/usr/bin/shaketable SET=tuning
+	.ci/bench/rates.py $(BASELINE) --only '$(ONLY)' $(if $(FOR),--for $(FOR)) $(if $(SET),--set $(SET))
 
 planted: binary ## Measure the CPU time that a hunt needs for defects planted in a small Raft server. ONLY selects defects. Example: SET=tuning FOR=20
 	.ci/bench/defects.py --only '^raft $(ONLY)' --for $(or $(FOR),60) $(if $(SET),--set $(SET))

@@ -197,7 +197,11 @@ fn a_resumed_hunt_keeps_its_counts_and_satisfied_properties_guide_it() {
         let script = assertion("1", REACHABLE, Some(true)) + &assertion(id, REACHABLE, Some(true));
         let project = project(&format!("hunt-{id}"), &script);
         // A single run passes only if its faults have an effect.
-        file(&project.0, "s.toml", &format!("{SCENARIO}[swarm]\nfaults = ['kill']"));
+        file(
+            &project.0,
+            "s.toml",
+            &format!("{SCENARIO}[swarm]\nfaults = ['kill']\nwithout = ['patterns', 'crash-sites']"),
+        );
         let states = hunt(&project, "--runs=1")["scenarios"][0]["states"].as_u64().expect("states");
         assert_eq!(rows(&hunt(&project, "--runs=2"))[0], "assertion/1 held 2 0");
         states

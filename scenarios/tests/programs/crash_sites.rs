@@ -3,12 +3,12 @@
 use serde_json::Value;
 
 use crate::common::file;
-use crate::programs::project::Project;
+use crate::programs::project::{Project, assert_has};
 use crate::programs::search::{hunt, script};
 
 /// Without episodes, only the pass injects faults.
 const ONLY_SITES: &str = "[swarm]\nfaults = ['kill', 'crash']
-without = ['periodic', 'bursts', 'triggers', 'failovers', 'blackouts', 'outages', 'branches']\n";
+without = ['patterns', 'periodic', 'bursts', 'triggers', 'failovers', 'blackouts', 'outages', 'branches']\n";
 
 fn scenario(mistake: &str) -> String {
     format!("protocol = 'program'\nnodes = 1\nduration = '2s'\n[program]\ncommand = './journal {mistake}'\n")
@@ -28,18 +28,45 @@ fn sites<'a>(hunted: &'a Value, result: &str) -> Vec<&'a str> {
 #[test]
 fn a_site_is_tolerated_only_when_all_its_trials_have_passed() {
     let project = journal("correct", &(scenario("none") + ONLY_SITES));
-    let early = hunt(&project, &["--runs=8"], 0);
-    assert!(sites(&early, "tolerated").is_empty() && sites(&early, "pending").contains(&"rename state.new to state"));
-    let text = project.expect(&["hunt", "s.toml", "--runs=170"], 0);
-    assert!(text.contains("24 of 24 crash sites tolerated\n"), "{text}");
+    let early = hunt(&project, &["--runs=1"], 0);
+    let pending = sites(&early, "pending");
+    assert!(pending.contains(&"rename state.new to state") && pending.contains(&"write log"), "{pending:?}");
+    let text = project.expect(&["hunt", "s.toml", "--runs=1"], 0);
+    assert_has(&text, &["0 of 24 crash sites tried, none failed;", "trials remain", "resume the hunt for about"]);
+    let text = project.expect(&["hunt", "s.toml", "--runs=70"], 0);
+    assert!(text.contains("crash sites tried, none failed") && !text.contains("remain"), "{text}");
+}
+
+#[test]
+fn a_run_packs_many_trials_and_merges_those_that_leave_the_same_files() {
+    let project = Project::new("durable", "packs");
+    let text = super::durability::scenario("rename", "ext4", &[]).replace("1500ms", "3s") + ONLY_SITES;
+    file(&project.0, "s.toml", &text);
+    let pass = hunt(&project, &["--runs=3"], 0)["scenarios"][0]["crash-sites"].take();
+    let count = |key: &str| pass[key].as_u64().expect("a number");
+    assert!(count("trials") - count("pending-trials") >= 20, "{pass}");
+    // A kill at the start or the end of a sync is one after the write before it.
+    let kills = journal("merged", &(scenario("none") + &ONLY_SITES.replace(", 'crash'", "")));
+    let hunted = hunt(&kills, &["--runs=40"], 0);
+    let pass = &hunted["scenarios"][0]["crash-sites"];
+    assert!(pass["trials"].as_u64() < Some(2 * sites(&hunted, "tolerated").len() as u64), "{pass}");
+}
+
+#[test]
+fn a_site_that_only_the_recovery_from_a_trial_reaches_is_tried() {
+    // A repair that is interrupted loses the state.
+    let node = "cd /data; [ -e repairing ] && exit 7
+    [ -e half ] && { : >repairing; rm half repairing; }; sleep 0.2; : >half; rm half";
+    let project = script("discovered", node, &ONLY_SITES.replace(", 'crash'", ""));
+    assert!(sites(&hunt(&project, &["--runs=90"], 1), "failed").contains(&"create repairing after a restart"));
 }
 
 #[test]
 fn a_kill_comes_between_two_system_calls_and_its_case_replays_and_shrinks() {
     let project = journal("in-place", &(scenario("in-place") + &ONLY_SITES.replace(", 'crash'", "")));
-    let hunted = hunt(&project, &["--runs=12"], 1);
-    assert_eq!(sites(&hunted, "failed"), ["create state", "truncate state"]);
-    assert_eq!(sites(&hunted, "tolerated"), ["write state"]);
+    let hunted = hunt(&project, &["--runs=60"], 1);
+    assert_eq!(sites(&hunted, "failed"), ["create state", "truncate state", "truncate state after a restart"]);
+    assert_eq!(sites(&hunted, "tolerated"), ["write state", "write state after a restart"]);
     let case = hunted["found"][0]["reproduce"].as_str().and_then(|line| line.rsplit(' ').next()).expect("a case");
     assert!(project.expect(&["replay", case], 1).contains("exactly as recorded"));
     project.command(&["shrink", case, "--runs=8", "--to=small.toml"]);
@@ -49,15 +76,17 @@ fn a_kill_comes_between_two_system_calls_and_its_case_replays_and_shrinks() {
 #[test]
 fn a_power_loss_finds_a_wrong_order_of_syncs_and_shards_divide_the_sites() {
     let project = journal("shards", &(scenario("late-sync") + ONLY_SITES));
-    let tried = ["--shard=1/2", "--shard=2/2"].map(|shard| {
+    for shard in ["--shard=1/2", "--shard=2/2"] {
         let hunted = hunt(&project, &["--runs=220", shard], 0);
-        [sites(&hunted, "tolerated"), sites(&hunted, "failed")].concat().len()
-    });
-    assert_eq!(tried, [12, 12]);
+        assert!(!sites(&hunted, "pending").is_empty(), "{hunted}");
+    }
     let merged = project.command(&["merge", "--format=json"]);
     assert_eq!(merged.code, Some(1), "{}", merged.stderr);
     let merged: Value = serde_json::from_str(&merged.stdout).expect("JSON");
-    assert!(sites(&merged, "failed").contains(&"sync index") && sites(&merged, "pending").is_empty(), "{merged}");
+    assert!(
+        sites(&merged, "failed").contains(&"start to sync log") && sites(&merged, "pending").is_empty(),
+        "{merged}"
+    );
     project.build("journal", &["-O2"]);
     assert!(project.expect(&["merge"], 2).contains("the tested system has changed"));
 }
@@ -102,10 +131,10 @@ fn a_failure_that_needs_no_fault_does_not_prevent_the_pass() {
     let node = "[ -e /data/file -a ! -s /data/file ] && echo empty; echo broken; sleep 1; echo data >/data/file";
     let keys = format!("log.never = {{ shallow = 'broken', deep = 'empty' }}\n{}", ONLY_SITES.replace(", 'crash'", ""));
     let project = script("shallow-failure", node, &keys);
-    let hunted = hunt(&project, &["--runs=12"], 1);
-    assert_eq!(sites(&hunted, "failed"), ["create file"]);
-    assert_eq!(sites(&hunted, "tolerated"), ["write file"]);
-    let text = project.expect(&["hunt", "s.toml", "--runs=12"], 1);
+    let hunted = hunt(&project, &["--runs=60"], 1);
+    assert_eq!(sites(&hunted, "failed"), ["create file", "truncate file after a restart"]);
+    assert_eq!(sites(&hunted, "tolerated"), ["write file", "write file after a restart"]);
+    let text = project.expect(&["hunt", "s.toml", "--runs=60"], 1);
     assert!(text.split_whitespace().collect::<Vec<_>>().join(" ").contains("ignoring 1 failure of the run"), "{text}");
 }
 
@@ -113,16 +142,16 @@ fn a_failure_that_needs_no_fault_does_not_prevent_the_pass() {
 fn a_hunt_says_why_it_has_no_pass() {
     let project = script("no-pass", "sleep 1; echo data >/data/file; exit 1", "");
     let text = project.expect(&["hunt", "s.toml", "--runs=2"], 1);
-    assert!(text.contains("no crash site was tried, because the run without faults does not pass"), "{text}");
+    assert_has(&text, &["no pattern or crash site was tried, because the run without faults does not pass"]);
 }
 
 #[test]
 fn responses_with_unsynced_data_come_first() {
     let project = Project::new("durable", "sites");
     file(&project.0, "s.toml", &(super::durability::scenario("no-sync", "ext4", &[]) + ONLY_SITES));
-    let hunted = hunt(&project, &["--runs=6"], 1);
-    let failed = sites(&hunted, "failed");
-    assert!(!failed.is_empty() && failed.iter().all(|site| site.starts_with("respond with unsynced ")), "{failed:?}");
+    assert_eq!(hunt(&project, &["--runs=1"], 1)["found"][0]["first"]["run"], 1);
+    let hunted = hunt(&project, &["--runs=48"], 1);
+    assert!(sites(&hunted, "failed").iter().any(|site| site.starts_with("respond with unsynced ")), "{hunted}");
 }
 
 #[test]

@@ -43,9 +43,9 @@ fn applications_get_long_outages_that_spare_the_clients() {
     let project = script("outages", "", "");
     let runs: Vec<_> = generated(&project, SERVICES, "auto", 110).iter().map(|run| faults(run)).collect();
     let is_outage = |run: &&Vec<(String, Value)>| matches!(&run[..], [only] if only.1["node"] == "db" && duration(only) >= Some(Span::secs(5)));
-    assert!(runs.iter().filter(is_outage).count() >= 7);
+    assert!(runs.iter().filter(is_outage).count() >= 2);
     let count = |kind: &str| runs.iter().filter(|run| run.iter().any(|(other, _)| other == kind)).count();
-    assert!((21..=34).contains(&count("clock-jump")), "{}", count("clock-jump"));
+    assert!((4..=14).contains(&count("clock-jump")), "{}", count("clock-jump"));
     let connections = ["reset-connection", "drop-connection", "lose-response", "fail-dns", "change-address"];
     for kind in
         connections.into_iter().chain(["rolling-restart", "kill-child", "full-disk", "fail-sync", "hold", "slow-link"])
@@ -62,7 +62,7 @@ fn applications_get_long_outages_that_spare_the_clients() {
 fn a_long_outage_waits_for_the_end_of_a_test_with_deadlines() {
     let project = script("deadlines", "", "");
     let scenario = format!("{SERVICES}test.during = 'sleep 7'\n");
-    let runs = generated(&project, &scenario, "auto", 24);
+    let runs = generated(&project, &scenario, "auto", 54);
     let extended: Vec<usize> = (0..runs.len()).filter(|&seed| !runs[seed].contains("duration = \"10s\"")).collect();
     assert!(!extended.is_empty());
     for seed in extended {

@@ -37,6 +37,7 @@ mod necessary_faults;
 mod networks;
 mod obligations;
 mod operations;
+pub(crate) mod patterns;
 mod preemption;
 mod probes;
 mod project;

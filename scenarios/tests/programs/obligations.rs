@@ -44,9 +44,15 @@ fn a_store_without_a_disk_tolerates_no_crash_site() {
         project.expect(&["hunt", "s.toml", "--from=0", "--runs=24", "--report=hunt.md"], 0)
     };
     let in_memory = hunt("in-memory", "durable-within = '5min'");
-    assert_has(&in_memory, &["0 of 3 crash sites tolerated", "no run checked that acknowledged data survives a stop"]);
+    assert_has(
+        &in_memory,
+        &[
+            "3 of 3 crash sites tried, none failed, 3 unchecked",
+            "no run checked that acknowledged data survives a stop",
+        ],
+    );
     assert!(!hunt("plain", "").contains("no run checked"));
-    assert_has(&fs::read_to_string(project.0.join("hunt.md")).expect("a report"), &["New states", "tolerated"]);
+    assert_has(&fs::read_to_string(project.0.join("hunt.md")).expect("a report"), &["New states", "crash sites tried"]);
 }
 
 #[test]

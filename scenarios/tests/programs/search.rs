@@ -15,7 +15,7 @@ pub(super) const TWO_CRASHES: &str = "n=$(od -An -N2 -tu2 /dev/urandom)\n\
 
 /// Few kills, none of which waits for an event. Only a branch hits a short window.
 pub(super) const UNAIMED_KILLS: &str =
-    "[swarm]\nfaults = ['kill']\nwithout = ['triggers', 'bursts', 'blackouts', 'failovers', 'crash-sites']";
+    "[swarm]\nfaults = ['kill']\nwithout = ['triggers', 'bursts', 'blackouts', 'failovers', 'patterns', 'crash-sites']";
 
 /// One shell script without clients.
 pub(super) const SCRIPT: &str =
@@ -72,7 +72,7 @@ fn runs_have_many_faults_or_none_and_corrupt_disks_only_if_that_is_tolerated_sam
     // Each command measures a failover. With these nodes, it takes about a second and few events.
     let idle = "sh -c 'echo is ready; [ {name} = n1 ] || sleep 1.2; [ {name} = n3 ] || echo leads; exec sleep 999'";
     let text = STORE.replace("\"5s\"", "\"30s\"").replace("./store serve {name} {data}", idle).replace("400ms", "10s");
-    let (seeds, tolerant_seeds) = scaled((17, 4), (30, 10));
+    let (seeds, tolerant_seeds) = scaled((34, 4), (40, 10));
     let runs = generated(&project, &text, "auto", seeds);
     let counts: Vec<usize> = runs.iter().map(|run| run.matches("[[fault]]").count()).collect();
     assert!(counts.iter().any(|&count| count <= 1) && counts.iter().sum::<usize>() > 5 * runs.len(), "{counts:?}");

@@ -5,7 +5,6 @@ use std::time::Duration;
 use shaketable_reports::counted;
 use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::run::Coverage;
-use shaketable_sim::time::Span;
 
 use super::sources::list_runs;
 use super::state::Lane;
@@ -38,10 +37,9 @@ fn remain(count: usize) -> &'static str {
     if count == 1 { "remains" } else { "remain" }
 }
 
-/// Rounds an estimate up to a time that does not look exact.
-fn rounded(time: Duration) -> Span {
-    let seconds = time.as_secs() + 1;
-    Span::secs(if seconds <= 90 { seconds.next_multiple_of(10) } else { seconds.next_multiple_of(60) })
+/// Shows a time in seconds, or rounded up to minutes.
+fn shown(seconds: u64) -> String {
+    if seconds < 120 { format!("{seconds}s") } else { format!("{}min", seconds.div_ceil(60)) }
 }
 
 impl Lane {
@@ -59,12 +57,14 @@ impl Lane {
         if list > 0 {
             let runs = list_runs(list);
             let time = run_time.map(|each| each.saturating_mul(u32::try_from(runs).unwrap_or(u32::MAX)));
-            let time = time.map_or(String::new(), |time| format!(" ({})", rounded(time)));
+            let time =
+                time.map_or(String::new(), |time| format!(" ({})", shown((time.as_secs() + 1).next_multiple_of(10))));
             let remedy = format!("resume the hunt for about {}{time}", counted(runs, "more run"));
             add(RemarkClass::Gap, "unfinished-list", "the remaining patterns and crash sites", &remedy);
         }
         if let Some(longest) = self.patterns.longest_outage() {
-            let reason = format!("outages longer than {}", scenario.longest_outage(longest));
+            let longest = Duration::from(scenario.longest_outage(longest));
+            let reason = format!("outages longer than {}", shown(longest.as_secs().max(1)));
             add(RemarkClass::Gap, "longer-outages", &reason, "state one in a [[fault]] if it matters");
         }
         if self.sites.results().any(|(_, result)| result == TrialResult::Unchecked) {

@@ -2,6 +2,7 @@
 //! blamed, and the mode of execution changes no result.
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
+mod controls;
 mod system;
 mod workflows;
 

@@ -82,7 +82,8 @@ impl<'a> Builder<'a> {
         let unit = scale(window, if is_application { 20 } else { 12 }).min(Span::secs(1));
         let types = ["kill", "terminate", "crash", "isolate", "pause", "slow-disk"];
         let omitted = types.into_iter().filter(|_| percent(rng, 30)).collect();
-        // Audits erase the damage in memory, so half of the runs have none. Services restart slowly.
+        // Audits erase the damage in memory, so half of the runs have none. Services restart
+        // slowly.
         let has_audits = !scenario.has_services() && percent(rng, 50);
         Builder {
             scenario,

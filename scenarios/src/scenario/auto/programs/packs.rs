@@ -34,7 +34,8 @@ pub(crate) struct SiteAim {
     pub(crate) site: String,
     /// For a rare site, the time from which the trial waits.
     pub(crate) rare_since: Option<Span>,
-    /// For a site that only the recovery from another trial has reached, that trial's site and fault.
+    /// For a site that only the recovery from another trial has reached, that trial's site and
+    /// fault.
     pub(crate) follows: Option<(String, SiteFault)>,
 }
 

@@ -1,7 +1,8 @@
 //! The pass over all crash sites.
 //!
 //! It injects faults at each place where a program changes its disk, or sends something while data
-//! is unsynced. The run without faults lists most sites, and the recoveries of the trials add theirs.
+//! is unsynced. The run without faults lists most sites, and the recoveries of the trials add
+//! theirs.
 //!
 //! A run packs many trials. A trial runs alone, at its exact visit in the listing, if no trigger
 //! can place it, if packs keep missing it, or if its pack has failed.
@@ -104,8 +105,8 @@ impl SitePass {
         pass
     }
 
-    /// Appends the sites of a listing, and their trials. If the listing is the recovery from another
-    /// trial, `follows` is that trial's site and fault.
+    /// Appends the sites of a listing, and their trials. If the listing is the recovery from
+    /// another trial, `follows` is that trial's site and fault.
     fn add_sites(&mut self, scenario: &Scenario, listing: &Listing<'_>, follows: Option<&(String, SiteFault)>) {
         let allows = |fault: SiteFault, node: NodeId| scenario.site_fault(fault, node).is_some();
         let mut sites: Vec<_> = listing.sites.iter().collect();
@@ -130,9 +131,13 @@ impl SitePass {
             planned.extend(candidates.into_iter().map(|candidate| (candidate, listing.rank(site), self.names.len())));
             self.names.push(site.name.clone());
         }
-        // A file that is unsynced at most responses is probably meant to be. The others come first.
-        let round = |candidate: &Candidate| if candidate.stage == Stage::Urgent { 0 } else { candidate.repetition };
-        planned.compact_sort_by_key(|(candidate, rank, _)| (candidate.stage, round(candidate), *rank));
+        // A file that is unsynced at many responses is likely to hold their data, so its site gets
+        // more of the early repetitions.
+        let round = |candidate: &Candidate, (_, visits): (bool, usize)| match candidate.stage {
+            Stage::Urgent => candidate.repetition * listing.len() / visits,
+            _ => candidate.repetition,
+        };
+        planned.compact_sort_by_key(|(candidate, rank, _)| (candidate.stage, round(candidate, *rank), *rank));
         self.add_trials(scenario, planned.into_iter().map(|(candidate, _, site)| (candidate, site)), follows);
     }
 
@@ -265,7 +270,8 @@ impl SitePass {
         &self.ignored
     }
 
-    /// Returns whether the run with one restart has ended without listing the sites of its recovery.
+    /// Returns whether the run with one restart has ended without listing the sites of its
+    /// recovery.
     pub(super) fn lacks_recovery_sites(&self) -> bool {
         self.second_listing().is_some_and(|result| result > TrialResult::Pending)
     }

@@ -106,8 +106,8 @@ fn matters_to(fault: SiteFault, visit: &SiteVisit) -> bool {
     }
 }
 
-/// Returns the stops for a kind of site, each with its stage and its most repetitions. Replicas hide
-/// what a single node loses, so the widest power loss comes first.
+/// Returns the stops for a kind of site, each with its stage and its most repetitions. Replicas
+/// hide what a single node loses, so the widest power loss comes first.
 fn stops(visit: &SiteVisit, can_black_out: bool) -> Vec<(Stage, SiteFault, usize)> {
     use SiteFault::{Blackout, Kill, KillEach, PowerLoss, Torn};
     use Stage::{Likely, Plausible, Remaining, Urgent};
@@ -140,6 +140,11 @@ impl<'a> Listing<'a> {
         let middle = Instant::nanos(scenario.fault_window().as_nanos() / 2);
         let most_repetitions = if scenario.has_services() { SERVICE_REPETITIONS } else { usize::MAX };
         Listing { visits, sites, site_of, middle, after_restart, most_repetitions }
+    }
+
+    /// Returns the number of visits.
+    pub(super) fn len(&self) -> usize {
+        self.visits.len()
     }
 
     pub(super) fn first_visit(&self, site: &Site) -> &'a SiteVisit {
@@ -223,7 +228,8 @@ impl<'a> Listing<'a> {
     fn partial_losses(&self, index: usize, usual: u32) -> Vec<Candidate> {
         let visit = self.visits[index];
         if !is_send(visit) {
-            // A prefix leaves the files of a kill at an earlier site. Only a batch can tear in new ways.
+            // A prefix leaves the files of a kill at an earlier site. Only a batch can tear in new
+            // ways.
             let is_batch = visit.site.unsynced > usual && matters_to(SiteFault::Torn, visit);
             return Vec::from_iter(is_batch.then(|| self.exact(index, (Stage::Plausible, SiteFault::Torn))));
         }
@@ -232,7 +238,8 @@ impl<'a> Listing<'a> {
         (1..steps).map(|step| self.candidate(index, (Stage::Prefixes, share(step)), 0)).collect()
     }
 
-    /// Returns the trial in which the operation itself fails, with data before it and time after it.
+    /// Returns the trial in which the operation itself fails, with data before it and time after
+    /// it.
     fn disk_error(&self, visits: &[usize]) -> Option<Candidate> {
         let failable = || visits.iter().copied().filter(|index| self.visits[*index].site.error.is_some());
         let index = failable().rfind(|index| self.visits[*index].at < self.middle).or_else(|| failable().next())?;

@@ -11,7 +11,7 @@ use super::plan::{Listing, Stage, is_send, recovery_name, site_name};
 use super::{SitePass, Trial};
 use crate::registry::AnyService;
 use crate::scenario::Scenario;
-use crate::scenario::auto::{OPERATOR_COMMAND, Pack, SiteFault, SiteTrial, Slot};
+use crate::scenario::auto::{OPERATOR_COMMAND, Pack, SiteAim, SiteFault, SiteTrial, Slot};
 use crate::search::hunt::origin::SiteRun;
 use crate::search::hunt::trial_result::TrialResult;
 
@@ -78,7 +78,8 @@ impl<'a> Observed<'a> {
         visits.find(|visit| visit.site.name == slot.aim.site && self.injected_after(visit).any(|one| one.kind == kind))
     }
 
-    /// Returns whether a slot's fault has hit the intended program, and no other stop has hidden it.
+    /// Returns whether a slot's fault has hit the intended program, and no other stop has hidden
+    /// it.
     fn is_clean(self, slot: &Slot, visit: &SiteVisit) -> bool {
         let stops = self.injected_after(visit).filter(|fault| ends_processes(fault.kind)).count();
         let own_stops = usize::from(!slot.trial.fault.is_disk_error());
@@ -110,12 +111,17 @@ impl SitePass {
     fn record_alone(&mut self, run: SiteTrial, observed: Observed<'_>) {
         let Some(trial) = self.trial_mut(run) else { return };
         trial.result = observed.result_alone(run);
-        if run.fault == SiteFault::None && trial.result == TrialResult::Tolerated {
-            self.add_second_listing(observed);
+        if trial.result != TrialResult::Tolerated {
+            return;
+        }
+        match trial.aim.clone() {
+            Some(aim) => self.discover_sites(&[(run, &aim)], observed),
+            None if run.fault == SiteFault::None => self.add_second_listing(observed),
+            None => {}
         }
     }
 
-    fn record_pack(&mut self, pack: &Pack, observed: Observed<'_>) {
+    fn record_pack<'a>(&mut self, pack: &'a Pack, observed: Observed<'_>) {
         let triggers: Vec<Option<&SiteVisit>> = pack.slots.iter().map(|slot| observed.trigger_of(slot)).collect();
         let injected = triggers.iter().flatten().count();
         self.packed = (self.packed.0.saturating_add(1), self.packed.1.saturating_add(injected as u32));
@@ -142,9 +148,12 @@ impl SitePass {
                 Some(_) | None => trial.count_miss(),
             }
         }
-        // Shards divide the sites of the second listing by their indexes, which must therefore agree.
-        if has_passed && self.second_listing() != Some(TrialResult::Pending) {
-            self.discover_sites(pack, &triggers, observed);
+        if has_passed {
+            let as_injected = |(slot, trigger): (&'a Slot, Option<&SiteVisit>)| {
+                trigger.map(|visit| (SiteTrial { at: visit.at, node: visit.node.index(), ..slot.trial }, &slot.aim))
+            };
+            let injected: Vec<_> = pack.slots.iter().zip(triggers).filter_map(as_injected).collect();
+            self.discover_sites(&injected, observed);
         }
     }
 
@@ -168,7 +177,11 @@ impl SitePass {
     }
 
     /// Adds the sites that no earlier run has reached. Each follows the last stop of its node.
-    fn discover_sites(&mut self, pack: &Pack, triggers: &[Option<&SiteVisit>], observed: Observed<'_>) {
+    fn discover_sites(&mut self, injected: &[(SiteTrial, &SiteAim)], observed: Observed<'_>) {
+        // Shards divide the sites of the second listing by their indexes, which must agree.
+        if self.second_listing() == Some(TrialResult::Pending) {
+            return;
+        }
         let Observed { scenario, visits, .. } = observed;
         let groups = scenario.protocol.node_kinds(&scenario.config, scenario.plan.nodes);
         let mut seen: Vec<(NodeId, &str)> = Vec::new();
@@ -177,13 +190,12 @@ impl SitePass {
                 continue;
             }
             seen.push((visit.node, &visit.site.name));
-            let injected = pack.slots.iter().zip(triggers).filter_map(|(slot, trigger)| Some((slot, (*trigger)?)));
-            let own = injected.filter(|(_, trigger)| trigger.node == visit.node && trigger.at < visit.at);
-            let Some((slot, _)) = own.max_by_key(|(_, trigger)| trigger.at) else { continue };
+            let own = injected.iter().filter(|(trial, _)| trial.node == visit.node.index() && trial.at < visit.at);
+            let Some((trial, aim)) = own.max_by_key(|(trial, _)| trial.at) else { continue };
             // A chain of three stops is left to random runs.
-            let is_first_stop = !slot.trial.after_restart && !slot.trial.fault.is_disk_error();
+            let is_first_stop = !trial.after_restart && !trial.fault.is_disk_error();
             if is_first_stop && !self.knows(&site_name(&groups, visit)) {
-                let follows = (slot.aim.site.clone(), slot.trial.fault);
+                let follows = (aim.site.clone(), trial.fault);
                 self.add_sites(scenario, &Listing::new(scenario, vec![visit], true), Some(&follows));
             }
         }

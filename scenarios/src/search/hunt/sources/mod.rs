@@ -84,10 +84,17 @@ pub(super) struct Counted<'a> {
 /// The sources of a turn in their order, each with its most runs.
 type Turn = Vec<(&'static dyn Source, usize)>;
 
-/// Returns the seed of the run without faults, the patterns and the trials. It is one whose clients
-/// read all data back right after a fault.
+/// Returns the seed of the run without faults, and of the trials that repeat it. It is one whose
+/// clients read all data back right after a fault.
 pub(super) fn list_seed(base: u64) -> Seed {
     Seed(base - base % BLOCK as u64)
+}
+
+/// Returns the seed of a pattern or a pack. It has another workload or template than the run
+/// without faults, but the same start-up and read-backs.
+fn varied_seed(base: u64, place: u64) -> Seed {
+    const SEEDS_PER_STARTUP: u64 = 32;
+    Seed(list_seed(base).0 ^ (place.wrapping_mul(BLOCK as u64) % SEEDS_PER_STARTUP))
 }
 
 /// The runs of the list between two blocks of fresh runs.

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use shaketable_sim::rng::Seed;
 
 use super::fresh::Fresh;
-use super::{Counted, Source, Sources, list_seed};
+use super::{Counted, Source, Sources, varied_seed};
 use crate::scenario::Scenario;
 use crate::search::hunt::origin::RunOrigin;
 use crate::search::hunt::state::Lane;
@@ -27,7 +27,7 @@ impl Source for Patterns {
         origin: &RunOrigin,
     ) -> (Cow<'a, Scenario>, Seed) {
         let RunOrigin::Pattern(trial) = origin else { unreachable!("the origin selects the source") };
-        let seed = list_seed(sources.base);
+        let seed = varied_seed(sources.base, place);
         match sources.hunted.pattern_run(trial, seed) {
             Some(scenario) => (Cow::Owned(scenario), seed),
             None => Fresh.make(sources, lane, place, origin),

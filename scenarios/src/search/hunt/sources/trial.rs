@@ -1,11 +1,12 @@
-//! Trials: runs with faults at crash sites. The [`SitePass`](crate::search::hunt::sites) plans them.
+//! Trials: runs with faults at crash sites. The [`SitePass`](crate::search::hunt::sites) plans
+//! them.
 
 use std::borrow::Cow;
 
 use shaketable_sim::rng::Seed;
 
 use super::fresh::Fresh;
-use super::{Counted, Source, Sources, list_seed};
+use super::{Counted, Source, Sources, list_seed, varied_seed};
 use crate::scenario::Scenario;
 use crate::scenario::auto::SiteTrial;
 use crate::search::hunt::origin::{RunOrigin, SiteRun};
@@ -43,12 +44,12 @@ impl Source for Trials {
         place: u64,
         origin: &RunOrigin,
     ) -> (Cow<'a, Scenario>, Seed) {
-        let scenario = site_run(lane, origin).and_then(|run| match &*run {
-            SiteRun::Alone(trial) => sources.hunted.site_trial(*trial),
-            SiteRun::Packed(pack) => sources.hunted.packed_run(pack),
+        let made = site_run(lane, origin).and_then(|run| match &*run {
+            SiteRun::Alone(trial) => Some((sources.hunted.site_trial(*trial)?, list_seed(sources.base))),
+            SiteRun::Packed(pack) => Some((sources.hunted.packed_run(pack)?, varied_seed(sources.base, place))),
         });
-        match scenario {
-            Some(scenario) => (Cow::Owned(scenario), list_seed(sources.base)),
+        match made {
+            Some((scenario, seed)) => (Cow::Owned(scenario), seed),
             None => Fresh.make(sources, lane, place, origin),
         }
     }

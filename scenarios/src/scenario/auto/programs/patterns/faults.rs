@@ -8,6 +8,7 @@ use shaketable_sim::time::Span;
 use super::OUTAGE;
 use crate::runtime::Driver;
 use crate::scenario::auto::disruption::fault;
+use crate::scenario::auto::programs::OUTAGES;
 use crate::scenario::auto::programs::audits::POWER_LOSS;
 use crate::scenario::auto::programs::builder::{Builder, Choice, after, with_delay};
 use crate::scenario::auto::programs::clocks::Direction;
@@ -28,15 +29,22 @@ const WORK: Span = Span::secs(6);
 const STALLS: [Span; 3] = [Span::millis(600), Span::millis(1_800), Span::secs(4)];
 
 impl Builder<'_> {
+    /// Postpones the heal, unless the scenario rules out long faults.
+    fn make_room(&mut self, until: Span) {
+        if self.enables(OUTAGES) {
+            self.extend_window(until);
+        }
+    }
+
     /// Adds a fault, and postpones the heal for it if possible. Returns when it ends.
     fn inject(&mut self, choices: &[Choice], node: &str, start: Span, lasting: Span) -> Span {
-        self.extend_window(start + lasting + self.unit);
+        self.make_room(start + lasting + self.unit);
         start + self.timed(choices, node, start, lasting)
     }
 
     /// The same for a fault of links.
     fn inject_link(&mut self, link: PlannedFault, start: Span, lasting: Span) -> Span {
-        self.extend_window(start + lasting + self.unit);
+        self.make_room(start + lasting + self.unit);
         self.add([link.lasting(lasting, lasting).at(start)]);
         start + lasting
     }
@@ -83,7 +91,8 @@ pub(super) fn pauses(run: &mut Builder<'_>, node: &str, mut start: Span) {
     }
 }
 
-/// Holds the packets of a node in one direction, and then in the other, beyond a request's deadline.
+/// Holds the packets of a node in one direction, and then in the other, beyond a request's
+/// deadline.
 pub(super) fn held_links(run: &mut Builder<'_>, node: &str, mut start: Span) {
     let others = run.neighbors();
     for lasting in [STALLS[1], STALLS[0], STALLS[1]] {
@@ -158,11 +167,17 @@ pub(super) fn new_address(run: &mut Builder<'_>, node: &str, start: Span) {
 
 /// Fails name lookups, and makes the clients of a node need one. No restart may overlap it,
 /// because many programs rightly exit if a lookup fails during their start.
-pub(super) fn failed_lookups(run: &mut Builder<'_>, node: &str, start: Span) {
-    let (delay, lasting) = (run.units(10, 100), run.units(200, 400));
-    run.timed(&[(1, "fail-dns", &[])], "all", start, lasting);
-    if !run.faults.is_empty() {
+pub(super) fn failed_lookups(run: &mut Builder<'_>, node: &str, mut start: Span) {
+    const ERRORS: &[Choice] = &[(1, "fail-dns", &[("error", "servfail")]), (1, "fail-dns", &[("error", "nxdomain")])];
+    const TIMEOUT: &[Choice] = &[(1, "fail-dns", &[("error", "timeout")])];
+    for failure in [ERRORS, TIMEOUT] {
+        let (delay, lasting) = (run.units(10, 100), run.units(200, 400));
+        let end = run.inject(failure, "all", start, lasting);
+        if run.faults.is_empty() {
+            return;
+        }
         run.timed(&[(1, "reset-connection", &[("connections", "all")])], node, start + delay, delay);
+        start = end + run.unit;
     }
 }
 
@@ -194,7 +209,7 @@ fn work_after_disk_error(run: &mut Builder<'_>, error: &[Choice], stop: &[Choice
     if run.faults.is_empty() {
         return;
     }
-    run.extend_window(end + WORK + DOWNTIME);
+    run.make_room(end + WORK + DOWNTIME);
     let restart = (end + WORK).min(scale(run.window, 92));
     // Replicas would hide the damage of one node.
     let is_replica = run.scenario.has_peers() && !run.scenario.has_services();
@@ -266,9 +281,11 @@ pub(super) fn restarts_during_elections(run: &mut Builder<'_>, _: &str, mut star
         return;
     }
     for _ in 0..3 {
-        run.extend_window(start + run.unit.times(6));
-        let stop = run.fault(POWER_LOSS, "follower", Span::millis(1));
-        run.add(stop.map(|stop| PlannedFault { times: 3, ..after("leader", start, Span::ZERO, stop) }));
+        run.make_room(start + run.unit.times(6));
+        for delay in [Span::ZERO, scale(run.unit, 60)] {
+            let stop = run.fault(POWER_LOSS, "follower", Span::millis(1));
+            run.add(stop.map(|stop| PlannedFault { times: 2, ..after("leader", start, delay, stop) }));
+        }
         start = start + run.contested_election(start) + run.unit;
     }
 }

@@ -1,0 +1,177 @@
+//! Each pattern finds a mistake of its kind, and passes the correct program.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use super::project::{Project, assert_has};
+use crate::common::file;
+
+/// A pattern, its target, and a mistake in `ledger.c`.
+const SERVICE_CASES: [(&str, &str, &str); 24] = [
+    ("restarts", "db", "few-reconnects"),
+    ("spaced restarts", "db", "leaks-sessions"),
+    ("rolling restart", "all", "bad-shutdown"),
+    ("killed child", "db", "no-respawn"),
+    ("power losses", "db", "no-sync"),
+    ("audits", "all", "no-sync"),
+    ("full disk", "db", "ignores-full-disk"),
+    ("failed syncs", "db", "ignores-failed-sync"),
+    ("pauses", "db", "reuses-connection"),
+    ("held links", "db", "reuses-connection"),
+    ("slow links", "db", "reuses-connection"),
+    ("lost responses", "db", "not-idempotent"),
+    ("half-open connections", "db", "no-timeout"),
+    ("new address", "db", "resolves-once"),
+    ("failed lookups", "db", "stops-after-lookup"),
+    ("outage", "db", "gives-up"),
+    ("isolation", "db", "gives-up"),
+    ("long outage", "db", "gives-up-late"),
+    ("idle period", "all", "never-renews"),
+    ("permanent loss", "cache", "needs-cache"),
+    ("earlier clock", "all", "needs-monotonic-clock"),
+    ("later clock", "all", "expires-by-clock"),
+    ("restart with an earlier clock", "db", "refuses-future-file"),
+    ("restart with a later clock", "db", "drops-old-file"),
+];
+
+/// The same for `quorum.c`.
+const CLUSTER_CASES: [(&str, &str, &str); 5] = [
+    ("audited disk errors", "all", "ignores-failed-sync"),
+    ("audited catch-up", "all", "bulk-mode"),
+    ("returning clients", "all", "empty-after-restart"),
+    ("restarts during elections", "all", "volatile-term"),
+    ("permanent loss", "leader", "needs-all"),
+];
+
+const NO_SITES: &str = "[swarm]\nwithout = 'crash-sites'\n";
+
+fn services(mistake: &str) -> String {
+    format!(
+        "protocol = 'program'\nduration = '8s'\n{NO_SITES}[program]\nexpendable = ['cache']\nlog.never.bug = 'BUG'
+discovery.enabled = false\ntest.after = './ledger check'
+groups.db = {{ role = 'service', command = './ledger db {mistake}' }}
+groups.cache = {{ role = 'service', command = './ledger db' }}
+groups.worker = {{ role = 'service', command = './ledger worker {mistake}', depends-on.db = 'started' }}\n"
+    )
+}
+
+fn cluster(mistake: &str) -> String {
+    format!(
+        "protocol = 'program'\nnodes = 3\nduration = '8s'\n{NO_SITES}[program]\ncommand = './quorum {{index}} {mistake}'
+log = {{ ready = 'ready', never.bug = 'BUG', leader = 'leader in term (?<epoch>\\d+)', follower = '^follower' }}
+[clients]\ncommand = './quorum client {mistake}'\nworkload = 'register'\nkeys = 1\ncount = 1\nreads = 20\npause = '60ms'\n"
+    )
+}
+
+/// A program with its scenario.
+pub(crate) struct System {
+    project: Project,
+    scenario: fn(&str) -> String,
+    /// The name and the target of each pattern.
+    list: Vec<(String, String)>,
+}
+
+fn patterns(hunted: &Value) -> &[Value] {
+    hunted["scenarios"][0]["patterns"].as_array().unwrap_or_else(|| panic!("{hunted}"))
+}
+
+impl System {
+    fn new(project: Project, scenario: fn(&str) -> String) -> System {
+        file(&project.0, "s.toml", &scenario(""));
+        let hunted = project.json("hunt s.toml --from=0 --runs=1 --out=list", 0);
+        let text = |value: &Value| value.as_str().expect("text").to_owned();
+        let list = patterns(&hunted).iter().map(|one| (text(&one["name"]), text(&one["target"]))).collect();
+        System { project, scenario, list }
+    }
+
+    pub(crate) fn services(name: &str) -> System {
+        System::new(Project::new("ledger", name), services)
+    }
+
+    pub(crate) fn cluster(name: &str) -> System {
+        System::new(Project::new("quorum", name), cluster)
+    }
+
+    /// Runs one pattern, as the only run of its own shard, and returns its result.
+    pub(crate) fn result(&self, (name, target): (&str, &str), mistake: &str, seed: u64) -> String {
+        let index = self.list.iter().position(|known| known.0 == name && known.1 == target);
+        let index = index.unwrap_or_else(|| panic!("{name} of {target} is not in {:?}", self.list));
+        let (shard, shards) = (index + 1, self.list.len());
+        file(&self.project.0, "s.toml", &(self.scenario)(mistake));
+        let options = format!("--from={seed} --runs={shards} --shard={shard}/{shards} --out=out-{seed}-{mistake}");
+        let hunted = self.project.json(&format!("hunt s.toml {options}"), 0);
+        patterns(&hunted)[index]["result"].as_str().expect("a result").to_owned()
+    }
+
+    fn assert_decides(&self, cases: &[(&str, &str, &str)]) {
+        let mut wrong = Vec::new();
+        for &(name, target, mistake) in cases {
+            let results = ["", mistake].map(|mistake| self.result((name, target), mistake, 0));
+            if results != ["tolerated", "failed"] {
+                wrong.push((name, results));
+            }
+        }
+        assert!(wrong.is_empty(), "{wrong:?}");
+    }
+}
+
+#[test]
+fn each_pattern_for_services_finds_its_mistake_and_passes_the_correct_program() {
+    System::services("patterns").assert_decides(&SERVICE_CASES);
+}
+
+#[test]
+fn each_pattern_for_clusters_finds_its_mistake_and_passes_the_correct_program() {
+    System::cluster("patterns").assert_decides(&CLUSTER_CASES);
+}
+
+#[test]
+fn every_pattern_has_a_case_and_services_get_the_clock_steps_last() {
+    let (services, cluster) = (System::services("list"), System::cluster("list"));
+    let listed: BTreeSet<&str> = services.list.iter().chain(&cluster.list).map(|(name, _)| name.as_str()).collect();
+    assert_eq!(listed, SERVICE_CASES.iter().chain(&CLUSTER_CASES).map(|case| case.0).collect());
+    let first_step =
+        |system: &System| system.list.iter().position(|(name, _)| name.ends_with("clock")).expect("a step");
+    assert!(services.list[first_step(&services)..].iter().all(|(name, _)| name.ends_with("clock")));
+    assert!(first_step(&cluster) < 4);
+}
+
+#[test]
+fn a_scenario_limits_the_list() {
+    let project = Project::new("ledger", "limits");
+    let names = |name: &str, scenario: String| {
+        file(&project.0, "s.toml", &scenario);
+        let hunted = project.json(&format!("hunt s.toml --from=0 --runs=1 --out={name}"), 0);
+        let listed = hunted["scenarios"][0]["patterns"].as_array().cloned().unwrap_or_default();
+        listed.iter().map(|one| one["name"].to_string()).collect::<String>()
+    };
+    let without = |mechanism: &str| services("").replace("'crash-sites'", &format!("['crash-sites', '{mechanism}']"));
+    for (name, scenario, absent) in [
+        ("essential", services("").replace("expendable = ['cache']\n", ""), "permanent loss"),
+        ("clock", services("").replace("[program]", "[program]\nrelies-on-clock = true"), "clock"),
+        ("heal", services("") + "[heal]\nat = '5s'\nwithin = '3s'", "outage"),
+        ("outages", without("outages"), "outage"),
+        ("blackouts", without("blackouts"), "audits"),
+    ] {
+        let listed = names(name, scenario);
+        assert!(listed.contains("restarts") && !listed.contains(absent), "{name}: {listed}");
+    }
+    assert!(project.run(&services("").replace("['cache']", "['cahe']"), 2).contains("did you mean `cache`?"));
+}
+
+#[test]
+fn a_hunt_says_how_far_it_got_and_merged_shards_add_up() {
+    let system = System::services("progress");
+    let (project, all) = (&system.project, system.list.len());
+    file(&project.0, "s.toml", &services("few-reconnects"));
+    let text = project.expect(&["hunt", "s.toml", "--from=0", "--runs=2"], 1);
+    let progress = format!("2 of {all} fault patterns tried, 1 failed (db: restarts), {} remain", all - 2);
+    assert_has(&text, &[&progress, "resume the hunt for about", "outages longer than 30min"]);
+    for shard in ["1/2", "2/2"] {
+        project.json(&format!("hunt s.toml --from=0 --runs=4 --shard={shard} --out=shards"), 0);
+    }
+    let merged = project.json("merge shards --out=merged", 1);
+    let is_tried = |index: &usize| patterns(&merged)[*index]["result"] != "pending";
+    assert_eq!((0..all).filter(is_tried).collect::<Vec<_>>(), [0, 1, 2, 3]);
+}
