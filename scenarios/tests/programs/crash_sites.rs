@@ -133,7 +133,7 @@ fn a_failure_that_needs_no_fault_does_not_prevent_the_pass() {
     let project = script("shallow-failure", node, &keys);
     let hunted = hunt(&project, &["--runs=60"], 1);
     assert_eq!(sites(&hunted, "failed"), ["create file", "truncate file after a restart"]);
-    assert_eq!(sites(&hunted, "tolerated"), ["write file", "write file after a restart"]);
+    assert_eq!(sites(&hunted, "tolerated"), ["write file"]);
     let text = project.expect(&["hunt", "s.toml", "--runs=60"], 1);
     assert!(text.split_whitespace().collect::<Vec<_>>().join(" ").contains("ignoring 1 failure of the run"), "{text}");
 }

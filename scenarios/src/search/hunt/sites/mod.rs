@@ -106,8 +106,8 @@ impl SitePass {
     }
 
     /// Appends the sites of a listing, and their trials. If the listing is the recovery from
-    /// another trial, `follows` is that trial's site and fault.
-    fn add_sites(&mut self, scenario: &Scenario, listing: &Listing<'_>, follows: Option<&(String, SiteFault)>) {
+    /// another trial, `follows` is that trial's aim and fault.
+    fn add_sites(&mut self, scenario: &Scenario, listing: &Listing<'_>, follows: Option<(&SiteAim, SiteFault)>) {
         let allows = |fault: SiteFault, node: NodeId| scenario.site_fault(fault, node).is_some();
         let mut sites: Vec<_> = listing.sites.iter().collect();
         sites.retain(|site| {
@@ -146,12 +146,18 @@ impl SitePass {
         &mut self,
         scenario: &Scenario,
         candidates: impl Iterator<Item = (Candidate, usize)>,
-        follows: Option<&(String, SiteFault)>,
+        follows: Option<(&SiteAim, SiteFault)>,
     ) {
         let first = self.trials.len();
         let mut repetitions: Vec<usize> = Vec::new();
         for (Candidate { stage, repetition, run, aim }, site) in candidates {
-            let aim = aim.map(|aim| SiteAim { follows: follows.cloned(), ..aim });
+            let aim = aim.map(|aim| match follows {
+                // It can only wait for as long as the trial that leads to it.
+                Some((first, fault)) => {
+                    SiteAim { rare_since: first.rare_since, follows: Some((first.site.clone(), fault)), ..aim }
+                }
+                None => aim,
+            });
             let is_equivalent = |(known, known_repetition): &(&mut Trial, &usize)| {
                 let has_same_aim = known.aim.is_some()
                     && (known.run.fault, &known.aim, **known_repetition) == (run.fault, &aim, repetition)

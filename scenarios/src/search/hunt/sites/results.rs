@@ -195,8 +195,7 @@ impl SitePass {
             // A chain of three stops is left to random runs.
             let is_first_stop = !trial.after_restart && !trial.fault.is_disk_error();
             if is_first_stop && !self.knows(&site_name(&groups, visit)) {
-                let follows = (aim.site.clone(), trial.fault);
-                self.add_sites(scenario, &Listing::new(scenario, vec![visit], true), Some(&follows));
+                self.add_sites(scenario, &Listing::new(scenario, vec![visit], true), Some((aim, trial.fault)));
             }
         }
     }
