@@ -77,6 +77,10 @@ impl EvidenceCounter {
     }
 }
 
+/// The signature of a test's failure that may be a bug, but is no violation. A hunt saves a case
+/// for it, and still passes.
+pub const TO_REVIEW: &str = "command/review";
+
 /// The start of the key of a [`Remark`]. Its fields follow, separated by tabs.
 const REMARK: &str = "evidence\tremark\t";
 
@@ -123,10 +127,12 @@ impl Remark {
     pub const NO_RUNS: &str = "no-runs";
     /// The kind of the gap of a merged hunt with a shard that was stopped.
     pub const UNFINISHED_SHARD: &str = "unfinished-shard";
+    /// The kind of the gap of a test suite that no fault can reach.
+    pub const UNTESTED_SUITE: &str = "untested-suite";
 
     /// Returns whether it is a gap that prevents a pass.
     pub fn prevents_pass(&self) -> bool {
-        [Self::NO_RUNS, Self::UNFINISHED_SHARD].contains(&self.kind.as_str())
+        [Self::NO_RUNS, Self::UNFINISHED_SHARD, Self::UNTESTED_SUITE].contains(&self.kind.as_str())
     }
 
     /// Creates a remark. The texts must not vary between runs, or each would be listed.

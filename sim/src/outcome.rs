@@ -2,7 +2,9 @@
 //!
 //! [`Run`] and [`Verdict`] are released, and cannot gain fields or variants. The types here can.
 
+use std::any::Any;
 use std::fmt;
+use std::sync::Arc;
 
 use crate::id::NodeId;
 use crate::plan::Plan;
@@ -54,6 +56,8 @@ pub struct Diagnosis {
     pub servers: Vec<NodeId>,
     /// After a pass: the machines on which a buffer may still hold assertions.
     pub unflushed: Vec<NodeId>,
+    /// After a pass: the requests and the test results of programs, in a type of their runtime.
+    pub requests: Option<Arc<dyn Any + Send + Sync>>,
 }
 
 /// Clock faults that precede a violation without excusing it.

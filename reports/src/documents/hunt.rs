@@ -74,7 +74,7 @@ fn finds(hunted: &Hunted, details: &[FindingDetails], triage: Option<&Triage>) -
         let first = first
             .map_or("an existing case".to_owned(), |first| format!("run {} of {}", grouped(first.run), first.scenario));
         vec![
-            Cell::code(&finding.signature).tinted(if finding.expected { Tint::Good } else { Tint::Bad }),
+            Cell::code(&finding.signature).tinted(crate::text::hunt::finding_title(finding).0),
             Cell::new(&finding.protocol),
             Cell::number(finding.runs),
             Cell::new(first),

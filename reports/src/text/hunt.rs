@@ -2,6 +2,8 @@
 //! scenarios in which nothing was found, and the canaries, which show whether the hunt finds
 //! anything at all.
 
+use shaketable_sim::protocol::internal::TO_REVIEW;
+
 use super::report_block::{Block, add_divergence};
 use crate::results::hunt::{Canary, Finding, First, HuntFinding, Hunted, HuntedScenario};
 use crate::results::hunt_details::{FindingDetails, HuntDetails, Unreached};
@@ -112,10 +114,22 @@ pub fn new_finding_text(finding: &HuntFinding, details: &FindingDetails, style: 
     block.text()
 }
 
+fn is_to_review(finding: &HuntFinding) -> bool {
+    finding.expected && finding.signature == TO_REVIEW
+}
+
+pub(crate) fn finding_title(finding: &HuntFinding) -> (Tint, &'static str) {
+    match finding.expected {
+        _ if is_to_review(finding) => (Tint::Doubtful, "to review"),
+        true => (Tint::Good, "found, as expected"),
+        false => (Tint::Bad, "found"),
+    }
+}
+
 /// The title of a violation, and its cause.
 fn finding_heading((finding, details): Finding<'_>, style: Style) -> Block {
     let mut block = Block::new(style);
-    let (tint, title) = if finding.expected { (Tint::Good, "found, as expected") } else { (Tint::Bad, "found") };
+    let (tint, title) = finding_title(finding);
     let of = if finding.protocol == "program" { String::new() } else { format!(" of {}", finding.protocol) };
     block.title(tint, title, &format!("{}{of}", finding.signature));
     if !details.cause.is_empty() {
@@ -129,7 +143,7 @@ fn finding_heading((finding, details): Finding<'_>, style: Style) -> Block {
 /// The block of a violation.
 pub(crate) fn finding_block((finding, details): Finding<'_>, style: Style) -> Block {
     let mut block = finding_heading((finding, details), style);
-    if let Some(faults) = details.faults.as_ref().filter(|_| !finding.expected) {
+    if let Some(faults) = details.faults.as_ref().filter(|_| !finding.expected || is_to_review(finding)) {
         super::needed_faults::add(&mut block, faults, &format!("to find out: {}", details.blame));
     }
     match &finding.first {
@@ -175,15 +189,17 @@ fn canaries(hunted: &Hunted, style: Style) -> String {
 /// The result in one sentence.
 pub(crate) fn sentence(hunted: &Hunted) -> (Tint, String) {
     let unexpected = hunted.prey.iter().filter(|finding| !finding.expected).count() as u64;
+    let to_review = hunted.prey.iter().filter(|finding| is_to_review(finding)).count() as u64;
     let has_no_verdict =
         |scenario: &HuntedScenario| scenario.inconclusive.as_ref().is_some_and(|notice| notice.seeds == scenario.runs);
     let (tint, found) = match unexpected {
         0 if hunted.grounds.iter().any(has_no_verdict) => (Tint::Doubtful, "no verdict".to_owned()),
         0 if hunted.lacks_evidence() => (Tint::Doubtful, "nothing tested".to_owned()),
-        0 if hunted.prey.is_empty() => (Tint::Good, "nothing found".to_owned()),
+        0 if hunted.prey.len() as u64 == to_review => (Tint::Good, "nothing found".to_owned()),
         0 => (Tint::Good, "nothing unexpected found".to_owned()),
         more => (Tint::Bad, format!("{} found", counted(more, "failure"))),
     };
+    let found = if to_review > 0 { format!("{found} ({to_review} to review)") } else { found };
     (tint, if hunted.interrupted { format!("interrupted: {found}") } else { found })
 }
 

@@ -12,11 +12,14 @@
 //! | `secrets`, `preview` | find credentials in text, and make bytes printable |
 //! | `suspects` | chooses the requests that most likely explain a violation |
 //! | `listing` | filters requests, and writes them as text or JSON |
+//! | `live` | decodes a connection during its run, for faults that wait for a request |
 
 mod connection;
 mod exchange;
 mod ledger;
 mod listing;
+#[doc(hidden)]
+pub mod live;
 mod packet;
 mod preview;
 mod protocols;

@@ -25,6 +25,8 @@ pub struct Container {
     pub groups: Vec<u32>,
     /// The mounts, in any order. Of several with the same target, the last one applies.
     pub mounts: Vec<Mount>,
+    /// Makes the scenario's files in [`Config::mounts`] writable.
+    pub project: Option<Project>,
     /// The volumes that are too large to copy. All machines of a run have the same list.
     pub layers: Vec<Layer>,
     /// The canonical paths that a copy of a host's directory omits.
@@ -42,6 +44,15 @@ pub struct Container {
     /// Whether the machine has [`crate::STOP_FAULTS`], hides the library from programs that cannot
     /// load it, and stops if the library cannot write a record.
     pub supports_harness: bool,
+}
+
+/// A directory of the host that guests see at [`crate::SCENARIO`], below a writable layer.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Project {
+    /// Its canonical path. Machines never change it.
+    pub directory: PathBuf,
+    /// Whether it stays read-only on a host that cannot mount the layer. Otherwise that is an error.
+    pub is_optional: bool,
 }
 
 /// The initial content of a named volume, as a lower layer of an overlay.

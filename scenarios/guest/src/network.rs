@@ -42,6 +42,19 @@ pub struct NetworkOptions {
     pub starts_fresh: bool,
     /// The machines of the run that have a static IPv6 address.
     pub static_ipv6: Vec<(Ipv4Addr, Ipv6Addr)>,
+    /// The TCP ports of `localhost` that lead to other machines.
+    pub published: Vec<PublishedPort>,
+}
+
+/// A port that a service publishes on the machine of the tests.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct PublishedPort {
+    /// The port on `localhost`.
+    pub local: u16,
+    /// A name of the service's machine in [`Config::hosts`](crate::Config::hosts).
+    pub host: String,
+    /// The port on that machine.
+    pub target: u16,
 }
 
 impl NetworkOptions {

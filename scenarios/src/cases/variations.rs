@@ -9,6 +9,8 @@ use std::ops::{ControlFlow, Range};
 use std::sync::atomic::AtomicBool;
 
 use shaketable_sim::faults::{PlannedFault, Start};
+use shaketable_sim::param::Value;
+use shaketable_sim::protocol::internal::RequestSelector;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::time::{Instant, Span};
 
@@ -20,6 +22,7 @@ use crate::registry::{AnyService, Outcome};
 use crate::runtime::Cancelled;
 use crate::runtime::executions::Purpose;
 use crate::runtime::provenance::{Aim, Provenance, targets};
+use crate::runtime::requests::selects_request;
 use crate::scenario::Scenario;
 use crate::scenario::case_record::CaseRecord;
 use crate::scenario::failure_rate::Variation;
@@ -138,6 +141,7 @@ impl<'a> Variations<'a> {
         } else {
             move_separately(&mut plan.faults, round);
         }
+        vary_requests(&mut plan.faults, recorded, round);
         let mut postponement = last_end(&plan.faults).since(last_end(recorded));
         if variation.needs_aims() {
             self.aim(&mut plan.faults, variation, round);
@@ -200,6 +204,18 @@ impl<'a> Variations<'a> {
             let delay = scale(aim.delay.times(2) + extra, fraction(round, DELAY_STEP), MILLION);
             aim.apply(fault, lead, delay);
         }
+    }
+}
+
+/// Lets the faults that select a request keep their times, and varies their numbers instead. A
+/// change of the code may add or remove a request of the same kind.
+fn vary_requests(faults: &mut [PlannedFault], recorded: &[PlannedFault], round: u64) {
+    const OFFSETS: [i64; 6] = [0, 1, 0, -1, 0, 2];
+    for (fault, original) in faults.iter_mut().zip(recorded).filter(|(fault, _)| selects_request(fault)) {
+        (fault.start, fault.lasting) = (original.start.clone(), original.lasting);
+        let nth = RequestSelector::of(&fault.args).map_or(1, |selector| selector.nth);
+        let offset = OFFSETS[round as usize % OFFSETS.len()];
+        fault.args.set("nth", Value::Count(nth.saturating_add_signed(offset).max(1)));
     }
 }
 

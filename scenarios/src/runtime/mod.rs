@@ -3,6 +3,7 @@
 pub(crate) mod executions;
 pub(crate) mod identity;
 pub(crate) mod provenance;
+pub(crate) mod requests;
 pub(crate) mod workers;
 
 use std::any::Any;

@@ -14,7 +14,7 @@ use crate::rng::{Delay, Stream};
 use crate::time::Ppm;
 
 /// The faults that only programs support.
-pub static HOSTED_FAULTS: [FaultType; 11] = [
+pub static HOSTED_FAULTS: [FaultType; 12] = [
     FaultType {
         name: "kill",
         doc: "kills the processes of a program with SIGKILL, which closes their connections; the program restarts when \
@@ -78,6 +78,7 @@ pub static HOSTED_FAULTS: [FaultType; 11] = [
     applications::RESET_CONNECTION,
     applications::DROP_CONNECTION,
     applications::LOSE_RESPONSE,
+    applications::REFUSE_REQUEST,
     applications::FAIL_DNS,
     applications::CHANGE_ADDRESS,
     applications::ROLLING_RESTART,

@@ -63,7 +63,7 @@ pub static ON_MESSAGE: &[Param] = &[
         shape: Shape::Text,
         default: DefaultValue::Required,
         doc: "the message type, such as \"AppendEntries\"; messages between clients and nodes are \"Request\" and \
-             \"Answer\"",
+             \"Answer\"; a decoded request of a program is \"request KIND\", such as \"request SET\"",
     },
     Param {
         name: "nth",

@@ -8,7 +8,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::ops::Bound;
 
-use super::{MAX_PROPERTIES, PropertyEvent, PropertyKind};
+use super::{MAX_PROPERTIES, PropertyEvent, PropertyKind, PropertyState};
 use crate::coverage::{Coverage, PROPERTY};
 
 /// The key that marks a sum with more than [`MAX_PROPERTIES`] properties.
@@ -99,6 +99,19 @@ impl Coverage {
         let total = self.milestones.entry(Cow::Borrowed(TOTAL)).or_default();
         *total += u64::from(is_new);
         *total
+    }
+
+    /// Counts a result that was decided after the run, such as by a control run.
+    pub fn record_property(&mut self, event: &PropertyEvent) {
+        self.declare_property(event);
+        match event.state {
+            PropertyState::Declared | PropertyState::Guidance(_) => {}
+            PropertyState::Satisfied => {
+                *self.property_counter(event.name(), Counter::Hits) += 1;
+                *self.property_counter(event.name(), Counter::Satisfied) = 1;
+            }
+            PropertyState::Violated(_) => *self.property_counter(event.name(), Counter::Violated) = 1,
+        }
     }
 
     /// Completes the counts of a run with its final verdict. A failure counts only if the run has a

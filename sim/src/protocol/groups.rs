@@ -20,6 +20,7 @@ pub const FAULT_CLASSES: [(&str, &[&str]); 7] = [
             "reset-connection",
             "drop-connection",
             "lose-response",
+            "refuse-request",
             "fail-dns",
             "change-address",
         ],

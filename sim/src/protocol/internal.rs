@@ -15,8 +15,8 @@ pub use super::recipe::{Inputs, Recipe};
 pub use super::service::{AnyService, Op, Ret};
 pub use super::storage::{CrashPoint, DiskCounts, PowerLoss, Storage};
 pub use super::workload::{WorkloadType, shipped_workloads};
-pub use crate::evidence::{EvidenceCounter, Remark, RemarkClass};
-pub use crate::faults::hosted::applications::{ApplicationFault, Disturbance, DnsError, FaultHandler};
+pub use crate::evidence::{EvidenceCounter, Remark, RemarkClass, TO_REVIEW};
+pub use crate::faults::hosted::applications::{ApplicationFault, Disturbance, DnsError, FaultHandler, RequestSelector};
 pub use crate::faults::hosted::{Control, HOSTED_FAULTS, Preemption};
 pub use crate::hosted_workload::{
     CommandSchedule, CommandStep, CommandView, FinalRead, HostedWorkload, RUNS_WITHOUT_WORKLOAD, TESTS_BEFORE_FAULTS,

@@ -2,6 +2,7 @@
 
 use super::crash_site::CrashSite;
 use crate::evidence::Remark;
+use crate::faults::trigger::Phase;
 use crate::id::NodeId;
 use crate::time::{Instant, Span};
 
@@ -21,6 +22,15 @@ pub enum ProgramEvent {
     Site(CrashSite),
     /// A program has entered the function with this digest for the first time.
     Entered(u64),
+    /// A decoded request for which a trigger may wait has been sent or delivered.
+    Request {
+        /// The kind of message that triggers know it by.
+        kind: &'static str,
+        /// The machines of the caller and of the server.
+        route: (NodeId, NodeId),
+        /// Its stage.
+        phase: Phase,
+    },
 }
 
 /// The nodes and links that the faults in force affect.

@@ -207,8 +207,9 @@ pub struct Service {
     pub optional_dependencies: BTreeSet<String>,
     /// Replaces parts of the image's `HEALTHCHECK`.
     pub healthcheck: Option<Spanned<Healthcheck>>,
-    /// The TCP ports of the container that are published.
-    pub ports: std::collections::BTreeSet<u16>,
+    /// The TCP ports of the container that are published, each with a port of the host. That is 0
+    /// if the engine chooses it.
+    pub ports: BTreeSet<(u16, u16)>,
     /// The restart policy.
     pub restart: Option<Spanned<Restart>>,
     /// How its process starts, stops and restarts.

@@ -1,5 +1,6 @@
-//! Reads the container's side of `ports`. Nothing is published on the host.
+//! Reads `ports`. They are published on the simulated machine of the tests, and never on the host.
 
+use std::iter;
 use std::ops::RangeInclusive;
 
 use super::reader::{Reader, get, items, require};
@@ -21,11 +22,14 @@ impl Reader<'_> {
     pub(super) fn ports(&mut self, service: &mut Service, list: &Node) -> Result<(), Error> {
         for item in items(list)? {
             let mapping = self.port_mapping(item).unwrap_or_default();
-            let target = mapping.rsplit(':').next().unwrap_or_default();
+            let mut parts = mapping.rsplit(':');
+            let target = parts.next().unwrap_or_default();
+            // For one port and a range of the host, Docker takes the first that is free.
+            let published = parts.next().and_then(range).into_iter().flatten().chain(iter::repeat(0));
             let (ports, protocol) = target.split_once('/').unwrap_or((target, "tcp"));
             match range(ports) {
                 _ if !protocol.eq_ignore_ascii_case("tcp") => {}
-                Some(ports) if ports.len() <= MAX_RANGE => service.ports.extend(ports),
+                Some(ports) if ports.len() <= MAX_RANGE => service.ports.extend(ports.zip(published)),
                 Some(_) => self.warn(&item.at, &format!("a range of more than {MAX_RANGE} ports is not probed")),
                 None => self.warn(&item.at, "this port is invalid, and is not probed"),
             }
@@ -38,7 +42,10 @@ impl Reader<'_> {
         if !matches!(item.value, Value::Map(_)) {
             return Ok(self.text(item)?.value);
         }
-        let target = self.text(require(item, "target")?)?.value;
+        let mut target = self.text(require(item, "target")?)?.value;
+        if let Some(published) = get(item, "published") {
+            target = format!("{}:{target}", self.text(published)?.value);
+        }
         match get(item, "protocol") {
             Some(protocol) => Ok(format!("{target}/{}", self.text(protocol)?.value)),
             None => Ok(target),

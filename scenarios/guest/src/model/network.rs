@@ -4,6 +4,7 @@ mod dns;
 mod icmp;
 pub(crate) mod interface;
 pub(crate) mod namespace;
+mod published;
 mod resolver;
 mod routing;
 mod table;
@@ -208,10 +209,15 @@ impl Network {
         self.outgoing.push_back(Packet::new(to, from, response));
     }
 
-    fn receive_segment(&mut self, from: SocketAddr, to: SocketAddr, segment: Segment, now: Nanos) {
-        let owns = |socket: &Socket| socket.connection().is_some_and(|connection| connection.owns(&segment));
+    /// Returns the socket to whose connection a segment belongs.
+    fn owner(&self, from: SocketAddr, to: SocketAddr, segment: &Segment) -> Option<Shared> {
+        let owns = |socket: &Socket| socket.connection().is_some_and(|connection| connection.owns(segment));
         let matches = |socket: &Socket| owns(socket) && (socket.local, socket.peer) == (to, Some(from));
-        let owner = self.sockets.candidates(to.port(), from).find(|socket| matches(&socket.borrow())).cloned();
+        self.sockets.candidates(to.port(), from).find(|socket| matches(&socket.borrow())).cloned()
+    }
+
+    fn receive_segment(&mut self, from: SocketAddr, to: SocketAddr, segment: Segment, now: Nanos) {
+        let owner = self.owner(from, to, &segment).or_else(|| self.translated_owner(from, to, &segment));
         if let Some(socket) = owner {
             let Socket { role: Role::Stream(stream), options, .. } = &mut *socket.borrow_mut() else { return };
             stream.connection.on_segment(segment, now, options);
@@ -258,7 +264,8 @@ impl Network {
         self.read_inbox(now);
         loop {
             let mut changed = self.sockets.advance(now, &mut |socket| advance(socket, now, &mut self.outgoing));
-            while let Some(mut packet) = self.outgoing.pop_front() {
+            while let Some(packet) = self.outgoing.pop_front() {
+                let mut packet = self.translate_outgoing(packet);
                 self.locate(&mut packet);
                 if self.is_local((*packet.to.ip()).into()) {
                     self.receive(packet, now);

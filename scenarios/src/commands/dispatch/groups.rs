@@ -11,7 +11,7 @@ use super::Cli;
 /// Each heading with its commands. Commands that this build lacks are skipped.
 const GROUPS: [(&str, &[&str]); 4] = [
     ("Start", &["demo", "new"]),
-    ("Test", &["run", "hunt", "ci", "regress", "merge", "check", "metrics"]),
+    ("Test", &["test", "run", "hunt", "ci", "regress", "merge", "check", "metrics"]),
     ("Debug", &["replay", "shrink", "trace", "diff", "blame", "inspect"]),
     ("Reference", &["list", "explain", "schema", "completions", "help"]),
 ];

@@ -67,7 +67,7 @@ fn write(
 
 /// Returns the path from `out` to the working directory. It is relative if that is certain to work,
 /// so that the project can be moved.
-fn way_back(out: &Path) -> Result<String, String> {
+pub(super) fn way_back(out: &Path) -> Result<String, String> {
     let steps: Vec<Component<'_>> = out.components().filter(|step| *step != Component::CurDir).collect();
     if steps.iter().all(|step| matches!(step, Component::Normal(_))) && !out.ancestors().any(Path::is_symlink) {
         return Ok(if steps.is_empty() { ".".to_owned() } else { vec![".."; steps.len()].join("/") });

@@ -28,6 +28,8 @@ mod maelstrom;
 mod maelstrom_scenario;
 mod outputs;
 mod overwrite;
+#[cfg(feature = "programs")]
+mod suite;
 
 pub(crate) use groups::{grouped_command, without_maelstrom_help};
 
@@ -65,6 +67,15 @@ pub(crate) enum Command {
     Demo(demo::Demo),
     /// Create a template for a Rust protocol or a Linux program
     New(new::New),
+    #[cfg(feature = "programs")]
+    /// Find bugs with an existing test suite and its Compose file
+    ///
+    /// Runs the suite without faults, and then loses the response to each kind of write in each
+    /// test. A test that then fails, but passes if the request is refused, is a violation. If the
+    /// suite tests your own services, it must also pass after they have recovered from faults.
+    ///
+    /// This is a short form of a scenario and `hunt`, and has the same exit codes.
+    Test(suite::TestArgs),
     /// Run scenarios over many seeds and check the expected results
     Run(run::Run),
     /// Merge the shards of a sweep or a hunt into one result
@@ -163,6 +174,11 @@ pub(crate) enum Command {
 
 /// Runs the command that the arguments name.
 pub(crate) fn dispatch(mut cli: Cli, tables: Tables) -> Exit {
+    #[cfg(feature = "programs")]
+    match suite::into_hunt(cli) {
+        Ok(replaced) => cli = replaced,
+        Err(exit) => return exit,
+    }
     if let Err(error) = compose::select(&mut cli, &tables) {
         tell(&error);
         return Exit::Usage;
@@ -192,6 +208,8 @@ pub(crate) fn dispatch(mut cli: Cli, tables: Tables) -> Exit {
         #[cfg(feature = "protocols")]
         Command::Demo(args) => demo::demo(args, &cli.look, &tables),
         Command::New(args) => new::new(args),
+        #[cfg(feature = "programs")]
+        Command::Test(_) => unreachable!("it has become a hunt"),
         Command::Run(args) => run::run(args, &cli.look, tables),
         Command::Ci(args) => ci::ci(args, &cli.look, tables),
         Command::Regress { what } => regress::regress(what, &cli.look, &tables),

@@ -126,14 +126,14 @@ impl HuntArgs {
     }
 }
 
-/// The duration of a hunt of Compose files without a budget.
-const COMPOSE_MINUTES: u64 = 10;
+/// The duration of a hunt of Compose files or of a suite without a budget.
+pub(super) const DEFAULT_MINUTES: u64 = 10;
 
 /// Highest first seed. More seeds can follow it than anybody will ever run.
-const FROM_MAX: u64 = 1 << 62;
+pub(super) const FROM_MAX: u64 = 1 << 62;
 
 /// Folder for the folders of hunts, unless `--out` names another one.
-const OUT: &str = "shaketable-out";
+pub(super) const OUT: &str = "shaketable-out";
 
 /// Runs a hunt, and prints the results.
 ///
@@ -150,9 +150,9 @@ pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<E
         tell(&format!("hunting from seed {} in {folder}, {before} already completed\n", opened.store.base));
     }
     if !args.has_budget() && !look.quiet {
-        tell(&format!("note: hunting for {COMPOSE_MINUTES} minutes; set another budget with `--for` or `--runs`\n"));
+        tell(&format!("note: hunting for {DEFAULT_MINUTES} minutes; set another budget with `--for` or `--runs`\n"));
     }
-    let lasting = if args.has_budget() { args.lasting } else { Some(Span::secs(60 * COMPOSE_MINUTES)) };
+    let lasting = if args.has_budget() { args.lasting } else { Some(Span::secs(60 * DEFAULT_MINUTES)) };
     let runs = args.runs.map(|runs| opened.store.part().share(0, runs)).map(|share| share.end - share.start);
     let limits = Limits { runs, lasting: lasting.map(Duration::from), jobs: args.jobs, fails_fast: args.fail_fast };
     let is_shard = args.part.chosen().is_ok_and(|shard| shard.is_some());

@@ -24,8 +24,9 @@ struct Control {
 }
 
 /// In the order of their application. A later one sees the verdict that the earlier ones have left.
-const CONTROLS: [Control; 7] = [
+const CONTROLS: [Control; 8] = [
     Control { examine: early_exit, decides_verdict: true },
+    Control { examine: super::suite::judge, decides_verdict: true },
     Control { examine: stuck_driver, decides_verdict: true },
     Control { examine: missed_milestone, decides_verdict: true },
     Control { examine: clock_stall, decides_verdict: true },
@@ -34,10 +35,10 @@ const CONTROLS: [Control; 7] = [
     Control { examine: file_system, decides_verdict: false },
 ];
 
-struct Examination<'a> {
-    program: &'a Program,
-    setting: Setting<'a>,
-    outcome: &'a mut Outcome<AnyService>,
+pub(super) struct Examination<'a> {
+    pub(super) program: &'a Program,
+    pub(super) setting: Setting<'a>,
+    pub(super) outcome: &'a mut Outcome<AnyService>,
     run_control: RunControl<'a>,
     /// That of the control in progress.
     decides_verdict: bool,
@@ -61,7 +62,7 @@ pub(in crate::programs) fn apply<'a>(
 }
 
 impl Examination<'_> {
-    fn execute(&mut self, plan: Plan, args: Args) -> Result<Outcome<AnyService>, Cancelled> {
+    pub(super) fn execute(&mut self, plan: Plan, args: Args) -> Result<Outcome<AnyService>, Cancelled> {
         // Nothing learns from a control run, and recording states is expensive.
         let plan = Plan { states: false, ..plan };
         (self.run_control)(ControlRun { plan, args, decides_verdict: self.decides_verdict })
@@ -71,17 +72,17 @@ impl Examination<'_> {
         Ok(self.execute(plan, args)?.run.verdict == Verdict::Pass)
     }
 
-    fn args(&self) -> Args {
+    pub(super) fn args(&self) -> Args {
         self.setting.args.clone()
     }
 
-    fn without_faults(&self) -> Plan {
+    pub(super) fn without_faults(&self) -> Plan {
         Plan { faults: Vec::new(), ..self.setting.plan.clone() }
     }
 
     /// Returns the plan with the faults that were injected. A run and its saved case thus have the
     /// same control runs.
-    fn with_injected_faults(&self) -> Plan {
+    pub(super) fn with_injected_faults(&self) -> Plan {
         let kinds = || self.setting.plan.faults.iter().map(|fault| fault.kind).chain(FAULTS);
         let faults = self.outcome.run.applied.iter().filter_map(|fault| PlannedFault::again(fault, kinds()));
         Plan { faults: faults.collect(), ..self.setting.plan.clone() }

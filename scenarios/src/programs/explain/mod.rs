@@ -2,6 +2,7 @@
 //!
 //! - `controls` repeats it with one condition changed, `cause` distinguishes its failure from
 //!   others, and `clock_stalls` finds the failures that only wait for a clock.
+//! - `suite` has the controls that judge the tests of a suite, and `requests` lists a run's writes.
 //! - `evidence` finds what a pass is worth, and `remarks` lists the services that nothing has
 //!   checked.
 //! - `provenance`, `aims` and `versions` identify the tested system and the events that faults
@@ -17,5 +18,7 @@ pub(super) mod evidence;
 pub(super) mod host_causes;
 pub(super) mod provenance;
 pub(super) mod remarks;
+pub(super) mod requests;
+mod suite;
 pub(super) mod trace_names;
 pub(super) mod versions;

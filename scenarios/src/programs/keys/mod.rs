@@ -241,9 +241,14 @@ static DISCOVERY: &[Param] = &[
 
 /// The keys of `[program.test]`.
 pub(crate) static TEST: &[Param] = &[
+    optional("suite", Shape::Text, "a test suite that expects no faults; its tests are judged by comparison"),
     optional("during", Shape::Text, "a command that runs during the faults, and must exit with code 0"),
     optional("after", Shape::Text, "a command that runs after the heal, and must exit with code 0"),
-    optional("within", Shape::Span, "the simulated time that commands have to end after the heal"),
+    optional(
+        "within",
+        Shape::Span,
+        "the simulated time that commands have to end after the heal, or that a suite may take",
+    ),
     optional("templates", Shape::Text, "a test template, or a directory of templates"),
     optional("template", Shape::Text, "the name of the template to run; by default, the seed selects one"),
     optional("concurrency", Shape::Count(1, 32), "the maximum number of concurrent template commands"),
@@ -251,6 +256,7 @@ pub(crate) static TEST: &[Param] = &[
     optional("env", OPEN, "further environment variables of the commands, by name"),
     optional("model", Shape::Text, "the model that checks the history in $SHAKETABLE_HISTORY, as in `check --model`"),
     optional("level", Shape::Text, "the consistency level of that history, as in `check --level`"),
+    search::REVIEW,
 ];
 
 /// The key of a group that holds the secrets and configs of a Compose service.
@@ -345,7 +351,11 @@ pub(crate) static GROUP: &[Param] = &[
         Shape::Flag,
         "restart a program that fails while its dependency is down; the default for a Compose service without `restart`",
     ),
-    optional("publish", Shape::Names, "the TCP ports of a service that are probed"),
+    optional(
+        "publish",
+        Shape::Names,
+        "the TCP ports of a service that are probed, and that tests reach on `localhost`, as `[LOCAL:]PORT`",
+    ),
     optional("post-start", Shape::Names, "commands that run after the program has started"),
     optional(
         "faults",

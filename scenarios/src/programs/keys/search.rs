@@ -17,6 +17,29 @@ pub(crate) const COMMAND_WINDOW: Param = optional(
     "the period that sets the pace of test commands; by default the time before the heal",
 );
 
+/// A key of `[program.test]`.
+pub(crate) const REVIEW: Param = optional(
+    "review",
+    Shape::Flag,
+    "report a test of the suite that mishandles both a lost response and a refusal as `command/review`",
+);
+
+/// Returns a value of `[program.test]`.
+pub(crate) fn test_key<'a>(args: &'a Args, key: &str) -> Option<&'a Value> {
+    if let Value::Table(test) = args.get("test")? { test.get(key) } else { None }
+}
+
+pub(crate) fn is_under_review(args: &Args) -> bool {
+    test_key(args, REVIEW.name) == Some(&Value::Flag(true))
+}
+
+/// Turns [`REVIEW`] on in a scenario with tests.
+pub(crate) fn enable_review(args: &mut Args) {
+    let mut test = args.table("test").clone();
+    test.set(REVIEW.name, Value::Flag(true));
+    args.set("test", Value::Table(test));
+}
+
 /// A time from which a run makes new random choices, and the salt that selects them.
 pub(crate) type Reseed = (Instant, u64);
 
@@ -62,3 +85,7 @@ pub(in crate::programs) const SUSPECT: &str = "suspect of a control run";
 /// The error that a rehearsal of the templates has found. No scenario can have this key.
 #[cfg(feature = "programs")]
 pub(in crate::programs) const TEMPLATE_ERROR: &str = "error of a template";
+
+/// Makes a control run without faults repeat its suite as load. No scenario can have this key.
+#[cfg(feature = "programs")]
+pub(in crate::programs) const SUITE_AS_LOAD: &str = "suite as load";

@@ -170,15 +170,16 @@ impl Reader {
         container.mounts = mounts.into_iter().map(|(target, source)| Mount { target, source }).collect();
     }
 
-    /// Shares the volumes that several nodes mount. The test machine does not count, because
-    /// sharing ties the snapshots of machines together. A bind mount that nothing can write needs
-    /// no copy, unless it must omit the outputs in the scenario's directory.
-    pub(super) fn share_volumes(&mut self) {
+    /// Shares the volumes that several machines mount. The test machine has those of
+    /// `test_service`. A bind mount that nothing can write needs no copy, unless it must omit the
+    /// outputs in the scenario's directory.
+    pub(super) fn share_volumes(&mut self, test_service: Option<&str>) {
         let (mut users, mut written) = (BTreeMap::<String, BTreeMap<&str, usize>>::new(), BTreeSet::new());
         for group in &self.program.groups {
             for mount in &group.software.container.mounts {
                 let Source::Volume(Volume { name: Some(name), is_read_only, .. }) = &mount.source else { continue };
-                users.entry(name.clone()).or_default().insert(group.name, group.nodes);
+                let machines = group.nodes + usize::from(test_service == Some(group.name));
+                users.entry(name.clone()).or_default().insert(group.name, machines);
                 written.extend((!is_read_only).then(|| name.clone()));
             }
         }

@@ -4,7 +4,9 @@
 //!   describes both, and `io` carries their effects to the simulator.
 //! - `log`, `properties`, `history` and `test_jobs` evaluate what programs write. `probes`, `peers`
 //!   and `overtime` decide whether they have recovered.
-//! - `faults` has the state of the faults on connections, names and child processes.
+//! - `suite` reads the results of a suite's tests.
+//! - `faults` has the state of the faults on connections, names and child processes, and `traffic`
+//!   decodes the requests that they wait for.
 //! - `requests` is the built-in client, which performs operations from templates.
 //! - `diagnosis` and `refusals` capture the evidence of a failure, and `inputs` the files that are
 //!   read from the host.
@@ -32,4 +34,6 @@ pub(super) mod redaction;
 pub(super) mod refusals;
 mod requests;
 pub(super) mod snapshots;
+pub(super) mod suite;
 pub(super) mod test_jobs;
+pub(super) mod traffic;

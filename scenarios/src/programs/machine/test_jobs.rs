@@ -15,7 +15,7 @@ use super::config::Config;
 use super::host::Host;
 use super::io::{Action, Io};
 use crate::programs::spec::test_commands::operation::{Ending, Start};
-use crate::programs::spec::test_commands::{DEFAULT_WITHIN, IMAGE_TEMPLATES, Launch, TestCommand, Tests};
+use crate::programs::spec::test_commands::{DEFAULT_WITHIN, IMAGE_TEMPLATES, Kind, Launch, TestCommand, Tests};
 use crate::programs::spec::text::printable;
 
 /// The numbers of lines that a report shows from the start and the end of a command's output. Go
@@ -85,6 +85,8 @@ impl Running {
         io.actions.push(Action::Log(format!("({})", self.summary(what))));
         io.actions.extend(self.request.map(|request| Action::Respond(request, json!(ending))));
         io.actions.extend(match ending {
+            // Its tests are judged after the run, by comparison.
+            _ if self.command().kind == Kind::Suite => None,
             Some(Ending::Passed) => Some(Action::Property(self.command().property(PropertyState::Satisfied))),
             Some(Ending::Failed) => {
                 Some(Action::Property(self.command().property(PropertyState::Violated(self.story(what)))))
@@ -145,6 +147,11 @@ impl Jobs {
             }
         }
         (!self.postponed.is_empty()).then(|| *self.retry_at.get_or_insert(now + RETRY))
+    }
+
+    /// Returns the job of the suite, while that runs.
+    pub(super) fn suite(&self) -> Option<Job> {
+        self.running.first_key_value().filter(|(_, running)| running.command().kind == Kind::Suite).map(|(job, _)| *job)
     }
 
     pub(super) fn is_idle(&self) -> bool {

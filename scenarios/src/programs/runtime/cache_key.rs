@@ -6,6 +6,7 @@ use shaketable_sim::plan::Plan;
 use shaketable_sim::protocol::Setting;
 use shaketable_sim::sort::CompactSort;
 
+use crate::programs::keys::search::REVIEW;
 use crate::programs::machine::inputs::images;
 use crate::programs::machine::redaction::Redaction;
 use crate::programs::spec::program::Program;
@@ -20,7 +21,10 @@ pub(super) fn of(program: &Program, redaction: Option<&Redaction>, setting: &Set
     let mut args = sorted(args);
     for name in COMPLETED_TABLES {
         if let Some(Value::Table(table)) = args.get(name) {
-            args.set(name, Value::Table(sorted(table)));
+            // Only the conclusion depends on this key.
+            let executed = table.iter().filter(|(key, _)| *key != REVIEW.name);
+            let executed = Args::new(executed.map(|(key, value)| (key, value.clone())).collect());
+            args.set(name, Value::Table(sorted(&executed)));
         }
     }
     let faults: Vec<String> = plan.faults.iter().map(describe_fault).collect();

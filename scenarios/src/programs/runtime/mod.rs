@@ -19,7 +19,7 @@ use shaketable_sim::time::Span;
 use shaketable_sim::trace::TextSink;
 use shaketable_sim::world::Watch;
 
-use super::explain::{cause, controls, evidence, provenance, remarks, trace_names, versions};
+use super::explain::{cause, controls, evidence, provenance, remarks, requests, trace_names, versions};
 use super::keys::SYNC_STARTUP;
 use super::keys::search::TEMPLATE_ERROR;
 use super::machine::inputs::{self, Tracker};
@@ -107,7 +107,8 @@ impl Supervised {
             diagnosis.symptom.iter_mut().for_each(|symptom| redaction.mask_symptom(symptom));
         }
         let symptom = diagnosis.symptom.as_ref().filter(|_| matches!(run.verdict, Verdict::Violation(_)));
-        diagnosis.cause = match (needed_fault, symptom.and_then(cause::of)) {
+        // The control of a suite has named the cause already.
+        diagnosis.cause = match (needed_fault, diagnosis.cause.take().or_else(|| symptom.and_then(cause::of))) {
             (Some(fault), Some(message)) => Some(format!("{fault}: {message}")),
             (fault, message) => message.or(fault.map(str::to_owned)),
         };
@@ -173,6 +174,7 @@ impl Runtime for Supervised {
         run_control: RunControl<'_>,
     ) -> Result<(), Cancelled> {
         let needed_fault = controls::apply(&self.program, *setting, outcome, run_control)?;
+        requests::report(&mut outcome.diagnosis);
         if outcome.run.verdict == Verdict::Pass {
             evidence::add(&self.program, self.driver(), setting, outcome);
         }

@@ -70,6 +70,8 @@ pub(in crate::programs) enum Feature {
     LanLatency,
     /// Tests wait without periodic events, and clients back off during a long outage.
     FreeIdleTime,
+    /// The test machine has the published ports, a writable project and its service's volumes.
+    LocalTests,
 }
 
 impl Feature {
@@ -83,7 +85,7 @@ impl Feature {
             DockerNetworks | ContainerProcess | ExaminedBindMounts | AllStorage => 3,
             HiddenOutput | LookupsInProvenance | Overcommit | JoinedMappings | IoUring => 3,
             BaselineProbes | StrictResponses | AwaitedConvergence | ClockStalls => 4,
-            FreshContainers | DockerHealthChecks | LanLatency | FreeIdleTime => 4,
+            FreshContainers | DockerHealthChecks | LanLatency | FreeIdleTime | LocalTests => 4,
         }
     }
 }

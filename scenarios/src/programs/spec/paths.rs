@@ -31,6 +31,9 @@ pub(in crate::programs) struct Paths {
     pub(in crate::programs) commands: Vec<PathBuf>,
     /// The executables that the scenario's own commands have found on it, by name.
     pub(in crate::programs) searched: BTreeMap<String, PathBuf>,
+    /// Whether files are shown although their names are typical of Shaketable's output. A suite may
+    /// use any file of its project.
+    pub(in crate::programs) shows_all: bool,
 }
 
 /// Returns the directory or file to mount, if a private directory of machines hides this path.
@@ -82,7 +85,8 @@ impl Paths {
     pub(in crate::programs) fn new(base: PathBuf) -> Paths {
         let (mentioned, exposed, commands) = Default::default();
         let search = env::var_os("PATH").unwrap_or_default().to_string_lossy().into_owned();
-        let mut paths = Paths { base, mentioned, exposed, search, commands, searched: BTreeMap::new() };
+        let mut paths =
+            Paths { base, mentioned, exposed, search, commands, searched: BTreeMap::new(), shows_all: false };
         paths.find_commands();
         paths
     }
@@ -205,8 +209,9 @@ impl Paths {
 
     fn is_shown(&self, entry: &Path, own: PathFilter) -> bool {
         let name = entry.file_name().unwrap_or_default().to_string_lossy();
-        let is_output = ["shaketable-out", "scenarios", "__pycache__"].contains(&&*name)
-            || [".html", ".ndjson"].iter().any(|ending| name.ends_with(ending))
+        let may_be_output = name == "scenarios" || [".html", ".ndjson"].iter().any(|ending| name.ends_with(ending));
+        let is_output = ["shaketable-out", "__pycache__"].contains(&&*name)
+            || (may_be_output && !self.shows_all)
             || (name.ends_with(".toml") && (!entry.is_file() || is_scenario(entry)))
             || own.matches(entry);
         !is_output || self.mentioned.contains(&*name)

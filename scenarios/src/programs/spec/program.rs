@@ -25,7 +25,7 @@ use super::properties::{LogProperties, LogProperty};
 use super::service::{Process, Service};
 use super::start_date::StartDate;
 use super::template::{CommandLine, expand};
-use super::test_commands::Tests;
+use super::test_commands::{TestCommand, Tests};
 use crate::output::own_files;
 
 pub(in crate::programs) const READY: Milestone = Milestone { name: "ready", doc: "a node is ready to serve" };
@@ -148,6 +148,10 @@ impl Program {
     /// Returns whether the machines have the parts of Antithesis's interface that version 2 lacks.
     pub(in crate::programs) fn supports_harness(&self) -> bool {
         self.model.has(Feature::Harness) && self.maelstrom.is_none()
+    }
+
+    pub(in crate::programs) fn suite(&self) -> Option<&TestCommand> {
+        self.tests.as_ref()?.suite()
     }
 
     /// Selects Shaketable's own output, which programs must not find among their files.

@@ -27,6 +27,8 @@ pub(in crate::programs) struct Service {
     /// Whether it is a job whose dependents all tolerate its failure.
     pub(in crate::programs) may_fail: bool,
     pub(in crate::programs) published: Vec<u16>,
+    /// The ports of the tests' `localhost`, each with the published port that it leads to.
+    pub(in crate::programs) local_ports: Vec<(u16, u16)>,
     pub(in crate::programs) restart: Restart,
     pub(in crate::programs) restarts_after_outage: bool,
     /// `None` is unlimited.

@@ -6,6 +6,7 @@ use std::rc::Rc;
 
 use shaketable_guest::Error;
 use shaketable_sim::id::NodeId;
+use shaketable_sim::protocol::internal::ProgramEvent;
 use shaketable_sim::rng::Seed;
 
 use super::Startup;
@@ -62,7 +63,12 @@ impl Launcher {
         let machines = config.nodes + config.clients;
         let mut actions: Vec<Vec<Action>> = NodeId::all(machines).map(|_| Vec::new()).collect();
         let mut startup = Startup::new(config, &self.cluster, seed)?.with_clients();
-        startup.run(&mut |_, node, action| actions[node.index()].push(action))?;
+        startup.run(&mut |_, node, action| {
+            // Triggers count only the requests that a fault can follow.
+            if !matches!(action, Action::Program(ProgramEvent::Request { .. })) {
+                actions[node.index()].push(action);
+            }
+        })?;
         self.started.replace(NodeId::all(machines).zip(startup.finish().into_iter().zip(actions)).collect());
         Ok(())
     }

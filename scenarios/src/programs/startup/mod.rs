@@ -219,6 +219,7 @@ the start-up took {end}; {LIMIT}"
         }
         self.set_head_starts();
         self.cluster.peers.borrow_mut().disruptions = 0;
+        self.cluster.faults.borrow_mut().forget_startup();
         for Member { guest, .. } in &mut self.members {
             guest.checking = Checking::Never;
         }

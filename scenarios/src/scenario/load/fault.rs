@@ -12,6 +12,7 @@ use shaketable_sim::time::{Instant, Span};
 use super::sections::Sections;
 use super::{Parser, span};
 use crate::programs::keys::search::has_crash_sites;
+use crate::runtime::requests::REQUEST_PREFIX;
 use crate::scenario::render::TARGET_KEYS;
 
 /// The keys that say when a fault is injected. Each fault has exactly one of them, except that
@@ -236,7 +237,8 @@ impl Parser<'_> {
             Some((base, group)) if matches!(group.parse(), Ok(2..=8_u8)) => format!("{base}/2"),
             _ => name.clone(),
         };
-        if known().any(|kind| kind == name || kind == listed) {
+        let is_request = self.runs_programs() && protocol.lists_all_messages && name.starts_with(REQUEST_PREFIX);
+        if is_request || known().any(|kind| kind == name || kind == listed) {
             return;
         }
         let lowercase: Vec<String> = known().map(str::to_lowercase).collect();

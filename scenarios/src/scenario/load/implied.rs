@@ -92,12 +92,34 @@ pub(super) fn read(path: &Path, text: &str, tables: &Tables) -> Result<(Raw, Inc
     if runs_programs(&root, tables) {
         compose::secrets::reveal(&mut root, path, &mut included);
     }
+    if runs_programs(&root, tables) {
+        add_idle_node(&mut root);
+    }
     if runs_programs(&root, tables)
         && let Some(nodes) = root.get(PROGRAM).and_then(grouped_nodes)
     {
         set_default(&mut root, "nodes", nodes);
     }
     Ok((root, included))
+}
+
+/// Completes a scenario that has only tests, because a cluster needs a node. No fault affects that
+/// node, so the result says that nothing was tested.
+fn add_idle_node(root: &mut Raw) {
+    let has_nodes = root.get("nodes").is_some();
+    let RawKind::Table(entries) = &mut root.kind else { return };
+    let Some(Entry { value: program, .. }) = entries.iter_mut().find(|entry| entry.key == PROGRAM) else { return };
+    let has_software = ["command", "entrypoint", "image", "groups"].iter().any(|key| program.get(key).is_some());
+    let Some(at) = program.get("test").filter(|_| !has_nodes && !has_software).map(|test| test.at.clone()) else {
+        return;
+    };
+    let value = |kind| Raw { at: at.clone(), kind };
+    let (mut group, mut groups) = (value(RawKind::Table(Vec::new())), value(RawKind::Table(Vec::new())));
+    set_default(&mut group, "command", value(RawKind::Text("sleep infinity".to_owned())));
+    set_default(&mut group, "faults", value(RawKind::List(Vec::new())));
+    set_default(&mut groups, "idle", group);
+    set_default(program, "groups", groups);
+    set_default(root, "duration", value(RawKind::Text("10s".to_owned())));
 }
 
 /// Adds a key to a table, unless the table has it.

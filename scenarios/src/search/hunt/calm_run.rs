@@ -10,9 +10,10 @@ use shaketable_sim::time::Instant;
 
 use super::Hunt;
 use super::counting::count_doubt;
-use super::origin::RunOrigin;
+use super::origin::{RequestRun, RunOrigin};
 use super::patterns::PatternList;
 use super::prepared::PreparedRun;
+use super::requests::RequestList;
 use super::scheduling::TURN;
 use super::sites::SitePass;
 use super::sources::list_seed;
@@ -21,6 +22,7 @@ use crate::programs::keys::NO_UNPLANNED_EXIT;
 use crate::registry::{Abort, Outcome};
 use crate::runtime::Cancelled;
 use crate::runtime::executions::Purpose;
+use crate::runtime::requests::RequestReport;
 use crate::scenario::auto::Profile;
 use crate::scenario::{Expected, Scenario, Strategy};
 
@@ -39,6 +41,9 @@ fn exits_in_startup(verdict: &Verdict) -> bool {
 pub(super) fn calm_run(hunted: &Scenario, base: u64, is_guided: bool) -> Option<(Scenario, Seed)> {
     if !hunted.runtime.checks_setup() || !(is_guided || expects_pass(hunted)) {
         return None;
+    }
+    if hunted.has_suite() {
+        return Some((hunted.request_run(&[]), list_seed(base)));
     }
     if let Some(listing) = hunted.site_listing().filter(|_| is_guided) {
         return Some((listing, list_seed(base)));
@@ -60,11 +65,13 @@ impl<'a> Hunt<'a> {
 
     fn calm_run(&self, lane: usize) -> Option<PreparedRun<'a>> {
         let (scenario, seed) = calm_run(&self.scenarios[lane], self.store.base, self.options.is_guided)?;
+        let origin =
+            if scenario.has_suite() { RunOrigin::Requests(RequestRun::Packed(Vec::new())) } else { RunOrigin::Anew };
         Some(PreparedRun {
             lane,
             place: self.store.part().interleaved(0, TURN),
-            origin: RunOrigin::Anew,
-            source: self.sources[lane].of(&RunOrigin::Anew),
+            source: self.sources[lane].of(&origin),
+            origin,
             scenario: Cow::Owned(scenario),
             is_altered: true,
             seed,
@@ -114,18 +121,28 @@ impl<'a> Hunt<'a> {
         let writes = visits.iter().filter(|visit| visit.site.error.is_some());
         let writers = has_sites.then(|| writes.map(|visit| visit.node).collect());
         let profile = Profile { events: run.coverage.events, duration: run.end.since(Instant::ZERO), writers };
-        state.patterns = PatternList::new(hunted, &profile, known.clone());
+        let report = RequestReport::of(&diagnosis).cloned().unwrap_or_default();
+        // A library's suite fails whenever its database does, and has no service that must recover.
+        if !hunted.has_suite() || report.has_application {
+            state.patterns = PatternList::new(hunted, &profile, known.clone());
+        }
+        if hunted.has_suite() || hunted.has_services() {
+            state.requests = RequestList::new(hunted, &report, known.clone());
+        }
         if has_sites {
             state.sites = SitePass::new(hunted, visits, known);
         }
         Ok(())
     }
 
-    /// Does the run without faults, and counts it if it fails.
+    /// Does the run without faults, and counts it if it fails. That of a suite always counts,
+    /// because it has the results of the tests.
     fn check_setup(&mut self, runner: Runner<'_>, one: &PreparedRun<'a>) -> Result<(), Cancelled> {
         let (lane, finished) = (one.lane, one.attempt(runner)?);
         let verdict = &finished.attempt.run.verdict;
-        let Verdict::Violation(violation) = verdict else { return Ok(()) };
+        let Verdict::Violation(violation) = verdict else {
+            return if one.scenario.has_suite() { self.take(runner, one.clone(), finished) } else { Ok(()) };
+        };
         let cannot_start = exits_in_startup(verdict) && never_starts(runner, one)?;
         // A start that was cancelled after this point has added the remark already.
         if !self.has_setup_failure(lane) {

@@ -4,6 +4,7 @@
 use std::path::Path;
 
 use shaketable_reports::{NeededFaults, Sought};
+use shaketable_sim::protocol::internal::TO_REVIEW;
 use shaketable_sim::run::{Run, Verdict};
 
 use super::prepared::PreparedRun;
@@ -21,8 +22,9 @@ use crate::sweep::confirmation::deferred_signature;
 
 /// Returns the cause under which a failure is counted.
 pub(super) fn counted_cause(state: &State, cause: Option<&str>) -> String {
-    let known = || state.finds.iter().map(|find| &find.cause).filter(|cause| !cause.is_empty());
-    let has_room = |cause: &&str| known().count() < MAX_CAUSES || known().any(|other| other == cause);
+    let known = || state.finds.iter().filter(|find| !find.cause.is_empty());
+    let failures = known().filter(|find| find.signature != TO_REVIEW).count();
+    let has_room = |cause: &&str| failures < MAX_CAUSES || known().any(|other| other.cause == *cause);
     cause.filter(has_room).unwrap_or_default().to_owned()
 }
 
@@ -60,8 +62,8 @@ impl Hunt<'_> {
     /// Counts a saved violation. Returns how many runs had caused it before.
     pub(super) fn count_violation(&mut self, one: &PreparedRun<'_>, attempt: &Attempt) -> u64 {
         let index = self.look_up(one, attempt).and_then(Result::ok).expect("a failure is saved before it is counted");
-        self.state.lanes[one.lane].finding += 1;
         let find = &mut self.state.finds[index];
+        self.state.lanes[one.lane].finding += u64::from(find.signature != TO_REVIEW);
         find.runs += 1;
         find.runs - 1
     }
@@ -147,7 +149,8 @@ impl Hunt<'_> {
 fn faults(scenario: &Scenario, run: &Run<AnyService>) -> Option<NeededFaults> {
     (scenario.runtime.cost() == RunCost::Seconds).then(|| {
         let faults = untested(scenario, run);
-        NeededFaults { is_minimal: faults.is_minimal || scenario.has_minimal_faults(run), ..faults }
+        let is_minimal = faults.is_minimal || scenario.has_minimal_faults(run) || scenario.is_request_trial();
+        NeededFaults { is_minimal, ..faults }
     })
 }
 
@@ -193,7 +196,7 @@ fn replaces(scenario: &Scenario, run: &Run<AnyService>, kept: &Kept) -> bool {
 
 pub(super) fn expects(scenario: &Scenario, signature: &str) -> bool {
     match &scenario.expect.verdict {
-        Expected::Pass => false,
+        Expected::Pass => signature == TO_REVIEW,
         Expected::Violation { signature: sought, within_seeds } => {
             Sought { signature: sought.clone(), within: *within_seeds, caught: None }.matches(signature)
         }

@@ -249,6 +249,7 @@ impl Lane {
         self.archive.merge(other.archive, self.runs);
         self.sites.merge(other.sites);
         self.patterns.merge(other.patterns);
+        self.requests.merge(other.requests);
         self.add_pairs(other.pairs);
         self.first_runs.append(other.first_runs);
         self.system.add(other.system);

@@ -11,8 +11,8 @@
 //! The modules:
 //!
 //! - `scheduling` divides the budget among scenarios, and `sources` makes the runs of each. For
-//!   programs, `patterns` and `sites` are the list that comes first, `progress` says how far it
-//!   is, and an `archive` keeps moments to branch at.
+//!   programs, `patterns`, `sites` and `requests` are the list that comes first, `progress` says
+//!   how far it is, and an `archive` keeps moments to branch at.
 //! - `counting` takes the results. `finds` keeps the cheapest case of each failure, `reduction`
 //!   removes its unneeded faults, and `known_failures` lets later runs continue past it.
 //! - `canary` plants bugs into some of the runs: a hunt that finds none of them would find nothing
@@ -39,6 +39,7 @@ mod prepared;
 mod progress;
 mod recall;
 mod reduction;
+mod requests;
 mod restart;
 mod scheduling;
 mod sites;
@@ -211,7 +212,7 @@ impl<'a> Hunt<'a> {
         Summary { state, clocks, branches, details, removal_time: removal_time.elapsed, troubles }
     }
 
-    /// Hunts until the budget is spent or the audit has failed.
+    /// Hunts until the budget is spent, the audit has failed or no run is left.
     fn run_rounds(&mut self, runner: Runner<'_>) -> std::io::Result<()> {
         self.state.is_unfinished = true;
         self.save_state()?;
@@ -222,6 +223,9 @@ impl<'a> Hunt<'a> {
             }
             if self.state.rest.is_empty() {
                 self.state.rest = self.round();
+            }
+            if self.state.rest.is_empty() {
+                break;
             }
             let known = self.state.finds.clone();
             let due = first_runs(&self.state.rest, runner.budget.runs - self.state.runs());
@@ -313,7 +317,8 @@ impl<'a> Hunt<'a> {
                 |(place, made)| DueRun { lane, place, bug: None, made: (made != RunOrigin::Anew).then_some(made) };
             self.sources[lane].turn(&lanes[lane]).map(due).collect()
         };
-        let turns: Vec<Vec<DueRun>> = scheduling::next(lanes).into_iter().map(turn).collect();
+        let has_runs = |lane: usize| !self.sources[lane].is_exhausted(&lanes[lane]);
+        let turns: Vec<Vec<DueRun>> = scheduling::next(lanes, &has_runs).into_iter().map(turn).collect();
         let canaries = canary::canary_runs(&turns.concat(), self.scenarios, &self.state.canaries);
         canaries.into_iter().chain(scheduling::order(lanes, turns)).collect()
     }

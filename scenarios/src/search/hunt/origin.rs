@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::archive::Lineage;
+use crate::runtime::requests::RequestSite;
 use crate::scenario::auto::{Pack, PatternTrial, SiteTrial};
 
 /// How a run was made.
@@ -18,6 +19,26 @@ pub(crate) enum RunOrigin {
     Trial(usize),
     Sites(SiteRun),
     Pattern(PatternTrial),
+    Requests(RequestRun),
+}
+
+/// A run that loses the responses to some writes.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) enum RequestRun {
+    /// Without sites, it is the run of a suite without faults.
+    Packed(Vec<RequestSite>),
+    Alone(RequestSite),
+    /// Repeats the run alone, to save a case that needs a review.
+    Review(RequestSite),
+}
+
+impl RequestRun {
+    pub(super) fn sites(&self) -> &[RequestSite] {
+        match self {
+            RequestRun::Packed(sites) => sites,
+            RequestRun::Alone(site) | RequestRun::Review(site) => std::slice::from_ref(site),
+        }
+    }
 }
 
 /// A run with faults at crash sites.

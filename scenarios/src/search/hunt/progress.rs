@@ -54,13 +54,21 @@ impl Lane {
             add(RemarkClass::Checked, "crash-sites", &text, "");
         }
         let list = self.patterns.pending(Shard::WHOLE).count() as u64 + self.sites.remaining_runs(Shard::WHOLE);
-        if list > 0 {
-            let runs = list_runs(list);
+        if !self.requests.is_empty() {
+            add(RemarkClass::Checked, "requests", &self.requests.progress(), "");
+        }
+        let runs = list_runs(list) + self.requests.remaining_runs();
+        if runs > 0 {
             let time = run_time.map(|each| each.saturating_mul(u32::try_from(runs).unwrap_or(u32::MAX)));
             let time =
                 time.map_or(String::new(), |time| format!(" ({})", shown((time.as_secs() + 1).next_multiple_of(10))));
             let remedy = format!("resume the hunt for about {}{time}", counted(runs, "more run"));
-            add(RemarkClass::Gap, "unfinished-list", "the remaining patterns and crash sites", &remedy);
+            add(
+                RemarkClass::Gap,
+                "unfinished-list",
+                if list > 0 { "the remaining patterns and crash sites" } else { "the remaining lost responses" },
+                &remedy,
+            );
         }
         if let Some(longest) = self.patterns.longest_outage() {
             let longest = Duration::from(scenario.longest_outage(longest));

@@ -31,11 +31,12 @@ const KNOWN_COST_FACTOR: u64 = 10;
 
 /// Returns the indexes of the scenarios whose turn it is: those with the lowest cost so far, as
 /// long as they differ by no more than one turn.
-pub(super) fn next(lanes: &[Lane]) -> Vec<usize> {
-    let least = lanes.iter().map(|lane| lane.charge).min().unwrap_or(0);
+pub(super) fn next(lanes: &[Lane], has_runs: &dyn Fn(usize) -> bool) -> Vec<usize> {
+    let mut turns: Vec<usize> = (0..lanes.len()).filter(|&place| has_runs(place)).collect();
+    let least = turns.iter().map(|&place| lanes[place].charge).min().unwrap_or(0);
     let of_a_turn = |lane: &Lane| lane.charge / lane.runs.max(1) * TURN;
     let dearest = lanes.iter().map(of_a_turn).max().unwrap_or(0);
-    let mut turns: Vec<usize> = (0..lanes.len()).filter(|&place| lanes[place].charge <= least + dearest).collect();
+    turns.retain(|&place| lanes[place].charge <= least + dearest);
     turns.compact_sort_by_key(|&place| (lanes[place].charge, place));
     if !is_first_round(lanes) {
         turns.truncate(TURNS);
@@ -94,7 +95,7 @@ mod tests {
     fn shares(charges: &[u64], rounds: usize) -> Vec<u64> {
         let mut lanes = vec![Lane::default(); charges.len()];
         for _ in 0..rounds {
-            for place in next(&lanes) {
+            for place in next(&lanes, &|_| true) {
                 lanes[place].runs += TURN;
                 lanes[place].charge += TURN * charges[place];
             }

@@ -10,6 +10,7 @@ use shaketable_sim::run::Coverage;
 use super::archive::Archive;
 use super::origin::RunOrigin;
 use super::patterns::PatternList;
+use super::requests::RequestList;
 use super::sites::SitePass;
 use super::trail::SavedCorpus;
 use crate::runtime::identity::SystemIdentity;
@@ -89,6 +90,8 @@ pub(crate) struct Lane {
     pub(crate) sites: SitePass,
     #[serde(default, skip_serializing_if = "PatternList::is_empty")]
     pub(super) patterns: PatternList,
+    #[serde(default, skip_serializing_if = "RequestList::is_empty")]
+    pub(super) requests: RequestList,
     /// The milestones that triggered a generated fault, each with the fault's type, sorted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) pairs: Vec<(String, String)>,
@@ -123,7 +126,8 @@ impl Lane {
     /// Returns whether everything that an origin refers to exists.
     fn can_make(&self, made: &RunOrigin) -> bool {
         match *made {
-            RunOrigin::Anew | RunOrigin::Branch(..) | RunOrigin::Sites(_) | RunOrigin::Pattern(_) => true,
+            RunOrigin::Anew | RunOrigin::Branch(..) => true,
+            RunOrigin::Sites(_) | RunOrigin::Pattern(_) | RunOrigin::Requests(_) => true,
             RunOrigin::From(one, other) => one.max(other) < self.trail.len(),
             RunOrigin::Trial(index) => self.sites.stored_run(index).is_some(),
         }

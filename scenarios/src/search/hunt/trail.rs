@@ -67,7 +67,8 @@ impl SavedCorpus {
         let earlier = |place: usize, step: &CorpusEntry| match step.made {
             RunOrigin::Anew => true,
             RunOrigin::From(one, other) => one.max(other) < place,
-            RunOrigin::Branch(..) | RunOrigin::Trial(_) | RunOrigin::Sites(_) | RunOrigin::Pattern(_) => false,
+            RunOrigin::Branch(..) | RunOrigin::Trial(_) | RunOrigin::Sites(_) => false,
+            RunOrigin::Pattern(_) | RunOrigin::Requests(_) => false,
         };
         let counted = self.met.values().all(|runs| (1..u64::MAX / 2).contains(runs));
         counted && self.steps.iter().enumerate().all(|(place, step)| earlier(place, step))

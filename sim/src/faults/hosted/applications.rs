@@ -36,6 +36,28 @@ const SEED: Param = Param {
     doc: "selects the connection or the process; random by default",
 };
 
+const REQUEST: Param = Param {
+    name: "request",
+    shape: Shape::Text,
+    default: DefaultValue::Absent,
+    doc: "only a request of this kind, such as \"SET\" or \"POST /orders/*\"; any by default",
+};
+
+const NTH: Param = Param {
+    name: "nth",
+    shape: Shape::Count(1, u64::MAX),
+    default: DefaultValue::Absent,
+    doc: "the n-th matching request since the fault began; 1 by default",
+};
+
+const AFTER_TEST: Param = Param {
+    name: "after-test",
+    shape: Shape::Text,
+    default: DefaultValue::Absent,
+    doc: "only requests between the suite's result of this test and its next result; \"\" selects those before the \
+          first result",
+};
+
 /// `random` must be the last.
 const DNS_ERRORS: &[(&str, &str)] = &[
     ("timeout", "the name server does not respond until the fault ends"),
@@ -65,9 +87,15 @@ pub(super) const LOSE_RESPONSE: FaultType = FaultType {
     name: "lose-response",
     doc: "drops the next response of a program, and resets its connection; the client cannot know that its request \
           took effect",
-    params: &[NODE, PEER],
+    params: &[NODE, PEER, REQUEST, NTH, AFTER_TEST],
     resolve: settle_peer,
     ..STOP
+};
+
+pub(super) const REFUSE_REQUEST: FaultType = FaultType {
+    name: "refuse-request",
+    doc: "drops the next request to a program, and resets its connection; the request has no effect",
+    ..LOSE_RESPONSE
 };
 
 pub(super) const FAIL_DNS: FaultType = FaultType {
@@ -151,10 +179,33 @@ pub enum Disturbance {
     ResetConnection,
     DropConnection,
     LoseResponse,
+    RefuseRequest,
     FailDns(DnsError),
     ChangeAddress,
     RollingRestart,
     KillChild,
+}
+
+/// Selects one of the decoded requests to a node.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct RequestSelector {
+    /// Its kind, or any.
+    pub kind: Option<String>,
+    /// Its number among the matching requests, from 1.
+    pub nth: u64,
+    /// The latest test that the suite has reported, or any. It is empty before the first.
+    pub after_test: Option<String>,
+}
+
+impl RequestSelector {
+    /// Reads the parameters of a fault. Returns `None` if they select no particular request.
+    pub fn of(args: &Args) -> Option<RequestSelector> {
+        let text = |param: &Param| args.get(param.name).map(|_| args.text(param.name).to_owned());
+        let nth = args.get(NTH.name).map(|_| args.count(NTH.name));
+        let (kind, after_test) = (text(&REQUEST), text(&AFTER_TEST));
+        let is_stated = kind.is_some() || nth.is_some() || after_test.is_some();
+        is_stated.then(|| RequestSelector { kind, nth: nth.unwrap_or(1), after_test })
+    }
 }
 
 /// One of these faults, with its resolved parameters.
@@ -166,6 +217,8 @@ pub struct ApplicationFault {
     pub peers: Vec<NodeId>,
     /// Selects one of the eligible connections or processes. `None` selects all.
     pub seed: Option<u64>,
+    /// Without one, the next data in any protocol is a request or a response.
+    pub request: Option<RequestSelector>,
 }
 
 impl ApplicationFault {
@@ -174,6 +227,7 @@ impl ApplicationFault {
             "reset-connection" => Disturbance::ResetConnection,
             "drop-connection" => Disturbance::DropConnection,
             "lose-response" => Disturbance::LoseResponse,
+            "refuse-request" => Disturbance::RefuseRequest,
             "fail-dns" => Disturbance::FailDns(match args.choice("error") {
                 "timeout" => DnsError::Timeout,
                 "servfail" => DnsError::ServerFailure,
@@ -193,7 +247,8 @@ impl ApplicationFault {
             None => NodeId::all(view.nodes.len() + view.clients).collect(),
         };
         let selects_one = args.get("seed").is_some() && args.get("connections") != Some(&Value::Choice("all"));
-        ApplicationFault { what, peers, seed: selects_one.then(|| args.count("seed")) }
+        let seed = selects_one.then(|| args.count("seed"));
+        ApplicationFault { what, peers, seed, request: RequestSelector::of(args) }
     }
 }
 

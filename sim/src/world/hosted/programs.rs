@@ -6,6 +6,7 @@
 use super::demands_recovery;
 use crate::check::invariant::InvariantViolation;
 use crate::faults::Impact;
+use crate::faults::trigger::Passing;
 use crate::id::{Endpoint, NodeId};
 use crate::protocol::programs::{CleanExit, Outages, ProgramEvent, RunEnd, Unfinished};
 use crate::run::Verdict;
@@ -41,6 +42,10 @@ impl Core<'_> {
             ProgramEvent::Wake(other) => self.wake_programs(other),
             ProgramEvent::Site(site) => self.on_site(node, site),
             ProgramEvent::Entered(function) => self.cover_report(node, function),
+            ProgramEvent::Request { kind, route: (caller, server), phase } => {
+                let (from, to) = (self.endpoint(caller), self.endpoint(server));
+                self.note_message(|| Passing { phase, from, to, kind, epoch: 0 });
+            }
             ProgramEvent::StopFaults(span) => {
                 let until = self.now + span;
                 let hosted = self.hosted_mut();

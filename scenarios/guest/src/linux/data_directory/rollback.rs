@@ -238,7 +238,8 @@ impl DataDirectory {
 fn guest_path(root: &Root, path: &Path) -> PathBuf {
     let volumes = root.shared.iter().flat_map(|shared| shared.borrow().directories.clone());
     let layered = root.layered.iter().flat_map(|store| store.directories.clone());
-    let image = root.overlays.first().map(|image| ("/".into(), image.merged.path()));
-    let mut roots = volumes.chain(layered).chain(image);
+    let mount_point = |device| if root.project_device == Some(device) { crate::SCENARIO } else { "/" };
+    let others = root.overlays.iter().map(|one| (mount_point(one.merged.device).into(), one.merged.path()));
+    let mut roots = volumes.chain(layered).chain(others);
     roots.find_map(|(guest, host)| Some(guest.join(path.strip_prefix(host).ok()?))).unwrap_or_default()
 }

@@ -8,6 +8,7 @@ mod mounts;
 mod opaque;
 mod overlay;
 pub(in crate::linux) mod paths;
+mod project;
 mod shared;
 mod volatile;
 mod volumes;
@@ -94,7 +95,9 @@ pub(in crate::linux) struct Root {
     pub(in crate::linux) shared: Option<Rc<RefCell<Store>>>,
     /// The volumes that start as layers, unless they are shared.
     pub(in crate::linux) layered: Option<Store>,
-    /// Those of the image, `layered` and `shared` that exist and are overlays.
+    /// The device of the scenario's files, if they are writable.
+    pub(in crate::linux) project_device: Option<u64>,
+    /// Those of the image, the project, `layered` and `shared` that exist and are overlays.
     pub(in crate::linux) overlays: Vec<Rc<Overlay>>,
     /// The targets of the container's read-only binds.
     pub(in crate::linux) binds: Vec<PathBuf>,
@@ -180,10 +183,7 @@ impl Sandbox {
             self.link_commands(config)?;
         }
         let mut root = Root { shared, overlays, ..self.mount_private(config, temporary)? };
-        for (source, target) in config.mounts.iter().filter(|(source, _)| source.exists()) {
-            self.show(source, target)?;
-            root.mounts.push(Mount { path: target.clone(), file_system: "ext4", device: None, is_read_only: true });
-        }
+        self.show_mounts(&mut root, config)?;
         self.write_etc(config)?;
         if config.container.process.emulates_docker {
             self.write("/.dockerenv", b"")?;
@@ -213,7 +213,8 @@ impl Sandbox {
         root.hidden.directory.set_permissions(Permissions::from_mode(0o311))?;
         self.create_directory(Path::new(&config.working_directory));
         let parents = Path::new(&config.working_directory).ancestors();
-        for directory in parents.filter(|path| image.is_none() && path.starts_with(SCENARIO)) {
+        let is_read_only = image.is_none() && root.project_device.is_none();
+        for directory in parents.filter(|path| is_read_only && path.starts_with(SCENARIO)) {
             // This fails for a directory of the host, which is read-only already.
             let _ = set_mode(&self.host_path(self.resolve(directory)?), 0o555);
         }
@@ -278,6 +279,7 @@ impl Sandbox {
             shared,
             binds,
             layered: None,
+            project_device: None,
             overlays: Vec::new(),
         })
     }

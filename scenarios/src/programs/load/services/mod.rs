@@ -109,7 +109,7 @@ impl Reader {
         service.rules.checked_after_heal =
             (is_container || service.health_check.is_some()).then_some(READY_AFTER_HEAL.0);
         service.restarts_after_outage = is_container && args.get("restart-after-outage") == Some(&Value::Flag(true));
-        service.published = self.published_ports(raw.get("publish"));
+        self.publish(&mut service, raw.get("publish"));
         for key in ["publish", "restart-after-outage"].into_iter().filter(|_| !service.rules.is_service) {
             self.errors.extend(raw.get(key).map(|place| place.error(format!("`{key}` needs `role = \"service\"`"))));
         }
@@ -161,15 +161,22 @@ impl Reader {
         None
     }
 
-    fn published_ports(&mut self, list: Option<&Raw>) -> Vec<u16> {
-        let mut ports = Vec::new();
-        for (port, place) in texts(list) {
-            match port.parse() {
-                Ok(port @ 1..) => ports.push(port),
-                _ => self.errors.push(place.error("expected a port from 1 to 65535")),
+    /// Reads `[LOCAL:]PORT`. The local port 0 is none.
+    fn publish(&mut self, service: &mut Service, list: Option<&Raw>) {
+        for (mapping, place) in texts(list) {
+            let (local, port) = mapping.split_once(':').unwrap_or((mapping, mapping));
+            let (Ok(local), Ok(port @ 1..)) = (local.parse(), port.parse()) else {
+                let error = place.error("expected a port from 1 to 65535");
+                self.errors.push(error.help("write `PORT`, or `LOCAL:PORT` for another port of `localhost`"));
+                continue;
+            };
+            if !service.published.contains(&port) {
+                service.published.push(port);
+            }
+            if local > 0 {
+                service.local_ports.push((local, port));
             }
         }
-        ports
     }
 
     /// Returns whether the executable of a group's health check is missing from its image.

@@ -9,6 +9,8 @@ use shaketable_sim::time::Span;
 
 use super::operations::has_templates;
 use super::{Reader, entries, setting, text};
+use crate::programs::keys::search::REVIEW;
+use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::{Group, Program, Software};
 use crate::programs::spec::service::Service;
 use crate::programs::spec::test_commands::{Kind, Start, TestCommand, Tests};
@@ -46,7 +48,9 @@ impl Reader {
             clients.into_iter().for_each(|clients| self.check_script(&tests, clients));
             self.program.tests = Some(tests);
         } else if let Some(table) = table.filter(|_| self.errors.is_empty()) {
-            self.errors.push(table.error("there are no test commands").help("write `during`, `after` or `templates`"));
+            self.errors.push(
+                table.error("there are no test commands").help("write `suite`, `during`, `after` or `templates`"),
+            );
         }
         for key in HISTORY_KEYS.into_iter().filter(|_| !configures_clients(root, &self.program)) {
             if let Some(place) = root.get("check").and_then(|check| check.get(key)) {
@@ -73,13 +77,18 @@ impl Reader {
         let mut software = self.test_machine(raw.get("service"));
         software.env.retain(|(name, _)| tests.env.iter().all(|(own, _)| own != name));
         software.env.extend(tests.env.clone());
-        for (key, kind) in [("during", Kind::During), ("after", Kind::After)] {
+        for (key, kind) in [("suite", Kind::Suite), ("during", Kind::During), ("after", Kind::After)] {
             if let Some(command) = raw.get(key) {
                 let places = vec![(machine, self.command_in(&software, command))];
                 tests.commands.push(TestCommand { id: key.to_owned(), kind, is_qualified: false, places });
             }
         }
-        self.test_templates(&mut tests, raw, machine);
+        if tests.suite().is_some() {
+            self.check_suite(raw);
+        } else {
+            self.test_templates(&mut tests, raw, machine);
+            self.errors.extend(raw.get(REVIEW.name).map(|place| place.error("`review` applies only to a `suite`")));
+        }
         if !tests.templates().is_empty() {
             tests.concurrency = raw.get("concurrency").map_or(CONCURRENCY, |_| args.count("concurrency")) as usize;
         } else if let Some(place) = raw.get("concurrency").filter(|_| self.errors.is_empty()) {
@@ -91,9 +100,21 @@ impl Reader {
         if machines.contains(&machine) {
             self.program.client = Some(software);
         } else if let Some(place) = raw.get("service").filter(|_| raw.get("templates").is_none()) {
-            self.errors.push(place.error("`service` applies only to `during`, `after` and `templates`"));
+            self.errors.push(place.error("`service` applies only to `suite`, `during`, `after` and `templates`"));
         }
         tests
+    }
+
+    fn check_suite(&mut self, raw: &Raw) {
+        for key in ["during", "after", "templates", "template", "model", "level"] {
+            let error = raw.get(key).map(|place| place.error(format!("`{key}` cannot be combined with a `suite`")));
+            self.errors.extend(error.map(|error| error.help("use a separate scenario for each")));
+        }
+        if let Some(place) = raw.get("suite").filter(|_| !self.program.model.has(Feature::LocalTests)) {
+            let error = place.error("this version of the execution model has no suites");
+            self.errors.push(error.help("remove `execution-model`"));
+        }
+        self.program.paths.shows_all = true;
     }
 
     /// Returns the software of the test machine, which has no program.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use shaketable_containers::image::{User, resolve};
 use shaketable_guest::SCENARIO;
+use shaketable_guest::container::Project;
 use shaketable_sim::id::NodeId;
 
 use super::Config;
@@ -46,6 +47,11 @@ impl Config {
             let workdir = resolve(&Path::new(&hardware.working_directory).join(&container.workdir), &|_| None);
             hardware.working_directory = workdir.unwrap_or_default().to_string_lossy().into_owned();
         }
+        hardware.container.project = self.has_local_tests(machine).then(|| Project {
+            directory: self.program.paths.top().to_owned(),
+            // Other commands have worked without it in earlier releases.
+            is_optional: self.program.suite().is_none(),
+        });
         hardware.container.unlisted = self.program.own_files();
         hardware.container.process.clone_from(&self.software(machine).process.options);
         hardware.container.process.starts_fresh = self.program.model.has(Feature::FreshContainers)

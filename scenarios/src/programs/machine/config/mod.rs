@@ -10,6 +10,8 @@ use std::sync::Arc;
 
 use shaketable_guest::{Command, DATA, FileSystem, OUTPUT, STOP_FAULTS, Tracking};
 use shaketable_sim::check::linearizable::Budget;
+use shaketable_sim::faults::trigger::{Occasion, Trigger};
+use shaketable_sim::faults::{PlannedFault, Start};
 use shaketable_sim::id::NodeId;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::{ClockPlan, Plan};
@@ -26,6 +28,7 @@ use crate::programs::spec::program::{Program, Software, intern};
 use crate::programs::spec::service::Condition;
 use crate::programs::spec::template::{CommandLine, expand};
 use crate::programs::spec::test_commands::{Tests, stated_template};
+use crate::runtime::requests::REQUEST_PREFIX;
 
 const DEFAULT_USER: u32 = 1000;
 
@@ -55,6 +58,8 @@ pub(in crate::programs) struct Config {
     pub(super) checks_restart_loops: bool,
     pub(in crate::programs) syncs_startup: bool,
     pub(in crate::programs) reseeds: Rc<[Reseed]>,
+    /// The kinds of messages that stand for requests, and for which a fault waits.
+    pub(in crate::programs) request_triggers: Rc<[&'static str]>,
     pub(in crate::programs) tracking: Tracking,
     /// Whether nodes run their `upgrade` command.
     pub(in crate::programs) upgraded: bool,
@@ -69,6 +74,13 @@ pub(in crate::programs) struct Config {
     file_system: FileSystem,
     writeback: Span,
     corrupts_by_file: bool,
+}
+
+fn request_trigger(fault: &PlannedFault) -> Option<&'static str> {
+    let Start::When(Trigger { occasion: Some(Occasion::Message { kind, .. }), .. }, _) = &fault.start else {
+        return None;
+    };
+    kind.starts_with(REQUEST_PREFIX).then(|| intern(kind))
 }
 
 impl Config {
@@ -92,6 +104,7 @@ impl Config {
                 }
             },
             reseeds: reseeds(args).into(),
+            request_triggers: plan.faults.iter().filter_map(request_trigger).collect(),
             // Breakpoints are expensive, so only the runs with the most detail have them.
             tracking: Tracking { sites: has_crash_sites(args), functions: has_crash_sites(args) && plan.states },
             workload: plan.clients.workload,
@@ -129,6 +142,11 @@ impl Config {
 
     pub(in crate::programs) fn is_client(&self, machine: NodeId) -> bool {
         machine.index() >= self.nodes
+    }
+
+    /// Returns whether a machine runs the tests as a developer's machine would.
+    fn has_local_tests(&self, machine: NodeId) -> bool {
+        self.is_client(machine) && self.program.tests.is_some() && self.program.model.has(Feature::LocalTests)
     }
 
     pub(in crate::programs) fn name(&self, machine: NodeId) -> String {

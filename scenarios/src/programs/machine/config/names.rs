@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
-use shaketable_guest::network::NetworkOptions;
+use shaketable_guest::network::{NetworkOptions, PublishedPort};
 use shaketable_sim::id::NodeId;
 
 use super::Config;
@@ -132,6 +132,17 @@ impl Config {
         lines
     }
 
+    /// Returns the ports of `localhost` on the test machine. Only one replica can have a port.
+    fn published_ports(&self) -> Vec<PublishedPort> {
+        let mut ports = Vec::new();
+        for (index, group) in self.program.groups.iter().enumerate().filter(|(_, group)| group.nodes > 0) {
+            let host = self.name(NodeId::at(self.program.members(index).start));
+            let publish = |&(local, target): &(u16, u16)| PublishedPort { local, host: host.clone(), target };
+            ports.extend(group.software.service.local_ports.iter().map(publish));
+        }
+        ports
+    }
+
     pub(in crate::programs) fn network_options(&self, machine: usize, records: &[Record]) -> NetworkOptions {
         if !self.program.has_docker_networks() {
             return NetworkOptions::default();
@@ -150,6 +161,7 @@ impl Config {
         NetworkOptions {
             starts_fresh: self.program.has_endpoint(machine, self.nodes),
             static_ipv6,
+            published: if self.has_local_tests(NodeId::at(machine)) { self.published_ports() } else { Vec::new() },
             has_icmp: true,
             rotates_answers: true,
             hosts_file: Some(hosts_file),

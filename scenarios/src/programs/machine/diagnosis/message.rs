@@ -51,8 +51,21 @@ pub(in crate::programs) fn of_test(output: &[&str]) -> Option<String> {
 }
 
 /// Returns the message as the test printed it.
-pub(super) fn verbatim<'a>(output: &[&'a str]) -> Option<&'a str> {
+pub(in crate::programs) fn verbatim<'a>(output: &[&'a str]) -> Option<&'a str> {
     find(output).map(|(_, message)| message.trim())
+}
+
+/// Returns the lines in which a failure's report states errors, without stack frames and source
+/// code. A chain of exceptions has several.
+pub(in crate::programs) fn statements<'a>(output: &[&'a str]) -> impl Iterator<Item = &'a str> {
+    static CODE: LazyLock<Regex> = LazyLock::new(|| pattern(r"^\s*(?:at |❯ |>? *\d+ ?\|)"));
+    let is_pytest = output.iter().any(|line| line.starts_with("E  "));
+    let is_python = output.iter().any(|line| line.starts_with("Traceback "));
+    output.iter().copied().filter(move |line| match (is_pytest, is_python) {
+        (true, _) => line.starts_with("E  "),
+        (false, true) => !line.starts_with(' '),
+        (false, false) => !CODE.is_match(line),
+    })
 }
 
 fn find<'a>(output: &[&'a str]) -> Option<(usize, &'a str)> {

@@ -6,6 +6,8 @@ use shaketable_guest::{Flow, SegmentKind};
 use shaketable_sim::id::NodeId;
 use shaketable_sim::protocol::internal::ApplicationFault;
 
+use crate::programs::machine::traffic::Conversation;
+
 #[derive(Clone, Copy)]
 pub(in crate::programs) struct Connection {
     /// The direction from the server to the client.
@@ -31,6 +33,15 @@ struct Progress {
     sent: u64,
     /// How much the server had received when it last sent new data.
     answered: u64,
+    conversation: Conversation,
+}
+
+/// An open connection that a segment belongs to.
+pub(super) struct Found<'a> {
+    pub(super) connection: Connection,
+    pub(super) serial: u64,
+    pub(super) is_from_server: bool,
+    pub(super) conversation: &'a mut Conversation,
 }
 
 #[derive(Default)]
@@ -71,6 +82,13 @@ impl Connections {
             self.open.remove(&key);
         }
         response
+    }
+
+    pub(super) fn find(&mut self, flow: Flow) -> Option<Found<'_>> {
+        let is_from_server = self.open.contains_key(&flow);
+        let (connection, progress) = self.open.get_mut(&if is_from_server { flow } else { flow.reversed() })?;
+        let Progress { serial, conversation, .. } = progress;
+        Some(Found { connection: *connection, serial: *serial, is_from_server, conversation })
     }
 
     /// Returns the established connections of a node that a fault selects.

@@ -6,15 +6,17 @@
 
 pub(in crate::programs) mod addresses;
 mod connections;
+mod requests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use shaketable_guest::network::Addressing;
 use shaketable_guest::{Flow, Packet};
 use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::{ApplicationFault, Disturbance, DnsError};
+use shaketable_sim::protocol::internal::{ApplicationFault, Disturbance, DnsError, ProgramEvent};
 
 use super::config::Config;
+use super::traffic::{RequestKey, RequestLog};
 use addresses::Addresses;
 use connections::Connections;
 
@@ -42,6 +44,8 @@ pub(super) enum Fate {
     Dropped,
     /// It starts the response that the fault with this number loses.
     LostResponse(usize),
+    /// It has the request that the fault with this number refuses.
+    RefusedRequest(usize),
 }
 
 /// A lasting fault on one node.
@@ -50,6 +54,10 @@ struct Active {
     node: NodeId,
     fault: ApplicationFault,
     dropped: Vec<Connection>,
+    /// The number of requests that its selector has matched.
+    matches: u64,
+    /// The request whose response it waits for.
+    target: Option<RequestKey>,
 }
 
 #[derive(Default)]
@@ -62,12 +70,15 @@ pub(in crate::programs) struct Faults {
     tasks: BTreeMap<NodeId, Vec<Task>>,
     /// Whether a fault has changed the addressing of any machine.
     has_readdressed: bool,
+    pub(in crate::programs) requests: RequestLog,
+    /// The events for triggers that no machine has reported yet.
+    pub(super) events: Vec<ProgramEvent>,
 }
 
 impl Faults {
     /// Returns the number of immediate effects.
     pub(in crate::programs) fn begin(&mut self, number: usize, node: NodeId, fault: &ApplicationFault) -> u64 {
-        let mut active = Active { number, node, fault: fault.clone(), dropped: Vec::new() };
+        let mut active = Active { number, node, fault: fault.clone(), dropped: Vec::new(), matches: 0, target: None };
         let mut effects = 0;
         match fault.what {
             Disturbance::ResetConnection => {
@@ -86,7 +97,7 @@ impl Faults {
             }
             Disturbance::FailDns(_) => self.readdress(node),
             Disturbance::ChangeAddress => effects = 1,
-            Disturbance::LoseResponse | Disturbance::RollingRestart => {}
+            Disturbance::LoseResponse | Disturbance::RefuseRequest | Disturbance::RollingRestart => {}
         }
         self.active.push(active);
         effects
@@ -148,6 +159,12 @@ impl Faults {
         self.tasks.get_mut(&machine).map(std::mem::take).unwrap_or_default()
     }
 
+    /// Forgets the requests before time 0, which no fault can hit.
+    pub(in crate::programs) fn forget_startup(&mut self) {
+        self.requests = RequestLog::default();
+        self.events.clear();
+    }
+
     /// Forgets the connections and the tasks of a machine's previous boot.
     pub(in crate::programs) fn on_boot(&mut self, machine: NodeId) {
         self.connections.remove_all(machine);
@@ -168,9 +185,13 @@ impl Faults {
         if self.blocked.contains(&flow) {
             return Fate::Dropped;
         }
+        if let Some(fate) = self.on_data((flow, kind), packet.payload(), config) {
+            return fate;
+        }
         let Some(responding) = self.connections.observe(from, to, flow, kind) else { return Fate::Sent };
         let loses_it = |Active { node, fault, .. }: &Active| {
-            fault.what == Disturbance::LoseResponse && *node == from && fault.peers.contains(&to)
+            let takes_any = fault.what == Disturbance::LoseResponse && fault.request.is_none();
+            takes_any && *node == from && fault.peers.contains(&to)
         };
         let Some(index) = self.active.iter().position(loses_it) else { return Fate::Sent };
         self.reset(responding);

@@ -2,6 +2,7 @@
 
 use std::net::Ipv4Addr;
 use std::rc::Weak;
+use std::sync::Arc;
 
 use shaketable_guest::{Error, ExitStatus, Packet};
 use shaketable_sim::id::NodeId;
@@ -15,6 +16,7 @@ use super::life_cycle::MIN_BACKOFF;
 use super::{Cluster, Guest};
 use crate::programs::machine::faults::{Connection, Fate, Task};
 use crate::programs::machine::io::{Action, Io};
+use crate::programs::machine::suite::Observed;
 use crate::programs::spec::text::printable;
 
 impl FaultHandler for Cluster {
@@ -39,6 +41,8 @@ impl FaultHandler for Cluster {
             diagnosis.servers.extend(self.peers.borrow().has_clients(host.node).then_some(host.node));
             diagnosis.unflushed.extend(host.machine.borrow().has_unflushed_records().then_some(host.node));
         }
+        let requests = self.faults.borrow().requests.clone();
+        diagnosis.requests = Some(Arc::new(Observed { requests, attempts: self.suite.borrow().attempts.clone() }));
     }
 }
 
@@ -125,11 +129,15 @@ impl Guest {
     /// Returns whether the faults let a packet leave the machine.
     pub(super) fn admit_packet(&self, to: NodeId, packet: &Packet, io: &mut Io<'_>) -> bool {
         let fate = self.cluster.faults.borrow_mut().on_send(self.me, to, packet, &self.config);
-        if let Fate::LostResponse(fault) = fate {
-            report_effect(fault, &format!("a response to {} is lost", self.config.name(to)), io);
-            // The actions after an exit are discarded, so this comes first.
-            io.actions.insert(0, Action::Program(ProgramEvent::Wake(to)));
-        }
-        matches!(fate, Fate::Sent)
+        let (fault, effect) = match fate {
+            Fate::Sent => return true,
+            Fate::Dropped => return false,
+            Fate::LostResponse(fault) => (fault, format!("a response to {} is lost", self.config.name(to))),
+            Fate::RefusedRequest(fault) => (fault, format!("a request to {} is refused", self.config.name(to))),
+        };
+        report_effect(fault, &effect, io);
+        // The actions after an exit are discarded, so this comes first.
+        io.actions.insert(0, Action::Program(ProgramEvent::Wake(to)));
+        false
     }
 }

@@ -12,6 +12,7 @@ mod outputs;
 mod packets;
 mod records;
 mod stopping;
+mod suite;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -35,6 +36,7 @@ use super::peers::Peers;
 use super::probes::Probes;
 use super::requests::commands::Commands;
 use super::requests::{Client, Ledger};
+use super::suite::SuiteLog;
 use super::test_jobs::Jobs;
 use super::{observer, snapshots};
 use crate::programs::spec::template::CommandLine;
@@ -60,6 +62,7 @@ pub(in crate::programs) struct Cluster {
     pub(in crate::programs) ledger: RefCell<Ledger>,
     pub(in crate::programs) faults: RefCell<Faults>,
     evidence: RefCell<Evidence>,
+    suite: RefCell<SuiteLog>,
     /// Each guest keeps the volumes of its run alive.
     volumes: RefCell<Weak<SharedVolumes>>,
     /// Empty unless a start-up precedes time 0.
@@ -76,6 +79,7 @@ impl Cluster {
         self.ledger.take();
         self.faults.take();
         self.evidence.take();
+        self.suite.take();
         self.hosts.take();
         self.volumes.take();
         self.setup_writer.take();
@@ -259,6 +263,8 @@ impl Guest {
             return self.start_job(name, command, io);
         }
         if *control == Control::Healed {
+            // A suite's faults outlast the heal.
+            self.cluster.faults.borrow_mut().requests.is_closed = self.config.program.suite().is_none();
             self.checking = Checking::Periodically;
             self.healed_at = Some(self.now);
             self.probes.reset(self.now);

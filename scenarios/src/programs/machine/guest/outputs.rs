@@ -18,6 +18,7 @@ impl Guest {
         let prepared = self
             .perform_fault_tasks(io)
             .and_then(|()| self.enforce_grace_period())
+            .and_then(|()| self.enforce_suite_limit(io))
             .and_then(|()| self.update_commands());
         let outputs = prepared.and_then(|()| self.host.machine.borrow_mut().run());
         let speaks = self.config.program.maelstrom.is_some() || self.config.is_client(self.me);
@@ -29,7 +30,10 @@ impl Guest {
         for output in outputs {
             match output {
                 Output::Packet(packet) if Probe::is_receiver(&packet) => self.probes.receive(&packet, self.now),
-                Output::Packet(packet) => self.send(packet, io),
+                Output::Packet(packet) => {
+                    self.note_suite_packet(&packet);
+                    self.send(packet, io);
+                }
                 Output::Stdout(line) if speaks && self.setup_input.is_none() && !is_sdk_banner(&line) => {
                     lines.push(line)
                 }
@@ -46,6 +50,7 @@ impl Guest {
                     if self.host.machine.borrow().has_disk_error() {
                         self.tests.on_disk_error();
                     }
+                    self.follow_suite(&output);
                     self.tests.on_output(output, io);
                 }
                 Output::JobLine(job, line) if self.commands.owns(job) => {
@@ -81,6 +86,7 @@ impl Guest {
                 Output::Point(_) | Output::Site(_) | Output::Call(_) | Output::HostFile(_) | Output::Slowed(_) => {}
             }
         }
+        io.actions.extend(self.cluster.faults.borrow_mut().events.drain(..).map(Action::Program));
         if !io.actions.iter().any(Action::ends_program) {
             self.supervise(io).unwrap_or_else(|error| self.abort(&error.to_string(), io));
         }
@@ -93,8 +99,8 @@ impl Guest {
         self.wake_neighbors(io);
         let task = self.cluster.faults.borrow().has_tasks(self.me).then_some(self.now);
         let wakeups = [self.host.machine.borrow().next_wakeup(), self.starts.restart_at, self.next_check(), retry];
-        let wakeup =
-            wakeups.into_iter().chain([self.next_admission(), self.kill_at, probe, client, task]).flatten().min();
+        let others = [self.next_admission(), self.kill_at, self.suite_deadline(), probe, client, task];
+        let wakeup = wakeups.into_iter().chain(others).flatten().min();
         io.actions.extend(wakeup.map(|at| Action::WakeAfter(at.max(self.now).since(self.now))));
         lines
     }

@@ -20,6 +20,9 @@ impl Guest {
             let sender = self.config.machine_at(*packet.from.ip());
             self.cluster.peers.borrow_mut().on_receive(self.me, sender, &packet, self.now);
         }
+        if !self.config.request_triggers.is_empty() {
+            self.cluster.faults.borrow_mut().on_delivery(&packet);
+        }
         match self.client.as_mut().filter(|_| TcpClient::is_receiver(&packet)) {
             Some(client) => client.receive(&packet, self.now),
             None => self.host.machine.borrow_mut().receive(packet),

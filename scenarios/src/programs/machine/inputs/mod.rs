@@ -17,6 +17,7 @@ use shaketable_sim::id::NodeId;
 use super::config::Config;
 use super::observer;
 use crate::programs::spec::container::host_source;
+use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::Program;
 use crate::programs::spec::text::printable;
 use crate::runtime::identity::SystemIdentity;
@@ -40,6 +41,10 @@ impl Program {
         let checks: Vec<_> =
             self.services().map(|service| (&service.published, service.restarts_after_outage)).collect();
         hashes.insert("ports and restart policies".to_owned(), hashes::text(&format!("{checks:?}")));
+        if self.tests.is_some() && self.model.has(Feature::LocalTests) {
+            let ports: Vec<_> = self.services().map(|service| &service.local_ports).collect();
+            hashes.insert("ports of localhost".to_owned(), hashes::text(&format!("{ports:?}")));
+        }
         hashes.insert("networks".to_owned(), hashes::text(&self.describe_networks()));
         // With another search path, the old executable may still exist unchanged.
         for (name, file) in &self.paths.searched {

@@ -42,6 +42,7 @@ pub(in crate::programs) enum Kind {
     Anytime,
     Eventually,
     Finally,
+    Suite,
 }
 
 impl Kind {
@@ -74,7 +75,7 @@ impl Kind {
 }
 
 pub(in crate::programs) struct TestCommand {
-    /// `during`, `after`, or `TEMPLATE/FILE`.
+    /// `suite`, `during`, `after`, or `TEMPLATE/FILE`.
     pub(in crate::programs) id: String,
     pub(in crate::programs) kind: Kind,
     /// Whether its property includes the template, because another has a file of the same name.
@@ -140,6 +141,11 @@ pub(in crate::programs) struct Tests {
 impl Tests {
     pub(in crate::programs) fn has_image_templates(&self) -> bool {
         self.from_images
+    }
+
+    /// Returns the suite. A scenario that has one has no other commands.
+    pub(in crate::programs) fn suite(&self) -> Option<&TestCommand> {
+        self.commands.first().filter(|command| command.kind == Kind::Suite)
     }
 
     /// Returns whether a template has drivers or `anytime_` commands.

@@ -12,7 +12,7 @@ pub(in crate::programs) struct Commands;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub(in crate::programs) struct Start {
-    /// `during`, `after`, or `TEMPLATE/FILE`.
+    /// `suite`, `during`, `after`, or `TEMPLATE/FILE`.
     pub(in crate::programs) command: String,
     /// Selects the command's random stream, and its machine if several have it.
     pub(in crate::programs) seed: u64,

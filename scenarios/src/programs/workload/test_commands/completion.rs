@@ -13,6 +13,9 @@ use crate::runtime::Completion;
 
 impl Tests {
     pub(in crate::programs) fn completion(&self, run: &Run<AnyService>) -> Completion {
+        if self.suite().is_some() {
+            return Completion { workload: Some(endings(run).next().is_some()), final_checks: None };
+        }
         let starts = run.history.iter().filter_map(|operation| operation.op.typed::<Commands>());
         let template = starts.filter_map(|start| self.command(&start.command)).find_map(TestCommand::template);
         let has_succeeded = |command: &&TestCommand| {

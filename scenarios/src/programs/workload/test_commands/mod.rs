@@ -1,11 +1,12 @@
 //! Test commands as a workload.
 //!
-//! The `schedule` decides on their starts, `protocol` connects it to the simulator, and
-//! `completion` finds out how far a run got.
+//! The `schedule` decides on their starts, and `suite` on those of a suite. `protocol` connects
+//! both to the simulator, and `completion` finds out how far a run got.
 
 mod completion;
 mod protocol;
 mod schedule;
+mod suite;
 
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::protocol::Setting;
@@ -19,6 +20,7 @@ use crate::runtime::Driver;
 
 pub(in crate::programs) use completion::{add_remarks, has_passed};
 pub(in crate::programs) use protocol::{protocol, workload};
+pub(in crate::programs) use suite::is_load;
 
 pub(in crate::programs) fn driver(program: &Program) -> Driver {
     match &program.tests {

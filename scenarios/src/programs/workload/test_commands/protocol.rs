@@ -14,6 +14,7 @@ use shaketable_sim::time::Instant;
 use shaketable_sim::workload::{NextRequest, Workload};
 
 use super::schedule::Schedule;
+use super::suite::SuiteSchedule;
 use crate::programs::spec::program::Program;
 use crate::programs::spec::test_commands::operation::{Commands, Ending, Start};
 use crate::programs::workload::node::{Codec, Response};
@@ -30,7 +31,11 @@ pub(in crate::programs) fn workload(program: &Program) -> &'static str {
 pub(in crate::programs) fn protocol(program: &Arc<Program>) -> ProtocolType {
     let shared = Arc::clone(program);
     let hosted = move |setting: &Setting<'_>| {
-        Box::new(Scheduled(Schedule::new(&shared, setting))) as Box<dyn HostedWorkload<Commands>>
+        let schedule: Option<Box<dyn CommandSchedule<Commands>>> = match SuiteSchedule::new(&shared, setting) {
+            Some(suite) => Some(Box::new(suite)),
+            None => Schedule::new(&shared, setting).map(|schedule| Box::new(schedule) as _),
+        };
+        Box::new(Scheduled(schedule)) as Box<dyn HostedWorkload<Commands>>
     };
     let codec = Codec::<Commands> { encode: |start| json!(start), decode };
     let mut protocol = descriptor::build(program, network::agent, codec, hosted, &[]);
@@ -59,7 +64,7 @@ impl Workload<Commands> for Idle {
     }
 }
 
-struct Scheduled(Option<Schedule>);
+struct Scheduled(Option<Box<dyn CommandSchedule<Commands>>>);
 
 impl HostedWorkload<Commands> for Scheduled {
     fn adapt(&self, start: Start, _: Instant, _: &History<Commands>) -> Start {
@@ -71,7 +76,7 @@ impl HostedWorkload<Commands> for Scheduled {
     }
 
     fn commands(&self) -> Option<&dyn CommandSchedule<Commands>> {
-        Some(self.0.as_ref()?)
+        self.0.as_deref()
     }
 
     /// Each command was judged when it ended.

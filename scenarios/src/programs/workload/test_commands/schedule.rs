@@ -186,7 +186,7 @@ impl<'a> State<'a> {
             Kind::Parallel => self.running(|kind| kind == Kind::Serial).next().is_none(),
             Kind::Serial => self.running(Kind::is_driver).next().is_none(),
             Kind::Anytime => self.is_driven(),
-            Kind::During | Kind::After | Kind::First | Kind::Eventually | Kind::Finally => true,
+            Kind::During | Kind::After | Kind::First | Kind::Eventually | Kind::Finally | Kind::Suite => true,
         }
     }
 

@@ -10,6 +10,7 @@
 //!   and `preemption` add their faults to some runs.
 //! - `builder` samples their faults, on the time scale that `failover` measures.
 //! - `branches`, `trials` and `packs` change another run: at a rare event, or at crash sites.
+//! - `requests` loses the responses to the writes of the run without faults.
 
 mod applications;
 mod audits;
@@ -21,6 +22,7 @@ mod failover;
 mod packs;
 mod patterns;
 mod preemption;
+mod requests;
 mod shapes;
 mod trials;
 
@@ -52,7 +54,8 @@ const CRASH_SITES: &str = "crash-sites";
 pub(crate) const BRANCHES: &str = "branches";
 
 /// The names in `[swarm] without` that apply only to programs.
-pub(crate) const PROGRAM_MECHANISMS: [&str; 4] = [OUTAGES, patterns::PATTERN_LIST, CRASH_SITES, BRANCHES];
+pub(crate) const PROGRAM_MECHANISMS: [&str; 5] =
+    [OUTAGES, patterns::PATTERN_LIST, CRASH_SITES, BRANCHES, requests::REQUESTS];
 
 /// One in this many runs has crash sites. In a guided hunt, they also track function entries.
 const DETAILED_INTERVAL: u64 = 3;
@@ -139,7 +142,7 @@ impl Scenario {
     }
 
     fn may_use_crash_sites(&self) -> bool {
-        self.uses_sockets() && self.freedom.enables(CRASH_SITES)
+        self.uses_sockets() && self.freedom.enables(CRASH_SITES) && !self.has_suite()
     }
 
     fn append(&mut self, mut faults: Vec<PlannedFault>) {

@@ -4,6 +4,7 @@ mod branch;
 mod fresh;
 mod generated;
 mod pattern;
+mod request;
 mod trial;
 
 use std::borrow::Cow;
@@ -29,6 +30,7 @@ use branch::Branches;
 use fresh::Fresh;
 use generated::Generated;
 use pattern::Patterns;
+use request::Requests;
 use trial::Trials;
 
 /// Runs of one kind come in blocks, because several defaults depend on the seed modulo 4.
@@ -129,6 +131,7 @@ fn list_turn(scenario: &Scenario, lane: &Lane, shard: Shard) -> Turn {
             turn.push((&Patterns, patterns / 2));
             turn.push((&Trials::All, trials / 2));
         }
+        turn.push((&Requests, 1));
         turn.push((&Fresh, BLOCK));
     }
     turn.push((&Branches, EARLY_BRANCHES));
@@ -150,6 +153,19 @@ fn random_turn(scenario: &Scenario) -> Turn {
     vec![(&Fresh, blocks * BLOCK), (&Branches, SIBLINGS as usize)]
 }
 
+/// Returns the turn of a suite. Its runs cannot branch, and it has no crash sites. If it tests no
+/// application, its hunt ends with its requests.
+fn suite_turn(scenario: &Scenario, lane: &Lane, shard: Shard) -> Turn {
+    let has_requests = lane.requests.has_pending(shard);
+    let has_patterns = lane.patterns.pending(shard).next().is_some();
+    let is_endless = !lane.patterns.is_empty() || scenario.states_faults();
+    let fresh = if is_endless && !has_requests { BLOCK } else { 0 };
+    // The results of a few runs decide what must be confirmed next.
+    let mut turn: Turn = vec![(&Requests, BLOCK), (&Patterns, if has_requests { BLOCK } else { LIST_RUNS })];
+    turn.push((&Fresh, if has_patterns { fresh } else { 4 * fresh }));
+    turn
+}
+
 /// The sources of one scenario.
 pub(super) struct Sources<'a> {
     hunted: &'a Scenario,
@@ -165,15 +181,18 @@ impl<'a> Sources<'a> {
     pub(super) fn new(hunted: &'a Scenario, base: u64, shard: Shard, is_guided: bool) -> Sources<'a> {
         let fresh: &'static dyn Source = if hunted.samples_mechanisms() { &Generated } else { &Fresh };
         let mut recording = (is_guided && hunted.has_dense_faults()).then(|| hunted.clone());
-        recording.iter_mut().for_each(|scenario| scenario.plan.states = true);
+        recording.iter_mut().for_each(|scenario| scenario.plan.states = !hunted.has_suite());
         Sources { hunted, recording, base, shard, fresh }
     }
 
     /// Returns the runs of the scenario's next turn, each with its index.
     pub(super) fn turn(&self, lane: &Lane) -> impl Iterator<Item = (u64, RunOrigin)> {
-        let has_list = lane.patterns.pending(self.shard).next().is_some() || lane.sites.has_pending(self.shard);
+        let has_list = lane.patterns.pending(self.shard).next().is_some()
+            || lane.sites.has_pending(self.shard)
+            || lane.requests.has_pending(self.shard);
         let shares = match self.recording {
             None => vec![(self.fresh, TURN as usize)],
+            Some(_) if self.hunted.has_suite() => suite_turn(self.hunted, lane, self.shard),
             Some(_) if has_list => list_turn(self.hunted, lane, self.shard),
             Some(_) => random_turn(self.hunted),
         };
@@ -184,12 +203,18 @@ impl<'a> Sources<'a> {
         (0..).map(|ahead| self.place(lane, ahead)).zip(turn)
     }
 
+    /// Returns whether the scenario has no further runs.
+    pub(super) fn is_exhausted(&self, lane: &Lane) -> bool {
+        self.hunted.has_suite() && self.turn(lane).next().is_none()
+    }
+
     pub(super) fn of(&self, origin: &RunOrigin) -> &'static dyn Source {
         match origin {
             RunOrigin::Anew | RunOrigin::From(..) => self.fresh,
             RunOrigin::Branch(..) => &Branches,
             RunOrigin::Trial(_) | RunOrigin::Sites(_) => &Trials::All,
             RunOrigin::Pattern(_) => &Patterns,
+            RunOrigin::Requests(_) => &Requests,
         }
     }
 

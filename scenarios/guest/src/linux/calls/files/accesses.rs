@@ -19,7 +19,7 @@ impl Kernel {
     }
 
     fn is_of_host(&self, file: &Handle) -> bool {
-        !self.root.devices.contains(&file.metadata.dev())
+        !self.root.devices.contains(&file.metadata.dev()) || self.is_unchanged_in_project(file.key())
     }
 
     /// Reports an access, unless the machine has made it before.

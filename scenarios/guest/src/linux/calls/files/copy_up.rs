@@ -46,6 +46,11 @@ impl Kernel {
         self.is_from_layer(file) && !self.files.pinned.contains_key(&file)
     }
 
+    /// Returns whether a file of a writable project is still the host's.
+    pub(super) fn is_unchanged_in_project(&self, file: Key) -> bool {
+        self.root.project_device == Some(file.0) && self.is_unchanged(file)
+    }
+
     fn may_change_identity(&self, file: &Metadata) -> bool {
         !file.is_dir() && self.is_from_layer(key(file))
     }

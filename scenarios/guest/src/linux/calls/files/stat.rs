@@ -129,6 +129,15 @@ impl Kernel {
             (status.times, status.owner) = (inode.times, inode.owner);
             status.mode = inode.mode.map_or(status.mode, |mode| kind | mode);
         }
+        // These files look as they do in a read-only project. Python's caches depend on their times.
+        if kind != libc::S_IFLNK && self.is_unchanged_in_project(file) {
+            let is_own = self.is_in_scenario(call, target, &path, file);
+            status.mode = kind | checkout_mode(mode);
+            if kind == libc::S_IFREG {
+                status.links = 1;
+                status.times = Times::all(if is_own { FIXED_TIME } else { Timestamp::new(real.modified, 0) });
+            }
+        }
         Ok(status)
     }
 

@@ -31,7 +31,7 @@ fn is_whiteout(file: &Metadata) -> bool {
     file.file_type().is_char_device() && file.rdev() == 0
 }
 
-fn create_whiteout(path: &Path) -> io::Result<()> {
+pub(super) fn create_whiteout(path: &Path) -> io::Result<()> {
     Ok(mknod(path, SFlag::S_IFCHR, Mode::empty(), 0)?)
 }
 

@@ -27,6 +27,8 @@ const PARTS: &str = "/.overlay";
 /// Makes any host behave like Linux before 6.6, for tests.
 const NO_USER_ATTRIBUTES: &str = "SHAKETABLE_INTERNAL_NO_USER_XATTR";
 
+type Prepare<'a> = &'a dyn Fn(&Path) -> io::Result<()>;
+
 /// A mounted overlay.
 pub(in crate::linux) struct Overlay {
     pub(in crate::linux) merged: Handle,
@@ -87,16 +89,37 @@ pub(crate) fn index_image(root: &Path, listed: &BTreeMap<PathBuf, Attributes>) -
 
 impl Sandbox {
     /// Mounts directories of the host at `target`, below a writable layer of `size` bytes.
-    fn mount_overlay(&mut self, lowers: Vec<PathBuf>, target: &str, size: u64) -> Result<Overlay, Error> {
+    /// `prepare` fills that layer first.
+    pub(super) fn mount_overlay(
+        &mut self,
+        lowers: Vec<PathBuf>,
+        target: &str,
+        size: u64,
+        prepare: Prepare<'_>,
+    ) -> Result<Overlay, Error> {
         // The options then need no escapes for the host's paths.
         self.unlink(PARTS)?;
         self.mount_tmpfs(&self.make_directory(PARTS)?, 1 << 20)?;
+        let overlay = self.mount_parts(lowers, target, size, prepare);
+        self.unmount(PARTS)?;
+        fs::remove_dir(self.host_path(PARTS))?;
+        overlay
+    }
+
+    fn mount_parts(
+        &mut self,
+        lowers: Vec<PathBuf>,
+        target: &str,
+        size: u64,
+        prepare: Prepare<'_>,
+    ) -> Result<Overlay, Error> {
         let names: Vec<String> = (0..lowers.len()).map(|index| format!("{PARTS}/{index}")).collect();
         lowers.iter().zip(&names).try_for_each(|(lower, name)| self.show(lower, Path::new(name)))?;
         let [writable, upper, work] = ["", "upper", "work"].map(|name| format!("{PARTS}/writable/{name}"));
         self.mount_tmpfs(&self.make_directory(&writable)?, size)?;
         self.unlink(target)?;
         [&upper, &work, target].into_iter().try_for_each(|name| self.make_directory(name).map(drop))?;
+        prepare(&self.host_path(&upper))?;
         // Without this option, overlayfs needs attributes that only the host's root can set.
         let is_imitated = std::env::var_os(NO_USER_ATTRIBUTES).is_some();
         let attributes = if is_imitated { "" } else { ",userxattr" };
@@ -108,10 +131,7 @@ impl Sandbox {
         self.call(Sysno::mount, &[path("overlay"), path(target), path("overlay"), flags, path(&options)])
             .map_err(|error| Error(format!("cannot mount {} with overlayfs: {error}", lowers[0].display())))?;
         let context = (!has_attributes).then(|| self.pick(target)).transpose()?;
-        let overlay = Overlay { merged: self.handle(target)?, upper: self.handle(upper)?, lowers, context };
-        self.unmount(PARTS)?;
-        fs::remove_dir(self.host_path(PARTS))?;
-        Ok(overlay)
+        Ok(Overlay { merged: self.handle(target)?, upper: self.handle(upper)?, lowers, context })
     }
 
     /// Returns a descriptor through which the supervisor can reconfigure a mounted file system.
@@ -122,7 +142,8 @@ impl Sandbox {
 
     /// Mounts a store that starts with the volumes of these layers.
     pub(super) fn mount_layers(&mut self, layers: &[&Layer], target: &str, size: u64) -> Result<Store, Error> {
-        let overlay = self.mount_overlay(layers.iter().map(|layer| layer.root.clone()).collect(), target, size)?;
+        let lowers = layers.iter().map(|layer| layer.root.clone()).collect();
+        let overlay = self.mount_overlay(lowers, target, size, &|_| Ok(()))?;
         let mut store = Store::new(overlay.merged.clone());
         store.overlay = Some(Rc::new(overlay));
         Ok(store)
@@ -130,7 +151,7 @@ impl Sandbox {
 
     /// Makes an image the root. The host's root stays at [`HOST`].
     pub(super) fn enter_image(&mut self, image: &Image, size: u64) -> Result<Rc<Overlay>, Error> {
-        let overlay = self.mount_overlay(vec![image.root().to_owned()], "/new", size)?;
+        let overlay = self.mount_overlay(vec![image.root().to_owned()], "/new", size, &|_| Ok(()))?;
         for directory in [HOST, "/proc", "/sys", "/dev"] {
             self.unlink(format!("/new{directory}"))?;
             self.make_directory(format!("/new{directory}"))?;

@@ -1,0 +1,56 @@
+//! Decodes a connection while its run is in progress, so that a fault can wait for a request.
+
+use super::Side;
+use super::protocols::{Decoder, Role};
+
+/// A complete request or response.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Decoded {
+    /// Equal for a request and its response.
+    pub id: u64,
+    /// Its beginning, as `trace --requests` shows it.
+    pub text: String,
+    /// Whether it is a response that reports an error.
+    pub is_error: bool,
+}
+
+/// The messages in some bytes of a stream.
+#[derive(Default)]
+pub struct Progress {
+    /// The ids of all messages that have a part in them, complete or not.
+    pub touched: Vec<u64>,
+    /// The messages that end in them.
+    pub completed: Vec<Decoded>,
+}
+
+/// The decoder of both directions of a TCP connection.
+#[derive(Default)]
+pub struct LiveDecoder(Decoder);
+
+impl LiveDecoder {
+    /// Returns the name of the protocol, once it is known.
+    pub fn protocol(&self) -> Option<&'static str> {
+        self.0.name()
+    }
+
+    /// Decodes the client's next bytes, which are at `position` in its stream.
+    pub fn requests(&mut self, position: u64, bytes: &[u8]) -> Progress {
+        self.feed(Side::Client, Role::Request, position, bytes)
+    }
+
+    /// Decodes the server's next bytes, which are at `position` in its stream.
+    pub fn responses(&mut self, position: u64, bytes: &[u8]) -> Progress {
+        self.feed(Side::Server, Role::Response, position, bytes)
+    }
+
+    fn feed(&mut self, sender: Side, role: Role, position: u64, bytes: &[u8]) -> Progress {
+        let mut progress = Progress::default();
+        for message in self.0.feed(sender, position, bytes).messages.into_iter().filter(|it| it.role == role) {
+            progress.touched.push(message.id);
+            if message.is_complete {
+                progress.completed.push(Decoded { id: message.id, text: message.text, is_error: message.is_error });
+            }
+        }
+        progress
+    }
+}

@@ -1,0 +1,94 @@
+//! Shows the scenario's files: read-only, or below a writable layer.
+//!
+//! A project may hold a large environment, so the layer is mounted over the host's directory
+//! instead of over a copy.
+
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+
+use super::opaque::create_whiteout;
+use super::paths::set_mode;
+use super::{Mount, Root, sorted_entries};
+use crate::container::Project;
+use crate::linux::sandbox::Sandbox;
+use crate::{Config, Error, SCENARIO};
+
+impl Project {
+    /// Returns whether the lower layer has an entry of [`Config::mounts`]. It lacks the targets of
+    /// symbolic links.
+    fn provides(&self, (source, target): &(PathBuf, PathBuf)) -> bool {
+        target.strip_prefix(SCENARIO).is_ok_and(|name| self.directory.join(name) == *source)
+    }
+
+    /// Hides the entries that `config` does not show, and adds the mount points of the others.
+    fn prepare(&self, upper: &Path, config: &Config) -> io::Result<()> {
+        let mut shown = BTreeSet::new();
+        let mut parents = BTreeSet::new();
+        for mount @ (source, target) in &config.mounts {
+            let Ok(name) = target.strip_prefix(SCENARIO) else { continue };
+            shown.insert(name);
+            parents.extend(name.ancestors().skip(1));
+            if !self.provides(mount) {
+                fs::create_dir_all(upper.join(name).parent().unwrap_or(upper))?;
+                if source.is_dir() {
+                    fs::create_dir(upper.join(name))?;
+                } else {
+                    File::create(upper.join(name))?;
+                }
+            }
+        }
+        if !shown.contains(Path::new("")) {
+            let working_directory = Path::new(&config.working_directory).strip_prefix(SCENARIO);
+            parents.extend(working_directory.unwrap_or(Path::new("")).ancestors());
+        }
+        parents.retain(|parent| !parent.ancestors().any(|ancestor| shown.contains(ancestor)));
+        for parent in &parents {
+            fs::create_dir_all(upper.join(parent))?;
+            set_mode(&upper.join(parent), 0o755)?;
+            for entry in sorted_entries(&self.directory.join(parent)).unwrap_or_default() {
+                let name = parent.join(entry.file_name().unwrap_or_default());
+                if !shown.contains(name.as_path()) && !parents.contains(name.as_path()) {
+                    create_whiteout(&upper.join(name))?;
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Sandbox {
+    /// Shows the host's files of [`Config::mounts`].
+    pub(super) fn show_mounts(&mut self, root: &mut Root, config: &Config) -> Result<(), Error> {
+        let mut project = config.container.project.as_ref();
+        if let Some(wanted) = project {
+            match self.mount_project(root, wanted, config) {
+                Ok(()) => {}
+                Err(_) if wanted.is_optional => project = None,
+                Err(Error(why)) => {
+                    let remedy = "move the project to a local file system, with no mount points inside it";
+                    return Err(Error(format!("{why}; {remedy}")));
+                }
+            }
+        }
+        let is_missing = |mount: &&(PathBuf, PathBuf)| !project.is_some_and(|project| project.provides(mount));
+        for (source, target) in config.mounts.iter().filter(is_missing).filter(|(source, _)| source.exists()) {
+            self.show(source, target)?;
+            root.mounts.push(Mount { path: target.clone(), file_system: "ext4", device: None, is_read_only: true });
+        }
+        Ok(())
+    }
+
+    fn mount_project(&mut self, root: &mut Root, project: &Project, config: &Config) -> Result<(), Error> {
+        let (lowers, prepare) = (vec![project.directory.clone()], |upper: &Path| project.prepare(upper, config));
+        let overlay = self.mount_overlay(lowers, SCENARIO, config.limits.disk, &prepare)?;
+        let device = Some(root.devices.len());
+        root.mounts.push(Mount { path: SCENARIO.into(), file_system: "ext4", device, is_read_only: false });
+        root.devices.push(overlay.merged.device);
+        root.project_device = Some(overlay.merged.device);
+        root.overlays.push(Rc::new(overlay));
+        Ok(())
+    }
+}

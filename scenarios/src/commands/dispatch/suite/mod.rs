@@ -1,0 +1,182 @@
+//! `shaketable test`: writes the scenario of an existing test suite, and becomes its hunt.
+
+mod runners;
+
+use std::env;
+use std::num::NonZeroUsize;
+use std::path::{Path, PathBuf};
+
+use clap::{Args, Parser};
+use shaketable_reports::Exit;
+use shaketable_sim::param::Value;
+use shaketable_sim::time::Span;
+
+use super::maelstrom::way_back;
+use super::{Cli, Command};
+use crate::cli::Format;
+use crate::cli::number::{number, number_in};
+use crate::commands::hunt::{DEFAULT_MINUTES, FROM_MAX, HuntArgs, OUT};
+use crate::input::selection::{ComposeOptions, Selection};
+use crate::output::atomic_file::write_anew;
+use crate::output::report_file::Report;
+use crate::output::terminal::{print, tell};
+use crate::programs::escape;
+use crate::scenario::load::application_in;
+
+#[derive(Args, Debug)]
+pub(crate) struct TestArgs {
+    /// The command that runs the tests, such as `pytest tests/integration`
+    #[arg(last = true, required = true, value_name = "COMMAND")]
+    command: Vec<String>,
+
+    /// Set a variable for the tests, or pass on your own; repeat for each variable
+    #[arg(short, long, value_name = "NAME[=VALUE]")]
+    env: Vec<String>,
+
+    /// Run the tests in the image of this service, with its environment and volumes
+    #[arg(long, value_name = "SERVICE")]
+    service: Option<String>,
+
+    /// Print the scenario instead of hunting
+    #[arg(long)]
+    print_scenario: bool,
+
+    /// Stop after this time, such as `1h` [default: 10min]
+    #[arg(long = "for", value_name = "TIME")]
+    lasting: Option<Span>,
+
+    /// Stop after this many runs, including those completed before resuming
+    #[arg(long, value_parser = number::<u64>, value_name = "N")]
+    runs: Option<u64>,
+
+    /// Stop at the first violation
+    #[arg(long)]
+    fail_fast: bool,
+
+    /// First seed, such as `0` [default: a random one]
+    #[arg(long, value_parser = number_in::<u64>(0..=FROM_MAX), value_name = "SEED")]
+    from: Option<u64>,
+
+    /// Number of parallel runs [default: one per core]
+    #[arg(short, long, env = "SHAKETABLE_JOBS", value_parser = number::<NonZeroUsize>, value_name = "N")]
+    jobs: Option<NonZeroUsize>,
+
+    /// Output format
+    #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
+    format: Format,
+
+    /// Output directory for the scenario and the cases [default: `shaketable-out`]
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+
+    #[command(flatten)]
+    report: Report,
+
+    #[command(flatten)]
+    compose: ComposeOptions,
+}
+
+/// Replaces the command `test` by a hunt of its scenario.
+///
+/// # Errors
+/// The exit status, if nothing is left to do.
+pub(super) fn into_hunt(cli: Cli) -> Result<Cli, Exit> {
+    let Command::Test(test) = cli.command else { return Ok(cli) };
+    match test.into_hunt(cli.look.quiet) {
+        Ok(Some(hunt)) => Ok(Cli { command: Command::Hunt(hunt), ..cli }),
+        Ok(None) => Err(Exit::Pass),
+        Err(why) => {
+            tell(&format!("error: {why}\n"));
+            Err(Exit::Usage)
+        }
+    }
+}
+
+fn string(text: &str) -> String {
+    Value::Text(text.to_owned()).to_string()
+}
+
+impl TestArgs {
+    /// Returns `None` if it has printed the scenario.
+    fn into_hunt(self, quiet: bool) -> Result<Option<HuntArgs>, String> {
+        let note = |text: &str| {
+            if !quiet {
+                tell(&format!("note: {text}\n"));
+            }
+        };
+        let application = self.application();
+        match &application {
+            Some(_) => {}
+            None if self.compose.is_given() || self.service.is_some() => {
+                return Err(
+                    "these options need a Compose file, and this directory has none\n  help: name it with `-f`".into(),
+                );
+            }
+            None => note("this directory has no Compose file, so the tests have no services; `-f` names one"),
+        }
+        runners::advice(&self.command).into_iter().for_each(note);
+        if self.print_scenario {
+            print(&self.scenario(application.as_ref(), None)?).map_err(|error| format!("cannot write: {error}"))?;
+            return Ok(None);
+        }
+        let out = self.out.as_deref().unwrap_or(Path::new(OUT));
+        let text = self.scenario(application.as_ref(), Some(&way_back(out)?))?;
+        let written = write_anew(out, "test", &text);
+        let (file, _) = written.map_err(|error| format!("cannot write to {}: {error}", out.display()))?;
+
+        let TestArgs { lasting, runs, fail_fast, from, jobs, format, out, report, .. } = self;
+        let lasting = lasting.or(runs.is_none().then(|| Span::secs(60 * DEFAULT_MINUTES)));
+        // The scenario names the files, and the other options become part of its name.
+        let compose = application.map(|found| ComposeOptions { files: Vec::new(), ..found.options });
+        // The state of another command's hunt must not be in the way.
+        let out = out.map(|_| file.with_extension(""));
+        let Command::Hunt(defaults) = Cli::parse_from(["shaketable", "hunt"]).command else {
+            unreachable!("the command is `hunt`")
+        };
+        let (paths, compose) = (vec![file], compose.unwrap_or_default());
+        Ok(Some(HuntArgs { paths, lasting, runs, fail_fast, from, jobs, format, out, report, compose, ..defaults }))
+    }
+
+    fn application(&self) -> Option<Selection> {
+        match self.compose.files.first() {
+            Some(file) => Some(Selection { file: file.clone(), options: self.compose.clone() }),
+            None => application_in(Path::new("."), &self.compose),
+        }
+    }
+
+    /// `directory` leads from the scenario's file to the working directory, if they differ.
+    fn scenario(&self, application: Option<&Selection>, directory: Option<&str>) -> Result<String, String> {
+        let mut lines = vec!["protocol = \"program\"".to_owned(), String::new(), "[program]".to_owned()];
+        lines.extend(directory.map(|directory| format!("directory = {}", string(directory))));
+        if let Some(Selection { file, options }) = application {
+            let name =
+                |file: &PathBuf| file.to_str().map(string).ok_or("the name of a Compose file is not valid UTF-8");
+            // A single name also loads its override file, and a list does not.
+            let names: Vec<String> = options.files.iter().map(name).collect::<Result<_, _>>()?;
+            let value = if names.is_empty() { name(file)? } else { format!("[{}]", names.join(", ")) };
+            lines.push(format!("compose = {value}"));
+        }
+
+        let (words, mut variables) = runners::verbose(&self.command);
+        let command = shlex::try_join(words.iter().map(String::as_str)).map_err(|error| error.to_string())?;
+        lines.extend([String::new(), "[program.test]".to_owned(), format!("suite = {}", string(&escape(&command)))]);
+        lines.extend(self.service.iter().map(|service| format!("service = {}", string(service))));
+        if self.service.is_none() {
+            variables.push(("PATH", "{path}".to_owned()));
+        }
+        for variable in &self.env {
+            let (name, value) = match variable.split_once('=') {
+                Some((name, value)) => (name, value.to_owned()),
+                None => (&**variable, env::var(variable).map_err(|error| format!("`--env {variable}`: {error}"))?),
+            };
+            variables.retain(|(known, _)| *known != name);
+            variables.push((name, escape(&value)));
+        }
+        for (name, value) in variables {
+            let is_bare =
+                !name.is_empty() && name.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_');
+            lines.push(format!("env.{} = {}", if is_bare { name.to_owned() } else { string(name) }, string(&value)));
+        }
+        Ok(lines.join("\n") + "\n")
+    }
+}

@@ -1,0 +1,96 @@
+//! Reads the result of one test in one start of a suite.
+
+use std::sync::LazyLock;
+
+use regex_lite::Regex;
+
+use crate::programs::machine::diagnosis::message;
+use crate::programs::machine::suite::{Attempt, Status};
+
+/// The most lines of a runner's report that a story shows.
+const SHOWN_LINES: usize = 25;
+
+/// How client libraries report a broken connection. A timeout is not among these, because a
+/// swallowed assertion also ends in one.
+static CONNECTION_ERROR: LazyLock<Regex> = LazyLock::new(|| {
+    let phrases = [
+        r"\bE(?:CONNRESET|CONNREFUSED|CONNABORTED|PIPE)\b|\bEOF\b|AbortError|UNAVAILABLE",
+        r"Connection(?:Reset|Refused|Aborted|Closed|Lost)?(?:Error|Exception)|Disconnected|SocketClosed",
+        r"(?i:connection (?:is |was |has been )?(?:reset|refused|closed|lost|aborted|terminated|ended|broken|error))",
+        r"(?i:closed (?:the|network) connection|lost connection|bad connection|conn closed|server disconnected)",
+        r"(?i:broken pipe|socket hang up|socket closed|other side closed|fetch failed|stream isn't writeable)",
+    ];
+    Regex::new(&phrases.join("|")).expect("the pattern is valid")
+});
+
+/// A test, or the whole command if its runner is unknown.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Test<'a> {
+    Named(&'a str),
+    Whole,
+}
+
+impl Test<'_> {
+    /// Returns it as the subject of a sentence.
+    pub(super) fn subject(self) -> String {
+        match self {
+            Test::Named(name) => format!("the test `{name}`"),
+            Test::Whole => "the suite".to_owned(),
+        }
+    }
+
+    /// A test without a result has hung, or has ended its runner.
+    pub(super) fn status(self, attempt: &Attempt) -> Status {
+        match self {
+            Test::Named(name) => attempt.result(name).map_or(Status::Failed, |result| result.status),
+            Test::Whole if attempt.has_succeeded => Status::Passed,
+            Test::Whole => Status::Failed,
+        }
+    }
+
+    pub(super) fn failure(self, attempt: &Attempt) -> Failure<'_> {
+        let result = if let Test::Named(name) = self { attempt.result(name) } else { None };
+        match result {
+            Some(result) => Failure { lines: &result.details, expiry: None },
+            None => Failure { lines: &attempt.tail, expiry: attempt.expiry.as_deref() },
+        }
+    }
+}
+
+/// What a runner has said about a failed test.
+pub(super) struct Failure<'a> {
+    lines: &'a [String],
+    /// Why the suite was killed in this test.
+    expiry: Option<&'a str>,
+}
+
+impl Failure<'_> {
+    fn lines(&self) -> Vec<&str> {
+        self.lines.iter().map(String::as_str).collect()
+    }
+
+    /// A parent of subtests has no report of its own.
+    pub(super) fn is_explained(&self) -> bool {
+        self.expiry.is_some() || self.lines.iter().any(|line| !line.trim().is_empty())
+    }
+
+    pub(super) fn is_connection_error(&self) -> bool {
+        self.expiry.is_none() && message::statements(&self.lines()).any(|line| CONNECTION_ERROR.is_match(line))
+    }
+
+    pub(super) fn message(&self) -> Option<String> {
+        match self.expiry {
+            Some(why) => Some(format!("the suite was killed, because {why}")),
+            None => message::verbatim(&self.lines()).map(str::to_owned),
+        }
+    }
+
+    /// Returns the lines of a story: the message, and the end of the report.
+    pub(super) fn story(&self) -> Vec<String> {
+        let mut lines = self.lines();
+        lines.retain(|line| !line.trim().is_empty());
+        let shown = &lines[lines.len().saturating_sub(SHOWN_LINES)..];
+        let heading = (!shown.is_empty()).then(|| "its output:".to_owned());
+        heading.into_iter().chain(shown.iter().map(|line| format!("  {line}"))).collect()
+    }
+}

@@ -1,0 +1,71 @@
+//! Judges the tests of a suite. They expect no faults, so a failure alone shows nothing.
+//!
+//! - `baseline` is the run without faults, whose failing tests are excluded.
+//! - `comparison` compares a lost response with a refusal of the same request.
+//! - `recovery` requires a pass after the heal, if the suite was load.
+//! - `failure` reads a test's result, and its message.
+
+mod baseline;
+mod comparison;
+mod failure;
+mod recovery;
+
+use std::sync::Arc;
+
+use shaketable_sim::protocol::internal::{PropertyState, TO_REVIEW, split_property};
+use shaketable_sim::run::{Verdict, Violation};
+
+use super::controls::Examination;
+use crate::programs::machine::suite::Observed;
+use crate::programs::workload::test_commands::is_load;
+use crate::runtime::Cancelled;
+use crate::runtime::requests::{RequestReport, SUITE, selects_request};
+
+/// A failure to report.
+struct Finding {
+    /// Whether it may be no bug, so that it is only listed for review.
+    is_unclear: bool,
+    cause: String,
+    story: Vec<String>,
+}
+
+/// The control of a passing run with a suite.
+pub(super) fn judge(run: &mut Examination<'_>) -> Result<(), Cancelled> {
+    if run.program.suite().is_none() || run.outcome.run.verdict != Verdict::Pass {
+        return Ok(());
+    }
+    let recorded = run.outcome.diagnosis.requests.take();
+    let Some(observed) = recorded.as_ref().and_then(|recorded| recorded.downcast_ref::<Observed>()) else {
+        return Ok(());
+    };
+    let report = if is_load(&run.setting) {
+        recovery::judge(run, observed)?;
+        RequestReport::default()
+    } else if run.setting.plan.faults.iter().any(selects_request) {
+        RequestReport { judgments: comparison::judge(run, observed)?, ..RequestReport::default() }
+    } else {
+        baseline::judge(run, observed)
+    };
+    run.outcome.diagnosis.requests = Some(Arc::new(report));
+    Ok(())
+}
+
+impl Examination<'_> {
+    fn record_suite(&mut self, state: PropertyState) {
+        let event = self.program.suite().expect("only a suite is judged").property(state);
+        self.outcome.run.coverage.record_property(&event);
+    }
+
+    /// Makes a finding the verdict, unless the scenario disables it.
+    fn report_finding(&mut self, Finding { is_unclear, cause, story }: Finding) {
+        if self.setting.plan.disabled_properties().iter().any(|name| name == SUITE) {
+            return;
+        }
+        if !is_unclear {
+            self.record_suite(PropertyState::Violated(story.join("\n")));
+        }
+        let (check, id) = split_property(if is_unclear { TO_REVIEW } else { SUITE }).expect("both are properties");
+        self.outcome.run.verdict = Verdict::Violation(Violation::new(check, id, self.outcome.run.end, story));
+        self.outcome.diagnosis.cause = Some(cause);
+    }
+}

@@ -1,0 +1,103 @@
+//! The results of a suite's tests, as its output reports them.
+
+mod runners;
+
+use shaketable_sim::time::{Instant, Span};
+
+use super::traffic::RequestLog;
+use crate::programs::spec::test_commands::{DEFAULT_WITHIN, LONG_WITHIN};
+use crate::registry::Diagnosis;
+use runners::Reader;
+
+pub(in crate::programs) use runners::{Status, TestResult};
+
+/// What a passing run has recorded for its conclusion.
+pub(in crate::programs) struct Observed {
+    pub(in crate::programs) requests: RequestLog,
+    /// The starts of the suite that have ended, in order.
+    pub(in crate::programs) attempts: Vec<Attempt>,
+}
+
+impl Observed {
+    /// Returns `None` unless the run has passed, and has not been concluded.
+    pub(in crate::programs) fn of(diagnosis: &Diagnosis) -> Option<&Observed> {
+        diagnosis.requests.as_ref()?.downcast_ref()
+    }
+}
+
+/// One start of the suite.
+#[derive(Clone)]
+pub(in crate::programs) struct Attempt {
+    /// Empty if the output is that of no known runner.
+    pub(in crate::programs) results: Vec<TestResult>,
+    /// The end of the output after the last result.
+    pub(in crate::programs) tail: Vec<String>,
+    pub(in crate::programs) has_succeeded: bool,
+    /// Why it was killed, if it was.
+    pub(in crate::programs) expiry: Option<String>,
+}
+
+impl Attempt {
+    pub(in crate::programs) fn result(&self, name: &str) -> Option<&TestResult> {
+        self.results.iter().find(|result| result.name == name)
+    }
+}
+
+struct Running {
+    reader: Reader,
+    /// The limit that the scenario has chosen.
+    within: Option<Span>,
+    deadline: Instant,
+    expiry: Option<String>,
+}
+
+#[derive(Default)]
+pub(super) struct SuiteLog {
+    pub(super) attempts: Vec<Attempt>,
+    running: Option<Running>,
+}
+
+impl SuiteLog {
+    pub(super) fn begin(&mut self, now: Instant, within: Option<Span>) {
+        let deadline = now + within.unwrap_or(LONG_WITHIN);
+        self.running = Some(Running { reader: Reader::default(), within, deadline, expiry: None });
+    }
+
+    /// Returns the name of the test whose result the line reports.
+    pub(super) fn on_line(&mut self, line: &str, now: Instant) -> Option<&str> {
+        let running = self.running.as_mut()?;
+        let test = running.reader.read(line)?;
+        if running.within.is_none() {
+            running.deadline = now + DEFAULT_WITHIN;
+        }
+        Some(test)
+    }
+
+    pub(super) fn on_request(&mut self) {
+        if let Some(running) = &mut self.running {
+            running.reader.note_request();
+        }
+    }
+
+    pub(super) fn deadline(&self) -> Option<Instant> {
+        self.running.as_ref().filter(|running| running.expiry.is_none()).map(|running| running.deadline)
+    }
+
+    /// Notes that the suite is about to be killed at its deadline. Returns the reason.
+    pub(super) fn expire(&mut self) -> String {
+        let Some(running) = &mut self.running else { return String::new() };
+        let why = match running.within {
+            Some(within) => format!("it did not end within {within}"),
+            None if running.reader.has_results() => format!("no test ended within {DEFAULT_WITHIN}"),
+            None => format!("no test ended within {LONG_WITHIN}"),
+        };
+        running.expiry.insert(why).clone()
+    }
+
+    pub(super) fn on_exit(&mut self, has_succeeded: bool) {
+        if let Some(Running { reader, expiry, .. }) = self.running.take() {
+            let (results, tail) = reader.finish();
+            self.attempts.push(Attempt { results, tail, has_succeeded, expiry });
+        }
+    }
+}

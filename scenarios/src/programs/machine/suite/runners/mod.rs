@@ -1,0 +1,240 @@
+//! Tells tests apart by the verbose output of their runner: pytest, unittest, `go test`, TAP, Jest,
+//! Vitest and `cargo test`.
+//!
+//! A runner is not detected. Every line is compared with the forms of all of them, so that a script
+//! can run several.
+
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+use regex_lite::Regex;
+
+use crate::programs::spec::text::printable;
+
+/// The most lines of one failure that are kept, from its start and from its end. Some runners begin
+/// with the message, and others end with it.
+const HEAD: usize = 20;
+const TAIL: usize = 40;
+
+/// Bounds the memory if a program prints results without end.
+const MAX_TESTS: usize = 50_000;
+
+/// Ordered by precedence, for a test that is reported twice.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(in crate::programs) enum Status {
+    Passed,
+    Skipped,
+    Failed,
+}
+
+#[derive(Clone, Debug)]
+pub(in crate::programs) struct TestResult {
+    /// Unique within one start of the suite.
+    pub(in crate::programs) name: String,
+    pub(in crate::programs) status: Status,
+    /// The runner's report on a failure.
+    pub(in crate::programs) details: Vec<String>,
+    /// Whether the suite has sent a request since the previous result. Otherwise, the runner may
+    /// have reported both tests late and together.
+    pub(in crate::programs) follows_request: bool,
+}
+
+fn patterns<const N: usize>(texts: [&str; N]) -> [Regex; N] {
+    texts.map(|text| Regex::new(text).expect("the pattern is valid"))
+}
+
+/// The lines with the groups `name` and `status`.
+static RESULTS: LazyLock<[Regex; 5]> = LazyLock::new(|| {
+    patterns([
+        // pytest, without and with xdist
+        r"^(?<name>\S+::\S.*?)(?: <- \S+)? (?<status>PASSED|FAILED|ERROR|SKIPPED|XFAIL|XPASS)(?: \(.*| +\[.*\])?$",
+        r"^\[gw\d+\] \[.*?\] (?<status>[A-Z]+) (?<name>\S+::.*)",
+        // go test
+        r"^ *--- (?<status>PASS|FAIL|SKIP): (?<name>\S+)",
+        // TAP
+        r"^\s*(?<status>ok|not ok) \d+(?: -)? (?<name>.*?)(?: # (?<directive>(?i:skip|todo))\b.*| # time=.*)?$",
+        // Jest, Vitest, and the default reporters of Node.js and Mocha
+        r"^\s*(?<status>[✓✔√✕✖×✗○↓]) (?<name>.*?[^:])(?: \(?\d+(?:\.\d+)? ?m?s\)?)?$",
+    ])
+});
+
+/// The lines that name a test, whose own output may precede its status.
+static STARTS: LazyLock<[Regex; 3]> = LazyLock::new(|| {
+    patterns([
+        r"^(\S+\.py::[^\s\[]+(?:\[.*\])?) ", // pytest
+        r"^(\w+ \([\w.]+\))(?:$| \.\.\.)",   // unittest
+        r"^test (\S.*?) \.\.\.",             // cargo test
+    ])
+});
+
+/// The ends of lines with the status of the test that has started.
+static STATUSES: LazyLock<[Regex; 2]> = LazyLock::new(|| {
+    patterns([
+        r"(?:^| \.\.\. )(ok|FAIL|FAILED|ERROR|ignored|skipped|expected failure|unexpected success)(?:, .*| ['\x22].*)?$",
+        r"(?:^|\W)(PASSED|FAILED|ERROR|SKIPPED|XFAIL|XPASS)(?: \(.*\))?(?: +\[.*\])?$",
+    ])
+});
+
+/// The lines that begin the output of a test, or the report on its failure.
+static SECTIONS: LazyLock<[Regex; 6]> = LazyLock::new(|| {
+    patterns([
+        r"^_+ (?:ERROR at \w+ of )?([^_ ].*?) _+$", // pytest
+        r"^(?:FAIL|ERROR): (\w+ \([\w.]+\))",       // unittest
+        r"^=== (?:RUN|CONT|NAME) +(\S+)",           // go test
+        r"^ *● (.*)",                               // Jest
+        r"^ FAIL +(\S+ > .*)",                      // Vitest
+        r"^---- (.*) stdout ----$",                 // cargo test
+    ])
+});
+
+/// The lines that end such a section. Captured logs are not the failure's own message.
+static SECTION_ENDS: LazyLock<[Regex; 2]> = LazyLock::new(|| {
+    patterns([
+        r"^(?:={5}|-+ Captured |Ran \d+ tests? |=== PAUSE|Test Suites: |(?:PASS|FAIL) \S|failures:$|⎯)",
+        r"^\s*(?:# Subtest|# tests |1\.\.\d+$|ℹ tests )",
+    ])
+});
+
+fn status(word: &str) -> Status {
+    match word {
+        "PASSED" | "PASS" | "ok" | "✓" | "✔" | "√" => Status::Passed,
+        "FAILED" | "FAIL" | "ERROR" | "not ok" | "✕" | "✖" | "×" | "✗" => Status::Failed,
+        _ => Status::Skipped,
+    }
+}
+
+fn first_group<'a>(patterns: &[Regex], line: &'a str) -> Option<&'a str> {
+    patterns.iter().find_map(|pattern| Some(pattern.captures(line)?.get(1)?.as_str()))
+}
+
+/// Returns whether a name has another as its last parts.
+fn ends_with_name(long: &str, short: &str) -> bool {
+    long.strip_suffix(short)
+        .is_some_and(|rest| !rest.ends_with(|letter: char| letter.is_alphanumeric() || letter == '_'))
+}
+
+fn keep(lines: &mut Vec<String>, line: &str) {
+    lines.push(line.to_owned());
+    if lines.len() > HEAD + TAIL {
+        lines.remove(HEAD);
+    }
+}
+
+/// The report that further lines belong to.
+#[derive(Default)]
+enum Destination {
+    #[default]
+    Nothing,
+    Section(String),
+    LastResult,
+}
+
+/// Reads the output of one start of a suite.
+#[derive(Default)]
+pub(super) struct Reader {
+    results: Vec<TestResult>,
+    /// The name of each result as the runner has printed it.
+    printed: Vec<String>,
+    occurrences: BTreeMap<String, u64>,
+    started: Option<String>,
+    sections: BTreeMap<String, Vec<String>>,
+    destination: Destination,
+    tail: Vec<String>,
+    has_request: bool,
+    /// Whether Node.js has begun to list its failed tests again.
+    is_repeating: bool,
+}
+
+impl Reader {
+    pub(super) fn note_request(&mut self) {
+        self.has_request = true;
+    }
+
+    pub(super) fn has_results(&self) -> bool {
+        !self.results.is_empty()
+    }
+
+    /// Returns the name of the test, if the line has the result of a further one.
+    pub(super) fn read(&mut self, line: &str) -> Option<&str> {
+        let line = printable(line.trim_end_matches('\r'));
+        self.is_repeating |= line == "✖ failing tests:";
+        let Some((name, status)) = self.result(&line) else {
+            self.add_to_sections(&line);
+            return None;
+        };
+        self.started = None;
+        self.destination = match status {
+            Status::Failed if self.is_repeating || self.sections.contains_key(&name) => {
+                Destination::Section(name.clone())
+            }
+            Status::Failed => Destination::LastResult,
+            Status::Passed | Status::Skipped => Destination::Nothing,
+        };
+        let is_new = !self.is_repeating && self.results.len() < MAX_TESTS;
+        is_new.then(|| self.add_result(name, status)).flatten()
+    }
+
+    fn result(&mut self, line: &str) -> Option<(String, Status)> {
+        if let Some(found) = RESULTS.iter().find_map(|pattern| pattern.captures(line)) {
+            let status = if found.name("directive").is_some() { Status::Skipped } else { status(&found["status"]) };
+            return Some((found["name"].to_owned(), status));
+        }
+        if let Some(name) = first_group(&*STARTS, line) {
+            self.started = Some(name.to_owned());
+        }
+        let name = self.started.as_ref()?;
+        first_group(&*STATUSES, line).map(|word| (name.clone(), status(word)))
+    }
+
+    fn add_result(&mut self, printed: String, status: Status) -> Option<&str> {
+        // pytest reports a test again if its teardown fails.
+        let is_again = status == Status::Failed && printed.contains("::") && self.printed.last() == Some(&printed);
+        if let Some(last) = self.results.last_mut().filter(|_| is_again) {
+            last.status = status;
+            return None;
+        }
+        let count = self.occurrences.entry(printed.clone()).or_default();
+        *count += 1;
+        let name = if *count == 1 { printed.clone() } else { format!("{printed} ({count})") };
+        let follows_request = std::mem::take(&mut self.has_request);
+        self.tail.clear();
+        self.printed.push(printed);
+        Some(&self.results.push_mut(TestResult { name, status, details: Vec::new(), follows_request }).name)
+    }
+
+    fn add_to_sections(&mut self, line: &str) {
+        keep(&mut self.tail, line);
+        if let Some(name) = first_group(&*SECTIONS, line).filter(|_| self.sections.len() < MAX_TESTS) {
+            self.sections.entry(name.to_owned()).or_default();
+            self.destination = Destination::Section(name.to_owned());
+            return;
+        }
+        if SECTION_ENDS.iter().any(|pattern| pattern.is_match(line)) {
+            self.destination = Destination::Nothing;
+        }
+        match (&self.destination, self.results.last_mut()) {
+            (Destination::Section(name), _) => keep(self.sections.entry(name.clone()).or_default(), line),
+            (Destination::LastResult, Some(result)) => keep(&mut result.details, line),
+            _ => {}
+        }
+    }
+
+    /// Returns the results, and the output after the last one.
+    pub(super) fn finish(mut self) -> (Vec<TestResult>, Vec<String>) {
+        let failed = self.results.iter_mut().zip(&self.printed).filter(|(result, _)| result.status == Status::Failed);
+        for (result, printed) in failed {
+            // A heading may have more parts of the name than the result, or fewer.
+            let dotted = printed.replace("::", ".");
+            let is_similar = |name: &String| ends_with_name(&dotted, name) || ends_with_name(name, printed);
+            let similar = self.sections.iter().filter(|(name, _)| is_similar(name));
+            let longest = || similar.max_by_key(|(name, _)| name.len()).map(|(_, lines)| lines);
+            if let Some(lines) = self.sections.get(printed).or_else(longest) {
+                result.details.clone_from(lines);
+            }
+        }
+        (self.results, self.tail)
+    }
+}
+
+#[cfg(test)]
+mod tests;

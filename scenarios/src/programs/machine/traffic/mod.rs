@@ -1,0 +1,12 @@
+//! The decoded requests between the machines of a run.
+//!
+//! A `conversation` decodes one connection, `kinds` names its requests, and the `log` keeps those
+//! that a hunt or a report needs.
+
+mod conversation;
+mod kinds;
+mod log;
+
+pub(super) use conversation::{Conversation, Messages};
+pub(in crate::programs) use log::{Hit, RequestLog};
+pub(super) use log::{RequestKey, Route};
