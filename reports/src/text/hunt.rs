@@ -135,8 +135,10 @@ fn finding_heading((finding, details): Finding<'_>, style: Style) -> Block {
     if !details.cause.is_empty() {
         block.line("cause", &details.cause);
     } else if let Some(summary) = &details.summary {
-        block.line("violation", summary);
+        block.line("violation", summary.lines().next().unwrap_or_default());
     }
+    let evidence = details.summary.iter().flat_map(|summary| summary.lines().skip(1));
+    block.lines_below(&evidence.map(str::to_owned).collect::<Vec<_>>());
     block
 }
 

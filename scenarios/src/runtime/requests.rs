@@ -44,7 +44,7 @@ pub(crate) struct RequestSite {
 /// The effect of a fault on the test that made its request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Judgment {
-    /// The suite ended before the test.
+    /// The suite ended, or the test failed, before the request.
     Unreached,
     /// The test did not make the request.
     Missed,

@@ -85,11 +85,17 @@ fn a_mishandled_error_is_listed_for_review_with_a_case() {
     for (mistake, message) in [("swallows", "expected 1, got 0"), ("hangs", "no test ended within 2min")] {
         let hunted = hunt(&project, &library(mistake), "--from=0 --runs=50", 0);
         assert_eq!(findings(&hunted).len(), 2, "{hunted}");
-        assert_eq!(findings(&hunted)[0], "command/review: the test `counts once` fails when the response to `INCR` is lost");
+        assert_eq!(
+            findings(&hunted)[0],
+            "command/review: the test `counts once` fails when the response to `INCR` is lost"
+        );
         let replay = project.expect(&["replay", case_of(&hunted["found"][0])], 1);
         assert_has(&replay, &["and also when the request is refused", message, "the request is not sent again"]);
     }
-    assert_has(&report(&project, &library("swallows"), 0), &["to review: command/review", "nothing found (2 to review)"]);
+    assert_has(
+        &report(&project, &library("swallows"), 0),
+        &["to review: command/review", "nothing found (2 to review)"],
+    );
 }
 
 #[test]
@@ -143,9 +149,14 @@ fn a_service_must_recover_from_the_faults_of_its_store() {
     assert_has(&run("", "leaves-data", 1), &["command/review", "`finds no leftover`", "a restart does not help"]);
 
     let hunted = hunt(&project, &application("never-reconnects", ""), "--from=0 --runs=8", 1);
-    assert!(findings(&hunted).contains(&"command/suite: the test `counts a visit` still fails after the heal".to_owned()));
+    assert!(
+        findings(&hunted).contains(&"command/suite: the test `counts a visit` still fails after the heal".to_owned())
+    );
     let hunted = hunt(&project, &application("resends", ""), "--from=0 --runs=12 --fail-fast", 1);
-    assert_eq!(findings(&hunted), ["command/suite: the test `counts a visit` fails when the response to `INCR` is lost"]);
+    assert_eq!(
+        findings(&hunted),
+        ["command/suite: the test `counts a visit` fails when the response to `INCR` is lost"]
+    );
 }
 
 /// Returns the effects of seed 0 that have a text.
@@ -178,7 +189,8 @@ fn faults_wait_for_the_nth_request_of_a_kind() {
 #[test]
 fn a_hunt_of_services_loses_the_response_to_each_write() {
     let project = Project::new("suite", "services");
-    let check = "test.during = \"sh -c '! ./suite test-web | grep got'\"\n[swarm]\nwithout = ['patterns', 'crash-sites']\n";
+    let check =
+        "test.during = \"sh -c '! ./suite test-web | grep got'\"\n[swarm]\nwithout = ['patterns', 'crash-sites']\n";
     let scenario = |mistake| application(mistake, "").replace("test.suite = './suite test-web '\n", check);
     // The pack also loses the response to the test itself, which hides the result of the service.
     let spared = |mistake| scenario(mistake).replace("publish = ['8080']", "publish = ['8080'], faults = []");
@@ -195,7 +207,8 @@ fn tests_have_a_writable_copy_of_the_project_and_the_volumes_of_their_service() 
     fs::create_dir_all(project.0.join("src/old")).expect("a directory");
     file(&project.0, "src/old/a.txt", "old\n");
     std::os::unix::fs::symlink("src/old", project.0.join("link")).expect("a link");
-    let script = "echo new >src/old/a.txt; mkdir .cache; echo $(cat link/a.txt src/old/a.txt /shared/made; ls -A); rm -r src";
+    let script =
+        "echo new >src/old/a.txt; mkdir .cache; echo $(cat link/a.txt src/old/a.txt /shared/made; ls -A); rm -r src";
     let scenario = format!(
         "protocol = 'program'\nduration = '1s'\n[program]\ntest = {{ service = 'app', after = \"sh -ec '{script}'\" }}
 groups.app = {{ role = 'service', command = \"sh -c 'echo shared >/shared/made; sleep 99'\", volumes = ['v:/shared'] }}"
@@ -209,7 +222,8 @@ groups.app = {{ role = 'service', command = \"sh -c 'echo shared >/shared/made; 
 #[test]
 fn the_command_finds_the_compose_file_and_prints_its_scenario() {
     let project = Project::new("suite", "command");
-    let services = "services:\n  store:\n    image: store\n    command: [/suite, store]\n    ports: ['127.0.0.1:16379:6379']\n";
+    let services =
+        "services:\n  store:\n    image: store\n    command: [/suite, store]\n    ports: ['127.0.0.1:16379:6379']\n";
     file(&project.0, "compose.yaml", services);
     let image = "mkdir -p images/store && cp --parents $(ldd suite | grep -o '/[^ ]*') suite images/store";
     assert!(Command::new("sh").args(["-c", image]).current_dir(&project.0).status().expect("sh runs").success());

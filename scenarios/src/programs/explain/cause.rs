@@ -4,6 +4,7 @@
 use shaketable_sim::protocol::internal::Symptom;
 
 use crate::programs::machine::diagnosis::message;
+use crate::programs::spec::execution_model::{ExecutionModel, Feature};
 
 /// The first line with one of these begins a crash report.
 const CRASH_WORDS: [&str; 5] = ["panic", "fatal", "assertion", "exception", "sigsegv"];
@@ -14,12 +15,18 @@ const ERROR_WORDS: [&str; 6] = ["error", "fail", "cannot", "can't", "invalid", "
 const MAX_LENGTH: usize = 160;
 
 /// Returns the line that best explains a failure, without the parts that vary between runs.
-pub(in crate::programs) fn of(symptom: &Symptom) -> Option<String> {
+pub(in crate::programs) fn of(symptom: &Symptom, model: ExecutionModel) -> Option<String> {
     match symptom {
+        Symptom::Exit { log } if model.has(Feature::RunnerMessages) => {
+            let log = lines(log);
+            let last = || log.iter().copied().rfind(|line| line.contains(char::is_alphabetic));
+            let line = message::of_panic(&log).or_else(|| select(&log).or_else(last).map(str::to_owned));
+            line.map(|line| template(&line)).filter(|cause| !cause.is_empty())
+        }
         Symptom::Exit { log } => select(&lines(log)).map(template),
         Symptom::Unready { summary } => Some(template(summary)),
         Symptom::Command { summary, output } => {
-            let message = message::of_test(&lines(output)).map(|message| template(&message));
+            let message = message::of_test(&lines(output), model).map(|message| template(&message));
             // A message may have only values, as in `40 !== 30`.
             message.filter(|message| !message.is_empty()).or_else(|| Some(summary.clone()))
         }
@@ -66,7 +73,17 @@ mod tests {
     fn a_message_of_only_values_makes_no_new_cause() {
         let summary = "the command `a` exited with code 1".to_owned();
         let symptom = Symptom::Command { summary: summary.clone(), output: vec!["40 !== 30".to_owned()] };
-        assert_eq!(of(&symptom), Some(summary));
+        assert_eq!(of(&symptom, ExecutionModel::of(&Default::default())), Some(summary));
+    }
+
+    #[test]
+    fn different_crashes_have_different_causes() {
+        let cause = |log: &str| {
+            let symptom = Symptom::Exit { log: log.lines().map(str::to_owned).collect() };
+            of(&symptom, ExecutionModel::of(&Default::default())).unwrap_or_default()
+        };
+        assert_eq!(cause("serving\nserver: the snapshot is damaged\n"), "server: the snapshot is damaged");
+        assert_eq!(cause("thread 'main' panicked at a.rs:1:2:\nthe log has a gap\nnote: run"), "the log has a gap");
     }
 
     #[test]

@@ -14,6 +14,7 @@ use shaketable_sim::time::{Instant, Span};
 use super::config::Config;
 use super::host::Host;
 use super::io::{Action, Io};
+use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::test_commands::operation::{Ending, Start};
 use crate::programs::spec::test_commands::{DEFAULT_WITHIN, IMAGE_TEMPLATES, Kind, Launch, TestCommand, Tests};
 use crate::programs::spec::text::printable;
@@ -22,6 +23,9 @@ use crate::programs::spec::text::printable;
 /// prints the cause of a panic first, and pytest prints its failures last.
 const HEAD: usize = 10;
 const TAIL: usize = 50;
+
+/// The number of last lines that are searched for the message. Captured logs may follow it.
+const SEARCHED_TAIL: usize = 2000;
 
 /// The interval at which a postponed command's file is looked for.
 const RETRY: Span = Span::millis(100);
@@ -49,7 +53,7 @@ impl Running {
 
     fn add_line(&mut self, line: &str) {
         self.output.push_back(printable(line));
-        if self.output.len() > HEAD + TAIL {
+        if self.output.len() > HEAD + SEARCHED_TAIL {
             self.output.remove(HEAD);
             self.omitted += 1;
         }
@@ -62,10 +66,16 @@ impl Running {
 
     fn excerpt(&self) -> Vec<String> {
         let mut lines = Vec::from(self.output.clone());
-        if self.omitted > 0 {
-            lines.insert(HEAD, format!("… (the trace has {} more)", self.omitted));
+        let middle = lines.len().saturating_sub(HEAD + TAIL);
+        if middle > 0 {
+            lines.splice(HEAD..HEAD + middle, [format!("… (the trace has {} more)", self.omitted + middle as u64)]);
         }
         lines
+    }
+
+    /// Returns the lines that are searched for the message of a failure.
+    fn searched(&self) -> Vec<String> {
+        if self.config.program.model.has(Feature::RunnerMessages) { self.output.clone().into() } else { self.excerpt() }
     }
 
     fn story(&self, what: &str) -> String {
@@ -163,7 +173,7 @@ impl Jobs {
         let Some(running) = self.running.get(&job) else { return false };
         // `during` and `after` are ordinary test suites, which may crash a process on purpose.
         if running.command().template().is_some() {
-            running.note_symptom("had a crash", running.excerpt(), io);
+            running.note_symptom("had a crash", running.searched(), io);
             let story = running.story(&format!("had a crash: {description}"));
             io.actions.push(Action::Property(running.command().property(PropertyState::Violated(story))));
         } else {
@@ -224,7 +234,7 @@ impl Jobs {
                 Some(running) => match running.excuse {
                     Some(excuse) => running.end(excuse, None, io),
                     None => {
-                        running.note_symptom(&status.to_string(), running.excerpt(), io);
+                        running.note_symptom(&status.to_string(), running.searched(), io);
                         running.end(&status.to_string(), Some(Ending::Failed), io);
                     }
                 },

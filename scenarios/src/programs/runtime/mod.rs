@@ -108,7 +108,10 @@ impl Supervised {
         }
         let symptom = diagnosis.symptom.as_ref().filter(|_| matches!(run.verdict, Verdict::Violation(_)));
         // The control of a suite has named the cause already.
-        diagnosis.cause = match (needed_fault, diagnosis.cause.take().or_else(|| symptom.and_then(cause::of))) {
+        diagnosis.cause = match (
+            needed_fault,
+            diagnosis.cause.take().or_else(|| symptom.and_then(|symptom| cause::of(symptom, self.program.model))),
+        ) {
             (Some(fault), Some(message)) => Some(format!("{fault}: {message}")),
             (fault, message) => message.or(fault.map(str::to_owned)),
         };

@@ -72,6 +72,8 @@ pub(in crate::programs) enum Feature {
     FreeIdleTime,
     /// The test machine has the published ports, a writable project and its service's volumes.
     LocalTests,
+    /// Causes come from the whole output, in the forms of more runners, or else from its last line.
+    RunnerMessages,
 }
 
 impl Feature {
@@ -85,7 +87,7 @@ impl Feature {
             DockerNetworks | ContainerProcess | ExaminedBindMounts | AllStorage => 3,
             HiddenOutput | LookupsInProvenance | Overcommit | JoinedMappings | IoUring => 3,
             BaselineProbes | StrictResponses | AwaitedConvergence | ClockStalls => 4,
-            FreshContainers | DockerHealthChecks | LanLatency | FreeIdleTime | LocalTests => 4,
+            FreshContainers | DockerHealthChecks | LanLatency | FreeIdleTime | LocalTests | RunnerMessages => 4,
         }
     }
 }

@@ -33,7 +33,7 @@ pub(in crate::programs) struct Paths {
     pub(in crate::programs) searched: BTreeMap<String, PathBuf>,
     /// Whether files are shown although their names are typical of Shaketable's output. A suite may
     /// use any file of its project.
-    pub(in crate::programs) shows_all: bool,
+    shows_all: bool,
 }
 
 /// Returns the directory or file to mount, if a private directory of machines hides this path.
@@ -113,6 +113,14 @@ impl Paths {
             }
         }
         self.commands = commands.into_values().collect();
+    }
+
+    /// Shows all files of the project, also at their path on the host. The scripts of a virtual
+    /// environment refer to that.
+    pub(in crate::programs) fn show_project(&mut self) {
+        self.shows_all = true;
+        let root = hidden_root(&self.base).filter(|root| root.components().count() >= 3 && !root.starts_with("/dev"));
+        self.exposed.extend(root.filter(|root| !self.exposed.contains(root)));
     }
 
     /// Makes the files visible that a text refers to.

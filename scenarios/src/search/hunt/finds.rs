@@ -174,6 +174,11 @@ impl Kept {
     pub(super) fn new(scenario: &Scenario, run: &Run<AnyService>, evidence: Evidence) -> Kept {
         let faults = faults(scenario, run);
         let summary = match &run.verdict {
+            // The comparison comes before the test's output, which is indented.
+            Verdict::Violation(violation) if scenario.has_suite() && violation.check == "command" => {
+                let comparison = violation.story.iter().take_while(|line| !line.starts_with(' '));
+                Some(Vec::from_iter(comparison.cloned()).join("\n"))
+            }
             Verdict::Violation(violation) if faults.is_some() => violation.story.first().cloned(),
             _ => None,
         };

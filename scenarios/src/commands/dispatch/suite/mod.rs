@@ -96,6 +96,16 @@ fn string(text: &str) -> String {
     Value::Text(text.to_owned()).to_string()
 }
 
+/// Quotes a word of a command, unless it is plain.
+fn quoted(word: &str) -> String {
+    let is_plain = |letter: char| letter.is_alphanumeric() || "/._-+,:@%=".contains(letter);
+    if !word.is_empty() && word.chars().all(is_plain) {
+        word.to_owned()
+    } else {
+        format!("'{}'", word.replace('\'', r"'\''"))
+    }
+}
+
 impl TestArgs {
     /// Returns `None` if it has printed the scenario.
     fn into_hunt(self, quiet: bool) -> Result<Option<HuntArgs>, String> {
@@ -158,7 +168,7 @@ impl TestArgs {
         }
 
         let (words, mut variables) = runners::verbose(&self.command);
-        let command = shlex::try_join(words.iter().map(String::as_str)).map_err(|error| error.to_string())?;
+        let command = Vec::from_iter(words.iter().map(|word| quoted(word))).join(" ");
         lines.extend([String::new(), "[program.test]".to_owned(), format!("suite = {}", string(&escape(&command)))]);
         lines.extend(self.service.iter().map(|service| format!("service = {}", string(service))));
         if self.service.is_none() {

@@ -50,8 +50,9 @@ pub(super) fn verbose<'a>(command: &[String]) -> (Vec<String>, Vec<(&'a str, Str
         words.insert(1, "--test-reporter=tap".to_owned());
     }
     // A variable also reaches pytest behind a script, and overrides a quiet configuration file.
+    // Its own tracebacks parse the source of every frame, which takes longer than most tests.
     let may_be_pytest = runners.contains(&"pytest") || words == command;
-    let variables = may_be_pytest.then(|| ("PYTEST_ADDOPTS", "--verbosity=1".to_owned()));
+    let variables = may_be_pytest.then(|| ("PYTEST_ADDOPTS", "--verbosity=1 --tb=native".to_owned()));
     (words, variables.into_iter().collect())
 }
 

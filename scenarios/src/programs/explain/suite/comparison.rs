@@ -37,12 +37,10 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<Ve
         let Some(selector) = selector_of(fault) else { continue };
         let hit = observed.requests.hits.iter().find(|hit| hit.fault == number && fault.acted > 0);
         let Some(hit) = hit else {
-            let is_reached = |name: String| name.is_empty() || attempt.result(&name).is_some();
-            judgments.push(if selector.after_test.is_none_or(is_reached) {
-                Judgment::Missed
-            } else {
-                Judgment::Unreached
-            });
+            // An earlier fault may have ended the suite, or broken a fixture that later tests share.
+            let tests = selector.after_test.map(|name| baseline.tests_after(&name)).unwrap_or_default();
+            let has_run = tests.iter().all(|test| test.status(attempt) == Status::Passed);
+            judgments.push(if has_run { Judgment::Missed } else { Judgment::Unreached });
             continue;
         };
         let (judgment, test) = judge_tests(&baseline.tests_after(hit.after_test.as_deref().unwrap_or("")), attempt);
@@ -144,7 +142,7 @@ fn describe(
         story.push("this is no connection error, so check how the code handles the error".to_owned());
     }
     story.extend(failure.story());
-    Finding { is_unclear, cause, story }
+    Finding { is_unclear, cause, story, after: test.ended_after(attempt) }
 }
 
 /// A server that has forgotten a script rejects the first resend.

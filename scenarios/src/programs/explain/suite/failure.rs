@@ -3,6 +3,7 @@
 use std::sync::LazyLock;
 
 use regex_lite::Regex;
+use shaketable_sim::time::Span;
 
 use crate::programs::machine::diagnosis::message;
 use crate::programs::machine::suite::{Attempt, Status};
@@ -48,6 +49,12 @@ impl Test<'_> {
         }
     }
 
+    /// Returns the time from the start of the suite to the result.
+    pub(super) fn ended_after(self, attempt: &Attempt) -> Span {
+        let result = if let Test::Named(name) = self { attempt.result(name) } else { None };
+        result.map_or(attempt.duration, |result| result.after)
+    }
+
     pub(super) fn failure(self, attempt: &Attempt) -> Failure<'_> {
         let result = if let Test::Named(name) = self { attempt.result(name) } else { None };
         match result {
@@ -81,16 +88,15 @@ impl Failure<'_> {
     pub(super) fn message(&self) -> Option<String> {
         match self.expiry {
             Some(why) => Some(format!("the suite was killed, because {why}")),
-            None => message::verbatim(&self.lines()).map(str::to_owned),
+            None => message::of_report(&self.lines()),
         }
     }
 
-    /// Returns the lines of a story: the message, and the end of the report.
+    /// Returns the end of the report. Its lines are indented, unlike the others of a story.
     pub(super) fn story(&self) -> Vec<String> {
         let mut lines = self.lines();
         lines.retain(|line| !line.trim().is_empty());
         let shown = &lines[lines.len().saturating_sub(SHOWN_LINES)..];
-        let heading = (!shown.is_empty()).then(|| "its output:".to_owned());
-        heading.into_iter().chain(shown.iter().map(|line| format!("  {line}"))).collect()
+        shown.iter().map(|line| format!("  | {line}")).collect()
     }
 }

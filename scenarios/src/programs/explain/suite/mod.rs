@@ -14,6 +14,7 @@ use std::sync::Arc;
 
 use shaketable_sim::protocol::internal::{PropertyState, TO_REVIEW, split_property};
 use shaketable_sim::run::{Verdict, Violation};
+use shaketable_sim::time::Span;
 
 use super::controls::Examination;
 use crate::programs::machine::suite::Observed;
@@ -27,6 +28,8 @@ struct Finding {
     is_unclear: bool,
     cause: String,
     story: Vec<String>,
+    /// The time at which the test has failed, in the last start of the suite.
+    after: Span,
 }
 
 /// The control of a passing run with a suite.
@@ -57,7 +60,7 @@ impl Examination<'_> {
     }
 
     /// Makes a finding the verdict, unless the scenario disables it.
-    fn report_finding(&mut self, Finding { is_unclear, cause, story }: Finding) {
+    fn report_finding(&mut self, Finding { is_unclear, cause, story, after }: Finding) {
         if self.setting.plan.disabled_properties().iter().any(|name| name == SUITE) {
             return;
         }
@@ -65,7 +68,12 @@ impl Examination<'_> {
             self.record_suite(PropertyState::Violated(story.join("\n")));
         }
         let (check, id) = split_property(if is_unclear { TO_REVIEW } else { SUITE }).expect("both are properties");
-        self.outcome.run.verdict = Verdict::Violation(Violation::new(check, id, self.outcome.run.end, story));
+        let run = &mut self.outcome.run;
+        // The clock of the test machine may be slightly slow.
+        let failed_at =
+            run.history.last().map(|start| start.invoked.at + after + Span::nanos(after.as_nanos() / 5_000));
+        let at = failed_at.unwrap_or(run.end).min(run.end);
+        run.verdict = Verdict::Violation(Violation::new(check, id, at, story));
         self.outcome.diagnosis.cause = Some(cause);
     }
 }

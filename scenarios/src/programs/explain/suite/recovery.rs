@@ -74,7 +74,12 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<()
         .to_owned(),
     );
     story.extend(failure.story());
-    run.report_finding(Finding { is_unclear: !needs_restart && was_interrupted, cause, story });
+    run.report_finding(Finding {
+        is_unclear: !needs_restart && was_interrupted,
+        cause,
+        story,
+        after: test.ended_after(last),
+    });
     Ok(())
 }
 

@@ -114,7 +114,7 @@ impl Reader {
             let error = place.error("this version of the execution model has no suites");
             self.errors.push(error.help("remove `execution-model`"));
         }
-        self.program.paths.shows_all = true;
+        self.program.paths.show_project();
     }
 
     /// Returns the software of the test machine, which has no program.

@@ -4,6 +4,9 @@ use std::sync::LazyLock;
 
 use regex_lite::Regex;
 
+use super::forms;
+use crate::programs::spec::execution_model::{ExecutionModel, Feature};
+
 fn pattern(text: &str) -> Regex {
     Regex::new(text).expect("the pattern is valid")
 }
@@ -37,8 +40,8 @@ static BARE_ASSERTION: LazyLock<Regex> =
     LazyLock::new(|| pattern(r"^(?:AssertionError$|(?:AssertionError: )?assert )"));
 
 /// Returns the message, with `*` for the values that may differ between runs.
-pub(in crate::programs) fn of_test(output: &[&str]) -> Option<String> {
-    let (index, message) = find(output)?;
+pub(in crate::programs) fn of_test(output: &[&str], model: ExecutionModel) -> Option<String> {
+    let (index, message) = find(output, model)?;
     let mut source = output[..index].iter().rev().map(|line| line.trim_start_matches(['>', ' ']));
     if BARE_ASSERTION.is_match(message.trim())
         && let Some(statement) = source.find(|line| line.starts_with("assert "))
@@ -51,8 +54,20 @@ pub(in crate::programs) fn of_test(output: &[&str]) -> Option<String> {
 }
 
 /// Returns the message as the test printed it.
-pub(in crate::programs) fn verbatim<'a>(output: &[&'a str]) -> Option<&'a str> {
-    find(output).map(|(_, message)| message.trim())
+pub(in crate::programs) fn verbatim(output: &[&str], model: ExecutionModel) -> Option<String> {
+    find(output, model).map(|(_, message)| message.trim().to_owned())
+}
+
+/// Returns the message in a runner's report on a single test. Some runners indent all of it.
+pub(in crate::programs) fn of_report(report: &[&str]) -> Option<String> {
+    let known = forms::find(report).or_else(|| marked(report)).or_else(|| forms::exception(report));
+    let first = || report.iter().find(|line| line.contains(char::is_alphanumeric)).map(|line| (*line).to_owned());
+    known.or_else(|| last_statement(report)).map(|(_, message)| message).or_else(first).map(|it| it.trim().to_owned())
+}
+
+/// Returns the message of a panic in a program's log.
+pub(in crate::programs) fn of_panic(log: &[&str]) -> Option<String> {
+    forms::find(log).map(|(_, message)| LITERAL.replace_all(&message, "*").into_owned())
 }
 
 /// Returns the lines in which a failure's report states errors, without stack frames and source
@@ -68,15 +83,28 @@ pub(in crate::programs) fn statements<'a>(output: &[&'a str]) -> impl Iterator<I
     })
 }
 
-fn find<'a>(output: &[&'a str]) -> Option<(usize, &'a str)> {
-    let marked = MESSAGES.iter().find_map(|pattern| {
+/// Returns the index of the message's line, and the message.
+fn find(output: &[&str], model: ExecutionModel) -> Option<(usize, String)> {
+    if !model.has(Feature::RunnerMessages) {
+        return marked(output).or_else(|| last_statement(output));
+    }
+    let last_line = || output.iter().rposition(|line| line.contains(char::is_alphanumeric));
+    let known = forms::find(output).or_else(|| marked(output)).or_else(|| last_statement(output));
+    known.or_else(|| last_line().map(|index| (index, output[index].to_owned())))
+}
+
+fn marked(output: &[&str]) -> Option<(usize, String)> {
+    MESSAGES.iter().find_map(|pattern| {
         // The last failure has the last block of such lines, and its message comes first.
         let last = output.iter().rposition(|line| pattern.is_match(line))?;
         let first = output[..last].iter().rposition(|line| !pattern.is_match(line)).map_or(0, |index| index + 1);
         let index = if output[last].starts_with('E') { first } else { last };
-        Some((index, pattern.captures(output[index])?.get(1)?.as_str()))
-    });
-    marked.or_else(|| output.iter().copied().enumerate().rfind(|(_, line)| !TRAILER.is_match(line)))
+        Some((index, pattern.captures(output[index])?.get(1)?.as_str().to_owned()))
+    })
+}
+
+fn last_statement(output: &[&str]) -> Option<(usize, String)> {
+    output.iter().rposition(|line| !TRAILER.is_match(line)).map(|index| (index, output[index].to_owned()))
 }
 
 fn words(text: &str) -> impl Iterator<Item = &str> {
@@ -103,9 +131,33 @@ fn mask_by_source(message: &str, source: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::programs::spec::text::printable;
 
     fn message(output: &str) -> String {
-        of_test(&output.lines().collect::<Vec<_>>()).unwrap_or_default()
+        let lines: Vec<String> = output.lines().map(printable).collect();
+        let lines: Vec<&str> = lines.iter().map(String::as_str).collect();
+        of_test(&lines, ExecutionModel::of(&Default::default())).unwrap_or_default()
+    }
+
+    /// Each file has the real output of a runner, whose test fails with the same message.
+    #[test]
+    fn the_message_is_found_in_the_real_output_of_each_runner() {
+        for (runner, output) in samples() {
+            assert!(message(&output).contains("the order was charged twice"), "{runner}: {}", message(&output));
+            let other = message(&output.replace("the order was charged twice", "the order is lost"));
+            assert!(other.contains("the order is lost"), "{runner}: {other}");
+        }
+    }
+
+    #[allow(clippy::disallowed_methods)] // It reads the samples.
+    fn samples() -> Vec<(String, String)> {
+        let directory = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/programs/runners"));
+        let files = directory.expect("the samples exist").map(|entry| entry.expect("an entry").path());
+        let read =
+            |file: std::path::PathBuf| (file.display().to_string(), std::fs::read_to_string(file).expect("text"));
+        let samples: Vec<(String, String)> = files.map(read).collect();
+        assert!(samples.len() > 20);
+        samples
     }
 
     #[test]

@@ -2,6 +2,7 @@
 //!
 //! Stacks and calls are added after the run, so they change neither its events nor its digest.
 
+mod forms;
 pub(in crate::programs) mod message;
 mod waits;
 
@@ -16,6 +17,7 @@ use shaketable_sim::time::{Instant, Span};
 
 use super::host::{Host, Hosts};
 use crate::programs::keys::{NO_UNPLANNED_EXIT, READY_AFTER_HEAL};
+use crate::programs::spec::execution_model::ExecutionModel;
 use crate::programs::spec::text::printable;
 use waits::Observed;
 
@@ -35,6 +37,8 @@ struct Capture<T> {
 pub(super) struct Evidence {
     /// By signature. Those of disabled properties stay unused.
     symptoms: BTreeMap<String, Symptom>,
+    /// Selects how the symptoms are read.
+    model: Option<ExecutionModel>,
     crash: Option<Capture<Crash>>,
     /// A test command that ran out of time, and the calls of all machines before it was killed.
     timeout: Option<Capture<(Job, Vec<Observed>)>>,
@@ -81,7 +85,8 @@ fn may_be_hang(violation: &Violation) -> bool {
 
 impl Evidence {
     /// Only the first failure of a property can end a run.
-    pub(super) fn note_symptom(&mut self, signature: String, symptom: Symptom) {
+    pub(super) fn note_symptom(&mut self, signature: String, symptom: Symptom, model: ExecutionModel) {
+        self.model = Some(model);
         self.symptoms.entry(signature).or_insert(symptom);
     }
 
@@ -115,7 +120,8 @@ impl Evidence {
     fn explain_violation(&self, violation: &mut Violation, symptom: Option<&Symptom>, end: End<'_>) {
         // Pages and hunts show the first line most prominently.
         if let Some(Symptom::Command { output, .. }) = symptom
-            && let Some(message) = message::verbatim(&output.iter().map(String::as_str).collect::<Vec<_>>())
+            && let Some(model) = self.model
+            && let Some(message) = message::verbatim(&output.iter().map(String::as_str).collect::<Vec<_>>(), model)
         {
             violation.story[0] = format!("{}: {message}", violation.story[0]);
         }

@@ -11,13 +11,14 @@ use crate::programs::machine::branch::Branch;
 use crate::programs::machine::diagnosis::End;
 use crate::programs::machine::io::Io;
 use crate::programs::machine::observer;
+use crate::programs::spec::execution_model::ExecutionModel;
 
 /// Why a run has no verdict after a user has taken over its machines.
 const INSPECTED: &str = "the run was stopped for inspection";
 
 impl Cluster {
-    pub(in crate::programs) fn note_symptom(&self, signature: String, symptom: Symptom) {
-        self.evidence.borrow_mut().note_symptom(signature, symptom);
+    pub(in crate::programs) fn note_symptom(&self, signature: String, symptom: Symptom, model: ExecutionModel) {
+        self.evidence.borrow_mut().note_symptom(signature, symptom, model);
     }
 
     pub(super) fn on_end(

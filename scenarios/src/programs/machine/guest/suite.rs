@@ -25,7 +25,7 @@ impl Guest {
                 }
             }
             Output::JobExit(job, status) if self.tests.suite() == Some(*job) => {
-                suite.on_exit(*status == ExitStatus::Code(0));
+                suite.on_exit(*status == ExitStatus::Code(0), self.now);
             }
             _ => {}
         }

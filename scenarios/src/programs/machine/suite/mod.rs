@@ -33,6 +33,7 @@ pub(in crate::programs) struct Attempt {
     /// The end of the output after the last result.
     pub(in crate::programs) tail: Vec<String>,
     pub(in crate::programs) has_succeeded: bool,
+    pub(in crate::programs) duration: Span,
     /// Why it was killed, if it was.
     pub(in crate::programs) expiry: Option<String>,
 }
@@ -45,6 +46,7 @@ impl Attempt {
 
 struct Running {
     reader: Reader,
+    start: Instant,
     /// The limit that the scenario has chosen.
     within: Option<Span>,
     deadline: Instant,
@@ -60,13 +62,13 @@ pub(super) struct SuiteLog {
 impl SuiteLog {
     pub(super) fn begin(&mut self, now: Instant, within: Option<Span>) {
         let deadline = now + within.unwrap_or(LONG_WITHIN);
-        self.running = Some(Running { reader: Reader::default(), within, deadline, expiry: None });
+        self.running = Some(Running { reader: Reader::default(), start: now, within, deadline, expiry: None });
     }
 
     /// Returns the name of the test whose result the line reports.
     pub(super) fn on_line(&mut self, line: &str, now: Instant) -> Option<&str> {
         let running = self.running.as_mut()?;
-        let test = running.reader.read(line)?;
+        let test = running.reader.read(line, now.since(running.start))?;
         if running.within.is_none() {
             running.deadline = now + DEFAULT_WITHIN;
         }
@@ -94,10 +96,10 @@ impl SuiteLog {
         running.expiry.insert(why).clone()
     }
 
-    pub(super) fn on_exit(&mut self, has_succeeded: bool) {
-        if let Some(Running { reader, expiry, .. }) = self.running.take() {
+    pub(super) fn on_exit(&mut self, has_succeeded: bool, now: Instant) {
+        if let Some(Running { reader, start, expiry, .. }) = self.running.take() {
             let (results, tail) = reader.finish();
-            self.attempts.push(Attempt { results, tail, has_succeeded, expiry });
+            self.attempts.push(Attempt { results, tail, has_succeeded, duration: now.since(start), expiry });
         }
     }
 }

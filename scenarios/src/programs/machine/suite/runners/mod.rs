@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use regex_lite::Regex;
+use shaketable_sim::time::Span;
 
 use crate::programs::spec::text::printable;
 
@@ -32,6 +33,8 @@ pub(in crate::programs) struct TestResult {
     /// Unique within one start of the suite.
     pub(in crate::programs) name: String,
     pub(in crate::programs) status: Status,
+    /// The time since the start of the suite.
+    pub(in crate::programs) after: Span,
     /// The runner's report on a failure.
     pub(in crate::programs) details: Vec<String>,
     /// Whether the suite has sent a request since the previous result. Otherwise, the runner may
@@ -116,7 +119,9 @@ fn ends_with_name(long: &str, short: &str) -> bool {
 fn keep(lines: &mut Vec<String>, line: &str) {
     lines.push(line.to_owned());
     if lines.len() > HEAD + TAIL {
-        lines.remove(HEAD);
+        // Stack frames are indented, and the exceptions of a chain between them are not.
+        let frame = lines[HEAD..].iter().position(|line| line.is_empty() || line.starts_with(' '));
+        lines.remove(HEAD + frame.unwrap_or(0));
     }
 }
 
@@ -154,8 +159,9 @@ impl Reader {
         !self.results.is_empty()
     }
 
-    /// Returns the name of the test, if the line has the result of a further one.
-    pub(super) fn read(&mut self, line: &str) -> Option<&str> {
+    /// Returns the name of the test, if the line has the result of a further one. `after` is the
+    /// time since the start of the suite.
+    pub(super) fn read(&mut self, line: &str, after: Span) -> Option<&str> {
         let line = printable(line.trim_end_matches('\r'));
         self.is_repeating |= line == "✖ failing tests:";
         let Some((name, status)) = self.result(&line) else {
@@ -171,7 +177,7 @@ impl Reader {
             Status::Passed | Status::Skipped => Destination::Nothing,
         };
         let is_new = !self.is_repeating && self.results.len() < MAX_TESTS;
-        is_new.then(|| self.add_result(name, status)).flatten()
+        is_new.then(|| self.add_result(name, status, after)).flatten()
     }
 
     fn result(&mut self, line: &str) -> Option<(String, Status)> {
@@ -186,7 +192,7 @@ impl Reader {
         first_group(&*STATUSES, line).map(|word| (name.clone(), status(word)))
     }
 
-    fn add_result(&mut self, printed: String, status: Status) -> Option<&str> {
+    fn add_result(&mut self, printed: String, status: Status, after: Span) -> Option<&str> {
         // pytest reports a test again if its teardown fails.
         let is_again = status == Status::Failed && printed.contains("::") && self.printed.last() == Some(&printed);
         if let Some(last) = self.results.last_mut().filter(|_| is_again) {
@@ -199,7 +205,7 @@ impl Reader {
         let follows_request = std::mem::take(&mut self.has_request);
         self.tail.clear();
         self.printed.push(printed);
-        Some(&self.results.push_mut(TestResult { name, status, details: Vec::new(), follows_request }).name)
+        Some(&self.results.push_mut(TestResult { name, status, after, details: Vec::new(), follows_request }).name)
     }
 
     fn add_to_sections(&mut self, line: &str) {
