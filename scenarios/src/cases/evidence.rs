@@ -2,7 +2,7 @@
 
 use shaketable_reports::PropertyResult;
 use shaketable_sim::history::Outcome;
-use shaketable_sim::protocol::internal::split_property;
+use shaketable_sim::protocol::internal::{TO_REVIEW, split_property};
 use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::spec::Spec;
 use shaketable_sim::time::Instant;
@@ -13,6 +13,7 @@ use crate::execution::repetition::Attempt;
 use crate::programs::keys::NO_UNPLANNED_EXIT;
 use crate::registry::AnyService;
 use crate::runtime::Driver;
+use crate::runtime::requests::SUITE;
 use crate::scenario::Scenario;
 use crate::scenario::failure_rate::Variation;
 
@@ -88,6 +89,7 @@ fn has_success(run: &Run<AnyService>, is_read: bool, since: Instant) -> bool {
 
 /// A property that programs report can vanish from a build. A passing run has had all other checks.
 fn is_evaluated(signature: &str, run: &Run<AnyService>) -> bool {
+    let signature = if signature == TO_REVIEW { SUITE } else { signature };
     let is_reported = split_property(signature).is_some();
     !is_reported || run.coverage.property(signature).is_some_and(|row| PropertyResult::of(&row) == PropertyResult::Held)
 }

@@ -22,7 +22,7 @@ use crate::registry::{AnyService, Outcome};
 use crate::runtime::Cancelled;
 use crate::runtime::executions::Purpose;
 use crate::runtime::provenance::{Aim, Provenance, targets};
-use crate::runtime::requests::selects_request;
+use crate::runtime::requests::{RequestReport, selects_request};
 use crate::scenario::Scenario;
 use crate::scenario::case_record::CaseRecord;
 use crate::scenario::failure_rate::Variation;
@@ -64,6 +64,8 @@ impl<'a> Variations<'a> {
     /// Returns the measured variations that apply to the case.
     pub(super) fn measured(self) -> impl Iterator<Item = Variation> {
         Variation::MEASURED.into_iter().filter(move |variation| match variation {
+            // A fix often replaces the request, so only its successors can confirm that.
+            _ if self.case.is_request_trial() => *variation == Variation::Sites,
             Variation::Aimed | Variation::Delayed => !self.provenance.aims.is_empty(),
             Variation::Scripted => unshrunk::with_workload(self.case, self.recorded).is_some(),
             Variation::Sites => self.fault_at_site().is_some(),
@@ -100,6 +102,7 @@ impl<'a> Variations<'a> {
         let work = |item: WorkItem| {
             let round = rounds.start + item.place;
             let (scenario, seed) = match variation {
+                Variation::Sites if self.case.is_request_trial() => self.at_request(round, runner)?,
                 Variation::Sites => self.at_site(round, runner)?,
                 _ => (self.scenario(variation, round), self.seed(round)),
             };
@@ -179,6 +182,22 @@ impl<'a> Variations<'a> {
             }
         }
         varied.plan.faults.extend(moved);
+        Ok((varied, seed))
+    }
+
+    /// Returns a round of [`Variation::Sites`] for a suite. It takes each write that the failed test
+    /// makes in the present build in turn.
+    fn at_request(self, round: u64, runner: Runner<'_>) -> Result<(Scenario, Seed), Cancelled> {
+        let seed = self.seed(round / ROUNDS_PER_LISTING);
+        let mut varied = self.unshrunk(Variation::Sites);
+        let recorded = varied.plan.faults.remove(0);
+        let listing = runner.outcome(Subject::own(&varied), seed, Purpose::Variation)?;
+        let test = RequestSelector::of(&recorded.args).and_then(|selector| selector.after_test);
+        let all = RequestReport::of(&listing.diagnosis).map_or(&[][..], |report| &report.sites);
+        let sites: Vec<_> = all.iter().filter(|site| test.is_none() || site.after_test == test).collect();
+        // Without a site, the run lacks its fault, and so confirms nothing.
+        let fault = sites.get(round as usize % sites.len().max(1)).and_then(|site| varied.lost_response(site));
+        varied.plan.faults.extend(fault.map(|fault| PlannedFault { kind: recorded.kind, ..fault }));
         Ok((varied, seed))
     }
 

@@ -27,7 +27,8 @@ pub(crate) enum Variation {
     Shifted,
     /// The same with the script of a shrunk case, where the others generate its workload again.
     Scripted,
-    /// A fault that was aimed at a crash site visits all sites of the present build in turn.
+    /// A fault that was aimed at a crash site visits all sites of the present build in turn. For
+    /// a suite, these are the writes of the failed test.
     Sites,
 }
 

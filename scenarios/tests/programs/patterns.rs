@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
+use super::compiler::compile;
 use super::project::{Project, assert_has};
-use crate::common::file;
+use crate::common::{file, folder};
 
 /// A pattern, its target, and a mistake in `ledger.c`.
 const SERVICE_CASES: [(&str, &str, &str); 24] = [
@@ -127,10 +128,62 @@ fn each_pattern_for_clusters_finds_its_mistake_and_passes_the_correct_program() 
 }
 
 #[test]
+fn the_pattern_of_preemption_finds_a_race() {
+    let project = Project(folder("programs-patterns-race"));
+    compile("docs/examples/programs/races/bank.c", &["-pthread"], &project.0.join("bank"));
+    let bank = |mistake: &str| {
+        let mode = if mistake.is_empty() { "correct" } else { mistake };
+        format!("protocol = 'program'\nnodes = 1\nduration = '2s'\n{NO_SITES}[program]\ncommand = './bank {mode}'\n")
+    };
+    System::new(project, bank).assert_decides(&[("preemption", "all", "lost-update")]);
+}
+
+/// `app` notices an outage only while the test runs. It then polls `db`, and may give up.
+fn lazy_pool(mistake: &str) -> String {
+    let attempts = if mistake == "gives-up" { 30 } else { 9999 };
+    format!(
+        r#"protocol = 'program'
+duration = '8s'
+{NO_SITES}[program]
+discovery.enabled = false
+groups.db = {{ role = 'service', command = './ledger db' }}
+test = {{ service = 'app', during = "sh -c 'sleep 2'", after = "sh -c '! test -e /v/closed'" }}
+[program.groups.app]
+role = 'service'
+volumes = ['v:/v']
+depends-on.db = 'started'
+command = """sh -c 'sleep 1.5; n=0; until getent hosts db; do
+  n=$((n + 1)); test $n = {attempts} && touch /v/closed; sleep 10; done; sleep 99999'"""
+"#
+    )
+}
+
+#[test]
+fn an_outage_begins_while_a_test_sends_requests() {
+    let system = System::new(Project::new("ledger", "under-load"), lazy_pool);
+    system.assert_decides(&[("outage under load", "db", "gives-up")]);
+    assert_eq!(system.result(("long outage", "db"), "gives-up", 0), "tolerated");
+}
+
+#[test]
+fn a_test_may_fail_after_the_period_of_faults_that_it_was_written_for() {
+    let project = Project::new("ledger", "outlasted");
+    let scenario = |during: &str| {
+        let test = format!("during = \"sh -c '{during}; exit 1'\", after = 'false'");
+        format!(
+            "protocol = 'program'\nnodes = 1\nduration = '99s'\nseeds = '0..1'\n[program]\ncommand = 'sleep 999'\ncommand-window = '5s'\ntest = {{ {test} }}"
+        )
+    };
+    assert_has(&project.run(&scenario("sleep 4"), 1), &["command/during"]);
+    assert_has(&project.run(&scenario("sleep 6"), 4), &["the final checks did not run"]);
+}
+
+#[test]
 fn every_pattern_has_a_case_and_services_get_the_clock_steps_last() {
     let (services, cluster) = (System::services("list"), System::cluster("list"));
     let listed: BTreeSet<&str> = services.list.iter().chain(&cluster.list).map(|(name, _)| name.as_str()).collect();
-    assert_eq!(listed, SERVICE_CASES.iter().chain(&CLUSTER_CASES).map(|case| case.0).collect());
+    let cases = SERVICE_CASES.iter().chain(&CLUSTER_CASES).map(|case| case.0);
+    assert_eq!(listed, cases.chain(["preemption"]).collect());
     let first_step =
         |system: &System| system.list.iter().position(|(name, _)| name.ends_with("clock")).expect("a step");
     assert!(services.list[first_step(&services)..].iter().all(|(name, _)| name.ends_with("clock")));

@@ -30,6 +30,8 @@ const SEARCHED_TAIL: usize = 2000;
 /// The interval at which a postponed command's file is looked for.
 const RETRY: Span = Span::millis(100);
 
+const OUTLASTED: &str = "failed in a longer outage than its scenario states, which does not count";
+
 fn tests(config: &Config) -> &Tests {
     config.program.tests.as_ref().expect("only scenarios with tests start commands")
 }
@@ -38,6 +40,8 @@ struct Running {
     config: Config,
     id: String,
     machine: NodeId,
+    /// By the machine's monotonic clock.
+    started: Instant,
     /// `None` in the start-up.
     request: Option<RequestId>,
     /// Describes a failure that would not count, because a fault may have caused it.
@@ -49,6 +53,12 @@ struct Running {
 impl Running {
     fn command(&self) -> &TestCommand {
         tests(&self.config).command(&self.id).expect("it was started")
+    }
+
+    /// Returns whether it is `during`, and the faults have outlasted the period that it tolerates.
+    fn has_outlasted_window(&self, now: Instant) -> bool {
+        let window = self.config.tolerated_window.filter(|_| self.command().kind == Kind::During);
+        window.is_some_and(|window| now > self.started + window)
     }
 
     fn add_line(&mut self, line: &str) {
@@ -206,9 +216,8 @@ impl Jobs {
         }
         match host.machine.borrow_mut().spawn_seeded_job(&command, Seed(launch.seed).stream(&id)) {
             Ok(job) => {
-                let (excuse, output, omitted) = Default::default();
-                self.running
-                    .insert(job, Running { config: config.clone(), id, machine, request, excuse, output, omitted });
+                let (config, started, (excuse, output, omitted)) = (config.clone(), io.monotonic, Default::default());
+                self.running.insert(job, Running { config, id, machine, started, request, excuse, output, omitted });
                 self.names.insert(job, launch.command.name().to_owned());
                 io.actions.push(Action::WakeAfter(Span::ZERO));
             }
@@ -231,6 +240,7 @@ impl Jobs {
                 Some(running) if status == ExitStatus::Code(0) => {
                     running.end(&status.to_string(), Some(Ending::Passed), io)
                 }
+                Some(running) if running.has_outlasted_window(io.monotonic) => running.end(OUTLASTED, None, io),
                 Some(running) => match running.excuse {
                     Some(excuse) => running.end(excuse, None, io),
                     None => {
@@ -283,6 +293,7 @@ impl Jobs {
         };
         match tests(&running.config).within {
             _ if !is_late => running.end("was killed for an `eventually_` command", None, io),
+            _ if running.has_outlasted_window(io.monotonic) => running.end(OUTLASTED, None, io),
             Some(within) => {
                 let what = format!("did not end within {within} of the heal");
                 running.note_symptom(&what, Vec::new(), io);

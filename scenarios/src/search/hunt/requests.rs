@@ -21,6 +21,10 @@ use crate::sweep::shards::Shard;
 /// The most cases to review. Each costs several runs of the whole suite.
 const MAX_REVIEWS: usize = 4;
 
+/// A fault that ends the suite costs a whole run. After this many of one shape, its other sites are
+/// skipped.
+const MAX_ENDINGS: usize = 4;
+
 /// Without a suite: the most sites of a hunt, and of one run.
 const MAX_SITES: usize = 60;
 const PACK: usize = 6;
@@ -42,6 +46,8 @@ enum Stage {
     ToReview,
     Failed,
     Undecided,
+    /// Its shape has ended the suite in other tests.
+    Skipped,
 }
 
 impl Stage {
@@ -60,13 +66,17 @@ pub(crate) struct RequestList {
     /// The properties that fail even without faults.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     ignored: Vec<String>,
+    /// The shape of each fault after which no later test reached its site.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    endings: Vec<RequestShape>,
 }
 
 impl RequestList {
     pub(super) fn new(scenario: &Scenario, report: &RequestReport, ignored: Vec<String>) -> RequestList {
         let most = if scenario.has_suite() { usize::MAX } else { MAX_SITES };
         let sites = report.sites.iter().filter(|site| scenario.may_lose_response(site)).take(most);
-        RequestList { trials: sites.map(|site| (site.clone(), Stage::Pending)).collect(), ignored }
+        let trials = sites.map(|site| (site.clone(), Stage::Pending)).collect();
+        RequestList { trials, ignored, endings: Vec::new() }
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -154,6 +164,19 @@ impl RequestList {
                 },
             });
         }
+        let reached = judgments.iter().rposition(|judgment| *judgment != Judgment::Unreached);
+        if let Some(last) = reached.filter(|last| last + 1 < judgments.len()) {
+            self.note_ending(&planned.sites()[last].shape);
+        }
+    }
+
+    fn note_ending(&mut self, shape: &RequestShape) {
+        self.endings.push(shape.clone());
+        if self.endings.iter().filter(|other| *other == shape).count() >= MAX_ENDINGS {
+            let waiting =
+                self.trials.iter_mut().filter(|(site, stage)| site.shape == *shape && stage.needs_screening());
+            waiting.for_each(|(_, stage)| *stage = Stage::Skipped);
+        }
     }
 
     /// Records a run without a suite. `repeated` are its known failures, which its verdict omits.
@@ -176,7 +199,7 @@ impl RequestList {
             return;
         }
         for ((_, own), (_, other)) in self.trials.iter_mut().zip(other.trials) {
-            if *own == Stage::Pending {
+            if matches!(own, Stage::Pending | Stage::Skipped) && other != Stage::Pending {
                 *own = other;
             }
         }
@@ -197,6 +220,7 @@ impl RequestList {
     pub(super) fn progress(&self) -> String {
         let count = |stages| self.at(stages).count();
         let (all, left) = (self.trials.len(), count(&[Stage::Pending, Stage::Missed]));
+        let skipped = count(&[Stage::Skipped]);
         let is_repeated = |site: &&RequestSite| self.at(&[Stage::Failed]).any(|failed| failed.shape == site.shape);
         let repeated = self.at(&[Stage::Suspected]).filter(is_repeated).count();
         let failed = match count(&[Stage::Failed]) {
@@ -210,10 +234,11 @@ impl RequestList {
             (count(&[Stage::ErrorReached]), "where the error reached the test"),
             (count(&[Stage::Unclear, Stage::NeedsCase, Stage::ToReview]), "to review"),
             (count(&[Stage::Undecided]), "undecided"),
+            (skipped, "skipped because they would end the suite"),
             (left, "left"),
         ];
         let others = others.iter().filter(|(count, _)| *count > 0).map(|(count, label)| format!(", {count} {label}"));
-        let tried = format!("{} of {} tried", all - left, counted(all as u64, "lost response"));
+        let tried = format!("{} of {} tried", all - left - skipped, counted(all as u64, "lost response"));
         format!("{tried}, {failed}{}", String::from_iter(others))
     }
 }

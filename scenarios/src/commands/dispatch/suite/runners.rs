@@ -21,6 +21,11 @@ const OPTIONS: [(&str, &[&str], &[&str]); 11] = [
 const GO_BINARY: &str = "NAME.test";
 const RUST_BINARY: &str = "deps/NAME";
 
+/// pytest's own tracebacks parse the source of every frame, which takes longer than most tests. A
+/// run that replaces the cache files of a native run cannot use snapshots.
+const PYTHON_VARIABLES: [(&str, &str); 2] =
+    [("PYTEST_ADDOPTS", "--verbosity=1 --tb=native -o cache_dir=/tmp/pytest-cache"), ("PYTHONDONTWRITEBYTECODE", "1")];
+
 /// Returns the name of the runner that a word would be.
 fn runner(word: &str, is_first: bool) -> &str {
     let path = Path::new(word);
@@ -49,11 +54,10 @@ pub(super) fn verbose<'a>(command: &[String]) -> (Vec<String>, Vec<(&'a str, Str
     if runners[0] == "node" && has_option(command, "--test") && !has_option(command, "--test-reporter") {
         words.insert(1, "--test-reporter=tap".to_owned());
     }
-    // A variable also reaches pytest behind a script, and overrides a quiet configuration file.
-    // Its own tracebacks parse the source of every frame, which takes longer than most tests.
-    let may_be_pytest = runners.contains(&"pytest") || words == command;
-    let variables = may_be_pytest.then(|| ("PYTEST_ADDOPTS", "--verbosity=1 --tb=native".to_owned()));
-    (words, variables.into_iter().collect())
+    // A script may start either runner.
+    let may_be_python = runners.contains(&"pytest") || runners.contains(&"unittest") || words == command;
+    let variables = PYTHON_VARIABLES.iter().filter(|_| may_be_python);
+    (words, variables.map(|(name, value)| (*name, (*value).to_owned())).collect())
 }
 
 /// Returns a faster way to run the tests of a compiled language.

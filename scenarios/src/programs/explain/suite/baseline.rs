@@ -14,6 +14,9 @@ use crate::runtime::requests::RequestReport;
 /// The most excluded tests that a report lists.
 const MAX_LISTED: usize = 20;
 
+/// This many failures at the end of a suite are listed as one.
+const MIN_ABANDONED: usize = 6;
+
 pub(super) struct Baseline<'a>(pub(super) &'a Attempt);
 
 impl<'a> Baseline<'a> {
@@ -129,7 +132,7 @@ fn describe_tests(run: &mut Examination<'_>, baseline: &Baseline<'_>) {
         let remedy = "make the runner print the result of each test, as with `-v`";
         return run.remark(RemarkClass::Advice, "unknown-runner", "the whole suite counts as one test", remedy);
     }
-    let [passed, skipped, failed] =
+    let [passed, skipped, mut failed] =
         [Status::Passed, Status::Skipped, Status::Failed].map(|it| baseline.with_status(it));
     let all = counted(baseline.0.results.len() as u64, "test");
     let skipped = if skipped.is_empty() { String::new() } else { format!(", {} skipped", skipped.len()) };
@@ -139,6 +142,14 @@ fn describe_tests(run: &mut Examination<'_>, baseline: &Baseline<'_>) {
         &format!("without faults: {} of {all} passed{skipped}", passed.len()),
         "",
     );
+    // Some runners report every test after one that hangs as failed.
+    let last_failures = baseline.0.results.iter().rev().take_while(|result| result.status == Status::Failed).count();
+    if let (MIN_ABANDONED.., Some(first)) = (last_failures, failed.len().checked_sub(last_failures)) {
+        let reason =
+            format!("the {} tests after {} fail without faults too", last_failures - 1, failed[first].subject());
+        run.remark(RemarkClass::Gap, "excluded-test", &reason, "omit that test if it ends the suite");
+        failed.truncate(first + 1);
+    }
     for test in failed.iter().take(MAX_LISTED) {
         let message = test.failure(baseline.0).message().map(|message| format!(" ({message})"));
         let reason = format!("{} fails without faults{}", test.subject(), message.unwrap_or_default());

@@ -16,12 +16,12 @@ use shaketable_sim::id::NodeId;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::{ClockPlan, Plan};
 use shaketable_sim::rng::Delay;
-use shaketable_sim::time::Span;
+use shaketable_sim::time::{Instant, Span};
 
 use super::history::{self, RecordedHistory};
 use super::io::Action;
 use super::{inputs, observer};
-use crate::programs::keys::search::{Reseed, SUSPECT, TEMPLATE_ERROR, has_crash_sites, reseeds};
+use crate::programs::keys::search::{COMMAND_WINDOW, Reseed, SUSPECT, TEMPLATE_ERROR, has_crash_sites, reseeds};
 use crate::programs::keys::{FILE_SYSTEM, NO_UNPLANNED_EXIT, READY_AFTER_HEAL, SYNC_STARTUP};
 use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::{Program, Software, intern};
@@ -51,6 +51,8 @@ pub(in crate::programs) struct Config {
     pub(in crate::programs) client_give_up: Span,
     pub(in crate::programs) seeds_per_startup: u64,
     pub(in crate::programs) test_template: Option<&'static str>,
+    /// The period of faults that `during` was written for, if a search has postponed the heal.
+    pub(in crate::programs) tolerated_window: Option<Span>,
     /// In a control run, the service whose exit is in question.
     pub(in crate::programs) suspect: Option<NodeId>,
     /// The error with which the first operation ends the run, if a template does not work.
@@ -91,6 +93,10 @@ impl Config {
             // The slots of test commands share one machine.
             clients: if program.tests.is_some() { 1 } else { plan.clients.count },
             test_template: stated_template(args),
+            tolerated_window: match (args.get(COMMAND_WINDOW.name), plan.heal) {
+                (Some(&Value::Span(window)), Some(heal)) if Instant::ZERO + window < heal.at => Some(window),
+                _ => None,
+            },
             suspect: args.get(SUSPECT).map(|_| NodeId::at(args.count(SUSPECT) as usize)),
             template_error: args.get(TEMPLATE_ERROR).map(|_| args.text(TEMPLATE_ERROR).to_owned()),
             checks_restart_loops: program.checks_life_cycle()

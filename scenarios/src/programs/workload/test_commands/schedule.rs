@@ -135,6 +135,11 @@ fn has_ended(operation: &Operation<Commands>) -> bool {
     matches!(operation.outcome, Outcome::Ok { ret: Ending::Passed | Ending::Failed, .. })
 }
 
+/// Returns whether a command that is no longer running has ended without a result.
+fn is_excused(operation: &Operation<Commands>) -> bool {
+    !matches!(operation.outcome, Outcome::Ok { .. })
+}
+
 /// Returns the report on a command that has exceeded a default time limit.
 fn expiry(operation: &Operation<Commands>) -> Option<&String> {
     if let Outcome::Ok { ret: Ending::Unfinished(story), .. } = &operation.outcome { Some(story) } else { None }
@@ -319,6 +324,11 @@ impl<'a> State<'a> {
             );
             (CommandStep::Inconclusive(why), None)
         };
+        // The final checks may rely on the work of `during`.
+        let is_running = self.running(|_| true).next().is_some();
+        if !is_running && self.started(|kind| kind == Kind::During).any(is_excused) {
+            return (CommandStep::Finish, None);
+        }
         // A final command that was killed with its service starts again.
         let is_missing = |launch: &Launch<'_>| !self.started(|kind| kind == launch.command.kind).any(has_ended);
         let next = self.final_command().into_iter().chain(self.choose(Kind::After)).find(is_missing);

@@ -16,6 +16,9 @@ const PREEMPTIONS: &[(u32, (&str, Span))] =
 /// of a program's code for the first time, so it hits thousands of breakpoints.
 const MAX_RESTARTS: usize = 1;
 
+/// The number of periods in the pattern.
+const PERIODS: u64 = 6;
+
 impl Builder<'_> {
     /// Stalls threads at random instructions, in the longest period with few restarts.
     pub(super) fn preemption(&mut self) {
@@ -28,6 +31,16 @@ impl Builder<'_> {
         let fault = planned("preempt", node, &[("rate", rate)]).filter(|_| start < end);
         let fault = fault.map(|fault| with_delay(fault, Delay::Uniform(Span::ZERO, longest)));
         self.add(fault.map(|fault| fault.lasting(end - start, end - start).at(start)));
+    }
+
+    /// Stalls threads often and briefly, for the whole window. Each period has other breakpoints.
+    pub(super) fn varied_preemption(&mut self, node: &str) {
+        let period = Span::nanos(self.window.as_nanos() / PERIODS);
+        for index in 0..PERIODS {
+            let fault = planned("preempt", node, &[("rate", "30%")]);
+            let fault = fault.map(|fault| with_delay(fault, Delay::Uniform(Span::ZERO, Span::millis(4))));
+            self.add(fault.map(|fault| fault.lasting(period, period).at(period.times(index))));
+        }
     }
 }
 

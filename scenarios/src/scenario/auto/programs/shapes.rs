@@ -8,6 +8,7 @@ use super::applications::CONNECTION_FAULTS;
 use super::builder::{Builder, STOPS};
 use super::clocks::Sequel;
 use super::episodes::DISK_ERRORS;
+use crate::runtime::Driver;
 use crate::scenario::auto::sample::{percent, scale, stratified, weighted};
 
 /// The most episodes in sequence, and in each of the overlapping families. A restart costs as much
@@ -27,6 +28,9 @@ const ATTEMPTS: usize = 24;
 
 /// The percentage of runs with a clock step.
 const CLOCK_STEPS: u64 = 25;
+
+/// The percentage of a lone program's runs that only preempt its threads.
+const LONE_PREEMPTIONS: u64 = 20;
 
 /// Adds the faults of an episode that starts at this time. Returns its length.
 type Episode<T> = fn(&mut T, Span) -> Span;
@@ -93,6 +97,14 @@ impl Builder<'_> {
 
     /// Adds all faults of a fresh run.
     pub(super) fn fill(&mut self, seed: Seed) {
+        // Only its own threads can race in a lone program without clients.
+        let is_alone = self.scenario.plan.nodes == 1 && self.scenario.runtime.driver() == Driver::Programs;
+        if is_alone && stratified(seed, 1) < LONE_PREEMPTIONS * 100 {
+            self.varied_preemption("all");
+            if !self.faults.is_empty() {
+                return;
+            }
+        }
         let (shape, percentile) = shape_at(stratified(seed, 0), self.scenario.has_services());
         match shape {
             Shape::Sequential => self.sequence(),

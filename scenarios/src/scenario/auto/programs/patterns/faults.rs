@@ -138,6 +138,16 @@ pub(super) fn long_outage(run: &mut Builder<'_>, node: &str, start: Span) {
     }
 }
 
+/// A pool that has no requests never notices an outage, and so never gives up reconnecting.
+pub(super) fn outage_under_load(run: &mut Builder<'_>, node: &str, start: Span) {
+    run.window = run.window.max(start + run.longest_outage + run.unit);
+    run.timed(KILL, node, start, run.longest_outage);
+}
+
+pub(super) fn preemption(run: &mut Builder<'_>, all: &str, _: Span) {
+    run.varied_preemption(all);
+}
+
 pub(super) fn isolation(run: &mut Builder<'_>, node: &str, start: Span) {
     run.inject(&[(1, "isolate", &[])], node, start, OUTAGE.min(run.longest_outage));
 }

@@ -53,6 +53,9 @@ enum Class {
     Short(&'static str),
     /// It would outlast the deadlines of a test.
     Long,
+    /// It begins beside a test that has deadlines, and outlasts them. If the test fails after its
+    /// own period of faults, the run checks nothing.
+    BesideTest,
     /// Services get these last, because few of them depend on the wall clock for their safety.
     Clock,
 }
@@ -76,6 +79,7 @@ const PATTERNS: &[Pattern] = &[
     row("returning clients", Cluster, PERIODIC, faults::returning_clients),
     row("new address", Dependencies, PERIODIC, faults::new_address),
     row("outage", Dependencies, Class::Long, faults::outage),
+    row("outage under load", Dependencies, Class::BesideTest, faults::outage_under_load),
     row("pauses", Dependencies, PERIODIC, faults::pauses),
     row("slow links", Dependencies, PERIODIC, faults::slow_links),
     row("spaced restarts", Dependencies, Class::Long, faults::spaced_restarts),
@@ -85,6 +89,7 @@ const PATTERNS: &[Pattern] = &[
     row("half-open connections", Dependencies, PERIODIC, faults::half_open_connections),
     row("failed syncs", Writers, PERIODIC, faults::failed_syncs),
     row("restarts during elections", Cluster, Class::Short("failovers"), faults::restarts_during_elections),
+    row("preemption", System, PERIODIC, faults::preemption),
     row("long outage", Dependencies, Class::Long, faults::long_outage),
     row("earlier clock", System, Class::Clock, faults::earlier_clock),
     row("idle period", System, Class::Long, faults::idle_period),
@@ -196,6 +201,8 @@ impl Builder<'_> {
             Class::Short(mechanism) if !self.enables(mechanism) => {}
             Class::Clock if !self.scenario.may_step_clocks() => {}
             Class::Short(_) | Class::Clock => (pattern.add)(self, target, start),
+            Class::BesideTest if !self.enables(OUTAGES) || !self.scenario.can_await_test() => {}
+            Class::BesideTest => (pattern.add)(self, target, start),
             Class::Long if !self.scenario.allows_long_patterns() => {}
             Class::Long if self.scenario.can_await_test() => self.add_after_test(pattern, target),
             Class::Long => (pattern.add)(self, target, start),
