@@ -130,6 +130,9 @@ impl Remark {
     /// The kind of the gap of a test suite that no fault can reach.
     pub const UNTESTED_SUITE: &str = "untested-suite";
 
+    /// The kind of the advice on an exit that a restart policy hides. Each exit is counted.
+    pub const RESTARTED_EXIT: &str = "restarted-exit";
+
     /// Returns whether it is a gap that prevents a pass.
     pub fn prevents_pass(&self) -> bool {
         [Self::NO_RUNS, Self::UNFINISHED_SHARD, Self::UNTESTED_SUITE].contains(&self.kind.as_str())
@@ -141,11 +144,20 @@ impl Remark {
         Remark { class, kind, reason, remedy }
     }
 
-    /// Adds it to a coverage, unless that has it.
-    pub fn add_to(&self, coverage: &mut Coverage) {
+    fn key(&self) -> String {
         let Remark { class, kind, reason, remedy } = self;
-        let key = format!("{REMARK}{}\t{kind}\t{reason}\t{remedy}", class.name());
-        coverage.milestones.entry(Cow::Owned(key)).or_insert(1);
+        format!("{REMARK}{}\t{kind}\t{reason}\t{remedy}", class.name())
+    }
+
+    /// Adds it to a coverage, unless that has it and its kind is not counted.
+    pub fn add_to(&self, coverage: &mut Coverage) {
+        let count = coverage.milestones.entry(Cow::Owned(self.key())).or_insert(0);
+        *count = if self.kind == Self::RESTARTED_EXIT { *count + 1 } else { (*count).max(1) };
+    }
+
+    /// Returns how often it was made, if its kind is counted.
+    pub fn count(&self, coverage: &Coverage) -> Option<u64> {
+        coverage.milestones.get(self.key().as_str()).copied().filter(|_| self.kind == Self::RESTARTED_EXIT)
     }
 
     /// Returns the remarks of a class.

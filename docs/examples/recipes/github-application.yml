@@ -11,6 +11,7 @@ permissions:
   contents: read
 env:
   SCENARIO: app.toml
+  SHAKETABLE_NO_PAYLOADS: "1" # Pages and reports become artifacts, and payloads may have credentials.
   WHEEL: ${{ vars.SHAKETABLE_WHEEL }}
 jobs:
   test:

@@ -9,6 +9,7 @@
 #     security_opt = ["apparmor=unconfined", '''seccomp=PROFILE''']
 variables:
   SCENARIO: app.toml
+  SHAKETABLE_NO_PAYLOADS: "1" # Pages and reports become artifacts, and payloads may have credentials.
 
 workflow:
   rules:

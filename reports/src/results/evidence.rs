@@ -60,7 +60,13 @@ impl Evidence<'_> {
     /// Returns the remarks other than gaps. They also apply if no run has passed.
     fn remarks(self) -> impl Iterator<Item = Remark> {
         let classes = [RemarkClass::Checked, RemarkClass::Advice, RemarkClass::Setup];
-        classes.into_iter().flat_map(move |class| Remark::all(class, self.0))
+        let with_count = move |remark: Remark| match remark.count(self.0) {
+            Some(count) => {
+                Remark { reason: format!("{} ({})", remark.reason, crate::counted(count, "time")), ..remark }
+            }
+            None => remark,
+        };
+        classes.into_iter().flat_map(move |class| Remark::all(class, self.0)).map(with_count)
     }
 
     /// Returns the tint, the label and the text of each such remark.

@@ -166,7 +166,11 @@ impl Hunted {
                 json["faults"] = faults.json();
             }
             if let Some(summary) = &details.summary {
-                json["violation"] = summary.as_str().into();
+                let mut lines = summary.lines();
+                json["violation"] = lines.next().unwrap_or_default().into();
+                if summary.contains('\n') {
+                    json["facts"] = lines.collect();
+                }
             }
             json
         };

@@ -37,7 +37,7 @@ use shaketable_sim::time::Instant;
 
 pub(crate) use exchange::{Exchange, Outcome, Part};
 pub use listing::{Selection, requests_json, requests_text};
-pub use packet::{dotted, write_payload};
+pub use packet::{dotted, omit_payload, write_payload};
 pub(crate) use tap::Tap;
 
 use crate::recording::Place;

@@ -3,6 +3,8 @@
 //! `data` has a dot for each byte that is not printable ASCII. `dots` has the bytes of all dots in
 //! Base64. If it is absent, each pair of dots is CR LF, counting from the end of a run of dots.
 //! That is exact for most text protocols, and the best guess for traces from before `dots`.
+//!
+//! A trace without payloads has their lengths in `omitted` instead.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
@@ -10,6 +12,9 @@ use serde_json::Value;
 
 /// Positions from here on are not real, and sums of them could overflow.
 const MAX_POSITION: u64 = 1 << 60;
+
+/// No segment or datagram is longer.
+const MAX_PAYLOAD: u64 = 1 << 16;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Kind {
@@ -46,7 +51,11 @@ impl Packet {
         };
         let (from, to) = words[1].split_once('>')?;
         let dots = body["dots"].as_str().and_then(|dots| STANDARD_NO_PAD.decode(dots).ok());
-        let payload = restored(body["data"].as_str().unwrap_or_default(), dots.as_deref());
+        let payload = match body["omitted"].as_u64() {
+            // No decoder recognizes zeros, and the positions in the stream stay right.
+            Some(length) => vec![0; length.min(MAX_PAYLOAD) as usize],
+            None => restored(body["data"].as_str().unwrap_or_default(), dots.as_deref()),
+        };
         Some(Packet { kind, from: from.parse().ok()?, to: to.parse().ok()?, seq, payload })
     }
 
@@ -96,5 +105,14 @@ pub fn write_payload(body: &mut Value, payload: &[u8]) {
     fields.insert("data".to_owned(), data.into());
     if !is_exact {
         fields.insert("dots".to_owned(), STANDARD_NO_PAD.encode(dots).into());
+    }
+}
+
+/// Replaces the payload in a packet's body by its length.
+pub fn omit_payload(body: &mut Value) {
+    let Some(fields) = body.as_object_mut().filter(|fields| fields.contains_key("packet")) else { return };
+    fields.shift_remove("dots");
+    if let Some(Value::String(data)) = fields.shift_remove("data") {
+        fields.insert("omitted".to_owned(), data.len().into());
     }
 }

@@ -23,8 +23,11 @@ const NAMES: [&str; 11] = [
     "jwt",
 ];
 
+/// These are credentials only as whole names.
+const WORDS: [&str; 3] = ["pass", "pw", "otp"];
+
 /// These are credentials only in the query of a URL.
-const PARAMETERS: [&str; 6] = ["key", "sig", "code", "auth", "pass", "session"];
+const PARAMETERS: [&str; 5] = ["key", "sig", "code", "auth", "session"];
 
 /// The longest name that is compared, in bytes. Of a longer one, only the end matters.
 const MAX_NAME: usize = 32;
@@ -39,7 +42,11 @@ pub(super) fn find(text: &[u8]) -> Vec<Range<usize>> {
         let secret = match &text[name.end..] {
             _ if name.is_empty() => None,
             [b':', b'/', b'/', ..] => userinfo(text, name.end + 3),
-            [b'=' | b':' | b'"' | b'\'' | b'\\', ..] | [b' ', b'\'' | b'=', ..] => value(text, name),
+            [b'>' | b' ', ..] if opens_element(text, name.start) => element(text, name),
+            [b'"', b'\r', b'\n', ..] if text[..name.start].ends_with(b"name=\"") => form_part(text, name),
+            [0, ..] | [b' ', b'A', ..] if text[name.clone()].ends_with(b"PLAIN") => Some(sasl_plain(text, name.end)),
+            [4 | 5, ..] if text[name.clone()] == *b"MQTT" => mqtt_connect(text, name),
+            [b'=' | b':' | b'"' | b'\'' | b'\\' | b']' | b'%', ..] | [b' ', b'\'' | b'=', ..] => value(text, name),
             _ => None,
         };
         if let Some(secret) = secret.filter(|secret| !secret.is_empty()) {
@@ -66,20 +73,83 @@ fn userinfo(text: &[u8], start: usize) -> Option<Range<usize>> {
     (end == text.len() && !is_port).then_some(start..end)
 }
 
+/// Returns a name without case and punctuation.
+fn normalized(name: &[u8]) -> String {
+    let letters = name[name.len().saturating_sub(MAX_NAME)..].iter().filter(|byte| byte.is_ascii_alphanumeric());
+    letters.map(|letter| char::from(letter.to_ascii_lowercase())).collect()
+}
+
+fn is_credential(name: &[u8]) -> bool {
+    let word = normalized(name);
+    PARTS.iter().any(|part| word.contains(part))
+        || NAMES.iter().any(|ending| word.ends_with(ending))
+        || WORDS.contains(&word.as_str())
+}
+
+/// Returns whether a statement has the name of a credential.
+pub(super) fn mentions_credential(statement: &[u8]) -> bool {
+    statement.split(|byte| !byte.is_ascii_alphanumeric() && *byte != b'_').any(is_credential)
+}
+
+/// Returns whether the name at `start` is that of an XML start tag, with or without a prefix.
+fn opens_element(text: &[u8], start: usize) -> bool {
+    let mut before = text[..start].iter().rev().take(MAX_NAME);
+    before.find(|byte| !byte.is_ascii_alphanumeric() && **byte != b':') == Some(&b'<')
+}
+
+/// The content of an XML element.
+fn element(text: &[u8], name: Range<usize>) -> Option<Range<usize>> {
+    if !is_credential(&text[name.clone()]) {
+        return None;
+    }
+    let start = (until(text, name.end, &|byte| byte == b'>') + 1).min(text.len());
+    Some(start..until(text, start, &|byte| byte == b'<'))
+}
+
+/// The first line of a part of `multipart/form-data`.
+fn form_part(text: &[u8], name: Range<usize>) -> Option<Range<usize>> {
+    if !is_credential(&text[name.clone()]) {
+        return None;
+    }
+    let start = name.end + 4 + text[name.end..].windows(4).position(|bytes| bytes == b"\r\n\r\n")?;
+    Some(start..until(text, start, &|byte| byte == b'\r'))
+}
+
+/// The response of the SASL mechanism PLAIN. AMQP gives its length first, and SMTP a line of Base64.
+fn sasl_plain(text: &[u8], at: usize) -> Range<usize> {
+    match text[at..] {
+        [0, 0, high, low, ..] => at + 4..text.len().min(at + 4 + usize::from(u16::from_be_bytes([high, low]))),
+        [b' ', ..] => at + 1..until(text, at + 1, &|byte| !byte.is_ascii_graphic()),
+        _ => at..at,
+    }
+}
+
+/// The payload of an MQTT `CONNECT` that has a password.
+fn mqtt_connect(text: &[u8], name: Range<usize>) -> Option<Range<usize>> {
+    const HAS_PASSWORD: u8 = 0x40;
+    let length = match text[..name.start] {
+        [.., 0x10, length, 0, 4] => usize::from(length),
+        [.., 0x10, low, high, 0, 4] => usize::from(low & 0x7f) | usize::from(high) << 7,
+        _ => return None,
+    };
+    // The version, the flags and the keep-alive interval follow the protocol's name.
+    let (start, end) = (name.end + 4, text.len().min(name.start - 2 + length));
+    (text.get(name.end + 1)? & HAS_PASSWORD != 0 && start < end).then_some(start..end)
+}
+
 /// The value after a name, if that is the name of a credential: in a header, a query, a form,
 /// JSON or SQL.
 fn value(text: &[u8], name: Range<usize>) -> Option<Range<usize>> {
     let before = name.start.checked_sub(1).map(|at| text[at]);
-    let letters = &text[name.start.max(name.end.saturating_sub(MAX_NAME))..name.end];
-    let word: String =
-        letters.iter().filter(|byte| byte.is_ascii_alphanumeric()).map(|it| it.to_ascii_lowercase() as char).collect();
+    let word = normalized(&text[name.clone()]);
     let is_parameter = matches!(before, Some(b'?' | b'&')) && PARAMETERS.contains(&word.as_str());
-    let is_credential = PARTS.iter().any(|part| word.contains(part)) || NAMES.iter().any(|name| word.ends_with(name));
-    if !is_parameter && !is_credential {
+    if !is_parameter && !is_credential(&text[name.clone()]) {
         return None;
     }
     let skip = |from: usize, bytes: &[u8]| until(text, from, &|byte| !bytes.contains(&byte));
-    let after_name = skip(name.end, b"\\\"'");
+    // A nested field of a form ends with a bracket, as in `user[password]`.
+    let is_encoded = text[name.end..].get(..3).is_some_and(|bytes| bytes.eq_ignore_ascii_case(b"%5D"));
+    let after_name = if is_encoded { name.end + 3 } else { skip(name.end, b"\\\"']") };
     let sign = skip(after_name, b" ");
     let start = match text.get(sign)? {
         b':' if after_name == name.end => {

@@ -35,7 +35,7 @@ mod workload;
 pub(crate) use {
     load::base_directory,
     load::container::{DEFAULT_IMAGES, engines},
-    machine::{branch, observer, snapshots::Snapshots},
+    machine::{branch, observer, payloads, snapshots::Snapshots},
     prepare::{Needs, Prepared, prepare},
     runtime::Supervised,
     spec::program::MAX_CLIENTS,

@@ -42,6 +42,7 @@ mod preemption;
 mod probes;
 pub(crate) mod project;
 mod rebuilds;
+mod restart_policies;
 mod restored_runs;
 mod search;
 mod secrets;

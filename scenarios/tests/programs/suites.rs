@@ -68,6 +68,28 @@ fn a_client_that_resends_a_write_is_a_violation() {
 }
 
 #[test]
+fn no_output_has_a_payload_if_payloads_are_omitted() {
+    let project = Project::new("suite", "no-payloads");
+    // The store's protocol separates words by line breaks, and labels by spaces.
+    let has_payload = |options: &str| {
+        let hunted = hunt(&project, &library("resends"), &format!("--from=0 --runs=50 --fail-fast {options}"), 1);
+        let case = case_of(&hunted["found"][0]);
+        let mut texts = vec![hunted.to_string()];
+        for line in [format!("replay {case} --trace=-"), format!("trace {case}")] {
+            let line = format!("{line} {options}");
+            texts.push(project.command(&line.split_whitespace().collect::<Vec<_>>()).stdout);
+        }
+        texts.push(fs::read_to_string(project.0.join(case).with_extension("html")).expect("a page"));
+        assert_has(&texts[2], &[if options.is_empty() { "INCR" } else { "TCP, " }]);
+        Vec::from_iter(texts.iter().map(|text| text.contains("INCR n") || text.contains("INCR..")))
+    };
+    assert_eq!(has_payload(""), [true; 4]);
+    assert_eq!(has_payload("--no-payloads"), [false; 4]);
+    let refused = project.expect(&["inspect", "s.toml", "--seed=0", "--pcap=all.pcap", "--no-payloads"], 2);
+    assert_has(&refused, &["conflict with `--no-payloads`"]);
+}
+
+#[test]
 fn an_error_that_reaches_the_test_is_counted_and_is_no_violation() {
     let text = report(&Project::new("suite", "correct"), &library("has-broken-test"), 0);
     let expected = [
@@ -126,7 +148,7 @@ fn a_fix_is_confirmed_and_a_test_that_no_longer_runs_is_not() {
     set("resends");
     let scenario = library("").replace("'./suite test '", "\"sh -c 'read mode <mode; exec ./suite test $mode'\"");
     let hunted = hunt(&project, &scenario, "--from=0 --runs=50 --fail-fast", 1);
-    project.expect(&["regress", "add", case_of(&hunted["found"][0]), "--name=counts", "--to=cases"], 0);
+    project.expect(&["regress", "add", case_of(&hunted["found"][0]), "--name=counts", "--dir=cases"], 0);
     let check = |code| project.expect(&["regress", "run", "cases"], code);
     assert_has(&check(0), &["still fails"]);
     set("correct");

@@ -120,6 +120,7 @@ struct Call {
     status: String,
     is_error: bool,
     is_grpc: bool,
+    has_grpc_status: bool,
     /// For each sender, the preview of its first data that has one.
     bodies: [Option<String>; 2],
 }
@@ -132,12 +133,15 @@ pub(super) struct Http2 {
     calls: BTreeMap<u64, Call>,
     /// The highest stream that the client has opened.
     last_stream: u64,
+    /// Whether the start of the connection is known, and with it every header.
+    has_preface: bool,
     pub(super) is_grpc: bool,
 }
 
 impl Http2 {
     pub(super) fn step(&mut self, sender: Side, input: &[u8], out: &mut Output) -> Step {
         if input.starts_with(&PREFACE[..8]) {
+            self.has_preface = true;
             out.control("HTTP/2 preface");
             return Step::Took(PREFACE.len() as u64);
         }
@@ -216,6 +220,7 @@ impl Http2 {
                 let name = code.parse().ok().and_then(|code: usize| GRPC_CODES.get(code)).map_or(&*code, |name| name);
                 let message = field(fields, "grpc-message").unwrap_or_default().replace("%20", " ");
                 (call.status, call.is_error) = (preview::joined(name, ": ", &message), code != "0");
+                call.has_grpc_status = true;
             }
             (None, Some(status)) if status.starts_with('1') => return out.control(&status),
             (None, Some(status)) => (call.is_error, call.status) = (*status >= *"400", status),
@@ -249,7 +254,11 @@ impl Http2 {
     }
 
     fn report(&mut self, frame: Frame, out: &mut Output) {
-        let Some(call) = self.calls.get(&frame.stream) else { return };
+        let Some(call) = self.calls.get_mut(&frame.stream) else { return };
+        // gRPC over HTTP/2 requires the status, and clients fail a call without it.
+        if frame.flags & END_STREAM != 0 && call.is_grpc && !call.has_grpc_status && self.has_preface {
+            (call.status, call.is_error) = (preview::joined(&call.status, " ", "without grpc-status"), true);
+        }
         let body = call.bodies[Side::Server as usize].as_deref().unwrap_or_default();
         let message = out.add(Role::Response, frame.stream, preview::joined(&call.status, " ", body));
         (message.is_complete, message.is_error) = (frame.flags & END_STREAM != 0, call.is_error);

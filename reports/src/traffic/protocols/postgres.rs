@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use super::{MAX_OPEN, Output, Role, Side, Step, number};
 use crate::traffic::preview::{self, MASK, MAX_TEXT, SAMPLE};
+use crate::traffic::secrets;
 
 const CANCEL: u64 = 80_877_102;
 const SSL: u64 = 80_877_103;
@@ -51,7 +52,8 @@ pub(super) struct Postgres {
     requests: u64,
     /// The request that further messages of the extended protocol belong to, and its text.
     open: Option<(u64, String)>,
-    statements: BTreeMap<Vec<u8>, String>,
+    /// The text of each prepared statement, and whether its parameters may be credentials.
+    statements: BTreeMap<Vec<u8>, (String, bool)>,
     /// The first row of the current statement, and the result of the last one.
     row: Option<String>,
     result: Option<String>,
@@ -120,18 +122,18 @@ impl Postgres {
             b'Q' => self.request(preview::text(string(&mut body), MAX_TEXT), Until::Ready, out),
             b'F' => self.request("FunctionCall".to_owned(), Until::Ready, out),
             b'P' => {
-                let (name, sql) = (string(&mut body), preview::text(string(&mut body), MAX_TEXT));
+                let (name, whole) = (string(&mut body), string(&mut body));
+                let sql = preview::text(whole, MAX_TEXT);
                 if self.statements.len() == MAX_OPEN {
                     self.statements.pop_first();
                 }
                 self.extend(Some(preview::joined("PREPARE", " ", &sql)), out);
-                self.statements.insert(name.to_vec(), sql);
+                self.statements.insert(name.to_vec(), (sql, secrets::mentions_credential(whole)));
             }
             b'B' => {
                 let (_portal, name) = (string(&mut body), string(&mut body));
-                let unknown = || preview::joined("EXECUTE", " ", &preview::text(name, MAX_TEXT));
-                let sql = self.statements.get(name).cloned().unwrap_or_else(unknown);
-                let is_secret = sql.to_ascii_lowercase().contains("password");
+                let unknown = || (preview::joined("EXECUTE", " ", &preview::text(name, MAX_TEXT)), false);
+                let (sql, is_secret) = self.statements.get(name).cloned().unwrap_or_else(unknown);
                 if is_secret {
                     out.conceal(5..size);
                 }
@@ -178,7 +180,7 @@ impl Postgres {
                     _ => if kind == b'I' { "empty query" } else { "suspended" }.to_owned(),
                 };
                 self.result = Some(preview::joined(&tag, ": ", &self.row.take().unwrap_or_default()));
-                self.respond(Until::Executed, out);
+                self.finish_statement(out);
             }
             b'1' | b'2' => self.respond(Until::Prepared, out),
             b'E' => {
@@ -220,6 +222,19 @@ impl Postgres {
             b'd' => out.control("COPY data"),
             _ => {}
         }
+    }
+
+    /// A `Sync` commits the statement before it, and that can fail. Its response is then complete
+    /// only when the server is ready again.
+    fn finish_statement(&mut self, out: &mut Output) {
+        let (Some(&(Until::Executed, Some(id))), Some((Until::Ready, None))) =
+            (self.waiting.front(), self.waiting.get(1))
+        else {
+            return self.respond(Until::Executed, out);
+        };
+        self.waiting.pop_front();
+        self.waiting[0] = (Until::Ready, Some(id));
+        out.add(Role::Response, id, self.result.clone().unwrap_or_default()).is_complete = false;
     }
 
     /// Completes the next response, if it has waited for this message.

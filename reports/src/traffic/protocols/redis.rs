@@ -155,11 +155,12 @@ impl Redis {
         let is_published = self.is_subscribed && (is_confirmation || first.ends_with("MESSAGE"));
         let is_push = !confirms && (value.kind == b'>' || is_published);
         if confirms || is_confirmation && is_push {
-            self.is_subscribed = !value.ends_with_zero;
+            // RESP3 marks what it publishes, and allows all commands during a subscription.
+            self.is_subscribed = !value.ends_with_zero && value.kind != b'>';
         }
         let Some(command) = self.waiting.front_mut().filter(|_| !is_push) else {
             // The trace may lack the subscription.
-            self.is_subscribed |= first.ends_with("MESSAGE");
+            self.is_subscribed |= first.ends_with("MESSAGE") && value.kind != b'>';
             out.add(Role::Push, 0, value.text.clone());
             return;
         };

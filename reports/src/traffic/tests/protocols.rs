@@ -73,6 +73,16 @@ fn published_messages_are_no_replies() {
 }
 
 #[test]
+fn an_array_is_a_reply_during_a_subscription_of_resp3() {
+    let pushed = |words: &str| command(words).replacen('*', ">", 1);
+    let mut script = Script::connected();
+    script.client(command("SUBSCRIBE a")).server(">3\r\n$9\r\nsubscribe\r\n$1\r\na\r\n:1\r\n");
+    script.server(pushed("message a hi")).client(command("LRANGE l 0 -1")).server(command("message b"));
+    let expected = ["SUBSCRIBE a ⇒ [subscribe a 1]: ok", "- ⇒ [message a hi]: push", "LRANGE l 0 -1 ⇒ [message b]: ok"];
+    assert_eq!(script.exchanges(), expected);
+}
+
+#[test]
 fn some_commands_of_redis_have_no_reply() {
     let mut script = Script::midway();
     script.client(["REPLCONF ACK 14", "CLIENT REPLY SKIP", "INCR a", "GET a"].map(command).concat()).server(":1\r\n");
@@ -116,6 +126,24 @@ fn postgres_pairs_each_execution_of_a_pipeline() {
         "INSERT $1 with 4 ⇒ INSERT 0 1: ok",
     ];
     assert_eq!(script.exchanges(), expected);
+}
+
+#[test]
+fn postgres_fails_a_statement_whose_commit_fails() {
+    let request = [typed(b'P', b"\0INSERT\0\0\0"), typed(b'B', &[0; 8]), typed(b'E', &[0; 5]), typed(b'S', b"")];
+    let mut script = Script::midway();
+    script.client(request.concat()).server(typed(b'C', b"INSERT 0 1\0"));
+    script.server([typed(b'E', b"SERROR\0C40001\0\0"), typed(b'Z', b"I")].concat());
+    assert_eq!(script.exchanges(), ["INSERT ⇒ ERROR 40001: error"]);
+}
+
+#[test]
+fn a_call_of_grpc_without_a_status_has_failed() {
+    let headers = [&[0x83][..], &field(":path", "/kv.KV/Put"), &field("content-type", "application/grpc")].concat();
+    let mut script = Script::connected();
+    script.client([PREFACE.as_bytes(), &frame(1, 5, 1, &headers)].concat());
+    script.server([frame(1, 4, 1, &[0x88]), frame(0, 1, 1, b"\0\0\0\0\0")].concat());
+    assert_eq!(script.exchanges(), ["gRPC kv.KV/Put ⇒ 200 without grpc-status: error"]);
 }
 
 #[test]

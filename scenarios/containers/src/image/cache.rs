@@ -94,7 +94,8 @@ impl Cache {
         Ok(Cache::new(&std::path::absolute(own)?))
     }
 
-    pub(super) fn new(directory: &Path) -> Cache {
+    /// Returns the cache in this directory.
+    pub fn new(directory: &Path) -> Cache {
         Cache(directory.join(DIRECTORY))
     }
 

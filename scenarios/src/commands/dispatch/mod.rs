@@ -2,14 +2,15 @@
 
 use std::io;
 
-use clap::{CommandFactory, Parser, Subcommand};
+use clap::parser::ValueSource;
+use clap::{ArgMatches, CommandFactory, Parser, Subcommand};
 use shaketable_reports::Exit;
 
 use super::{
     blame, bugs, check, ci, completions, diff, explain, hunt, list, merge, metrics, new, regress, replay, run, schema,
     shrink, trace,
 };
-use crate::cli::{Look, OutputFormat};
+use crate::cli::{Format, Look, OutputFormat};
 use crate::guard::Restarts;
 use crate::output::own_files;
 use crate::output::terminal::tell;
@@ -44,8 +45,27 @@ pub(crate) struct Cli {
     #[arg(long, global = true, env = "SHAKETABLE_SNAPSHOT_MEMORY", value_parser = parse_memory)]
     #[arg(value_name = "SIZE", help_heading = "Programs", hide_short_help = true)]
     snapshot_memory: Option<u64>,
+    /// Keep the payloads of programs' packets out of pages, traces and reports
+    #[cfg(feature = "programs")]
+    #[arg(long, global = true, env = "SHAKETABLE_NO_PAYLOADS", help_heading = "Programs", hide_short_help = true)]
+    #[arg(action = clap::ArgAction::SetTrue, value_parser = clap::builder::FalseyValueParser::new())]
+    no_payloads: bool,
     #[command(subcommand)]
     pub(crate) command: Command,
+}
+
+impl Cli {
+    /// `--explain-seed` printed only TOML in earlier releases, so scripts that set
+    /// `SHAKETABLE_FORMAT` expect that.
+    pub(crate) fn keep_released_formats(&mut self, matches: &ArgMatches) {
+        let source = matches.subcommand_matches("run").and_then(|run| run.value_source("format"));
+        if let Command::Run(args) = &mut self.command
+            && args.explain_seed.is_some()
+            && source == Some(ValueSource::EnvVariable)
+        {
+            args.format = Format::Human;
+        }
+    }
 }
 
 const EXIT_CODES: &str = "\
@@ -174,6 +194,10 @@ pub(crate) enum Command {
 
 /// Runs the command that the arguments name.
 pub(crate) fn dispatch(mut cli: Cli, tables: Tables) -> Exit {
+    #[cfg(feature = "programs")]
+    if cli.no_payloads {
+        crate::programs::payloads::omit();
+    }
     #[cfg(feature = "programs")]
     match suite::into_hunt(cli) {
         Ok(replaced) => cli = replaced,

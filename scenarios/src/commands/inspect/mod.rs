@@ -117,6 +117,9 @@ fn dispatch(args: &Inspect, scenario: &Scenario, look: &Look) -> Result<Exit, St
     if args.operations {
         return startup::rehearse(args, scenario);
     }
+    if crate::programs::payloads::are_omitted() && (args.pcap.is_some() || args.syscalls.is_some()) {
+        return Err("`--pcap` and `--syscalls` write payloads, so they conflict with `--no-payloads`".to_owned());
+    }
     let path = scenario.path.display();
     let recorded = scenario.recorded.as_ref().map(|recorded| recorded.seed);
     let seed = args.which.seed.or(recorded).or(args.boot.then_some(0));

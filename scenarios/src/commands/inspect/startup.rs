@@ -15,7 +15,7 @@ use super::{Inspect, cannot_write, report};
 use crate::output::own_files;
 use crate::output::streams::stdout;
 use crate::output::terminal::unless_closed;
-use crate::programs::boot::Ending;
+use crate::programs::boot::{Booted, Ending};
 use crate::programs::{Problem, Supervised};
 use crate::scenario::Scenario;
 
@@ -46,7 +46,7 @@ pub(super) fn boot(args: &Inspect, scenario: &Scenario, seed: Seed, quiet: bool)
         }
     };
     let booted = programs.boot(&scenario.drawn(seed).setting(None, seed), args.export.as_deref(), &mut log);
-    let (ending, failures) = booted.map_err(|error| error.to_string())?;
+    let Booted { ending, failures, warnings } = booted.map_err(|error| error.to_string())?;
     unless_closed(written).map_err(|error| format!("cannot write: {error}"))?;
     if let Some(to) = &args.export {
         own_files::mark_export(to).map_err(|error| cannot_write(to, &error))?;
@@ -65,6 +65,9 @@ pub(super) fn boot(args: &Inspect, scenario: &Scenario, seed: Seed, quiet: bool)
         ),
     };
     let calls = failures.json();
-    let json = json!({ "exit": exit.code(), "result": result, "reason": reason, "logs": logs, "failed-calls": calls });
-    report(args, &format!("\n{failures}\n{result}: {reason}\n"), json).map(|()| exit)
+    let mut json =
+        json!({ "exit": exit.code(), "result": result, "reason": reason, "logs": logs, "failed-calls": calls });
+    let warned: String = warnings.iter().map(|warning| format!("warning: {warning}\n")).collect();
+    json["warnings"] = warnings.into();
+    report(args, &format!("\n{failures}\n{warned}{result}: {reason}\n"), json).map(|()| exit)
 }

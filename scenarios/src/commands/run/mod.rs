@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use std::time::Instant;
 
 use clap::Args;
+use serde_json::{Value, json};
 use shaketable_reports::{Exit, FEW, Pace, Style, command, counted};
 use shaketable_sim::rng::Seed;
 
@@ -24,11 +25,11 @@ use crate::output::atomic_file::{can_write, write_atomic};
 use crate::output::progress::Progress;
 use crate::output::report_file::{Report, can_save_into};
 use crate::output::terminal::{print, stderr_style, tell};
-use crate::scenario::Strategy;
 use crate::scenario::files::{LoadError, read_all};
 use crate::scenario::load::parse_seeds;
 use crate::scenario::render::render_drawn;
 use crate::scenario::tables::Tables;
+use crate::scenario::{Scenario, Strategy};
 use crate::sweep::case_store::Cases;
 use crate::sweep::{Choice, Task, checklist, count};
 use crate::triage::{Baseline, Collector};
@@ -130,6 +131,19 @@ fn parse_choice(text: &str) -> Result<SeedArg, String> {
     }
 }
 
+/// Returns what a seed generates from each scenario.
+fn explain_seed(scenarios: &[Scenario], seed: Seed, format: Format) -> String {
+    let texts = scenarios.iter().map(|scenario| (scenario, render_drawn(scenario, seed)));
+    if format == Format::Human {
+        return texts.map(|(_, text)| text).collect();
+    }
+    let entry = |(scenario, text): (&Scenario, String)| {
+        let configuration = toml::from_str::<Value>(&text).unwrap_or_default();
+        json!({ "scenario": scenario.path.display().to_string(), "configuration": configuration, "text": text })
+    };
+    format!("{:#}\n", json!({ "v": 1, "seed": seed.0, "scenarios": texts.map(entry).collect::<Vec<_>>() }))
+}
+
 /// Runs the scenarios in `args`, or one shard of the sweep, and prints the results.
 ///
 /// # Errors
@@ -146,10 +160,7 @@ pub(super) fn run(args: &Run, look: &Look, tables: Tables) -> io::Result<Exit> {
     scenarios.iter_mut().for_each(|scenario| scenario.strategy = args.strategy);
     scenarios.iter_mut().for_each(|scenario| scenario.twice |= args.twice);
     if let Some(seed) = args.explain_seed {
-        for scenario in &scenarios {
-            print(&render_drawn(scenario, Seed(seed)))?;
-        }
-        return Ok(Exit::Pass);
+        return print(&explain_seed(&scenarios, Seed(seed), args.format)).map(|()| Exit::Pass);
     }
     let choice = choose(args, look);
     let tasks: Vec<_> = scenarios.iter().map(|scenario| Task::new(scenario, &choice)).collect();

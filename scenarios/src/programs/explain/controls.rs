@@ -15,7 +15,7 @@ use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::Program;
 use crate::programs::workload::test_commands::{driver, has_passed};
 use crate::registry::{Abort, AnyService, Diagnosis, Outcome, Setting};
-use crate::runtime::{Cancelled, ControlRun, Driver, RunControl};
+use crate::runtime::{Cancelled, ControlRun, Driver, RunControl, story};
 
 struct Control {
     /// Executes the control run if it applies, and updates the outcome.
@@ -90,6 +90,12 @@ impl Examination<'_> {
 
     fn has_failed(&self) -> bool {
         matches!(self.outcome.run.verdict, Verdict::Violation(_))
+    }
+
+    fn extend_lead(&mut self, lines: Vec<String>) {
+        if let Verdict::Violation(violation) = &mut self.outcome.run.verdict {
+            story::extend_lead(&mut violation.story, lines);
+        }
     }
 
     fn add_line(&mut self, line: String) {
@@ -192,9 +198,9 @@ fn clock_fault(run: &mut Examination<'_>) -> Result<(), Cancelled> {
     let Some(suspect) = run.outcome.diagnosis.clock_suspect.take() else { return Ok(()) };
     if run.passes(suspect.control, run.args())? {
         EvidenceCounter::NeedsClockFault.count_if(true, &mut run.outcome.run.coverage);
-        run.add_line(format!("the same run passes without its clock faults: {}", suspect.faults));
         const REMEDY: &str = "if the system needs a correct clock, set `relies-on-clock = true` in [program]";
-        run.add_line(REMEDY.to_owned());
+        let control = format!("the same run passes without its clock faults: {}", suspect.faults);
+        run.extend_lead(vec![control, REMEDY.to_owned()]);
         let remark = Remark::new(RemarkClass::Advice, CLOCK_FAULT_ADVICE, "a failure needs a clock fault", REMEDY);
         remark.add_to(&mut run.outcome.run.coverage);
         run.needed_fault = Some("a clock fault");
@@ -219,7 +225,7 @@ fn changed_address(run: &mut Examination<'_>) -> Result<(), Cancelled> {
         fault.kind = terminate;
     }
     if run.passes(plan, run.args())? {
-        run.add_line(format!("control run: it passes if the addresses stay the same, so {REASON}"));
+        run.extend_lead(vec![format!("control run: it passes if the addresses stay the same, so {REASON}")]);
         Remark::new(RemarkClass::Advice, "stale-address", REASON, REMEDY).add_to(&mut run.outcome.run.coverage);
         run.needed_fault.get_or_insert("a changed address");
     }

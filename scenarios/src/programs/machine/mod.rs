@@ -26,7 +26,7 @@ pub(super) mod io;
 pub(super) mod log;
 pub(crate) mod observer;
 pub(super) mod overtime;
-pub(super) mod payloads;
+pub(crate) mod payloads;
 mod peers;
 pub(super) mod probes;
 mod properties;

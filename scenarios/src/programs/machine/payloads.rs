@@ -7,10 +7,11 @@
 
 use std::borrow::Cow;
 use std::cell::RefCell;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use serde_json::{Value, json};
 use shaketable_guest::Packet;
-use shaketable_reports::traffic::{dotted, write_payload};
+use shaketable_reports::traffic::{dotted, omit_payload, write_payload};
 use shaketable_sim::trace::json;
 
 use super::redaction::Redaction;
@@ -27,6 +28,18 @@ struct Capture {
 thread_local! {
     /// `None` unless this thread's run is traced.
     static CAPTURE: RefCell<Option<Capture>> = const { RefCell::new(None) };
+}
+
+/// Whether outputs omit payloads. No run depends on it.
+static ARE_OMITTED: AtomicBool = AtomicBool::new(false);
+
+/// Keeps payloads out of all further traces and reports.
+pub(crate) fn omit() {
+    ARE_OMITTED.store(true, Ordering::Relaxed);
+}
+
+pub(crate) fn are_omitted() -> bool {
+    ARE_OMITTED.load(Ordering::Relaxed)
 }
 
 /// Calls `run`, which traces a run and passes each line through [`complete`].
@@ -58,11 +71,11 @@ pub(super) fn note_discarded(to: impl FnOnce() -> String, kind: &'static str, pa
     with_capture(|capture| capture.discarded.push((to(), kind, packet.clone())));
 }
 
-/// Completes the packets of a line, and masks the scenario's secrets in them.
+/// Completes the packets of a line, and masks the scenario's secrets or omits the payloads.
 pub(in crate::programs) fn complete<'a>(line: &'a str, redaction: Option<&Redaction>) -> Cow<'a, str> {
     let Capture { mut written, discarded } =
         CAPTURE.with_borrow_mut(|it| it.as_mut().map(std::mem::take)).unwrap_or_default();
-    if written.is_empty() && discarded.is_empty() {
+    if written.is_empty() && discarded.is_empty() && !(are_omitted() && line.contains("\"packet\":")) {
         return line.into();
     }
     let write = |body: &mut Value, mut payload: Vec<u8>| {
@@ -91,6 +104,10 @@ pub(in crate::programs) fn complete<'a>(line: &'a str, redaction: Option<&Redact
         }
         write(&mut send["body"], packet.payload().to_vec());
         effects.extend([send, "…lost".into()]);
+    }
+    if are_omitted() {
+        let messages = effects.iter_mut().chain([&mut event]);
+        messages.filter_map(|message| message.get_mut("body")).for_each(omit_payload);
     }
     if !effects.is_empty() {
         event["effects"] = effects.into();

@@ -27,7 +27,7 @@ use super::machine::redaction::Redaction;
 use super::machine::{observer, payloads, refusals, snapshots};
 use super::spec::execution_model::Feature;
 use super::spec::program::Program;
-use super::startup::boot::{Ending, Failures, boot};
+use super::startup::boot::{Booted, boot};
 use super::startup::rehearsal::{Problem, rehearse};
 use super::workload::{maelstrom, test_commands};
 use crate::registry::{AnyService, Outcome, ProtocolType, Setting};
@@ -63,7 +63,7 @@ impl Supervised {
         setting: &Setting<'_>,
         export: Option<&Path>,
         log: &mut dyn FnMut(Span, &str, &str),
-    ) -> Result<(Ending, Failures), Box<dyn std::error::Error>> {
+    ) -> Result<Booted, Box<dyn std::error::Error>> {
         boot(&self.program, setting, export, log)
     }
 

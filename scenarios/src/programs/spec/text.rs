@@ -18,6 +18,11 @@ pub(crate) fn printable(line: &str) -> String {
     start.replace(char::is_control, " ") + if rest.is_empty() { "" } else { "…" }
 }
 
+/// Removes the digits of a log line, so that its times and counters do not distinguish it.
+pub(in crate::programs) fn without_digits(line: &str) -> String {
+    line.replace(|letter: char| letter.is_ascii_digit(), "")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

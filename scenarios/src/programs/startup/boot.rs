@@ -1,13 +1,13 @@
 //! Boots the cluster of a scenario once, and collects what may have kept it from starting.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::Path;
 use std::rc::Rc;
 use std::sync::Arc;
 
 use serde_json::{Value, json};
-use shaketable_guest::{FailedCall, FailureCause, Observe};
+use shaketable_guest::{Error, FailedCall, FailureCause, Observe};
 use shaketable_sim::id::NodeId;
 use shaketable_sim::protocol::Setting;
 use shaketable_sim::time::Span;
@@ -16,12 +16,22 @@ use super::Startup;
 use crate::programs::machine::config::Config;
 use crate::programs::machine::io::Action;
 use crate::programs::machine::{observer, refusals};
-use crate::programs::spec::program::Program;
-use crate::programs::spec::text::printable;
+use crate::programs::spec::program::{Program, READY};
+use crate::programs::spec::text::{printable, without_digits};
 
 /// The number of missing paths that are shown for each process: of the kernel's, and of others.
 const SHOWN_KERNEL_PATHS: usize = 12;
 const SHOWN_OTHER_PATHS: usize = 4;
+
+/// How long a ready cluster continues, to show whether a service was still starting.
+const AFTER_READY: Span = Span::secs(3);
+
+/// The result of a start-up.
+pub(crate) struct Booted {
+    pub(crate) ending: Ending,
+    pub(crate) failures: Failures,
+    pub(crate) warnings: Vec<String>,
+}
 
 /// How a start-up has ended.
 pub(crate) enum Ending {
@@ -128,7 +138,7 @@ pub(in crate::programs) fn boot(
     setting: &Setting<'_>,
     export: Option<&Path>,
     log: &mut dyn FnMut(Span, &str, &str),
-) -> Result<(Ending, Failures), Box<dyn std::error::Error>> {
+) -> Result<Booted, Box<dyn std::error::Error>> {
     if program.maelstrom.is_some() {
         return Err("Maelstrom nodes have no start-up phase; use `trace` to see their logs".into());
     }
@@ -136,9 +146,13 @@ pub(in crate::programs) fn boot(
     refusals::reset();
     let wanted = Observe { failures: true, ..Observe::default() };
     let mut startup = observer::with_outputs(wanted, || Startup::new(&config, &cluster, setting.seed))?;
-    let (mut failures, mut ending) = (Failures::default(), None);
+    startup.stops_at_crash_loop = true;
+    let (mut failures, mut ending, mut seen) = (Failures::default(), None, BTreeSet::new());
     let time = startup.run(&mut |time, node, action| match action {
-        Action::Log(line) => shaketable_guest::unrestricted(&mut || log(time, &config.name(node), &line)),
+        Action::Log(line) => {
+            seen.insert((node, without_digits(&line)));
+            shaketable_guest::unrestricted(&mut || log(time, &config.name(node), &line));
+        }
         Action::Failed(call) if !is_routine(&call.subject) => failures.add(call),
         Action::Exited(story) => ending = Some(Ending::Exited(story.unwrap_or_default())),
         Action::Abort(why) => ending = Some(Ending::Inconclusive(format!("{}: {why}", config.name(node)))),
@@ -148,11 +162,43 @@ pub(in crate::programs) fn boot(
     })?;
     let ending = ending.map(|failure| refusals::missing_feature().map_or(failure, Ending::Inconclusive));
     let otherwise = if startup.can_tell_readiness() { Ending::Ready(time) } else { Ending::Running(time) };
-    for (node, guest) in NodeId::all(config.nodes).zip(startup.finish()) {
+    for (node, member) in NodeId::all(config.nodes).zip(&startup.members) {
         if let Some(to) = export.map(|directory| directory.join(config.name(node))) {
             std::fs::create_dir_all(&to).map_err(|error| format!("cannot write {}: {error}", to.display()))?;
-            guest.host.machine.borrow().export(&to)?;
+            member.guest.host.machine.borrow().export(&to)?;
         }
     }
-    Ok((ending.unwrap_or(otherwise), failures))
+    let ending = ending.unwrap_or(otherwise);
+    let warnings = if matches!(ending, Ending::Ready(_)) { late_starters(&mut startup, seen)? } else { Vec::new() };
+    Ok(Booted { ending, failures, warnings })
+}
+
+/// Continues a ready cluster, and describes the services whose readiness nothing checks and that
+/// write a new kind of log line. `seen` has the kinds so far.
+fn late_starters(startup: &mut Startup<'_>, mut seen: BTreeSet<(NodeId, String)>) -> Result<Vec<String>, Error> {
+    let (config, ready_at) = (startup.config, startup.now);
+    let is_unchecked = |node: NodeId| {
+        let (software, discovery) = (config.software(node), &config.program.discovery);
+        let has_check = software.service.health_check.is_some() || software.has_pattern(READY.name);
+        software.service.rules.is_service && !has_check && !discovery.jobs.contains(&node)
+    };
+    let unchecked: Vec<NodeId> = NodeId::all(config.nodes).filter(|node| is_unchecked(*node)).collect();
+    let mut latest = BTreeMap::new();
+    let mut note = |time: Span, node: NodeId, action: Action| {
+        if let Action::Log(line) = action
+            && unchecked.contains(&node)
+            && seen.insert((node, without_digits(&line)))
+        {
+            latest.insert(node, (time, line));
+        }
+    };
+    while !unchecked.is_empty() && startup.step(ready_at + AFTER_READY, &mut note)? {}
+    let describe = |(node, (time, line)): (NodeId, (Span, String))| {
+        printable(&format!(
+            "{} has no health check, and may still be starting: after the cluster counted as ready, it wrote \
+             `{line}` at {time}; add a health check, or faults will hit its start-up",
+            config.name(node)
+        ))
+    };
+    Ok(latest.into_iter().map(describe).collect())
 }

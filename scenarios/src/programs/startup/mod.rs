@@ -5,6 +5,7 @@
 
 mod baseline;
 pub(crate) mod boot;
+mod crash_loop;
 mod discovery;
 pub(super) mod launcher;
 mod operations;
@@ -51,6 +52,7 @@ struct Member {
     is_held: bool,
     /// When the last packet for it arrives. Packets keep their order.
     last_arrival: Span,
+    exits: crash_loop::Exits,
 }
 
 pub(super) struct Startup<'a> {
@@ -74,6 +76,8 @@ pub(super) struct Startup<'a> {
     loads_clients: bool,
     /// Whether a violated property ends the start-up.
     checks_properties: bool,
+    /// Whether a service that keeps failing ends the start-up before its timeout.
+    stops_at_crash_loop: bool,
 }
 
 fn io(clock: Instant, rng: &mut Stream) -> Io<'_> {
@@ -105,6 +109,7 @@ impl<'a> Startup<'a> {
             ready_at,
             loads_clients,
             checks_properties: true,
+            stops_at_crash_loop: false,
         };
         startup.power_on(Startup::machines(config))?;
         Ok(startup)
@@ -124,6 +129,7 @@ impl<'a> Startup<'a> {
                 is_down: false,
                 is_held: true,
                 last_arrival: self.now,
+                exits: Default::default(),
             });
         }
         Ok(())
@@ -147,7 +153,8 @@ impl<'a> Startup<'a> {
         while !self.has_failed {
             self.release()?;
             self.start_init()?;
-            if let Some((node, why)) = self.failed_dependency() {
+            let crash_loop = if self.stops_at_crash_loop { self.crash_loop() } else { None };
+            if let Some((node, why)) = self.failed_dependency().or(crash_loop) {
                 report(self.now, node, Action::Abort(why));
                 break;
             } else if is_observed && self.ready_at.is_none() && self.awaited().is_none() {
@@ -287,6 +294,7 @@ the start-up took {end}; {LIMIT}"
             _ if member.is_down => {}
             (Action::WakeAfter(span), _) => member.wakeup = Some(self.now + span),
             (Action::Send(to, Wire::Packet { packet, .. }), _) => {
+                member.exits.has_sent = true;
                 // The machines of clients may not exist yet.
                 let arrival = &mut self.members.get_mut(to.index())?.last_arrival;
                 *arrival = (self.now + self.config.network_delay.sample(&mut self.rng)).max(*arrival);

@@ -159,13 +159,7 @@ fn meanings(tables: &Tables) -> Vec<Meaning> {
 
 /// Adds every key of every table.
 fn add_keys(tables: &Tables, all: &mut Vec<Meaning>) {
-    let mut add = |place: String, params: &'static [Param]| {
-        for param in params {
-            all.push(Meaning::new(&[param.name], place.clone(), |page| {
-                write_params(page, "", std::slice::from_ref(param))
-            }));
-        }
-    };
+    let mut add = |place: String, params: &'static [Param]| add_table(&place, params, all);
     add("a top-level key".to_owned(), TOP);
     SECTIONS.iter().for_each(|section| add(format!("a key of `[{}]`", section.name), section.params));
     for protocol in tables.protocols {
@@ -177,12 +171,29 @@ fn add_keys(tables: &Tables, all: &mut Vec<Meaning>) {
     for workload in tables.workloads {
         add(format!("a key of `[clients]`, with `workload = \"{}\"`", workload.name), workload.params);
     }
+    for workload in programs::workloads() {
+        add(format!("a key of `[clients]`, with `workload = \"{}\"` for programs", workload.name), workload.params);
+    }
     for kind in tables.all_faults() {
         add(format!("a key of the fault `{}`", kind.name), kind.params);
     }
     add("a key of every fault".to_owned(), SCHEDULE);
     add("a fault trigger condition, in `when`".to_owned(), WHEN);
     add("a fault trigger condition, in `on-message`".to_owned(), ON_MESSAGE);
+}
+
+/// Adds the keys of a table, and those of the tables within it that have no name of their own.
+fn add_table(place: &str, params: &'static [Param], all: &mut Vec<Meaning>) {
+    for param in params {
+        all.push(Meaning::new(&[param.name], place, |page| write_params(page, "", std::slice::from_ref(param))));
+    }
+    for param in params {
+        let (Shape::Table(inner) | Shape::ChoiceOrTable(_, inner)) = param.shape else { continue };
+        let unknown = inner.iter().filter(|key| !all.iter().any(|known| known.has_name(key.name)));
+        for key in Vec::from_iter(unknown) {
+            add_table(&format!("a key of `{}`, which is {place}", param.name), std::slice::from_ref(key), all);
+        }
+    }
 }
 
 fn write_protocol(page: &mut Page, protocol: &ProtocolType) {
@@ -212,11 +223,12 @@ fn write_protocol(page: &mut Page, protocol: &ProtocolType) {
 }
 
 /// The tables of scenarios of programs, each with its description.
-const PROGRAM_TABLES: [(&str, &[Param]); 10] = [
+const PROGRAM_TABLES: [(&str, &[Param]); 11] = [
     ("`[program]`", keys::PARAMS),
     ("`[program.maelstrom]`", keys::MAELSTROM_KEYS),
     ("`[program.groups.NAME]`", keys::GROUP),
     ("a group's `healthcheck`", keys::HEALTHCHECK),
+    ("a mounted file that is a table", keys::MOUNTED_FILE),
     ("`[program.test]`", keys::TEST),
     ("`[program.operations]`, beside the operations", operations::SETTINGS),
     ("a step of an operation", operations::STEP),
@@ -225,8 +237,14 @@ const PROGRAM_TABLES: [(&str, &[Param]); 10] = [
     ("`[clients]`", keys::PROGRAM_CLIENTS),
 ];
 
+/// The keys of `[program]` that most scenarios need.
+const COMMON_KEYS: [&str; 12] =
+    ["compose", "test", "command", "groups", "env", "files", "setup", "init", "start", "log", "ports", "operations"];
+
 fn write_program(page: &mut Page) {
     page.paragraph(2, keys::DOC);
+    let common = COMMON_KEYS.iter().filter_map(|name| keys::PARAMS.iter().find(|param| param.name == *name));
+    write_names(page, "The keys that most scenarios need", common.map(|param| (param.name, param.doc)));
     for (table, params) in PROGRAM_TABLES {
         write_params(page, &format!("Keys of {table}"), params);
     }
@@ -384,9 +402,25 @@ mod tests {
         let tables = Tables::shipped();
         let sections = SECTIONS.iter().map(|section| section.params);
         let faults = tables.all_faults().map(|kind| kind.params);
-        for param in sections.chain(faults).chain([TOP, SCHEDULE, WHEN, ON_MESSAGE]).flatten() {
-            let text = explain(param.name, &tables).unwrap_or_else(|unknown| panic!("{unknown}"));
+        let programs = PROGRAM_TABLES.iter().map(|(_, params)| *params);
+        let workloads = programs::workloads().into_iter().map(|workload| workload.params);
+        let all = sections.chain(faults).chain(programs).chain(workloads).chain([TOP, SCHEDULE, WHEN, ON_MESSAGE]);
+        let (mut pending, explain): (Vec<&Param>, _) = (all.flatten().collect(), explainer(&tables));
+        while let Some(param) = pending.pop() {
+            let text = explain(param.name).unwrap_or_else(|unknown| panic!("{unknown}"));
             assert!(text.lines().all(|line| line.chars().count() <= 100), "{text}");
+            if let Shape::Table(inner) | Shape::ChoiceOrTable(_, inner) = param.shape {
+                pending.extend(inner);
+            }
+        }
+    }
+
+    #[test]
+    fn the_common_keys_of_programs_exist_and_come_first() {
+        let text = explain(PROGRAM, &Tables::shipped()).expect("a known name");
+        let (first, _) = text.split_once("Keys of `[program]`").expect("the full list");
+        for key in COMMON_KEYS {
+            assert!(first.contains(&format!("\n  {key} ")), "{key}: {first}");
         }
     }
 

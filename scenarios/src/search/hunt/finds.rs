@@ -13,6 +13,7 @@ use super::{Event, Hunt, ledger};
 use crate::execution::repetition::Attempt;
 use crate::execution::runner::Runner;
 use crate::registry::AnyService;
+use crate::runtime::story;
 use crate::runtime::{Cancelled, RunCost};
 use crate::scenario::{Expected, Scenario};
 use crate::search::necessary::untested;
@@ -174,12 +175,10 @@ impl Kept {
     pub(super) fn new(scenario: &Scenario, run: &Run<AnyService>, evidence: Evidence) -> Kept {
         let faults = faults(scenario, run);
         let summary = match &run.verdict {
-            // The comparison comes before the test's output, which is indented.
-            Verdict::Violation(violation) if scenario.has_suite() && violation.check == "command" => {
-                let comparison = violation.story.iter().take_while(|line| !line.starts_with(' '));
-                Some(Vec::from_iter(comparison.cloned()).join("\n"))
+            Verdict::Violation(violation) if faults.is_some() => {
+                let lines = 1 + story::lead(&violation.story).len();
+                violation.story.get(..lines).map(|lines| lines.join("\n"))
             }
-            Verdict::Violation(violation) if faults.is_some() => violation.story.first().cloned(),
             _ => None,
         };
         Kept { events: run.coverage.events, seed: run.seed.0, evidence, faults, summary }

@@ -211,7 +211,7 @@ pub(crate) struct Kept {
     /// Its faults, if it is a run of programs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) faults: Option<reports::NeededFaults>,
-    /// The first line of its violation, if it is a run of programs.
+    /// The first line and the lead of its violation, if it is a run of programs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) summary: Option<String>,
 }

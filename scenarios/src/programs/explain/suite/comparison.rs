@@ -11,6 +11,7 @@ use super::baseline::Baseline;
 use super::failure::Test;
 use crate::programs::explain::controls::Examination;
 use crate::programs::keys::search::is_under_review;
+use crate::programs::machine::payloads;
 use crate::programs::machine::suite::{Attempt, Observed, Status};
 use crate::programs::machine::traffic::Hit;
 use crate::registry::{AnyService, Outcome};
@@ -135,12 +136,13 @@ fn describe(
     }];
     story.extend(failure.message().map(|message| format!("its message: {message}")));
     let [caller, server] = [hit.route.0, hit.route.1].map(|end| run.program.name(end.index(), run.setting.plan.nodes));
-    story.push(format!("request from {caller} to {server}: {}", hit.exchange.request));
-    story.extend(hit.exchange.response.iter().map(|response| format!("lost response: {}", response.text)));
+    story.push(format!("request from {caller} to {server}: {}", shown(&hit.exchange.request)));
+    story.extend(hit.exchange.response.iter().map(|response| format!("lost response: {}", shown(&response.text))));
     story.extend(describe_resend(hit));
     if is_unclear {
         story.push("this is no connection error, so check how the code handles the error".to_owned());
     }
+    story.push(String::new());
     story.extend(failure.story());
     Finding { is_unclear, cause, story, after: test.ended_after(attempt) }
 }
@@ -154,6 +156,10 @@ fn describe_resend(hit: &Hit) -> Vec<String> {
         (None, Some(similar)) => ("next request of this kind", similar),
         (None, None) => return vec!["the request is not sent again".to_owned()],
     };
-    let response = follower.response.as_ref().map_or("none", |response| &response.text);
-    vec![format!("{label}: {}", follower.request), format!("its response: {response}")]
+    let response = follower.response.as_ref().map_or("none", |response| shown(&response.text));
+    vec![format!("{label}: {}", shown(&follower.request)), format!("its response: {response}")]
+}
+
+fn shown(payload: &str) -> &str {
+    if payloads::are_omitted() { "(omitted)" } else { payload }
 }

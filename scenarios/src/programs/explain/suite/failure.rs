@@ -92,7 +92,7 @@ impl Failure<'_> {
         }
     }
 
-    /// Returns the end of the report. Its lines are indented, unlike the others of a story.
+    /// Returns the end of the report, as the details of a story.
     pub(super) fn story(&self) -> Vec<String> {
         let mut lines = self.lines();
         lines.retain(|line| !line.trim().is_empty());

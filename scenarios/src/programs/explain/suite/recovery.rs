@@ -73,6 +73,7 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<()
         }
         .to_owned(),
     );
+    story.push(String::new());
     story.extend(failure.story());
     run.report_finding(Finding {
         is_unclear: !needs_restart && was_interrupted,

@@ -19,6 +19,7 @@ use super::host::{Host, Hosts};
 use crate::programs::keys::{NO_UNPLANNED_EXIT, READY_AFTER_HEAL};
 use crate::programs::spec::execution_model::ExecutionModel;
 use crate::programs::spec::text::printable;
+use crate::runtime::story;
 use waits::Observed;
 
 /// An event at most this long before the end of a run has caused that end. A machine's clock may
@@ -132,11 +133,17 @@ impl Evidence {
             let after_summary = violation.story.len().min(1);
             violation.story.splice(after_summary..after_summary, describe_stack(&crash.value));
         } else if let Some(timeout) = self.timeout.as_ref().filter(|timeout| end.has_just_captured(timeout)) {
-            violation.story.extend(describe_timeout(timeout, end));
+            let (job, observed) = &timeout.value;
+            explain_hang(violation, observed, Some((timeout.machine, *job)), end);
         } else if may_be_hang(violation) {
-            violation.story.extend(waits::describe(&waits::observe(&end.running()), None, end));
+            explain_hang(violation, &waits::observe(&end.running()), None, end);
         }
     }
+}
+
+fn explain_hang(violation: &mut Violation, observed: &[Observed], timed_out: Option<(NodeId, Job)>, end: End<'_>) {
+    violation.story.extend(waits::describe(observed, timed_out, end));
+    story::extend_lead(&mut violation.story, waits::describe_decisive(observed, timed_out, end));
 }
 
 fn describe_stack(crash: &Crash) -> Vec<String> {

@@ -76,6 +76,34 @@ pub(super) fn describe(all: &[Observed], timed_out: Option<(NodeId, Job)>, end: 
     heading.into_iter().chain(shown.map(|line| printable(&line))).chain(more).collect()
 }
 
+/// Returns the lines of the one call that most likely hangs, if any stands out: a request without a
+/// response, or else the call of a command that has `timed_out`.
+pub(super) fn describe_decisive(all: &[Observed], timed_out: Option<(NodeId, Job)>, end: End<'_>) -> Vec<String> {
+    let views = all.iter().filter_map(|one| Some((View { all, host: end.host(one.machine)?, end }, &one.waits)));
+    let views: Vec<(View<'_>, &Waits)> = views.collect();
+    let mut candidates = Vec::new();
+    for (view, waits) in &views {
+        for process in &waits.processes {
+            let is_late = timed_out.is_some_and(|(on, job)| on == view.host.node && process.job == Some(job));
+            let calls = process.calls.iter().map(|call| (view.rank_call(call), view, process, call));
+            candidates.extend(calls.filter(|((suspicion, _), ..)| is_late || *suspicion <= Suspicion::Unanswered));
+        }
+    }
+    // A client whose server waits in turn shows only the effect of that wait.
+    let is_waiting = |machine: NodeId| {
+        let mut own = candidates.iter().filter(|(_, view, ..)| view.host.node == machine);
+        own.any(|((suspicion, _), ..)| *suspicion <= Suspicion::Unanswered)
+    };
+    let decisive = candidates.iter().min_by_key(|((suspicion, since), view, _, call)| {
+        let mut servers = call.connections.iter().filter(|it| !it.is_server).filter_map(|it| view.peer(it));
+        (*suspicion, servers.any(|(machine, _)| is_waiting(machine)), *since)
+    });
+    let Some((_, view, process, call)) = decisive else { return Vec::new() };
+    let lines = view.describe_call(&view.name(process), call);
+    let labelled = ["blocked call: ", "  "].into_iter().zip(lines);
+    labelled.map(|(label, line)| printable(&format!("{label}{}", line.trim_start()))).collect()
+}
+
 /// Omits the program's directory, and cuts between words, so that no part of a secret remains.
 fn shorten(command: &str) -> String {
     let mut words = command.split_whitespace();
@@ -136,9 +164,13 @@ impl View<'_> {
         call.connections.iter().map(|connection| self.rank(connection)).min().unwrap_or(UNSUSPICIOUS)
     }
 
-    fn describe_process(&self, process: &WaitingProcess) -> Vec<String> {
+    fn name(&self, process: &WaitingProcess) -> String {
         let machine = self.host.config.name(self.host.node);
-        let name = format!("{machine}: `{}` (process {})", shorten(&process.command), process.id);
+        format!("{machine}: `{}` (process {})", shorten(&process.command), process.id)
+    }
+
+    fn describe_process(&self, process: &WaitingProcess) -> Vec<String> {
+        let name = self.name(process);
         let mut calls: Vec<&BlockedCall> = process.calls.iter().filter(|call| !call.connections.is_empty()).collect();
         calls.compact_sort_by_key(|call| self.rank_call(call));
         calls.truncate(MAX_CALLS);

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use shaketable_guest::{Error, ExitStatus, Job};
 use shaketable_sim::node::Role;
-use shaketable_sim::protocol::internal::ProgramEvent;
+use shaketable_sim::protocol::internal::{ProgramEvent, Remark, RemarkClass};
 use shaketable_sim::time::{Instant, Span};
 
 use super::Guest;
@@ -183,6 +183,7 @@ impl Guest {
             if has_failed && self.now < self.starts.latest + STABLE {
                 self.advise_on_lookup(io);
             }
+            self.count_restarted_exit(status, io);
             self.restart_later(status, io)?;
         } else if let Some(dependency) = self.outage_behind(status).filter(|_| !self.has_bad_disk() && !is_tolerated) {
             self.restart_after_outage(dependency, status, io)?;
@@ -202,6 +203,19 @@ impl Guest {
     /// Returns whether a disk fault excuses the end of a process. Stopping is a correct response.
     pub(super) fn has_bad_disk(&self) -> bool {
         self.host.is_corrupted.get() || self.host.machine.borrow().has_disk_error()
+    }
+
+    /// A run passes if a service recovers through its restart policy, so only this shows the exit.
+    fn count_restarted_exit(&self, status: ExitStatus, io: &mut Io<'_>) {
+        let is_job = status == ExitStatus::Code(0) && self.config.program.discovery.jobs.contains(&self.me);
+        if is_job || self.checking == Checking::UntilHealthy {
+            return;
+        }
+        let name = self.config.program.group_of(self.me.index(), self.config.nodes).name;
+        let reason = format!("{name} {status}, and was restarted by its restart policy");
+        let remedy = "if it should keep running, test it without that policy";
+        let remark = Remark::new(RemarkClass::Advice, Remark::RESTARTED_EXIT, &reason, remedy);
+        io.actions.push(Action::Program(ProgramEvent::Remark(Box::new(remark))));
     }
 
     fn report_exit(&self, story: String, io: &mut Io<'_>) {

@@ -3,6 +3,8 @@
 //! `workloads` lists the operations, `text` fills their values into a request, and `select` finds
 //! values in a response.
 
+#[cfg(test)]
+mod fuzz;
 pub(in crate::programs) mod select;
 pub(in crate::programs) mod text;
 pub(in crate::programs) mod workloads;
