@@ -4,6 +4,7 @@
 
 use shaketable_sim::protocol::internal::TO_REVIEW;
 
+use super::needed_faults::MAX_UNTESTED;
 use super::report_block::{Block, add_divergence};
 use crate::results::hunt::{Canary, Finding, First, HuntFinding, Hunted, HuntedScenario};
 use crate::results::hunt_details::{FindingDetails, HuntDetails, Unreached};
@@ -110,6 +111,8 @@ fn unreached(Unreached { scenario, runs, milestones, pairs }: &Unreached) -> Opt
 /// Announces a failure that a running hunt has just saved.
 pub fn new_finding_text(finding: &HuntFinding, details: &FindingDetails, style: Style) -> String {
     let mut block = finding_heading((finding, details), style);
+    let faults = details.faults.as_ref().filter(|faults| faults.remaining.len() <= MAX_UNTESTED);
+    faults.into_iter().for_each(|faults| block.faults(&faults.remaining));
     block.reproduce(&finding.reproduce);
     block.text()
 }
@@ -134,7 +137,10 @@ fn finding_heading((finding, details): Finding<'_>, style: Style) -> Block {
     block.title(tint, title, &format!("{}{of}", finding.signature));
     if !details.cause.is_empty() {
         block.line("cause", &details.cause);
-    } else if let Some(summary) = &details.summary {
+    }
+    // The cause of an exit is a log line, which does not name the node.
+    let needs_summary = details.cause.is_empty() || finding.signature == "invariant/no-unplanned-exit";
+    if let Some(summary) = details.summary.as_ref().filter(|_| needs_summary) {
         block.line("violation", summary.lines().next().unwrap_or_default());
     }
     let evidence = details.summary.iter().flat_map(|summary| summary.lines().skip(1));

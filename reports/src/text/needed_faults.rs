@@ -6,7 +6,7 @@ use crate::results::needed_faults::{FaultComparison, NeededFaults};
 use crate::text::{Style, Tint, counted};
 
 /// A longer list of untested faults explains nothing.
-const MAX_UNTESTED: usize = 4;
+pub(super) const MAX_UNTESTED: usize = 4;
 
 /// Adds the faults to a block. `remedy` says how to finish an incomplete search.
 pub(super) fn add(block: &mut Block, faults: &NeededFaults, remedy: &str) {

@@ -22,9 +22,13 @@ pub fn replayed(replayed: &Replayed, style: Style) -> String {
         if violation.at > Instant::ZERO {
             block.line("detected at", &violation.at.to_string());
         }
+        // The story of a program has long logs, which would push its few faults off the screen.
+        let are_first = replayed.protocol == "program" && replayed.faults.len() <= 2;
+        let (first, last) = replayed.faults.split_at(if are_first { replayed.faults.len() } else { 0 });
+        block.faults(first);
         block.lines("counterexample", &violation.story);
         block.lines("timeline", &picture(&replayed.operations, style));
-        block.faults(&replayed.faults);
+        block.faults(last);
     }
     if let Some(past) = &replayed.recorded {
         compared(&mut block, past);

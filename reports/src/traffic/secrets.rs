@@ -115,7 +115,7 @@ fn form_part(text: &[u8], name: Range<usize>) -> Option<Range<usize>> {
     Some(start..until(text, start, &|byte| byte == b'\r'))
 }
 
-/// The response of the SASL mechanism PLAIN. AMQP gives its length first, and SMTP a line of Base64.
+/// The response of the SASL mechanism PLAIN. AMQP gives its length first, and SMTP a line.
 fn sasl_plain(text: &[u8], at: usize) -> Range<usize> {
     match text[at..] {
         [0, 0, high, low, ..] => at + 4..text.len().min(at + 4 + usize::from(u16::from_be_bytes([high, low]))),

@@ -138,16 +138,17 @@ pub(super) fn ci(args: &CiArgs, look: &Look, tables: Tables) -> io::Result<Exit>
     // Write files first: they are complete even if printing fails.
     let written = try_each(&files, |file| file.write(&(file.text)(&done, &checklist, pace)))
         & args.report.write(|| done.document_with(&checklist, Some(pace)));
-    print(&printed(args.format, &done, &checklist, look))?;
-    Ok(if written { done.exit() } else { done.exit().or(Exit::Usage) })
+    let exit = if written { done.exit() } else { done.exit().or(Exit::Usage) };
+    print(&printed(args.format, &done, &checklist, look, exit))?;
+    Ok(exit)
 }
 
-fn printed(format: CiFormat, done: &Ci, checklist: &Checklist, look: &Look) -> String {
+fn printed(format: CiFormat, done: &Ci, checklist: &Checklist, look: &Look, exit: Exit) -> String {
     let style = stdout_style(look.color);
     match format {
         CiFormat::Human => checklist.ci_human(done, style),
         CiFormat::Junit => checklist.ci_junit(done),
-        CiFormat::Json => format!("{:#}\n", checklist.ci_json(done)),
+        CiFormat::Json => super::json_text(checklist.ci_json(done), exit),
         // GitHub takes the annotations out of the log. People read the rest.
         CiFormat::Github => checklist.ci_github_log(done, style),
     }

@@ -83,7 +83,7 @@ pub(super) fn merge(args: &Merge, look: &Look, tables: Tables) -> io::Result<Exi
     }
     let collector = collector.with_systems(systems);
     warn(&cases);
-    report((&summary, &checklist), None, (&args.report, collector, &parts), (args.format, &args.details), look)
+    report((&summary, &checklist), None, (&args.report, collector, &parts), (args.format, &args.details), look, true)
 }
 
 fn merge_hunt(files: &[PathBuf], args: &Merge, look: &Look, tables: Tables) -> io::Result<Exit> {

@@ -68,13 +68,21 @@ fn report(
     (file, collector, parts): (&Report, Collector, &[Part]),
     (format, details): (Format, &Details),
     look: &Look,
+    are_others_written: bool,
 ) -> io::Result<Exit> {
     let written = file.write(|| summary.triage_document(checklist, pace, &collector.sweep(summary, parts)));
+    let exit = if written && are_others_written { summary.exit() } else { summary.exit().or(Exit::Usage) };
     print(&match format {
         Format::Human => checklist.failures_first(summary, details.details, stdout_style(look.color)),
-        Format::Json => format!("{:#}\n", checklist.json(summary)),
+        Format::Json => json_text(checklist.json(summary), exit),
     })?;
-    Ok(if written { summary.exit() } else { summary.exit().or(Exit::Usage) })
+    Ok(exit)
+}
+
+/// Returns a result as JSON with the process's exit code, which an unwritten file can change.
+fn json_text(mut result: serde_json::Value, exit: Exit) -> String {
+    result["exit"] = exit.code().into();
+    format!("{result:#}\n")
 }
 
 /// Returns the elapsed time.

@@ -122,3 +122,17 @@ fn a_seed_is_explained_as_json_only_by_the_option() {
     let text = crate::common::command(&args).env("SHAKETABLE_FORMAT", "json").output().expect("it runs").stdout;
     assert_eq!(json["scenarios"][0]["text"], *String::from_utf8_lossy(&text));
 }
+
+#[cfg(target_os = "linux")]
+#[test]
+fn the_exit_code_in_json_counts_a_report_that_cannot_be_written() {
+    let folder = folder("minimal-full");
+    let path = file(&folder, "minimal.toml", "protocol = \"raft\"\nduration = \"2s\"\nseeds = \"0..1\"\n");
+    let out = folder.join("out");
+    for command in [&["run"][..], &["ci"], &["hunt", "--runs=1"]] {
+        let options = [&path, "--report=/dev/full", "--format=json", "--out", out.to_str().expect("text")];
+        let output = shaketable(&[command, &options].concat());
+        let json: Json = serde_json::from_str(&output.stdout).expect("JSON");
+        assert_eq!((output.code, json["exit"].as_u64()), (Some(2), Some(2)), "{command:?}");
+    }
+}

@@ -94,16 +94,12 @@ fn a_hang_shows_the_blocked_call_and_whether_the_peer_has_the_connection() {
 #[test]
 fn a_hunt_names_the_decisive_call_in_its_first_lines() {
     let project = Project::new("stuck", "decisive");
-    let power_loss = format!("{CLUSTER}[[fault]]\ncrash = {{ node = \"server\", at = \"2s\", for = \"1s\" }}\n");
-    let scenario = file(&project.0, "s.toml", &power_loss);
-    let hunted = project.command(&["hunt", &scenario, "--strategy=file", "--runs=1", "--quiet"]).stdout;
-    let replayed = project.command(&["replay", &scenario, "--seed=0"]).stdout;
+    file(&project.0, "s.toml", CLUSTER);
+    let hunted = project.command(&["hunt", "s.toml", "--strategy=file", "--runs=1", "--quiet"]).stdout;
+    let replayed = project.command(&["replay", "s.toml", "--seed=0"]).stdout;
     for text in [hunted, replayed] {
         let first: Vec<&str> = text.lines().take(10).collect();
-        assert_order(
-            &first.join("\n"),
-            &["blocked call: worker: `stuck ask work`", "server no longer has the connection"],
-        );
+        assert_order(&first.join("\n"), &["blocked call: worker: `stuck ask work`", "to server:7000: no response"]);
     }
 }
 

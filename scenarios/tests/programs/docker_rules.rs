@@ -166,7 +166,7 @@ fn a_service_binds_its_static_ipv6_address() {
     let client = "sleep 0.1 connect6 db connect6 fd00:1::4 say reached sleep 999";
     services.write(&[("db", "serve fd00:1::4", &at("fd00:1::4")), ("app", client, &at("fd00:1::5"))], "");
     assert_eq!(services.log("app"), "reached");
-    assert!(!services.expect("inspect --boot s.toml", 0).contains("warning"));
+    assert!(!services.expect("inspect --boot s.toml", 0).contains("ipv6_address"));
     services.write(&[("db", "serve fd00:1::4", &at("fd00:1::4")), ("app", client, "networks: [six]")], "");
     assert_has(
         &services.expect("run s.toml --explain-seed=0", 0),

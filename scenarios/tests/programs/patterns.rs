@@ -146,7 +146,7 @@ fn lazy_pool(mistake: &str) -> String {
 duration = '8s'
 {NO_SITES}[program]
 discovery.enabled = false
-groups.db = {{ role = 'service', command = './ledger db' }}
+groups.db = {{ role = 'service', command = './ledger db', healthcheck.command = 'true' }}
 test = {{ service = 'app', during = "sh -c 'sleep 2'", after = "sh -c '! test -e /v/closed'" }}
 [program.groups.app]
 role = 'service'

@@ -118,8 +118,8 @@ static int tests, failures, is_quiet;
 static void expect(const char *name, int actual, int expected) {
     failures += actual != expected;
     if (!is_quiet) printf("%s %d - %s\n", actual == expected ? "ok" : "not ok", ++tests, name);
-    if (actual == BROKEN) printf("  error: 'read ECONNRESET'\n");
-    else if (actual != expected) printf("  error: 'expected %d, got %d'\n", expected, actual);
+    if (actual == BROKEN) printf("  ---\n  error: 'read ECONNRESET'\n  ...\n");
+    else if (actual != expected) printf("  ---\n  error: 'expected %d, got %d'\n  ...\n", expected, actual);
     fflush(stdout);
 }
 

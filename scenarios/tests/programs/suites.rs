@@ -1,8 +1,13 @@
 //! Existing test suites as workloads, and `shaketable test`, with the programs in `suite.c`.
 
 use std::fs;
+use std::io::Read;
+use std::path::Path;
 use std::process::Command;
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use flate2::read::GzDecoder;
 use serde_json::Value;
 
 use super::project::{Project, assert_has, case_of};
@@ -28,7 +33,8 @@ discovery.enabled = false\ntest.suite = './suite test-web {tests}'\n"
 pub(crate) fn findings(hunted: &Value) -> Vec<String> {
     let found = hunted["found"].as_array().unwrap_or_else(|| panic!("{hunted}"));
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-    found.iter().map(|one| format!("{}: {}", text(&one["signature"]), text(&one["cause"]))).collect()
+    let causes = found.iter().flat_map(|one| one["causes"].as_array().map_or(std::slice::from_ref(one), |all| all));
+    causes.map(|one| format!("{}: {}", text(&one["signature"]), text(&one["cause"]))).collect()
 }
 
 /// Hunts a scenario in a new directory.
@@ -43,6 +49,18 @@ fn report(project: &Project, scenario: &str, code: i32) -> String {
     project.expect(&["hunt", &file(&project.0, "s.toml", scenario), "--out=out", "--from=0", "--runs=50"], code)
 }
 
+/// Returns the data of a page, which it stores in compressed parts.
+fn page_data(path: &Path) -> String {
+    let page = fs::read_to_string(path).expect("the page is written");
+    let data = page.split_once("id=\"data\">").and_then(|(_, rest)| rest.split('<').next()).expect("it has data");
+    let mut bytes = Vec::new();
+    for part in data.split(',') {
+        let packed = STANDARD.decode(part).expect("Base64");
+        GzDecoder::new(&packed[..]).read_to_end(&mut bytes).expect("gzip");
+    }
+    String::from_utf8_lossy(&bytes).into_owned()
+}
+
 #[test]
 fn a_client_that_resends_a_write_is_a_violation() {
     let project = Project::new("suite", "resends");
@@ -54,7 +72,7 @@ fn a_client_that_resends_a_write_is_a_violation() {
     assert_eq!(findings(&hunted), expected);
     // One run without faults, two screenings and two confirmations finish the list.
     assert_eq!(hunted["scenarios"][0]["runs"], 5);
-    let replay = project.expect(&["replay", case_of(&hunted["found"][0])], 1);
+    let replay = project.expect(&["replay", case_of(&hunted["found"][0]["causes"][0])], 1);
     let story = [
         "and passes when the request is refused",
         "its message: expected 1, got 2",
@@ -72,14 +90,14 @@ fn no_output_has_a_payload_if_payloads_are_omitted() {
     let project = Project::new("suite", "no-payloads");
     // The store's protocol separates words by line breaks, and labels by spaces.
     let has_payload = |options: &str| {
-        let hunted = hunt(&project, &library("resends"), &format!("--from=0 --runs=50 --fail-fast {options}"), 1);
+        let hunted = hunt(&project, &library("resends"), format!("--from=0 --runs=50 --fail-fast {options}").trim(), 1);
         let case = case_of(&hunted["found"][0]);
         let mut texts = vec![hunted.to_string()];
         for line in [format!("replay {case} --trace=-"), format!("trace {case}")] {
             let line = format!("{line} {options}");
             texts.push(project.command(&line.split_whitespace().collect::<Vec<_>>()).stdout);
         }
-        texts.push(fs::read_to_string(project.0.join(case).with_extension("html")).expect("a page"));
+        texts.push(page_data(&project.0.join(case).with_extension("html")));
         assert_has(&texts[2], &[if options.is_empty() { "INCR" } else { "TCP, " }]);
         Vec::from_iter(texts.iter().map(|text| text.contains("INCR n") || text.contains("INCR..")))
     };
@@ -111,7 +129,7 @@ fn a_mishandled_error_is_listed_for_review_with_a_case() {
             findings(&hunted)[0],
             "command/review: the test `counts once` fails when the response to `INCR` is lost"
         );
-        let replay = project.expect(&["replay", case_of(&hunted["found"][0])], 1);
+        let replay = project.expect(&["replay", case_of(&hunted["found"][0]["causes"][0])], 1);
         assert_has(&replay, &["and also when the request is refused", message, "the request is not sent again"]);
     }
     assert_has(
@@ -214,13 +232,12 @@ fn a_hunt_of_services_loses_the_response_to_each_write() {
     let check =
         "test.during = \"sh -c '! ./suite test-web | grep got'\"\n[swarm]\nwithout = ['patterns', 'crash-sites']\n";
     let scenario = |mistake| application(mistake, "").replace("test.suite = './suite test-web '\n", check);
-    // The pack also loses the response to the test itself, which hides the result of the service.
-    let spared = |mistake| scenario(mistake).replace("publish = ['8080']", "publish = ['8080'], faults = []");
-    let hunted = hunt(&project, &spared("resends"), "--from=0 --runs=1", 1);
+    let hunted = hunt(&project, &scenario("resends"), "--from=0 --runs=30 --fail-fast", 1);
     let case = fs::read_to_string(project.0.join(case_of(&hunted["found"][0]))).expect("the case is saved");
     assert!(case.contains("request = \"INCR\""), "{case}");
-    let text = project.expect(&["hunt", &file(&project.0, "s.toml", &spared("")), "--from=0", "--runs=1"], 0);
-    assert_has(&text, &["2 of 2 lost responses tried, none failed, 2 tolerated"]);
+    let text = project.expect(&["hunt", &file(&project.0, "s.toml", &scenario("")), "--from=0", "--runs=30"], 0);
+    // The test has ended before the faults of all other runs, so only these runs give a pass.
+    assert_has(&text, &["4 of 4 lost responses tried, none failed, 4 tolerated", "nothing found"]);
 }
 
 #[test]
@@ -252,8 +269,7 @@ fn the_command_finds_the_compose_file_and_prints_its_scenario() {
     let text = project.expect(&["test", "--from=0", "--duration=2s", "--", "./suite", "test", "resends"], 1);
     assert_has(&text, &["found: command/suite", "needs lose-response = {", "2 failures found in 5 runs"]);
     let page = text.split_whitespace().find(|word| word.ends_with(".html")).expect("a page");
-    let page = fs::read_to_string(project.0.join(page.trim_start_matches("file://"))).expect("the page is written");
-    assert!(page.contains("lost response: 1"));
+    assert!(page_data(&project.0.join(page.trim_start_matches("file://"))).contains("lost response: 1"));
 
     let printed = project.expect(&["test", "--print-scenario", "-e", "A={b}", "--", "./suite", "test", "a b"], 0);
     assert_has(&printed, &["compose = \"compose.yaml\"", "suite = \"./suite test 'a b'\"", "env.A = \"{{b}}\""]);

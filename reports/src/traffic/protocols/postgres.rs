@@ -81,13 +81,22 @@ impl Postgres {
         if matches!((sender, kind), (Side::Client, b'p') | (Side::Server, b'R' | b'K')) {
             out.conceal(start as u64..size);
         }
+        if (sender, kind) == (Side::Client, b'B') && self.binds_credentials(&input[start..]) {
+            out.conceal(start as u64..size);
+        }
         let Some(body) = input.get(start..size.min(2 * SAMPLE as u64) as usize) else { return Step::NeedsMore };
         match (sender, kind) {
             (Side::Client, 0) => self.startup(body, out),
-            (Side::Client, _) => self.frontend(kind, body, size, out),
+            (Side::Client, _) => self.frontend(kind, body, out),
             (Side::Server, _) => self.backend(kind, body, out),
         }
         Step::Took(size)
+    }
+
+    /// Returns whether a `Bind`, which may be incomplete, is for a statement with credentials.
+    fn binds_credentials(&self, mut body: &[u8]) -> bool {
+        let (_portal, name) = (string(&mut body), string(&mut body));
+        self.statements.get(name).is_some_and(|(_, is_secret)| *is_secret)
     }
 
     fn request(&mut self, text: String, until: Until, out: &mut Output) {
@@ -117,7 +126,7 @@ impl Postgres {
         }
     }
 
-    fn frontend(&mut self, kind: u8, mut body: &[u8], size: u64, out: &mut Output) {
+    fn frontend(&mut self, kind: u8, mut body: &[u8], out: &mut Output) {
         match kind {
             b'Q' => self.request(preview::text(string(&mut body), MAX_TEXT), Until::Ready, out),
             b'F' => self.request("FunctionCall".to_owned(), Until::Ready, out),
@@ -134,9 +143,6 @@ impl Postgres {
                 let (_portal, name) = (string(&mut body), string(&mut body));
                 let unknown = || (preview::joined("EXECUTE", " ", &preview::text(name, MAX_TEXT)), false);
                 let (sql, is_secret) = self.statements.get(name).cloned().unwrap_or_else(unknown);
-                if is_secret {
-                    out.conceal(5..size);
-                }
                 let formats = body.split_off(..2).map_or(0, number) as usize;
                 let values =
                     if is_secret { MASK.to_owned() } else { values(body.get(2 * formats..).unwrap_or_default()) };

@@ -167,7 +167,6 @@ pub(super) fn run(args: &Run, look: &Look, tables: Tables) -> io::Result<Exit> {
     if !can_save_into(&args.out) || !args.functions.start(&scenarios) {
         return Ok(Exit::Usage);
     }
-    let with_coverage = |exit: Exit| if args.functions.write() { exit } else { exit.or(Exit::Usage) };
     if let Some(shard) = shard {
         if args.report.report.is_some() {
             let merge = command("merge --report FILE");
@@ -175,7 +174,8 @@ pub(super) fn run(args: &Run, look: &Look, tables: Tables) -> io::Result<Exit> {
                 format!("error: a shard cannot write a report: use `{merge}` for a report of the whole sweep\n");
             return Ok(refuse(&LoadError::Wrong(wrong)));
         }
-        return shard::run(shard, tasks, args, look, tables).map(with_coverage);
+        let exit = shard::run(shard, tasks, args, look, tables)?;
+        return Ok(if args.functions.write() { exit } else { exit.or(Exit::Usage) });
     }
     if !args.report.can_be_written() {
         return Ok(Exit::Usage);
@@ -210,8 +210,8 @@ pub(super) fn run(args: &Run, look: &Look, tables: Tables) -> io::Result<Exit> {
     }
     let collector = collector.with_scenarios(&scenarios);
     let pace = Pace { elapsed: elapsed(began), threads: threads(args.jobs).get() as u64 };
-    report((&summary, &checklist), Some(pace), (&args.report, collector, &parts), (args.format, &args.details), look)
-        .map(with_coverage)
+    let (file, is_coverage_written) = ((&args.report, collector, &parts[..]), args.functions.write());
+    report((&summary, &checklist), Some(pace), file, (args.format, &args.details), look, is_coverage_written)
 }
 
 /// Announces a sweep of many scenarios. Empty for a few.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use shaketable_sim::faults::InjectedFault;
 use shaketable_sim::history::{Operation, Outcome as Ended};
 use shaketable_sim::id::{Endpoint, NodeId};
-use shaketable_sim::protocol::internal::{EvidenceCounter, Remark, RemarkClass};
+use shaketable_sim::protocol::internal::{EvidenceCounter, Remark, RemarkClass, TESTS_BEFORE_FAULTS};
 use shaketable_sim::spec::Spec;
 use shaketable_sim::time::{Instant, Span};
 
@@ -40,6 +40,10 @@ pub(in crate::programs) fn add(
         list_gap(("unfinished-services", reason, remedy), program, nodes, &workloads, outcome);
     } else {
         discount_unused_nodes(program, nodes, outcome);
+    }
+    // Reports compare this count with that of the runs with effective faults.
+    if EvidenceCounter::FaultActed.get(&outcome.run.coverage) == 0 {
+        outcome.run.coverage.milestones.remove(TESTS_BEFORE_FAULTS);
     }
     let unflushed = outcome.diagnosis.unflushed.iter().copied().collect();
     let reason = "machines whose programs may hold assertions in a buffer";

@@ -112,7 +112,7 @@ impl RequestList {
             .or_else(|| unclear().map(RequestRun::Alone))
     }
 
-    /// Returns a site of each test, or a few without a suite. Untried shapes come first.
+    /// Returns a site of each test, or a few of one caller without a suite. Untried shapes come first.
     fn next_pack(&self, open: &[&(RequestSite, Stage)], planned: &[&RequestRun]) -> Option<Vec<RequestSite>> {
         let settled = self.trials.iter().filter(|(_, stage)| !stage.needs_screening()).map(|(site, _)| site);
         let sites = settled.chain(planned.iter().flat_map(|run| run.sites()));
@@ -123,7 +123,13 @@ impl RequestList {
             for (index, site) in waiting.clone().enumerate() {
                 let has_room = match &site.after_test {
                     Some(test) => !tests.contains(test),
-                    None => pack.len() < PACK && pack.iter().all(|(other, _)| *other != index),
+                    // A lost response to a caller would hide the mistakes of its server.
+                    None => {
+                        let fits = |&(at, other): &(usize, &RequestSite)| {
+                            at != index && other.shape.caller == site.shape.caller
+                        };
+                        pack.len() < PACK && pack.iter().all(fits)
+                    }
                 };
                 if has_room && !(only_untried && tried.contains(&site.shape)) {
                     tried.insert(&site.shape);

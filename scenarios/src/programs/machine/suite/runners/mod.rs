@@ -1,8 +1,7 @@
-//! Tells tests apart by the verbose output of their runner: pytest, unittest, `go test`, TAP, Jest,
-//! Vitest and `cargo test`.
+//! Tells tests apart by the verbose output of their runner.
 //!
-//! A runner is not detected. Every line is compared with the forms of all of them, so that a script
-//! can run several.
+//! It knows pytest, unittest, `go test`, TAP, Jest, Vitest and `cargo test`. A runner is not
+//! detected: every line is compared with the forms of all of them, so a script can run several.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
