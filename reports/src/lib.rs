@@ -104,5 +104,6 @@ pub use {
     results::{blame::Told, check::Spot, replay::Left, statistics::Statistics, triage},
     text::hunt::{hunted_text_with, new_finding_text},
     text::needed_faults::needed_faults_text,
+    text::replay::replay_heading,
     text::{also_in_lines, brief::FEW, check::wrong, columns, counted, grouped, shrink::headline, visible},
 };

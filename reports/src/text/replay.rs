@@ -4,6 +4,7 @@ use shaketable_sim::run::{Checkpoint, Verdict};
 use shaketable_sim::time::Instant;
 
 use super::lanes::{Bar, Lanes, lanes};
+use super::needed_faults::MAX_UNTESTED;
 use super::report_block::{Block, add_divergence};
 use crate::results::replay::{Expects, Judgement, Past, Replayed};
 use crate::results::replay_match::Faithful;
@@ -22,13 +23,9 @@ pub fn replayed(replayed: &Replayed, style: Style) -> String {
         if violation.at > Instant::ZERO {
             block.line("detected at", &violation.at.to_string());
         }
-        // The story of a program has long logs, which would push its few faults off the screen.
-        let are_first = replayed.protocol == "program" && replayed.faults.len() <= 2;
-        let (first, last) = replayed.faults.split_at(if are_first { replayed.faults.len() } else { 0 });
-        block.faults(first);
         block.lines("counterexample", &violation.story);
         block.lines("timeline", &picture(&replayed.operations, style));
-        block.faults(last);
+        block.faults(&replayed.faults);
     }
     if let Some(past) = &replayed.recorded {
         compared(&mut block, past);
@@ -38,6 +35,16 @@ pub fn replayed(replayed: &Replayed, style: Style) -> String {
     }
     let (tint, text) = sentence(replayed);
     format!("{}\n{}\n", block.text(), style.paint(tint, &text))
+}
+
+/// Introduces a long report of a violation with its decisive facts, and with its faults if they are
+/// few.
+pub fn replay_heading(signature: &str, facts: &[String], faults: &[String], style: Style) -> String {
+    let mut block = Block::new(style);
+    block.title(Tint::Bad, "violated", signature);
+    block.lines("failure", facts);
+    block.faults(if faults.len() <= MAX_UNTESTED { faults } else { &[] });
+    block.text() + "\n"
 }
 
 /// Width of a drawing next to its label, in columns.

@@ -51,7 +51,7 @@ pub struct Container {
 pub struct Project {
     /// Its canonical path. Machines never change it.
     pub directory: PathBuf,
-    /// Whether it stays read-only on a host that cannot mount the layer. Otherwise that is an error.
+    /// Whether it stays read-only if the host cannot mount the layer. Otherwise that is an error.
     pub is_optional: bool,
 }
 

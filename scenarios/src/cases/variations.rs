@@ -185,8 +185,8 @@ impl<'a> Variations<'a> {
         Ok((varied, seed))
     }
 
-    /// Returns a round of [`Variation::Sites`] for a suite. It takes each write that the failed test
-    /// makes in the present build in turn.
+    /// Returns a round of [`Variation::Sites`] for a suite. It takes each write that the failed
+    /// test makes in the present build in turn.
     fn at_request(self, round: u64, runner: Runner<'_>) -> Result<(Scenario, Seed), Cancelled> {
         let seed = self.seed(round / ROUNDS_PER_LISTING);
         let mut varied = self.unshrunk(Variation::Sites);

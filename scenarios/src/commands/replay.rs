@@ -8,8 +8,8 @@ use serde_json::json;
 use shaketable_histories::drawn::contradiction;
 use shaketable_histories::export::{export, header};
 use shaketable_reports::{
-    Exit, Judgement, Side, Style, Tint, Verdicts, causal_slice, command, counted, not_checked, replayed, replayed_json,
-    states, suspects_json,
+    Exit, Judgement, Side, Style, Tint, Verdicts, causal_slice, command, counted, not_checked, replay_heading,
+    replayed, replayed_json, states, suspects_json,
 };
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::rng::Seed;
@@ -28,7 +28,9 @@ use crate::output::atomic_file::write_atomic;
 use crate::output::shell::quoted;
 use crate::output::terminal::{columns, print, stderr_style, stdout_style, tell, unless_closed};
 use crate::output::{destination, streams};
+use crate::programs::keys::PROGRAM;
 use crate::registry::AnyService;
+use crate::runtime::story;
 use crate::scenario::Scenario;
 use crate::scenario::files::read;
 use crate::scenario::tables::Tables;
@@ -155,7 +157,14 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
         });
         let label = style.paint(Tint::Doubtful, "not checked");
         let gaps: String = gaps(&scenario, &run).iter().map(|gap| format!("{label}  {gap}\n")).collect();
-        let text = format!("{}{gaps}{}", picture.unwrap_or_default(), replayed(&result, style));
+        // The diagram and the logs of programs can have hundreds of lines.
+        let heading = match &run.verdict {
+            Verdict::Violation(violation) if picture.is_some() && scenario.protocol.name == PROGRAM => {
+                replay_heading(&violation.signature(), story::beginning(&violation.story), &result.faults, style)
+            }
+            _ => String::new(),
+        };
+        let text = format!("{heading}{}{gaps}{}", picture.unwrap_or_default(), replayed(&result, style));
         print(&args.output.select(&text, json()))?;
     }
     if let (Some(found), Verdict::Violation(violation)) = (&found, &run.verdict) {

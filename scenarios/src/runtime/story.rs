@@ -7,10 +7,15 @@
 const MAX_LINES: usize = 12;
 
 /// Returns the lines of the lead.
-pub(crate) fn lead(story: &[String]) -> &[String] {
+fn lead(story: &[String]) -> &[String] {
     let rest = story.get(1..).unwrap_or_default();
     let length = rest.iter().take(MAX_LINES + 1).position(String::is_empty);
     &rest[..length.unwrap_or(0)]
+}
+
+/// Returns the summary and the lead.
+pub(crate) fn beginning(story: &[String]) -> &[String] {
+    story.get(..1 + lead(story).len()).unwrap_or_default()
 }
 
 /// Appends lines to the lead.

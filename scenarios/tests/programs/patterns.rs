@@ -152,7 +152,7 @@ test = {{ service = 'app', during = "sh -c 'sleep 2'", after = "sh -c '! test -e
 role = 'service'
 volumes = ['v:/v']
 depends-on.db = 'started'
-command = """sh -c 'sleep 1.5; n=0; until getent hosts db; do
+command = """sh -c 'sleep 2.5; n=0; until getent hosts db; do
   n=$((n + 1)); test $n = {attempts} && touch /v/closed; sleep 10; done; sleep 99999'"""
 "#
     )

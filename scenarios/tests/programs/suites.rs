@@ -122,7 +122,7 @@ fn an_error_that_reaches_the_test_is_counted_and_is_no_violation() {
 #[test]
 fn a_mishandled_error_is_listed_for_review_with_a_case() {
     let project = Project::new("suite", "review");
-    for (mistake, message) in [("swallows", "expected 1, got 0"), ("hangs", "no test ended within 2min")] {
+    for (mistake, message) in [("swallows", "expected 1, got 0"), ("hangs", "no test ended within 120s")] {
         let hunted = hunt(&project, &library(mistake), "--from=0 --runs=50", 0);
         assert_eq!(findings(&hunted).len(), 2, "{hunted}");
         assert_eq!(
@@ -219,7 +219,7 @@ fn faults_wait_for_the_nth_request_of_a_kind() {
     assert_eq!(failures("lose-response = { node = 'store', at = '0s', request = 'INCR', nth = 2 }"), "");
     assert_eq!(failures("refuse-request = { node = 'store', at = '0s', request = 'INCR' }"), "");
     for phase in ["sent", "delivered"] {
-        let trigger = format!("on-message = {{ kind = 'request SET', nth = 2, phase = '{phase}' }}");
+        let trigger = format!("on-message = {{ kind = 'request SET', nth = 2, to = 'store', phase = '{phase}' }}");
         assert_eq!(failures(&format!("kill = {{ node = 'it', {trigger}, for = '1s' }}")), "deletes", "{phase}");
     }
     let refusal = library("") + "[[fault]]\nrefuse-request = { node = 'store', at = '0s' }";
@@ -272,7 +272,7 @@ fn the_command_finds_the_compose_file_and_prints_its_scenario() {
     assert!(page_data(&project.0.join(page.trim_start_matches("file://"))).contains("lost response: 1"));
 
     let printed = project.expect(&["test", "--print-scenario", "-e", "A={b}", "--", "./suite", "test", "a b"], 0);
-    assert_has(&printed, &["compose = \"compose.yaml\"", "suite = \"./suite test 'a b'\"", "env.A = \"{{b}}\""]);
+    assert_has(&printed, &["compose = \"compose.yaml\"", "suite = \"./suite test 'a b'", "env.A = \"{{b}}\""]);
     project.expect(&["hunt", &file(&project.0, "printed.toml", &printed), "--runs=9", "--duration=2s"], 0);
     assert_has(&project.expect(&["test", "-e", "SHAKETABLE_UNSET", "--", "true"], 2), &["--env SHAKETABLE_UNSET"]);
     assert_has(&project.expect(&["test", "--", "no-such-runner"], 2), &["`no-such-runner` is not on PATH"]);

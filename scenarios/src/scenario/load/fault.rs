@@ -91,7 +91,8 @@ impl Parser<'_> {
         let mut own: Vec<&str> = sections.protocol.iter().flat_map(|protocol| protocol.target_names()).collect();
         if self.runs_programs() && sections.protocol.is_none() {
             // The programs have not been loaded, so any name may be that of a service.
-            let targets = raw.entries().iter().filter(|entry| TARGET_KEYS.contains(&&*entry.key));
+            let of_trigger = raw.get("on-message").map_or(&[][..], Raw::entries);
+            let targets = raw.entries().iter().chain(of_trigger).filter(|entry| TARGET_KEYS.contains(&&*entry.key));
             targets.for_each(|target| collect_names(&target.value, &mut own));
         }
         let mut written = with_position_of_key(entry);

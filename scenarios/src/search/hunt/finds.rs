@@ -175,10 +175,7 @@ impl Kept {
     pub(super) fn new(scenario: &Scenario, run: &Run<AnyService>, evidence: Evidence) -> Kept {
         let faults = faults(scenario, run);
         let summary = match &run.verdict {
-            Verdict::Violation(violation) if faults.is_some() => {
-                let lines = 1 + story::lead(&violation.story).len();
-                violation.story.get(..lines).map(|lines| lines.join("\n"))
-            }
+            Verdict::Violation(violation) if faults.is_some() => Some(story::beginning(&violation.story).join("\n")),
             _ => None,
         };
         Kept { events: run.coverage.events, seed: run.seed.0, evidence, faults, summary }

@@ -112,7 +112,7 @@ impl RequestList {
             .or_else(|| unclear().map(RequestRun::Alone))
     }
 
-    /// Returns a site of each test, or a few of one caller without a suite. Untried shapes come first.
+    /// Returns a site of each test, or else a few of one caller. Untried shapes come first.
     fn next_pack(&self, open: &[&(RequestSite, Stage)], planned: &[&RequestRun]) -> Option<Vec<RequestSite>> {
         let settled = self.trials.iter().filter(|(_, stage)| !stage.needs_screening()).map(|(site, _)| site);
         let sites = settled.chain(planned.iter().flat_map(|run| run.sites()));

@@ -38,7 +38,7 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<Ve
         let Some(selector) = selector_of(fault) else { continue };
         let hit = observed.requests.hits.iter().find(|hit| hit.fault == number && fault.acted > 0);
         let Some(hit) = hit else {
-            // An earlier fault may have ended the suite, or broken a fixture that later tests share.
+            // An earlier fault may have ended the suite, or broken a shared fixture.
             let tests = selector.after_test.map(|name| baseline.tests_after(&name)).unwrap_or_default();
             let has_run = tests.iter().all(|test| test.status(attempt) == Status::Passed);
             judgments.push(if has_run { Judgment::Missed } else { Judgment::Unreached });

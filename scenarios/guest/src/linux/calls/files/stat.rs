@@ -129,7 +129,7 @@ impl Kernel {
             (status.times, status.owner) = (inode.times, inode.owner);
             status.mode = inode.mode.map_or(status.mode, |mode| kind | mode);
         }
-        // These files look as they do in a read-only project. Python's caches depend on their times.
+        // These files look as in a read-only project. Python's caches depend on their times.
         if kind != libc::S_IFLNK && self.is_unchanged_in_project(file) {
             let is_own = self.is_in_scenario(call, target, &path, file);
             status.mode = kind | checkout_mode(mode);
