@@ -5,7 +5,8 @@ from redis.backoff import NoBackoff
 from redis.retry import Retry
 
 # Recent versions of redis-py retry by default.
-client = redis.Redis(retry=Retry(NoBackoff(), 3), retry_on_error=[redis.ConnectionError])
+pool = redis.ConnectionPool(retry=Retry(NoBackoff(), 3), retry_on_error=[redis.ConnectionError])
+client = redis.Redis(connection_pool=pool)
 
 
 def grant(user: str, amount: int) -> None:

@@ -91,8 +91,7 @@ impl Parser<'_> {
         let mut own: Vec<&str> = sections.protocol.iter().flat_map(|protocol| protocol.target_names()).collect();
         if self.runs_programs() && sections.protocol.is_none() {
             // The programs have not been loaded, so any name may be that of a service.
-            let of_trigger = raw.get("on-message").map_or(&[][..], Raw::entries);
-            let targets = raw.entries().iter().chain(of_trigger).filter(|entry| TARGET_KEYS.contains(&&*entry.key));
+            let targets = raw.entries().iter().filter(|entry| TARGET_KEYS.contains(&&*entry.key));
             targets.for_each(|target| collect_names(&target.value, &mut own));
         }
         let mut written = with_position_of_key(entry);
@@ -100,7 +99,9 @@ impl Parser<'_> {
             && self.runs_programs()
         {
             let groups = entries.iter_mut().filter(|entry| entry.key == "groups");
-            groups.for_each(|groups| resolve_services(&mut groups.value, sections));
+            groups.for_each(|groups| resolve_partition(&mut groups.value, sections));
+            let triggers = entries.iter_mut().filter(|entry| entry.key == "on-message");
+            triggers.for_each(|trigger| resolve_trigger(&mut trigger.value, sections));
             if self.root.get("recorded").is_some() {
                 let targets =
                     entries.iter_mut().filter(|entry| entry.key != "groups" && TARGET_KEYS.contains(&&*entry.key));
@@ -347,9 +348,27 @@ fn resolve_nodes(target: &mut Raw, sections: &Sections) {
     }
 }
 
-/// Replaces the names of services and their nodes in the `groups` of a partition by node ids.
-fn resolve_services(groups: &mut Raw, sections: &Sections) {
-    let (RawKind::List(groups), Some(protocol)) = (&mut groups.kind, sections.protocol) else { return };
+fn resolve_partition(groups: &mut Raw, sections: &Sections) {
+    if let RawKind::List(groups) = &mut groups.kind {
+        groups.iter_mut().for_each(|group| resolve_services(group, sections));
+    }
+}
+
+/// The targets of a nested table have only the built-in words, so they need node ids.
+fn resolve_trigger(trigger: &mut Raw, sections: &Sections) {
+    let RawKind::Table(entries) = &mut trigger.kind else { return };
+    for entry in entries.iter_mut().filter(|entry| TARGET_KEYS.contains(&&*entry.key)) {
+        if sections.protocol.is_none() {
+            // The programs have not been loaded, so any name may be that of a service.
+            entry.value.kind = RawKind::Text("all".to_owned());
+        }
+        resolve_services(&mut entry.value, sections);
+    }
+}
+
+/// Replaces the names of services and their nodes in a set of nodes by node ids.
+fn resolve_services(group: &mut Raw, sections: &Sections) {
+    let Some(protocol) = sections.protocol else { return };
     let names = protocol.node_names.0;
     let kinds = protocol.node_kinds(&Args::default(), names.len());
     let resolve = |item: &Raw| {
@@ -365,11 +384,9 @@ fn resolve_services(groups: &mut Raw, sections: &Sections) {
                 .collect::<Vec<_>>(),
         )
     };
-    for group in groups {
-        if let RawKind::List(items) = &mut group.kind {
-            *items = items.iter().flat_map(|item| resolve(item).unwrap_or_else(|| vec![item.clone()])).collect();
-        } else if let Some(nodes) = resolve(group) {
-            group.kind = RawKind::List(nodes);
-        }
+    if let RawKind::List(items) = &mut group.kind {
+        *items = items.iter().flat_map(|item| resolve(item).unwrap_or_else(|| vec![item.clone()])).collect();
+    } else if let Some(nodes) = resolve(group) {
+        group.kind = RawKind::List(nodes);
     }
 }
