@@ -6,7 +6,8 @@ import { load } from "./load.mjs";
 import { oneRun } from "./synthetic.mjs";
 
 const EVENTS = 100_000;
-/** The page writer omits details to reach 1 MB. This run has a fixed share of them. */
+/** The page writer omits details to reach 1 MB. There must be room for this many. */
+const DETAILS = 400;
 const MOST_BYTES = 1_000_000;
 
 /** @type {Browser} */
@@ -14,7 +15,7 @@ let browser;
 /** @type {{url: string, bytes: number}} */
 let file;
 const viewer = load();
-const { base64 } = oneRun({ events: EVENTS });
+const { base64 } = oneRun({ events: EVENTS, details: DETAILS });
 before(async () => {
   browser = await Browser.launch();
   file = browser.file("large", base64);

@@ -42,7 +42,7 @@ pub(in crate::programs) fn add(
         discount_unused_nodes(program, nodes, outcome);
     }
     // Reports compare this count with that of the runs with effective faults.
-    if EvidenceCounter::FaultActed.get(&outcome.run.coverage) == 0 {
+    if outcome.run.coverage.faults_acted == 0 {
         outcome.run.coverage.milestones.remove(TESTS_BEFORE_FAULTS);
     }
     let unflushed = outcome.diagnosis.unflushed.iter().copied().collect();

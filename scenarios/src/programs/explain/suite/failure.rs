@@ -24,6 +24,10 @@ static CONNECTION_ERROR: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(&phrases.join("|")).expect("the pattern is valid")
 });
 
+/// The lines of TAP that say nothing about a failure: the plan, and the class of an assertion.
+static TAP_SYNTAX: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r"^\s*(?:1\.\.\d+|name: '?AssertionError'?)\s*$").expect("the pattern is valid"));
+
 /// A test, or the whole command if its runner is unknown.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Test<'a> {
@@ -73,7 +77,7 @@ pub(super) struct Failure<'a> {
 
 impl Failure<'_> {
     fn lines(&self) -> Vec<&str> {
-        self.lines.iter().map(String::as_str).collect()
+        self.lines.iter().map(String::as_str).filter(|line| !TAP_SYNTAX.is_match(line)).collect()
     }
 
     /// A parent of subtests has no report of its own.
@@ -98,5 +102,17 @@ impl Failure<'_> {
         lines.retain(|line| !line.trim().is_empty());
         let shown = &lines[lines.len().saturating_sub(SHOWN_LINES)..];
         shown.iter().map(|line| format!("  | {line}")).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_syntax_of_tap_is_not_a_message() {
+        let report = ["    name: AssertionError", "    message: the job ran twice", "1..103"].map(String::from);
+        let message = Failure { lines: &report, expiry: None }.message();
+        assert!(message.as_ref().is_some_and(|it| it.ends_with("the job ran twice")), "{message:?}");
     }
 }
