@@ -126,8 +126,12 @@ impl Scenario {
     pub(crate) fn packed_run(&self, pack: &Pack) -> Option<Scenario> {
         let mut run = self.site_listing()?;
         let mut faults = Vec::new();
-        for slot in &pack.slots {
-            faults.extend(self.slot_faults(slot)?);
+        for (index, slot) in pack.slots.iter().enumerate() {
+            // The sites of one recovery share the fault that leads to it.
+            let shares_fault =
+                |earlier: &Slot| (&earlier.aim.follows, earlier.since) == (&slot.aim.follows, slot.since);
+            let is_led = slot.aim.follows.is_some() && pack.slots[..index].iter().any(shares_fault);
+            faults.extend(self.slot_faults(slot, is_led)?);
         }
         let mut end = pack.end;
         let is_cluster = !self.has_services();
@@ -142,7 +146,8 @@ impl Scenario {
         Some(run)
     }
 
-    fn slot_faults(&self, slot: &Slot) -> Option<Vec<PlannedFault>> {
+    /// Returns the faults of a slot. If it `is_led`, another has the fault that it follows.
+    fn slot_faults(&self, slot: &Slot, is_led: bool) -> Option<Vec<PlannedFault>> {
         let Slot { trial, aim, since, until } = slot;
         let node = (trial.node < self.plan.nodes).then(|| NodeId::at(trial.node))?;
         let mut own = vec![self.site_fault_on(trial.fault, node, "it")?];
@@ -155,6 +160,7 @@ impl Scenario {
 
         let mut faults = Vec::new();
         match &aim.follows {
+            Some(_) if is_led => {}
             Some((site, fault)) => faults.push(at_site(site, *since, self.site_fault_on(*fault, node, "it")?)),
             None if trial.after_restart => faults.extend(self.widest_kill(node).map(|kill| kill.at(*since))),
             None => {}
