@@ -104,6 +104,27 @@ fn a_hunt_names_the_decisive_call_in_its_first_lines() {
 }
 
 #[test]
+fn a_failed_test_names_a_restart_loop_in_its_first_lines() {
+    let project = Project(common::folder("programs-restart-loop"));
+    let first_lines = |repair: &str| {
+        let server = format!(
+            "echo >>/data/starts; starts=$(wc -l </data/starts); [ $starts = 1 ] || {repair} || \
+             {{ echo FATAL: the lock is empty; echo bye; exit 1; }}; exec sleep 999"
+        );
+        let scenario = format!(
+            "protocol = 'program'\nduration = '30s'\n[program]\ntest.during = \"sh -c 'sleep 9; exit 1'\"\n\
+             groups.db = {{ role = 'service', restart = 'always', command = \"sh -c '{server}'\" }}\n\
+             [[fault]]\nkill = {{ node = 'db', at = '1s', for = '100ms' }}\n"
+        );
+        let replayed = project.expect(&["replay", &file(&project.0, "s.toml", &scenario), "--seed=0"], 1);
+        replayed.lines().take(10).collect::<Vec<_>>().join("\n")
+    };
+    assert_order(&first_lines("false"), &["restart loop: db exited with code 1 after", "FATAL: the lock is empty"]);
+    let recovered = first_lines("[ $starts = 6 ]");
+    assert!(!recovered.contains("restart loop"), "{recovered}");
+}
+
+#[test]
 fn a_test_that_is_out_of_time_is_shown_before_it_is_killed() {
     let project = Project::new("stuck", "timeout");
     let waiting = CLUSTER.replace("\"false\"", "\"./stuck ask result\"");

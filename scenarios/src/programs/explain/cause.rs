@@ -6,12 +6,6 @@ use shaketable_sim::protocol::internal::Symptom;
 use crate::programs::machine::diagnosis::message;
 use crate::programs::spec::execution_model::{ExecutionModel, Feature};
 
-/// The first line with one of these begins a crash report.
-const CRASH_WORDS: [&str; 5] = ["panic", "fatal", "assertion", "exception", "sigsegv"];
-
-/// Without a crash report, the last line with one of these is the likely reason for the exit.
-const ERROR_WORDS: [&str; 6] = ["error", "fail", "cannot", "can't", "invalid", "corrupt"];
-
 const MAX_LENGTH: usize = 160;
 
 /// Returns the line that best explains a failure, without the parts that vary between runs.
@@ -20,10 +14,10 @@ pub(in crate::programs) fn of(symptom: &Symptom, model: ExecutionModel) -> Optio
         Symptom::Exit { log } if model.has(Feature::RunnerMessages) => {
             let log = lines(log);
             let last = || log.iter().copied().rfind(|line| line.contains(char::is_alphabetic));
-            let line = message::of_panic(&log).or_else(|| select(&log).or_else(last).map(str::to_owned));
+            let line = message::of_panic(&log).or_else(|| message::of_exit(&log).or_else(last).map(str::to_owned));
             line.map(|line| template(&line)).filter(|cause| !cause.is_empty())
         }
-        Symptom::Exit { log } => select(&lines(log)).map(template),
+        Symptom::Exit { log } => message::of_exit(&lines(log)).map(template),
         Symptom::Unready { summary } => Some(template(summary)),
         Symptom::Command { summary, output } => {
             let message = message::of_test(&lines(output), model).map(|message| template(&message));
@@ -35,12 +29,6 @@ pub(in crate::programs) fn of(symptom: &Symptom, model: ExecutionModel) -> Optio
 
 fn lines(texts: &[String]) -> Vec<&str> {
     texts.iter().map(String::as_str).collect()
-}
-
-fn select<'a>(lines: &[&'a str]) -> Option<&'a str> {
-    let has_any = |line: &str, words: &[&str]| words.iter().any(|word| line.to_ascii_lowercase().contains(word));
-    let crash = lines.iter().find(|line| has_any(line, &CRASH_WORDS));
-    crash.or_else(|| lines.iter().rfind(|line| has_any(line, &ERROR_WORDS))).copied()
 }
 
 /// Replaces each run of words with digits, such as a time, an address or an id, by `*`.
@@ -88,8 +76,8 @@ mod tests {
 
     #[test]
     fn a_crash_report_counts_more_than_an_error() {
-        assert_eq!(select(&["error: a", "PANIC: b", "runtime/panic.go", "error: c"]), Some("PANIC: b"));
-        assert_eq!(select(&["error: a", "failed: b", "bye"]), Some("failed: b"));
-        assert_eq!(select(&["serving"]), None);
+        assert_eq!(message::of_exit(&["error: a", "PANIC: b", "runtime/panic.go", "error: c"]), Some("PANIC: b"));
+        assert_eq!(message::of_exit(&["error: a", "failed: b", "bye"]), Some("failed: b"));
+        assert_eq!(message::of_exit(&["serving"]), None);
     }
 }

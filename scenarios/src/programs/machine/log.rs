@@ -77,7 +77,7 @@ impl Log {
     }
 
     /// Returns the last lines, after the headline of a crash that precedes them.
-    fn excerpt(&self) -> Vec<String> {
+    pub(in crate::programs::machine) fn excerpt(&self) -> Vec<String> {
         let headline = self.headline.iter().flat_map(|line| [line.clone(), "…".to_owned()]);
         headline.chain(self.tail.iter().cloned()).collect()
     }

@@ -39,6 +39,8 @@ pub(super) struct Failure {
     /// The time until the restart.
     pub(in crate::programs) delay: Span,
     pub(in crate::programs) story: String,
+    /// The end of the program's log.
+    pub(in crate::programs) log: Vec<String>,
 }
 
 pub(in crate::programs) struct Overtime {
@@ -59,6 +61,14 @@ impl Overtime {
             self.failures.pop_front();
         }
         self.failures.push_back(failure);
+    }
+
+    /// Returns the last failure, if each of the last starts has failed soon and none has got
+    /// further since.
+    pub(super) fn repeated_failure(&self, now: Instant) -> Option<&Failure> {
+        let is_brief = |failure: &Failure| failure.uptime < PROBATION;
+        let is_loop = self.failures.len() == LOOP_FAILURES && self.failures.iter().all(is_brief);
+        self.failures.back().filter(|last| is_loop && now.since(last.at) <= last.delay + last.uptime.times(2))
     }
 
     /// Returns why the run cannot pass, for a program that has not completed.

@@ -1,4 +1,4 @@
-//! Finds the message of a failed test in the output of common test runners.
+//! Finds the message of a failure in the output of common test runners, or in a program's log.
 
 use std::sync::LazyLock;
 
@@ -32,6 +32,12 @@ static TRAILER: LazyLock<Regex> = LazyLock::new(|| {
     ))
 });
 
+/// The first line with one of these begins a crash report.
+const CRASH_WORDS: [&str; 5] = ["panic", "fatal", "assertion", "exception", "sigsegv"];
+
+/// Without a crash report, the last line with one of these is the likely reason for the exit.
+const ERROR_WORDS: [&str; 6] = ["error", "fail", "cannot", "can't", "invalid", "corrupt"];
+
 /// Values in quotes or brackets.
 static LITERAL: LazyLock<Regex> = LazyLock::new(|| pattern(r#""[^"]*"|\B'[^']*'|\[[^\]]*\]|<[^<>]*>|\{[^}]*\}"#));
 
@@ -63,6 +69,13 @@ pub(in crate::programs) fn of_report(report: &[&str]) -> Option<String> {
     let known = forms::find(report).or_else(|| marked(report)).or_else(|| forms::exception(report));
     let first = || report.iter().find(|line| line.contains(char::is_alphanumeric)).map(|line| (*line).to_owned());
     known.or_else(|| last_statement(report)).map(|(_, message)| message).or_else(first).map(|it| it.trim().to_owned())
+}
+
+/// Returns the line of a program's log that most likely states the reason for its exit.
+pub(in crate::programs) fn of_exit<'a>(lines: &[&'a str]) -> Option<&'a str> {
+    let has_any = |line: &str, words: &[&str]| words.iter().any(|word| line.to_ascii_lowercase().contains(word));
+    let crash = lines.iter().find(|line| has_any(line, &CRASH_WORDS));
+    crash.or_else(|| lines.iter().rfind(|line| has_any(line, &ERROR_WORDS))).copied()
 }
 
 /// Returns the message of a panic in a program's log.

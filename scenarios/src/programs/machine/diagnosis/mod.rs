@@ -143,7 +143,24 @@ impl Evidence {
 
 fn explain_hang(violation: &mut Violation, observed: &[Observed], timed_out: Option<(NodeId, Job)>, end: End<'_>) {
     violation.story.extend(waits::describe(observed, timed_out, end));
+    // That property names the service itself.
+    if violation.property != READY_AFTER_HEAL.0 {
+        story::extend_lead(&mut violation.story, describe_restart_loop(end));
+    }
     story::extend_lead(&mut violation.story, waits::describe_decisive(observed, timed_out, end));
+}
+
+/// Describes the first service that keeps exiting. Its callers show only the effect of that.
+fn describe_restart_loop(end: End<'_>) -> Vec<String> {
+    let describe = |host: &Rc<Host>| {
+        let overtime = host.overtime.borrow();
+        let failure = overtime.repeated_failure(end.clock(host))?;
+        let summary = format!("restart loop: {}", failure.story.lines().next()?);
+        let log: Vec<&str> = failure.log.iter().map(String::as_str).collect();
+        let reason = message::of_exit(&log).or(log.last().copied());
+        Some([summary].into_iter().chain(reason.map(|line| format!("  {}", line.trim()))).collect())
+    };
+    end.running().iter().find_map(describe).unwrap_or_default()
 }
 
 fn describe_stack(crash: &Crash) -> Vec<String> {
