@@ -12,6 +12,6 @@ if [ "$1" = postgres ] && [ ! -s "$PGDATA/PG_VERSION" ]; then
     echo "host all all all trust" >>"$PGDATA/pg_hba.conf"
     sync "$PGDATA/pg_hba.conf"
 fi
-# A power loss during a start can leave an empty lock file, with which PostgreSQL refuses to start.
-rm -f "$PGDATA/postmaster.pid"
+# A kill or a power loss during a start can leave an empty lock file, with which PostgreSQL refuses to start.
+rm -f "$PGDATA/postmaster.pid" /var/run/postgresql/.s.PGSQL.*.lock
 exec "$@"
