@@ -224,7 +224,8 @@ impl Tree {
                 file.is_dir() && image_inode(file.id()) == Some(original.ino()) && file.mode() == original.mode()
             });
             if !stays && (saved.is_none() || original.is_dir()) {
-                return unsupported("a file of the image that is first changed after the snapshot");
+                let name = name.display();
+                return unsupported(&format!("`{name}` of the image or the project, which a run has changed"));
             }
         }
         let Some(file) = file else { return Ok(()) };
