@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use shaketable_guest::{Config, ExitStatus};
+use shaketable_sim::rng::Seed;
 use shaketable_sim::time::Span;
 
 use crate::common;
@@ -132,6 +133,17 @@ fn a_loop_on_the_clock_ends() {
 fn a_crash_is_reported_with_its_signal() {
     let (lines, status) = common::simulate(program("abort", r#"fputs("last words", stderr); abort();"#), 0).unwrap();
     assert_eq!((&*lines[0].1, &*status.to_string()), ("last words", "was killed by SIGABRT"));
+}
+
+#[test]
+fn a_machine_keeps_no_copy_of_the_heap() {
+    let heap = std::hint::black_box(vec![1_u8; 64 << 20]);
+    let _machine = shaketable_guest::create(common::config(&common::directory("heap")), Seed(0).stream("")).unwrap();
+    let children = fs::read_to_string("/proc/thread-self/children").unwrap();
+    let init = children.split_whitespace().next().expect("the machine has a process");
+    let status = fs::read_to_string(format!("/proc/{init}/status")).unwrap();
+    let resident = status.lines().find_map(|line| line.strip_prefix("RssAnon:")?.trim().strip_suffix(" kB"));
+    assert!(resident.unwrap().parse::<usize>().unwrap() << 10 < heap.len() / 2, "{status}");
 }
 
 #[test]

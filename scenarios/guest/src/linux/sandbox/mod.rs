@@ -32,7 +32,7 @@ use self::refusal::refusal;
 use self::stdio::{BUFFER_SIZE, HostTerminal, Stdio};
 use self::tracer::Tracer;
 use crate::linux::tracing::memory::to_bytes;
-use crate::linux::tracing::status::Status;
+use crate::linux::tracing::status::{Mapping, Status, mappings};
 use crate::linux::tracing::stop::{Stop, wait_any};
 use crate::linux::tracing::sys;
 use crate::linux::x86_64::remote::Remote;
@@ -70,6 +70,20 @@ pub(super) enum Arg<'a> {
 
 pub(super) fn path(path: &(impl AsRef<Path> + ?Sized)) -> Arg<'_> {
     Arg::Data(path.as_ref().as_os_str().as_bytes())
+}
+
+/// Frees a new `init`'s copy of the supervisor's heap. Each cached machine would keep another
+/// version of it, and each start of a program would copy its page tables.
+fn unmap_heap(init: &mut Tracee) -> Result<(), Error> {
+    // The kernel writes to the thread's `rseq` area, which lies next to this address.
+    let thread = init.thread_pointer();
+    for Mapping { range, permissions, name, .. } in mappings(init.tid)? {
+        let is_heap = permissions == "rw-p" && (name.is_empty() || name == "[heap]");
+        if is_heap && !range.contains(&thread) {
+            init.inject(Sysno::munmap, &[range.start, range.end - range.start])?;
+        }
+    }
+    Ok(())
 }
 
 pub(super) struct Sandbox {
@@ -122,6 +136,7 @@ impl Sandbox {
         init.inject(Sysno::close_range, &[kept.is_some().into(), u32::MAX.into()])
             .map_err(|error| refusal("closing files", error))?;
         drop(inheriting);
+        unmap_heap(&mut init)?;
         let (access, flags) = (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_PRIVATE | libc::MAP_ANONYMOUS);
         let scratch = init.inject(Sysno::mmap, &[0, SCRATCH_SIZE, access as u64, flags as u64, u64::MAX])?;
         let mut sandbox = Sandbox { init, boot: None, scratch, guard, tracer: Some(tracer) };

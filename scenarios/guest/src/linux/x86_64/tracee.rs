@@ -107,6 +107,11 @@ impl Tracee {
         self.regs.rip
     }
 
+    /// Returns the address of its thread-local storage.
+    pub(in crate::linux) fn thread_pointer(&self) -> u64 {
+        self.regs.fs_base
+    }
+
     pub(in crate::linux) fn set_position(&mut self, address: u64) {
         self.regs_mut().rip = address;
     }
