@@ -291,5 +291,5 @@ fn a_snapshot_covers_the_writable_layer_and_the_volumes() {
         assert_eq!(node.sh(show), expected);
     }
     node.sh("rm /bin/id");
-    assert!(node.machine.restore(&snapshot).unwrap_err().to_string().contains("a file of the image"));
+    assert!(node.machine.restore(&snapshot).unwrap_err().to_string().contains("of the image or the project"));
 }
