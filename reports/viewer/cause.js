@@ -13,9 +13,6 @@ const SHORT_NAME = 5;
 /** The lines at the beginning and the end of each part of the details that are never collapsed. An error often comes last. */
 const DETAIL_TAIL = 3;
 
-/** The most lines of decisive facts in a violation. */
-const MAX_LEAD = 12;
-
 /** The run whose slice is shown: the active one, or else the other. -1 if none has a slice. @param {App} app */
 function explainedRun(app) {
   return [app.active, ...app.runs].find((run) => app.traces[run].run.cause) ?? -1;
@@ -80,9 +77,12 @@ function drawWords({ text, effects }) {
 /** The summary of a violation, and its decisive events as a numbered list. @param {App} app @param {Cause} cause @param {Violation} violation */
 function drawCause(app, cause, violation) {
   const { anomaly, expected, actual, operations, faults, otherFaults, notation, rows } = cause;
-  const broken = app.traces[app.active].run.properties.find((property) => property.broken !== null);
+  const { run, isProgram } = app.traces[app.active];
+  const broken = run.properties.find((property) => property.broken !== null);
   const others = otherFaults > 0 ? ` (and ${grouped(otherFaults)} more)` : "";
-  const { lead, details } = splitStory(app.traces[app.active].isProgram ? violation.story : []);
+  const story = isProgram ? violation.story : [];
+  // An empty line ends the decisive facts, of which there are at most 12.
+  const gap = story.slice(0, 13).indexOf("");
   const step = (/** @type {CauseRow} */ { event, step: number, why }) => h("li", { class: event === violation.event ? "violating" : null },
     h("span", { class: "badge" }, String(number)), eventLink(app, [app.active, event], `step-${number}`, why ?? ""));
   return [
@@ -90,7 +90,7 @@ function drawCause(app, cause, violation) {
       expected !== null && actual !== null
         ? h("p", { class: "message" }, "Expected ", h("b", {}, expected), ", got ", h("b", {}, actual), ".")
         : h("p", { class: "message" }, violation.message),
-      lead.length > 0 ? h("pre", { class: "detail" }, lead.join("\n")) : null,
+      gap > 0 ? h("pre", { class: "detail" }, story.slice(0, gap).join("\n")) : null,
       operations.length > 0 ? operationTable(operations) : null,
       h("dl", { class: "brief" },
         actual === null && broken?.doc ? h("div", { class: "property" }, h("dt", {}, "Property"), h("dd", {}, broken.doc)) : null,
@@ -98,22 +98,15 @@ function drawCause(app, cause, violation) {
         cause.advice ? fact("Advice", cause.advice) : null,
         notation.length > 0 ? fact("Notation", ...notation.flatMap(([example, meaning], i) => [i > 0 ? "; " : "", h("code", {}, example), ` ${meaning}`])) : null)),
     drawSuspects(app, cause.requests ?? []),
-    drawDetails(details),
+    drawDetails(story.slice(gap + 1)),
     section("Decisive events", h("ol", { class: "decisive-list" }, ...rows.filter((row) => row.step !== null).map(step))),
   ];
-}
-
-/** An early empty line separates the decisive facts from the details. @param {string[]} story */
-function splitStory(story) {
-  const end = story.slice(0, MAX_LEAD + 1).indexOf("");
-  return { lead: story.slice(0, Math.max(end, 0)), details: story.slice(end + 1) };
 }
 
 /** The lines of a program's violation after the first: its output, stacks and blocked calls. @param {string[]} story */
 function drawDetails(story) {
   // An indented line belongs to the heading above it.
-  const parts = story.length === 0 ? [] : story.join("\n").split(/\n(?=\S)/);
-  return parts.length === 0 ? null : section("Details", ...parts.flatMap((part, index) => drawDetailPart(part.split("\n"), index)));
+  return story.length === 0 ? null : section("Details", ...story.join("\n").split(/\n(?=\S)/).flatMap((part, i) => drawDetailPart(part.split("\n"), i)));
 }
 
 /** @param {string[]} lines @param {number} index */

@@ -6,8 +6,7 @@ import { load } from "./load.mjs";
 import { oneRun } from "./synthetic.mjs";
 
 const EVENTS = 100_000;
-/** The page writer omits details to reach 1 MB. There must be room for this many. */
-const DETAILS = 400;
+/** The page writer omits details to reach 1 MB. This run has a fixed share of them. */
 const MOST_BYTES = 1_000_000;
 
 /** @type {Browser} */
@@ -15,7 +14,7 @@ let browser;
 /** @type {{url: string, bytes: number}} */
 let file;
 const viewer = load();
-const { base64 } = oneRun({ events: EVENTS, details: DETAILS });
+const { base64 } = oneRun({ events: EVENTS });
 before(async () => {
   browser = await Browser.launch();
   file = browser.file("large", base64);
