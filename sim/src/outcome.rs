@@ -33,6 +33,8 @@ pub struct Diagnosis {
     pub missed_requirement: bool,
     /// Whether a power loss discarded unsynced writes of a hosted node before the violation.
     pub after_power_loss: bool,
+    /// Whether those included writes of its start-up.
+    pub after_startup_loss: bool,
     /// The states that programs have reported, in order. Empty unless the plan records states.
     pub sightings: Vec<Sighting>,
     /// The crash sites that programs have reached before the heal, in order.

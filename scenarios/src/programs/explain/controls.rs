@@ -9,7 +9,7 @@ use shaketable_sim::run::{Coverage, Verdict, Violation};
 
 use super::clock_stalls::catch_ups;
 use crate::programs::keys::search::SUSPECT;
-use crate::programs::keys::{CLOCK_FAULT_ADVICE, FILE_SYSTEM, NO_UNPLANNED_EXIT};
+use crate::programs::keys::{CLOCK_FAULT_ADVICE, FILE_SYSTEM, NO_UNPLANNED_EXIT, SYNC_STARTUP};
 use crate::programs::machine::overtime::CONTROL_WAIT;
 use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::Program;
@@ -24,7 +24,7 @@ struct Control {
 }
 
 /// In the order of their application. A later one sees the verdict that the earlier ones have left.
-const CONTROLS: [Control; 8] = [
+const CONTROLS: [Control; 9] = [
     Control { examine: early_exit, decides_verdict: true },
     Control { examine: super::suite::judge, decides_verdict: true },
     Control { examine: stuck_driver, decides_verdict: true },
@@ -32,6 +32,7 @@ const CONTROLS: [Control; 8] = [
     Control { examine: clock_stall, decides_verdict: true },
     Control { examine: clock_fault, decides_verdict: false },
     Control { examine: changed_address, decides_verdict: false },
+    Control { examine: unsynced_startup, decides_verdict: false },
     Control { examine: file_system, decides_verdict: false },
 ];
 
@@ -228,6 +229,24 @@ fn changed_address(run: &mut Examination<'_>) -> Result<(), Cancelled> {
         run.extend_lead(vec![format!("control run: it passes if the addresses stay the same, so {REASON}")]);
         Remark::new(RemarkClass::Advice, "stale-address", REASON, REMEDY).add_to(&mut run.outcome.run.coverage);
         run.needed_fault.get_or_insert("a changed address");
+    }
+    Ok(())
+}
+
+/// Says whether a violation needs the loss of what the programs wrote during their start-up. Many
+/// servers have that defect, and a hunt finds it in its first run.
+fn unsynced_startup(run: &mut Examination<'_>) -> Result<(), Cancelled> {
+    const RESULT: &str = "control run: it passes if the writes of the start-up are durable";
+    const REMEDY: &str = "sync them before the program is ready, or set `sync-startup = true` in [program]";
+    let applies = run.program.model.has(Feature::StartupControl) && run.outcome.diagnosis.after_startup_loss;
+    if !applies || !run.has_failed() {
+        return Ok(());
+    }
+    let mut args = run.args();
+    args.set(SYNC_STARTUP, Value::Flag(true));
+    if run.passes(run.with_injected_faults(), args)? {
+        run.extend_lead(vec![RESULT.to_owned(), REMEDY.to_owned()]);
+        run.needed_fault.get_or_insert("an unsynced start-up");
     }
     Ok(())
 }

@@ -74,6 +74,8 @@ pub(in crate::programs) enum Feature {
     LocalTests,
     /// Causes come from the whole output, in the forms of more runners, or else from its last line.
     RunnerMessages,
+    /// A failure that needs the loss of a start-up's writes has a cause of its own.
+    StartupControl,
 }
 
 impl Feature {
@@ -86,7 +88,7 @@ impl Feature {
             HealthCheckBackoff | SetupCheck | Harness | OptionalSometimes => 3,
             DockerNetworks | ContainerProcess | ExaminedBindMounts | AllStorage => 3,
             HiddenOutput | LookupsInProvenance | Overcommit | JoinedMappings | IoUring => 3,
-            BaselineProbes | StrictResponses | AwaitedConvergence | ClockStalls => 4,
+            BaselineProbes | StrictResponses | AwaitedConvergence | ClockStalls | StartupControl => 4,
             FreshContainers | DockerHealthChecks | LanLatency | FreeIdleTime | LocalTests | RunnerMessages => 4,
         }
     }

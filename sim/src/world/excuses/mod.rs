@@ -31,6 +31,8 @@ pub(super) struct Evidence {
     pub(super) lost_quorum: Vec<usize>,
     /// The power losses that undid file operations, each with its lines for a report.
     pub(super) power_losses: Vec<(Instant, Vec<String>)>,
+    /// The time of the first that undid writes of a start-up.
+    pub(super) startup_loss: Option<Instant>,
 }
 
 /// An excuse that meets the first condition.

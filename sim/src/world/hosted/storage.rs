@@ -82,6 +82,9 @@ impl Core<'_> {
             self.note_loss(node, fault, LossCause::IgnoredSyncs(loss.promised));
         }
         self.show_effect(|| json!({ "loses": node, "unsynced": loss.operations, "durable": 0, "torn": loss.torn }));
+        if loss.from_startup > 0 {
+            self.evidence.startup_loss.get_or_insert(self.now);
+        }
         self.evidence
             .power_losses
             .push((self.now, describe(&self.with_node_names(&node.to_string()), self.now, &loss)));
@@ -112,6 +115,7 @@ impl Core<'_> {
         let losses = &self.evidence.power_losses;
         let before = &losses[..losses.partition_point(|(at, _)| *at <= violation.at)];
         self.diagnosis.after_power_loss = !before.is_empty();
+        self.diagnosis.after_startup_loss = self.evidence.startup_loss.is_some_and(|at| at <= violation.at);
         let (earlier, shown) = before.split_at(before.len().saturating_sub(SHOWN_LOSSES));
         violation.story.extend(shown.iter().flat_map(|(_, lines)| lines).cloned());
         if !earlier.is_empty() {
