@@ -37,13 +37,16 @@ pub fn replayed(replayed: &Replayed, style: Style) -> String {
     format!("{}\n{}\n", block.text(), style.paint(tint, &text))
 }
 
-/// Introduces a long report of a violation with its decisive facts, and with its faults if they are
-/// few.
+/// Introduces a long report of a violation with its decisive facts and its first faults.
 pub fn replay_heading(signature: &str, facts: &[String], faults: &[String], style: Style) -> String {
     let mut block = Block::new(style);
     block.title(Tint::Bad, "violated", signature);
     block.lines("failure", facts);
-    block.faults(if faults.len() <= MAX_UNTESTED { faults } else { &[] });
+    let (shown, omitted) = faults.split_at(faults.len().min(MAX_UNTESTED));
+    block.faults(shown);
+    if !omitted.is_empty() {
+        block.lines_below(&[format!("and {} more, listed below", omitted.len())]);
+    }
     block.text() + "\n"
 }
 

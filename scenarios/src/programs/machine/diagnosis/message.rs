@@ -78,6 +78,15 @@ pub(in crate::programs) fn of_exit<'a>(lines: &[&'a str]) -> Option<&'a str> {
     crash.or_else(|| lines.iter().rfind(|line| has_any(line, &ERROR_WORDS))).copied()
 }
 
+/// Returns a program's own words on its exit: those of a panic, an error, or else its last line.
+pub(in crate::programs) fn last_words(log: &[String]) -> Option<String> {
+    let log: Vec<&str> = log.iter().map(String::as_str).collect();
+    let last = || log.iter().copied().rfind(|line| line.contains(char::is_alphabetic));
+    let panic = forms::find(&log).map(|(_, message)| message);
+    let words = panic.or_else(|| of_exit(&log).or_else(last).map(str::to_owned))?;
+    Some(words.trim().to_owned())
+}
+
 /// Returns the message of a panic in a program's log.
 pub(in crate::programs) fn of_panic(log: &[&str]) -> Option<String> {
     forms::find(log).map(|(_, message)| LITERAL.replace_all(&message, "*").into_owned())

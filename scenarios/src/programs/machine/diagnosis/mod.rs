@@ -138,6 +138,11 @@ impl Evidence {
         } else if may_be_hang(violation) {
             explain_hang(violation, &waits::observe(&end.running()), None, end);
         }
+        if let Some(Symptom::Exit { log }) = symptom
+            && let Some(words) = message::last_words(log)
+        {
+            story::extend_lead(&mut violation.story, vec![format!("from its log: {words}")]);
+        }
     }
 }
 
@@ -156,9 +161,8 @@ fn describe_restart_loop(end: End<'_>) -> Vec<String> {
         let overtime = host.overtime.borrow();
         let failure = overtime.repeated_failure(end.clock(host))?;
         let summary = format!("restart loop: {}", failure.story.lines().next()?);
-        let log: Vec<&str> = failure.log.iter().map(String::as_str).collect();
-        let reason = message::of_exit(&log).or(log.last().copied());
-        Some([summary].into_iter().chain(reason.map(|line| format!("  {}", line.trim()))).collect())
+        let reason = message::last_words(&failure.log).map(|words| format!("  {words}"));
+        Some([summary].into_iter().chain(reason).collect())
     };
     end.running().iter().find_map(describe).unwrap_or_default()
 }

@@ -12,6 +12,7 @@ use crate::programs::machine::diagnosis::End;
 use crate::programs::machine::io::Io;
 use crate::programs::machine::observer;
 use crate::programs::spec::execution_model::ExecutionModel;
+use crate::runtime::story;
 
 /// Why a run has no verdict after a user has taken over its machines.
 const INSPECTED: &str = "the run was stopped for inspection";
@@ -48,7 +49,7 @@ impl Cluster {
             && violation.check == "liveness"
             && let Some(error) = &self.ledger.borrow().last_error
         {
-            violation.story.push(format!("the last operation failed: {error}"));
+            story::extend_lead(&mut violation.story, vec![format!("the last operation failed: {error}")]);
         }
     }
 }
