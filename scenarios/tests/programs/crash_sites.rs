@@ -53,6 +53,13 @@ fn a_run_packs_many_trials_and_merges_those_that_leave_the_same_files() {
 }
 
 #[test]
+fn a_power_loss_waits_for_the_rest_of_an_unsynced_response() {
+    let project = Project::new("durable", "early-response");
+    file(&project.0, "s.toml", &(super::durability::scenario("early-response", "ext4", &[]) + ONLY_SITES));
+    assert_eq!(hunt(&project, &["--runs=1"], 1)["found"][0]["signature"], "linearizability/read");
+}
+
+#[test]
 fn a_site_that_only_the_recovery_from_a_trial_reaches_is_tried() {
     // A repair that is interrupted loses the state.
     let node = "cd /data; [ -e repairing ] && exit 7
@@ -114,6 +121,19 @@ fn the_first_trial_undoes_the_unsynced_writes_of_the_startup() {
     let hunted = hunt(&script("startup-site", node, &keys("")), &["--runs=1"], 1);
     assert_eq!(sites(&hunted, "failed"), ["end of the start-up"]);
     hunt(&script("synced-startup-site", node, &keys("sync-startup = true")), &["--runs=12"], 0);
+}
+
+#[test]
+fn a_failure_of_the_startup_does_not_hide_another_with_the_same_message() {
+    let node = "cd /data; [ -e id ] || { echo 7 >id; sync .; }; [ -s id -a ! -e half ] || { echo damaged; exit 1; }
+    echo ready; sleep 1; : >half; rm half";
+    let project = script("startup-cause", node, &format!("start = 'ready'\nlog.ready = 'ready'\n{ONLY_SITES}"));
+    let report = project.expect(&["hunt", "s.toml", "--from=0", "--runs=4"], 1);
+    let parts = ["2 failures found", "an unsynced start-up: damaged", "it passes if the writes of the start-up are"];
+    assert_has(&report, &parts);
+    let case = report.split_whitespace().skip_while(|word| *word != "replay").nth(1).expect("a case");
+    let heading = project.expect(&["replay", case], 1).lines().take(6).collect::<String>();
+    assert_has(&heading, &["from its log: damaged", "faults"]);
 }
 
 #[test]

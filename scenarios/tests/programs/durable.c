@@ -39,7 +39,7 @@ static long load(int key) {
 
 static void store(int key, long value) {
     long record[2] = {value, ~value};
-    int in_place = is("no-sync") || is("o-sync") || is("msync") || is("no-msync");
+    int in_place = is("no-sync") || is("early-response") || is("o-sync") || is("msync") || is("no-msync");
     int flags = !in_place ? O_CREAT | O_TRUNC : is("o-sync") ? O_DSYNC : 0;
     int fd = must(open(in_place ? names[key] : "next", O_RDWR | flags, 0644), "open");
     if (is("msync") || is("no-msync")) {
@@ -56,6 +56,15 @@ static void store(int key, long value) {
         if (!is("no-directory-sync")) sync_file(directory);
         if (is("rename-before-sync")) sync_file(fd);
     }
+    close(fd);
+}
+
+/* The response takes two sends, like one with headers and a body. */
+static void respond_and_sync(int peer, int key, long value) {
+    send(peer, &value, 1, MSG_NOSIGNAL);
+    send(peer, (char *)&value + 1, sizeof value - 1, MSG_NOSIGNAL);
+    int fd = must(open(names[key], O_RDWR), "open");
+    sync_file(fd);
     close(fd);
 }
 
@@ -81,7 +90,8 @@ static void serve(void) {
         if (read(peer, request, sizeof request) == sizeof request) {
             if (request[1]) store(request[0], request[1]);
             long value = load(request[0]);
-            send(peer, &value, sizeof value, MSG_NOSIGNAL);
+            if (is("early-response")) respond_and_sync(peer, request[0], value);
+            else send(peer, &value, sizeof value, MSG_NOSIGNAL);
         }
         close(peer);
     }
@@ -95,7 +105,7 @@ static void client(void) {
         setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &(struct timeval){0, 150000}, sizeof(struct timeval));
         setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &(struct timeval){0, 150000}, sizeof(struct timeval));
         if (connect(fd, (struct sockaddr *)&server, sizeof server) < 0) puts("{\"type\":\"fail\"}");
-        else if (send(fd, request, sizeof request, MSG_NOSIGNAL) < 0 || read(fd, &value, sizeof value) <= 0) puts("{\"type\":\"info\"}");
+        else if (send(fd, request, sizeof request, MSG_NOSIGNAL) < 0 || recv(fd, &value, sizeof value, MSG_WAITALL) != sizeof value) puts("{\"type\":\"info\"}");
         else if (value) printf("{\"type\":\"ok\",\"value\":%ld}\n", value);
         else puts("{\"type\":\"ok\",\"value\":null}");
         close(fd);

@@ -64,7 +64,7 @@ impl Scenario {
     }
 
     /// Returns whether the nodes have a leader, and a majority without it.
-    pub(super) fn elects_among_three(&self) -> bool {
+    pub(crate) fn elects_among_three(&self) -> bool {
         self.fault_model().leaders && self.exposed_nodes("kill").len() >= 3
     }
 }

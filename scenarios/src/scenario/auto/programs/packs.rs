@@ -4,8 +4,9 @@
 //! its site. The trials of frequent sites take turns. Those of rare sites wait throughout the run.
 
 use serde::{Deserialize, Serialize};
-use shaketable_sim::faults::PlannedFault;
+use shaketable_sim::faults::{PlannedFault, Start};
 use shaketable_sim::id::NodeId;
+use shaketable_sim::node::Role;
 use shaketable_sim::protocol::internal::CrashSite;
 use shaketable_sim::time::{Instant, Span};
 
@@ -37,6 +38,9 @@ pub(crate) struct SiteAim {
     /// For a site that only the recovery from another trial has reached, that trial's site and
     /// fault.
     pub(crate) follows: Option<(String, SiteFault)>,
+    /// Whether only the visit of a follower counts. The leader usually reaches a site first.
+    #[serde(default)]
+    pub(crate) on_follower: bool,
 }
 
 /// A trial with the period in which it waits.
@@ -75,7 +79,7 @@ impl Scenario {
         match trial.fault {
             SiteFault::FailedSync => ERROR_TO_STOP + self.stop_after_error(trial).map_or(unit, |audit| audit.length),
             _ if is_cluster && stops_all => DOWNTIME + scale(unit, 170),
-            // Most stops hit a follower, and the others keep working.
+            // Many stops hit a follower, and the others keep working.
             _ if is_cluster => DOWNTIME + scale(unit, 50),
             _ => DOWNTIME + unit,
         }
@@ -150,7 +154,8 @@ impl Scenario {
     fn slot_faults(&self, slot: &Slot, is_led: bool) -> Option<Vec<PlannedFault>> {
         let Slot { trial, aim, since, until } = slot;
         let node = (trial.node < self.plan.nodes).then(|| NodeId::at(trial.node))?;
-        let mut own = vec![self.site_fault_on(trial.fault, node, "it")?];
+        let fault = self.site_fault_on(trial.fault, node, "it")?;
+        let mut own = vec![PlannedFault { times: fault.times, ..fault.at(trial.delay) }];
         if trial.fault == SiteFault::FailedSync {
             // The sync has only started.
             let lasting = self.plan.disk.sync.longest() + Span::millis(1);
@@ -168,8 +173,61 @@ impl Scenario {
         for fault in own {
             let (times, delay) = (fault.times, earliest(&fault).since(Instant::ZERO));
             let until = until.map_or(Instant::MAX, |until| Instant::ZERO + until + delay);
-            faults.push(PlannedFault { times, until, ..at_site(&aim.site, *since + AT_ONCE, fault) });
+            let mut fault = PlannedFault { times, until, ..at_site(&aim.site, *since + AT_ONCE, fault) };
+            if let Start::When(trigger, _) = &mut fault.start {
+                trigger.state.role = aim.on_follower.then_some(Role::Follower);
+            }
+            faults.push(fault);
         }
         Some(faults)
+    }
+}
+
+#[cfg(all(test, feature = "programs", target_os = "linux", target_arch = "x86_64"))]
+mod tests {
+    use super::*;
+    use crate::scenario::files::read;
+    use crate::scenario::tables::Tables;
+    use crate::testing::fakes::Folder;
+
+    fn frequent(site: &str) -> SiteAim {
+        SiteAim { site: site.to_owned(), rare_since: None, follows: None, on_follower: false }
+    }
+
+    /// Returns the faults of a pack with one fault at each of these sites.
+    fn packed(name: &str, fault: SiteFault, aims: &[SiteAim]) -> Vec<PlannedFault> {
+        let folder = Folder::new(name);
+        let path =
+            folder.write("s.toml", "protocol = 'program'\nnodes = 3\nduration = '9s'\nprogram.command = 'sleep 99'");
+        let scenario = read(&path, &Tables::shipped(), false).expect("a valid scenario");
+        let trial = |aim: &SiteAim| SiteTrial::at_start(0, fault, aim.follows.is_some());
+        let candidates: Vec<_> = aims.iter().map(|aim| (trial(aim), aim)).collect();
+        let mut faults = scenario.packed_run(&scenario.pack(&candidates)).expect("a run").plan.faults;
+        faults.retain(|fault| matches!(fault.start, Start::When(..)));
+        faults
+    }
+
+    #[test]
+    fn the_sites_of_one_recovery_share_the_fault_that_leads_to_it() {
+        let follows = || Some(("create a".to_owned(), SiteFault::Kill));
+        let aim = |site| SiteAim { rare_since: Some(Span::ZERO), follows: follows(), ..frequent(site) };
+        let faults = packed("pack-recovery", SiteFault::Torn, &[aim("write b"), aim("write c")]);
+        assert_eq!(faults.iter().map(|fault| fault.kind.name).collect::<Vec<_>>(), ["kill", "crash", "crash"]);
+    }
+
+    #[test]
+    fn every_replica_is_killed_at_the_site() {
+        assert_eq!(packed("pack-kills", SiteFault::KillEach, &[frequent("write log")])[0].times, 3);
+    }
+
+    #[test]
+    fn a_trial_can_wait_for_a_follower() {
+        let aims = [frequent("write log"), SiteAim { on_follower: true, ..frequent("write log") }];
+        let role = |fault: &PlannedFault| match &fault.start {
+            Start::When(trigger, _) => trigger.state.role,
+            _ => None,
+        };
+        let faults = packed("pack-roles", SiteFault::Kill, &aims);
+        assert_eq!(faults.iter().map(role).collect::<Vec<_>>(), [None, Some(Role::Follower)]);
     }
 }

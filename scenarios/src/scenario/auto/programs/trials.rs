@@ -23,6 +23,9 @@ pub(super) const DOWNTIME: Span = Span::millis(100);
 /// acknowledged more writes by then, but not yet have rewritten its files.
 pub(super) const ERROR_TO_STOP: Span = Span::millis(250);
 
+/// The time in which a program completes a message that takes several sends.
+const MESSAGE_TIME: Span = Span::micros(100);
+
 /// The percentages of the fault window at which a replica leaves and returns in the second listing.
 const ABSENCE: (u64, u64) = (10, 65);
 
@@ -64,6 +67,16 @@ pub(crate) struct SiteTrial {
     /// Whether the visit is in the listing with a restart.
     #[serde(default)]
     pub(crate) after_restart: bool,
+    /// The time from the visit to the fault.
+    #[serde(default)]
+    pub(crate) delay: Span,
+}
+
+impl SiteTrial {
+    /// Returns a trial that belongs to no visit.
+    pub(crate) fn at_start(node: usize, fault: SiteFault, after_restart: bool) -> SiteTrial {
+        SiteTrial { at: Instant::ZERO, node, fault, after_restart, delay: Span::ZERO }
+    }
 }
 
 impl Scenario {
@@ -77,6 +90,12 @@ impl Scenario {
     /// Returns whether a fault can stop one of several nodes.
     pub(crate) fn has_peers(&self) -> bool {
         self.exposed_nodes("crash").len() > 1
+    }
+
+    /// Returns the time from a send with unsynced data to its fault. An acknowledgement counts only
+    /// if it is complete, but the sync must not end meanwhile.
+    pub(crate) fn delay_after_send(&self) -> Span {
+        MESSAGE_TIME.min(scale(self.plan.disk.sync.longest(), 5))
     }
 
     /// Returns when the nodes of [`Scenario::listing_restarts`] start again.
@@ -170,7 +189,8 @@ impl Scenario {
         let node = NodeId::at(trial.node);
         let visit = trial.at.since(Instant::ZERO);
         let mut faults = Vec::new();
-        let mut end = visit + AT_ONCE + DOWNTIME.times(2);
+        let stop = visit + trial.delay + AT_ONCE;
+        let mut end = stop + DOWNTIME.times(2);
         match trial.fault {
             SiteFault::None => end = self.fault_window(),
             SiteFault::FailedSync | SiteFault::FullDisk => {
@@ -180,7 +200,7 @@ impl Scenario {
                     faults.extend(stop.starting(visit + ERROR_TO_STOP));
                 }
             }
-            _ => faults.push(self.site_fault(trial.fault, node)?.at(visit + AT_ONCE)),
+            _ => faults.push(self.site_fault(trial.fault, node)?.at(stop)),
         }
         if trial.fault == SiteFault::UnsyncedStartup {
             run.config = self.config.clone();

@@ -17,7 +17,6 @@ use shaketable_reports::CrashSiteResults;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::protocol::internal::SiteVisit;
 use shaketable_sim::sort::CompactSort;
-use shaketable_sim::time::Instant;
 
 use super::origin::SiteRun;
 use super::trial_result::TrialResult;
@@ -32,6 +31,16 @@ const STARTUP_SITE: &str = "end of the start-up";
 
 /// The trials that a pack is assumed to complete, before the first has run.
 const USUAL_PACK: u64 = 8;
+
+/// Selects among the pending trials.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Preference {
+    /// The first, if it is urgent.
+    Urgent,
+    First,
+    /// The first that can share a run, or else the first.
+    Packable,
+}
 
 /// One fault at one site.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -93,12 +102,12 @@ impl SitePass {
         // Without sites, the programs store nothing that a restart could recover.
         let Some(node) = pass.trials.first().map(|trial| trial.run.node) else { return pass };
         if !scenario.listing_restarts().is_empty() {
-            let listing = SiteTrial { at: Instant::ZERO, node, fault: SiteFault::None, after_restart: true };
+            let listing = SiteTrial::at_start(node, SiteFault::None, true);
             pass.trials.insert(0, Trial::new(Vec::new(), Stage::Likely, listing, None));
         }
         let fault = SiteFault::UnsyncedStartup;
         if scenario.site_fault(fault, NodeId::at(node)).is_some() {
-            let run = SiteTrial { at: Instant::ZERO, node, fault, after_restart: false };
+            let run = SiteTrial::at_start(node, fault, false);
             pass.trials.insert(0, Trial::new(vec![pass.names.len()], Stage::Urgent, run, None));
             pass.names.push(STARTUP_SITE.to_owned());
         }
@@ -204,11 +213,15 @@ impl SitePass {
         scenario: &Scenario,
         shard: Shard,
         taken: &[SiteTrial],
-        only_urgent: bool,
+        preference: Preference,
     ) -> Option<SiteRun> {
         let mut pending = self.pending(shard);
         pending.retain(|trial| !taken.contains(&trial.run));
-        let first = *pending.first().filter(|trial| !only_urgent || trial.stage == Stage::Urgent)?;
+        let first = *match preference {
+            Preference::Urgent => pending.first().filter(|trial| trial.stage == Stage::Urgent),
+            Preference::First => pending.first(),
+            Preference::Packable => pending.iter().find(|trial| trial.shared_aim().is_some()).or(pending.first()),
+        }?;
         let candidates: Vec<(SiteTrial, &SiteAim)> = match &first.aim {
             Some(_) if !first.is_alone => {
                 pending.iter().filter_map(|trial| Some((trial.run, trial.shared_aim()?))).collect()

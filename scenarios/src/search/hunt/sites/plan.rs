@@ -12,8 +12,13 @@ use crate::scenario::auto::{SiteAim, SiteFault, SiteTrial};
 /// Precedes the name of a sync's site in that of its start.
 const START_OF: &str = "start to ";
 
-/// The most visits of a sync or a rename that are tried for their context.
+/// Begins the name of a site whose own operation can tear.
+const WRITE: &str = "write ";
+
+/// The most visits of a sync or a rename that are tried for their context, and the number of those
+/// that are tried early.
 const MAX_CONTEXTS: usize = 6;
+const EARLY_CONTEXTS: usize = 3;
 
 /// The number of preceding syncs and renames that distinguish the visits of a site.
 const CONTEXT: usize = 4;
@@ -76,6 +81,8 @@ pub(super) struct Listing<'a> {
     middle: Instant,
     after_restart: bool,
     most_repetitions: usize,
+    delay_after_send: Span,
+    has_followers: bool,
 }
 
 /// Returns the name of a visit's site. The nodes of a group run the same program, so they share it.
@@ -112,12 +119,13 @@ fn stops(visit: &SiteVisit, can_black_out: bool) -> Vec<(Stage, SiteFault, usize
     use SiteFault::{Blackout, Kill, KillEach, PowerLoss, Torn};
     use Stage::{Likely, Plausible, Remaining, Urgent};
     let widest = if can_black_out { Blackout } else { PowerLoss(0) };
+    let tears = if visit.site.name.starts_with(WRITE) { TORN_WRITES } else { 2 };
     let mut stops = match visit.site.kind {
         SiteKind::UnsyncedResponse => vec![(Urgent, widest, 16), (Plausible, Kill, 1), (Remaining, Torn, 1)],
         SiteKind::UnsyncedMessage => vec![(Likely, widest, 3), (Remaining, Kill, 1), (Remaining, Torn, 1)],
         SiteKind::Response => vec![(Likely, Kill, 2), (Likely, widest, 4)],
         SiteKind::Commit => vec![(Likely, Kill, 2), (Plausible, KillEach, 1), (Remaining, widest, 1)],
-        SiteKind::Change => vec![(Likely, Kill, 2), (Likely, Torn, TORN_WRITES), (Plausible, KillEach, 1)],
+        SiteKind::Change => vec![(Likely, Kill, 2), (Likely, Torn, tears), (Plausible, KillEach, 1)],
     };
     stops.push((Plausible, PowerLoss(0), 1));
     stops
@@ -139,7 +147,9 @@ impl<'a> Listing<'a> {
         }
         let middle = Instant::nanos(scenario.fault_window().as_nanos() / 2);
         let most_repetitions = if scenario.has_services() { SERVICE_REPETITIONS } else { usize::MAX };
-        Listing { visits, sites, site_of, middle, after_restart, most_repetitions }
+        let delay_after_send = scenario.delay_after_send();
+        let has_followers = scenario.elects_among_three();
+        Listing { visits, sites, site_of, middle, after_restart, most_repetitions, delay_after_send, has_followers }
     }
 
     /// Returns the number of visits.
@@ -177,6 +187,15 @@ impl<'a> Listing<'a> {
         site.visits.len() >= FREQUENT_VISITS && last.at >= self.middle
     }
 
+    /// Returns whether a repetition waits for a follower, which runs other code before a site than
+    /// the leader does. Most tears do, because an election after each would leave little to write.
+    fn is_for_follower(&self, site: &Site, fault: SiteFault, repetition: usize) -> bool {
+        let is_turn = repetition % 2 == 1 || (fault == SiteFault::Torn && repetition > 0);
+        let first = self.first_visit(site).node;
+        let is_shared = || site.visits.iter().any(|index| self.visits[*index].node != first);
+        is_turn && self.has_followers && self.is_frequent(site) && is_shared()
+    }
+
     fn candidate(&self, index: usize, (stage, fault): (Stage, SiteFault), repetition: usize) -> Candidate {
         let index = self.equivalent(index, fault);
         let (visit, site) = (self.visits[index], &self.sites[self.site_of[index]]);
@@ -184,8 +203,10 @@ impl<'a> Listing<'a> {
         let since = if repetition == 0 { Span::ZERO } else { visit.at.min(self.middle).since(Instant::ZERO) };
         let rare_since = (!self.after_restart && !self.is_frequent(site)).then_some(since);
         let prefix = if fault == SiteFault::FailedSync { START_OF } else { "" };
-        let aim = SiteAim { site: format!("{prefix}{}", visit.site.name), rare_since, follows: None };
-        let run = SiteTrial { at: visit.at, node: visit.node.index(), fault, after_restart: self.after_restart };
+        let on_follower = self.is_for_follower(site, fault, repetition);
+        let aim = SiteAim { site: format!("{prefix}{}", visit.site.name), rare_since, follows: None, on_follower };
+        let delay = if visit.site.kind <= SiteKind::UnsyncedMessage { self.delay_after_send } else { Span::ZERO };
+        let run = SiteTrial { at: visit.at, node: visit.node.index(), fault, after_restart: self.after_restart, delay };
         Candidate { stage, repetition, run, aim: Some(aim) }
     }
 
@@ -211,7 +232,8 @@ impl<'a> Listing<'a> {
             for repetition in 0..count {
                 let index = visits[repetition * (visits.len() - 1) / (count - 1).max(1)];
                 let is_early = count > EARLY_REPETITIONS && repetition < EARLY_REPETITIONS;
-                let stays = repetition == 0 || stage == Stage::Urgent || is_early;
+                let is_first_of_role = repetition == 0 || (repetition == 1 && self.is_for_follower(site, fault, 1));
+                let stays = is_first_of_role || stage == Stage::Urgent || is_early;
                 let stage = if stays { stage } else { stage.max(Stage::Plausible) };
                 let stage = if self.after_restart { stage.max(Stage::Recovery) } else { stage };
                 candidates.push(self.candidate(index, (stage, fault), repetition));
@@ -252,7 +274,8 @@ impl<'a> Listing<'a> {
     }
 
     /// Returns kills at the first visits that follow other syncs than the site's first. One file
-    /// often serves several kinds of update.
+    /// often serves several kinds of update. A pack would miss most of them, because its triggers
+    /// fire at the first visit after a pause.
     fn contexts(&self, visits: &[usize]) -> Vec<Candidate> {
         let is_commit = |index: &usize| self.visits[*index].site.kind == SiteKind::Commit;
         let mut known: Vec<Vec<usize>> = Vec::new();
@@ -261,7 +284,8 @@ impl<'a> Listing<'a> {
             let commits = self.predecessors(index).filter(is_commit).take(CONTEXT);
             let context: Vec<usize> = commits.map(|commit| self.site_of[commit]).collect();
             if !known.contains(&context) && known.len() <= MAX_CONTEXTS {
-                candidates.extend((!known.is_empty()).then(|| self.exact(index, (Stage::Remaining, SiteFault::Kill))));
+                let stage = if known.len() <= EARLY_CONTEXTS { Stage::Likely } else { Stage::Remaining };
+                candidates.extend((!known.is_empty()).then(|| self.exact(index, (stage, SiteFault::Kill))));
                 known.push(context);
             }
         }

@@ -46,7 +46,7 @@ impl<'a> Observed<'a> {
     }
 
     fn result_alone(self, trial: SiteTrial) -> TrialResult {
-        let SiteTrial { at, node, fault, after_restart } = trial;
+        let SiteTrial { at, node, fault, after_restart, .. } = trial;
         let Run { applied, coverage, .. } = self.run;
         let is_own =
             |visit: &&SiteVisit| fault == SiteFault::UnsyncedStartup || (visit.at, visit.node.index()) == (at, node);
@@ -65,8 +65,8 @@ impl<'a> Observed<'a> {
         }
     }
 
-    fn injected_after(self, visit: &SiteVisit) -> impl Iterator<Item = &'a InjectedFault> {
-        let at = visit.at + TRIGGER_DELAY;
+    fn injected_after(self, slot: &Slot, visit: &SiteVisit) -> impl Iterator<Item = &'a InjectedFault> {
+        let at = visit.at + slot.trial.delay + TRIGGER_DELAY;
         self.run.applied.iter().filter(move |fault| fault.at == at && fault.acted > 0)
     }
 
@@ -75,13 +75,15 @@ impl<'a> Observed<'a> {
         let kind = self.scenario.site_fault(slot.trial.fault, NodeId::at(slot.trial.node))?.kind.name;
         let period = Instant::ZERO + slot.since..slot.until.map_or(Instant::MAX, |until| Instant::ZERO + until);
         let mut visits = self.visits.iter().filter(|visit| period.contains(&visit.at));
-        visits.find(|visit| visit.site.name == slot.aim.site && self.injected_after(visit).any(|one| one.kind == kind))
+        visits.find(|visit| {
+            visit.site.name == slot.aim.site && self.injected_after(slot, visit).any(|one| one.kind == kind)
+        })
     }
 
     /// Returns whether a slot's fault has hit the intended program, and no other stop has hidden
     /// it.
     fn is_clean(self, slot: &Slot, visit: &SiteVisit) -> bool {
-        let stops = self.injected_after(visit).filter(|fault| ends_processes(fault.kind)).count();
+        let stops = self.injected_after(slot, visit).filter(|fault| ends_processes(fault.kind)).count();
         let own_stops = usize::from(!slot.trial.fault.is_disk_error());
         stops == own_stops && self.scenario.share_group(slot.trial.node, visit.node.index())
     }

@@ -10,7 +10,11 @@ use super::{Counted, Source, Sources, list_seed, varied_seed};
 use crate::scenario::Scenario;
 use crate::scenario::auto::SiteTrial;
 use crate::search::hunt::origin::{RunOrigin, SiteRun};
+use crate::search::hunt::sites::Preference;
 use crate::search::hunt::state::Lane;
+
+/// After this many runs with a single trial comes a pack, which costs about as much as they do.
+const LONGEST_SERIES: usize = 3;
 
 pub(super) enum Trials {
     /// Only runs that begin with a power loss where the program has visibly not synced.
@@ -29,9 +33,15 @@ fn site_run<'a>(lane: &Lane, origin: &'a RunOrigin) -> Option<Cow<'a, SiteRun>> 
 impl Source for Trials {
     fn extend(&self, sources: &Sources<'_>, lane: &Lane, turn: &mut Vec<RunOrigin>, count: usize) {
         for _ in 0..count {
-            let earlier = turn.iter().filter_map(|origin| site_run(lane, origin));
-            let taken: Vec<SiteTrial> = earlier.flat_map(|run| run.trials()).collect();
-            let next = lane.sites.next_run(sources.hunted, sources.shard, &taken, matches!(self, Trials::Urgent));
+            let earlier: Vec<_> = turn.iter().filter_map(|origin| site_run(lane, origin)).collect();
+            let taken: Vec<SiteTrial> = earlier.iter().flat_map(|run| run.trials()).collect();
+            let series = earlier.iter().rev().take_while(|run| matches!(run.as_ref(), SiteRun::Alone(_))).count();
+            let preference = match self {
+                Trials::Urgent => Preference::Urgent,
+                Trials::All if series >= LONGEST_SERIES => Preference::Packable,
+                Trials::All => Preference::First,
+            };
+            let next = lane.sites.next_run(sources.hunted, sources.shard, &taken, preference);
             let Some(next) = next else { return };
             turn.push(RunOrigin::Sites(next));
         }
