@@ -24,6 +24,8 @@ BUILD_SETTINGS = {
     "CARGO_PROFILE_DEV_DEBUG": "none",
     # Each further unit compiles the inlined functions again.
     "CARGO_PROFILE_DEV_CODEGEN_UNITS": "2",
+    # Huge pages in rustc's allocator save about 6 % in a virtual machine.
+    "MALLOC_CONF": "thp:always,metadata_thp:always",
 }
 
 
