@@ -183,7 +183,8 @@ impl Scenario {
     }
 }
 
-#[cfg(all(test, feature = "programs", target_os = "linux", target_arch = "x86_64"))]
+#[cfg(all(feature = "programs", target_os = "linux", target_arch = "x86_64"))]
+#[cfg(test)]
 mod tests {
     use super::*;
     use crate::scenario::files::read;
