@@ -11,6 +11,8 @@
 
 mod plan;
 mod results;
+#[cfg(all(test, feature = "programs", target_os = "linux", target_arch = "x86_64"))]
+mod tests;
 
 use serde::{Deserialize, Serialize};
 use shaketable_reports::CrashSiteResults;
@@ -86,6 +88,11 @@ impl Trial {
     /// Returns whether its site is in no listing, so that it has no exact visit.
     fn is_discovered(&self) -> bool {
         self.aim.as_ref().is_some_and(|aim| aim.follows.is_some())
+    }
+
+    /// Returns whether no single visit of a listing can place its fault.
+    fn needs_trigger(&self) -> bool {
+        self.is_discovered() || self.run.fault == SiteFault::KillEach
     }
 
     fn shared_aim(&self) -> Option<&SiteAim> {
@@ -226,7 +233,7 @@ impl SitePass {
             Some(_) if !first.is_alone => {
                 pending.iter().filter_map(|trial| Some((trial.run, trial.shared_aim()?))).collect()
             }
-            Some(aim) if first.is_discovered() => vec![(first.run, aim)],
+            Some(aim) if first.needs_trigger() => vec![(first.run, aim)],
             _ => return Some(SiteRun::Alone(first.run)),
         };
         Some(SiteRun::Packed(scenario.pack(&candidates)))
