@@ -42,6 +42,17 @@ impl CrashSite {
     pub const RARE: &str = "site: rare";
     /// The milestone of each response or message that is sent while data is unsynced.
     pub const UNSYNCED: &str = "site: unsynced";
+    /// The operation of a write, which is the only one that a power loss can tear.
+    pub const WRITE: &str = "write";
+    /// The operation at the end of a sync.
+    pub const SYNC: &str = "sync";
+    /// The operation at the start of a sync.
+    pub const SYNC_START: &str = "start to sync";
+
+    /// Returns the files of the site, if it has this operation.
+    pub fn subject_of(&self, operation: &str) -> Option<&str> {
+        self.name.strip_prefix(operation)?.strip_prefix(' ')
+    }
 }
 
 /// A visit of a site in a run.

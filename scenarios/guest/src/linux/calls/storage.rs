@@ -14,6 +14,7 @@ use std::path::PathBuf;
 
 use nix::libc;
 use shaketable_sim::faults::DiskTrouble;
+use shaketable_sim::protocol::internal::CrashSite;
 use syscalls::Sysno;
 
 use crate::linux::calls::sites::Step;
@@ -135,7 +136,7 @@ impl Kernel {
         } else {
             self.data.disk.write(id, offset, bytes);
         }
-        self.reach_file_site(step, "write", Some(id));
+        self.reach_file_site(step, CrashSite::WRITE, Some(id));
     }
 
     /// Writes the supervisor's bytes to a file that is not simulated, at `offset` or else at its

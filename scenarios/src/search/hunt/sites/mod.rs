@@ -11,7 +11,8 @@
 
 mod plan;
 mod results;
-#[cfg(all(test, feature = "programs", target_os = "linux", target_arch = "x86_64"))]
+#[cfg(all(feature = "programs", target_os = "linux", target_arch = "x86_64"))]
+#[cfg(test)]
 mod tests;
 
 use serde::{Deserialize, Serialize};

@@ -3,17 +3,11 @@
 use serde::{Deserialize, Serialize};
 use shaketable_sim::faults::DiskTrouble;
 use shaketable_sim::id::NodeId;
-use shaketable_sim::protocol::internal::{SiteKind, SiteVisit};
+use shaketable_sim::protocol::internal::{CrashSite, SiteKind, SiteVisit};
 use shaketable_sim::time::{Instant, Ppm, Span};
 
 use crate::scenario::Scenario;
 use crate::scenario::auto::{SiteAim, SiteFault, SiteTrial};
-
-/// Precedes the name of a sync's site in that of its start.
-const START_OF: &str = "start to ";
-
-/// Begins the name of a site whose own operation can tear.
-const WRITE: &str = "write ";
 
 /// The most visits of a sync or a rename that are tried for their context, and the number of those
 /// that are tried early.
@@ -99,6 +93,10 @@ pub(super) fn is_send(visit: &SiteVisit) -> bool {
     visit.site.kind <= SiteKind::Response
 }
 
+fn starts_sync(visit: &SiteVisit) -> bool {
+    visit.site.subject_of(CrashSite::SYNC_START).is_some()
+}
+
 fn ends_sync(visit: &SiteVisit) -> bool {
     visit.site.error == Some(DiskTrouble::FailSync)
 }
@@ -106,9 +104,9 @@ fn ends_sync(visit: &SiteVisit) -> bool {
 /// Returns whether a fault after this step can leave other files or promises than one before it.
 fn matters_to(fault: SiteFault, visit: &SiteVisit) -> bool {
     match fault {
-        SiteFault::Kill | SiteFault::KillEach => !ends_sync(visit) && !visit.site.name.starts_with(START_OF),
+        SiteFault::Kill | SiteFault::KillEach => !ends_sync(visit) && !starts_sync(visit),
         SiteFault::PowerLoss(0) => ends_sync(visit) || is_send(visit),
-        SiteFault::Torn => !visit.site.name.starts_with(START_OF),
+        SiteFault::Torn => !starts_sync(visit),
         _ => true,
     }
 }
@@ -119,7 +117,7 @@ fn stops(visit: &SiteVisit, can_black_out: bool) -> Vec<(Stage, SiteFault, usize
     use SiteFault::{Blackout, Kill, KillEach, PowerLoss, Torn};
     use Stage::{Likely, Plausible, Remaining, Urgent};
     let widest = if can_black_out { Blackout } else { PowerLoss(0) };
-    let tears = if visit.site.name.starts_with(WRITE) { TORN_WRITES } else { 2 };
+    let tears = if visit.site.subject_of(CrashSite::WRITE).is_some() { TORN_WRITES } else { 2 };
     let mut stops = match visit.site.kind {
         SiteKind::UnsyncedResponse => vec![(Urgent, widest, 16), (Plausible, Kill, 1), (Remaining, Torn, 1)],
         SiteKind::UnsyncedMessage => vec![(Likely, widest, 3), (Remaining, Kill, 1), (Remaining, Torn, 1)],
@@ -202,9 +200,11 @@ impl<'a> Listing<'a> {
         // A later trial of a rare site should meet a later visit.
         let since = if repetition == 0 { Span::ZERO } else { visit.at.min(self.middle).since(Instant::ZERO) };
         let rare_since = (!self.after_restart && !self.is_frequent(site)).then_some(since);
-        let prefix = if fault == SiteFault::FailedSync { START_OF } else { "" };
+        // A sync can only be failed before its end.
+        let failed_file = visit.site.subject_of(CrashSite::SYNC).filter(|_| fault == SiteFault::FailedSync);
+        let name = failed_file.map_or(visit.site.name.clone(), |file| format!("{} {file}", CrashSite::SYNC_START));
         let on_follower = self.is_for_follower(site, fault, repetition);
-        let aim = SiteAim { site: format!("{prefix}{}", visit.site.name), rare_since, follows: None, on_follower };
+        let aim = SiteAim { site: name, rare_since, follows: None, on_follower };
         let delay = if visit.site.kind <= SiteKind::UnsyncedMessage { self.delay_after_send } else { Span::ZERO };
         let run = SiteTrial { at: visit.at, node: visit.node.index(), fault, after_restart: self.after_restart, delay };
         Candidate { stage, repetition, run, aim: Some(aim) }

@@ -5,6 +5,7 @@ use std::io;
 
 use nix::libc;
 use shaketable_sim::faults::DiskTrouble;
+use shaketable_sim::protocol::internal::CrashSite;
 use syscalls::Sysno;
 
 use crate::Point;
@@ -102,7 +103,7 @@ impl Kernel {
             }
         }
         self.reach(Point::BeforeSync);
-        targets.iter().for_each(|target| self.reach_file_site(Step::CHANGE, "start to sync", target.id()));
+        targets.iter().for_each(|target| self.reach_file_site(Step::CHANGE, CrashSite::SYNC_START, target.id()));
         Ok((PendingSync { targets, until: self.data.disk.sequence(), can_fail: true, result }, latency.as_nanos()))
     }
 
@@ -120,7 +121,7 @@ impl Kernel {
             targets.for_each(|target| data.disk.sync(target, sync.until));
         }
         data.counts.syncs += 1;
-        sync.targets.iter().for_each(|target| self.reach_file_site(Step::SYNC, "sync", target.id()));
+        sync.targets.iter().for_each(|target| self.reach_file_site(Step::SYNC, CrashSite::SYNC, target.id()));
         Ok(sync.result)
     }
 }
