@@ -12,10 +12,7 @@ const MAX_LENGTH: usize = 160;
 pub(in crate::programs) fn of(symptom: &Symptom, model: ExecutionModel) -> Option<String> {
     match symptom {
         Symptom::Exit { log } if model.has(Feature::RunnerMessages) => {
-            let log = lines(log);
-            let last = || log.iter().copied().rfind(|line| line.contains(char::is_alphabetic));
-            let line = message::of_panic(&log).or_else(|| message::of_exit(&log).or_else(last).map(str::to_owned));
-            line.map(|line| template(&line)).filter(|cause| !cause.is_empty())
+            message::masked_last_words(&lines(log)).map(|line| template(&line)).filter(|cause| !cause.is_empty())
         }
         Symptom::Exit { log } => message::of_exit(&lines(log)).map(template),
         Symptom::Unready { summary } => Some(template(summary)),

@@ -89,6 +89,16 @@ impl Examination<'_> {
         Plan { faults: faults.collect(), ..self.setting.plan.clone() }
     }
 
+    /// The same, with another type in place of each fault of one type.
+    pub(super) fn with_replaced_faults(&self, old: &str, new: &str) -> Plan {
+        let kind = HOSTED_FAULTS.iter().find(|kind| kind.name == new).expect("programs have this fault");
+        let mut plan = self.with_injected_faults();
+        for fault in plan.faults.iter_mut().filter(|fault| fault.kind.name == old) {
+            fault.kind = kind;
+        }
+        plan
+    }
+
     fn has_failed(&self) -> bool {
         matches!(self.outcome.run.verdict, Verdict::Violation(_))
     }
@@ -220,12 +230,7 @@ fn changed_address(run: &mut Examination<'_>) -> Result<(), Cancelled> {
     if !run.has_failed() || run.outcome.run.applied.iter().all(|fault| fault.kind != CHANGE) {
         return Ok(());
     }
-    let terminate = HOSTED_FAULTS.iter().find(|kind| kind.name == "terminate").expect("programs can be terminated");
-    let mut plan = run.with_injected_faults();
-    for fault in plan.faults.iter_mut().filter(|fault| fault.kind.name == CHANGE) {
-        fault.kind = terminate;
-    }
-    if run.passes(plan, run.args())? {
+    if run.passes(run.with_replaced_faults(CHANGE, "terminate"), run.args())? {
         run.extend_lead(vec![format!("control run: it passes if the addresses stay the same, so {REASON}")]);
         Remark::new(RemarkClass::Advice, "stale-address", REASON, REMEDY).add_to(&mut run.outcome.run.coverage);
         run.needed_fault.get_or_insert("a changed address");

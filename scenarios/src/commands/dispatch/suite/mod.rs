@@ -19,6 +19,7 @@ use crate::commands::hunt::{DEFAULT_MINUTES, FROM_MAX, HuntArgs, OUT};
 use crate::input::selection::{ComposeOptions, Selection};
 use crate::output::atomic_file::write_anew;
 use crate::output::report_file::Report;
+use crate::output::shell::quoted_word;
 use crate::output::terminal::{print, tell};
 use crate::programs::escape;
 use crate::scenario::load::application_in;
@@ -96,16 +97,6 @@ fn string(text: &str) -> String {
     Value::Text(text.to_owned()).to_string()
 }
 
-/// Quotes a word of a command, unless it is plain.
-fn quoted(word: &str) -> String {
-    let is_plain = |letter: char| letter.is_alphanumeric() || "/._-+,:@%=".contains(letter);
-    if !word.is_empty() && word.chars().all(is_plain) {
-        word.to_owned()
-    } else {
-        format!("'{}'", word.replace('\'', r"'\''"))
-    }
-}
-
 impl TestArgs {
     /// Returns `None` if it has printed the scenario.
     fn into_hunt(self, quiet: bool) -> Result<Option<HuntArgs>, String> {
@@ -168,7 +159,7 @@ impl TestArgs {
         }
 
         let (words, mut variables) = runners::verbose(&self.command);
-        let command = Vec::from_iter(words.iter().map(|word| quoted(word))).join(" ");
+        let command = Vec::from_iter(words.iter().map(|word| quoted_word(word))).join(" ");
         lines.extend([String::new(), "[program.test]".to_owned(), format!("suite = {}", string(&escape(&command)))]);
         lines.extend(self.service.iter().map(|service| format!("service = {}", string(service))));
         if self.service.is_none() {

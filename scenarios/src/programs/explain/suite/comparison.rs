@@ -4,7 +4,7 @@
 //! recovers from the refusal, it has decided to retry, and must survive the lost response too.
 
 use shaketable_sim::faults::InjectedFault;
-use shaketable_sim::protocol::internal::{HOSTED_FAULTS, PropertyState, RequestSelector};
+use shaketable_sim::protocol::internal::{PropertyState, RequestSelector};
 
 use super::Finding;
 use super::baseline::Baseline;
@@ -107,12 +107,7 @@ fn refusal_of<'a>(failed: &Failed<'_>, control: Option<&'a Observed>) -> Option<
 impl Examination<'_> {
     /// Executes the run that refuses each request whose response this run loses.
     fn with_refusals(&mut self) -> Result<Outcome<AnyService>, Cancelled> {
-        let refuse = HOSTED_FAULTS.iter().find(|kind| kind.name == REFUSE_REQUEST).expect("programs have this fault");
-        let mut plan = self.with_injected_faults();
-        for fault in plan.faults.iter_mut().filter(|fault| fault.kind.name == LOSE_RESPONSE) {
-            fault.kind = refuse;
-        }
-        self.execute(plan, self.args())
+        self.execute(self.with_replaced_faults(LOSE_RESPONSE, REFUSE_REQUEST), self.args())
     }
 }
 

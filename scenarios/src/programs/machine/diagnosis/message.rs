@@ -81,15 +81,18 @@ pub(in crate::programs) fn of_exit<'a>(lines: &[&'a str]) -> Option<&'a str> {
 /// Returns a program's own words on its exit: those of a panic, an error, or else its last line.
 pub(in crate::programs) fn last_words(log: &[String]) -> Option<String> {
     let log: Vec<&str> = log.iter().map(String::as_str).collect();
-    let last = || log.iter().copied().rfind(|line| line.contains(char::is_alphabetic));
-    let panic = forms::find(&log).map(|(_, message)| message);
-    let words = panic.or_else(|| of_exit(&log).or_else(last).map(str::to_owned))?;
-    Some(words.trim().to_owned())
+    Some(select_words(&log, str::to_owned)?.trim().to_owned())
 }
 
-/// Returns the message of a panic in a program's log.
-pub(in crate::programs) fn of_panic(log: &[&str]) -> Option<String> {
-    forms::find(log).map(|(_, message)| LITERAL.replace_all(&message, "*").into_owned())
+/// The same, with `*` for the values in the message of a panic.
+pub(in crate::programs) fn masked_last_words(log: &[&str]) -> Option<String> {
+    select_words(log, |panic| LITERAL.replace_all(panic, "*").into_owned())
+}
+
+fn select_words(log: &[&str], of_panic: fn(&str) -> String) -> Option<String> {
+    let last = || log.iter().copied().rfind(|line| line.contains(char::is_alphabetic));
+    let panic = forms::find(log).map(|(_, message)| of_panic(&message));
+    panic.or_else(|| of_exit(log).or_else(last).map(str::to_owned))
 }
 
 /// Returns the lines in which a failure's report states errors, without stack frames and source
