@@ -44,6 +44,7 @@ fn main() -> Result<ExitCode, Box<dyn error::Error>> {
         joins_mappings: true,
         overcommits: true,
         has_io_uring: true,
+        demangles_rust: true,
         observe: Observe { calls: setting("CALLS", 0)? == 1, ..Observe::default() },
         enosys: Vec::new(),
         limits: Limits {

@@ -54,6 +54,9 @@ pub struct Config {
     pub overcommits: bool,
     /// Whether the kernel has `io_uring`.
     pub has_io_uring: bool,
+    /// Whether a preemption knows Rust's functions by their demangled names. The names select its
+    /// code and appear in its outputs, so they are part of a run.
+    pub demangles_rust: bool,
     /// The optional outputs.
     pub observe: Observe,
     /// Unsupported system calls that fail with `ENOSYS` instead of stopping the machine.

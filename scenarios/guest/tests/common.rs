@@ -47,6 +47,7 @@ pub(crate) fn config(directory: &Path) -> Config {
         joins_mappings: true,
         overcommits: true,
         has_io_uring: true,
+        demangles_rust: true,
         observe: Observe::default(),
         enosys: Vec::new(),
         limits: Limits {

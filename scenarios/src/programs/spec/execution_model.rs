@@ -76,6 +76,8 @@ pub(in crate::programs) enum Feature {
     RunnerMessages,
     /// A failure that needs the loss of a start-up's writes has a cause of its own.
     StartupControl,
+    /// Preemptions know the functions of Rust by their demangled names.
+    RustNames,
 }
 
 impl Feature {
@@ -88,7 +90,7 @@ impl Feature {
             HealthCheckBackoff | SetupCheck | Harness | OptionalSometimes => 3,
             DockerNetworks | ContainerProcess | ExaminedBindMounts | AllStorage => 3,
             HiddenOutput | LookupsInProvenance | Overcommit | JoinedMappings | IoUring => 3,
-            BaselineProbes | StrictResponses | AwaitedConvergence | ClockStalls | StartupControl => 4,
+            BaselineProbes | StrictResponses | AwaitedConvergence | ClockStalls | StartupControl | RustNames => 4,
             FreshContainers | DockerHealthChecks | LanLatency | FreeIdleTime | LocalTests | RunnerMessages => 4,
         }
     }

@@ -98,7 +98,29 @@ fn span(start: u64, len: u64) -> Range<u64> {
 }
 
 pub(in crate::linux) fn demangle(name: &str) -> String {
+    // The alternate format omits the hashes.
+    rustc_demangle::try_demangle(name).map_or_else(|_| demangle_cpp(name), |parsed| format!("{parsed:#}"))
+}
+
+pub(in crate::linux) fn demangle_cpp(name: &str) -> String {
     let options = cpp_demangle::DemangleOptions::new().no_params().no_return_type();
     let parsed = name.starts_with("_Z").then(|| cpp_demangle::Symbol::new(name).ok()).flatten();
     parsed.and_then(|parsed| parsed.demangle_with_options(&options).ok()).unwrap_or_else(|| name.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_of_rust_and_cpp_are_demangled() {
+        for (symbol, name) in [
+            ("_RNvNtCsjrHSEGnQ3l9_3std9panicking13panic_handler", "std::panicking::panic_handler"),
+            ("_ZN4pool14Queue$LT$T$GT$3pop17h0123456789abcdefE", "pool::Queue<T>::pop"),
+            ("_ZN7leveldb6DBImpl3GetEv", "leveldb::DBImpl::Get"),
+            ("main", "main"),
+        ] {
+            assert_eq!(demangle(symbol), name);
+        }
+    }
 }

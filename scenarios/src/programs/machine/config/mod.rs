@@ -216,6 +216,7 @@ impl Config {
             joins_mappings: program.model.has(Feature::JoinedMappings),
             overcommits: program.model.has(Feature::Overcommit),
             has_io_uring: program.model.has(Feature::IoUring),
+            demangles_rust: program.model.has(Feature::RustNames),
             observe,
             mounts: program.mounts.clone(),
             working_directory: program.paths.working_directory(),
