@@ -2,8 +2,12 @@
 
 use serde_json::{Value, json};
 
+use crate::cause::contents::cut;
 use crate::cause::{Annotations, Explanation, Lifeline, Mark, Request, Row, explain, rounded};
 use crate::recording::{Fate, Operation, Part, Recording};
+
+/// A longer result would push the faults out of view. Its event has all of it.
+const MAX_RESULT: usize = 48;
 
 pub(super) fn cause(recording: &Recording, annotations: &Annotations) -> Option<Value> {
     let Explanation { summary, lanes, rows } = explain(recording, annotations)?;
@@ -12,7 +16,7 @@ pub(super) fn cause(recording: &Recording, annotations: &Annotations) -> Option<
         json!({
             "id": operation.id,
             "asked": operation.asked,
-            "result": operation.answer.as_deref().unwrap_or(unanswered),
+            "result": cut(operation.answer.as_deref().unwrap_or(unanswered), MAX_RESULT),
             "start": rounded(recording.event(operation.from).at),
             "end": operation.to.map(|end| rounded(recording.event(end).at)),
             "culprit": operation.part == Some(Part::Culprit),

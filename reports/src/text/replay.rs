@@ -126,3 +126,18 @@ pub(crate) fn sentence(replayed: &Replayed) -> (Tint, String) {
 }
 
 const NONDETERMINISTIC: &str = "nondeterministic: the same seed produced two different runs";
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_heading_counts_the_faults_that_it_omits() {
+        let heading = |count: usize| {
+            let faults: Vec<String> = (1..=count).map(|node| format!("kill n{node}")).collect();
+            replay_heading("command/after", &["it exited".to_owned()], &faults, Style::Plain)
+        };
+        assert!(heading(4).contains("kill n4") && !heading(4).contains("more"), "{}", heading(4));
+        assert!(heading(7).contains("and 3 more, listed below") && !heading(7).contains("kill n5"), "{}", heading(7));
+    }
+}

@@ -191,8 +191,9 @@ impl View<'_> {
         shown.compact_sort_by_key(|connection| self.rank(connection));
         shown.truncate(MAX_CONNECTIONS);
         if let omitted @ 1.. = call.connections.len() - shown.len() {
-            let noun = if shown.is_empty() { "connection" } else { "further connection" };
-            heading += &format!(", on {}", counted(omitted as u64, noun));
+            let all = counted(call.connections.len() as u64, "connection");
+            heading +=
+                &if shown.is_empty() { format!(", on {all}") } else { format!(", on {all} ({omitted} not shown)") };
         }
         [heading].into_iter().chain(shown.into_iter().map(|connection| self.describe_connection(connection))).collect()
     }
