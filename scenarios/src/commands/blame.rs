@@ -182,7 +182,7 @@ pub(super) fn failing(scenario: &Scenario, seed: Option<u64>) -> Result<FailedRu
 
 fn report(scenario: &Scenario, failed: &FailedRun, means: Means<'_>, look: &Look) -> Blamed {
     let FailedRun { run, violation, failure: key } = failed;
-    let near = near(scenario, violation);
+    let near = near(means.runner, scenario, failed);
     let subject = Subject { scenario: &near, side: Side::Own };
     let signature = violation.signature();
     // Finding the last event takes a run.

@@ -72,10 +72,11 @@ struct Search<'a> {
 pub(crate) fn nearest(
     runner: Runner<'_>,
     failing: &Scenario,
-    FailedRun { run, violation, failure }: &FailedRun,
+    failed: &FailedRun,
     told: &mut dyn FnMut(u64),
 ) -> Searched {
-    let near = near(failing, violation);
+    let FailedRun { run, violation, failure } = failed;
+    let near = near(runner, failing, failed);
     let mut search = Search { failing, near, run, failure, runner, told, tried: 0 };
     let nearest = search.by_randomness().or_else(|| search.without_a_fault(violation));
     Searched { nearest, tried: search.tried, cut_short: runner.is_over() }
@@ -84,16 +85,20 @@ pub(crate) fn nearest(
 /// Returns the scenario, shortened to end a little after the failure. Otherwise a run that goes on
 /// long enough under similar faults fails in any case, while the question is why it failed at that
 /// time. Failures after the heal need the whole duration.
-pub(crate) fn near(scenario: &Scenario, violation: &Violation) -> Scenario {
+pub(crate) fn near(runner: Runner<'_>, scenario: &Scenario, failed: &FailedRun) -> Scenario {
+    let FailedRun { run, violation, failure } = failed;
     let seen_at = violation.at.since(Instant::ZERO);
     let extra = Span::nanos(seen_at.as_nanos() / EXTRA_TIME.0).max(EXTRA_TIME.1);
     let mut near = scenario.clone();
     let ends_before = |heal: Heal| heal.at > violation.at + extra;
-    if near.plan.heal.is_none_or(ends_before) && violation.check != "liveness" {
-        near.plan.duration = near.plan.duration.min(seen_at + extra);
-        near.plan.heal = None;
+    if !near.plan.heal.is_none_or(ends_before) || violation.check == "liveness" {
+        return near;
     }
-    near
+    near.plan.duration = near.plan.duration.min(seen_at + extra);
+    near.plan.heal = None;
+    // The heal and the duration can affect earlier events: no test command starts without a heal.
+    let shortened = runner.outcome(Subject::own(&near), run.seed, Purpose::Control);
+    if shortened.is_ok_and(|outcome| failure.matches(&outcome)) { near } else { scenario.clone() }
 }
 
 impl Search<'_> {

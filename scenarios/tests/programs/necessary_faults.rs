@@ -238,3 +238,15 @@ fn the_failure_rates_with_and_without_the_faults_are_shown() {
     let report = project.expect(&["blame", "s.toml", "--seed=0", "--samples=1", "--points=2"], 0);
     assert_has(&report, &["other seeds: 6 of 6 fail with them, and 0 of 6 without any one"]);
 }
+
+#[test]
+fn the_continuations_of_blame_run_a_test_that_fails_before_the_heal() {
+    let project = Project(folder("programs-blame-before-heal"));
+    let scenario = "protocol = 'program'\nduration = '30s'\n[program]\n\
+                    groups.app = { role = 'service', command = 'sleep 1000' }\ntest.during = 'sh test.sh'";
+    file(&project.0, "s.toml", scenario);
+    file(&project.0, "test.sh", "sleep 2; echo broken; exit 1");
+    let report = project.expect(&["blame", "s.toml", "--seed=0", "--samples=2", "--points=2", "--format=json"], 0);
+    let report: Value = serde_json::from_str(&report).expect("JSON");
+    assert_eq!(report["points"][0]["failing"], 2, "{report}");
+}
