@@ -15,6 +15,7 @@ from pathlib import Path
 from common import Error, run_script
 from hunts import Finding, Hunt, Options, Result
 from manifest import SEED_DISTANCE, STORE, Defect, Selection, System, catalog, select
+from poisson import interval
 
 Hunts = dict[tuple[str, str, str], Hunt]
 """The hunts from one first seed, by system, version and scenario."""
@@ -112,6 +113,20 @@ def measure(system: System, defect: Defect, seeds: dict[int, Hunts], budget: flo
     return cells, found
 
 
+def seconds_searched(system: System, defect: Defect, seeds: dict[int, Hunts], budget: float) -> float:
+    """Returns the CPU time of a defect's hunts, each until it has found the defect."""
+    results = [hunts[system.name, defect.affected, defect.scenario].result for hunts in seeds.values()]
+    return sum(time_to_find(system, defect, result, budget) or min(result.seconds, budget) for result in results)
+
+
+def rate_cell(hits: int, seconds: float) -> str:
+    """Returns the hits per CPU minute, with their 95% interval."""
+    if not seconds:
+        return ""
+    rate, low, high = (60 * count / seconds for count in (hits, *interval(hits)))
+    return f"{rate:.2f} ({low:.2f} to {high:.2f})"
+
+
 def kind(defect: Defect) -> str:
     if not defect.planted:
         return "published"
@@ -123,20 +138,25 @@ def print_set(name: str, selection: Selection, seeds: dict[int, Hunts], budget: 
     print(f"\n## The {name} set\n\n| system | defect | symptom | {columns} | control |")
     print(f"|---|---|---|{'--:|' * len(seeds)}---|")
     totals: dict[str, list[int]] = {}
+    seconds: dict[str, float] = {}
     for system, defect in selection:
         cells, found = measure(system, defect, seeds, budget)
         totals.setdefault(kind(defect), []).append(found)
+        seconds[kind(defect)] = seconds.get(kind(defect), 0) + seconds_searched(system, defect, seeds, budget)
         if defect.planted:
             symptom = "not shown" if name == "held-out" else defect.symptom
             labels = [system.name, defect.name if defect.witness else f"{defect.name} (no witness)", symptom]
         else:
             labels = [f"{system.name} {defect.affected}", f"[{defect.name}]({defect.url})", defect.symptom]
         print(f"| {' | '.join(labels + cells)} |")
-    print("\n| kind | defects | found from some seed | from every seed | successful hunts |\n|---|--:|--:|--:|--:|")
+    print("\n| kind | defects | found from some seed | from every seed | successful hunts | hits per CPU minute |")
+    print("|---|--:|--:|--:|--:|--:|")
     for label, counts in totals.items():
         some = len(counts) - counts.count(0)
         every = counts.count(len(seeds))
-        print(f"| {label} | {len(counts)} | {some} | {every} | {sum(counts)} of {len(counts) * len(seeds)} |")
+        successes = f"{sum(counts)} of {len(counts) * len(seeds)}"
+        rate = rate_cell(sum(counts), seconds[label])
+        print(f"| {label} | {len(counts)} | {some} | {every} | {successes} | {rate} |")
 
 
 def print_hunts(seed: int, hunts: Hunts) -> None:
