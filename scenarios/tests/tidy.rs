@@ -214,15 +214,18 @@ fn every_folder_of_the_program_says_what_is_in_it() {
 fn every_integration_test_file_is_compiled() {
     for name in CRATES.into_iter().chain(["scenarios/guest"]) {
         let root = Path::new(ROOT).join(name);
-        let declarations = ["Cargo.toml", "tests/main.rs", "tests/own.rs"]
+        let declarations = ["Cargo.toml", "tests/main.rs", "tests/own.rs", "tests/simulation.rs"]
             .map(|file| std::fs::read_to_string(root.join(file)).unwrap_or_default())
             .concat();
+        let unoptimized =
+            std::fs::read_to_string(Path::new(ROOT).join("scenarios/unit-tests/Cargo.toml")).expect("a file");
         for entry in std::fs::read_dir(root.join("tests")).expect("a directory") {
             let path = entry.expect("an entry").path();
             let is_module = path.extension().is_some_and(|end| end == "rs") || path.join("mod.rs").exists();
             let stem = path.file_stem().expect("a name").display();
             let forms = [format!("mod {stem};"), format!("name = \"{stem}\""), format!("tests/{stem}.rs")];
-            let is_declared = forms.iter().any(|form| declarations.contains(form));
+            let is_declared = forms.iter().any(|form| declarations.contains(form))
+                || unoptimized.contains(&format!("/{name}/tests/{stem}.rs"));
             assert!(!is_module || is_declared, "add {} to tests/main.rs", path.display());
         }
     }

@@ -8,7 +8,7 @@
 //! - Each rule of each protocol has a script whose transcript differs if the rule is broken.
 //!
 //! After a change, this command writes the transcripts anew:
-//! `INSTA_UPDATE=always cargo test -p shaketable-protocols --test integration dialogues::`. Commit
+//! `INSTA_UPDATE=always cargo test -p shaketable-unit-tests --test integration dialogues::`. Commit
 //! only those that you understand.
 #![allow(clippy::disallowed_methods)] // It reads the scripts.
 
@@ -122,7 +122,7 @@ fn folder(protocol: &str) -> &str {
 
 /// Returns the names of the functions in a protocol's `Rules` trait.
 fn rules_of(protocol: &str) -> Vec<String> {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("src").join(folder(protocol)).join("rules.rs");
+    let path = Path::new(PACKAGE).join("src").join(folder(protocol)).join("rules.rs");
     let text = fs::read_to_string(path).expect("the rules can be read");
     let (_, rules) = text.split_once("pub trait Rules").expect("there is a trait of rules");
     let (rules, _) = rules.split_once("\n}\n").expect("the trait ends");
@@ -187,6 +187,9 @@ fn a_command_that_makes_no_sense_is_an_error_with_its_line() {
     }
 }
 
+/// These tests are built by another package.
+const PACKAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../protocols");
+
 /// A script file.
 struct Script {
     /// The protocol whose folder it is in.
@@ -217,7 +220,7 @@ fn scripts() -> Vec<Script> {
 }
 
 fn files(folder: &str) -> Vec<PathBuf> {
-    entries(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/dialogues").join(folder))
+    entries(&Path::new(PACKAGE).join("tests/dialogues").join(folder))
 }
 
 fn entries(folder: &Path) -> Vec<PathBuf> {
