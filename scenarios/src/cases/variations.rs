@@ -46,6 +46,9 @@ const MILLION: u64 = 1_000_000;
 /// The rounds of [`Variation::Sites`] that share a seed, and so the run that lists their sites.
 const ROUNDS_PER_LISTING: u64 = 8;
 
+/// One in this many rounds of [`Variation::Recorded`] extends the last fault.
+const ROUNDS_PER_EXTENSION: u64 = 3;
+
 /// The variations of one case.
 #[derive(Clone, Copy)]
 pub(super) struct Variations<'a> {
@@ -137,6 +140,9 @@ impl<'a> Variations<'a> {
         let plan = &mut varied.plan;
         if variation == Variation::Recorded {
             self.provenance.aim(&mut plan.faults, recorded, round);
+            if round % ROUNDS_PER_EXTENSION == ROUNDS_PER_EXTENSION - 1 {
+                extend_last_fault(&mut varied, recorded);
+            }
             return varied;
         }
         if variation == Variation::Rigid {
@@ -236,6 +242,17 @@ fn vary_requests(faults: &mut [PlannedFault], recorded: &[PlannedFault], round: 
         let offset = OFFSETS[round as usize % OFFSETS.len()];
         fault.args.set("nth", Value::Count(nth.saturating_add_signed(offset).max(1)));
     }
+}
+
+/// Extends the fault that ends last, which adds no overlap of faults. Shrinking leaves an outage so
+/// short that a program that starts later would miss every multiple of it.
+fn extend_last_fault(varied: &mut Scenario, recorded: &[PlannedFault]) {
+    let end = last_end(recorded);
+    let ends_last = |fault: &PlannedFault| period(fault).is_some_and(|period| period.end == end);
+    let index = recorded.iter().rposition(|fault| ends_last(fault) && !selects_request(fault));
+    let Some(lasting) = index.and_then(|index| varied.plan.faults.get_mut(index)?.lasting.as_mut()) else { return };
+    *lasting = (lasting.0 + REACH, lasting.1 + REACH);
+    postpone_heal(varied, REACH);
 }
 
 /// Moves the heal, with the scripted operations after it.

@@ -31,7 +31,11 @@ static void serve(int peer) {
 
 static void use(int peer) {
     struct addrinfo *server, hints = {.ai_family = AF_INET};
-    if (getaddrinfo("app", "7000", &hints, &server)) abort();
+    while (getaddrinfo("app", "7000", &hints, &server)) {
+        // Bug `lookup`: the name of a stopped server does not resolve.
+        if (has("lookup")) abort();
+        work(50);
+    }
     struct pollfd readable = {.fd = peer, .events = POLLIN};
     for (int request = load("done") + 1;; request++) {
         work(300);

@@ -168,3 +168,18 @@ fn a_change_of_the_original_scenario_is_reported() {
     }
     assert!(!project.expect(&["regress", "run"], 0).contains(WARNING));
 }
+
+#[test]
+fn a_later_start_that_misses_a_short_outage_is_no_fix() {
+    let bug = Bug { program: "counter", name: "lookup", fault: "kill" };
+    let faults = "[[fault]]\nkill = { node = 'app', max-down = 'any', at = '20ms', for = '60ms' }\n\
+                  [[fault]]\nkill = { node = 'user', max-down = 'any', at = '40ms', for = '20ms' }";
+    let project = bug.project("short-outage", faults);
+    project.expect(&["run", "s.toml", "--seed=0", "--out=out"], 1);
+    take_case(&project);
+    project.expect(&["regress", "add", CASE], 0);
+    bug.build(&project, &["-DSTART=450"]);
+    assert_eq!(result(&project), "still-fails");
+    bug.build(&project, &["-DFIXED=1"]);
+    assert_eq!(result(&project), "fixed");
+}
