@@ -206,7 +206,10 @@ fn failing_and_passing(args: &Diff, look: &Look, tables: &Tables) -> Result<Pair
                 )
             }
         };
-        let help = "`--reference` compares the run with the same protocol without its planted bug";
+        let help = match scenario.bug {
+            Some(_) => "`--reference` compares the run with the same protocol without its planted bug",
+            None => "`--other-seed` compares the run with another seed, such as one that passes",
+        };
         let exit = if interrupted { Exit::Interrupted } else { Exit::Inconclusive };
         return Err(Refusal(exit, format!("{what}\n   = help: {help}\n")));
     };

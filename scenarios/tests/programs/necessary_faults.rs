@@ -239,13 +239,25 @@ fn the_failure_rates_with_and_without_the_faults_are_shown() {
     assert_has(&report, &["other seeds: 6 of 6 fail with them, and 0 of 6 without any one"]);
 }
 
-#[test]
-fn the_continuations_of_blame_run_a_test_that_fails_before_the_heal() {
-    let project = Project(folder("programs-blame-before-heal"));
+/// Returns a project whose test always fails, long before the heal.
+fn failing_before_the_heal(name: &str) -> Project {
+    let project = Project(folder(&format!("programs-{name}-before-heal")));
     let scenario = "protocol = 'program'\nduration = '30s'\n[program]\n\
                     groups.app = { role = 'service', command = 'sleep 1000' }\ntest.during = 'sh test.sh'";
     file(&project.0, "s.toml", scenario);
     file(&project.0, "test.sh", "sleep 2; echo broken; exit 1");
+    project
+}
+
+#[test]
+fn diff_finds_no_passing_run_near_a_test_that_always_fails() {
+    let report = failing_before_the_heal("diff").expect(&["diff", "s.toml", "--seed=0", "--nearest"], 3);
+    assert_has(&report, &["none of", "--other-seed"]);
+}
+
+#[test]
+fn the_continuations_of_blame_run_a_test_that_fails_before_the_heal() {
+    let project = failing_before_the_heal("blame");
     let report = project.expect(&["blame", "s.toml", "--seed=0", "--samples=2", "--points=2", "--format=json"], 0);
     let report: Value = serde_json::from_str(&report).expect("JSON");
     assert_eq!(report["points"][0]["failing"], 2, "{report}");
