@@ -72,6 +72,14 @@ class Planted(unittest.TestCase):
         self.record(1, CORRECT, FOUND)
         self.assertEqual(measure(*self.selection[1], self.seeds, 60)[1], 0)
 
+    def test_the_rate_of_hits_counts_each_hunt_until_its_hit(self) -> None:
+        self.record(0, "b", FOUND)
+        self.record(1, "b", replace(CLEAN, seconds=90))
+        with redirect_stdout(io.StringIO()) as report:
+            print_set("tuning", self.selection[1:], self.seeds, 23)
+        # One hit in 7 + 23 seconds. The exact Poisson interval of one event is 0.0253 to 5.572.
+        self.assertIn("| 1 of 2 | 2.00 (0.05 to 11.14) |", report.getvalue())
+
     def test_a_report_does_not_describe_held_out_defects(self) -> None:
         for name in ("tuning", "held-out"):
             with redirect_stdout(io.StringIO()) as report:

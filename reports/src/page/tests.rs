@@ -101,6 +101,24 @@ fn a_page_stays_small_by_leaving_out_what_is_far_from_the_violation() {
 }
 
 #[test]
+fn the_summary_abridges_a_long_result() {
+    let violation = json!({ "check": "linearizability", "property": "get", "at": 2, "story": [] });
+    let history = json!({ "culprit": "c1#1", "story": [], "order": [], "expected": ["none"] });
+    let mut reader = Reader::new();
+    for line in [
+        json!({ "trace": 1, "scenario": "a.toml", "protocol": "raft", "seed": 7 }),
+        json!({ "t": 1, "id": 1, "kind": "ask", "client": "c1", "operation": "c1#1", "op": "get k1" }),
+        json!({ "t": 2, "id": 2, "cause": 1, "kind": "answer", "request": "c1#1", "ret": "é".repeat(500) }),
+        json!({ "verdict": { "violation": violation }, "digest": "", "events": 2, "end": 2, "history": history }),
+    ] {
+        reader.line(&line).unwrap();
+    }
+    let annotations = reader.annotations();
+    let summary = cause::cause(&reader.finish().unwrap(), &annotations).expect("an explanation");
+    assert_eq!(summary["operations"][0]["result"], "é".repeat(47) + "…");
+}
+
+#[test]
 fn two_runs_are_compared_from_where_they_part() {
     let (one, other) = (run(1000, 10), run(1000, 9));
     let difference = difference(&one, &other);

@@ -58,6 +58,21 @@ fn each_key_takes_effect() {
 }
 
 #[test]
+fn rust_functions_keep_their_symbols_under_execution_model_3() {
+    const SYMBOL: &str = "_RNvCsjrHSEGnQ3l9_4bank7deposit";
+    let project = Project(folder("programs-preemption-rust-names"));
+    let flags = ["-pthread", &format!("-Ddeposit={SYMBOL}")];
+    compiler::compile("docs/examples/programs/races/bank.c", &flags, &project.0.join("p"));
+    for (model, name) in [(3, SYMBOL), (4, "bank::deposit")] {
+        let aimed = fault(&format!("only = '{name}', by = '3ms', seed = 1"));
+        let scenario = format!("{}execution-model = {model}\n{aimed}", calm("correct"));
+        let stalls = lines(&project, &scenario, "(preempted thread");
+        assert!(!stalls.is_empty(), "model {model}");
+        assert!(stalls.iter().all(|line| line.contains(&format!(" in {name} at "))), "{stalls:?}");
+    }
+}
+
+#[test]
 fn stalls_end_with_the_fault() {
     let (project, scenario) = (bank("end"), calm("correct") + &fault("rate = '100%', by = '1h', only = 'serve'"));
     let log = lines(&project, &scenario, "log: ");
