@@ -150,8 +150,9 @@ fn measure<S: Spec>(criterion: &mut Criterion, name: &str, history: &[Operation<
     group.throughput(Throughput::Elements(history.len() as u64));
     group.bench_function("verdict", |bencher| bencher.iter(|| decide(history, AMPLE)));
     group.bench_function("explained", |bencher| bencher.iter(|| check(history, AMPLE)));
-    // Its memory is quadratic in the length.
-    if history.len() <= 10_000 && twin::is_linearizable(history, TWIN).is_some() {
+    if history.len() > 10_000 {
+        println!("{name}/textbook: not run, because its memory is quadratic in the length");
+    } else if twin::is_linearizable(history, TWIN).is_some() {
         group.bench_function("textbook", |bencher| bencher.iter(|| twin::is_linearizable(history, TWIN)));
     } else {
         println!("{name}/textbook: more than {TWIN} steps");
