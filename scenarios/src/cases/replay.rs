@@ -11,7 +11,7 @@ use super::variations::Variations;
 use crate::execution::repetition::{Attempt, Repetition};
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Experiment, Outputs, Runner, unlimited};
-use crate::registry::{Abort, AnyService};
+use crate::registry::AnyService;
 use crate::runtime::executions::Purpose;
 use crate::scenario::case_record::CaseRecord;
 use crate::scenario::{Expected, Scenario};
@@ -68,9 +68,8 @@ fn needs_search(Variations { case, recorded, provenance: then }: Variations<'_>,
 
 fn compare_by_search(variations: Variations<'_>, first: Attempt, runner: Runner<'_>) -> Comparison {
     let Variations { case, recorded, .. } = variations;
-    let Searched { matches, attempt, varied, doubt } = search(variations, first, runner);
+    let Searched { matches, attempt, varied, doubt, is_confirmed } = search(variations, first, runner);
     let has_other_cause = attempt.run.digest != recorded.digest && !variations.is_reproduced_by(&attempt);
-    let is_confirmed = doubt.is_none() && attempt.failure().is_none() && attempt.abort != Some(Abort::CannotSimulate);
     let Attempt { run, cause, .. } = attempt;
     let is_new_failure = matches!(run.verdict, Verdict::Violation(_)) && run.digest != recorded.digest;
     let is_repeated = varied.is_none();

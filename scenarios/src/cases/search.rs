@@ -37,6 +37,8 @@ pub(super) struct Searched {
     pub(super) varied: Option<Scenario>,
     /// Why a search without a failure does not confirm a fix.
     pub(super) doubt: Option<&'static str>,
+    /// Whether the search confirms a fix.
+    pub(super) is_confirmed: bool,
 }
 
 /// The runs of one variation.
@@ -126,24 +128,26 @@ pub(super) fn search(variations: Variations<'_>, first: Attempt, runner: Runner<
         runner,
         tallies: Vec::new(),
         faults: Share { met: effective_faults(&first.run).min(acted), of: acted },
-        is_over: is_final(variations, &first),
+        is_over: is_final(variations, case, &first),
         attempt: first,
         varied: None,
     };
     // Any other result of a shrunk case may be due to its cut recovery bound.
     if let Some(restored) = unshrunk::with_bound(case, recorded).filter(|_| !search.is_over) {
         search.attempt = Subject::own(&restored).execute(search.attempt.run.seed).into();
-        search.is_over = is_final(variations, &search.attempt);
+        search.is_over = is_final(variations, &restored, &search.attempt);
         search.varied = Some(restored);
     }
     for tally in tallies(variations, &recorded.failure_rates) {
         search.try_variation(tally);
     }
     notes.extend(search.tallies.iter().map(Tally::describe));
-    let doubt = if search.is_over || search.attempt.failure().is_some() { None } else { search.doubt(&mut notes) };
+    let has_result = search.is_over || search.attempt.failure().is_some();
+    let doubt = if has_result { None } else { search.doubt(&mut notes) };
+    let is_confirmed = !has_result && doubt.is_none();
     let none = Share::default();
     let matches = Matches { faults: search.faults, operations: none, messages: none, amiss: Vec::new(), parted: notes };
-    Searched { matches, attempt: search.attempt, varied: search.varied, doubt }
+    Searched { matches, attempt: search.attempt, varied: search.varied, doubt, is_confirmed }
 }
 
 /// Returns the variations of a search, in their order.
@@ -205,7 +209,7 @@ impl Search<'_> {
 
     fn take(&mut self, scenario: Scenario, attempt: Attempt) {
         self.faults.met = effective_faults(&attempt.run).clamp(self.faults.met, self.faults.of);
-        self.is_over = is_final(self.variations, &attempt);
+        self.is_over = is_final(self.variations, &scenario, &attempt);
         if self.is_over || (attempt.failure().is_some() && self.attempt.failure().is_none()) {
             self.attempt = attempt;
             self.varied = Some(scenario);
@@ -241,6 +245,10 @@ impl Search<'_> {
     }
 }
 
-fn is_final(variations: Variations<'_>, attempt: &Attempt) -> bool {
-    variations.is_reproduced_by(attempt) || attempt.abort == Some(Abort::CannotSimulate)
+/// Returns whether a run of this scenario ends the search. A shrunk scenario may be too small for
+/// what the simulator requires of a passing run, such as a response or an election, so its abort
+/// says nothing about the build.
+fn is_final(variations: Variations<'_>, scenario: &Scenario, attempt: &Attempt) -> bool {
+    let is_aborted = attempt.abort == Some(Abort::CannotSimulate);
+    variations.is_reproduced_by(attempt) || (is_aborted && !unshrunk::has_cuts(scenario, variations.recorded))
 }

@@ -87,6 +87,11 @@ pub(super) fn with_workload(case: &Scenario, recorded: &CaseRecord) -> Option<Sc
     Some(restored)
 }
 
+/// Returns whether a scenario still lacks its recovery bound or its generated workload.
+pub(super) fn has_cuts(scenario: &Scenario, recorded: &CaseRecord) -> bool {
+    with_bound(scenario, recorded).is_some() || with_workload(scenario, recorded).is_some()
+}
+
 /// A case that has ended before its heal gets one after that end.
 fn heal_time(case: &Scenario) -> Instant {
     case.plan.heal.map_or(Instant::ZERO + case.plan.duration + Span::millis(1), |heal| heal.at)

@@ -46,6 +46,20 @@ command = "sh server.sh"
 kill = { node = "n1", at = "1s", for = "100ms" }
 "#;
 
+/// The last element of the store as a register. Unlike a set, it passes without any operation.
+const REGISTER: &str = r#"
+[program.operations]
+port = 8000
+write = { http = "POST /{value}" }
+read = { http = "GET /", value = "$.all[-1]", absent = { status = 200, lacks = "$.all[0]" } }
+
+[clients]
+workload = "register"
+keys = 1
+count = 1
+pause = "200ms"
+"#;
+
 /// Two bugs with one signature. The rare one needs a kill during a compaction.
 const TWO_BUGS: &str = r#"
 [ -e /data/compacting ] && echo "panic: the journal is damaged" && exit 1
@@ -106,6 +120,24 @@ fn a_shrunk_case_accepts_its_fix_and_no_build_that_rejects_writes() {
 
     file(&project.0, "mode", "read-only\n");
     assert_eq!(result(&project, 1), "fails-differently");
+}
+
+#[test]
+fn a_case_that_has_shrunk_to_no_operations_accepts_its_fix() {
+    let project = Project::new("api", "empty-script");
+    let build = |start: &str| file(&project.0, "server.sh", &format!("{start}\nexec ./api /data plain\n"));
+    build("mkdir /data/lock || exit 1");
+    file(&project.0, "s.toml", &format!("{SCRIPT}{REGISTER}"));
+    keep_shrunk(&project, &first_case(&project));
+    let case = fs::read_to_string(project.0.join("shrunk.toml")).expect("a case");
+    assert_has(&case, &["script = [ ]"]);
+
+    build("mkdir -p /data/lock");
+    assert_eq!(result(&project, 1), "fixed");
+    project.expect(&["regress", "refresh", "--accept=fixed"], 0);
+    assert_eq!(result(&project, 0), "holds");
+    build("sleep 0.01; mkdir /data/lock || exit 1");
+    project.expect(&["regress", "run"], 1);
 }
 
 #[test]
