@@ -24,7 +24,10 @@ class Crate:
     def __init__(self, file: Path) -> None:
         data = json.loads(file.read_bytes())
         if data["format_version"] != FORMAT_VERSION:
-            raise SystemExit(f"{file}: rustdoc format {data['format_version']}, expected {FORMAT_VERSION} (Rust 1.95)")
+            raise SystemExit(
+                f"{file}: rustdoc format {data['format_version']}, expected {FORMAT_VERSION}\n"
+                "the API guard needs Rust 1.95: run `RUSTUP_TOOLCHAIN=1.95 make api`"
+            )
         self.paths: dict[int, Json] = {int(id): summary for id, summary in data["paths"].items()}
         self.items: dict[int, Item] = {
             raw["id"]: Item(self, raw["name"], "non_exhaustive" in raw["attrs"], *untag(raw["inner"]))
