@@ -16,9 +16,13 @@ fn main() -> io::Result<()> {
     let root = PathBuf::from(env::var_os("CARGO_MANIFEST_DIR").expect("Cargo says where the package is"));
     let out = PathBuf::from(env::var_os("OUT_DIR").expect("Cargo says where to write"));
     println!("cargo::rerun-if-changed=build.rs");
-    println!("cargo::rustc-check-cfg=cfg(embeds_scenarios)");
+    println!("cargo::rustc-check-cfg=cfg(embeds_scenarios, unoptimized)");
     let is_development =
         option_env!("CARGO_PRIMARY_PACKAGE").is_some() && env::var("PROFILE").as_deref() == Ok("debug");
+    // A user's crate may leave this package unoptimized on purpose, as the template does.
+    if is_development && env::var("OPT_LEVEL").as_deref() == Ok("0") {
+        println!("cargo::rustc-cfg=unoptimized");
+    }
     if is_development && env::var("TARGET").as_deref() == Ok("x86_64-unknown-linux-gnu") {
         // Tests start the program thousands of times, and relocating it is a third of each start.
         println!("cargo::rustc-link-arg-bins=-no-pie");

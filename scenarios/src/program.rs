@@ -20,6 +20,7 @@ use crate::debug::logs;
 use crate::execution::parallel::threads;
 use crate::execution::probe::serve_if_probe;
 use crate::guard::{self, Restarts, interrupt};
+use crate::output::progress::Show;
 use crate::output::streams::{Diverted, with_stdout_path};
 use crate::output::terminal;
 use crate::registry::{ProtocolType, refuse_common};
@@ -189,6 +190,9 @@ impl Program {
             return code;
         }
         let _diverted = Diverted::new();
+        if cfg!(unoptimized) && tables.shipped > 0 && !cli.look.quiet && cli.look.progress != Show::None {
+            guard::unoptimized::note_if_long();
+        }
         // Catches only panics of the program itself: those of runs are caught much earlier. The
         // panic has been printed with its location.
         let exit = panic::catch_unwind(AssertUnwindSafe(|| dispatch(cli, tables))).unwrap_or_else(|_| {

@@ -19,6 +19,7 @@ mod limits;
 pub(crate) mod os;
 pub(crate) mod state;
 mod supervisor;
+pub(crate) mod unoptimized;
 pub(crate) mod watchdog;
 
 pub(crate) use state::{STACK, deadline, is_past, is_serial};
