@@ -6,7 +6,7 @@
 export SHAKETABLE_ENGINE = none
 
 ##@ Everyday
-.PHONY: help check lint test doc api binary book dist
+.PHONY: help check lint test acceptance doc api binary book dist
 
 help: ## List the targets.
 	@awk -f .ci/help.awk $(MAKEFILE_LIST)
@@ -16,14 +16,18 @@ check: lint test doc api ## Run lint, test, doc and api, which every commit must
 lint: ## Check formatting, and run clippy.
 	cargo fmt --all --check
 	cargo clippy --workspace --all-targets --features benchmarks --quiet --keep-going -- -D warnings
+	cargo clippy --workspace --test 'acceptance*' --features benchmarks --quiet --keep-going -- -D warnings
 
-test: ## Run the tests and doctests.
+test: ## Run the first tier of tests, and the doctests.
 	cargo test --workspace
+
+acceptance: ## Run the second tier of tests with the release build. Example: ONLY=programs::suites
+	cargo test --release --workspace --test 'acceptance*' --no-fail-fast -- $(ONLY)
 
 doc: ## Build the API documentation, with private items.
 	RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --document-private-items --quiet
 
-api: ## Compare the public API with every release. Needs Python 3.11.
+api: ## Compare the public API with every release. Needs Rust 1.95 and Python 3.11.
 	.ci/api
 
 binary: ## Build target/release/shaketable.
@@ -36,14 +40,17 @@ dist: ## Package a static binary as a tarball, a Debian package and a Python whe
 	.ci/dist/build
 
 ##@ Long checks
-.PHONY: ci samples demo hunt verdicts fuzz programs harnesses clock-steps suites check-ext4
+.PHONY: ci checked samples demo hunt verdicts fuzz programs harnesses clock-steps suites check-ext4
 .PHONY: instructions viewer portability dist-test scale-test
 
-ci: ## Run every step of CI, even those that have passed with the same inputs.
-	bash .ci/run --force
+ci: ## Run every step of CI, including the nightly ones and those that have passed with the same inputs.
+	bash .ci/run --all --force
 
-samples: binary ## Run the tests that sample, at their full size.
-	.ci/samples
+checked: ## Run the second tier with overflow checks and debug assertions. Example: ONLY=conformance
+	cargo test --profile checked --workspace --test 'acceptance*' --no-fail-fast -- $(ONLY)
+
+samples: ## Run the tests that sample, of both tiers, at their full size and with the same build.
+	SHAKETABLE_TEST_SCALE=full cargo test --profile checked --workspace --lib --test '*' --no-fail-fast _sampled
 
 demo: ## Run every file in scenarios/ with all its seeds. This is not `shaketable demo`.
 	cargo run --release -- run scenarios
@@ -51,8 +58,8 @@ demo: ## Run every file in scenarios/ with all its seeds. This is not `shaketabl
 hunt: ## Hunt the correct protocols with new seeds for 8 hours. It resumes after an interruption.
 	cargo run --release -- hunt scenarios/raft scenarios/paxos scenarios/synod scenarios/ring scenarios/dynamo scenarios/two-phase scenarios/three-phase scenarios/shards scenarios/transactions scenarios/files scenarios/registry scenarios/queue scenarios/zab scenarios/partitioned-log scenarios/stream-checkpoints scenarios/stream-acks scenarios/mapreduce --for 8h
 
-verdicts: binary ## Check the verdicts of 5,000 generated scenarios of correct protocols, every planted bug with every harmless fault, 600 scenarios of programs and 300 workflows. Example: SEED=1 COUNT=500 ONLY=programs
-	SHAKETABLE_TEST_SCALE=full SHAKETABLE_TESTED=$(CURDIR)/target/release/shaketable VERDICT_SCENARIOS=$(or $(COUNT),5000) VERDICT_PROGRAMS=$(or $(COUNT),600) VERDICT_WORKFLOWS=$(or $(COUNT),300) VERDICT_SEED=$(or $(SEED),$$(date +%s)) cargo test --workspace --test integration generated::$(ONLY) -- --nocapture
+verdicts: ## Check the verdicts of 5,000 generated scenarios of correct protocols, every planted bug with every harmless fault, 600 scenarios of programs and 300 workflows. Example: SEED=1 COUNT=500 ONLY=programs
+	SHAKETABLE_TEST_SCALE=full VERDICT_SCENARIOS=$(or $(COUNT),5000) VERDICT_PROGRAMS=$(or $(COUNT),600) VERDICT_WORKFLOWS=$(or $(COUNT),300) VERDICT_SEED=$(or $(SEED),$$(date +%s)) cargo test --release --workspace --test acceptance generated::$(ONLY) -- --nocapture
 
 fuzz: ## Run each fuzz target with libFuzzer for 60 s, from the saved corpus. Needs a C++ compiler. Example: FOR=600 ONLY=histories
 	bash .ci/fuzz $(or $(FOR),60) $(ONLY)
@@ -71,7 +78,7 @@ suites: ## Run CPython's and Go's tests natively and in the simulator. Needs lib
 	.ci/suites target/release/examples/run
 
 check-ext4: ## Compare the durability model with ext4 on a loop device. Needs root and e2fsprogs. Example: EXT4_SEEDS=0..50
-	EXT4_SEEDS=$(or $(EXT4_SEEDS),0..500) cargo test -p shaketable-guest --test integration agrees_with_ext4 -- --nocapture
+	EXT4_SEEDS=$(or $(EXT4_SEEDS),0..500) cargo test --release --workspace --test acceptance agrees_with_ext4 -- --nocapture
 
 instructions: ## Compare instruction counts and code size with the recorded figures. Needs valgrind.
 	.ci/instructions
@@ -90,7 +97,7 @@ scale-test: ## Run the Slurm and Dask recipes on this machine. It names any pack
 
 ##@ Benchmarks
 .PHONY: bench peers growth speed snapshots build-times detection mechanisms clean-hunts defects planted maze
-.PHONY: rates shrink-table rebuilds
+.PHONY: slow-tests rates shrink-table rebuilds
 
 bench: ## Run the microbenchmarks and their references, and print the ratios.
 	cargo bench -p shaketable-sim -p shaketable-protocols --features benchmarks
@@ -110,7 +117,10 @@ snapshots: binary ## Compare the digests and CPU time of the examples with and w
 	.ci/bench/snapshots.py --branches
 
 build-times: ## Compare the CPU time of three clean builds with the last release.
-	.ci/bench/build_times.py e4426be2
+	.ci/bench/build_times.py 983ec8ca
+
+slow-tests: ## List the tests of the first tier that take over 2 CPU seconds. Example: ONLY=hunt::
+	.ci/bench/slow_tests.py --only '$(ONLY)'
 
 detection: binary ## Measure the CPU time that a hunt needs for each planted bug of the protocols. Example: ONLY=^zab
 	.ci/bench/detection.py --only '$(ONLY)'
@@ -137,4 +147,4 @@ shrink-table: ## Measure the size and time of shrinking a failure of each plante
 	cargo run --release -- shrink scenarios/negative/*.toml --table --for 30s
 
 rebuilds: ## Run the regression cases of ten bugs in programs after timing changes, and after their fixes. Example: ONLY=lease SEED=1000
-	REBUILD_BUGS="$(or $(ONLY),all)" REBUILD_SEED=$(or $(SEED),0) cargo test -p shaketable --test integration rebuilds::matrix -- --nocapture
+	REBUILD_BUGS="$(or $(ONLY),all)" REBUILD_SEED=$(or $(SEED),0) cargo test --release --workspace --test acceptance rebuilds::matrix -- --nocapture

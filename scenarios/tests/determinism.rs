@@ -3,9 +3,9 @@
 //!
 //! - `digests.txt` holds the digests of some runs. Changes to the behaviour of the simulator or of
 //!   Raft change them.
-//! - To update the file, run `UPDATE=1 cargo test -p shaketable --test integration determinism::`,
+//! - To update the file, run `UPDATE=1 make acceptance ONLY=determinism::`,
 //!   and give the   reason in the commit.
-//! - The same file must hold for a release build. CI checks that with `SHAKETABLE_TESTED`, the path
+//! - The same file must hold for the debug build. CI checks that with `SHAKETABLE_TESTED`, the path
 //!   of the program to test.
 #![allow(clippy::disallowed_methods)] // It runs the program and reads a file.
 

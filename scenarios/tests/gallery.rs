@@ -1,7 +1,7 @@
 //! Tests the gallery in `reports/gallery`: famous bugs, each as small as possible, with an
 //! explanation and a diagram.
 //!
-//! `UPDATE=1 cargo test -p shaketable --test integration gallery::` writes the files. Without it,
+//! `UPDATE=1 make acceptance ONLY=gallery::` writes the files. Without it,
 //! the test compares them with the output.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program, and reads and writes files.
 
@@ -134,7 +134,7 @@ fn placements() -> String {
 fn the_gallery_is_current() {
     let folder = format!("{ROOT}/reports/gallery");
     let mut index = "# Gallery of well-known bugs\n\nEach page shows a planted bug and a directed scenario that triggers it. This command generates the pages:\n\n    \
-                     UPDATE=1 cargo test -p shaketable --test integration gallery::\n\n| bug | description |\n|---|---|\n"
+                     UPDATE=1 make acceptance ONLY=gallery::\n\n| bug | description |\n|---|---|\n"
         .to_owned();
     let mut files = vec![];
     for picture in PICTURES {
@@ -162,10 +162,7 @@ fn the_gallery_is_current() {
             std::fs::write(&path, text).expect("a file that can be written");
         }
         let kept = std::fs::read_to_string(&path).unwrap_or_default();
-        assert!(
-            kept == *text,
-            "{name} is not what comes out: UPDATE=1 cargo test -p shaketable --test integration gallery::"
-        );
+        assert!(kept == *text, "{name} is not what comes out: UPDATE=1 make acceptance ONLY=gallery::");
     }
     let there = std::fs::read_dir(&folder).expect("a folder").count();
     assert_eq!(there, files.len(), "there are other files in the gallery");

@@ -7,9 +7,6 @@
 
 mod common;
 mod debugging;
-mod runaway;
-#[path = "own/weaker.rs"]
-mod weaker;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -155,9 +152,6 @@ fn program() -> Program {
 }
 
 fn main() -> ExitCode {
-    if env::var_os(weaker::WITHIN).is_some() {
-        return weaker::program().main();
-    }
     if env::var_os(WITHIN).is_some() {
         return program().test();
     }
@@ -165,9 +159,6 @@ fn main() -> ExitCode {
         Ok("main") => return debugging::faulty::program("").main(),
         Ok(logging) => return debugging::faulty::program(logging).test(),
         Err(_) => {}
-    }
-    if env::var_os(runaway::WITHIN).is_some() {
-        return runaway::protocols::program().test();
     }
     let tests: [(&str, fn()); 11] = [
         ("a_run_has_metrics", a_run_has_metrics),
@@ -182,8 +173,7 @@ fn main() -> ExitCode {
         ("a_protocol_without_a_workload_says_so", a_protocol_without_a_workload_says_so),
         ("scenarios_are_chosen_as_tests_are", scenarios_are_chosen_as_tests_are),
     ];
-    let others = debugging::TESTS.iter().chain(runaway::TESTS).chain(&weaker::TESTS);
-    let trials = tests.into_iter().chain(others.copied()).map(|(name, test)| {
+    let trials = tests.into_iter().chain(debugging::TESTS.iter().copied()).map(|(name, test)| {
         Trial::test(name, move || {
             test();
             Ok::<(), Failed>(())

@@ -118,7 +118,7 @@ fault = [
 /// A message type that is missing from a protocol's list would be refused in scenarios.
 #[test]
 fn protocols_list_all_their_message_types_sampled() {
-    let files = crate::tidy::files(&["scenarios/negative/directed"], ".toml");
+    let files = crate::common::files(&["scenarios/negative/directed"], ".toml");
     let texts: Vec<String> = files.iter().map(|file| std::fs::read_to_string(file).expect("text")).collect();
     for protocol in shaketable_protocols::all() {
         let mut sent = BTreeSet::new();

@@ -14,9 +14,8 @@ mod smallest;
 
 use shaketable_protocols::all;
 
-use crate::common::{ROOT, command, folder, shaketable};
+use crate::common::{ROOT, command, files, folder, shaketable};
 use crate::scale::scaled;
-use crate::tidy;
 
 /// The folder `scenarios` has the program's tests, too. Their inputs must not be taken along.
 #[test]
@@ -29,7 +28,7 @@ fn a_clone_has_the_scenarios_that_the_program_carries_and_no_others() {
 
 #[test]
 fn right_protocols_pass_a_share_of_their_seeds_sampled() {
-    let of_protocol = |name: &str| tidy::files(&[&format!("scenarios/{name}")], ".toml");
+    let of_protocol = |name: &str| files(&[&format!("scenarios/{name}")], ".toml");
     let step = scaled(10, 1);
     let files: Vec<_> =
         all().iter().flat_map(|protocol| of_protocol(protocol.name).into_iter().step_by(step)).collect();

@@ -1,8 +1,8 @@
 //! The size of tests that sample seeds, histories or scenarios. The tests of every crate include
 //! this file.
 //!
-//! Samples are small by default, and full with `SHAKETABLE_TEST_SCALE=full`. `make samples` and CI
-//! select the tests for that by the end of their names.
+//! Samples are small by default, and full with `SHAKETABLE_TEST_SCALE=full`. `make samples`
+//! selects the tests for that by the end of their names.
 #![allow(dead_code, clippy::disallowed_methods)] // Each crate uses a part, and it reads the environment.
 
 use std::env::{self, VarError};

@@ -18,7 +18,7 @@ fn host_has_rings() -> bool {
     let probe = Path::new(env!("CARGO_TARGET_TMPDIR")).join("guest/uring-host/probe");
     let has_rings = process::Command::new(probe).status().expect("the probe starts").success();
     if !has_rings {
-        eprintln!("not compared with Linux: this host does not allow io_uring");
+        crate::not_tested::not_tested("io_uring against Linux: this host does not allow it");
     }
     has_rings
 }

@@ -2,7 +2,6 @@
 
 use super::{Block, arguments, blocks, follow, read};
 use crate::common::{folder, shaketable};
-use crate::scale::scaled;
 
 /// Returns the section of the first example.
 fn first_example() -> String {
@@ -10,15 +9,13 @@ fn first_example() -> String {
 }
 
 #[test]
-fn the_main_command_passes_sampled() {
+fn the_main_command_passes() {
     let commands: Vec<Vec<String>> = blocks(&read("README.md")).iter().flat_map(Block::commands).collect();
-    let mut words = arguments(&commands[0]).expect("the first command runs the program");
-    // The small sample omits the two largest directories.
-    let omitted = scaled(&["scenarios/paxos", "scenarios/raft"][..], &[]);
-    words.retain(|word| !omitted.contains(word));
-    let output = shaketable(&words);
+    let output = shaketable(&arguments(&commands[0]).expect("the first command runs the program"));
     assert_eq!(output.code, Some(0), "{}{}", output.stdout, output.stderr);
-    assert!(output.stdout.contains("scenarios/ring"), "{}", output.stdout);
+    for protocol in ["paxos", "raft", "ring"] {
+        assert!(output.stdout.contains(&format!("scenarios/{protocol}/")), "{}", output.stdout);
+    }
 }
 
 #[test]

@@ -4,7 +4,7 @@
 //! With `SHAKETABLE_HISTORIES=2000000` it compares as many of each kind:
 //!
 //! ```sh
-//! SHAKETABLE_HISTORIES=2000000 cargo test --release -p shaketable-sim --test integration linearizability::general
+//! SHAKETABLE_HISTORIES=2000000 make acceptance ONLY=linearizability::general
 //! ```
 
 use shaketable_sim::check::linearizable::{Budget, ProofResult, decide};

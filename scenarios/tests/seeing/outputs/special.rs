@@ -269,7 +269,7 @@ fn a_device_survives_success_and_failure() {
             && File::open(project.0.join(name)).is_ok()
     };
     if !(create("null", 3) && create("full", 7)) {
-        eprintln!("skipped: this user or file system cannot create devices");
+        crate::not_tested::not_tested("output to devices: this user or file system cannot create devices");
         return;
     }
     for option in OPTIONS {

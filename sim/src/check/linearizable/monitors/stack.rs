@@ -128,7 +128,7 @@ impl Towers {
             let to = self.cover.free_from(from);
             let tower = self.first..self.items.partition_point(|item| item.b < to);
             while let Some((begin, place)) = self.begins.largest(tower.clone()).filter(|&(begin, _)| !begin < from) {
-                debug_assert_eq!(!begin, self.items[place].a);
+                assert_eq!(!begin, self.items[place].a);
                 self.begins.set(place, 0);
                 self.ends.set(place, self.items[place].d);
             }

@@ -1,4 +1,4 @@
-//! The tests that run programs. They form one binary, so that the crate is linked only once.
+//! The second tier: the tests that run programs. `make acceptance` runs them.
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #![allow(clippy::disallowed_methods)] // It compiles and starts programs.
 
@@ -10,6 +10,8 @@ mod descriptors;
 mod jobs;
 mod loops;
 mod metadata;
+#[path = "../../../sim/tests/not_tested.rs"]
+mod not_tested;
 mod processes;
 mod processor;
 mod procfs;

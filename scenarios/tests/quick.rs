@@ -1,0 +1,97 @@
+//! A quick test of every command and protocol. The second tier has the thorough ones, and
+//! `program_kinds` those of `test` and `inspect`.
+
+use std::io::{BufRead, BufReader};
+use std::path::{Path, PathBuf};
+
+use crate::common::{command, file, folder, kill_after};
+
+/// Syncs are slow, so that the power loss always meets unsynced writes.
+const SCENARIO: &str = "nodes = 3\nduration = '1500ms'\nseeds = '0..2'\n[disk]\nsync = '20ms'\n\
+    [clients]\nworkload = 'register'\ncount = 1\n\
+    [[fault]]\ncrash = { node = 'all', at = '600ms', for = '10ms', disk = 'lose-unsynced', max-down = 'any' }";
+
+/// Creates a directory with a passing scenario and a failing one.
+fn project(name: &str) -> PathBuf {
+    let directory = folder(name);
+    file(&directory, "good.toml", &format!("protocol = 'raft'\n{SCENARIO}"));
+    file(&directory, "bad.toml", &format!("protocol = 'raft/acks-before-sync'\n{SCENARIO}"));
+    directory
+}
+
+/// Runs command lines. Each must have its exit code, and print its text.
+#[track_caller]
+fn expect(directory: &Path, lines: &[(&str, i32, &str)]) {
+    for &(line, code, text) in lines {
+        let output = command(&Vec::from_iter(line.split(' '))).current_dir(directory).output().expect("it runs");
+        let printed = String::from_utf8([output.stdout, output.stderr].concat()).expect("text");
+        assert!(output.status.code() == Some(code) && printed.contains(text), "{line}: {}\n{printed}", output.status);
+    }
+}
+
+macro_rules! commands {
+    ($($name:ident: $($line:expr),+;)*) => {$(
+        #[test]
+        fn $name() {
+            expect(&project(stringify!($name)), &[$($line),+]);
+        }
+    )*};
+}
+
+commands! {
+    run: ("run good.toml", 0, "pass"), ("run bad.toml", 1, "reproduce: "), ("run absent.toml", 2, "cannot read");
+    merge: ("run bad.toml --shard=1/2 --out=parts", 0, ""), ("run bad.toml --shard=2/2 --out=parts", 0, ""),
+        ("merge parts", 1, "reproduce: ");
+    hunt: ("hunt bad.toml --strategy=file --runs=2 --from=0", 1, "found: invariant/");
+    ci: ("ci good.toml --format=junit", 0, "failures=\"0\""), ("ci bad.toml --format=junit", 1, "<failure");
+    replay_and_check: ("replay good.toml --seed=0 --history=seen.ndjson", 0, "digest"),
+        ("check seen.ndjson", 0, "linearizable");
+    shrink_and_regress: ("shrink bad.toml --seed=0 --runs=30 --to=case.toml", 75, "case.toml"),
+        ("regress add case.toml --runs=0", 0, "added"), ("regress list", 0, "raft-acks-before-sync"),
+        ("regress run", 0, "still fails"), ("regress refresh --runs=0", 0, "up to date");
+    trace: ("trace bad.toml --seed=0", 0, "AppendEntries"), ("trace bad.toml --seed=0 --as=page -o -", 0, "<html");
+    diff: ("diff bad.toml --seed=0 --reference", 0, "raft/acks-before-sync");
+    blame: ("blame bad.toml --seed=0 --samples=4 --points=3", 0, "invariant/");
+    metrics: ("metrics good.toml --seed=0 --as=prometheus", 0, "shaketable_operations_total{");
+    new: ("new store", 0, "store"), ("new store", 2, "store");
+    bugs: ("bugs scenarios/negative/directed/raft-votes-twice.toml --sweeps=1 --within-alone=1", 0, "votes-twice");
+    placements: ("placements --keys=100", 0, "ring");
+    reference: ("list protocols", 0, "paxos"), ("explain crash", 0, "max-down"), ("schema", 0, "\"$schema\""),
+        ("completions bash", 0, "_shaketable");
+}
+
+/// The whole tour takes a minute without optimization.
+#[test]
+fn demo_starts() {
+    let mut first_line = String::new();
+    kill_after(command(&["demo"]).current_dir(folder("demo")), |child| {
+        BufReader::new(child.stdout.as_mut().expect("a pipe")).read_line(&mut first_line).expect("text");
+    });
+    assert!(first_line.starts_with("Correct protocols"), "{first_line}");
+}
+
+/// Runs the directed scenario of a planted bug, which the correct protocol must survive.
+fn assert_catches_a_bug(name: &str) {
+    let protocol = shaketable_protocols::all().into_iter().find(|one| one.name == name).expect("a protocol");
+    let line = format!("run scenarios/negative/directed/{name}-{}.toml", protocol.bugs[0].name);
+    expect(&folder(name), &[(&line, 0, "caught at seed")]);
+}
+
+macro_rules! protocols {
+    ($($name:ident),*) => {
+        $(#[test]
+        fn $name() {
+            assert_catches_a_bug(&stringify!($name).replace('_', "-"));
+        })*
+
+        #[test]
+        fn every_protocol_has_its_test() {
+            assert_eq!([$(stringify!($name)),*].len(), shaketable_protocols::all().len());
+        }
+    };
+}
+
+protocols! {
+    raft, paxos, synod, ring, dynamo, two_phase, three_phase, shards, transactions, files, registry, queue, zab,
+    partitioned_log, stream_checkpoints, stream_acks, mapreduce
+}
