@@ -27,7 +27,8 @@ def main() -> int:
     names = [step.name for step in STEPS]
     default_cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "shaketable-ci")
     parser = argparse.ArgumentParser(prog=".ci/run", description=__doc__)
-    parser.add_argument("--force", action="store_true", help="skip no step")
+    parser.add_argument("--force", action="store_true", help="also run steps that have passed with the same inputs")
+    parser.add_argument("--all", action="store_true", help="also run the nightly steps")
     parser.add_argument("--only", nargs="+", choices=names, metavar="STEP", help=f"some of: {', '.join(names)}")
     parser.add_argument("--cache", type=Path, default=default_cache, metavar="DIR", help="default: %(default)s")
     args = parser.parse_args()
@@ -51,9 +52,11 @@ def main() -> int:
         checkout.update(ROOT, copy)
         # One more than the processors, because steps also wait for downloads and servers.
         jobs = len(os.sched_getaffinity(0)) + 1
-        steps = with_dependencies(args.only or names)
+        steps = with_dependencies(args.only or [step.name for step in STEPS if args.all or not step.is_nightly])
         results = runner.run(steps, Passes(cache / "passed", copy), jobs=jobs, force=args.force)
     print(runner.table(results, time.monotonic() - started))
+    if others := [name for name in names if name not in results]:
+        print(f"not run, but part of `make ci`: {', '.join(others)}")
     return 0 if all(result.is_good for result in results.values()) else 1
 
 

@@ -25,6 +25,7 @@ class Result:
     status: Status
     wall_seconds: float = 0
     cpu_seconds: float = 0
+    omissions: tuple[str, ...] = ()
 
     @property
     def is_good(self) -> bool:
@@ -49,8 +50,8 @@ def run(steps: list[Step], passes: Passes, *, jobs: int, force: bool) -> dict[st
             step = next((step for step in waiting if all(results[name].is_good for name in step.after)), None)
             if step and len(running) < jobs:
                 waiting.remove(step)
-                if not force and passes.contains(step):
-                    results[step.name] = Result(Status.SKIPPED)
+                if not force and (omissions := passes.get(step)) is not None:
+                    results[step.name] = Result(Status.SKIPPED, omissions=omissions)
                 else:
                     job = start(step, passes)
                     running[job.process.pid] = job
@@ -76,6 +77,7 @@ def start(step: Step, passes: Passes) -> Job:
     passes.discard(step)
     log = passes.checkout / f"target/ci/{step.name}.log"
     log.parent.mkdir(parents=True, exist_ok=True)
+    step.omissions(passes.checkout).write_text("")
     print(f"==> {step.name}: started, with its output in {log}", flush=True)
     priority = [] if step.has_timeouts else ["nice"]
     with log.open("wb") as output:
@@ -93,11 +95,12 @@ def start(step: Step, passes: Passes) -> Job:
 
 def finish(job: Job, cpu_seconds: float, passes: Passes) -> Result:
     status = Status.PASSED if job.process.returncode == 0 else Status.FAILED
-    result = Result(status, time.monotonic() - job.started, cpu_seconds)
+    omissions = tuple(sorted(set(job.step.omissions(passes.checkout).read_text().splitlines())))
+    result = Result(status, time.monotonic() - job.started, cpu_seconds, omissions)
     print(f"==> {job.step.name}: {status.value}")
     print(job.log.read_text(errors="replace"), flush=True)
     if status is Status.PASSED:
-        passes.add(job.step)
+        passes.add(job.step, omissions)
     return result
 
 
@@ -106,6 +109,7 @@ def table(results: dict[str, Result], wall_seconds: float) -> str:
     lines = [f"{'step':14} {'wall s':>7} {'CPU s':>7}  result"]
     for name, result in results.items():
         lines.append(f"{name:14} {result.wall_seconds:7.0f} {result.cpu_seconds:7.0f}  {result.status.value}")
+        lines += [f"{'':32}not tested: {omission}" for omission in result.omissions]
     cpu_seconds = sum(result.cpu_seconds for result in results.values())
     lines.append(f"{'total':14} {wall_seconds:7.0f} {cpu_seconds:7.0f}")
     return "\n".join(lines)

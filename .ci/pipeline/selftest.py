@@ -11,7 +11,7 @@ from dataclasses import replace
 from pathlib import Path
 from unittest import mock
 
-from . import checkout, runner
+from . import checkout, runner, shared_build
 from .runner import Status
 from .step import Passes, Step
 from .steps import STEPS, everything_except
@@ -88,10 +88,26 @@ class PipelineTest(unittest.TestCase):
         self.assertTrue((self.copy / "target/built").exists())
         self.assertFalse((self.copy / "stray").exists())
 
-    def test_the_test_command_is_the_readmes_and_gets_no_settings(self) -> None:
-        tests = next(step for step in STEPS if step.name == "tests")
+    def test_the_summary_names_an_omission_even_if_its_step_is_skipped(self) -> None:
+        step = replace(CHECK, script='echo "Go: no compiler" >>"$NOT_TESTED"')
+        for status in (Status.PASSED, Status.SKIPPED):
+            checkout.update(self.source, self.copy)
+            results = runner.run([step], Passes(self.root / "passed", self.copy), jobs=1, force=False)
+            self.assertRegex(runner.table(results, 0), f"{status.value}\n +not tested: Go: no compiler\n")
+
+    def test_a_library_that_the_tests_compile_again_is_reported(self) -> None:
+        self.write("shared/Cargo.toml", 'package = { name = "shared", edition = "2024" }\nfeatures.more = []')
+        self.write("shared/src/lib.rs", "")
+        self.write("src/lib.rs", "")
+        manifest = 'package = { name = "app", edition = "2024" }\ndependencies.shared.path = "shared"\n'
+        for features, expected in [([], []), (["more"], ["app", "shared"])]:
+            self.write("Cargo.toml", f'{manifest}dev-dependencies.shared = {{path = "shared", features = {features}}}')
+            self.assertEqual(shared_build.rebuilt("build", "test --no-run", self.source), expected)
+
+    def test_the_two_commands_are_the_readmes_and_get_no_settings(self) -> None:
+        first, tests = (step for step in STEPS if step.name in ("first-run", "tests"))
         readme = (Path(__file__).parents[2] / "README.md").read_text()
-        self.assertIn(tests.script, [line.split("#")[0].strip() for line in readme.splitlines()])
+        self.assertIn(f"```sh\n{first.script}\n{tests.script}\n```", readme)
         script = 'test -z "${SHAKETABLE_TESTED:-}${CARGO_INCREMENTAL:-}"'
         steps = (replace(tests, script=script, after=()), Step("other", script))
         with mock.patch.dict(os.environ, SHAKETABLE_TESTED="", CARGO_INCREMENTAL=""):
@@ -100,7 +116,8 @@ class PipelineTest(unittest.TestCase):
     def test_the_real_steps_run_when_they_must(self) -> None:
         steps = [replace(step, script="true", tools=()) for step in STEPS]
         names = {step.name for step in steps}
-        always = {"release", "test-build", "tests", "samples", "lint", "lint-scripts", "book"}
+        always = {"release", "first-run", "test-build", "tests", "tier-2-build", "acceptance", "checked", "samples"}
+        always |= {"debug-digests", "lint", "lint-scripts", "book"}
         of_hosts = {"patched-cpuid", "old-kernel", "podman", "portability"}
         of_programs = of_hosts | {"servers", "harnesses", "packages", "schemas"}
         for changed, expected in {

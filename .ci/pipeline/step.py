@@ -44,27 +44,38 @@ class Step:
     has_timeouts: bool = False
     # Whether it builds and tests as a user does: without `BUILD_SETTINGS` and the release binary.
     as_user: bool = False
+    # Whether it runs only with `--all`, or if it is named.
+    is_nightly: bool = False
+
+    def omissions(self, checkout: Path) -> Path:
+        """Returns the file to which the step appends a line for each subject that it cannot test on this host."""
+        return checkout / f"target/ci/{self.name}.not-tested"
 
     def environment(self, checkout: Path) -> dict[str, str]:
+        # With `CI`, the tests of programs fail on a host that cannot run them.
+        common = os.environ | {"CI": "true", "NOT_TESTED": str(self.omissions(checkout))}
         if self.as_user:
-            return dict(os.environ)
-        return os.environ | BUILD_SETTINGS | {"SHAKETABLE_TESTED": str(checkout / BINARY)}
+            return common
+        return common | BUILD_SETTINGS | {"SHAKETABLE_TESTED": str(checkout / BINARY)}
 
 
 @dataclass(frozen=True)
 class Passes:
-    """A directory with one empty file for each combination of step and inputs that has passed."""
+    """A directory with one file for each combination of step and inputs that has passed, which lists its omissions."""
 
     directory: Path
     checkout: Path
 
-    def contains(self, step: Step) -> bool:
-        return bool(step.inputs) and self._file(step).exists()
+    def get(self, step: Step) -> tuple[str, ...] | None:
+        """Returns the omissions of an earlier pass, or `None` without one."""
+        if step.inputs and (file := self._file(step)).exists():
+            return tuple(file.read_text().splitlines())
+        return None
 
-    def add(self, step: Step) -> None:
+    def add(self, step: Step, omissions: tuple[str, ...]) -> None:
         if step.inputs:
             self.directory.mkdir(parents=True, exist_ok=True)
-            self._file(step).touch()
+            self._file(step).write_text("\n".join(omissions))
 
     def discard(self, step: Step) -> None:
         if step.inputs:

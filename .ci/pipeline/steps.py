@@ -17,21 +17,32 @@ def everything_except(*patterns: str) -> tuple[str, ...]:
 CODE = everything_except(*MANUAL, *TESTS)
 SIMULATOR = everything_except(*MANUAL, *TESTS, *PROGRAMS)
 
+PARTITIONS = " ".join(f"scenarios/{protocol}/partitions.toml" for protocol in ("paxos", "raft", "ring"))
+SHARED_BUILD = "python3 -B .ci/pipeline/shared_build.py"
+RELEASE = "build --release -p shaketable"
+ACCEPTANCE = "test --release --workspace --test acceptance*"
+
 STEPS = [
-    Step("release", f"cargo build --release -p shaketable; install -D target/release/shaketable {BINARY}"),
-    Step("test-build", "cargo test --workspace --no-run", as_user=True),
+    Step("release", f"cargo {RELEASE}; install -D target/release/shaketable {BINARY}"),
+    Step("first-run", f"cargo run -- run {PARTITIONS} --seeds 0..4", as_user=True),
+    Step("tier-2-build", f"{SHARED_BUILD} '{RELEASE}' '{ACCEPTANCE} --no-run'", after=("release",)),
+    Step("test-build", f"{SHARED_BUILD} build 'test --workspace --no-run'", after=("first-run",), as_user=True),
+    Step("tests", "cargo test --workspace", after=("test-build",), has_timeouts=True, as_user=True),
+    Step("acceptance", "make acceptance", after=("tier-2-build",), has_timeouts=True),
+    # The second tier compares the release binary with the same file.
+    Step(
+        "debug-digests",
+        "SHAKETABLE_TESTED=$PWD/target/debug/shaketable make acceptance ONLY=digests_are_as_recorded |"
+        " awk '1; / 1 passed/ { ran = 1 } END { exit !ran }'",
+        after=("tier-2-build", "test-build"),
+    ),
     # In the build directory of the tests, it would make them wait for its lock.
     Step("lint", "CARGO_TARGET_DIR=$PWD/target/lint make --keep-going lint doc api"),
-    Step("tests", "cargo test --workspace", after=("test-build",), has_timeouts=True, as_user=True),
-    # It reuses the build and the temporary directories of the tests.
-    Step(
-        "samples",
-        f"SHAKETABLE_TESTED={BINARY} .ci/samples",
-        after=("release", "tests"),
-        has_timeouts=True,
-        as_user=True,
-    ),
+    # These two reuse the temporary directories of the tests, and test the binary of their own build.
+    Step("checked", "make checked", after=("tests", "acceptance"), has_timeouts=True, as_user=True, is_nightly=True),
+    Step("samples", "make samples", after=("checked",), has_timeouts=True, as_user=True, is_nightly=True),
     Step("outside", "bash .ci/outside", after=("release",), inputs=SIMULATOR, has_timeouts=True),
+    Step("crates", "bash .ci/outside --published", after=("outside",), inputs=SIMULATOR, is_nightly=True),
     Step("lint-scripts", ".ci/lint-scripts; .ci/api --selftest"),
     Step("book", ".ci/book; .ci/book --selftest"),
     Step(
@@ -49,7 +60,14 @@ STEPS = [
         ),
     ),
     Step("patched-cpuid", ".ci/patched-cpuid", after=("servers",), inputs=CODE),
-    Step("old-kernel", ".ci/old-kernel", after=("release",), inputs=CODE, tools=("qemu-system-x86_64 --version",)),
+    Step(
+        "old-kernel",
+        ".ci/old-kernel",
+        after=("release",),
+        inputs=CODE,
+        tools=("qemu-system-x86_64 --version",),
+        is_nightly=True,
+    ),
     Step(
         "harnesses",
         ".ci/harnesses",
@@ -72,16 +90,22 @@ STEPS = [
         inputs=CODE,
         tools=("podman --version",),
     ),
-    Step("packages", ".ci/dist/build; .ci/dist/test", after=("release",), inputs=everything_except(*TESTS)),
     Step(
         "instructions",
         ".ci/instructions; .ci/instructions --selftest",
-        after=("packages",),  # Both link target/release/shaketable.
+        after=("release",),
         inputs=everything_except(*MANUAL, *TESTS, *SUPERVISOR),
         tools=("valgrind --version",),
     ),
+    Step(
+        "packages",
+        ".ci/dist/build; .ci/dist/test",
+        # It replaces target/release/shaketable, which these steps link.
+        after=("acceptance", "debug-digests", "instructions"),
+        inputs=everything_except(*TESTS),
+    ),
     Step("schemas", ".ci/schemas", after=("release",), inputs=everything_except(*MANUAL)),
-    Step("portability", ".ci/portability", inputs=CODE),
+    Step("portability", ".ci/portability", inputs=CODE, is_nightly=True),
     Step("seeds", ".ci/seeds; bash .ci/try-recipes parallel", after=("release",), inputs=SIMULATOR),
     Step(
         "metrics",

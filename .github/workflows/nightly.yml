@@ -1,0 +1,29 @@
+# Runs every step of CI. See docs/internals/ci.md.
+name: nightly
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  ci:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    # The steps install Debian's servers as root, and need ptrace and namespaces. The API guard needs Rust 1.95.
+    container:
+      image: rust:1.95-bookworm
+      options: --privileged --init
+      # Podman cannot keep its overlays on that of the container.
+      volumes: ["/tmp"]
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 20
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: .ci/install procps python3-pip python3-venv
+      - run: sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: rustup component add clippy rustfmt && rustup target add aarch64-apple-darwin x86_64-pc-windows-msvc
+      - run: cargo install --locked mdbook --version 0.5.2
+      - run: make ci
