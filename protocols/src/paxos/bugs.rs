@@ -137,6 +137,10 @@ bugs! {
         doc: "a leader forgets with each heartbeat which nodes have responded, so it resigns whenever its quorum check precedes their next responses",
         source: "check-quorum, as in Ongaro's thesis §6.2",
         caught_by: "liveness/leader-stability";
+    "queues-retries": Planted::Rules(&QueuesRetries),
+        doc: "a leader whose window is full queues each retry again, so its queue grows until no write completes in time",
+        source: "the retries of Ongaro's thesis §6.3; an earlier defect of this implementation",
+        caught_by: "liveness";
 }
 
 #[derive(Debug)]
@@ -306,6 +310,15 @@ struct NoSessionDedup;
 
 impl Rules for NoSessionDedup {
     fn is_duplicate(&self, _: u32, _: u32) -> bool {
+        false
+    }
+}
+
+#[derive(Debug)]
+struct QueuesRetries;
+
+impl Rules for QueuesRetries {
+    fn ignores_queued_retry(&self) -> bool {
         false
     }
 }

@@ -99,6 +99,12 @@ impl<O: Clone> Leader<O> {
         self.requests.remove(&slot)
     }
 
+    /// Returns whether operations wait for the window, and this one waits or is proposed.
+    fn is_queued(&self, id: RequestId) -> bool {
+        let mut queued = self.waiting.iter().map(|(id, _)| id).chain(self.requests.values());
+        !self.waiting.is_empty() && queued.any(|queued| queued.op == id.op)
+    }
+
     /// Rejects the requests that can have no effect any more.
     pub(super) fn reject_pending<S: Spec<Op = O>>(self, hint: Option<NodeId>, ctx: &mut Ctx<'_, Paxos<S>>) {
         for id in self.waiting.into_iter().map(|(id, _)| id).chain(self.reads.into_ids()) {
@@ -195,13 +201,16 @@ impl<S: Spec> Paxos<S> {
     }
 
     /// Handles a client's operation that needs a slot. If it has been applied, its client has the
-    /// answer or has moved on. If it is proposed and not yet applied, it is proposed twice, and
-    /// applied once.
+    /// answer or has moved on. If it is proposed and not yet applied, it is proposed twice if
+    /// nothing waits, and applied once.
     pub(super) fn on_operation(&mut self, id: RequestId, op: S::Op, ctx: &mut Ctx<'_, Self>) {
         let known = if S::is_idempotent(&op) { Known::New } else { self.replica.lookup(id.op, self.config.rules) };
         match known {
             Known::New => {
                 let Role::Leader(leader) = &mut self.role else { return };
+                if id.attempt > 1 && leader.is_queued(id) && self.config.rules.ignores_queued_retry() {
+                    return;
+                }
                 leader.waiting.push_back((id, op));
                 self.propose_further(ctx);
             }

@@ -230,6 +230,15 @@ pub trait Rules: Debug + Sync {
     fn is_duplicate(&self, last_applied: u32, seq: u32) -> bool {
         seq <= last_applied
     }
+
+    /// Ongaro's thesis §6.3 has clients retry after a timeout. A leader whose window is full
+    /// ignores a retry if an earlier attempt is still in its queue, and answers that attempt.
+    ///
+    /// Otherwise retries lengthen the queue, which causes more retries, until no write completes
+    /// before its client gives up.
+    fn ignores_queued_retry(&self) -> bool {
+        true
+    }
 }
 
 /// The state of a read.

@@ -181,6 +181,10 @@ bugs! {
         doc: "a leader sends a snapshot of any size in one message, so later messages are blocked, presumed lost and retransmitted",
         source: "§7, where the leader sends chunks; canonical/raft #179, where snapshots displace heartbeats; etcd #13913",
         caught_by: "liveness";
+    "queues-retries": Planted::Rules(&QueuesRetries),
+        doc: "a leader whose window is full queues each retry again, so its queue grows until no write completes in time",
+        source: "the retries of Ongaro's thesis §6.3; an earlier defect of this implementation",
+        caught_by: "liveness";
 }
 
 #[derive(Debug)]
@@ -378,5 +382,14 @@ struct TornTailForRot;
 impl Rules for TornTailForRot {
     fn may_cut(&self, _: usize) -> bool {
         true
+    }
+}
+
+#[derive(Debug)]
+struct QueuesRetries;
+
+impl Rules for QueuesRetries {
+    fn ignores_queued_retry(&self) -> bool {
+        false
     }
 }

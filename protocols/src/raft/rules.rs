@@ -145,6 +145,15 @@ pub trait Rules: Debug + Sync {
         seq <= last_applied
     }
 
+    /// Thesis §6.3 has clients retry after a timeout. A leader whose window is full
+    /// ignores a retry if an earlier attempt is still in its queue, and answers that attempt.
+    ///
+    /// Otherwise retries lengthen the queue, which causes more retries, until no write completes
+    /// before its client gives up.
+    fn ignores_queued_retry(&self) -> bool {
+        true
+    }
+
     /// Thesis §6.3: sessions are part of the state that the log has made, and so of every snapshot.
     ///
     /// Without them, a server that was restored from a snapshot applies an operation again that its

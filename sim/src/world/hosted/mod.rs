@@ -2,6 +2,7 @@
 //! [`Hosting`].
 
 use super::clients::Client;
+use super::liveness::MIN_FAILURES;
 use super::{Core, Event};
 use crate::id::{ClientId, Endpoint, NodeId, RequestId};
 use crate::network::Route;
@@ -22,9 +23,6 @@ mod storage;
 mod storm;
 
 pub(super) use applications::demands_recovery;
-
-/// Fewer reads or writes may all fail by chance.
-const MIN_FAILURES: usize = 5;
 
 /// A client that has not been served for this long pauses for a sixteenth of the further time, up
 /// to the maximum. Each failing request costs CPU time, and shows nothing new.
@@ -275,15 +273,8 @@ impl Core<'_> {
     /// Returns a verdict if all reads, or all writes, have failed since the heal.
     fn check_any_succeeds(&self, is_read: bool) -> Option<Verdict> {
         let since = self.healed.as_ref().map_or(Instant::ZERO, |healed| healed.at);
-        let history = (0..self.operations.len()).map(|index| self.operations.get(index));
-        let all: Vec<_> =
-            history.filter(|operation| operation.is_read == is_read && operation.invoked >= since).collect();
-        if self.has_test_commands() || all.len() < MIN_FAILURES || all.iter().any(|one| one.returned) {
-            return None;
-        }
-        let lasted = all[all.len() - 1].invoked.since(all[0].invoked);
-        let kind = if is_read { "reads" } else { "writes" };
-        Some(self.outage(lasted, format!("none of the {} {kind} since {since} has succeeded", all.len())))
+        let (lasted, story) = self.unanswered(is_read, since, &|_| true).filter(|_| !self.has_test_commands())?;
+        Some(self.outage(lasted, story))
     }
 
     /// An outage after the heal is a violation if it lasts for half of the time to recover.

@@ -28,3 +28,4 @@ pub(super) use deadlock::Silence;
 pub(super) use extension::Recovery;
 pub(super) use healing::Healed;
 pub(super) use progress::Progress;
+pub(super) use service::MIN_FAILURES;

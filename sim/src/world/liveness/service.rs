@@ -1,5 +1,5 @@
-//! Service after the heal: every client must be served until the run ends, and most operations must
-//! succeed.
+//! Service after the heal: every client must be served until the run ends, most operations must
+//! succeed, and so must some write.
 
 use std::collections::BTreeSet;
 
@@ -10,6 +10,9 @@ use crate::sorted::Set;
 use crate::time::{Instant, Span};
 use crate::world::Core;
 use crate::world::clients::Client;
+
+/// Fewer reads or writes may all fail by chance.
+pub(in crate::world) const MIN_FAILURES: usize = 5;
 
 impl Core<'_> {
     /// The run is over: fails it if the cluster has recovered and serves some client no more.
@@ -26,7 +29,8 @@ impl Core<'_> {
             return self.fail("liveness", "membership-change".to_owned(), vec![story]);
         }
         let cut_off = self.cut_off_from_leaders(&health, &core);
-        let (unserved, in_vain) = (self.unserved(&healed, &core, &cut_off), self.mostly_in_vain(&healed, &cut_off));
+        let unserved = self.unserved(&healed, &core, &cut_off);
+        let in_vain = self.mostly_in_vain(&healed, &cut_off).or_else(|| self.serves_only_reads(&healed, &cut_off));
         if (unserved.is_empty() && in_vain.is_none()) || self.membership_views().without_quorum(&core).is_some() {
             return;
         }
@@ -53,6 +57,37 @@ impl Core<'_> {
             ended.fold((0, 0), |(all, served), (_, operation)| (all + 1, served + usize::from(operation.returned)));
         (all >= 50 && served * 10 <= all)
             .then(|| format!("of {all} operations invoked since {from}, {} did not succeed", all - served))
+    }
+
+    /// Returns a description if no write has succeeded since the heal, although clients have tried
+    /// for half of the time to recover. Reads alone satisfy the other checks, and linearizability.
+    fn serves_only_reads(&self, healed: &Healed, cut_off: &CutOff) -> Option<String> {
+        if self.hosted.is_some() {
+            return None; // Programs get the same check after their final reads.
+        }
+        let (lasted, story) = self.unanswered(false, healed.at, &|client| !cut_off.has_client(client))?;
+        (lasted.times(2) >= self.recovery.within).then(|| format!("the faults ended at {}, but {story}", healed.at))
+    }
+
+    /// If all reads, or all writes, of some clients have failed since a time, returns for how long
+    /// they were attempted, and a description.
+    pub(in crate::world) fn unanswered(
+        &self,
+        is_read: bool,
+        since: Instant,
+        counts: &dyn Fn(ClientId) -> bool,
+    ) -> Option<(Span, String)> {
+        let history = (0..self.operations.len()).rev().map(|index| self.operations.get(index));
+        let mut attempts = Vec::new();
+        for operation in history.take_while(|one| one.invoked >= since).filter(|one| one.is_read == is_read) {
+            if operation.returned {
+                return None;
+            }
+            attempts.extend(counts(operation.id.client).then_some(operation.invoked));
+        }
+        let (count, kind) = (attempts.len(), if is_read { "reads" } else { "writes" });
+        let lasted = attempts.first()?.since(*attempts.last()?);
+        (count >= MIN_FAILURES).then(|| (lasted, format!("none of the {count} {kind} since {since} has succeeded")))
     }
 
     /// Returns the clients that were not served for long, although they tried all the while: for
