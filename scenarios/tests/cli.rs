@@ -307,7 +307,9 @@ fault    = [
 fn a_fault_that_never_struck_is_told_with_its_reason_and_can_be_demanded() {
     let folder = folder("never-struck");
     let out = folder.to_str().expect("text");
-    let warned = shaketable(&["run", &file(&folder, "idle.toml", IDLE_FAULTS)]);
+    // A fault that `max-down` prevents would fail the sweep by default.
+    let waived = format!("{IDLE_FAULTS}[expect]\nevery-fault-strikes = false\n");
+    let warned = shaketable(&["run", &file(&folder, "idle.toml", &waived)]);
     assert_eq!(warned.code, Some(0), "{}", warned.stderr);
     let told: Vec<&str> = warned.stdout.lines().filter(|line| line.starts_with("  fault ")).collect();
     let reasons = ["no node had the target's role", "`max-down`", "never fired", "`until`"];

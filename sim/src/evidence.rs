@@ -34,6 +34,8 @@ pub enum EvidenceCounter {
     RequiresEveryFault,
     /// Failing runs of programs that pass without their clock faults.
     NeedsClockFault,
+    /// Set if `max-down` must not prevent a fault of the scenario in every run.
+    RequiresNoVeto,
 }
 
 impl EvidenceCounter {
@@ -51,6 +53,7 @@ impl EvidenceCounter {
             Self::RequiresCompletion => "evidence\trequires-completion",
             Self::RequiresFault => "evidence\trequires-fault",
             Self::RequiresEveryFault => "evidence\trequires-every-fault",
+            Self::RequiresNoVeto => "evidence\trequires-no-veto",
             Self::NeedsClockFault => "evidence\tneeds-clock-fault",
         }
     }

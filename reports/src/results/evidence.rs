@@ -136,7 +136,10 @@ impl Evidence<'_> {
     }
 
     fn uninjected_fault(self) -> Option<Gap> {
-        let fault = self.0.never_struck.first().filter(|_| self.has(Counter::RequiresEveryFault))?;
+        let fault = self.0.never_struck.iter().find(|fault| {
+            self.has(Counter::RequiresEveryFault)
+                || (fault.reason == Obstacle::MaxDown && self.has(Counter::RequiresNoVeto))
+        })?;
         Some(Gap {
             kind: "uninjected-fault".to_owned(),
             reason: format!("fault {} ({}) was never injected: {}", fault.number, fault.kind, fault.reason),

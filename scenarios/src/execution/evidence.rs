@@ -53,6 +53,9 @@ pub(crate) struct Requirements {
     every_fault: bool,
     /// Whether even a few seeds need an effective fault. Programs often get no more than that.
     in_samples: bool,
+    /// Whether `max-down` must not prevent a stated fault in every run.
+    #[serde(default)]
+    no_veto: bool,
 }
 
 impl Requirements {
@@ -70,6 +73,7 @@ impl Requirements {
             fault: (states_faults && !is_maelstrom) || generates_faults,
             every_fault: states_faults && !generates_faults && runs_programs,
             in_samples: runs_programs,
+            no_veto: states_faults && !generates_faults && scenario.swarm.is_none(),
         })
     }
 
@@ -78,5 +82,6 @@ impl Requirements {
         Counter::RequiresCompletion.count_if(true, sum);
         Counter::RequiresFault.count_if(self.fault && (self.in_samples || !is_sample), sum);
         Counter::RequiresEveryFault.count_if(self.every_fault && !is_sample, sum);
+        Counter::RequiresNoVeto.count_if(self.no_veto && !is_sample, sum);
     }
 }
