@@ -242,8 +242,8 @@ fn a_failure_is_saved_replayed_and_made_smaller() {
     let text = fs::read_to_string(folder.join(&small)).expect("a smaller case");
     assert!(text.contains("script = [") && text.contains("transfer k"), "{text}");
     let noted = text.replace("script = [\n", "script = [\n    \"c1 1ms note \\\"a \\\\\\\"b\\\\\\\"\\\"\",\n");
-    fs::write(folder.join("noted.toml"), noted.split("[recorded]").next().expect("text")).expect("a file");
-    let (code, told) = bank_says(&folder, &["replay", "noted.toml", "--seed", "0", "--trace", "noted.ndjson"]);
+    fs::write(folder.join("noted.toml"), noted).expect("a file");
+    let (code, told) = bank_says(&folder, &["replay", "noted.toml", "--seed", "99", "--trace", "noted.ndjson"]);
     assert!(code != 2, "{told}");
     let trace = fs::read_to_string(folder.join("noted.ndjson")).expect("a trace");
     assert!(trace.contains(r#"note \"a \\\"b\\\"\""#), "{trace}");

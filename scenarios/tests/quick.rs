@@ -95,3 +95,25 @@ protocols! {
     raft, paxos, synod, ring, dynamo, two_phase, three_phase, shards, transactions, files, registry, queue, zab,
     partitioned_log, stream_checkpoints, stream_acks, mapreduce
 }
+
+#[test]
+fn built_in_examples_do_not_pass_in_place_of_missing_files() {
+    let missing = "there is no `scenarios/regressions` directory here";
+    let lines = [
+        ("regress run", 2, missing),
+        ("ci ./scenarios/regressions/", 2, "directory here"),
+        ("ci --for=1ms", 2, "there is no `scenarios` directory here"),
+        ("ci scenarios/negative/directed/raft-votes-twice.toml", 0, "the built-in examples are used"),
+    ];
+    expect(&folder("missing"), &lines);
+}
+
+#[test]
+fn a_fault_that_max_down_prevents_in_every_run_is_no_pass() {
+    let directory = folder("vetoed");
+    let scenario = "protocol = 'raft'\nnodes = 3\nduration = '1s'\nseeds = '0..2'\nfault = [\
+        { crash = { node = 'n1', at = '500ms' } }, { crash = { node = 'n2', at = '600ms' } }]\n";
+    file(&directory, "s.toml", scenario);
+    file(&directory, "waived.toml", &format!("{scenario}expect.every-fault-strikes = false"));
+    expect(&directory, &[("run s.toml", 4, "max-down = "), ("run waived.toml", 0, "pass")]);
+}

@@ -141,3 +141,32 @@ fn a_case_that_goes_the_same_way_is_brought_up_to_date_and_nothing_else_in_it_ch
     assert_eq!(renewed.code, Some(0), "{}{}", renewed.stdout, renewed.stderr);
     assert_eq!(text(&path), original.replace("\nnodes = 3\n", "\nnodes = 3 # as few as possible\n"));
 }
+
+#[test]
+fn another_timeout_is_no_fix_before_or_after_the_real_one() {
+    let directory = folder("retimed");
+    let (path, dir) = (directory.join("kept/case.toml"), directory.to_str().expect("text"));
+    let (case, shrunk) = (path.to_str().expect("text"), format!("{dir}/shrunk.toml"));
+    shaketable(&["shrink", "scenarios/negative/paxos-acks-before-sync.toml", "--seed=0", "--for=1h", "--to", &shrunk]);
+    shaketable(&["regress", "add", &shrunk, "--name=case", "--dir", &format!("{dir}/kept")]);
+    let set = |protocol: &str, timeout: &str| {
+        let line = |key: &str| text(&path).lines().find(|line| line.starts_with(key)).expect("the key").to_owned();
+        change(&path, &line("protocol = "), &format!("protocol = \"{protocol}\""));
+        change(&path, &line("election-timeout = "), &format!("election-timeout = {timeout}"));
+        result(case).0
+    };
+    assert_eq!(set("paxos/acks-before-sync", "['120ms', '240ms']"), "still-fails");
+    assert_eq!(set("paxos", "['120ms', '240ms']"), "fixed");
+    assert_eq!(shaketable(&["regress", "refresh", case, "--accept=fixed"]).code, Some(0));
+    assert_eq!(set("paxos", "['180ms', '360ms']"), "holds");
+    assert_eq!(set("paxos/acks-before-sync", "['180ms', '360ms']"), "fails-again");
+}
+
+#[test]
+fn a_shrunk_case_keeps_the_workload_that_its_variations_generate() {
+    let case = folder("workload").join("case.toml");
+    let scenario = "scenarios/negative/raft-lease-ignores-clock-bound.toml";
+    shaketable(&["shrink", scenario, "--seed=5", "--runs=200", "--to", case.to_str().expect("text")]);
+    let text = text(&case);
+    assert!(["script = [", "\nkeys = 1\n", "\nreads = 97\n"].iter().all(|part| text.contains(part)), "{text}");
+}

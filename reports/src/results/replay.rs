@@ -55,6 +55,14 @@ pub struct Past {
     pub left: Option<Left>,
 }
 
+impl Past {
+    /// A run that lacks a part of the recording has diverged somewhere, unless that part is the
+    /// cause of its violation.
+    pub(crate) fn has_other_cause(&self) -> bool {
+        self.left.is_none() && !self.faithful.unmatched().0.is_empty()
+    }
+}
+
 /// The expected result of replaying a saved case.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Expects {
@@ -131,6 +139,7 @@ impl Replayed {
             {
                 Judgement::FailsDifferently
             }
+            (Verdict::Violation(_), _) if past.has_other_cause() => Judgement::FailsDifferently,
             // Even in a run that diverged: the fixed bug is back.
             (Verdict::Violation(_), Expects::Pass) => Judgement::FailsAgain,
             _ if !faithful => Judgement::Diverged,

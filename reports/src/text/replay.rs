@@ -97,7 +97,7 @@ pub(crate) fn sentence(replayed: &Replayed) -> (Tint, String) {
     let recorded = &past.signature;
     let way = match past.faithful {
         Faithful::Exactly => "exactly as recorded",
-        _ if replayed.protocol == "program" => "in a different run with the same faults",
+        _ if replayed.protocol == "program" || past.left.is_none() => "in a different run with the same faults",
         _ => "in an equivalent run",
     };
     match replayed.judgement() {
@@ -106,6 +106,9 @@ pub(crate) fn sentence(replayed: &Replayed) -> (Tint, String) {
         Judgement::Holds => (Tint::Good, format!("holds: passes, {way}; it used to violate {recorded}")),
         Judgement::Fixed => (Tint::Good, format!("fixed: passes now; the recorded run violated {recorded}")),
         Judgement::FailsAgain => (Tint::Bad, format!("fails again: the fixed violation of {recorded} is back")),
+        Judgement::FailsDifferently if past.has_other_cause() => {
+            (Tint::Bad, format!("fails differently: {verdict}, with another cause than in the recorded run"))
+        }
         Judgement::FailsDifferently => {
             (Tint::Bad, format!("fails differently: {verdict}; the recorded run violated {recorded}"))
         }

@@ -6,16 +6,18 @@ use shaketable_sim::protocol::internal::{TO_REVIEW, split_property};
 use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::spec::Spec;
 use shaketable_sim::time::Instant;
+use shaketable_verdicts::fix::{Observation, Variation};
+use shaketable_verdicts::{Evidence, trials};
 
+use super::unshrunk;
 use super::variations::Variations;
 use crate::execution::failure::FailureKey;
 use crate::execution::repetition::Attempt;
 use crate::programs::keys::NO_UNPLANNED_EXIT;
-use crate::registry::AnyService;
+use crate::registry::{Abort, AnyService};
 use crate::runtime::Driver;
-use crate::runtime::requests::SUITE;
+use crate::runtime::requests::{RequestReport, SUITE, SuiteCause};
 use crate::scenario::Scenario;
-use crate::scenario::failure_rate::Variation;
 
 pub(super) fn effective_faults(run: &Run<AnyService>) -> u64 {
     run.applied.iter().filter(|fault| fault.acted > 0).count() as u64
@@ -49,15 +51,55 @@ impl Variations<'_> {
         attempt.shows(&FailureKey::recorded(self.recorded)) && !(is_anonymous && precedes_faults)
     }
 
-    /// Returns whether a run passes although its faults, its workload and its check all did their
-    /// work.
-    pub(super) fn is_evidence(self, variation: Variation, scenario: &Scenario, run: &Run<AnyService>) -> bool {
+    /// Returns the observation for a run of this scenario, if it has failed or was aborted.
+    pub(super) fn failure(self, scenario: &Scenario, attempt: &Attempt) -> Option<Observation> {
+        if self.is_reproduced_by(attempt) {
+            return Some(Observation::Reproduced);
+        }
+        // A shrunk scenario may be too small for what the simulator requires of a passing run, such
+        // as a response or an election, so its abort says nothing about the build.
+        if attempt.abort == Some(Abort::CannotSimulate) && !unshrunk::has_cuts(scenario, self.recorded) {
+            return Some(Observation::Aborted);
+        }
+        attempt.failure().map(|_| Observation::OtherFailure)
+    }
+
+    /// Returns what a run of a variation shows. `report` is that of its requests.
+    pub(super) fn observe(
+        self,
+        variation: Variation,
+        scenario: &Scenario,
+        attempt: &Attempt,
+        report: Option<&RequestReport>,
+    ) -> Observation {
+        let run = &attempt.run;
+        let is_late = matches!(&run.verdict, Verdict::Violation(violation) if violation.check == "liveness");
+        match self.failure(scenario, attempt) {
+            // A protocol's case keeps deadlines that were set for its own workload and faults.
+            Some(Observation::OtherFailure) if is_late && !self.case.protocol.hosted => {
+                return Observation::Ineffective;
+            }
+            Some(failure) => return failure,
+            None => {}
+        }
+        // After an edit of the suite, the recorded fault may hit another test.
+        let is_on_target = !self.case.is_request_trial() || variation == Variation::Sites;
+        if is_on_target && report.is_some_and(|report| report.observations.contains(&trials::Observation::Unclear)) {
+            return Observation::Unclear;
+        }
         let has_missed_aim = variation.needs_aims() && run.applied.len() < self.case.plan.faults.len();
-        run.verdict == Verdict::Pass
-            && !has_missed_aim
-            && self.have_faults_acted(run)
-            && is_served(scenario, run)
-            && is_evaluated(&self.recorded.signature, run)
+        let is_cleared = |cause: SuiteCause| {
+            // A run without its fault is a baseline.
+            report.is_some_and(|report| report.baseline.is_none() && report.cleared.contains(&cause.test))
+        };
+        let evidence = Evidence {
+            fault_acted: is_on_target && !has_missed_aim && self.have_faults_acted(run),
+            check_followed: is_served(scenario, run)
+                && is_evaluated(&self.recorded.signature, run)
+                && self.suite_cause().is_none_or(is_cleared),
+            check_passed: run.verdict == Verdict::Pass,
+        };
+        evidence.pass().map_or(Observation::Ineffective, Observation::Passed)
     }
 }
 
@@ -73,6 +115,11 @@ fn is_served(scenario: &Scenario, run: &Run<AnyService>) -> bool {
         (Driver::Programs, _) => true,
         (Driver::Commands(_), Some(script)) => script.is_empty() || run.coverage.completed_ops > 0,
         (Driver::Commands(_), None) => scenario.runtime.completion(run).workload != Some(false),
+        // Invariants see the damage without a read, and a correct protocol may have to refuse the
+        // few operations of a script.
+        (Driver::Clients, script) if !scenario.protocol.hosted => {
+            script.is_some() || has_success(run, false, Instant::ZERO)
+        }
         (Driver::Clients, _) => {
             // Only a read after the faults can show their damage.
             let last_fault = run.applied.last().map_or(Instant::ZERO, |fault| fault.at);

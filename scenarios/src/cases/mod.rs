@@ -7,5 +7,6 @@ pub(crate) mod measure;
 pub(crate) mod regress;
 pub(crate) mod replay;
 mod search;
+mod timing;
 pub(crate) mod unshrunk;
 mod variations;

@@ -1,13 +1,15 @@
 //! Replays one seed, and compares a saved case with its record.
 
 use serde_json::Value;
-use shaketable_reports::{Expects, Faithful, Left, Past, Replayed, Side};
+use shaketable_reports::{Expects, Faithful, Left, Matches, Past, Replayed, Share};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Checkpoint, Run, Verdict};
+use shaketable_verdicts::fix::{Conclusion, Doubt};
 
 use super::matching::faithful;
-use super::search::{Searched, search};
+use super::search::{Searched, explain, search};
 use super::variations::Variations;
+use crate::execution::failure::has_signature;
 use crate::execution::repetition::{Attempt, Repetition};
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Experiment, Outputs, Runner, unlimited};
@@ -28,8 +30,8 @@ pub(crate) struct Comparison {
     pub(crate) found: Option<Scenario>,
 }
 
-/// Runs a seed twice, and compares it with the record of that seed, if there is one. If the
-/// programs of a case have changed, the result is that of a [`search`].
+/// Runs a seed twice, and compares it with the record of that seed, if there is one. If the run
+/// of a case has changed, the result is that of a [`search`].
 ///
 /// The second run leaves the outputs that are `wanted` of a failure in the cache.
 pub(crate) fn compare(runner: Runner<'_>, subject: Subject<'_>, seed: Seed, wanted: Outputs) -> Comparison {
@@ -55,7 +57,12 @@ pub(crate) fn compare(runner: Runner<'_>, subject: Subject<'_>, seed: Seed, want
     Comparison { replayed, run: attempt.run, cause: attempt.cause, found: None }
 }
 
-fn needs_search(Variations { case, recorded, provenance: then }: Variations<'_>, run: &Run<AnyService>) -> bool {
+fn needs_search(Variations { case, recorded, .. }: Variations<'_>, run: &Run<AnyService>) -> bool {
+    let Some(then) = &recorded.provenance else {
+        // No hash shows whether a protocol's code has changed, so its measured case is searched
+        // even if its passing run is the same.
+        return recorded.digest != run.digest || (run.verdict == Verdict::Pass && !recorded.failure_rates.is_empty());
+    };
     let has_other_image =
         case.runtime.images().iter().any(|image| then.files.iter().all(|file| file.sha256 != image.sha256));
     // A bug can return in code that the passing run does not reach, which leaves its digest alone.
@@ -68,36 +75,80 @@ fn needs_search(Variations { case, recorded, provenance: then }: Variations<'_>,
 
 fn compare_by_search(variations: Variations<'_>, first: Attempt, runner: Runner<'_>) -> Comparison {
     let Variations { case, recorded, .. } = variations;
-    let Searched { matches, attempt, varied, doubt, is_confirmed } = search(variations, first, runner);
-    let has_other_cause = attempt.run.digest != recorded.digest && !variations.is_reproduced_by(&attempt);
-    let Attempt { run, cause, .. } = attempt;
-    let is_new_failure = matches!(run.verdict, Verdict::Violation(_)) && run.digest != recorded.digest;
+    let Searched { conclusion, mut attempt, varied, faults, notes } = search(variations, first.clone(), runner);
+    let is_new_failure = attempt.failure().is_some() && attempt.run.digest != recorded.digest;
     let is_repeated = varied.is_none();
-    let mut found = varied.or_else(|| is_new_failure.then(|| case.clone()));
+    let mut found = varied.or_else(|| (is_new_failure && case.protocol.hosted).then(|| case.clone()));
     if let Some(found) = found.as_mut().filter(|_| is_new_failure) {
-        found.plan.faults = case.as_struck(&run.applied);
+        // A panic has no events until a repetition has located it.
+        if attempt.run.coverage.events == 0 {
+            attempt = Subject::own(found).twice(attempt.run.seed, Outputs::NONE);
+        }
+        found.plan.faults = case.as_struck(&attempt.run.applied);
     }
-    let subject = Subject { scenario: found.as_ref().unwrap_or(case), side: Side::Own };
+    let subject = Subject::own(found.as_ref().unwrap_or(case));
+    let Attempt { run, cause, .. } = attempt;
     let repeat = || {
+        if !case.protocol.hosted {
+            return subject.twice(run.seed, Outputs::NONE).run;
+        }
         let experiment = Experiment { subject, seed: run.seed, purpose: Purpose::Check, outputs: Outputs::ALL };
         unlimited(Runner::UNLIMITED.run(experiment)).outcome.run
     };
     let deterministic = is_repeated || !is_new_failure || Repetition::Case(&repeat()).confirms(&run);
-    let past = past(case, recorded, Faithful::ByMeaning(matches), None);
-    let mut replayed = describe(subject, &run, deterministic, Some(past));
-    if let Some(doubt) = doubt {
-        replayed.verdict = Verdict::Inconclusive(doubt.to_owned());
-    } else if is_confirmed {
-        replayed.verdict = Verdict::Pass;
+
+    let mut matches = differences(variations, &first.run, faults);
+    matches.parted.extend(notes);
+    let verdict = match conclusion {
+        // A protocol's run is also compared by its messages. If that shows a divergence, it is the
+        // more useful reason. If not, it stands in for a missing measurement.
+        Conclusion::Undecided(_) if !matches.amiss.is_empty() && !runner.is_over() => run.verdict.clone(),
+        Conclusion::Undecided(Doubt::Unmeasured) if !case.protocol.hosted => {
+            matches.parted.push("the case is not measured, so the search may have missed its bug".to_owned());
+            run.verdict.clone()
+        }
+        Conclusion::Undecided(doubt) => {
+            let (reason, remedies) = explain(doubt, case);
+            matches.parted.extend(remedies);
+            Verdict::Inconclusive(reason.to_owned())
+        }
+        Conclusion::Vouched(_) => {
+            matches.parted.push("the fix was accepted without a measured failure rate".to_owned());
+            if case.protocol.hosted { Verdict::Pass } else { run.verdict.clone() }
+        }
+        Conclusion::Fixed(_) | Conclusion::Reproduced | Conclusion::OtherFailure | Conclusion::Aborted => {
+            // The search has decided, wherever the replay went.
+            matches.parted.splice(..0, std::mem::take(&mut matches.amiss));
+            if matches!(conclusion, Conclusion::Fixed(_)) { Verdict::Pass } else { run.verdict.clone() }
+        }
+    };
+    if conclusion == Conclusion::OtherFailure && is_new_failure && has_signature(&run, &recorded.signature) {
+        matches.amiss.push(format!("the cause is now: {}", cause.as_deref().unwrap_or("unknown")));
     }
-    // A judgement compares signatures, and its released inputs have no field for a cause.
-    if let Verdict::Violation(violation) = &mut replayed.verdict
-        && has_other_cause
-        && violation.signature() == recorded.signature
-    {
-        violation.property += &format!(" ({})", cause.as_deref().unwrap_or("another cause"));
-    }
+    let is_own_run = !case.protocol.hosted && found.is_none();
+    let is_exact = is_own_run && run.digest == recorded.digest && verdict == run.verdict;
+    let left = (is_own_run && run.digest != recorded.digest).then(|| divergence(subject, recorded, &run));
+    let past = past(case, recorded, if is_exact { Faithful::Exactly } else { Faithful::ByMeaning(matches) }, left);
+    let replayed = Replayed { verdict, ..describe(subject, &run, deterministic, Some(past)) };
     Comparison { replayed, run, cause, found }
+}
+
+/// Compares the replay of a case with its record: programs by their files, and a protocol by its
+/// faults, operations and messages.
+fn differences(Variations { case, recorded, .. }: Variations<'_>, run: &Run<AnyService>, faults: Share) -> Matches {
+    let none = Share::default();
+    let mut matches = Matches { faults, operations: none, messages: none, amiss: Vec::new(), parted: Vec::new() };
+    if let Some(then) = &recorded.provenance {
+        let now = unlimited(Runner::UNLIMITED.provenance(Subject::own(case), run.seed));
+        matches.parted.extend(now.iter().flat_map(|now| then.differences(now)));
+        return matches;
+    }
+    match faithful(case, recorded, run) {
+        Faithful::ByMeaning(own) => matches = own,
+        Faithful::Unknown => matches.amiss.push("the case records no messages to compare with".to_owned()),
+        Faithful::Exactly => {}
+    }
+    matches
 }
 
 fn describe(subject: Subject<'_>, run: &Run<AnyService>, deterministic: bool, past: Option<Past>) -> Replayed {
@@ -208,7 +259,7 @@ mod tests {
     /// signature, and the case expects a pass if `closed`.
     fn case(what: &str, signature: &str, known: Known, closed: bool) -> Replayed {
         let mut scenario = scenario("fake", &format!("[fake]\nright = \"3:{what}\"\n"));
-        let run = Subject { scenario: &scenario, side: Side::Own }.run(Seed(3), None);
+        let run = Subject::own(&scenario).run(Seed(3), None);
         if !closed {
             scenario.expect.verdict = Expected::Violation { signature: signature.to_owned(), within_seeds: 1 };
         }
@@ -221,6 +272,7 @@ mod tests {
             version: "0.0.0".to_owned(),
             signature: signature.to_owned(),
             scenario: None,
+            location: None,
             shrunk_from: None,
             original: Default::default(),
             provenance: None,
@@ -244,9 +296,8 @@ mod tests {
             assert_eq!(judged("pass", known, false), (Judgement::Fixed, Exit::Pass));
             assert_eq!(judged("pass", known, true), (Judgement::Holds, Exit::Pass));
         }
-        for what in ["safety", "pass"] {
-            assert_eq!(judged(what, Known::Nothing, false), diverged, "{what}");
-        }
+        assert_eq!(judged("safety", Known::Nothing, false), (Judgement::StillFails, Exit::Violation));
+        assert_eq!(judged("pass", Known::Nothing, false), diverged);
         assert_eq!(judged("pass", Known::Nothing, true), diverged);
         for known in [Known::Exactly, Known::ByMeaning, Known::Nothing] {
             assert_eq!(judged("safety", known, true), (Judgement::FailsAgain, Exit::Violation));

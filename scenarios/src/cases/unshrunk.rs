@@ -1,4 +1,4 @@
-//! Gives a shrunk case of programs back what a correct build needs to pass it.
+//! Gives a shrunk case back what a correct build needs to pass it.
 //!
 //! Shrinking ends a case at its violation. That cuts the time for recovery, and the operations that
 //! would show a recovery. Both are irrelevant while the bug is present, and decide a fix.
@@ -27,15 +27,14 @@ const HEAL_PHASE: Span = Span::secs(2);
 
 /// Returns what a scenario that is about to be shrunk must remember.
 pub(crate) fn original(scenario: &Scenario) -> Original {
-    if !scenario.protocol.hosted {
-        return Original::default();
-    }
     let earlier = scenario.recorded.as_ref().map(|recorded| recorded.original).unwrap_or_default();
     // A script lacks `until`, without which reads may be stale. Maelstrom has such a period too.
     let has_quiet_period = scenario.plan.clients.until().is_some() || scenario.config.get(MAELSTROM).is_some();
     let is_generated = scenario.script.is_none() && scenario.runtime.driver() == Driver::Clients && !has_quiet_period;
+    // A script has a closed loop, with which the same parameters could overload a protocol.
+    let is_generated = is_generated && (scenario.protocol.hosted || !scenario.plan.clients.open);
     Original {
-        recovery_bound: earlier.recovery_bound.or(scenario.plan.extend_to()),
+        recovery_bound: earlier.recovery_bound.or(scenario.plan.extend_to()).filter(|_| scenario.protocol.hosted),
         has_generated_workload: earlier.has_generated_workload || is_generated,
     }
 }
@@ -46,7 +45,7 @@ fn recovery_bound(case: &Scenario, recorded: &CaseRecord) -> Option<Span> {
     let (check, property) = recorded.signature.split_once('/')?;
     let is_about_recovery = check == "liveness" || [READY_AFTER_HEAL.0, CONVERGENCE].contains(&property);
     let had_heal = case.plan.heal.is_some() || case.config.get("heal") != Some(&Value::Flag(false));
-    let has_default = recorded.shrunk_from.is_some() && had_heal && !is_about_recovery;
+    let has_default = case.protocol.hosted && recorded.shrunk_from.is_some() && had_heal && !is_about_recovery;
     recorded.original.recovery_bound.or_else(|| has_default.then(|| case.runtime.recovery_bound()))
 }
 
@@ -84,7 +83,8 @@ pub(super) fn with_workload(case: &Scenario, recorded: &CaseRecord) -> Option<Sc
     }
     // The final reads take the end of the run.
     restored.plan.duration = restored.plan.duration.max(heal_time(case).since(Instant::ZERO) + rest);
-    Some(restored)
+    // Shrinking may have chosen parameters of a protocol that suit only the script.
+    (case.protocol.hosted || restored.misfits(&restored.config, &restored.plan).is_empty()).then_some(restored)
 }
 
 /// Returns whether a scenario still lacks its recovery bound or its generated workload.

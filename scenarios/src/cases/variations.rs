@@ -1,47 +1,43 @@
-//! Varies the seed of a case of programs, and the times and durations of its faults.
+//! Varies the seed of a case, and the times and durations of its faults.
 //!
 //! A failure rate that was measured with one build must hold for the next. The measured variations
 //! therefore spread their faults evenly, with no preference for the recorded times or for the gaps
 //! between them: a restart begins the timing of a program from scratch.
 
 use std::collections::BTreeMap;
-use std::ops::{ControlFlow, Range};
+use std::ops::ControlFlow;
 use std::sync::atomic::AtomicBool;
 
 use shaketable_sim::faults::{PlannedFault, Start};
 use shaketable_sim::param::Value;
-use shaketable_sim::protocol::internal::RequestSelector;
+use shaketable_sim::protocol::internal::{RequestSelector, TO_REVIEW};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::world::RUNAWAY;
+use shaketable_verdicts::fix::{self, Batch, Observation, Sampler, Variation};
+use shaketable_verdicts::suite::{Baseline, Test};
 
+use super::timing::{
+    DELAY_STEP, MILLION, REACH, extend_last_fault, fraction, last_end, move_separately, move_together, period,
+    postpone_heal, scale, warp,
+};
 use super::unshrunk;
 use crate::execution::parallel::WorkItem;
+use crate::execution::repetition::Attempt;
 use crate::execution::run_once::Subject;
-use crate::execution::runner::Runner;
-use crate::registry::{AnyService, Outcome};
-use crate::runtime::Cancelled;
+use crate::execution::runner::{Runner, unlimited};
 use crate::runtime::executions::Purpose;
-use crate::runtime::provenance::{Aim, Provenance, targets};
-use crate::runtime::requests::{RequestReport, selects_request};
-use crate::scenario::Scenario;
+use crate::runtime::provenance::{Aim, SEARCH_SEEDS, targets};
+use crate::runtime::requests::{RequestReport, RequestSite, SUITE, SuiteCause, selects_request};
+use crate::runtime::{Cancelled, RunCost};
 use crate::scenario::case_record::CaseRecord;
-use crate::scenario::failure_rate::Variation;
-
-/// The usual range by which the gap before a fault changes.
-const REACH: Span = Span::secs(1);
+use crate::scenario::{Expected, Scenario};
 
 /// The longest delay that [`Variation::Delayed`] adds.
 const EXTRA_DELAY: Span = Span::millis(200);
 
-/// The durations of faults in successive rounds, in percent. Shrinking leaves a duration just long
-/// enough, so more of them are longer than shorter.
-const DURATIONS: [u64; 6] = [100, 200, 50, 100, 200, 140];
-
-/// The fractional parts of the golden ratio and of the roots of primes, in millionths. Their
-/// multiples fill an interval without the holes that random samples leave for a bug to hide in.
-const GAP_STEPS: [u64; 7] = [618_034, 732_051, 645_751, 316_625, 605_551, 123_106, 358_899];
-const DELAY_STEP: u64 = 414_214;
-const MILLION: u64 = 1_000_000;
+/// The factor on the runs of a shrunk case of a protocol, each of which takes about a millisecond.
+const CHEAP_EFFORT: u64 = 10;
 
 /// The rounds of [`Variation::Sites`] that share a seed, and so the run that lists their sites.
 const ROUNDS_PER_LISTING: u64 = 8;
@@ -54,31 +50,56 @@ const ROUNDS_PER_EXTENSION: u64 = 3;
 pub(super) struct Variations<'a> {
     pub(super) case: &'a Scenario,
     pub(super) recorded: &'a CaseRecord,
-    pub(super) provenance: &'a Provenance,
+    /// The events that the faults of programs were aimed at.
+    aims: &'a [Aim],
 }
 
 impl<'a> Variations<'a> {
-    /// Returns `None` unless the case is one that a search matches.
+    /// Returns `None` for a case of programs that does not record them, and for runaway code, each
+    /// of whose runs takes seconds.
     pub(super) fn of(case: &'a Scenario, recorded: &'a CaseRecord) -> Option<Variations<'a>> {
-        let provenance = recorded.provenance.as_ref()?;
-        case.protocol.hosted.then_some(Variations { case, recorded, provenance })
+        let aims = if case.protocol.hosted { &recorded.provenance.as_ref()?.aims[..] } else { &[] };
+        (recorded.signature.split('/').next() != Some(RUNAWAY)).then_some(Variations { case, recorded, aims })
     }
 
-    /// Returns the measured variations that apply to the case.
-    pub(super) fn measured(self) -> impl Iterator<Item = Variation> {
-        Variation::MEASURED.into_iter().filter(move |variation| match variation {
+    /// Describes the case for its measurement and its search.
+    pub(super) fn facts(self) -> fix::Case {
+        let all = [Variation::Recorded, Variation::Rigid].into_iter().chain(Variation::MEASURED);
+        let variations: Vec<Variation> = all.filter(|variation| self.applies(*variation)).collect();
+        let is_cheap = self.case.runtime.cost() == RunCost::Milliseconds && self.recorded.shrunk_from.is_some();
+        let writes = self.case.is_request_trial().then(|| unlimited(self.writes(self.seed(0), Runner::UNLIMITED)));
+        fix::Case {
+            fragile: variations.iter().copied().filter(|variation| self.depends_on_site(*variation)).collect(),
+            variations,
+            search_seeds: self.recorded.provenance.as_ref().map_or(SEARCH_SEEDS, |provenance| provenance.search_seeds),
+            sites: writes.map_or(0, |writes| writes.len() as u64),
+            effort: if is_cheap { CHEAP_EFFORT } else { 1 },
+            is_accepted: matches!(self.case.expect.verdict, Expected::Pass),
+        }
+    }
+
+    fn applies(self, variation: Variation) -> bool {
+        match variation {
+            Variation::Recorded => true,
             // A fix often replaces the request, so only its successors can confirm that.
-            _ if self.case.is_request_trial() => *variation == Variation::Sites,
-            Variation::Aimed | Variation::Delayed => !self.provenance.aims.is_empty(),
+            _ if self.case.is_request_trial() => variation == Variation::Sites,
+            Variation::Rigid => self.case.plan.faults.len() > 1 || !self.case.protocol.hosted,
+            Variation::Aimed | Variation::Delayed => !self.aims.is_empty(),
             Variation::Scripted => unshrunk::with_workload(self.case, self.recorded).is_some(),
             Variation::Sites => self.fault_at_site().is_some(),
-            Variation::Recorded | Variation::Rigid | Variation::Shifted => true,
-        })
+            Variation::Shifted => true,
+        }
+    }
+
+    /// Returns the cause, if the recorded failure is that of a suite's test.
+    pub(super) fn suite_cause(self) -> Option<SuiteCause> {
+        let is_of_suite = [SUITE, TO_REVIEW].contains(&self.recorded.signature.as_str());
+        self.recorded.cause.as_deref().filter(|_| is_of_suite).and_then(SuiteCause::read)
     }
 
     /// Returns whether a variation waits for a crash site that a fix may remove.
-    pub(super) fn depends_on_site(self, variation: Variation) -> bool {
-        let aims = &self.provenance.aims;
+    fn depends_on_site(self, variation: Variation) -> bool {
+        let aims = self.aims;
         let is_only_aim = |aim: &Aim| aims.iter().filter(|other| other.fault == aim.fault).count() == 1;
         let mut at_sites = aims.iter().filter(|aim| aim.is_site());
         match variation {
@@ -90,30 +111,38 @@ impl<'a> Variations<'a> {
 
     /// Returns the index of the last fault that was aimed at a crash site.
     fn fault_at_site(self) -> Option<usize> {
-        let aimed = self.provenance.aims.iter().filter(|aim| aim.is_site()).map(|aim| aim.fault);
+        let aimed = self.aims.iter().filter(|aim| aim.is_site()).map(|aim| aim.fault);
         aimed.filter(|index| self.case.plan.faults.get(*index).and_then(period).is_some()).max()
     }
 
-    /// Runs rounds of a variation, and passes them to `take` in order until it breaks.
-    pub(super) fn run(
+    /// Executes the runs that a decision asks for, until it is made or the runner is stopped.
+    pub(super) fn sample(
         self,
-        variation: Variation,
-        rounds: Range<u64>,
+        sampler: &mut dyn Sampler,
         runner: Runner<'_>,
-        take: &mut dyn FnMut(Scenario, Outcome<AnyService>) -> ControlFlow<()>,
+        watch: &mut dyn FnMut(Scenario, Attempt, Observation),
     ) {
-        let work = |item: WorkItem| {
-            let round = rounds.start + item.place;
-            let (scenario, seed) = match variation {
-                Variation::Sites if self.case.is_request_trial() => self.at_request(round, runner)?,
-                Variation::Sites => self.at_site(round, runner)?,
-                _ => (self.scenario(variation, round), self.seed(round)),
+        while let Some(Batch { variation, rounds }) = sampler.next().filter(|_| !runner.is_over()) {
+            let work = |item: WorkItem| {
+                let round = rounds.start + item.place;
+                let (scenario, seed) = match variation {
+                    Variation::Sites if self.case.is_request_trial() => self.at_request(round, runner)?,
+                    Variation::Sites => self.at_site(round, runner)?,
+                    _ if !self.case.protocol.hosted => self.of_protocol(variation, round),
+                    _ => (self.scenario(variation, round), self.seed(round)),
+                };
+                let outcome = runner.outcome(Subject::own(&scenario), seed, Purpose::Variation)?;
+                let (report, attempt) = (RequestReport::of(&outcome.diagnosis).cloned(), Attempt::from(outcome));
+                Ok((self.observe(variation, &scenario, &attempt, report.as_ref()), scenario, attempt))
             };
-            let outcome = runner.outcome(Subject::own(&scenario), seed, Purpose::Variation)?;
-            Ok((scenario, outcome))
-        };
-        let count = rounds.end.saturating_sub(rounds.start);
-        runner.in_order(&[count], &AtomicBool::new(false), work, |_, (scenario, outcome)| take(scenario, outcome));
+            let count = rounds.end - rounds.start;
+            runner.in_order(&[count], &AtomicBool::new(false), work, |_, (observation, scenario, attempt)| {
+                sampler.record(observation);
+                watch(scenario, attempt, observation);
+                let continues = sampler.next().is_some_and(|next| next.variation == variation);
+                if continues { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+            });
+        }
     }
 
     /// Faults name their nodes, so the search needs start-ups that elect different leaders.
@@ -139,7 +168,7 @@ impl<'a> Variations<'a> {
         let mut varied = self.unshrunk(variation);
         let plan = &mut varied.plan;
         if variation == Variation::Recorded {
-            self.provenance.aim(&mut plan.faults, recorded, round);
+            self.recorded.provenance.iter().for_each(|provenance| provenance.aim(&mut plan.faults, recorded, round));
             if round % ROUNDS_PER_EXTENSION == ROUNDS_PER_EXTENSION - 1 {
                 extend_last_fault(&mut varied, recorded);
             }
@@ -158,6 +187,17 @@ impl<'a> Variations<'a> {
         }
         postpone_heal(&mut varied, postponement);
         varied
+    }
+
+    /// Returns a round for a Rust protocol. Its script moves with its faults.
+    fn of_protocol(self, variation: Variation, round: u64) -> (Scenario, Seed) {
+        let mut varied = self.unshrunk(variation);
+        if variation == Variation::Recorded {
+            return (varied, self.seed(round + 1));
+        }
+        warp(&mut varied, round);
+        // The recorded seed keeps the delays of the messages, and often the order of the leaders.
+        (varied, self.seed(if variation == Variation::Rigid { 0 } else { round + 1 }))
     }
 
     /// Returns a round of [`Variation::Sites`]. A run without the fault lists the sites.
@@ -191,16 +231,41 @@ impl<'a> Variations<'a> {
         Ok((varied, seed))
     }
 
-    /// Returns a round of [`Variation::Sites`] for a suite. It takes each write that the failed
-    /// test makes in the present build in turn.
+    /// Returns the writes of the present build that can affect the recorded test. There are none if
+    /// that test is gone, or does not pass without faults.
+    fn writes(self, seed: Seed, runner: Runner<'_>) -> Result<Vec<RequestSite>, Cancelled> {
+        let mut calm = self.unshrunk(Variation::Sites);
+        let after_test = RequestSelector::of(&calm.plan.faults.remove(0).args).and_then(|selector| selector.after_test);
+        let listing = runner.outcome(Subject::own(&calm), seed, Purpose::Variation)?;
+        let Some((start, mut writes)) = RequestReport::of(&listing.diagnosis).and_then(|it| it.baseline.clone()) else {
+            return Ok(Vec::new());
+        };
+        let (baseline, cause) = (Baseline(&start), self.suite_cause());
+        if cause.as_ref().is_some_and(|cause| !start.passing().contains(&cause.test)) {
+            return Ok(Vec::new());
+        }
+        writes.retain(|write| {
+            let tests = baseline.tests_after(write.after_test.as_deref().unwrap_or_default());
+            match &cause {
+                Some(SuiteCause { test: test @ Test::Named(_), is_indirect: false, .. }) => {
+                    tests.iter().any(|own| own.has_name_of(test))
+                }
+                Some(SuiteCause { test, .. }) => {
+                    write.after_test == after_test || tests.iter().any(|own| baseline.rank(own) <= baseline.rank(test))
+                }
+                // A service has failed, so the case names no test.
+                None => after_test.is_none() || write.after_test == after_test,
+            }
+        });
+        Ok(writes)
+    }
+
+    /// Returns a round of [`Variation::Sites`] for a suite. It takes each of those writes in turn.
     fn at_request(self, round: u64, runner: Runner<'_>) -> Result<(Scenario, Seed), Cancelled> {
         let seed = self.seed(round / ROUNDS_PER_LISTING);
         let mut varied = self.unshrunk(Variation::Sites);
         let recorded = varied.plan.faults.remove(0);
-        let listing = runner.outcome(Subject::own(&varied), seed, Purpose::Variation)?;
-        let test = RequestSelector::of(&recorded.args).and_then(|selector| selector.after_test);
-        let all = RequestReport::of(&listing.diagnosis).map_or(&[][..], |report| &report.sites);
-        let sites: Vec<_> = all.iter().filter(|site| test.is_none() || site.after_test == test).collect();
+        let sites = self.writes(seed, runner)?;
         // Without a site, the run lacks its fault, and so confirms nothing.
         let fault = sites.get(round as usize % sites.len().max(1)).and_then(|site| varied.lost_response(site));
         varied.plan.faults.extend(fault.map(|fault| PlannedFault { kind: recorded.kind, ..fault }));
@@ -212,7 +277,7 @@ impl<'a> Variations<'a> {
         let extra = if variation == Variation::Delayed { EXTRA_DELAY } else { Span::ZERO };
         let starts: Vec<Instant> = faults.iter().filter_map(period).map(|period| period.start).collect();
         // A fault follows the first of its aims, so the two variations use different ones.
-        let mut aims: Vec<_> = self.provenance.aims.iter().collect();
+        let mut aims: Vec<_> = self.aims.iter().collect();
         if variation == Variation::Delayed {
             aims.reverse();
         }
@@ -241,107 +306,5 @@ fn vary_requests(faults: &mut [PlannedFault], recorded: &[PlannedFault], round: 
         let nth = RequestSelector::of(&fault.args).map_or(1, |selector| selector.nth);
         let offset = OFFSETS[round as usize % OFFSETS.len()];
         fault.args.set("nth", Value::Count(nth.saturating_add_signed(offset).max(1)));
-    }
-}
-
-/// Extends the fault that ends last, which adds no overlap of faults. Shrinking leaves an outage so
-/// short that a program that starts later would miss every multiple of it.
-fn extend_last_fault(varied: &mut Scenario, recorded: &[PlannedFault]) {
-    let end = last_end(recorded);
-    let ends_last = |fault: &PlannedFault| period(fault).is_some_and(|period| period.end == end);
-    let index = recorded.iter().rposition(|fault| ends_last(fault) && !selects_request(fault));
-    let Some(lasting) = index.and_then(|index| varied.plan.faults.get_mut(index)?.lasting.as_mut()) else { return };
-    *lasting = (lasting.0 + REACH, lasting.1 + REACH);
-    postpone_heal(varied, REACH);
-}
-
-/// Moves the heal, with the scripted operations after it.
-fn postpone_heal(varied: &mut Scenario, postponement: Span) {
-    if let Some(heal) = &mut varied.plan.heal {
-        let lines = varied.script.iter_mut().flatten().filter(|line| line.at > heal.at);
-        lines.for_each(|line| line.at += postponement);
-        heal.at += postponement;
-    }
-    // A shrunk case ends at its violation, which a slower build reaches later.
-    varied.plan.duration = varied.plan.duration + postponement + REACH;
-}
-
-/// Returns a term of a low-discrepancy sequence, in millionths.
-fn fraction(round: u64, step: u64) -> u64 {
-    (round + 1) * step % MILLION
-}
-
-fn scale(span: Span, numerator: u64, denominator: u64) -> Span {
-    let scaled = u128::from(span.as_nanos()) * u128::from(numerator) / u128::from(denominator);
-    Span::nanos(u64::try_from(scaled).unwrap_or(u64::MAX))
-}
-
-/// Returns when a fault starts and ends. One that lasts until the heal ends at its start.
-fn period(fault: &PlannedFault) -> Option<Range<Instant>> {
-    let Start::At(at) = fault.start else { return None };
-    Some(at..at + fault.lasting.map_or(Span::ZERO, |(_, longest)| longest))
-}
-
-fn last_end(faults: &[PlannedFault]) -> Instant {
-    faults.iter().filter_map(period).map(|period| period.end).max().unwrap_or(Instant::ZERO)
-}
-
-/// Returns another length for a gap. Four fifths of the fractions change it by at most `reach`, or
-/// by half its length if that is more. The others add up to four times as much.
-fn vary_gap(gap: Span, reach: Span, fraction: u64) -> Span {
-    const NEAR: u64 = MILLION / 5 * 4;
-    let reach = reach.max(scale(gap, 1, 2));
-    let shortest = gap - reach.min(gap);
-    match fraction {
-        ..NEAR => shortest + scale(gap + reach - shortest, fraction, NEAR),
-        _ => gap + reach + scale(reach.times(3), fraction - NEAR, MILLION - NEAR),
-    }
-}
-
-fn move_together(faults: &mut [PlannedFault], round: u64) {
-    let Some(first) = faults.iter().filter_map(period).map(|period| period.start).min() else { return };
-    let moved = Instant::ZERO + vary_gap(first.since(Instant::ZERO), REACH, fraction(round, GAP_STEPS[0]));
-    for fault in faults {
-        if let Start::At(at) = &mut fault.start {
-            *at = moved + at.since(first);
-        }
-    }
-}
-
-/// The start or the end of a fault that has been moved.
-#[derive(Clone, Copy)]
-struct Boundary {
-    recorded: Instant,
-    moved: Instant,
-    /// The new duration of the fault, if this is its start.
-    duration: Option<Span>,
-}
-
-/// Varies the gap before each fault, and scales the durations. A fault that followed the start or
-/// the end of another still does, so that no more nodes are down at once than in the recorded run.
-fn move_separately(faults: &mut [PlannedFault], round: u64) {
-    const RUN_START: Boundary = Boundary { recorded: Instant::ZERO, moved: Instant::ZERO, duration: None };
-    let count = faults.len();
-    // Many faults share the range, which bounds the length of the run.
-    let reach = scale(REACH, 3, count.max(3) as u64);
-    let percent = DURATIONS[round as usize % DURATIONS.len()];
-    let mut boundaries: Vec<Boundary> = Vec::new();
-    for (index, fault) in faults.iter_mut().enumerate() {
-        let Some(old) = period(fault) else { continue };
-        let earlier = boundaries.iter().filter(|boundary| boundary.recorded <= old.start);
-        let previous = earlier.clone().max_by_key(|boundary| boundary.recorded).unwrap_or(&RUN_START);
-        let fraction = fraction(round, GAP_STEPS[(count - 1 - index) % GAP_STEPS.len()]);
-        let gap = match (old.start.since(previous.recorded), previous.duration) {
-            // Simultaneous faults stay simultaneous, and nested ones nested.
-            (Span::ZERO, _) => Span::ZERO,
-            (_, Some(duration)) => scale(duration, fraction, MILLION),
-            (gap, None) => vary_gap(gap, reach, fraction),
-        };
-        let start = earlier.map(|boundary| boundary.moved).max().unwrap_or(Instant::ZERO) + gap;
-        let duration = fault.lasting.map(|(_, longest)| scale(longest, percent, 100).max(Span::nanos(1)));
-        fault.start = Start::At(start);
-        fault.lasting = duration.map(|duration| (duration, duration));
-        boundaries.push(Boundary { recorded: old.start, moved: start, duration });
-        boundaries.extend(duration.map(|span| Boundary { recorded: old.end, moved: start + span, duration: None }));
     }
 }

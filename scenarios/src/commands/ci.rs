@@ -24,7 +24,7 @@ use crate::output::progress::Progress;
 use crate::output::report_file::{Report, can_save_into};
 use crate::output::terminal::{print, stderr_style, stdout_style, tell, unless_closed};
 use crate::scenario::checks::checklist;
-use crate::scenario::files::read_all;
+use crate::scenario::files::read_own;
 use crate::scenario::tables::Tables;
 use crate::sweep::case_store::Cases;
 
@@ -106,7 +106,7 @@ pub(crate) enum CiFormat {
 /// # Errors
 /// If the results cannot be printed.
 pub(super) fn ci(args: &CiArgs, look: &Look, tables: Tables) -> io::Result<Exit> {
-    let scenarios = match read_all(&args.paths, &tables, stderr_style(look.color) == Style::Color) {
+    let scenarios = match read_own(&args.paths, &tables, stderr_style(look.color) == Style::Color) {
         Ok(scenarios) => scenarios,
         Err(trouble) => return Ok(refuse(&trouble)),
     };

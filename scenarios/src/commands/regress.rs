@@ -7,17 +7,17 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Subcommand, ValueEnum};
 use serde_json::json;
 use shaketable_reports::{Exit, Kept, Style, kept_json, kept_text, regressions, regressions_json};
+use shaketable_verdicts::fix::MAX_RUNS;
 
 use super::refuse;
-use crate::cases::measure::DEFAULT_RUNS;
-use crate::cases::regress::{self, Accept, Added, REGRESSIONS, Renewed, read_cases, replay_all};
+use crate::cases::regress::{self, Accept, Added, Renewed, read_cases, replay_all};
 use crate::cli::number::{number, number_in};
 use crate::cli::{Format, Look, OutputFormat};
 use crate::execution::parallel::threads;
 use crate::guard::interrupt;
+use crate::input::project::REGRESSIONS;
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
 use crate::scenario::Scenario;
-use crate::scenario::failure_rate::MAX_RUNS;
 use crate::scenario::files::read;
 use crate::scenario::tables::Tables;
 
@@ -93,11 +93,12 @@ pub(crate) enum Regress {
 
 #[derive(Args, Debug)]
 pub(crate) struct Measurement {
-    /// Maximum number of runs that measure how often variations of a case of programs fail
+    /// Maximum number of runs that measure how often variations of a case fail
     ///
-    /// Only a measured case can confirm a fix. Use 0 to skip the measurement.
-    #[arg(long, default_value_t = DEFAULT_RUNS, value_parser = number_in::<u64>(0..=MAX_RUNS), value_name = "N")]
-    runs: u64,
+    /// The default is 300, or 3,000 for a shrunk case of a Rust protocol. Only a measured case can
+    /// confirm a fix. Use 0 to skip the measurement.
+    #[arg(long, value_parser = number_in::<u64>(0..=MAX_RUNS), value_name = "N")]
+    runs: Option<u64>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Debug)]
@@ -181,7 +182,7 @@ fn report_addition(added: Result<Added, String>, name: Option<&str>, output: Out
 fn refresh(
     cases: &[Scenario],
     accept: Option<Accepted>,
-    runs: u64,
+    runs: Option<u64>,
     output: OutputFormat,
     tables: &Tables,
 ) -> io::Result<Exit> {

@@ -11,6 +11,7 @@ use crate::guard::journal;
 use selection::Selection;
 
 pub(crate) mod alert_rules;
+pub(crate) mod project;
 pub(crate) mod selection;
 
 pub(crate) use shaketable_histories::input::{Text, UNDECODED, decode, is_stdin, pasted, whole};

@@ -46,11 +46,17 @@ pub(crate) struct Cancelled;
 pub(crate) struct ControlRun {
     pub(crate) plan: Plan,
     pub(crate) args: Args,
+    pub(crate) seed: Seed,
     /// Whether its result can change the verdict, and not only explain it.
     pub(crate) decides_verdict: bool,
 }
 
-pub(crate) type RunControl<'a> = &'a mut dyn FnMut(ControlRun) -> Result<Outcome<AnyService>, Cancelled>;
+/// The access to the control runs of one run.
+pub(crate) struct RunControl<'a> {
+    pub(crate) execute: &'a mut dyn FnMut(ControlRun) -> Result<Outcome<AnyService>, Cancelled>,
+    /// Whether the run is that of a saved case, whose failure other seeds have confirmed already.
+    pub(crate) is_saved_case: bool,
+}
 
 /// The source of a scenario's operations.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -1,8 +1,12 @@
 //! The requests of programs as sites of faults, and the results of those faults in a suite.
 
+use std::fmt;
+
 use serde::{Deserialize, Serialize};
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::protocol::internal::RequestSelector;
+use shaketable_verdicts::suite::{Start, Test};
+use shaketable_verdicts::trials::Observation;
 
 use crate::registry::Diagnosis;
 
@@ -41,20 +45,63 @@ pub(crate) struct RequestSite {
     pub(crate) nth: u64,
 }
 
-/// The effect of a fault on the test that made its request.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Judgment {
-    /// The suite ended, or the test failed, before the request.
-    Unreached,
-    /// The test did not make the request.
-    Missed,
-    Tolerated,
-    /// The test failed with a connection error, or skipped itself.
-    ErrorReached,
-    /// The test failed in another way, and a refusal of the request is not known to pass.
-    Unclear,
-    /// The test failed, and passes if the request is refused.
-    Differs,
+/// The cause of a suite's failure. Saved cases store it as text, and find their test through it.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct SuiteCause {
+    pub(crate) test: Test,
+    pub(crate) occasion: Occasion,
+    /// Whether the fault has hit a request of another test.
+    pub(crate) is_indirect: bool,
+}
+
+/// When a test fails. The texts are kinds of requests.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Occasion {
+    LostResponse(String),
+    Refusal(String),
+    AfterHeal,
+}
+
+const INDIRECT: &str = " in another test";
+
+/// Returns a test as the subject of a sentence.
+pub(crate) fn subject(test: &Test) -> String {
+    match test {
+        Test::Named(name) => format!("the test `{name}`"),
+        Test::Whole => "the suite".to_owned(),
+    }
+}
+
+impl fmt::Display for SuiteCause {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (test, place) = (subject(&self.test), if self.is_indirect { INDIRECT } else { "" });
+        match &self.occasion {
+            Occasion::LostResponse(kind) => write!(f, "{test} fails when the response to `{kind}` is lost{place}"),
+            Occasion::Refusal(kind) => write!(f, "{test} fails when `{kind}` is refused{place}"),
+            Occasion::AfterHeal => write!(f, "{test} still fails after the heal"),
+        }
+    }
+}
+
+impl SuiteCause {
+    /// Parses the `cause` of a saved case, which may begin with a kind of fault that it needs. It
+    /// reads from the end, because the name of a test can be any text.
+    pub(crate) fn read(text: &str) -> Option<SuiteCause> {
+        let direct = text.strip_suffix(INDIRECT);
+        let text = direct.unwrap_or(text);
+        let at_request = |middle: &str, end: &str, occasion: fn(String) -> Occasion| {
+            let (subject, kind) = text.strip_suffix(end)?.rsplit_once(middle)?;
+            Some((subject, occasion(kind.to_owned())))
+        };
+        let (subject, occasion) = at_request(" fails when the response to `", "` is lost", Occasion::LostResponse)
+            .or_else(|| at_request(" fails when `", "` is refused", Occasion::Refusal))
+            .or_else(|| Some((text.strip_suffix(" still fails after the heal")?, Occasion::AfterHeal)))?;
+        let test = match subject.strip_suffix('`') {
+            Some(named) => Test::Named(named.split_once("the test `")?.1.to_owned()),
+            None => Test::Whole,
+        };
+        Some(SuiteCause { test, occasion, is_indirect: direct.is_some() })
+    }
 }
 
 /// What a concluded run of programs has shown about its requests.
@@ -63,7 +110,11 @@ pub(crate) struct RequestReport {
     /// In the order of their first requests. A suite has them only in its run without faults.
     pub(crate) sites: Vec<RequestSite>,
     /// For a suite: one for each injected fault that selects a request, in their order.
-    pub(crate) judgments: Vec<Judgment>,
+    pub(crate) observations: Vec<Observation>,
+    /// For a suite: the tests that pass without faults, and show no bug with those of this run.
+    pub(crate) cleared: Vec<Test>,
+    /// For a suite without faults: its results, and all of its writes, of which `sites` has a few.
+    pub(crate) baseline: Option<(Start, Vec<RequestSite>)>,
     /// Whether some nodes are an application, and not only the dependencies of a suite.
     pub(crate) has_application: bool,
 }
@@ -71,5 +122,23 @@ pub(crate) struct RequestReport {
 impl RequestReport {
     pub(crate) fn of(diagnosis: &Diagnosis) -> Option<&RequestReport> {
         diagnosis.requests.as_ref()?.downcast_ref()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_cause_is_read_as_it_is_written() {
+        let names = ["adds", "the test `a` fails when `b` is refused in another test"];
+        for test in names.map(|name| Test::Named(name.to_owned())).into_iter().chain([Test::Whole]) {
+            let [lost, refused] = [Occasion::LostResponse, Occasion::Refusal].map(|at| at("POST /add/*".to_owned()));
+            for (occasion, is_indirect) in [(lost, true), (refused, false), (Occasion::AfterHeal, false)] {
+                let cause = SuiteCause { test: test.clone(), occasion, is_indirect };
+                assert_eq!(SuiteCause::read(&format!("a clock fault: {cause}")), Some(cause));
+            }
+        }
+        assert_eq!(SuiteCause::read("the journal is damaged"), None);
     }
 }

@@ -8,8 +8,8 @@ use shaketable_sim::id::Endpoint;
 use shaketable_sim::param::Value;
 use shaketable_sim::run::{Checkpoint, Run, Sent};
 use shaketable_sim::time::{Instant, Span};
+use shaketable_verdicts::fix::FailureRate;
 
-use super::failure_rate::FailureRate;
 use crate::registry::AnyService;
 use crate::runtime::provenance::Provenance;
 
@@ -31,6 +31,8 @@ pub(crate) struct CaseRecord {
     /// The file of the original scenario, as given on the command line; `None` for cases older than
     /// this key.
     pub(crate) scenario: Option<String>,
+    /// The directory of a regression case of programs, from where `scenario` starts.
+    pub(crate) location: Option<String>,
     /// The digest of that file and those that it includes, if it runs programs.
     pub(crate) scenario_digest: Option<u64>,
     /// The digest of the run from which this one was shrunk, if it was.
@@ -40,13 +42,13 @@ pub(crate) struct CaseRecord {
     pub(crate) meaning: Option<Meaning>,
     /// The files and the processor of a run of programs.
     pub(crate) provenance: Option<Provenance>,
-    /// How often variations of a run of programs failed with the bug; empty if not measured.
+    /// How often variations of the run failed with the bug; empty if not measured.
     pub(crate) failure_rates: Vec<FailureRate>,
     /// The digests during the run.
     pub(crate) checkpoints: Vec<Checkpoint>,
 }
 
-/// What shrinking has taken from a scenario of programs, and the variations of its case restore.
+/// What shrinking has taken from a scenario, and the variations of its case restore.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Original {
     /// The time after the heal in which the system had to recover.
@@ -98,6 +100,7 @@ impl CaseRecord {
             cause: None,
             has_minimal_faults: false,
             scenario: None,
+            location: None,
             shrunk_from: None,
             original: Original::default(),
             provenance: None,
@@ -111,14 +114,16 @@ impl CaseRecord {
     /// Writes the keys of `[recorded]` that are lists, with one item per line, because there may be
     /// hundreds.
     pub(crate) fn write_lists(&self, text: &mut String) {
-        if let Some(Provenance { model, cpu, files, aims, search_seeds }) = &self.provenance {
+        if let Some(Provenance { model, cpu, aims, search_seeds, .. }) = &self.provenance {
             *text += &format!("execution-model = {model}\n");
             *text += &format!("cpu = {}\nsearch-seeds = {search_seeds}\n", Value::Text(cpu.clone()));
             list(text, "aims", aims);
-            if !self.failure_rates.is_empty() {
-                list(text, "failure-rates", &self.failure_rates);
-            }
-            list(text, "files", files);
+        }
+        if !self.failure_rates.is_empty() {
+            list(text, "failure-rates", &self.failure_rates);
+        }
+        if let Some(provenance) = &self.provenance {
+            list(text, "files", &provenance.files);
         }
         if let Some(Meaning { acted, messages }) = &self.meaning {
             list(text, "acted", acted);

@@ -11,10 +11,12 @@ use shaketable_sim::sort::CompactSort;
 use toml::de::DeTable;
 
 use crate::input;
+use crate::input::project::REGRESSIONS;
 use crate::input::selection::Selection;
+use crate::output::terminal::tell_once;
 use crate::scenario::Scenario;
 use crate::scenario::load::{included_files, is_compose, load};
-use crate::scenario::tables::Tables;
+use crate::scenario::tables::{Embedded, Tables};
 
 /// Why no scenario was loaded.
 #[derive(PartialEq, Eq, Debug)]
@@ -37,6 +39,9 @@ impl From<String> for LoadError {
 /// If any file is invalid: all mistakes in all files at once. `color` styles them for a terminal.
 pub(crate) fn read_all(paths: &[PathBuf], tables: &Tables, color: bool) -> Result<Vec<Scenario>, LoadError> {
     let (files, mut wrong) = find(paths, tables)?;
+    for path in paths.iter().filter(|path| is_example(path, tables)) {
+        tell_once(format!("note: {} does not exist here, so the built-in examples are used\n", path.display()));
+    }
     let mut scenarios = Vec::new();
     for file in files {
         match read(&file, tables, color) {
@@ -45,6 +50,26 @@ pub(crate) fn read_all(paths: &[PathBuf], tables: &Tables, color: bool) -> Resul
         }
     }
     if wrong.is_empty() { Ok(scenarios) } else { Err(LoadError::Wrong(wrong.join("\n"))) }
+}
+
+/// Like [`read_all`], for a command whose exit code vouches for the user's own files. If their
+/// default directory is missing, built-in examples with the same path must not pass in its place.
+pub(crate) fn read_own(paths: &[PathBuf], tables: &Tables, color: bool) -> Result<Vec<Scenario>, LoadError> {
+    let is_default = |path: &Path| [SCENARIOS, REGRESSIONS].iter().any(|name| without_dot(path) == Path::new(name));
+    match paths.iter().find(|path| is_default(path) && is_example(path, tables)) {
+        Some(path) => Err(LoadError::Wrong(format!(
+            "error: there is no `{}` directory here\n  help: name the directory with your files, or run this in the \
+             root of your project\n",
+            path.display()
+        ))),
+        None => read_all(paths, tables, color),
+    }
+}
+
+/// Returns whether a path stands for examples of this repository. Scenarios that a user's program
+/// carries are that user's own.
+fn is_example(path: &Path, tables: &Tables) -> bool {
+    matches!(tables.carried, Embedded::Deferred(_)) && !path.exists() && !embedded(path, tables).is_empty()
 }
 
 /// Reads one scenario.

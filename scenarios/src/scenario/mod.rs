@@ -4,7 +4,6 @@ pub(crate) mod auto;
 pub(crate) mod case_record;
 pub(crate) mod checks;
 pub(crate) mod describe;
-pub(crate) mod failure_rate;
 pub(crate) mod files;
 pub(crate) mod load;
 mod origin;

@@ -1,7 +1,7 @@
 //! Detects that the scenario from which a case was saved has changed since.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::{self, Path, PathBuf};
 
 use shaketable_sim::digest::digest_of;
 
@@ -9,6 +9,7 @@ use super::Scenario;
 use super::files::read_text;
 use super::load::source_digest;
 use super::tables::Tables;
+use crate::input::project::is_origin;
 use crate::input::selection::Selection;
 use crate::output::terminal::tell;
 
@@ -45,7 +46,20 @@ impl Scenario {
         let case = fs::canonicalize(&self.path).unwrap_or_default();
         let roots = case.ancestors().skip(1).chain([Path::new(".")]);
         let mut origins = roots.map(|root| Selection::of(self.origin().as_ref()).below(root));
-        origins.find(|origin| origin.file.is_file() && origin.file != case).map(|origin| origin.name())
+        origins.find(|origin| is_origin(&origin.file)).map(|origin| origin.name())
+    }
+
+    /// Returns the path of a directory for this case, relative to the project that contains both it
+    /// and the origin. With that, the case finds its programs even if the origin is gone.
+    pub(crate) fn location_of(&self, directory: &Path) -> Option<String> {
+        let origin = Selection::of(self.origin().as_ref()).file;
+        if !self.protocol.hosted || origin.is_absolute() {
+            return None;
+        }
+        // The directory does not exist before its first case.
+        let directory = fs::canonicalize(directory).or_else(|_| path::absolute(directory)).ok()?;
+        let project = directory.ancestors().find(|root| is_origin(&root.join(&origin)))?;
+        directory.strip_prefix(project).ok()?.to_str().map(str::to_owned)
     }
 
     pub(crate) fn warn_of_changed_origin(&self, tables: &Tables) {

@@ -323,6 +323,7 @@ static RECORDED: &[Param] = &[
         Shape::Names,
         "how often variations failed with the bug, each as \"VARIATION FAILURES of RUNS\"",
     ),
+    optional("location", Shape::Text, "the directory of a regression case of programs, relative to its project"),
     optional("scenario-digest", Shape::Text, "the digest of the original scenario of programs, to detect changes"),
     optional("files", Shape::Names, "the host files that programs read, each as \"SHA256  PATH\""),
     Param {

@@ -7,7 +7,7 @@ use shaketable_reports::triage::{FailureId, KnownFailure, Source};
 use toml::{Table, Value};
 
 use super::system;
-use crate::cases::regress::REGRESSIONS;
+use crate::input::project::REGRESSIONS;
 use crate::output::report_file::Report;
 use crate::output::terminal::tell;
 use crate::scenario::files::{LoadError, find, read_text};

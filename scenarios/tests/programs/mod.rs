@@ -51,11 +51,13 @@ mod snapshots;
 mod steps;
 mod stored_hunts;
 mod storms;
+mod suite_verdicts;
 pub(crate) mod suites;
 mod test_commands;
 mod tools;
 mod traffic;
 mod triage;
+mod trials;
 mod workloads;
 
 use std::fs;

@@ -70,8 +70,9 @@ fn a_client_that_resends_a_write_is_a_violation() {
         "command/suite: the test `deletes` fails when the response to `DEL` is lost",
     ];
     assert_eq!(findings(&hunted), expected);
-    // One run without faults, two screenings and two confirmations finish the list.
-    assert_eq!(hunted["scenarios"][0]["runs"], 5);
+    // One run without faults, two screenings, two confirmations, and one screening of the writes
+    // before the failed tests finish the list.
+    assert_eq!(hunted["scenarios"][0]["runs"], 6);
     let replay = project.expect(&["replay", case_of(&hunted["found"][0]["causes"][0])], 1);
     let story = [
         "and passes when the request is refused",
@@ -267,7 +268,7 @@ fn the_command_finds_the_compose_file_and_prints_its_scenario() {
     let image = "mkdir -p images/store && cp --parents $(ldd suite | grep -o '/[^ ]*') suite images/store";
     assert!(Command::new("sh").args(["-c", image]).current_dir(&project.0).status().expect("sh runs").success());
     let text = project.expect(&["test", "--from=0", "--duration=2s", "--", "./suite", "test", "resends"], 1);
-    assert_has(&text, &["found: command/suite", "needs lose-response = {", "2 failures found in 5 runs"]);
+    assert_has(&text, &["found: command/suite", "needs lose-response = {", "2 failures found in 6 runs"]);
     let page = text.split_whitespace().find(|word| word.ends_with(".html")).expect("a page");
     assert!(page_data(&project.0.join(page.trim_start_matches("file://"))).contains("lost response: 1"));
 

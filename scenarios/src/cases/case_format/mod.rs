@@ -17,7 +17,7 @@ use shaketable_sim::run::{Run, Verdict};
 use crate::registry::AnyService;
 use crate::scenario::Scenario;
 use crate::scenario::case_record::{CaseRecord, Original};
-use crate::scenario::render::{body, comment, table};
+use crate::scenario::render::{case_body, comment, table};
 use crate::sweep::confirmation::Observed;
 
 /// The case from which a smaller one was made.
@@ -44,8 +44,9 @@ pub(crate) fn render_minimal(scenario: &Scenario, run: &Run<AnyService>, observe
 fn render_with(scenario: &Scenario, run: &Run<AnyService>, observed: Observed, has_minimal_faults: bool) -> String {
     let mut text = String::new();
     opening(&mut text, scenario, run);
-    body(&mut text, &scenario.drawn(run.seed), run.seed, &run.applied);
-    outcome(&mut text, run, &CaseRecord { has_minimal_faults, ..record(scenario, run, observed) });
+    let recorded = CaseRecord { has_minimal_faults, ..record(scenario, run, observed) };
+    case_body(&mut text, &scenario.drawn(run.seed), run.seed, &run.applied, recorded.original.has_generated_workload);
+    outcome(&mut text, run, &recorded);
     text
 }
 
@@ -60,7 +61,7 @@ pub(crate) fn render_smaller(
     comment(&mut text, &format!("A shrunk case: {}.", describe(run)));
     comment(&mut text, &format!("{}, from {}.", larger.headline, larger.path.display()));
     comment(&mut text, &format!("To replay it, pass this file to {}.", replay_command()));
-    body(&mut text, scenario, run.seed, &run.applied);
+    case_body(&mut text, scenario, run.seed, &run.applied, larger.original.has_generated_workload);
     let (shrunk_from, original) = (Some(larger.digest), larger.original);
     outcome(&mut text, run, &CaseRecord { shrunk_from, original, ..record(scenario, run, observed) });
     text
@@ -84,7 +85,7 @@ pub(crate) fn render_kept(
         let source = if bug.source.is_empty() { String::new() } else { format!(" ({})", bug.source) };
         paragraph(&mut text, &format!("Planted bug: {}{source}.", bug.doc));
     }
-    body(&mut text, scenario, Seed(recorded.seed), faults);
+    case_body(&mut text, scenario, Seed(recorded.seed), faults, recorded.original.has_generated_workload);
     text + &expect_and_recorded(expects, recorded)
 }
 
@@ -160,6 +161,9 @@ pub(crate) fn expect_and_recorded(expects: Expects, recorded: &CaseRecord) -> St
     ]);
     if let Some(scenario) = scenario {
         args.set("scenario", Value::Text(scenario.clone()));
+    }
+    if let Some(location) = &recorded.location {
+        args.set("location", Value::Text(location.clone()));
     }
     if let Some(digest) = recorded.scenario_digest {
         args.set("scenario-digest", Value::Text(format!("{digest:016x}")));

@@ -37,7 +37,7 @@ pub(crate) enum Added {
 }
 
 /// Adds a saved case to `folder`, under `name` or a name that describes the violation.
-/// A case of programs is measured with at most `runs` runs.
+/// It is measured with at most `runs` runs.
 ///
 /// # Errors
 /// If the case is rejected, above all because it does not reproduce its violation: the message for
@@ -46,7 +46,7 @@ pub(crate) fn add(
     case: &Scenario,
     folder: &Path,
     name: Option<&str>,
-    runs: u64,
+    runs: Option<u64>,
     tables: &Tables,
 ) -> Result<Added, String> {
     let path = case.path.display();
@@ -81,6 +81,7 @@ pub(crate) fn add(
         scenario_digest: old.scenario_digest,
         shrunk_from: old.shrunk_from,
         original: old.original,
+        location: kept.location_of(folder),
         provenance: unlimited(Runner::UNLIMITED.provenance(subject(&kept), run.seed)),
         ..CaseRecord::of(&run, old.signature.clone(), &run.applied)
     };

@@ -23,7 +23,7 @@ use crate::execution::run_once::Subject;
 use crate::execution::runner::{Budget, Outputs, Runner};
 use crate::output::shell::quoted;
 use crate::scenario::case_record::CaseRecord;
-use crate::scenario::files::{LoadError, read_all};
+use crate::scenario::files::{LoadError, read_own};
 use crate::scenario::tables::Tables;
 use crate::scenario::{Expected, Scenario};
 
@@ -33,15 +33,12 @@ mod refresh;
 pub(crate) use add::{Added, add};
 pub(crate) use refresh::{Accept, Renewed, refresh};
 
-/// Default folder of regression cases.
-pub(crate) const REGRESSIONS: &str = "scenarios/regressions";
-
 /// Reads saved cases.
 ///
 /// # Errors
 /// If files are invalid or are no saved cases: all mistakes at once.
 pub(crate) fn read_cases(paths: &[PathBuf], tables: &Tables, color: bool) -> Result<Vec<Scenario>, LoadError> {
-    let cases = read_all(paths, tables, color)?;
+    let cases = read_own(paths, tables, color)?;
     let no_cases = cases.iter().filter(|case| case.recorded.is_none());
     let wrong: Vec<String> = no_cases
         .map(|case| format!("error: {} is not a saved case: it has no [recorded] table\n", case.path.display()))

@@ -348,10 +348,10 @@ fn a_kind_of_message_with_another_name_leads_a_case_astray_and_that_is_said() {
         let replayed = replay(&case);
         if recorded(&case).meaning.iter().flat_map(|meaning| &meaning.messages).any(|line| line.kind == "AppendEntries")
         {
-            assert_eq!(replayed.judgement(), Judgement::Diverged, "{}: {:?}", case.path.display(), replayed.verdict);
+            assert_eq!(replayed.judgement(), Judgement::StillFails, "{}: {:?}", case.path.display(), replayed.verdict);
             let Faithful::ByMeaning(matches) = faithful(&replayed) else { panic!("nothing was renamed") };
             let gone = |line: &String| line.starts_with("AppendEntries is no longer sent");
-            assert!(matches.amiss.iter().any(gone), "{matches:?}");
+            assert!(matches.parted.iter().any(gone), "{matches:?}");
         }
     }
 }

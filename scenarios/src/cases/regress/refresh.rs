@@ -5,6 +5,7 @@ use shaketable_sim::faults::{InjectedFault, PlannedFault, Start};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::time::Instant;
+use shaketable_verdicts::fix::can_confirm_fix;
 
 use super::{quoted, recorded};
 use crate::cases::case_format::{expect_and_recorded, render_kept};
@@ -18,7 +19,6 @@ use crate::registry::AnyService;
 use crate::runtime::provenance::Provenance;
 use crate::scenario::Scenario;
 use crate::scenario::case_record::CaseRecord;
-use crate::scenario::failure_rate::can_confirm_fix;
 use crate::scenario::load::load;
 use crate::scenario::tables::Tables;
 
@@ -47,11 +47,16 @@ pub(crate) enum Renewed {
 }
 
 /// Replays a case. If the outcome is expected or accepted, writes the new record into the file.
-/// A case of programs that still fails is measured with at most `runs` runs.
+/// A case that still fails is measured with at most `runs` runs.
 ///
 /// # Errors
 /// If the file cannot be changed.
-pub(crate) fn refresh(case: &Scenario, accept: Accept, runs: u64, tables: &Tables) -> Result<(Case, Renewed), String> {
+pub(crate) fn refresh(
+    case: &Scenario,
+    accept: Accept,
+    runs: Option<u64>,
+    tables: &Tables,
+) -> Result<(Case, Renewed), String> {
     let old = recorded(case);
     let subject = Subject { scenario: case, side: Side::Own };
     let Comparison { replayed, run, cause, found } =
@@ -71,21 +76,31 @@ pub(crate) fn refresh(case: &Scenario, accept: Accept, runs: u64, tables: &Table
         None => new,
     });
     let mut new = CaseRecord {
-        has_minimal_faults: case.has_minimal_faults(&run),
+        has_minimal_faults: case.has_minimal_faults(&run) || (expects == Expects::Pass && old.has_minimal_faults),
         cause: cause.or_else(|| old.cause.clone()),
         scenario: old.scenario.clone(),
         scenario_digest: case.changed_origin(tables).or(old.scenario_digest),
         shrunk_from: old.shrunk_from,
         original: old.original,
+        location: old.location.clone(),
         provenance,
         ..CaseRecord::of(&run, old.signature.clone(), &faults)
     };
+    // The faults may miss in this one run, but a later search must still require them.
+    if matches!(judged.replayed.judgement(), Judgement::Fixed | Judgement::Holds)
+        && let Some((new, old)) = new.meaning.as_mut().zip(old.meaning.as_ref())
+    {
+        let idle = new.acted.iter_mut().zip(&old.acted).filter(|(new, _)| new.times == 0);
+        idle.for_each(|(new, old)| new.times = old.times);
+    }
     new.failure_rates = match expects {
         Expects::Violation if is_new_failure || !can_confirm_fix(&old.failure_rates) => {
             measure(found.as_ref().unwrap_or(case), &new, runs)
         }
         // The user accepts a fix that these rates cannot confirm, now or later.
-        Expects::Pass if judged.replayed.judgement() == Judgement::Undecided => Vec::new(),
+        Expects::Pass if matches!(judged.replayed.judgement(), Judgement::Undecided | Judgement::Diverged) => {
+            Vec::new()
+        }
         _ => old.failure_rates.clone(),
     };
     let text = (found.map(|found| render_kept(&found, &faults, expects, &new)))

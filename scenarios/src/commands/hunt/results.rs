@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use crate::sweep::shards::Shard;
 use shaketable_reports::{
-    Canary, FindingDetails, First, HuntFinding, HuntedScenario, Nondeterminism, Notice, Side, Split, command,
+    Canary, FindingDetails, First, HuntFinding, HuntedScenario, Nondeterminism, Notice, Side, Split, command, counted,
 };
 use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::time::Span;
@@ -53,6 +53,7 @@ pub(super) fn span(time: Duration) -> Span {
 pub(super) fn grounds(
     scenarios: &[Scenario],
     state: &State,
+    base: u64,
     clocks: &[Clock],
     stopped_shards: &[Shard],
     threads: Option<NonZeroUsize>,
@@ -91,11 +92,21 @@ pub(super) fn grounds(
             timed: clock.runs,
             busy: span(clock.busy),
             exceeded: notice(&lane.exceeded),
-            inconclusive: notice(&lane.inconclusive),
+            inconclusive: notice(&lane.inconclusive).or_else(|| unconfirmed(scenario, lane, state, base)),
             wavering: lane.wavering.as_ref().map(wavering),
         }
     };
     scenarios.iter().zip(&state.lanes).zip(clocks).map(ground).collect()
+}
+
+/// A test that has failed in a screening may show a bug, so a hunt cannot pass before it knows.
+fn unconfirmed(scenario: &Scenario, lane: &hunt::Lane, state: &State, base: u64) -> Option<Notice> {
+    let (count, has_failed) = (lane.requests.unconfirmed() as u64, state.finds.iter().any(|find| !find.expected));
+    (count > 0 && scenario.has_suite() && !has_failed).then(|| Notice {
+        seeds: 1,
+        first: hunt::list_seed(base).0,
+        why: format!("the hunt has ended before it could confirm {}; resume it", counted(count, "suspected failure")),
+    })
 }
 
 /// Returns the canaries of the protocols that have been run.

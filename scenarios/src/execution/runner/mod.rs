@@ -19,7 +19,7 @@ use super::run_once::Subject;
 use crate::registry::{AnyService, Outcome};
 use crate::runtime::executions::Purpose;
 use crate::runtime::provenance::Provenance;
-use crate::runtime::{Cancelled, ControlRun, RunCost, workers};
+use crate::runtime::{Cancelled, ControlRun, RunControl, RunCost, workers};
 use crate::scenario::Scenario;
 use cache::{Cache, Entry, MAX_TRACE_BYTES, Query};
 
@@ -208,7 +208,7 @@ impl Runner<'_> {
     ) -> Result<(), Cancelled> {
         let scenario = subject.scenario;
         let mut is_restored = outcome.diagnosis.is_restored;
-        let mut run_control = |ControlRun { plan, args, decides_verdict }| {
+        let execute = &mut |ControlRun { plan, args, seed, decides_verdict }| {
             let scenario = Scenario { plan, config: args, ..scenario.clone() };
             let subject = Subject { scenario: &scenario, ..subject };
             let experiment = Experiment { subject, seed, purpose: Purpose::Control, outputs: Outputs::NONE };
@@ -218,7 +218,8 @@ impl Runner<'_> {
             is_restored |= decides_verdict && control.diagnosis.is_restored;
             Ok(control)
         };
-        scenario.runtime.conclude(&scenario.setting(subject.bug(), seed), outcome, &mut run_control)?;
+        let run_control = RunControl { execute, is_saved_case: scenario.recorded.is_some() };
+        scenario.runtime.conclude(&scenario.setting(subject.bug(), seed), outcome, run_control)?;
         outcome.diagnosis.is_restored = is_restored;
         evidence::record(scenario, &mut outcome.run);
         Ok(())

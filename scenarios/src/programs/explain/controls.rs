@@ -5,6 +5,7 @@ use shaketable_sim::faults::{FAULTS, PlannedFault};
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::Plan;
 use shaketable_sim::protocol::internal::{EvidenceCounter, HOSTED_FAULTS, Remark, RemarkClass};
+use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Coverage, Verdict, Violation};
 
 use super::clock_stalls::catch_ups;
@@ -40,7 +41,7 @@ pub(super) struct Examination<'a> {
     pub(super) program: &'a Program,
     pub(super) setting: Setting<'a>,
     pub(super) outcome: &'a mut Outcome<AnyService>,
-    run_control: RunControl<'a>,
+    pub(super) run_control: RunControl<'a>,
     /// That of the control in progress.
     decides_verdict: bool,
     needed_fault: Option<&'static str>,
@@ -52,8 +53,9 @@ pub(in crate::programs) fn apply<'a>(
     program: &'a Program,
     setting: Setting<'a>,
     outcome: &'a mut Outcome<AnyService>,
-    run_control: RunControl<'a>,
+    RunControl { execute, is_saved_case }: RunControl<'_>,
 ) -> Result<Option<&'static str>, Cancelled> {
+    let run_control = RunControl { execute, is_saved_case };
     let mut run = Examination { program, setting, outcome, run_control, decides_verdict: false, needed_fault: None };
     for Control { examine, decides_verdict } in CONTROLS {
         run.decides_verdict = decides_verdict;
@@ -64,9 +66,18 @@ pub(in crate::programs) fn apply<'a>(
 
 impl Examination<'_> {
     pub(super) fn execute(&mut self, plan: Plan, args: Args) -> Result<Outcome<AnyService>, Cancelled> {
+        self.execute_seed(plan, args, self.setting.seed)
+    }
+
+    pub(super) fn execute_seed(
+        &mut self,
+        plan: Plan,
+        args: Args,
+        seed: Seed,
+    ) -> Result<Outcome<AnyService>, Cancelled> {
         // Nothing learns from a control run, and recording states is expensive.
         let plan = Plan { states: false, ..plan };
-        (self.run_control)(ControlRun { plan, args, decides_verdict: self.decides_verdict })
+        (self.run_control.execute)(ControlRun { plan, args, seed, decides_verdict: self.decides_verdict })
     }
 
     fn passes(&mut self, plan: Plan, args: Args) -> Result<bool, Cancelled> {

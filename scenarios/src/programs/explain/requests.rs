@@ -27,6 +27,15 @@ pub(super) fn sites(log: &RequestLog, tests_after: &dyn Fn(Option<&str>) -> usiz
     sites
 }
 
+/// Returns every recorded write of a run.
+pub(super) fn all_writes(log: &RequestLog) -> Vec<RequestSite> {
+    let sites = log.writes.iter().flat_map(|writes| {
+        let site = |&nth| RequestSite { shape: writes.shape.clone(), after_test: writes.after_test.clone(), nth };
+        writes.numbers.iter().map(site)
+    });
+    sites.collect()
+}
+
 /// Returns the nodes that are likely the user's own: they call other nodes, or serve a web API to
 /// the tests. A database only responds, in a protocol of its own.
 pub(super) fn applications(log: &RequestLog, nodes: usize) -> BTreeSet<NodeId> {

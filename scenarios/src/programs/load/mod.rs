@@ -72,7 +72,7 @@ fn entries<'a>(args: &'a Args, raw: &'a Raw, table: &str) -> Vec<(&'static str, 
 /// Returns the directory from which the relative paths of the scenario `root` start.
 pub(crate) fn base_directory(root: &Raw, file: &Path) -> PathBuf {
     let value = |table, key| text(root.get(table)?.get(key));
-    Paths::base(file, value("recorded", "scenario"), value("program", "directory"))
+    Paths::base(file, value("recorded", "scenario"), value("recorded", "location"), value("program", "directory"))
 }
 
 /// Reads the program of the scenario `root`, which is in `file` and has the text `source`.

@@ -8,6 +8,7 @@ use shaketable_guest::container::PathFilter;
 use shaketable_guest::{PRIVATE, SCENARIO};
 
 use super::template::is_name;
+use crate::input::project;
 use crate::input::selection::Selection;
 
 /// A directory with more entries is shown as a whole.
@@ -66,20 +67,19 @@ pub(in crate::programs) fn is_executable(path: &Path) -> bool {
 }
 
 impl Paths {
-    /// `origin` is the scenario that a saved case came from. It is looked for from each ancestor of
-    /// the case, and then from the working directory. `directory` is the value of that key.
-    pub(in crate::programs) fn base(file: &Path, origin: Option<&str>, directory: Option<&str>) -> PathBuf {
+    /// Only a saved case has an `origin` and a `location`. `directory` is the value of that key.
+    pub(in crate::programs) fn base(
+        file: &Path,
+        origin: Option<&str>,
+        location: Option<&str>,
+        directory: Option<&str>,
+    ) -> PathBuf {
         let own = canonical(file.parent().unwrap_or(Path::new("")));
-        let candidates: Vec<PathBuf> = match origin {
-            Some(origin) => own
-                .ancestors()
-                .chain([Path::new(".")])
-                .map(|root| root.join(Selection::of(origin.as_ref()).file))
-                .collect(),
-            None => Vec::new(),
-        };
-        let found = candidates.iter().find(|file| file.is_file()).and_then(|file| file.parent());
-        canonical(&found.map_or(own, canonical).join(directory.unwrap_or(".")))
+        let origin = origin.map(|origin| Selection::of(origin.as_ref()).file);
+        // The scenario of `test` leads back from the output directory to the project.
+        let is_output = directory.is_some();
+        let found = origin.and_then(|origin| project::origin_directory(&own, &origin, location, is_output));
+        canonical(&project::join(found.unwrap_or(own), directory.unwrap_or(".").as_ref()))
     }
 
     pub(in crate::programs) fn new(base: PathBuf) -> Paths {

@@ -6,6 +6,7 @@ use std::ops::Range;
 use shaketable_sim::param::{Args, Param, Raw, RawKind, Value, suggest};
 use shaketable_sim::plan::guarantee::LEADER_STABILITY;
 use shaketable_sim::protocol::internal::{PROPERTY_CHECKS, split_property};
+use shaketable_verdicts::fix::FailureRate;
 
 use super::sections::Sections;
 use super::span;
@@ -14,7 +15,6 @@ use crate::registry::{CHECKS, ProtocolType, WorkloadType};
 use crate::runtime::provenance::{Aim, FileHash, Provenance, SEARCH_SEEDS};
 use crate::scenario::case_record::Original;
 use crate::scenario::case_record::{Acted, CaseRecord, Meaning, Traffic, read_checkpoint, read_digest};
-use crate::scenario::failure_rate::FailureRate;
 use crate::scenario::tables::{EXPECT, REACH, milestones};
 use crate::scenario::{Expect, Expected};
 
@@ -100,7 +100,7 @@ impl Parser<'_> {
             return None;
         };
         let (version, signature) = (version.clone(), signature.clone());
-        let [scenario, cause] = ["scenario", "cause"].map(|key| match args.get(key) {
+        let [scenario, location, cause] = ["scenario", "location", "cause"].map(|key| match args.get(key) {
             Some(Value::Text(text)) => Some(text.clone()),
             _ => None,
         });
@@ -132,6 +132,7 @@ impl Parser<'_> {
             cause,
             has_minimal_faults: args.get("minimal-faults") == Some(&Value::Flag(true)),
             scenario,
+            location,
             shrunk_from,
             original: Original {
                 recovery_bound: span(&args, "recovery-bound"),

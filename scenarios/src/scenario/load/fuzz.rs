@@ -70,6 +70,7 @@ const WORDS: &[&str] = &[
 /// does not hold.
 fn written(scenario: &Scenario) -> String {
     let recorded = scenario.recorded.clone().unwrap_or(CaseRecord {
+        location: None,
         seed: scenario.seeds.start,
         digest: 7,
         has_minimal_faults: false,

@@ -32,7 +32,7 @@ pub(crate) fn render_drawn(scenario: &Scenario, seed: Seed) -> String {
     keys(&mut text, &Args::new(vec![("duration", Value::Span(drawn.plan.duration))]));
     if scenario.strategy == Strategy::Auto {
         keys(&mut text, &Args::new(vec![("nodes", Value::Count(drawn.plan.nodes as u64))]));
-        let sampled = sections(&drawn);
+        let sampled = sections(&drawn, false);
         let sampled = sampled
             .iter()
             .filter(|(name, _)| *name == "disk" || (*name == "clients" && drawn.runtime.driver() == Driver::Clients));
@@ -69,6 +69,18 @@ fn non_default_args(fault: &PlannedFault) -> Args {
 
 /// Writes everything that determines the run.
 pub(crate) fn body(text: &mut String, scenario: &Scenario, seed: Seed, faults: &[InjectedFault]) {
+    case_body(text, scenario, seed, faults, false);
+}
+
+/// Does the same for a saved case. If it `keeps_workload`, it has the parameters of the workload
+/// that its script has replaced, from which its variations generate operations again.
+pub(crate) fn case_body(
+    text: &mut String,
+    scenario: &Scenario,
+    seed: Seed,
+    faults: &[InjectedFault],
+    keeps_workload: bool,
+) {
     scenario.warn_of_stored_variables();
     let protocol = match scenario.bug {
         Some(bug) => format!("{}/{}", scenario.protocol.name, bug.name),
@@ -86,7 +98,7 @@ pub(crate) fn body(text: &mut String, scenario: &Scenario, seed: Seed, faults: &
         ]),
     );
     table(text, scenario.protocol.name, &scenario.config);
-    for (name, args) in sections(scenario) {
+    for (name, args) in sections(scenario, keeps_workload) {
         if name != "clients" || scenario.runtime.driver() == Driver::Clients {
             table(text, name, &args);
         } else if scenario.script.is_some() {

@@ -18,7 +18,7 @@ pub(super) fn since_start(at: Instant) -> Span {
 
 /// Returns the keys of each section that give this plan. The plans are destructured without `..`,
 /// so that the compiler reports a new field that is missing here.
-pub(super) fn sections(scenario: &Scenario) -> Vec<(&'static str, Args)> {
+pub(super) fn sections(scenario: &Scenario, keeps_workload: bool) -> Vec<(&'static str, Args)> {
     let (plan, scripted) = (&scenario.plan, scenario.script.is_some());
     let Plan {
         nodes: _,
@@ -38,8 +38,7 @@ pub(super) fn sections(scenario: &Scenario) -> Vec<(&'static str, Args)> {
         ("network", network_args(network)),
         ("disk", disk_args(disk)),
         ("clock", clock_args(clock)),
-        // The variations of a case of programs generate operations again.
-        ("clients", client_args(clients, scripted && !scenario.protocol.hosted)),
+        ("clients", client_args(clients, scripted && !keeps_workload && !scenario.protocol.hosted)),
     ];
     sections.extend(heal.iter().map(|heal| ("heal", heal_args(heal))));
     // A file has either a level or `linearizable`, which disables the check of any level.

@@ -5,10 +5,10 @@ use std::time::Duration;
 use shaketable_reports::counted;
 use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::run::Coverage;
+use shaketable_verdicts::trials::State;
 
 use super::sources::list_runs;
 use super::state::Lane;
-use super::trial_result::TrialResult;
 use crate::scenario::Scenario;
 use crate::sweep::shards::Shard;
 
@@ -16,18 +16,20 @@ use crate::sweep::shards::Shard;
 const SHOWN_FAILURES: usize = 3;
 
 /// Describes the failures among some results, and those that show nothing.
-fn outcomes(results: &[(String, TrialResult)]) -> String {
-    let with = |wanted: TrialResult| results.iter().filter(move |(_, result)| *result == wanted);
-    let failed: Vec<&str> = with(TrialResult::Failed).map(|(name, _)| name.as_str()).collect();
+fn outcomes(results: &[(String, State)]) -> String {
+    let with = |wanted: State| results.iter().filter(move |(_, result)| *result == wanted);
+    let failed: Vec<&str> = with(State::Failed).map(|(name, _)| name.as_str()).collect();
     let mut text = match failed.len() {
         0 => "none failed".to_owned(),
         count @ ..=SHOWN_FAILURES => format!("{count} failed ({})", failed.join("; ")),
         count => format!("{count} failed ({}; …)", failed[..SHOWN_FAILURES].join("; ")),
     };
-    for result in [TrialResult::Unchecked, TrialResult::Undecided] {
+    for (result, label) in
+        [(State::ToReview, "to review"), (State::Unchecked, "unchecked"), (State::Undecided, "undecided")]
+    {
         match with(result).count() {
             0 => {}
-            count => text += &format!(", {count} {}", result.name()),
+            count => text += &format!(", {count} {label}"),
         }
     }
     text
@@ -75,7 +77,11 @@ impl Lane {
             let reason = format!("outages longer than {}", shown(longest.as_secs().max(1)));
             add(RemarkClass::Gap, "longer-outages", &reason, "state one in a [[fault]] if it matters");
         }
-        if self.sites.results().any(|(_, result)| result == TrialResult::Unchecked) {
+        if self.patterns.results(scenario).any(|(.., result)| result == State::Unchecked) {
+            let remedy = "add an `after` command, or a workload that continues after the faults";
+            add(RemarkClass::Gap, "unchecked-patterns", "fault patterns after which no test has passed", remedy);
+        }
+        if self.sites.results().any(|(_, result)| result == State::Unchecked) {
             let remedy = "read the acknowledged data back after the faults";
             add(RemarkClass::Gap, "unchecked-sites", "crash sites across which no data was checked", remedy);
         }
@@ -86,7 +92,7 @@ impl Lane {
     }
 
     fn pattern_progress(&self, scenario: &Scenario) -> String {
-        let named = |(name, target, result): (&str, String, TrialResult)| match target.as_str() {
+        let named = |(name, target, result): (&str, String, State)| match target.as_str() {
             "all" => (name.to_owned(), result),
             _ => (format!("{target}: {name}"), result),
         };

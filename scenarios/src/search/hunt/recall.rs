@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use shaketable_reports::Judgement;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::sorted::Set;
@@ -10,15 +11,22 @@ use shaketable_sim::sorted::Set;
 use super::finds::{counted_cause, expects, file_name, remove_case};
 use super::state::{Evidence, Find, Kept, State};
 use super::store::Store;
+use crate::cases::case_format::render;
+use crate::cases::replay::{Comparison, compare};
 use crate::execution::failure::has_signature;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Experiment, Outputs, Runner, unlimited};
+use crate::output::atomic_file::write_atomic;
+use crate::output::terminal::tell;
 use crate::registry::{AnyService, Outcome};
+use crate::runtime::RunCost;
 use crate::runtime::executions::Purpose;
 use crate::scenario::Scenario;
 use crate::scenario::case_record::CaseRecord;
 use crate::scenario::files::read;
+use crate::scenario::load::load;
 use crate::scenario::tables::Tables;
+use crate::sweep::confirmation::Observed;
 
 /// Returns the files in a folder that may be cases, sorted.
 pub(super) fn case_files(folder: &Path) -> Vec<PathBuf> {
@@ -37,7 +45,14 @@ pub(super) fn case_files(folder: &Path) -> Vec<PathBuf> {
 pub(crate) fn recall(state: &mut State, scenarios: &[Scenario], store: &Store, tables: &Tables) -> Vec<String> {
     let (mut troubles, mut valid) = (Vec::new(), Set::new());
     for path in case_files(&store.folder) {
-        let Ok(case) = read(&path, tables, false) else { continue };
+        let Ok(mut case) = read(&path, tables, false) else { continue };
+        // A hunt restarts after a rebuild. Its later starts need not repeat the search.
+        if state.runs() == 0 && scenarios.iter().any(|scenario| scenario.origin() == case.origin()) {
+            match renew(&case, tables) {
+                Ok(renewed) => case = renewed.unwrap_or(case),
+                Err(why) => troubles.push(why),
+            }
+        }
         let Some(recorded) = case.recorded.clone().filter(|recorded| recorded.shrunk_from.is_none()) else { continue };
         match replay_case(&case, &recorded, scenarios) {
             Ok((expected, Outcome { run, diagnosis })) => {
@@ -71,6 +86,38 @@ pub(crate) fn recall(state: &mut State, scenarios: &[Scenario], store: &Store, t
     troubles
 }
 
+/// Replaces a case that no longer fails by a variation that does. Another build has other timing,
+/// so one passing run does not show that its bug is gone.
+///
+/// # Errors
+/// If the new case cannot be saved.
+fn renew(case: &Scenario, tables: &Tables) -> Result<Option<Scenario>, String> {
+    let Some(recorded) = case.recorded.as_ref().filter(|recorded| recorded.shrunk_from.is_none()) else {
+        return Ok(None);
+    };
+    if has_signature(&replay(case, recorded).run, &recorded.signature) {
+        return Ok(None);
+    }
+    if case.runtime.cost() == RunCost::Seconds {
+        tell(&format!("note: {} no longer fails as recorded; searching its variations\n", case.path.display()));
+    }
+    let Comparison { replayed, run, cause, found } =
+        compare(Runner::on_all_cores(), Subject::own(case), Seed(recorded.seed), Outputs::NONE);
+    let Some(found) = found.filter(|_| replayed.judgement() == Judgement::StillFails) else { return Ok(None) };
+    let provenance = unlimited(Runner::UNLIMITED.provenance(Subject::own(&found), run.seed));
+    let text = render(&found, &run, Observed { cause, provenance });
+    let renewed = load(&case.path, &text, tables).map_err(|wrong| wrong.render(false))?;
+    write_atomic(&case.path, &text).map_err(|error| format!("cannot write {}: {error}", case.path.display()))?;
+    Ok(Some(renewed))
+}
+
+fn replay(case: &Scenario, recorded: &CaseRecord) -> Outcome<AnyService> {
+    // The trace is for its page.
+    let (subject, seed) = (Subject::own(case), Seed(recorded.seed));
+    unlimited(Runner::UNLIMITED.run(Experiment { subject, seed, purpose: Purpose::Report, outputs: Outputs::TRACE }))
+        .outcome
+}
+
 /// Returns whether the original scenario of a case expects its violation, and the run.
 ///
 /// # Errors
@@ -87,10 +134,7 @@ fn replay_case(
         let gone = if Path::new(origin).exists() { "is not part of this hunt" } else { "no longer exists" };
         return Err(format!("it was generated from {origin}, which {gone}"));
     };
-    // The trace is for its page.
-    let (subject, seed) = (Subject::own(case), Seed(recorded.seed));
-    let experiment = Experiment { subject, seed, purpose: Purpose::Report, outputs: Outputs::TRACE };
-    let outcome = unlimited(Runner::UNLIMITED.run(experiment)).outcome;
+    let outcome = replay(case, recorded);
     let run = &outcome.run;
     if !has_signature(run, &recorded.signature) {
         return Err(format!("it no longer violates {}; its verdict is now: {}", recorded.signature, run.verdict));

@@ -1,25 +1,22 @@
 //! The progress of a hunt through the writes whose responses it loses.
 //!
-//! For a suite, one run screens a site of each test. A site whose test fails is then run alone,
-//! because an earlier fault may have caused that. Other scenarios have a few sites in each run.
+//! For a suite, one run screens a site of each test. Other scenarios have a few sites in each run.
 
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 use shaketable_reports::counted;
 use shaketable_sim::protocol::internal::RequestSelector;
-use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::run::Run;
 use shaketable_sim::sort::CompactSort;
+use shaketable_verdicts::trials::{List, Observation, Pending, State};
 
 use super::origin::RequestRun;
-use super::trial_result::TrialResult;
+use super::trial_result::{self, TrialRun};
 use crate::registry::AnyService;
-use crate::runtime::requests::{Judgment, RequestReport, RequestShape, RequestSite};
+use crate::runtime::requests::{RequestReport, RequestShape, RequestSite};
 use crate::scenario::Scenario;
 use crate::sweep::shards::Shard;
-
-/// The most cases to review. Each costs several runs of the whole suite.
-const MAX_REVIEWS: usize = 4;
 
 /// A fault that ends the suite costs a whole run. After this many of one shape, its other sites are
 /// skipped.
@@ -29,40 +26,9 @@ const MAX_ENDINGS: usize = 4;
 const MAX_SITES: usize = 60;
 const PACK: usize = 6;
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-enum Stage {
-    Pending,
-    /// Its request did not occur in one run.
-    Missed,
-    /// Its test failed in a screening, and passed with a refusal.
-    Suspected,
-    /// Its test failed in a screening, without a connection error.
-    Unclear,
-    /// The same alone, so its case is due.
-    NeedsCase,
-    Tolerated,
-    ErrorReached,
-    ToReview,
-    Failed,
-    Undecided,
-    /// Its shape has ended the suite in other tests.
-    Skipped,
-}
-
-impl Stage {
-    fn needs_screening(self) -> bool {
-        matches!(self, Stage::Pending | Stage::Missed)
-    }
-
-    fn after_miss(self) -> Stage {
-        if self == Stage::Pending { Stage::Missed } else { Stage::Undecided }
-    }
-}
-
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct RequestList {
-    trials: Vec<(RequestSite, Stage)>,
+    trials: List<RequestSite>,
     /// The properties that fail even without faults.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     ignored: Vec<String>,
@@ -75,16 +41,20 @@ impl RequestList {
     pub(super) fn new(scenario: &Scenario, report: &RequestReport, ignored: Vec<String>) -> RequestList {
         let most = if scenario.has_suite() { usize::MAX } else { MAX_SITES };
         let sites = report.sites.iter().filter(|site| scenario.may_lose_response(site)).take(most);
-        let trials = sites.map(|site| (site.clone(), Stage::Pending)).collect();
-        RequestList { trials, ignored, endings: Vec::new() }
+        RequestList { trials: sites.cloned().collect(), ignored, endings: Vec::new() }
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.trials.is_empty()
+        self.trials.all().is_empty()
     }
 
-    fn at(&self, stages: &'static [Stage]) -> impl Iterator<Item = &RequestSite> {
-        self.trials.iter().filter(|(_, stage)| stages.contains(stage)).map(|(site, _)| site)
+    pub(super) fn has_begun(&self) -> bool {
+        self.trials.all().iter().any(|(_, state)| *state != State::Pending)
+    }
+
+    /// Returns the number of sites that have failed in a pack, and have yet to run alone.
+    pub(crate) fn unconfirmed(&self) -> usize {
+        self.trials.unconfirmed(has_same_shape).count()
     }
 
     pub(super) fn has_pending(&self, shard: Shard) -> bool {
@@ -93,34 +63,22 @@ impl RequestList {
 
     /// Returns the next run of a shard, after those that are planned.
     pub(super) fn next_run(&self, shard: Shard, planned: &[&RequestRun]) -> Option<RequestRun> {
-        let own = self.trials.iter().enumerate().filter(|(index, _)| shard.owns(*index)).map(|(_, trial)| trial);
-        let is_planned = |site: &RequestSite| planned.iter().any(|run| run.sites().contains(site));
-        let open: Vec<&(RequestSite, Stage)> = own.filter(|(site, _)| !is_planned(site)).collect();
-        // One confirmed test is enough for each shape: the others most likely share its bug.
-        let alone = planned.iter().filter(|run| !matches!(run, RequestRun::Packed(_))).flat_map(|run| run.sites());
-        let confirmed: Vec<&RequestSite> = self.at(&[Stage::Failed]).chain(alone.clone()).collect();
-        let first = |wanted: Stage, covered: &[&RequestSite]| {
-            let is_new = |site: &RequestSite| covered.iter().all(|other| other.shape != site.shape);
-            open.iter().find(|(site, stage)| *stage == wanted && is_new(site)).map(|(site, _)| site.clone())
-        };
-        let reviewed: Vec<&RequestSite> = self.at(&[Stage::NeedsCase, Stage::ToReview]).chain(alone).collect();
-        let covered = [&confirmed[..], &reviewed[..]].concat();
-        let unclear = || first(Stage::Unclear, &covered).filter(|_| reviewed.len() < MAX_REVIEWS);
-        (first(Stage::Suspected, &confirmed).map(RequestRun::Alone))
-            .or_else(|| self.next_pack(&open, planned).map(RequestRun::Packed))
-            .or_else(|| first(Stage::NeedsCase, &[]).map(RequestRun::Review))
-            .or_else(|| unclear().map(RequestRun::Alone))
+        let planned: Vec<&RequestSite> = planned.iter().flat_map(|run| run.sites()).collect();
+        Some(match self.trials.next(|index| shard.owns(index), &planned, has_same_shape)? {
+            Pending::Pack(waiting) => RequestRun::Packed(self.pack(&waiting, &planned)),
+            Pending::Alone(site) => RequestRun::Alone(site.clone()),
+            Pending::Review(site) => RequestRun::Review(site.clone()),
+        })
     }
 
     /// Returns a site of each test, or else a few of one caller. Untried shapes come first.
-    fn next_pack(&self, open: &[&(RequestSite, Stage)], planned: &[&RequestRun]) -> Option<Vec<RequestSite>> {
-        let settled = self.trials.iter().filter(|(_, stage)| !stage.needs_screening()).map(|(site, _)| site);
-        let sites = settled.chain(planned.iter().flat_map(|run| run.sites()));
-        let mut tried: BTreeSet<&RequestShape> = sites.map(|site| &site.shape).collect();
-        let waiting = open.iter().filter(|(_, stage)| stage.needs_screening()).map(|(site, _)| site);
+    fn pack(&self, waiting: &[&RequestSite], planned: &[&RequestSite]) -> Vec<RequestSite> {
+        let settled = self.trials.all().iter().filter(|(_, state)| !state.may_share_run()).map(|(site, _)| site);
+        let mut tried: BTreeSet<&RequestShape> =
+            settled.chain(planned.iter().copied()).map(|site| &site.shape).collect();
         let (mut pack, mut tests): (Vec<(usize, &RequestSite)>, _) = (Vec::new(), BTreeSet::new());
         for only_untried in [true, false] {
-            for (index, site) in waiting.clone().enumerate() {
+            for (index, site) in waiting.iter().copied().enumerate() {
                 let has_room = match &site.after_test {
                     Some(test) => !tests.contains(test),
                     // A lost response to a caller would hide the mistakes of its server.
@@ -139,114 +97,88 @@ impl RequestList {
             }
         }
         pack.compact_sort_by_key(|(index, _)| *index);
-        (!pack.is_empty()).then(|| pack.into_iter().map(|(_, site)| site.clone()).collect())
+        pack.into_iter().map(|(_, site)| site.clone()).collect()
     }
 
-    fn update(&mut self, site: &RequestSite, next: impl FnOnce(Stage) -> Stage) {
-        if let Some((_, stage)) = self.trials.iter_mut().find(|(known, _)| known == site) {
-            *stage = next(*stage);
-        }
-    }
+    pub(super) fn record(&mut self, planned: &RequestRun, ran: TrialRun<'_>) {
+        let (sites, has_suite) = (planned.sites(), ran.scenario.has_suite());
+        // The screening of a suite saves no case, even if it has only one fault.
+        let is_alone = sites.len() == 1 && !(has_suite && matches!(planned, RequestRun::Packed(_)));
+        let judged = RequestReport::of(ran.diagnosis).map_or(&[][..], |report| &report.observations);
+        let failure = ran.failure(&self.ignored);
+        let observe = |(index, site)| match judged.get(index) {
+            Some(&observation) if failure.is_none() => observation,
+            _ if !was_hit(site, ran.run) => failure.map_or(Observation::Missed, |_| Observation::Unreached),
+            _ => match trial_result::observe(failure, true, ran.has_later_check()) {
+                // One lost response may have ended the test that would have checked the others.
+                Observation::Unchecked if !is_alone => Observation::Undecided,
+                observation => observation,
+            },
+        };
+        let observations = sites.iter().enumerate().map(observe);
+        self.trials.record(&Vec::from_iter(sites.iter().zip(observations)), is_alone);
 
-    /// Records a run of a suite.
-    pub(super) fn record_tests(&mut self, planned: &RequestRun, run: &Run<AnyService>, judgments: &[Judgment]) {
-        let is_alone = !matches!(planned, RequestRun::Packed(_));
-        let has_progress = judgments.iter().any(|judgment| *judgment != Judgment::Unreached);
-        for (index, site) in planned.sites().iter().enumerate() {
-            self.update(site, |stage| match judgments.get(index) {
-                // Another check has ended the run, such as that of a service's exit.
-                None if matches!(run.verdict, Verdict::Violation(_)) && is_alone => Stage::Failed,
-                None if !is_alone && was_hit(site, run) => Stage::Suspected,
-                Some(Judgment::Unreached) if has_progress => stage,
-                None | Some(Judgment::Missed | Judgment::Unreached) => stage.after_miss(),
-                Some(Judgment::Tolerated) => Stage::Tolerated,
-                Some(Judgment::ErrorReached) => Stage::ErrorReached,
-                Some(Judgment::Differs) if is_alone => Stage::Failed,
-                Some(Judgment::Differs) => Stage::Suspected,
-                Some(Judgment::Unclear) => match planned {
-                    RequestRun::Packed(_) => Stage::Unclear,
-                    RequestRun::Alone(_) => Stage::NeedsCase,
-                    RequestRun::Review(_) => Stage::ToReview,
-                },
-            });
-        }
-        let reached = judgments.iter().rposition(|judgment| *judgment != Judgment::Unreached);
-        if let Some(last) = reached.filter(|last| last + 1 < judgments.len()) {
-            self.note_ending(&planned.sites()[last].shape);
+        let reached = judged.iter().rposition(|observation| *observation != Observation::Unreached);
+        if let Some(last) = reached.filter(|last| last + 1 < judged.len()) {
+            self.note_ending(&sites[last].shape);
         }
     }
 
     fn note_ending(&mut self, shape: &RequestShape) {
         self.endings.push(shape.clone());
         if self.endings.iter().filter(|other| *other == shape).count() >= MAX_ENDINGS {
-            let waiting =
-                self.trials.iter_mut().filter(|(site, stage)| site.shape == *shape && stage.needs_screening());
-            waiting.for_each(|(_, stage)| *stage = Stage::Skipped);
-        }
-    }
-
-    /// Records a run without a suite. `repeated` are its known failures, which its verdict omits.
-    pub(super) fn record_run(&mut self, planned: &RequestRun, run: &Run<AnyService>, repeated: &[String]) {
-        let result = TrialResult::of_run(run, repeated, &self.ignored);
-        for site in planned.sites() {
-            self.update(site, |stage| match result {
-                _ if !was_hit(site, run) => stage.after_miss(),
-                TrialResult::Failed => Stage::Failed,
-                TrialResult::Tolerated => Stage::Tolerated,
-                _ => Stage::Undecided,
-            });
+            self.trials.skip(|site| site.shape == *shape);
         }
     }
 
     /// Adds the results of another shard. It has the same list, if it has begun.
     pub(super) fn merge(&mut self, other: RequestList) {
         if self.is_empty() {
-            *self = other;
-            return;
+            (self.ignored, self.endings) = (other.ignored, other.endings);
         }
-        for ((_, own), (_, other)) in self.trials.iter_mut().zip(other.trials) {
-            if matches!(own, Stage::Pending | Stage::Skipped) && other != Stage::Pending {
-                *own = other;
-            }
-        }
+        self.trials.merge(other.trials);
     }
 
     /// Returns about how many runs remain. A suite needs one for each site of its busiest test.
     pub(super) fn remaining_runs(&self) -> u64 {
-        let waiting: Vec<&RequestSite> = self.at(&[Stage::Pending, Stage::Missed]).collect();
+        let waiting: Vec<&RequestSite> =
+            self.trials.at(&[State::Pending, State::Missed, State::Overshadowed]).collect();
         let packs = match waiting.first() {
             Some(RequestSite { after_test: Some(_), .. }) => {
                 waiting.chunk_by(|one, other| one.after_test == other.after_test).map(<[_]>::len).max().unwrap_or(0)
             }
             _ => waiting.len().div_ceil(PACK),
         };
-        packs.max(usize::from(self.has_pending(Shard::WHOLE))) as u64
+        let alone = self.unconfirmed() + self.trials.at(&[State::Isolated]).count();
+        (packs + alone).max(usize::from(self.has_pending(Shard::WHOLE))) as u64
     }
 
     pub(super) fn progress(&self) -> String {
-        let count = |stages| self.at(stages).count();
-        let (all, left) = (self.trials.len(), count(&[Stage::Pending, Stage::Missed]));
-        let skipped = count(&[Stage::Skipped]);
-        let is_repeated = |site: &&RequestSite| self.at(&[Stage::Failed]).any(|failed| failed.shape == site.shape);
-        let repeated = self.at(&[Stage::Suspected]).filter(is_repeated).count();
-        let failed = match count(&[Stage::Failed]) {
-            0 => "none failed".to_owned(),
-            failed => format!("{failed} failed"),
-        };
+        let count = |states| self.trials.at(states).count();
+        let (all, failed, skipped) = (self.trials.all().len(), count(&[State::Failed]), count(&[State::Skipped]));
+        let left = count(&[State::Pending, State::Missed, State::Overshadowed, State::Isolated]);
         let others = [
-            (repeated, "more with the same requests"),
-            (count(&[Stage::Suspected]) - repeated, "to confirm"),
-            (count(&[Stage::Tolerated]), "tolerated"),
-            (count(&[Stage::ErrorReached]), "where the error reached the test"),
-            (count(&[Stage::Unclear, Stage::NeedsCase, Stage::ToReview]), "to review"),
-            (count(&[Stage::Undecided]), "undecided"),
+            (count(&[State::Suspected]) - self.unconfirmed(), "more with the same requests"),
+            (self.unconfirmed(), "to confirm"),
+            (count(&[State::Tolerated]), "tolerated"),
+            (count(&[State::ErrorReached]), "where the error reached the test"),
+            (count(&[State::Unclear, State::NeedsCase, State::ToReview]), "to review"),
+            (count(&[State::Flaky]), "in flaky tests"),
+            (count(&[State::Unchecked, State::Inapplicable]), "unchecked"),
+            (count(&[State::Undecided]), "undecided"),
             (skipped, "skipped because they would end the suite"),
             (left, "left"),
         ];
+        assert_eq!(failed + others.iter().map(|(count, _)| count).sum::<usize>(), all, "each trial is in one count");
         let others = others.iter().filter(|(count, _)| *count > 0).map(|(count, label)| format!(", {count} {label}"));
         let tried = format!("{} of {} tried", all - left - skipped, counted(all as u64, "lost response"));
-        format!("{tried}, {failed}{}", String::from_iter(others))
+        let failed = if failed == 0 { "none".to_owned() } else { failed.to_string() };
+        format!("{tried}, {failed} failed{}", String::from_iter(others))
     }
+}
+
+fn has_same_shape(one: &RequestSite, other: &RequestSite) -> bool {
+    one.shape == other.shape
 }
 
 fn was_hit(site: &RequestSite, run: &Run<AnyService>) -> bool {

@@ -91,7 +91,7 @@ pub(crate) struct Lane {
     #[serde(default, skip_serializing_if = "PatternList::is_empty")]
     pub(super) patterns: PatternList,
     #[serde(default, skip_serializing_if = "RequestList::is_empty")]
-    pub(super) requests: RequestList,
+    pub(crate) requests: RequestList,
     /// The milestones that triggered a generated fault, each with the fault's type, sorted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) pairs: Vec<(String, String)>,

@@ -1,48 +1,78 @@
-//! The result of an experiment on a hunt's list: a pattern, or a fault at a crash site.
+//! Translates between runs, the states of trials, and their names in reports.
 
-use serde::{Deserialize, Serialize};
-use shaketable_sim::protocol::internal::EvidenceCounter;
+use shaketable_sim::history::Outcome;
+use shaketable_sim::protocol::internal::{EvidenceCounter, TO_REVIEW};
 use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::time::Instant;
+use shaketable_verdicts::Evidence;
+use shaketable_verdicts::trials::{Observation, State};
 
-use crate::registry::AnyService;
+use crate::registry::{AnyService, Diagnosis};
+use crate::runtime::Driver;
+use crate::runtime::requests::RequestReport;
+use crate::scenario::Scenario;
+use crate::scenario::auto::OPERATOR_COMMAND;
 
-/// A site's result is the greatest of those of its trials.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub(super) enum TrialResult {
-    /// The fault had nothing to affect, such as a disk error without a write.
-    Inapplicable,
-    /// The run has passed, but has checked nothing that the fault could have damaged.
-    Unchecked,
-    Tolerated,
-    Pending,
-    /// The run had no verdict, missed the site, or lacked its fault or its final checks.
-    Undecided,
-    Failed,
+/// A run with one or more trials.
+#[derive(Clone, Copy)]
+pub(super) struct TrialRun<'a> {
+    pub(super) scenario: &'a Scenario,
+    pub(super) run: &'a Run<AnyService>,
+    pub(super) diagnosis: &'a Diagnosis,
+    /// The known failures in the run, which its verdict omits.
+    pub(super) known_failures: &'a [String],
 }
 
-impl TrialResult {
-    /// Judges a run whose faults have acted. `repeated` are the known failures that its verdict
-    /// omits, and `ignored` those that need no fault.
-    pub(super) fn of_run(run: &Run<AnyService>, repeated: &[String], ignored: &[String]) -> TrialResult {
-        let count = |counter: EvidenceCounter| counter.get(&run.coverage);
-        let is_checked = count(EvidenceCounter::FinalChecksCompleted) >= count(EvidenceCounter::HasFinalChecks);
-        match run.verdict {
-            Verdict::Violation(_) => TrialResult::Failed,
-            _ if repeated.iter().any(|property| !ignored.contains(property)) => TrialResult::Failed,
-            Verdict::Pass if is_checked => TrialResult::Tolerated,
-            _ => TrialResult::Undecided,
+impl TrialRun<'_> {
+    /// Returns the observation for a run that has not passed all of its checks. The `ignored`
+    /// properties fail even without faults.
+    pub(super) fn failure(self, ignored: &[String]) -> Option<Observation> {
+        let count = |counter: EvidenceCounter| counter.get(&self.run.coverage);
+        let is_complete = count(EvidenceCounter::FinalChecksCompleted) >= count(EvidenceCounter::HasFinalChecks);
+        match &self.run.verdict {
+            Verdict::Violation(violation) if violation.signature() == TO_REVIEW => Some(Observation::Saved),
+            Verdict::Violation(_) => Some(Observation::Failed),
+            _ if self.known_failures.iter().any(|property| !ignored.contains(property)) => Some(Observation::Failed),
+            Verdict::Pass if is_complete => None,
+            _ => Some(Observation::Undecided),
         }
     }
 
-    pub(super) fn name(self) -> &'static str {
-        match self {
-            TrialResult::Inapplicable => "inapplicable",
-            TrialResult::Unchecked => "unchecked",
-            TrialResult::Tolerated => "tolerated",
-            TrialResult::Pending => "pending",
-            TrialResult::Undecided => "undecided",
-            TrialResult::Failed => "failed",
+    /// Returns whether a check has passed after the start of the last effective fault.
+    pub(super) fn has_later_check(self) -> bool {
+        let faults = self.run.applied.iter().filter(|fault| fault.acted > 0 && fault.kind != OPERATOR_COMMAND);
+        let since = faults.map(|fault| fault.at).max().unwrap_or(Instant::ZERO);
+        if self.scenario.has_suite() {
+            return RequestReport::of(self.diagnosis).is_some_and(|report| !report.cleared.is_empty());
         }
+        let mut later = self.run.history.iter().filter(|operation| operation.invoked.at >= since);
+        EvidenceCounter::FinalChecksCompleted.get(&self.run.coverage) > 0
+            || self.diagnosis.evaluations.iter().any(|(_, at)| *at > since)
+            || match self.scenario.runtime.driver() {
+                Driver::Clients => later.any(|operation| matches!(operation.outcome, Outcome::Ok { .. })),
+                // Without a workload, the only claim is that the programs recover.
+                Driver::Programs => self.scenario.plan.heal.is_some(),
+                Driver::Commands(_) => false,
+            }
+    }
+}
+
+/// Returns the observation for a trial whose fault was injected. `failure` is that of its run.
+pub(super) fn observe(failure: Option<Observation>, fault_acted: bool, check_followed: bool) -> Observation {
+    let pass = Evidence { fault_acted, check_followed, check_passed: failure.is_none() }.pass();
+    let otherwise = if fault_acted { Observation::Unchecked } else { Observation::Inapplicable };
+    failure.or(pass.map(Observation::Tolerated)).unwrap_or(otherwise)
+}
+
+/// Returns the result of a pattern or a crash site, as reports and their JSON name it.
+pub(super) fn name(state: State) -> &'static str {
+    match state {
+        _ if state.is_open() => "pending",
+        State::Inapplicable => "inapplicable",
+        State::Unchecked => "unchecked",
+        State::Tolerated => "tolerated",
+        State::Failed => "failed",
+        // The released names have none for a failure that needs a review.
+        _ => "undecided",
     }
 }

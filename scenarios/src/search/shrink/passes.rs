@@ -19,6 +19,7 @@ use super::edit::{
 use super::effort::{FEW, MANY, ONCE};
 use super::lists::{self, faults, operations};
 use super::{Failing, Shrinker, coarse_cuts, explicit_messages, thresholds};
+use crate::cases::unshrunk;
 use crate::registry::Line;
 use crate::runtime::Driver;
 use crate::scenario::Scenario;
@@ -116,13 +117,14 @@ fn write_script(shrinker: &mut Shrinker<'_>) {
             // Client programs do not retry elsewhere, so the node is part of the operation.
             script.iter_mut().zip(&run.history).for_each(|(line, operation)| line.to = Some(operation.node));
         }
+        let keeps_generator = unshrunk::original(scenario).has_generated_workload;
         let change = changed(scenario, |scenario| {
             scenario.plan.clients.open = false;
             if scenario.protocol.hosted {
                 // The script contains the final reads, which come after `until`.
                 scenario.plan.clients.mix.remove(UNTIL);
                 fix_extension(&mut scenario.plan, run.end);
-            } else {
+            } else if !keeps_generator {
                 reset_generator(scenario);
             }
             scenario.script = Some(script);

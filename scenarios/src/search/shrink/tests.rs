@@ -232,7 +232,11 @@ fn a_threshold_goes_down_where_fewer_operations_reach_it() {
     let before = failing("directed/paxos-configurations-not-in-snapshot.toml");
     let window = |failing: &Failing| failing.scenario.config.get("window").cloned();
     let (operations, count) = (before.size().operations, window(&before));
-    let after = after(before, thresholds::all);
+    // The whole pass takes minutes without optimization.
+    let after = after(before, |shrinker| {
+        shrinker.runner.budget.runs = 1_500;
+        thresholds::all(shrinker);
+    });
     assert_eq!((count, window(&after)), (Some(Value::Count(16)), Some(Value::Count(1))));
     assert!(after.size().operations < operations, "{operations} to {}", after.size().operations);
 }

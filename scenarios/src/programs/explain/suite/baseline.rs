@@ -1,15 +1,15 @@
 //! The run of a suite without faults. Only the tests that pass in it are judged in other runs.
 
 use shaketable_reports::counted;
-use shaketable_sim::protocol::internal::{Abort, PropertyState, Remark, RemarkClass};
-use shaketable_sim::run::Verdict;
+use shaketable_sim::plan::Plan;
+use shaketable_sim::protocol::internal::{Abort, Remark, RemarkClass};
+use shaketable_verdicts::suite::{Baseline, Start, Status, Test};
 
-use super::failure::Test;
 use crate::programs::explain::controls::Examination;
-use crate::programs::explain::requests::{applications, sites};
-use crate::programs::machine::suite::{Attempt, Observed, Status};
+use crate::programs::explain::requests::{all_writes, applications, sites};
+use crate::programs::machine::suite::{Attempt, Observed};
 use crate::runtime::Cancelled;
-use crate::runtime::requests::RequestReport;
+use crate::runtime::requests::{RequestReport, subject};
 
 /// The most excluded tests that a report lists.
 const MAX_LISTED: usize = 20;
@@ -17,109 +17,76 @@ const MAX_LISTED: usize = 20;
 /// This many failures at the end of a suite are listed as one.
 const MIN_ABANDONED: usize = 6;
 
-pub(super) struct Baseline<'a>(pub(super) &'a Attempt);
-
-impl<'a> Baseline<'a> {
-    fn tests(&self) -> Vec<Test<'a>> {
-        let named: Vec<Test<'a>> = self.0.results.iter().map(|result| Test::Named(&result.name)).collect();
-        if named.is_empty() { vec![Test::Whole] } else { named }
+/// Returns why nothing can be compared with a baseline, if no test passes.
+fn refusal(attempt: &Attempt, start: &Start) -> Option<String> {
+    if !start.passing().is_empty() {
+        return None;
     }
-
-    fn with_status(&self, status: Status) -> Vec<Test<'a>> {
-        self.tests().into_iter().filter(|test| test.status(self.0) == status).collect()
-    }
-
-    pub(super) fn passing(&self) -> Vec<Test<'a>> {
-        self.with_status(Status::Passed)
-    }
-
-    /// Returns the passing tests that may have made the requests after a result.
-    pub(super) fn tests_after(&self, after_test: &str) -> Vec<Test<'a>> {
-        let results = &self.0.results;
-        if results.is_empty() {
-            return self.passing();
-        }
-        let start = match after_test {
-            "" => 0,
-            name => results.iter().position(|result| result.name == name).map_or(results.len(), |index| index + 1),
-        };
-        let together = results[start..].iter().enumerate();
-        let together = together.take_while(|(index, result)| *index == 0 || !result.follows_request);
-        let passed = together.filter(|(_, result)| result.status == Status::Passed);
-        passed.map(|(_, result)| Test::Named(&result.name)).collect()
-    }
-
-    /// Returns why nothing can be compared with it, if no test passes.
-    fn refusal(&self) -> Option<String> {
-        if !self.passing().is_empty() {
-            return None;
-        }
-        let failed = self.with_status(Status::Failed);
-        let summary = match failed.first() {
-            Some(Test::Whole) => "it fails without faults".to_owned(),
-            Some(first) => format!("no test passes without faults; the first to fail is {}", first.subject()),
-            None => "all of its tests are skipped; they may need an environment variable".to_owned(),
-        };
-        let failure = failed.first().map(|test| test.failure(self.0));
-        let details = failure.iter().flat_map(|failure| failure.message().into_iter().chain(failure.story()));
-        let lines: Vec<String> = [summary].into_iter().chain(details).collect();
-        Some(format!("{} this suite: {}", Abort::CannotSimulate, lines.join("\n")))
-    }
+    let failed = start.with_status(Status::Failed).into_iter().next();
+    let failed = failed.or(start.has_unreported_failure().then_some(Test::Whole));
+    let summary = match &failed {
+        Some(Test::Whole) => "it fails without faults".to_owned(),
+        Some(first) => format!("no test passes without faults; the first to fail is {}", subject(first)),
+        None => "all of its tests are skipped; they may need an environment variable".to_owned(),
+    };
+    let failure = failed.map(|test| attempt.failure(&test));
+    let details = failure.iter().flat_map(|failure| failure.message().into_iter().chain(failure.story()));
+    let lines: Vec<String> = [summary].into_iter().chain(details).collect();
+    Some(format!("{} this suite: {}", Abort::CannotSimulate, lines.join("\n")))
 }
 
 impl Examination<'_> {
-    fn withdraw_pass(&mut self, why: String, abort: Option<Abort>) {
-        self.outcome.run.verdict = Verdict::Inconclusive(why);
-        self.outcome.diagnosis.abort = abort;
+    pub(super) fn baseline_plan(&self) -> Plan {
+        let mut plan = self.setting.plan.clone();
+        plan.faults.retain(|fault| fault.kind.name == "exec");
+        plan
     }
 
     /// Executes the run without faults. If it is unusable, this run gets no verdict.
-    pub(super) fn suite_baseline(&mut self) -> Result<Option<Attempt>, Cancelled> {
-        let mut plan = self.setting.plan.clone();
-        plan.faults.retain(|fault| fault.kind.name == "exec");
-        let control = self.execute(plan, self.args())?;
+    pub(super) fn suite_baseline(&mut self) -> Result<Option<Start>, Cancelled> {
+        let control = self.execute(self.baseline_plan(), self.args())?;
         let Some(attempt) = Observed::of(&control.diagnosis).and_then(|observed| observed.attempts.first()) else {
             let why =
                 format!("the tests cannot be compared: without faults, the run ends with {}", control.run.verdict);
             self.withdraw_pass(why, control.diagnosis.abort);
             return Ok(None);
         };
-        if let Some(why) = Baseline(attempt).refusal() {
+        let start = attempt.start();
+        if let Some(why) = refusal(attempt, &start) {
             self.withdraw_pass(why, Some(Abort::CannotSimulate));
             return Ok(None);
         }
-        Ok(Some(attempt.clone()))
-    }
-
-    fn remark(&mut self, class: RemarkClass, kind: &str, reason: &str, remedy: &str) {
-        Remark::new(class, kind, reason, remedy).add_to(&mut self.outcome.run.coverage);
+        Ok(Some(start))
     }
 }
 
 /// Concludes the run without faults itself. Returns its sites.
 pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> RequestReport {
-    let Some(baseline) = observed.attempts.first().map(Baseline) else { return RequestReport::default() };
-    if let Some(why) = baseline.refusal() {
+    let Some(attempt) = observed.attempts.first() else { return RequestReport::default() };
+    let start = attempt.start();
+    if let Some(why) = refusal(attempt, &start) {
         run.withdraw_pass(why, Some(Abort::CannotSimulate));
         return RequestReport::default();
     }
-    run.record_suite(PropertyState::Satisfied);
-    describe_tests(run, &baseline);
+    describe_tests(run, attempt, &start);
     describe_traffic(run, observed);
     // An unknown runner hides how many tests there are.
-    let tests_after = |after_test: Option<&str>| match baseline.tests_after(after_test.unwrap_or_default())[..] {
+    let tests_after = |after_test: Option<&str>| match Baseline(&start).tests_after(after_test.unwrap_or_default())[..]
+    {
         [Test::Whole] => usize::MAX,
         ref tests => tests.len(),
     };
     RequestReport {
         sites: sites(&observed.requests, &tests_after),
-        judgments: Vec::new(),
+        observations: Vec::new(),
+        cleared: start.passing(),
+        baseline: Some((start, all_writes(&observed.requests))),
         has_application: !applications(&observed.requests, run.setting.plan.nodes).is_empty(),
     }
 }
 
-fn describe_tests(run: &mut Examination<'_>, baseline: &Baseline<'_>) {
-    if let Some(why) = &baseline.0.expiry {
+fn describe_tests(run: &mut Examination<'_>, attempt: &Attempt, start: &Start) {
+    if let Some(why) = &attempt.expiry {
         let reason = format!("the last tests, because the suite is killed even without faults: {why}");
         run.remark(
             RemarkClass::Gap,
@@ -127,14 +94,19 @@ fn describe_tests(run: &mut Examination<'_>, baseline: &Baseline<'_>) {
             &reason,
             "omit the test that hangs, or set `within` in [program.test]",
         );
+    } else if start.has_unreported_failure() {
+        let message = attempt.failure(&Test::Whole).message().map_or(String::new(), |message| format!(" ({message})"));
+        let reason =
+            format!("a part of the suite, because it fails without faults, but reports no failed test{message}");
+        run.remark(RemarkClass::Gap, "unfinished-suite", &reason, "`replay` shows the output of the suite");
     }
-    if baseline.0.results.is_empty() {
+    if attempt.results.is_empty() {
         let remedy = "make the runner print the result of each test, as with `-v`";
         return run.remark(RemarkClass::Advice, "unknown-runner", "the whole suite counts as one test", remedy);
     }
     let [passed, skipped, mut failed] =
-        [Status::Passed, Status::Skipped, Status::Failed].map(|it| baseline.with_status(it));
-    let all = counted(baseline.0.results.len() as u64, "test");
+        [Status::Passed, Status::Skipped, Status::Failed].map(|it| start.with_status(it));
+    let all = counted(attempt.results.len() as u64, "test");
     let skipped = if skipped.is_empty() { String::new() } else { format!(", {} skipped", skipped.len()) };
     run.remark(
         RemarkClass::Checked,
@@ -143,16 +115,16 @@ fn describe_tests(run: &mut Examination<'_>, baseline: &Baseline<'_>) {
         "",
     );
     // Some runners report every test after one that hangs as failed.
-    let last_failures = baseline.0.results.iter().rev().take_while(|result| result.status == Status::Failed).count();
+    let last_failures = attempt.results.iter().rev().take_while(|result| result.status == Status::Failed).count();
     if let (MIN_ABANDONED.., Some(first)) = (last_failures, failed.len().checked_sub(last_failures)) {
         let reason =
-            format!("the {} tests after {} fail without faults too", last_failures - 1, failed[first].subject());
+            format!("the {} tests after {} fail without faults too", last_failures - 1, subject(&failed[first]));
         run.remark(RemarkClass::Gap, "excluded-test", &reason, "omit that test if it ends the suite");
         failed.truncate(first + 1);
     }
     for test in failed.iter().take(MAX_LISTED) {
-        let message = test.failure(baseline.0).message().map(|message| format!(" ({message})"));
-        let reason = format!("{} fails without faults{}", test.subject(), message.unwrap_or_default());
+        let message = attempt.failure(test).message().map(|message| format!(" ({message})"));
+        let reason = format!("{} fails without faults{}", subject(test), message.unwrap_or_default());
         run.remark(RemarkClass::Gap, "excluded-test", &reason, "it is excluded");
     }
     if let more @ 1.. = failed.len().saturating_sub(MAX_LISTED) {

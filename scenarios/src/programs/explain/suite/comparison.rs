@@ -1,133 +1,113 @@
-//! Compares a test whose response is lost with the same test whose request is refused.
-//!
-//! The client sees a reset in both runs, and cannot know whether its request took effect. If it
-//! recovers from the refusal, it has decided to retry, and must survive the lost response too.
+//! Judges a run of a suite whose faults select requests.
 
 use shaketable_sim::faults::InjectedFault;
-use shaketable_sim::protocol::internal::{PropertyState, RequestSelector};
+use shaketable_sim::protocol::internal::RequestSelector;
+use shaketable_verdicts::Step;
+use shaketable_verdicts::suite::comparison::{Comparison, Control, Fault, Judgement, RefuseRequests};
+use shaketable_verdicts::suite::{Baseline, Test};
+use shaketable_verdicts::trials::Observation;
 
 use super::Finding;
-use super::baseline::Baseline;
-use super::failure::Test;
+use super::repetition::{Candidate, repeat};
 use crate::programs::explain::controls::Examination;
 use crate::programs::keys::search::is_under_review;
 use crate::programs::machine::payloads;
-use crate::programs::machine::suite::{Attempt, Observed, Status};
+use crate::programs::machine::suite::{Attempt, Observed};
 use crate::programs::machine::traffic::Hit;
-use crate::registry::{AnyService, Outcome};
 use crate::runtime::Cancelled;
-use crate::runtime::requests::{Judgment, LOSE_RESPONSE, REFUSE_REQUEST};
-
-/// A test that has failed after a fault hit its request.
-struct Failed<'a> {
-    /// The index of its judgment.
-    index: usize,
-    hit: &'a Hit,
-    test: Test<'a>,
-    is_lost: bool,
-}
+use crate::runtime::requests::{LOSE_RESPONSE, Occasion, REFUSE_REQUEST, RequestReport, SuiteCause};
 
 /// Judges each fault that selects a request, and reports the worst finding.
-pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<Vec<Judgment>, Cancelled> {
+pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<RequestReport, Cancelled> {
     let (Some(attempt), Some(without_faults)) = (observed.attempts.first(), run.suite_baseline()?) else {
-        return Ok(Vec::new());
+        return Ok(RequestReport::default());
     };
-    let baseline = Baseline(&without_faults);
-    let (mut judgments, mut failed) = (Vec::new(), Vec::new());
-    for (number, fault) in run.outcome.run.applied.iter().enumerate() {
-        let Some(selector) = selector_of(fault) else { continue };
-        let hit = observed.requests.hits.iter().find(|hit| hit.fault == number && fault.acted > 0);
-        let Some(hit) = hit else {
-            // An earlier fault may have ended the suite, or broken a shared fixture.
-            let tests = selector.after_test.map(|name| baseline.tests_after(&name)).unwrap_or_default();
-            let has_run = tests.iter().all(|test| test.status(attempt) == Status::Passed);
-            judgments.push(if has_run { Judgment::Missed } else { Judgment::Unreached });
-            continue;
-        };
-        let (judgment, test) = judge_tests(&baseline.tests_after(hit.after_test.as_deref().unwrap_or("")), attempt);
-        failed.extend(test.map(|test| Failed {
-            index: judgments.len(),
-            hit,
-            test,
-            is_lost: fault.kind == LOSE_RESPONSE,
-        }));
-        judgments.push(judgment);
-    }
-
-    // A connection error rarely depends on the effect of the request, so a run with many faults
-    // needs no control for it.
-    let needs_control =
-        |one: &Failed<'_>| one.is_lost && (judgments.len() == 1 || judgments[one.index] == Judgment::Unclear);
-    let control = if failed.iter().any(needs_control) { Some(run.with_refusals()?) } else { None };
-    let refused = control.as_ref().and_then(|control| Observed::of(&control.diagnosis));
-    for one in failed.iter().filter(|one| one.is_lost) {
-        if refusal_of(one, refused).is_some_and(|attempt| one.test.status(attempt) == Status::Passed) {
-            judgments[one.index] = Judgment::Differs;
+    let (baseline, start) = (Baseline(&without_faults), &attempt.start());
+    let (faults, hits) = faults_of(&run.outcome.run.applied, observed, baseline);
+    let mut control = None;
+    let (comparison, mut judgements) = loop {
+        let comparison = Comparison { baseline, start, faults: &faults, control: control.as_ref() };
+        match comparison.step() {
+            Step::Run(RefuseRequests) => control = Some(run.with_refusals(&hits)?),
+            Step::Done(judgements) => break (comparison, judgements),
+        }
+    };
+    // A screening only selects the faults that then run alone.
+    if !run.run_control.is_saved_case && !run.is_suite_disabled() {
+        for (index, Judgement { observation, witness }) in judgements.iter_mut().enumerate() {
+            if let (Observation::Failed, Some(witness), Some(hit)) = (*observation, witness, hits[index]) {
+                let caller = &faults[index].tests[0];
+                *observation = repeat(run, Candidate { baseline, witness, caller, hit, requests: &observed.requests })?;
+            }
         }
     }
 
-    let with = |wanted: Judgment| failed.iter().find(|one| judgments[one.index] == wanted);
-    let unclear = || with(Judgment::Unclear).filter(|_| is_under_review(run.setting.args));
-    if judgments.iter().any(|judgment| !matches!(judgment, Judgment::Missed | Judgment::Unreached | Judgment::Differs))
-    {
-        run.record_suite(PropertyState::Satisfied);
+    let observations: Vec<Observation> = judgements.iter().map(|judgement| judgement.observation).collect();
+    let first = |wanted: Observation| observations.iter().position(|observation| *observation == wanted);
+    let unclear = || first(Observation::Unclear).filter(|_| is_under_review(run.setting.args));
+    let reported = first(Observation::Failed).or_else(unclear);
+    if let Some(index) = reported {
+        let hit = hits[index].expect("only a fault that has hit can fail a test");
+        let has_control = comparison.refusal(index).is_some();
+        run.report_finding(describe(run, attempt, (&faults[index], hit), &judgements[index], has_control));
     }
-    if let Some(one) = with(Judgment::Differs).or_else(unclear) {
-        let finding = describe(run, one, attempt, judgments[one.index], refusal_of(one, refused));
-        run.report_finding(finding);
+    let is_harmless = |it: &Observation| matches!(it, Observation::Tolerated(_) | Observation::ErrorReached);
+    let mut cleared = if observations.iter().any(is_harmless) { without_faults.passing() } else { Vec::new() };
+    for doubtful in judgements.iter().filter(|judgement| !is_harmless(&judgement.observation)) {
+        cleared.retain(|test| Some(test) != doubtful.witness.as_ref());
     }
-    Ok(judgments)
+    Ok(RequestReport { observations, cleared, ..RequestReport::default() })
 }
 
-fn selector_of(fault: &InjectedFault) -> Option<RequestSelector> {
-    RequestSelector::of(&fault.args).filter(|_| [LOSE_RESPONSE, REFUSE_REQUEST].contains(&fault.kind))
-}
-
-/// Judges the tests that may have made a request. Also returns the one that has failed.
-fn judge_tests<'a>(tests: &[Test<'a>], attempt: &Attempt) -> (Judgment, Option<Test<'a>>) {
-    let with = |status: Status| tests.iter().copied().filter(move |test| test.status(attempt) == status);
-    let explained = with(Status::Failed).find(|test| test.failure(attempt).is_explained());
-    let failed = explained.or_else(|| with(Status::Failed).next());
-    let judgment = match failed {
-        Some(test) if test.failure(attempt).is_connection_error() => Judgment::ErrorReached,
-        Some(_) => Judgment::Unclear,
-        None if tests.is_empty() => Judgment::Missed,
-        None if with(Status::Skipped).next().is_some() => Judgment::ErrorReached,
-        None => Judgment::Tolerated,
+/// Returns the faults that select a request, and the request that each has hit.
+fn faults_of<'a>(
+    applied: &[InjectedFault],
+    observed: &'a Observed,
+    baseline: Baseline<'_>,
+) -> (Vec<Fault>, Vec<Option<&'a Hit>>) {
+    let convert = |(number, fault): (usize, &InjectedFault)| {
+        let selector =
+            RequestSelector::of(&fault.args).filter(|_| [LOSE_RESPONSE, REFUSE_REQUEST].contains(&fault.kind))?;
+        let hit = observed.requests.hits.iter().find(|hit| hit.fault == number && fault.acted > 0);
+        let after_test = hit.map(|hit| hit.after_test.clone().unwrap_or_default()).or(selector.after_test);
+        let tests = after_test.map(|name| baseline.tests_after(&name)).unwrap_or_default();
+        Some((Fault { tests, has_hit: hit.is_some(), loses_response: fault.kind == LOSE_RESPONSE }, hit))
     };
-    (judgment, failed)
-}
-
-/// Returns the suite of the control run, if the same request was refused in it.
-fn refusal_of<'a>(failed: &Failed<'_>, control: Option<&'a Observed>) -> Option<&'a Attempt> {
-    let is_same = |other: &Hit| (other.fault, &other.after_test) == (failed.hit.fault, &failed.hit.after_test);
-    control.filter(|control| control.requests.hits.iter().any(is_same))?.attempts.first()
+    applied.iter().enumerate().filter_map(convert).unzip()
 }
 
 impl Examination<'_> {
     /// Executes the run that refuses each request whose response this run loses.
-    fn with_refusals(&mut self) -> Result<Outcome<AnyService>, Cancelled> {
-        self.execute(self.with_replaced_faults(LOSE_RESPONSE, REFUSE_REQUEST), self.args())
+    fn with_refusals(&mut self, hits: &[Option<&Hit>]) -> Result<Control, Cancelled> {
+        let outcome = self.execute(self.with_replaced_faults(LOSE_RESPONSE, REFUSE_REQUEST), self.args())?;
+        let observed = Observed::of(&outcome.diagnosis);
+        let refused = observed.map_or(&[][..], |observed| &observed.requests.hits);
+        let is_refused =
+            |hit: &Hit| refused.iter().any(|it| (it.fault, &it.after_test) == (hit.fault, &hit.after_test));
+        Ok(Control {
+            start: observed.and_then(|observed| observed.attempts.first()).map(Attempt::start),
+            hits: hits.iter().map(|hit| hit.is_some_and(is_refused)).collect(),
+        })
     }
 }
 
 fn describe(
     run: &Examination<'_>,
-    failed: &Failed<'_>,
     attempt: &Attempt,
-    judgment: Judgment,
-    refused: Option<&Attempt>,
+    (fault, hit): (&Fault, &Hit),
+    judgement: &Judgement,
+    has_control: bool,
 ) -> Finding {
-    let Failed { hit, test, is_lost, .. } = failed;
-    let (failure, is_unclear) = (test.failure(attempt), judgment == Judgment::Unclear);
-    let cause = match is_lost {
-        true => format!("{} fails when the response to `{}` is lost", test.subject(), hit.kind),
-        false => format!("{} fails when `{}` is refused", test.subject(), hit.kind),
-    };
-    let mut story = vec![match refused {
-        Some(_) if is_unclear => format!("{cause}, and also when the request is refused"),
-        Some(_) => format!("{cause}, and passes when the request is refused"),
-        None => cause.clone(),
+    let test = judgement.witness.as_ref().expect("a finding has its failed test");
+    let (failure, is_unclear) = (attempt.failure(test), judgement.observation == Observation::Unclear);
+    let occasion = if fault.loses_response { Occasion::LostResponse } else { Occasion::Refusal }(hit.kind.clone());
+    let is_indirect = *test != Test::Whole && !fault.tests.contains(test);
+    let cause = SuiteCause { test: test.clone(), occasion, is_indirect };
+    let mut story = vec![match (has_control, is_unclear) {
+        (true, true) if is_indirect => format!("{cause}, and the suite also fails when the request is refused"),
+        (true, true) => format!("{cause}, and also when the request is refused"),
+        (true, false) => format!("{cause}, and passes when the request is refused"),
+        (false, _) => cause.to_string(),
     }];
     story.extend(failure.message().map(|message| format!("its message: {message}")));
     let [caller, server] = [hit.route.0, hit.route.1].map(|end| run.program.name(end.index(), run.setting.plan.nodes));
@@ -139,7 +119,7 @@ fn describe(
     }
     story.push(String::new());
     story.extend(failure.story());
-    Finding { is_unclear, cause, story, after: test.ended_after(attempt) }
+    Finding { is_unclear, cause, story, after: attempt.end_of(test) }
 }
 
 /// A server that has forgotten a script rejects the first resend.

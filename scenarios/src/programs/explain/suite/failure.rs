@@ -4,9 +4,10 @@ use std::sync::LazyLock;
 
 use regex_lite::Regex;
 use shaketable_sim::time::Span;
+use shaketable_verdicts::suite::{Message, Report, Start, Test};
 
 use crate::programs::machine::diagnosis::message;
-use crate::programs::machine::suite::{Attempt, Status};
+use crate::programs::machine::suite::{Attempt, TestResult};
 
 /// The most lines of a runner's report that a story shows.
 const SHOWN_LINES: usize = 25;
@@ -28,42 +29,35 @@ static CONNECTION_ERROR: LazyLock<Regex> = LazyLock::new(|| {
 static TAP_SYNTAX: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r"^\s*(?:1\.\.\d+|name: '?AssertionError'?)\s*$").expect("the pattern is valid"));
 
-/// A test, or the whole command if its runner is unknown.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Test<'a> {
-    Named(&'a str),
-    Whole,
-}
-
-impl Test<'_> {
-    /// Returns it as the subject of a sentence.
-    pub(super) fn subject(self) -> String {
-        match self {
-            Test::Named(name) => format!("the test `{name}`"),
-            Test::Whole => "the suite".to_owned(),
-        }
+impl Attempt {
+    /// Returns the facts that the verdicts need.
+    pub(super) fn start(&self) -> Start {
+        let report = |result: &TestResult| Report {
+            name: result.name.clone(),
+            status: result.status,
+            message: self.failure_in(Some(result)).class(),
+            follows_request: result.follows_request,
+        };
+        Start::new(self.results.iter().map(report).collect(), self.has_succeeded, self.failure_in(None).class())
     }
 
-    /// A test without a result has hung, or has ended its runner.
-    pub(super) fn status(self, attempt: &Attempt) -> Status {
-        match self {
-            Test::Named(name) => attempt.result(name).map_or(Status::Failed, |result| result.status),
-            Test::Whole if attempt.has_succeeded => Status::Passed,
-            Test::Whole => Status::Failed,
-        }
+    fn result(&self, test: &Test) -> Option<&TestResult> {
+        self.results.iter().find(|result| matches!(test, Test::Named(name) if *name == result.name))
     }
 
-    /// Returns the time from the start of the suite to the result.
-    pub(super) fn ended_after(self, attempt: &Attempt) -> Span {
-        let result = if let Test::Named(name) = self { attempt.result(name) } else { None };
-        result.map_or(attempt.duration, |result| result.after)
+    /// Returns the time from the start of the suite to the result of a test.
+    pub(super) fn end_of(&self, test: &Test) -> Span {
+        self.result(test).map_or(self.duration, |result| result.after)
     }
 
-    pub(super) fn failure(self, attempt: &Attempt) -> Failure<'_> {
-        let result = if let Test::Named(name) = self { attempt.result(name) } else { None };
+    pub(super) fn failure(&self, test: &Test) -> Failure<'_> {
+        self.failure_in(self.result(test))
+    }
+
+    fn failure_in<'a>(&'a self, result: Option<&'a TestResult>) -> Failure<'a> {
         match result {
             Some(result) => Failure { lines: &result.details, expiry: None },
-            None => Failure { lines: &attempt.tail, expiry: attempt.expiry.as_deref() },
+            None => Failure { lines: &self.tail, expiry: self.expiry.as_deref() },
         }
     }
 }
@@ -80,13 +74,16 @@ impl Failure<'_> {
         self.lines.iter().map(String::as_str).filter(|line| !TAP_SYNTAX.is_match(line)).collect()
     }
 
-    /// A parent of subtests has no report of its own.
-    pub(super) fn is_explained(&self) -> bool {
-        self.expiry.is_some() || self.lines.iter().any(|line| !line.trim().is_empty())
-    }
-
-    pub(super) fn is_connection_error(&self) -> bool {
-        self.expiry.is_none() && message::statements(&self.lines()).any(|line| CONNECTION_ERROR.is_match(line))
+    fn class(&self) -> Message {
+        if self.expiry.is_some() {
+            Message::Other
+        } else if self.lines.iter().all(|line| line.trim().is_empty()) {
+            Message::None
+        } else if message::statements(&self.lines()).any(|line| CONNECTION_ERROR.is_match(line)) {
+            Message::ConnectionError
+        } else {
+            Message::Other
+        }
     }
 
     pub(super) fn message(&self) -> Option<String> {

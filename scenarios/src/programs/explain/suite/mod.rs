@@ -1,18 +1,19 @@
-//! Judges the tests of a suite. They expect no faults, so a failure alone shows nothing.
+//! Executes the control runs of a suite, and reports what [`shaketable_verdicts::suite`] concludes.
 //!
-//! - `baseline` is the run without faults, whose failing tests are excluded.
-//! - `comparison` compares a lost response with a refusal of the same request.
-//! - `recovery` requires a pass after the heal, if the suite was load.
+//! - `baseline` is the run without faults.
+//! - `comparison` handles faults at requests, and `recovery` all others.
+//! - `repetition` confirms the failure of a comparison with other seeds.
 //! - `failure` reads a test's result, and its message.
 
 mod baseline;
 mod comparison;
 mod failure;
 mod recovery;
+mod repetition;
 
 use std::sync::Arc;
 
-use shaketable_sim::protocol::internal::{PropertyState, TO_REVIEW, split_property};
+use shaketable_sim::protocol::internal::{Abort, PropertyState, Remark, RemarkClass, TO_REVIEW, split_property};
 use shaketable_sim::run::{Verdict, Violation};
 use shaketable_sim::time::Span;
 
@@ -20,13 +21,13 @@ use super::controls::Examination;
 use crate::programs::machine::suite::Observed;
 use crate::programs::workload::test_commands::is_load;
 use crate::runtime::Cancelled;
-use crate::runtime::requests::{RequestReport, SUITE, selects_request};
+use crate::runtime::requests::{SUITE, SuiteCause, selects_request};
 
 /// A failure to report.
 struct Finding {
     /// Whether it may be no bug, so that it is only listed for review.
     is_unclear: bool,
-    cause: String,
+    cause: SuiteCause,
     story: Vec<String>,
     /// The time at which the test has failed, in the last start of the suite.
     after: Span,
@@ -42,13 +43,15 @@ pub(super) fn judge(run: &mut Examination<'_>) -> Result<(), Cancelled> {
         return Ok(());
     };
     let report = if is_load(&run.setting) {
-        recovery::judge(run, observed)?;
-        RequestReport::default()
+        recovery::judge(run, observed)?
     } else if run.setting.plan.faults.iter().any(selects_request) {
-        RequestReport { judgments: comparison::judge(run, observed)?, ..RequestReport::default() }
+        comparison::judge(run, observed)?
     } else {
         baseline::judge(run, observed)
     };
+    if !report.cleared.is_empty() {
+        run.record_suite(PropertyState::Satisfied);
+    }
     run.outcome.diagnosis.requests = Some(Arc::new(report));
     Ok(())
 }
@@ -59,9 +62,22 @@ impl Examination<'_> {
         self.outcome.run.coverage.record_property(&event);
     }
 
+    fn is_suite_disabled(&self) -> bool {
+        self.setting.plan.disabled_properties().iter().any(|name| name == SUITE)
+    }
+
+    fn withdraw_pass(&mut self, why: String, abort: Option<Abort>) {
+        self.outcome.run.verdict = Verdict::Inconclusive(why);
+        self.outcome.diagnosis.abort = abort;
+    }
+
+    fn remark(&mut self, class: RemarkClass, kind: &str, reason: &str, remedy: &str) {
+        Remark::new(class, kind, reason, remedy).add_to(&mut self.outcome.run.coverage);
+    }
+
     /// Makes a finding the verdict, unless the scenario disables it.
     fn report_finding(&mut self, Finding { is_unclear, cause, story, after }: Finding) {
-        if self.setting.plan.disabled_properties().iter().any(|name| name == SUITE) {
+        if self.is_suite_disabled() {
             return;
         }
         if !is_unclear {
@@ -74,6 +90,6 @@ impl Examination<'_> {
             run.history.last().map(|start| start.invoked.at + after + Span::nanos(after.as_nanos() / 5_000));
         let at = failed_at.unwrap_or(run.end).min(run.end);
         run.verdict = Verdict::Violation(Violation::new(check, id, at, story));
-        self.outcome.diagnosis.cause = Some(cause);
+        self.outcome.diagnosis.cause = Some(cause.to_string());
     }
 }

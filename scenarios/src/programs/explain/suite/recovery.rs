@@ -1,104 +1,98 @@
-//! Requires a suite that was load to pass after the heal.
-//!
-//! A test that a fault has interrupted may leave data that fails it later. That is no bug of the
-//! application, so a violation needs evidence against it.
+//! Judges a run in which a suite was the load.
 
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::param::Value;
-use shaketable_sim::protocol::internal::{HOSTED_FAULTS, PropertyState};
+use shaketable_sim::protocol::internal::{HOSTED_FAULTS, RemarkClass};
 use shaketable_sim::time::{Instant, Span};
+use shaketable_verdicts::Step;
+use shaketable_verdicts::suite::recovery::{Control, Reason, Recovered, Recovery};
+use shaketable_verdicts::suite::{Start, Test};
 
 use super::Finding;
-use super::baseline::Baseline;
-use super::failure::Test;
 use crate::programs::explain::controls::Examination;
 use crate::programs::explain::requests::applications;
 use crate::programs::keys::search::SUITE_AS_LOAD;
-use crate::programs::machine::suite::{Attempt, Observed, Status};
+use crate::programs::machine::suite::{Attempt, Observed};
 use crate::registry::{AnyService, Outcome};
 use crate::runtime::Cancelled;
+use crate::runtime::requests::{Occasion, RequestReport, SuiteCause, subject};
 
-/// Splits the starts of a suite into those before the heal and those after it.
-fn split<'a>(outcome: &Outcome<AnyService>, attempts: &'a [Attempt], heal: Instant) -> (&'a [Attempt], &'a [Attempt]) {
-    let before = outcome.run.history.iter().filter(|start| start.invoked.at < heal).count();
-    attempts.split_at(before.min(attempts.len()))
+/// The most tests that cannot run twice which a run lists.
+const MAX_LISTED: usize = 5;
+
+/// Splits the starts of a suite into those before a time and those after it.
+fn split(outcome: &Outcome<AnyService>, observed: &Observed, at: Instant) -> (Vec<Start>, Vec<Start>) {
+    let mut before: Vec<Start> = observed.attempts.iter().map(Attempt::start).collect();
+    let count = outcome.run.history.iter().filter(|start| start.invoked.at < at).count();
+    let after = before.split_off(count.min(before.len()));
+    (before, after)
 }
 
-fn ever_passes(test: Test<'_>, attempts: &[Attempt]) -> bool {
-    attempts.iter().any(|attempt| test.status(attempt) == Status::Passed)
+fn starts_since(control: &Outcome<AnyService>, at: Instant) -> Vec<Start> {
+    Observed::of(&control.diagnosis).map_or_else(Vec::new, |observed| split(control, observed, at).1)
 }
 
-pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<(), Cancelled> {
-    let Some(heal) = run.setting.plan.heal.map(|heal| heal.at) else { return Ok(()) };
-    let (load, checks) = split(run.outcome, &observed.attempts, heal);
-    let Some(last) = checks.last() else { return Ok(()) };
-    let has_skips = last.results.iter().any(|result| result.status == Status::Skipped);
-    if last.has_succeeded && !has_skips {
-        run.record_suite(PropertyState::Satisfied);
-        return Ok(());
-    }
-    let Some(without_faults) = run.suite_baseline()? else { return Ok(()) };
-    let passing = Baseline(&without_faults).passing();
-    let mut failing: Vec<Test<'_>> = passing.iter().copied().filter(|test| !ever_passes(*test, checks)).collect();
-    if !failing.is_empty() {
-        // Many tests cannot run twice on the same data.
-        let mut args = run.args();
-        args.set(SUITE_AS_LOAD, Value::Flag(true));
-        let control = run.execute(run.without_faults(), args)?;
-        let repeated = Observed::of(&control.diagnosis).map_or(&[][..], |observed| &observed.attempts);
-        let always_passes = |test: &Test<'_>| repeated.iter().all(|attempt| test.status(attempt) == Status::Passed);
-        failing.retain(|test| !repeated.is_empty() && always_passes(test));
-    }
-    let explained = failing.iter().find(|test| test.failure(last).is_explained());
-    let Some(&test) = explained.or(failing.first()) else {
-        if passing.iter().any(|test| ever_passes(*test, checks)) {
-            run.record_suite(PropertyState::Satisfied);
-        }
-        return Ok(());
+pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<RequestReport, Cancelled> {
+    let Some(heal) = run.setting.plan.heal.map(|heal| heal.at) else { return Ok(RequestReport::default()) };
+    let (load, checks) = split(run.outcome, observed, heal);
+    let mut recovery = Recovery::new(load, checks);
+    let Recovered { passed, unrepeatable, finding, .. } = loop {
+        let starts = match recovery.step() {
+            Step::Run(Control::Baseline) => Vec::from_iter(run.suite_baseline()?),
+            Step::Run(Control::Repeated) => run.repeated_starts()?,
+            Step::Run(Control::Restarted) => run.starts_after_restart(observed, heal)?,
+            Step::Done(recovered) => break recovered,
+        };
+        recovery.record(starts);
     };
+    let others = (unrepeatable.len() > MAX_LISTED).then(|| "further tests".to_owned());
+    for test in unrepeatable.iter().take(MAX_LISTED).map(subject).chain(others) {
+        let reason = format!("the recovery of {test}, because a second start fails even without faults");
+        run.remark(RemarkClass::Gap, "unrepeatable-test", &reason, "let each test reset its data first");
+    }
+    let Some((test, reason)) = finding else {
+        return Ok(RequestReport { cleared: passed, ..RequestReport::default() });
+    };
+    run.report_finding(describe(observed.attempts.last().expect("the test has failed in it"), test, reason));
+    Ok(RequestReport::default())
+}
 
-    let was_interrupted = load.iter().any(|attempt| passing.iter().any(|it| it.status(attempt) != Status::Passed));
-    let needs_restart = run.passes_after_restart(test, observed, heal)?;
-    let failure = test.failure(last);
-    let cause = format!("{} still fails after the heal", test.subject());
+fn describe(last: &Attempt, test: Test, reason: Reason) -> Finding {
+    let (failure, after) = (last.failure(&test), last.end_of(&test));
+    let cause = SuiteCause { test, occasion: Occasion::AfterHeal, is_indirect: false };
     let mut story = vec![format!("{cause}, and passes without the faults")];
     story.extend(failure.message().map(|message| format!("its message: {message}")));
-    story.push(
-        match (needs_restart, was_interrupted) {
-            (true, _) => "control run: it passes if the application is restarted, so a service has not recovered",
-            (false, false) => "no test failed during the faults, so none has left its data behind",
-            (false, true) => {
-                "control run: a restart does not help; the data is damaged, or a failed test has left some"
-            }
+    story.push(String::from(match reason {
+        Reason::NeedsRestart => {
+            "control run: it passes if the application is restarted, so a service has not recovered"
         }
-        .to_owned(),
-    );
+        Reason::Damaged => "no test failed during the faults, so none has left its data behind",
+        Reason::Unclear => "control run: a restart does not help; the data is damaged, or a failed test has left some",
+    }));
     story.push(String::new());
     story.extend(failure.story());
-    run.report_finding(Finding {
-        is_unclear: !needs_restart && was_interrupted,
-        cause,
-        story,
-        after: test.ended_after(last),
-    });
-    Ok(())
+    Finding { is_unclear: reason == Reason::Unclear, cause, story, after }
 }
 
 impl Examination<'_> {
-    /// Returns whether a test passes if the application's services restart at the heal.
-    fn passes_after_restart(&mut self, test: Test<'_>, observed: &Observed, heal: Instant) -> Result<bool, Cancelled> {
+    fn repeated_starts(&mut self) -> Result<Vec<Start>, Cancelled> {
+        let mut args = self.args();
+        args.set(SUITE_AS_LOAD, Value::Flag(true));
+        Ok(starts_since(&self.execute(self.without_faults(), args)?, Instant::ZERO))
+    }
+
+    /// Restarts the application's services at the heal, and returns the starts after that.
+    fn starts_after_restart(&mut self, observed: &Observed, heal: Instant) -> Result<Vec<Start>, Cancelled> {
         let kill = HOSTED_FAULTS.iter().find(|kind| kind.name == "kill").expect("programs can be killed");
         let services = applications(&observed.requests, self.setting.plan.nodes);
         let Some(just_before) = heal.as_nanos().checked_sub(1).filter(|_| !services.is_empty()) else {
-            return Ok(false);
+            return Ok(Vec::new());
         };
         let mut plan = self.with_injected_faults();
         for service in services {
             let fault = PlannedFault::of(kill, &[("node", &service.to_string()), ("max-down", "any")]);
             plan.faults.push(fault.expect("the fault is valid").at(Span::nanos(just_before)));
         }
-        let control = self.execute(plan, self.args())?;
-        let passes = |observed: &Observed| ever_passes(test, split(&control, &observed.attempts, heal).1);
-        Ok(Observed::of(&control.diagnosis).is_some_and(passes))
+        Ok(starts_since(&self.execute(plan, self.args())?, heal))
     }
 }

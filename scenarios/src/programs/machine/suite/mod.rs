@@ -9,7 +9,7 @@ use crate::programs::spec::test_commands::{DEFAULT_WITHIN, LONG_WITHIN};
 use crate::registry::Diagnosis;
 use runners::Reader;
 
-pub(in crate::programs) use runners::{Status, TestResult};
+pub(in crate::programs) use runners::TestResult;
 
 /// What a passing run has recorded for its conclusion.
 pub(in crate::programs) struct Observed {
@@ -36,12 +36,6 @@ pub(in crate::programs) struct Attempt {
     pub(in crate::programs) duration: Span,
     /// Why it was killed, if it was.
     pub(in crate::programs) expiry: Option<String>,
-}
-
-impl Attempt {
-    pub(in crate::programs) fn result(&self, name: &str) -> Option<&TestResult> {
-        self.results.iter().find(|result| result.name == name)
-    }
 }
 
 struct Running {

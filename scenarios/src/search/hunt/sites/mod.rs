@@ -20,9 +20,10 @@ use shaketable_reports::CrashSiteResults;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::protocol::internal::SiteVisit;
 use shaketable_sim::sort::CompactSort;
+use shaketable_verdicts::trials::State;
 
 use super::origin::SiteRun;
-use super::trial_result::TrialResult;
+use super::trial_result;
 use crate::scenario::Scenario;
 use crate::scenario::auto::{SiteAim, SiteFault, SiteTrial};
 use crate::sweep::shards::Shard;
@@ -54,16 +55,10 @@ struct Trial {
     run: SiteTrial,
     #[serde(default)]
     stage: Stage,
-    result: TrialResult,
+    result: State,
     /// `None` if it needs its exact visit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     aim: Option<SiteAim>,
-    /// Whether it must not share a run.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    is_alone: bool,
-    /// The number of passing packs in which it was never injected.
-    #[serde(default)]
-    misses: u8,
 }
 
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
@@ -83,7 +78,7 @@ pub(crate) struct SitePass {
 
 impl Trial {
     fn new(sites: Vec<usize>, stage: Stage, run: SiteTrial, aim: Option<SiteAim>) -> Trial {
-        Trial { sites, run, stage, result: TrialResult::Pending, aim, is_alone: false, misses: 0 }
+        Trial { sites, run, stage, result: State::Pending, aim }
     }
 
     /// Returns whether its site is in no listing, so that it has no exact visit.
@@ -97,7 +92,7 @@ impl Trial {
     }
 
     fn shared_aim(&self) -> Option<&SiteAim> {
-        self.aim.as_ref().filter(|_| !self.is_alone)
+        self.aim.as_ref().filter(|_| self.result.may_share_run())
     }
 }
 
@@ -205,7 +200,7 @@ impl SitePass {
     /// listing, and no other knows the sites that it has discovered.
     fn pending(&self, shard: Shard) -> Vec<&Trial> {
         let is_own = |trial: &Trial| trial.is_discovered() || trial.sites.first().is_none_or(|site| shard.owns(*site));
-        let is_due = |trial: &&Trial| trial.result == TrialResult::Pending && is_own(trial);
+        let is_due = |trial: &&Trial| trial.result.is_open() && is_own(trial);
         let mut pending: Vec<&Trial> = self.trials.iter().filter(is_due).collect();
         pending.compact_sort_by_key(|trial| trial.stage);
         pending
@@ -231,7 +226,7 @@ impl SitePass {
             Preference::Packable => pending.iter().find(|trial| trial.shared_aim().is_some()).or(pending.first()),
         }?;
         let candidates: Vec<(SiteTrial, &SiteAim)> = match &first.aim {
-            Some(_) if !first.is_alone => {
+            Some(_) if first.result.may_share_run() => {
                 pending.iter().filter_map(|trial| Some((trial.run, trial.shared_aim()?))).collect()
             }
             Some(aim) if first.needs_trigger() => vec![(first.run, aim)],
@@ -266,8 +261,7 @@ impl SitePass {
         for mut trial in other.trials {
             trial.sites = trial.sites.iter().filter_map(|site| indexes.get(*site).copied()).collect();
             match self.trials.iter_mut().find(|own| own.run == trial.run) {
-                Some(own) if own.result == TrialResult::Pending && (trial.is_alone || !own.is_alone) => *own = trial,
-                Some(own) if own.result == TrialResult::Pending => own.result = trial.result,
+                Some(own) if own.result.merged(trial.result) != own.result => *own = trial,
                 Some(_) => {}
                 None => self.trials.push(trial),
             }
@@ -280,16 +274,17 @@ impl SitePass {
         self.trials.iter().filter(move |trial| trial.sites.contains(&site))
     }
 
-    /// Returns each site with the greatest result of its trials.
-    pub(super) fn results(&self) -> impl Iterator<Item = (&str, TrialResult)> {
-        self.names.iter().enumerate().map(|(site, name)| {
-            (name.as_str(), self.trials_of(site).map(|trial| trial.result).max().unwrap_or(TrialResult::Undecided))
-        })
+    /// Returns each site with the most severe result of its trials.
+    pub(super) fn results(&self) -> impl Iterator<Item = (&str, State)> {
+        self.names
+            .iter()
+            .enumerate()
+            .map(|(site, name)| (name.as_str(), State::of_site(self.trials_of(site).map(|trial| trial.result))))
     }
 
     /// Returns the number of sites at which at least one trial has ended.
     pub(super) fn tried_sites(&self) -> usize {
-        let is_tried = |site: &usize| self.trials_of(*site).any(|trial| trial.result != TrialResult::Pending);
+        let is_tried = |site: &usize| self.trials_of(*site).any(|trial| !trial.result.is_open());
         (0..self.names.len()).filter(is_tried).count()
     }
 
@@ -300,17 +295,17 @@ impl SitePass {
     /// Returns whether the run with one restart has ended without listing the sites of its
     /// recovery.
     pub(super) fn lacks_recovery_sites(&self) -> bool {
-        self.second_listing().is_some_and(|result| result > TrialResult::Pending)
+        self.second_listing().is_some_and(|result| matches!(result, State::Undecided | State::Failed))
     }
 
-    fn second_listing(&self) -> Option<TrialResult> {
+    fn second_listing(&self) -> Option<State> {
         self.trials.iter().find(|trial| trial.run.fault == SiteFault::None).map(|trial| trial.result)
     }
 
     /// Returns each site with its result; `None` if there is no pass.
     pub(super) fn summary(&self) -> Option<CrashSiteResults> {
         (!self.is_empty()).then(|| CrashSiteResults {
-            sites: self.results().map(|(name, result)| (name.to_owned(), result.name())).collect(),
+            sites: self.results().map(|(name, result)| (name.to_owned(), trial_result::name(result))).collect(),
             omitted: self.omitted,
             trials: self.trials.len(),
             pending_trials: self.pending(Shard::WHOLE).len(),

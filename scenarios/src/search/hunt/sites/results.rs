@@ -6,6 +6,7 @@ use shaketable_sim::protocol::groups::ends_processes;
 use shaketable_sim::protocol::internal::{EvidenceCounter, SiteKind, SiteVisit};
 use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::time::{Instant, Span};
+use shaketable_verdicts::trials::{Observation, State};
 
 use super::plan::{Listing, Stage, is_send, recovery_name, site_name};
 use super::{SitePass, Trial};
@@ -13,10 +14,7 @@ use crate::registry::AnyService;
 use crate::scenario::Scenario;
 use crate::scenario::auto::{OPERATOR_COMMAND, Pack, SiteAim, SiteFault, SiteTrial, Slot};
 use crate::search::hunt::origin::SiteRun;
-use crate::search::hunt::trial_result::TrialResult;
-
-/// After this many packs without its injection, a trial runs alone.
-const MAX_MISSES: u8 = 2;
+use crate::search::hunt::trial_result::{TrialRun, observe};
 
 /// A trigger injects its fault this long after the visit.
 const TRIGGER_DELAY: Span = Span::nanos(1);
@@ -30,22 +28,22 @@ struct Observed<'a> {
     scenario: &'a Scenario,
     run: &'a Run<AnyService>,
     visits: &'a [SiteVisit],
-    /// The result that follows from its verdict alone.
-    result: TrialResult,
+    /// `None` if it has passed all of its checks.
+    failure: Option<Observation>,
 }
 
 impl<'a> Observed<'a> {
     /// Returns the result of an injected trial. A pass counts only if the run has checked something
     /// across the fault: data from before it, or the recovery from a disk that was being changed.
-    fn result_of<'v>(self, fault: SiteFault, mut own_visits: impl Iterator<Item = &'v SiteVisit>) -> TrialResult {
+    fn result_of<'v>(self, fault: SiteFault, mut own_visits: impl Iterator<Item = &'v SiteVisit>) -> Observation {
         let has_obligation = fault == SiteFault::None
             || fault.is_disk_error()
             || EvidenceCounter::ObligationChecked.get(&self.run.coverage) > 0
             || own_visits.any(|visit| matches!(visit.site.kind, SiteKind::Commit | SiteKind::Change));
-        if self.result == TrialResult::Tolerated && !has_obligation { TrialResult::Unchecked } else { self.result }
+        observe(self.failure, true, has_obligation)
     }
 
-    fn result_alone(self, trial: SiteTrial) -> TrialResult {
+    fn result_alone(self, trial: SiteTrial) -> Observation {
         let SiteTrial { at, node, fault, after_restart, .. } = trial;
         let Run { applied, coverage, .. } = self.run;
         let is_own =
@@ -60,8 +58,8 @@ impl<'a> Observed<'a> {
         };
         match has_acted {
             true => self.result_of(fault, self.visits.iter().filter(is_own)),
-            false if fault.is_disk_error() && self.run.verdict == Verdict::Pass => TrialResult::Inapplicable,
-            false => TrialResult::Undecided,
+            false if fault.is_disk_error() && self.run.verdict == Verdict::Pass => Observation::Inapplicable,
+            false => Observation::Undecided,
         }
     }
 
@@ -90,16 +88,10 @@ impl<'a> Observed<'a> {
 }
 
 impl SitePass {
-    /// Records the results of a run. `repeated` are its known failures, which its verdict omits.
-    pub(in crate::search::hunt) fn record(
-        &mut self,
-        scenario: &Scenario,
-        planned: &SiteRun,
-        run: &Run<AnyService>,
-        repeated: &[String],
-        visits: &[SiteVisit],
-    ) {
-        let observed = Observed { scenario, run, visits, result: TrialResult::of_run(run, repeated, &self.ignored) };
+    /// Records the results of a run.
+    pub(in crate::search::hunt) fn record(&mut self, scenario: &Scenario, planned: &SiteRun, ran: TrialRun<'_>) {
+        let visits = &ran.diagnosis.site_visits;
+        let observed = Observed { scenario, run: ran.run, visits, failure: ran.failure(&self.ignored) };
         match planned {
             SiteRun::Alone(trial) => self.record_alone(*trial, observed),
             SiteRun::Packed(pack) => self.record_pack(pack, observed),
@@ -112,8 +104,8 @@ impl SitePass {
 
     fn record_alone(&mut self, run: SiteTrial, observed: Observed<'_>) {
         let Some(trial) = self.trial_mut(run) else { return };
-        trial.result = observed.result_alone(run);
-        if trial.result != TrialResult::Tolerated {
+        trial.result = trial.result.after(observed.result_alone(run), true);
+        if trial.result != State::Tolerated {
             return;
         }
         match trial.aim.clone() {
@@ -127,27 +119,26 @@ impl SitePass {
         let triggers: Vec<Option<&SiteVisit>> = pack.slots.iter().map(|slot| observed.trigger_of(slot)).collect();
         let injected = triggers.iter().flatten().count();
         self.packed = (self.packed.0.saturating_add(1), self.packed.1.saturating_add(injected as u32));
-        let has_passed = observed.result == TrialResult::Tolerated;
+        let has_passed = observed.failure.is_none();
         let failed_at =
             if let Verdict::Violation(violation) = &observed.run.verdict { violation.at } else { Instant::MAX };
         let last_before_failure = triggers.iter().flatten().map(|visit| visit.at).filter(|at| *at < failed_at).max();
 
         for (slot, trigger) in pack.slots.iter().zip(&triggers) {
             let Some(trial) = self.trial_mut(slot.trial) else { continue };
-            match trigger {
-                Some(visit) if observed.is_clean(slot, visit) && (has_passed || pack.slots.len() == 1) => {
-                    trial.result = observed.result_of(slot.trial.fault, std::iter::once(*visit));
+            let is_alone = pack.slots.len() == 1;
+            let is_suspect = !has_passed && !is_alone;
+            let observation = match trigger {
+                Some(visit) if is_suspect || observed.is_clean(slot, visit) => {
+                    observed.result_of(slot.trial.fault, std::iter::once(*visit))
                 }
-                // Each suspect runs alone. The failure has its case already, so most can wait.
-                Some(visit) if !has_passed && pack.slots.len() > 1 => {
-                    trial.is_alone = true;
-                    if Some(visit.at) != last_before_failure {
-                        trial.stage = trial.stage.max(Stage::Plausible);
-                    }
-                }
-                // The failure may have ended the run before its turn.
-                None if !has_passed && injected > 0 => {}
-                Some(_) | None => trial.count_miss(),
+                None if !has_passed && injected > 0 => Observation::Unreached,
+                Some(_) | None => Observation::Missed,
+            };
+            trial.result = trial.result.after(observation, is_alone);
+            // The failure has its case already, so most suspects can wait.
+            if is_suspect && trigger.is_some_and(|visit| Some(visit.at) != last_before_failure) {
+                trial.stage = trial.stage.max(Stage::Plausible);
             }
         }
         if has_passed {
@@ -181,7 +172,7 @@ impl SitePass {
     /// Adds the sites that no earlier run has reached. Each follows the last stop of its node.
     fn discover_sites(&mut self, injected: &[(SiteTrial, &SiteAim)], observed: Observed<'_>) {
         // Shards divide the sites of the second listing by their indexes, which must agree.
-        if self.second_listing() == Some(TrialResult::Pending) {
+        if self.second_listing() == Some(State::Pending) {
             return;
         }
         let Observed { scenario, visits, .. } = observed;
@@ -200,15 +191,5 @@ impl SitePass {
                 self.add_sites(scenario, &Listing::new(scenario, vec![visit], true), Some((aim, trial.fault)));
             }
         }
-    }
-}
-
-impl Trial {
-    fn count_miss(&mut self) {
-        self.misses = self.misses.saturating_add(1);
-        if self.is_alone {
-            self.result = TrialResult::Undecided;
-        }
-        self.is_alone |= self.misses >= MAX_MISSES;
     }
 }

@@ -35,7 +35,7 @@ fn a_kill_of_every_replica_keeps_its_trigger_when_it_runs_alone() {
     let alone = |fault: SiteFault| {
         let mut pass = pass(&scenario, "write log", 3);
         pass.trials.retain(|trial| trial.run.fault == fault);
-        pass.trials[0].is_alone = true;
+        pass.trials[0].result = State::Isolated;
         pass.next_run(&scenario, Shard::WHOLE, &[], Preference::First)
     };
     assert!(matches!(alone(SiteFault::Kill), Some(SiteRun::Alone(_))));

@@ -18,6 +18,7 @@ use super::origin::RunOrigin;
 use super::prepared::Finished;
 use super::scheduling::TURN;
 use super::state::Lane;
+use super::trial_result::TrialRun;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::Runner;
 use crate::registry::{AnyService, Diagnosis};
@@ -83,12 +84,19 @@ pub(super) struct Counted<'a> {
     pub(super) known_failures: &'a [String],
 }
 
+impl<'a> Counted<'a> {
+    fn trial_run(&self) -> TrialRun<'a> {
+        let Counted { scenario, run, diagnosis, known_failures, .. } = *self;
+        TrialRun { scenario, run, diagnosis, known_failures }
+    }
+}
+
 /// The sources of a turn in their order, each with its most runs.
 type Turn = Vec<(&'static dyn Source, usize)>;
 
 /// Returns the seed of the run without faults, and of the trials that repeat it. It is one whose
 /// clients read all data back right after a fault.
-pub(super) fn list_seed(base: u64) -> Seed {
+pub(crate) fn list_seed(base: u64) -> Seed {
     Seed(base - base % BLOCK as u64)
 }
 
@@ -126,6 +134,7 @@ fn list_turn(scenario: &Scenario, lane: &Lane, shard: Shard) -> Turn {
     };
     let trials = LIST_RUNS - patterns;
     let mut turn: Turn = vec![(&Trials::Urgent, if scenario.has_services() { 0 } else { URGENT_RUNS })];
+    turn.push((&Requests, lane.requests.unconfirmed()));
     for _ in 0..SEQUENCES {
         for _ in 0..2 {
             turn.push((&Patterns, patterns / 2));
@@ -156,14 +165,15 @@ fn random_turn(scenario: &Scenario) -> Turn {
 /// Returns the turn of a suite. Its runs cannot branch, and it has no crash sites. If it tests no
 /// application, its hunt ends with its requests.
 fn suite_turn(scenario: &Scenario, lane: &Lane, shard: Shard) -> Turn {
-    let has_requests = lane.requests.has_pending(shard);
+    if lane.requests.has_pending(shard) {
+        // The requests end the turn, so that their suspects are confirmed before any pattern runs.
+        let may_wait = lane.requests.has_begun() && lane.requests.unconfirmed() == 0;
+        return vec![(&Patterns, if may_wait { BLOCK } else { 0 }), (&Requests, BLOCK)];
+    }
     let has_patterns = lane.patterns.pending(shard).next().is_some();
     let is_endless = !lane.patterns.is_empty() || scenario.states_faults();
-    let fresh = if is_endless && !has_requests { BLOCK } else { 0 };
-    // The results of a few runs decide what must be confirmed next.
-    let mut turn: Turn = vec![(&Requests, BLOCK), (&Patterns, if has_requests { BLOCK } else { LIST_RUNS })];
-    turn.push((&Fresh, if has_patterns { fresh } else { 4 * fresh }));
-    turn
+    let fresh = if is_endless { BLOCK } else { 0 };
+    vec![(&Patterns, LIST_RUNS), (&Fresh, if has_patterns { fresh } else { 4 * fresh })]
 }
 
 /// The sources of one scenario.

@@ -36,6 +36,6 @@ impl Source for Patterns {
 
     fn learn(&self, _: &Sources<'_>, lane: &mut Lane, counted: &Counted<'_>) {
         let RunOrigin::Pattern(trial) = counted.origin else { unreachable!("the origin selects the source") };
-        lane.patterns.record(trial, counted.run, counted.known_failures);
+        lane.patterns.record(trial, counted.trial_run());
     }
 }

@@ -6,7 +6,6 @@ use std::borrow::Cow;
 use shaketable_sim::rng::Seed;
 
 use super::{Counted, Source, Sources, list_seed};
-use crate::runtime::requests::RequestReport;
 use crate::scenario::Scenario;
 use crate::search::hunt::origin::{RequestRun, RunOrigin};
 use crate::search::hunt::state::Lane;
@@ -37,13 +36,8 @@ impl Source for Requests {
         (Cow::Owned(scenario), list_seed(sources.base))
     }
 
-    fn learn(&self, sources: &Sources<'_>, lane: &mut Lane, counted: &Counted<'_>) {
+    fn learn(&self, _: &Sources<'_>, lane: &mut Lane, counted: &Counted<'_>) {
         let planned = request_run(counted.origin).expect("the origin selects the source");
-        if sources.hunted.has_suite() {
-            let judgments = RequestReport::of(counted.diagnosis).map_or(&[][..], |report| &report.judgments);
-            lane.requests.record_tests(planned, counted.run, judgments);
-        } else {
-            lane.requests.record_run(planned, counted.run, counted.known_failures);
-        }
+        lane.requests.record(planned, counted.trial_run());
     }
 }

@@ -65,9 +65,8 @@ impl Source for Trials {
     }
 
     fn learn(&self, sources: &Sources<'_>, lane: &mut Lane, counted: &Counted<'_>) {
-        let Counted { origin, run, diagnosis, known_failures, .. } = counted;
-        if let Some(planned) = site_run(lane, origin) {
-            lane.sites.record(sources.hunted, &planned, run, known_failures, &diagnosis.site_visits);
+        if let Some(planned) = site_run(lane, counted.origin) {
+            lane.sites.record(sources.hunted, &planned, counted.trial_run());
         }
     }
 }

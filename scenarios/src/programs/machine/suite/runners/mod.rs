@@ -8,6 +8,7 @@ use std::sync::LazyLock;
 
 use regex_lite::Regex;
 use shaketable_sim::time::Span;
+use shaketable_verdicts::suite::Status;
 
 use crate::programs::spec::text::printable;
 
@@ -18,14 +19,6 @@ const TAIL: usize = 40;
 
 /// Bounds the memory if a program prints results without end.
 const MAX_TESTS: usize = 50_000;
-
-/// Ordered by precedence, for a test that is reported twice.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(in crate::programs) enum Status {
-    Passed,
-    Skipped,
-    Failed,
-}
 
 #[derive(Clone, Debug)]
 pub(in crate::programs) struct TestResult {

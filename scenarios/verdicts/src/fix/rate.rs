@@ -1,4 +1,4 @@
-//! How often the variations of a case of programs fail while its bug is present.
+//! How often the variations of a case fail while its bug is present.
 
 use std::fmt;
 
@@ -9,13 +9,13 @@ const ODDS: u128 = 100;
 const MAX_PASSES: u64 = 2000;
 
 /// The maximum number of runs of a measurement.
-pub(crate) const MAX_RUNS: u64 = 100_000;
+pub const MAX_RUNS: u64 = 100_000;
 
 /// A way to vary a case. Each also varies the seed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Variation {
+pub enum Variation {
     /// The faults keep their times. Its rate is not measured, because it says nothing about
-    /// programs whose timing has changed.
+    /// a system whose timing has changed.
     Recorded,
     /// The faults move together. It keeps the gaps between them, so it is not measured either.
     Rigid,
@@ -33,10 +33,12 @@ pub(crate) enum Variation {
 }
 
 impl Variation {
-    pub(crate) const MEASURED: [Variation; 5] =
+    /// The variations that do not depend on the recorded timing, and so can confirm a fix.
+    pub const MEASURED: [Variation; 5] =
         [Variation::Aimed, Variation::Delayed, Variation::Scripted, Variation::Shifted, Variation::Sites];
 
-    pub(crate) fn name(self) -> &'static str {
+    /// Returns the name in reports and saved cases.
+    pub fn name(self) -> &'static str {
         match self {
             Variation::Recorded => "recorded",
             Variation::Rigid => "rigid",
@@ -48,21 +50,26 @@ impl Variation {
         }
     }
 
-    pub(crate) fn needs_aims(self) -> bool {
+    /// Returns whether its faults wait for events.
+    pub fn needs_aims(self) -> bool {
         matches!(self, Variation::Aimed | Variation::Delayed)
     }
 }
 
 /// Written as `shifted 6 of 58`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct FailureRate {
-    pub(crate) variation: Variation,
-    pub(crate) failures: u64,
-    pub(crate) runs: u64,
+pub struct FailureRate {
+    /// The measured variation.
+    pub variation: Variation,
+    /// The runs with the recorded failure.
+    pub failures: u64,
+    /// All runs.
+    pub runs: u64,
 }
 
 impl FailureRate {
-    pub(crate) fn read(line: &str) -> Option<FailureRate> {
+    /// Parses the form in saved cases.
+    pub fn read(line: &str) -> Option<FailureRate> {
         let (name, counts) = line.split_once(' ')?;
         let (failures, runs) = counts.split_once(" of ")?;
         let variation = Variation::MEASURED.into_iter().find(|variation| variation.name() == name)?;
@@ -74,7 +81,7 @@ impl FailureRate {
     ///
     /// This is Fisher's exact test, which allows for the error of a short measurement: if nothing
     /// was fixed, how likely is it that all failures fall into the measured runs?
-    pub(crate) fn passes_needed(self) -> Option<u64> {
+    pub fn passes_needed(self) -> Option<u64> {
         const CERTAIN: u128 = 1 << 64;
         let mut probability = CERTAIN;
         (1..=MAX_PASSES).find(|passes| {
@@ -91,6 +98,7 @@ impl fmt::Display for FailureRate {
     }
 }
 
-pub(crate) fn can_confirm_fix(rates: &[FailureRate]) -> bool {
+/// Returns whether some variation has failed often enough for its passes to mean something.
+pub fn can_confirm_fix(rates: &[FailureRate]) -> bool {
     rates.iter().any(|rate| rate.passes_needed().is_some())
 }

@@ -1,0 +1,50 @@
+//! Finds the directory of a saved case's programs.
+//!
+//! A case names its origin, the scenario that it was saved from, as the command line did. That
+//! path starts at the project's root. The origin itself may be gone: `test` writes it to the
+//! output directory, which a fresh clone lacks.
+
+use std::fs;
+use std::path::Path;
+#[cfg(feature = "programs")]
+use std::path::{Component, PathBuf};
+
+/// The default directory of regression cases.
+pub(crate) const REGRESSIONS: &str = "scenarios/regressions";
+
+/// Returns whether a file can be the origin of a case. A case may have the name of its origin.
+pub(crate) fn is_origin(path: &Path) -> bool {
+    let is_case = |text: Vec<u8>| String::from_utf8_lossy(&text).lines().any(|line| line.trim() == "[recorded]");
+    path.is_file() && !fs::read(path).is_ok_and(is_case)
+}
+
+/// Returns the directory that has or had the origin of a case in the directory `own`. `location` is
+/// the path from the project's root to the directory that the case was added to.
+#[cfg(feature = "programs")]
+pub(crate) fn origin_directory(own: &Path, origin: &Path, location: Option<&str>, is_output: bool) -> Option<PathBuf> {
+    let root_above = |location: &str| {
+        own.ancestors().nth(Path::new(location).components().count()).filter(|_| own.ends_with(location))
+    };
+    let located = location.and_then(root_above);
+    // The origin is the better guide for a case that has been moved. But a file in an output
+    // directory may be that of an enclosing project.
+    let root = (located.filter(|_| is_output))
+        .or_else(|| own.ancestors().chain([Path::new(".")]).find(|root| is_origin(&root.join(origin))))
+        .or(located)
+        // Older cases have no location.
+        .or_else(|| root_above(REGRESSIONS))?;
+    root.join(origin).parent().map(Path::to_owned)
+}
+
+/// Joins a path to a directory that need not exist. The kernel cannot resolve `..` from there.
+#[cfg(feature = "programs")]
+pub(crate) fn join(mut directory: PathBuf, path: &Path) -> PathBuf {
+    for component in path.components() {
+        if component == Component::ParentDir && !directory.exists() {
+            directory.pop();
+        } else {
+            directory.push(component);
+        }
+    }
+    directory
+}

@@ -1,0 +1,106 @@
+//! Repeats a lost response with other seeds, to tell a bug from a flaky test.
+
+use shaketable_reports::counted;
+use shaketable_sim::faults::PlannedFault;
+use shaketable_sim::param::Value;
+use shaketable_sim::protocol::internal::RemarkClass;
+use shaketable_sim::rng::Seed;
+use shaketable_verdicts::Step;
+use shaketable_verdicts::suite::{Baseline, Repeat, Repeated, Repetition, Start, Status, Test};
+use shaketable_verdicts::trials::Observation;
+
+use crate::programs::explain::controls::Examination;
+use crate::programs::machine::suite::Observed;
+use crate::programs::machine::traffic::{Hit, RequestLog};
+use crate::registry::{AnyService, Outcome};
+use crate::runtime::Cancelled;
+use crate::runtime::requests::{RequestShape, subject};
+
+/// A test that has failed after a lost response, and has passed with a refusal.
+#[derive(Clone, Copy)]
+pub(super) struct Candidate<'a> {
+    pub(super) baseline: Baseline<'a>,
+    /// The failed test.
+    pub(super) witness: &'a Test,
+    /// The test that has made the request.
+    pub(super) caller: &'a Test,
+    pub(super) hit: &'a Hit,
+    pub(super) requests: &'a RequestLog,
+}
+
+/// Returns `None` if the run has ended before its suite.
+fn suite_of(outcome: &Outcome<AnyService>) -> Option<(Start, RequestLog)> {
+    let observed = Observed::of(&outcome.diagnosis)?;
+    Some((observed.attempts.first()?.start(), observed.requests.clone()))
+}
+
+/// Returns what the failure of a candidate means.
+pub(super) fn repeat(run: &mut Examination<'_>, candidate: Candidate<'_>) -> Result<Observation, Cancelled> {
+    let Candidate { baseline, witness, .. } = candidate;
+    // Seeds that differ only in their low bits share their start-up.
+    let own = run.setting.seed.0;
+    let seed = |round: u64| Seed(own ^ round);
+    let (mut repetition, mut calm) = (Repetition::default(), None);
+    loop {
+        match repetition.step() {
+            Step::Run(Repeat { round, with_fault: false }) => {
+                calm = suite_of(&run.execute_seed(run.baseline_plan(), run.args(), seed(round))?);
+                let fails = |start| baseline.status(&baseline.counterpart(witness, start), start) == Status::Failed;
+                repetition.record(calm.as_ref().is_some_and(|(start, _)| fails(start)));
+            }
+            Step::Run(Repeat { round, with_fault: true }) => repetition.record(match &calm {
+                Some((start, requests)) => candidate.fails_again(run, seed(round), start, requests)?,
+                None => false,
+            }),
+            Step::Done(Repeated::Confirmed) => return Ok(Observation::Failed),
+            Step::Done(Repeated::Flaky(round)) => {
+                let reason = format!("{} is flaky: it fails without faults in seed {}", subject(witness), seed(round));
+                let remedy = format!("`trace` with `--seed {}` shows its output", seed(round));
+                run.remark(RemarkClass::Gap, "flaky-test", &reason, &remedy);
+                return Ok(Observation::Flaky);
+            }
+            Step::Done(Repeated::Unconfirmed { failures, seeds }) => {
+                let (test, seeds) = (subject(witness), counted(seeds, "other seed"));
+                let why = format!("{test} fails after a lost response, but only in {failures} of {seeds}");
+                run.withdraw_pass(format!("{why}; it is flaky, or shows a rare race"), None);
+                return Ok(Observation::Undecided);
+            }
+        }
+    }
+}
+
+impl Candidate<'_> {
+    /// Runs another seed with the fault. `calm` and `requests` are from that seed without it.
+    fn fails_again(
+        self,
+        run: &mut Examination<'_>,
+        seed: Seed,
+        calm: &Start,
+        requests: &RequestLog,
+    ) -> Result<bool, Cancelled> {
+        let mut plan = run.with_injected_faults();
+        let of_test = plan.faults.get_mut(self.hit.fault).filter(|fault| fault.args.get("after-test").is_some());
+        of_test.into_iter().for_each(|fault| self.aim(fault, calm, requests));
+        let (outcome, witness) =
+            (run.execute_seed(plan, run.args(), seed)?, self.baseline.counterpart(self.witness, calm));
+        Ok(suite_of(&outcome).is_some_and(|(start, _)| Baseline(calm).status(&witness, &start) == Status::Failed))
+    }
+
+    /// Makes a fault select the same write in another seed. That seed may run the tests in another
+    /// order, and the kind of a request may contain a random key.
+    fn aim(self, fault: &mut PlannedFault, calm: &Start, requests: &RequestLog) {
+        let Hit { route, kind, after_test, .. } = self.hit;
+        let is_on_route = |shape: &RequestShape| (shape.caller, shape.server) == (route.0.index(), route.1.index());
+        let mut then = self.requests.writes.iter().filter(|it| is_on_route(&it.shape) && it.after_test == *after_test);
+        let caller = self.baseline.counterpart(self.caller, calm);
+        let mut now = requests.writes.iter().filter(|it| {
+            let tests = || Baseline(calm).tests_after(it.after_test.as_deref().unwrap_or_default());
+            is_on_route(&it.shape) && tests().contains(&caller)
+        });
+        let same = now.clone().find(|it| it.shape.kind == *kind);
+        if let Some(writes) = same.or_else(|| now.nth(then.position(|it| it.shape.kind == *kind)?)) {
+            fault.args.set("request", Value::Text(writes.shape.kind.clone()));
+            fault.args.set("after-test", Value::Text(writes.after_test.clone().unwrap_or_default()));
+        }
+    }
+}

@@ -1,0 +1,139 @@
+//! Compares a run that loses responses with the same run that refuses those requests.
+//!
+//! The client sees a reset in both, and cannot know whether its request took effect. If it recovers
+//! from the refusal, it has decided to retry, and must survive the lost response too.
+
+use super::{Baseline, Message, Start, Status, Test};
+use crate::trials::Observation;
+use crate::{Evidence, Step};
+
+/// A fault that selects one request.
+#[derive(Clone, Debug)]
+pub struct Fault {
+    /// The tests that may have made the request, from [`Baseline::tests_after`].
+    pub tests: Vec<Test>,
+    /// Whether the request has occurred.
+    pub has_hit: bool,
+    /// Whether it loses the response. Otherwise it refuses the request, and has no control.
+    pub loses_response: bool,
+}
+
+/// The experiment: the same run, with a refusal in place of each lost response.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct RefuseRequests;
+
+/// The result of that experiment.
+#[derive(Clone, Debug)]
+pub struct Control {
+    /// `None` if the run has ended before its suite.
+    pub start: Option<Start>,
+    /// For each fault, whether it has hit the same request again.
+    pub hits: Vec<bool>,
+}
+
+/// The verdict on one fault.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Judgement {
+    /// [`Observation::Failed`] means that the witness passes with a refusal.
+    pub observation: Observation,
+    /// The failed test that the observation rests on.
+    pub witness: Option<Test>,
+}
+
+/// A run with faults, and its control if that has run.
+#[derive(Clone, Copy, Debug)]
+pub struct Comparison<'a> {
+    /// The same seed without faults.
+    pub baseline: Baseline<'a>,
+    /// The suite under the faults.
+    pub start: &'a Start,
+    /// The faults.
+    pub faults: &'a [Fault],
+    /// The result of [`RefuseRequests`].
+    pub control: Option<&'a Control>,
+}
+
+impl<'a> Comparison<'a> {
+    /// Returns a judgement for each fault.
+    pub fn step(self) -> Step<RefuseRequests, Vec<Judgement>> {
+        let failed = self.baseline.new_failures(self.start);
+        // A message cannot replace the control: an assertion may read like a connection error.
+        let has_lost_response = self.faults.iter().any(|fault| fault.has_hit && fault.loses_response);
+        if self.control.is_none() && has_lost_response && !failed.is_empty() {
+            return Step::Run(RefuseRequests);
+        }
+        let mut judgements: Vec<Judgement> = (0..self.faults.len()).map(|index| self.own_tests(index)).collect();
+
+        // The damage of a fault may show in a later test, and a parallel runner reports a request's
+        // test late. So a passing test clears its fault only if all later failures are explained.
+        let mut unexplained = failed;
+        for (fault, judgement) in self.faults.iter().zip(&judgements) {
+            if judgement.observation == Observation::ErrorReached {
+                unexplained.retain(|test| !fault.tests.contains(test));
+            }
+        }
+        let has_other_suspect = judgements.iter().any(|judgement| judgement.witness.is_some());
+        for (index, judgement) in judgements.iter_mut().enumerate() {
+            let Observation::Tolerated(_) = judgement.observation else { continue };
+            let own = self.baseline.rank(&self.faults[index].tests[0]);
+            // If this fault is the only one, the order of the results does not matter.
+            let may_follow = |test: &&Test| self.faults.len() == 1 || own <= self.baseline.rank(test);
+            let later: Vec<Test> = unexplained.iter().filter(may_follow).cloned().collect();
+            match self.start.witness(&later) {
+                Some(_) if has_other_suspect => judgement.observation = Observation::Overshadowed,
+                Some(witness) => *judgement = self.other_test(index, witness),
+                None => {}
+            }
+        }
+        Step::Done(judgements)
+    }
+
+    /// Returns the suite of the control, if that has refused the request of a fault.
+    pub fn refusal(self, index: usize) -> Option<&'a Start> {
+        self.control.filter(|control| self.faults[index].loses_response && control.hits[index])?.start.as_ref()
+    }
+
+    /// Judges a fault by the tests that may have made its request.
+    fn own_tests(self, index: usize) -> Judgement {
+        let Fault { tests, has_hit, .. } = &self.faults[index];
+        let with =
+            |status| Vec::from_iter(tests.iter().filter(|it| self.baseline.status(it, self.start) == status).cloned());
+        if let Some(witness) = self.start.witness(&with(Status::Failed)).filter(|_| *has_hit) {
+            let passes = |refusal| self.baseline.status(&witness, refusal) == Status::Passed;
+            return self.failure(self.refusal(index).is_some_and(passes), witness);
+        }
+        let check_passed = with(Status::Passed) == *tests;
+        let observation =
+            match (Evidence { fault_acted: *has_hit, check_followed: !tests.is_empty(), check_passed }).pass() {
+                Some(pass) => Observation::Tolerated(pass),
+                None if check_passed => Observation::Missed,
+                // The test has skipped itself.
+                None if *has_hit => Observation::ErrorReached,
+                // An earlier fault may have ended the suite, or broken a shared fixture.
+                None => Observation::Unreached,
+            };
+        Judgement { observation, witness: None }
+    }
+
+    /// Judges a fault whose own tests pass. The witness may only have met the data that another
+    /// failed test has left, so the whole suite must pass with the refusal.
+    fn other_test(self, index: usize, witness: Test) -> Judgement {
+        let passes = |refusal| {
+            self.baseline.status(&witness, refusal) == Status::Passed && self.baseline.new_failures(refusal).is_empty()
+        };
+        match self.refusal(index).is_some_and(passes) {
+            // The failure of the control may be due to another fault of the pack.
+            false if self.faults.len() > 1 => Judgement { observation: Observation::Undecided, witness: None },
+            passes_refusal => self.failure(passes_refusal, witness),
+        }
+    }
+
+    fn failure(self, passes_refusal: bool, witness: Test) -> Judgement {
+        let observation = match self.start.message(&witness) {
+            _ if passes_refusal => Observation::Failed,
+            Message::ConnectionError => Observation::ErrorReached,
+            Message::None | Message::Other => Observation::Unclear,
+        };
+        Judgement { observation, witness: Some(witness) }
+    }
+}
