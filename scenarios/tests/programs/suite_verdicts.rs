@@ -45,7 +45,7 @@ fn report(project: &Project, scenario: &str, runs: &str, code: i32) -> String {
 /// Keeps a case under the name of its scenario, which it must not take for its origin.
 fn keep(project: &Project, case: &str) {
     project.expect(&["regress", "add", case, "--name=s", "--runs=24"], 0);
-    edit(&project, "scenarios/regressions/s.toml", "search-seeds = 20", "search-seeds = 2");
+    edit(project, "scenarios/regressions/s.toml", "search-seeds = 20", "search-seeds = 2");
 }
 
 #[track_caller]

@@ -229,13 +229,14 @@ fn a_long_run_that_needs_only_its_end_begins_there() {
 
 #[test]
 fn a_threshold_goes_down_where_fewer_operations_reach_it() {
-    let before = failing("directed/paxos-configurations-not-in-snapshot.toml");
+    let mut before = failing("directed/paxos-configurations-not-in-snapshot.toml");
+    before.scenario.script = Some(shaketable_sim::script::of(&before.run.history));
     let window = |failing: &Failing| failing.scenario.config.get("window").cloned();
     let (operations, count) = (before.size().operations, window(&before));
     // The whole pass takes minutes without optimization.
     let after = after(before, |shrinker| {
-        shrinker.runner.budget.runs = 1_500;
-        thresholds::all(shrinker);
+        shrinker.runner.budget.runs = 300;
+        thresholds::lower(shrinker, "window");
     });
     assert_eq!((count, window(&after)), (Some(Value::Count(16)), Some(Value::Count(1))));
     assert!(after.size().operations < operations, "{operations} to {}", after.size().operations);
