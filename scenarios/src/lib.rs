@@ -34,6 +34,10 @@ mod registry;
 #[cfg(feature = "protocols")]
 mod shipped;
 
+#[cfg(all(feature = "programs", target_os = "linux", target_arch = "x86_64"))]
+#[cfg(test)]
+#[path = "../../sim/tests/not_tested.rs"]
+mod not_tested;
 #[cfg(test)]
 #[path = "../../sim/tests/scale.rs"]
 mod scale;

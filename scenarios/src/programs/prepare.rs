@@ -51,7 +51,9 @@ pub(crate) fn prepare(root: &Raw, file: &Path, source: &str, needs: Needs) -> Re
     let (program, args) = draft.finish()?;
     let program = Arc::new(program);
     let name = root.get("protocol").unwrap_or(root);
-    check_host(&program, &args).map_err(|why| vec![name.error(why)])?;
+    if needs.discovery {
+        check_host(&program, &args).map_err(|why| vec![name.error(why)])?;
+    }
 
     let written = root.get("clients").and_then(|clients| clients.get("workload"));
     let has_clients = program.maelstrom.is_some() || configures_clients(root, &program);

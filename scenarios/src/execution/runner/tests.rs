@@ -128,6 +128,14 @@ fn an_edited_or_new_file_is_never_answered_from_the_cache() {
         Subject::own(&scenario).execute(Seed(0)).diagnosis.cause.expect("a cause")
     };
     script("old");
+    // Only the check of the host can refuse a scenario that is valid without being run.
+    read(&path, &Tables { needs_discovery: false, ..Tables::shipped() }, false).expect("a valid scenario");
+    if let Err(refusal) = read(&path, &Tables::shipped(), false)
+        && std::env::var_os("CI").is_none_or(|value| value.is_empty())
+    {
+        let reason = refusal.lines().next().unwrap_or_default().trim_start_matches("error: ");
+        return crate::not_tested::not_tested(&format!("the cache of programs: {reason}"));
+    }
     assert_eq!(cause(), "panic: old");
     script("new");
     assert_eq!(cause(), "panic: new");

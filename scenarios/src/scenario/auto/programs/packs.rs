@@ -200,7 +200,8 @@ mod tests {
         let folder = Folder::new(name);
         let path =
             folder.write("s.toml", "protocol = 'program'\nnodes = 3\nduration = '9s'\nprogram.command = 'sleep 99'");
-        let scenario = read(&path, &Tables::shipped(), false).expect("a valid scenario");
+        let scenario =
+            read(&path, &Tables { needs_discovery: false, ..Tables::shipped() }, false).expect("a valid scenario");
         let trial = |aim: &SiteAim| SiteTrial::at_start(0, fault, aim.follows.is_some());
         let candidates: Vec<_> = aims.iter().map(|aim| (trial(aim), aim)).collect();
         let mut faults = scenario.packed_run(&scenario.pack(&candidates)).expect("a run").plan.faults;

@@ -11,7 +11,9 @@ use crate::testing::fakes::Folder;
 fn cluster(name: &str, keys: &str) -> Scenario {
     let folder = Folder::new(name);
     let text = format!("protocol = 'program'\nnodes = 3\nduration = '9s'\n[program]\ncommand = 'sleep 99'\n{keys}");
-    read(&folder.write("s.toml", &text), &Tables::shipped(), false).expect("a valid scenario")
+    // Nothing runs, so any host will do.
+    let tables = Tables { needs_discovery: false, ..Tables::shipped() };
+    read(&folder.write("s.toml", &text), &tables, false).expect("a valid scenario")
 }
 
 /// Returns the pass over one site that the first `nodes` nodes visit in turn, throughout the run.
