@@ -89,6 +89,7 @@ STEPS = [
         after=("release",),
         inputs=CODE,
         tools=("podman --version",),
+        is_nightly=True,
     ),
     Step(
         "instructions",
@@ -106,7 +107,7 @@ STEPS = [
     ),
     Step("schemas", ".ci/schemas", after=("release",), inputs=everything_except(*MANUAL)),
     Step("portability", ".ci/portability", inputs=CODE, is_nightly=True),
-    Step("seeds", ".ci/seeds; bash .ci/try-recipes parallel", after=("release",), inputs=SIMULATOR),
+    Step("seeds", ".ci/seeds; bash .ci/try-recipes parallel", after=("release",), inputs=SIMULATOR, is_nightly=True),
     Step(
         "metrics",
         ".ci/metrics",
@@ -114,5 +115,6 @@ STEPS = [
         inputs=everything_except(*TESTS, *PROGRAMS),  # It checks a table in the manual.
         tools=("PATH=$PATH:target/engines/prometheus/usr/bin prometheus --version",),
         has_timeouts=True,
+        is_nightly=True,
     ),
 ]

@@ -1,7 +1,7 @@
 //! Tests every shipped scenario with a few of its seeds: correct protocols pass, planted bugs are
 //! caught within their seeds, and the correct protocols survive those seeds.
 //!
-//! CI runs more seeds, with a release build. `shaketable run scenarios` runs all of them, and
+//! `make ci` runs more seeds. `shaketable run scenarios` runs all of them, and
 //! `make hunt` ten thousand more.
 
 #![allow(clippy::disallowed_methods)] // It reads the scenarios.
