@@ -117,3 +117,34 @@ fn a_fault_that_max_down_prevents_in_every_run_is_no_pass() {
     file(&directory, "waived.toml", &format!("{scenario}expect.every-fault-strikes = false"));
     expect(&directory, &[("run s.toml", 4, "max-down = "), ("run waived.toml", 0, "pass")]);
 }
+
+#[test]
+fn a_command_that_the_protocol_ignores_is_no_pass() {
+    let directory = folder("ignored");
+    let reconfigure = "reconfigure = { node = 'leader', members = ['n1', 'n2'], at = '900ms' }";
+    let joint = "raft.membership = 'joint'";
+    for (protocol, fault, keys, code, part) in [
+        ("raft", reconfigure, "", 4, "`membership`"),
+        ("raft", reconfigure, joint, 0, "1 with effective faults"),
+        ("raft", &reconfigure.replace("leader", "follower"), joint, 4, "\"leader\"`"),
+        ("paxos", reconfigure, "", 4, "`alpha`"),
+        ("ring", "campaign = { node = 'n1', at = '900ms' }", "", 4, "remove the fault"),
+    ] {
+        let start = format!("protocol = '{protocol}'\nnodes = 3\nduration = '1s'\nseeds = '0..1'");
+        file(&directory, "s.toml", &format!("{start}\nclients.workload = 'register'\nfault = [{{ {fault} }}]\n{keys}"));
+        expect(&directory, &[("run s.toml", code, part)]);
+    }
+}
+
+#[test]
+fn crashes_of_nodes_without_keys_get_a_remark() {
+    let directory = folder("idle");
+    for (node, has_remark) in [("n4", true), ("n1", false)] {
+        let start = "protocol = 'ring'\nnodes = 12\nduration = '500ms'\nseeds = '0..2'\nclients.workload = 'register'";
+        let fault = format!("fault = [{{ crash = {{ node = '{node}', at = '100ms', for = '50ms' }} }}]");
+        let output =
+            crate::common::command(&["run", &file(&directory, "s.toml", &format!("{start}\n{fault}"))]).output();
+        let report = String::from_utf8(output.expect("the program runs").stdout).expect("text");
+        assert_eq!(report.contains("own no key"), has_remark, "{report}");
+    }
+}

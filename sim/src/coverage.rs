@@ -57,6 +57,8 @@ pub enum Obstacle {
     MaxDown,
     /// It applies to a message type that no node has sent and the protocol does not declare.
     NoMessage,
+    /// It is a command that every recipient has ignored.
+    Ignored,
 }
 
 impl fmt::Display for Obstacle {
@@ -67,6 +69,7 @@ impl fmt::Display for Obstacle {
             Obstacle::NoTarget => "no node had the target's role or state when the fault was due",
             Obstacle::MaxDown => "it would have exceeded `max-down`",
             Obstacle::NoMessage => "no node sent a message of that type: check the spelling of `message`",
+            Obstacle::Ignored => "the protocol ignored the command",
         })
     }
 }

@@ -34,7 +34,7 @@ pub enum EvidenceCounter {
     RequiresEveryFault,
     /// Failing runs of programs that pass without their clock faults.
     NeedsClockFault,
-    /// Set if `max-down` must not prevent a fault of the scenario in every run.
+    /// Set if no fault of the scenario may be prevented by `max-down`, or ignored, in every run.
     RequiresNoVeto,
 }
 
@@ -132,6 +132,10 @@ impl Remark {
     pub const UNFINISHED_SHARD: &str = "unfinished-shard";
     /// The kind of the gap of a test suite that no fault can reach.
     pub const UNTESTED_SUITE: &str = "untested-suite";
+    /// The kind of the remedy for an ignored command. Its reason is the type of the fault.
+    pub const IGNORED_COMMAND: &str = "ignored-command";
+    /// The kind of the gap of crashes that hit no replica. It applies only if all runs have it.
+    pub const IDLE_TARGETS: &str = "idle-targets";
 
     /// The kind of the advice on an exit that a restart policy hides. Each exit is counted.
     pub const RESTARTED_EXIT: &str = "restarted-exit";
@@ -161,6 +165,11 @@ impl Remark {
     /// Returns how often it was made, if its kind is counted.
     pub fn count(&self, coverage: &Coverage) -> Option<u64> {
         coverage.milestones.get(self.key().as_str()).copied().filter(|_| self.kind == Self::RESTARTED_EXIT)
+    }
+
+    /// Returns whether every passing run has made it.
+    pub fn is_in_all_runs(&self, coverage: &Coverage) -> bool {
+        coverage.milestones.get(self.key().as_str()) == Some(&EvidenceCounter::Passed.get(coverage))
     }
 
     /// Returns the remarks of a class.

@@ -28,8 +28,8 @@ pub struct Outcome<S: Spec> {
 pub struct Diagnosis {
     /// Why an inconclusive run was aborted. `None` if it was complete, and a check was undecided.
     pub abort: Option<Abort>,
-    /// Whether a required milestone was never reached, so that a misconfigured scenario would also
-    /// explain the violation. A run without faults distinguishes the two.
+    /// Whether a required milestone was never reached, which has aborted the run or may explain
+    /// its violation. A run without faults tells a misconfigured scenario from a bug.
     pub missed_requirement: bool,
     /// Whether a power loss discarded unsynced writes of a hosted node before the violation.
     pub after_power_loss: bool,

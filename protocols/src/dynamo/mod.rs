@@ -65,6 +65,7 @@
 //! - Only an operator changes the ring, as a whole, through any node. Of two changes at once, one
 //!   is dropped with everything that it asked for (§4.8.1 merges histories of single changes).
 
+use crate::shared::commands::{NEEDS_DISK, UNSUPPORTED};
 use shaketable_sim::id::{Key, NodeId, OpId, RequestId};
 use shaketable_sim::node::{
     Cluster, Command, Ctx, Milestone, Node, Observation, Op, Recovered, Role, Stored, VoterSet,
@@ -271,8 +272,10 @@ impl<S: Spec> Node for Dynamo<S> {
     }
 
     fn on_command(&mut self, command: &Command, ctx: &mut Ctx<'_, Self>) {
-        if let (Command::Reconfigure(members), Some(_)) = (command, &self.replica) {
-            self.make_ring(members.clone(), ctx);
+        match (command, &self.replica) {
+            (Command::Reconfigure(members), Some(_)) => self.make_ring(members.clone(), ctx),
+            (Command::Reconfigure(_), None) => ctx.ignore_command(NEEDS_DISK),
+            _ => ctx.ignore_command(UNSUPPORTED),
         }
     }
 

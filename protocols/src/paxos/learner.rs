@@ -68,6 +68,7 @@ impl<S: Spec> Paxos<S> {
     /// Sends a node a burst of the decisions that it lacks, or of the snapshot that has replaced
     /// them.
     pub(super) fn on_lacks(&mut self, from: NodeId, first: Slot, received: Option<Received>, ctx: &mut Ctx<'_, Self>) {
+        self.note_lag(from, first, received, ctx);
         if first <= self.ledger.start() {
             return self.send_snapshot(from, received, ctx);
         }

@@ -96,7 +96,11 @@ impl<S: Spec> Paxos<S> {
             ctx.note("rejects a reconfiguration: the configured quorum sizes are invalid for that number of members");
         }
         let Role::Leader(leader) = &mut self.role else { return };
-        if goal.is_some() && self.replica.configurations().alpha().is_some() {
+        if self.replica.configurations().alpha().is_none() {
+            ctx.ignore_command("set `alpha` in [paxos]");
+        } else if goal.is_none() {
+            ctx.ignore_command("choose `members` that fit `phase1-quorum` and `phase2-quorum` in [paxos]");
+        } else {
             leader.goal = goal;
             self.reconfigure_if_ready(ctx);
         }

@@ -68,6 +68,7 @@
 //! - A node whose disk has lost promises takes no part any more
 //!   ([`Role::Faulty`](NodeRole::Faulty)).
 
+use crate::shared::commands::{NEEDS_FOLLOWER, NEEDS_LEADER};
 use shaketable_sim::id::{NodeId, RequestId};
 use shaketable_sim::node::{
     Cluster, Command, Ctx, LeaseReads, Milestone, Node, Observation, Op, Recovered, Role as NodeRole, VoterSet,
@@ -250,7 +251,8 @@ impl<S: Spec> Node for Paxos<S> {
             (Command::Campaign, Role::Follower(_) | Role::Candidate(_)) => self.campaign(ctx),
             (Command::Transfer(to), Role::Leader(_)) => self.hand_over(*to, ctx),
             (Command::Reconfigure(members), Role::Leader(_)) => self.begin_reconfiguration(members, ctx),
-            (Command::Campaign | Command::Transfer(_) | Command::Reconfigure(_), _) => {}
+            (Command::Campaign, _) => ctx.ignore_command(NEEDS_FOLLOWER),
+            (Command::Transfer(_) | Command::Reconfigure(_), _) => ctx.ignore_command(NEEDS_LEADER),
         }
     }
 

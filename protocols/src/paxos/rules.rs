@@ -239,6 +239,14 @@ pub trait Rules: Debug + Sync {
     fn ignores_queued_retry(&self) -> bool {
         true
     }
+
+    /// Live §5.5 sends a snapshot to a replica whose entries were truncated. If it is outdated
+    /// on arrival, the sender keeps the log after the next one until the receiver has caught up.
+    ///
+    /// Otherwise a follower whose transfer outlasts the snapshot interval never leaves that state.
+    fn retains_log_for_follower(&self) -> bool {
+        true
+    }
 }
 
 /// The state of a read.

@@ -7,6 +7,7 @@
 //! - A node that lacks dropped decisions is sent the snapshot in parts. It receives a window of
 //!   them at a time, and asks for the next window. The snapshot that it is being sent stays the
 //!   same until it has arrived, even if the sender takes newer ones meanwhile.
+//! - If it is outdated on arrival, the sender takes no further one while that node catches up.
 
 use shaketable_sim::id::NodeId;
 use shaketable_sim::node::Ctx;
@@ -18,6 +19,7 @@ use super::replica::Replica;
 use super::types::{Msg, Part, PieceOf, Received, Slot, Snapshot};
 use super::{Paxos, Role, milestones};
 use crate::shared::compaction::SnapshotSize;
+use crate::shared::retention::Retention;
 
 /// The snapshots of a node: its own, and those in transfer.
 #[derive(Clone, Debug)]
@@ -30,6 +32,7 @@ pub(super) struct Snapshots<P> {
     incoming: Map<NodeId, Incoming<P>>,
     /// By receiver, the snapshot that it is being sent.
     outgoing: Map<NodeId, Snapshot<P>>,
+    retention: Retention,
 }
 
 /// A snapshot that is arriving.
@@ -43,7 +46,13 @@ struct Incoming<P> {
 impl<P: Clone> Snapshots<P> {
     /// Returns the snapshots of a node that boots.
     pub(super) fn new(own: Option<Snapshot<P>>) -> Self {
-        Snapshots { own, size: SnapshotSize::default(), incoming: Map::new(), outgoing: Map::new() }
+        Snapshots {
+            own,
+            size: SnapshotSize::default(),
+            incoming: Map::new(),
+            outgoing: Map::new(),
+            retention: Retention::default(),
+        }
     }
 
     /// Returns how much has arrived of an incomplete snapshot from a node, if it is newer than the
@@ -98,10 +107,30 @@ impl<S: Spec> Paxos<S> {
         let last = self.replica.applied();
         let Snapshots { own, size, .. } = &mut self.snapshots;
         let size = || own.as_ref().map_or(0, |own| size.of(own.last.get(), &own.pieces));
-        if self.config.snapshot_every.is_due(last.distance(self.ledger.start()), size, ctx) {
+        if self.config.snapshot_every.is_due(last.distance(self.ledger.start()), size, ctx) && !self.retains_log(ctx) {
             self.keep(Snapshot { last, pieces: self.replica.pieces(self.config.rules) }, ctx);
             ctx.reached(milestones::SNAPSHOT_TAKEN);
         }
+    }
+
+    /// Returns whether this node keeps its decisions for another that is catching up.
+    #[inline(never)]
+    fn retains_log(&mut self, ctx: &Ctx<'_, Self>) -> bool {
+        let length = self.replica.applied().distance(self.ledger.start());
+        self.snapshots.retention.postpones(length, self.config.election_timeout.1, ctx.monotonic())
+            && self.config.rules.retains_log_for_follower()
+    }
+
+    /// Notes the position of a node that lacks the decisions from `first` on.
+    pub(super) fn note_lag(&mut self, node: NodeId, first: Slot, received: Option<Received>, ctx: &Ctx<'_, Self>) {
+        let Snapshots { outgoing, retention, .. } = &mut self.snapshots;
+        let (last, commit) = (first.get() - 1, self.ledger.commit().get());
+        // After a snapshot, a node learns from its own votes up to the first that it has missed.
+        let is_recent = |sent: &Snapshot<_>| sent.last < first && last - sent.last.get() <= commit.saturating_sub(last);
+        if first <= self.ledger.start() && outgoing.get(&node).is_some_and(is_recent) {
+            retention.on_outdated_snapshot(node, last, commit, ctx.monotonic());
+        }
+        retention.on_progress(node, (last, received.map_or(0, |received| received.pieces)), commit, ctx.monotonic());
     }
 
     /// Stores a snapshot, and drops the slots that it replaces.

@@ -183,7 +183,11 @@ bugs! {
         caught_by: "liveness";
     "queues-retries": Planted::Rules(&QueuesRetries),
         doc: "a leader whose window is full queues each retry again, so its queue grows until no write completes in time",
-        source: "the retries of Ongaro's thesis §6.3; an earlier defect of this implementation",
+        source: "the retries of Ongaro's thesis §6.3",
+        caught_by: "liveness";
+    "snapshot-loop": Planted::Rules(&SnapshotLoop),
+        doc: "a leader keeps compacting its log while it sends a snapshot, so a follower installs one outdated snapshot after another",
+        source: "hashicorp/consul #9609",
         caught_by: "liveness";
 }
 
@@ -390,6 +394,15 @@ struct QueuesRetries;
 
 impl Rules for QueuesRetries {
     fn ignores_queued_retry(&self) -> bool {
+        false
+    }
+}
+
+#[derive(Debug)]
+struct SnapshotLoop;
+
+impl Rules for SnapshotLoop {
+    fn retains_log_for_follower(&self) -> bool {
         false
     }
 }

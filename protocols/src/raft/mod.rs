@@ -116,6 +116,7 @@ use membership::Membership;
 use recovery::Persistent;
 use snapshot::Incoming;
 
+use crate::shared::commands::{NEEDS_FOLLOWER, NEEDS_LEADER};
 use crate::shared::compaction::SnapshotSize;
 use types::{DiskLossId, LogIndex, Msg, MsgOf, PieceOf, RecordOf, Snapshot, Term, Timer};
 
@@ -283,7 +284,8 @@ impl<S: Spec> Node for Raft<S> {
             (Command::Campaign, Role::Follower(_) | Role::Candidate(_)) => self.campaign(ctx),
             (Command::Transfer(to), Role::Leader(_)) => self.begin_transfer(*to, ctx),
             (Command::Reconfigure(voters), Role::Leader(_)) => self.begin_reconfiguration(voters, ctx),
-            (Command::Campaign | Command::Transfer(_) | Command::Reconfigure(_), _) => {}
+            (Command::Campaign, _) => ctx.ignore_command(NEEDS_FOLLOWER),
+            (Command::Transfer(_) | Command::Reconfigure(_), _) => ctx.ignore_command(NEEDS_LEADER),
         }
     }
 

@@ -154,6 +154,14 @@ pub trait Rules: Debug + Sync {
         true
     }
 
+    /// §7 sends a snapshot to a follower whose entries were discarded. If it is outdated
+    /// on arrival, the sender keeps the log after the next one until the receiver has caught up.
+    ///
+    /// Otherwise a follower whose transfer outlasts the snapshot interval never leaves that state.
+    fn retains_log_for_follower(&self) -> bool {
+        true
+    }
+
     /// Thesis §6.3: sessions are part of the state that the log has made, and so of every snapshot.
     ///
     /// Without them, a server that was restored from a snapshot applies an operation again that its

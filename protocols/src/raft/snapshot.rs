@@ -5,6 +5,8 @@
 //! - A leader sends its snapshot to a follower only if it has dropped entries that the follower
 //!   lacks. Chunks are sent one at a time: each must be acknowledged before the next is sent, and
 //!   is resent as entries are.
+//! - If a snapshot is outdated on arrival, the leader takes no further one until that follower has
+//!   caught up.
 
 use shaketable_sim::id::NodeId;
 use shaketable_sim::node::Ctx;
@@ -64,9 +66,25 @@ impl<S: Spec> Raft<S> {
     pub(super) fn compact_if_due(&mut self, ctx: &mut Ctx<'_, Self>) {
         let index = self.machine.applied();
         let size = || self.snapshot.as_ref().map_or(0, |own| self.snapshot_size.of(own.last.index.get(), &own.pieces));
-        if self.config.snapshot_every.is_due(index.distance(self.log.start().index) as u64, size, ctx) {
+        if self.config.snapshot_every.is_due(index.distance(self.log.start().index) as u64, size, ctx)
+            && !self.retains_log(ctx)
+        {
             self.compact_to(index, ctx);
         }
+    }
+
+    /// Returns whether this server leads, and keeps its log for a follower that is catching up.
+    #[inline(never)]
+    fn retains_log(&mut self, ctx: &Ctx<'_, Self>) -> bool {
+        let Role::Leader(leader) = &mut self.role else { return false };
+        for follower in leader.retention.followers() {
+            let sent = leader.peers[follower.index()].next.previous().get();
+            let pieces = leader.outgoing.get(&follower).map_or(0, |outgoing| outgoing.received);
+            leader.retention.on_progress(follower, (sent, pieces), self.commit.get(), ctx.monotonic());
+        }
+        let length = self.commit.distance(self.log.start().index) as u64;
+        leader.retention.postpones(length, self.config.election_timeout.1, ctx.monotonic())
+            && self.config.rules.retains_log_for_follower()
     }
 
     /// Returns whether this server holds part of a snapshot that is ahead of it.

@@ -16,6 +16,7 @@
 //! | `stability` | the conditions under which heartbeats keep a leader in place |
 //! | `tables` | how a protocol lists its planted bugs and its milestones |
 
+pub(crate) mod commands;
 pub(crate) mod compaction;
 pub(crate) mod coordination;
 pub(crate) mod lease;
@@ -27,6 +28,7 @@ pub(crate) mod params;
 pub(crate) mod quorum;
 pub(crate) mod reads;
 pub(crate) mod replicated;
+pub(crate) mod retention;
 pub(crate) mod slice;
 pub(crate) mod stability;
 pub(crate) mod tables;

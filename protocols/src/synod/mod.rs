@@ -82,6 +82,7 @@ mod stable;
 mod swarm;
 pub mod types;
 
+use crate::shared::commands::UNSUPPORTED;
 use crate::shared::compaction;
 use acceptor::Acceptor;
 pub use catalogue::SYNOD;
@@ -247,6 +248,8 @@ impl<S: Spec> Node for Synod<S> {
             self.touched = Touched::All;
             let all: Vec<Key> = self.decrees.keys().copied().collect();
             all.into_iter().for_each(|key| self.propose(key, ctx));
+        } else {
+            ctx.ignore_command(UNSUPPORTED);
         }
     }
 

@@ -43,6 +43,7 @@ pub use catalogue::ZAB;
 pub use config::{Config, PARAMS};
 pub use types::{Epoch, Rank, Stage, Vote, Zxid};
 
+use crate::shared::commands::{NEEDS_FOLLOWER, UNSUPPORTED};
 use crate::shared::coordination::Agents;
 use agent::Agent;
 use history::Record;
@@ -149,8 +150,10 @@ impl Node for Zab {
     }
 
     fn on_command(&mut self, command: &Command, ctx: &mut Ctx<'_>) {
-        if let (Part::Server(server), Command::Campaign) = (self.next_event(), command) {
-            server.look("an operator requested an election", ctx);
+        match (self.next_event(), command) {
+            (Part::Server(server), Command::Campaign) => server.look("an operator requested an election", ctx),
+            (_, Command::Campaign) => ctx.ignore_command(NEEDS_FOLLOWER),
+            _ => ctx.ignore_command(UNSUPPORTED),
         }
     }
 

@@ -153,7 +153,7 @@ fn perform<N: Spoken>(setup: Setup<N>, lines: &[Line<'_>]) -> (String, Ending) {
         };
         let _ = writeln!(transcript, "> {text}");
         let Stage::Set(cluster) = &mut stage else { continue };
-        for line in cluster.take_told() {
+        for line in cluster.take_told().into_iter().filter(|_| !matches!(command, Command::Repeat(..))) {
             let _ = writeln!(transcript, "    {line}");
         }
         if let Some(broken) = cluster.broken() {
@@ -182,6 +182,7 @@ enum Stage<N: Spoken> {
 impl<N: Spoken> Stage<N> {
     fn step(self, command: &Command) -> Result<Stage<N>, String> {
         match (self, command) {
+            (stage, Command::Repeat(count, body)) => (0..*count).flat_map(|_| body).try_fold(stage, Stage::step),
             (Stage::Empty { setup, mut disks }, Command::Disk(id, words)) => {
                 disks.insert(*id, N::records(words)?);
                 Ok(Stage::Empty { setup, disks })
@@ -239,6 +240,7 @@ fn order<N: Spoken>(cluster: &mut Cluster<N>, command: &Command) -> Result<(), S
         Command::Operate(id, command) => {
             cluster.handle(*id, |node: &mut N, ctx| Node::on_command(node, command, ctx))?
         }
+        Command::Repeat(..) => unreachable!("the stage repeats its commands"),
         Command::Show => cluster.show(),
         Command::Quiet => cluster.quiet(),
     }

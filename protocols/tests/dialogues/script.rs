@@ -50,6 +50,7 @@
 //! - `campaign n1`, `transfer n1 n2`, `reconfigure n1 n1 n2 n3`: sends an operator's command to
 //!   `n1`.
 //! - `show`: prints all nodes, and all messages in flight.
+//! - `repeat 9 COMMAND; COMMAND`: runs these commands nine times, without a transcript.
 //! - `quiet`: checks the properties that must hold once all faults are healed.
 
 use std::fmt::Display;
@@ -96,6 +97,7 @@ pub(crate) enum Command {
     Operate(NodeId, node::Command),
     Show,
     Quiet,
+    Repeat(usize, Vec<Command>),
 }
 
 /// How the cluster is made.
@@ -154,12 +156,20 @@ pub(crate) fn parse(text: &str) -> Result<Vec<Line<'_>>, Vec<String>> {
         if text.is_empty() {
             continue;
         }
-        match Words(text.split_whitespace()).command() {
+        match command(text) {
             Ok(command) => lines.push(Line { number, text, command }),
             Err(why) => errors.push(format!("line {number}: {why}: `{text}`")),
         }
     }
     if errors.is_empty() { Ok(lines) } else { Err(errors) }
+}
+
+fn command(text: &str) -> Result<Command, String> {
+    let Some((count, body)) = text.strip_prefix("repeat ").and_then(|rest| rest.split_once(' ')) else {
+        return Words(text.split_whitespace()).command();
+    };
+    let count = count.parse().map_err(|_| format!("expected a number, found `{count}`"))?;
+    Ok(Command::Repeat(count, body.split(';').map(command).collect::<Result<_, _>>()?))
 }
 
 /// The words of a line that are not parsed yet.

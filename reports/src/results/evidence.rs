@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use shaketable_sim::protocol::internal::{
     EvidenceCounter as Counter, Remark, RemarkClass, TESTS_BEFORE_FAULTS, split_property,
 };
-use shaketable_sim::run::{Coverage, Obstacle};
+use shaketable_sim::run::{Coverage, NeverStruck, Obstacle};
 
 use super::properties::PropertyResult;
 use crate::text::{Tint, counted, grouped};
@@ -47,7 +47,12 @@ impl Evidence<'_> {
             let (prevents_pass, Remark { kind, reason, remedy, .. }) = (remark.prevents_pass(), remark);
             Gap { kind, reason, remedy, prevents_pass }
         };
-        let remarked = Remark::all(RemarkClass::Gap, self.0).into_iter().map(gap);
+        let applies = |remark: &Remark| match remark.kind.as_str() {
+            Remark::IGNORED_COMMAND => false,
+            Remark::IDLE_TARGETS => remark.is_in_all_runs(self.0),
+            _ => true,
+        };
+        let remarked = Remark::all(RemarkClass::Gap, self.0).into_iter().filter(applies).map(gap);
         if !self.has(Counter::Passed) {
             return remarked.filter(|gap| gap.prevents_pass).collect();
         }
@@ -138,18 +143,30 @@ impl Evidence<'_> {
     fn uninjected_fault(self) -> Option<Gap> {
         let fault = self.0.never_struck.iter().find(|fault| {
             self.has(Counter::RequiresEveryFault)
-                || (fault.reason == Obstacle::MaxDown && self.has(Counter::RequiresNoVeto))
+                || (matches!(fault.reason, Obstacle::MaxDown | Obstacle::Ignored) && self.has(Counter::RequiresNoVeto))
         })?;
+        let what = if fault.reason == Obstacle::Ignored { "had no effect" } else { "was never injected" };
+        let waiver = "correct the fault, or allow this with `every-fault-strikes = false` in [expect]";
         Some(Gap {
             kind: "uninjected-fault".to_owned(),
-            reason: format!("fault {} ({}) was never injected: {}", fault.number, fault.kind, fault.reason),
-            remedy: match fault.reason {
-                Obstacle::MaxDown => "add `max-down = \"any\"` to the fault",
-                _ => "correct the fault, or allow this with `every-fault-strikes = false` in [expect]",
-            }
-            .to_owned(),
+            reason: format!("fault {} ({}) {what}: {}", fault.number, fault.kind, fault.reason),
+            remedy: self.remedy_for(fault).unwrap_or_else(|| waiver.to_owned()),
             prevents_pass: true,
         })
+    }
+
+    /// Returns the change of the scenario that would let a fault take effect, if that is known.
+    pub(crate) fn remedy_for(self, fault: &NeverStruck) -> Option<String> {
+        match fault.reason {
+            Obstacle::MaxDown => Some("add `max-down = \"any\"` to the fault".to_owned()),
+            Obstacle::Ignored => {
+                let remarks = Remark::all(RemarkClass::Gap, self.0).into_iter();
+                let own =
+                    remarks.filter(|remark| remark.kind == Remark::IGNORED_COMMAND && remark.reason == fault.kind);
+                own.map(|remark| remark.remedy).reduce(|all, next| format!("{all}, or {next}"))
+            }
+            _ => None,
+        }
     }
 
     fn no_effective_fault(self) -> Option<Gap> {

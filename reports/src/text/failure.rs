@@ -171,6 +171,9 @@ fn never_struck(scenario: &Tested, style: Style) -> Option<Block> {
     block.line("scenario", &scenario.name);
     for fault in faults {
         block.line(&format!("fault {}", fault.number), &format!("{}: {}", fault.kind, fault.reason));
+        if let Some(remedy) = crate::Evidence(&scenario.coverage).remedy_for(fault) {
+            block.line("help", &remedy);
+        }
     }
     Some(block)
 }

@@ -202,7 +202,8 @@ pub trait Node: Sized + Clone + 'static {
     /// Handles a command of an operator. The default ignores it, for protocols that know no such
     /// command.
     fn on_command(&mut self, command: &Command, ctx: &mut Ctx<'_, Self>) {
-        let _ = (command, ctx);
+        let _ = command;
+        ctx.ignore_command("remove the fault, because the protocol has no operator commands");
     }
 
     /// Handles a disk error. The effects that waited for the sync are dropped, and what was not
@@ -414,3 +415,6 @@ pub enum Command {
 #[doc(hidden)]
 #[deprecated(note = "renamed to `VoterSet`")]
 pub type Electorate = VoterSet;
+
+/// The name of the milestone that carries the remedy of [`Ctx::ignore_command`].
+pub(crate) const IGNORED_COMMAND: &str = "ignored command";

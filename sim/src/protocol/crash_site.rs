@@ -29,6 +29,8 @@ pub struct CrashSite {
     pub kind: SiteKind,
     /// The operation with the pattern of its file's name, such as `sync wal/*.log`.
     pub name: String,
+    /// Whether it writes data, which is the only operation that a power loss can tear.
+    pub can_tear: bool,
     /// An upper bound on the number of unsynced operations on the disk.
     pub unsynced: u32,
     /// The disk fault that would have failed the operation.
@@ -42,7 +44,7 @@ impl CrashSite {
     pub const RARE: &str = "site: rare";
     /// The milestone of each response or message that is sent while data is unsynced.
     pub const UNSYNCED: &str = "site: unsynced";
-    /// The operation of a write, which is the only one that a power loss can tear.
+    /// The operation of a write.
     pub const WRITE: &str = "write";
     /// The operation at the end of a sync.
     pub const SYNC: &str = "sync";

@@ -43,8 +43,12 @@ pub(super) enum Fate {
 
 /// The infrequent inputs of a node.
 pub(super) enum Input<'a> {
-    Connection { peer: NodeId, up: bool },
-    Command(&'a Command),
+    Connection {
+        peer: NodeId,
+        up: bool,
+    },
+    /// With its index among the issued commands.
+    Command(usize, &'a Command),
     Control(&'a Control),
     DiskError(DiskError),
 }

@@ -211,7 +211,7 @@ impl Core<'_> {
                 Verdict::Violation(violation)
             }
             (Some(missed), _) => {
-                self.diagnosis.abort = Some(Abort::CannotSimulate);
+                (self.diagnosis.abort, self.diagnosis.missed_requirement) = (Some(Abort::CannotSimulate), true);
                 Verdict::Inconclusive(format!("{} this scenario: {}", Abort::CannotSimulate, missed.otherwise))
             }
             (None, Verdict::Pass) => match self.check_final_reads().or_else(|| self.check_writes()) {

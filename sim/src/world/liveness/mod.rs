@@ -3,7 +3,7 @@
 //! - `progress` requires a connected quorum to serve while faults are active.
 //! - `healing` ends the faults and requires the cluster to recover.
 //! - `service` requires it to serve every client from then on.
-//! - `stability` requires it to keep its leader.
+//! - `stability` requires it to keep its leader, and `snapshot_loop` its followers to keep up.
 //! - `extension` gives programs more time to recover, and `starvation` a protocol that still serves
 //!   some clients.
 //! - `convergence` compares the replicas at the end of the run.
@@ -21,6 +21,7 @@ mod progress;
 mod reachability;
 mod release;
 mod service;
+mod snapshot_loop;
 mod stability;
 mod starvation;
 
@@ -29,3 +30,4 @@ pub(super) use extension::Recovery;
 pub(super) use healing::Healed;
 pub(super) use progress::Progress;
 pub(super) use service::MIN_FAILURES;
+pub(super) use snapshot_loop::{MIN_JUMP, OutdatedSnapshots};

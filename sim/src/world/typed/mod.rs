@@ -17,7 +17,9 @@ use crate::disk::RecordId;
 use crate::growth::with_room;
 use crate::id::{NodeId, RequestId};
 use crate::network::Name;
-use crate::node::{Cluster, Ctx, Effect, EffectOf, Message, Node, Recovered, Role, Stored, VoterSet};
+use crate::node::{
+    Cluster, Ctx, Effect, EffectOf, IGNORED_COMMAND, Message, Milestone, Node, Recovered, Role, Stored, VoterSet,
+};
 use crate::plan::Plan;
 use crate::protocol::hooks::Hooks;
 use crate::protocol::internal::Storage;
@@ -236,7 +238,20 @@ impl<N: Node> Nodes for Typed<'_, N> {
         let (state, ctx) = (self.processes[node.index()].running(), &mut context(core, node, &mut self.effects));
         match input {
             Input::Connection { peer, up } => state.on_connection(peer, up, ctx),
-            Input::Command(command) => state.on_command(command, ctx),
+            Input::Command(index, command) => {
+                state.on_command(command, ctx);
+                let mut remedy = None;
+                self.effects.retain(|effect| match effect {
+                    Effect::Reached(Milestone { name: IGNORED_COMMAND, doc }) => {
+                        remedy = Some(*doc);
+                        false
+                    }
+                    _ => true,
+                });
+                if let Some(remedy) = remedy.filter(|_| self.effects.iter().all(|it| matches!(it, Effect::Note(_)))) {
+                    core.ignore_command(index, remedy);
+                }
+            }
             Input::Control(control) => state.on_hosted_control(control, ctx),
             Input::DiskError(error) => {
                 state.on_disk_error(error, ctx);

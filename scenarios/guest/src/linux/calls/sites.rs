@@ -7,23 +7,33 @@ use crate::Output;
 use crate::linux::kernel::Kernel;
 use crate::model::disk::{Id, name_pattern};
 
-/// The class of a site, and the disk fault that can fail its operation.
+/// The facts about a file operation that select its faults. See [`CrashSite`].
 #[derive(Clone, Copy)]
-pub(super) struct Step(SiteKind, Option<DiskTrouble>);
+pub(super) struct Step {
+    kind: SiteKind,
+    error: Option<DiskTrouble>,
+    can_tear: bool,
+}
 
 impl Step {
     /// A change that needs no disk space.
-    pub(super) const CHANGE: Step = Step(SiteKind::Change, None);
-    pub(super) const GROWTH: Step = Step(SiteKind::Change, Some(DiskTrouble::Full));
-    pub(super) const RENAME: Step = Step(SiteKind::Commit, None);
-    pub(super) const SYNC: Step = Step(SiteKind::Commit, Some(DiskTrouble::FailSync));
+    pub(super) const CHANGE: Step = Step::of(SiteKind::Change);
+    pub(super) const GROWTH: Step = Step { error: Some(DiskTrouble::Full), ..Step::CHANGE };
+    pub(super) const OVERWRITE: Step = Step { can_tear: true, ..Step::CHANGE };
+    pub(super) const APPEND: Step = Step { can_tear: true, ..Step::GROWTH };
+    pub(super) const RENAME: Step = Step::of(SiteKind::Commit);
+    pub(super) const SYNC: Step = Step { error: Some(DiskTrouble::FailSync), ..Step::RENAME };
+
+    const fn of(kind: SiteKind) -> Step {
+        Step { kind, error: None, can_tear: false }
+    }
 }
 
 impl Kernel {
     /// Ends the slice, so that a fault can take effect before the next system call.
-    fn reach_site(&mut self, Step(kind, error): Step, name: String) {
+    fn reach_site(&mut self, Step { kind, error, can_tear }: Step, name: String) {
         let unsynced = self.data.disk.unsynced_operations();
-        self.outputs.push(Output::Site(CrashSite { kind, name, unsynced, error }));
+        self.outputs.push(Output::Site(CrashSite { kind, name, can_tear, unsynced, error }));
         self.ends_slice = true;
     }
 
@@ -56,10 +66,10 @@ impl Kernel {
             if is_response { (SiteKind::UnsyncedResponse, "respond") } else { (SiteKind::UnsyncedMessage, "send") };
         let patterns = self.data.disk.unsynced_patterns();
         if patterns.is_empty() && is_response {
-            self.reach_site(Step(SiteKind::Response, None), operation.to_owned());
+            self.reach_site(Step::of(SiteKind::Response), operation.to_owned());
         }
         for pattern in patterns {
-            self.reach_site(Step(kind, None), format!("{operation} with unsynced {pattern}"));
+            self.reach_site(Step::of(kind), format!("{operation} with unsynced {pattern}"));
         }
     }
 }

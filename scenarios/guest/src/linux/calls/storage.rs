@@ -130,7 +130,7 @@ impl Kernel {
 
     fn record_write(&mut self, file: &Metadata, offset: u64, bytes: Vec<u8>, flags: i32) {
         let id = self.data.id(file);
-        let step = if offset + bytes.len() as u64 > file.len() { Step::GROWTH } else { Step::CHANGE };
+        let step = if offset + bytes.len() as u64 > file.len() { Step::APPEND } else { Step::OVERWRITE };
         if flags & (direct::MARKER | libc::O_DSYNC) == direct::MARKER {
             self.data.disk.write_direct(id, offset, bytes);
         } else {

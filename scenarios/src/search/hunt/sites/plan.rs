@@ -117,7 +117,7 @@ fn stops(visit: &SiteVisit, can_black_out: bool) -> Vec<(Stage, SiteFault, usize
     use SiteFault::{Blackout, Kill, KillEach, PowerLoss, Torn};
     use Stage::{Likely, Plausible, Remaining, Urgent};
     let widest = if can_black_out { Blackout } else { PowerLoss(0) };
-    let tears = if visit.site.subject_of(CrashSite::WRITE).is_some() { TORN_WRITES } else { 2 };
+    let tears = if visit.site.can_tear { TORN_WRITES } else { 2 };
     let mut stops = match visit.site.kind {
         SiteKind::UnsyncedResponse => vec![(Urgent, widest, 16), (Plausible, Kill, 1), (Remaining, Torn, 1)],
         SiteKind::UnsyncedMessage => vec![(Likely, widest, 3), (Remaining, Kill, 1), (Remaining, Torn, 1)],

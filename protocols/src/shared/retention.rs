@@ -1,0 +1,74 @@
+//! Postpones log compaction for followers that a snapshot has failed to bring up to date.
+//!
+//! If a transfer takes longer than the interval between two snapshots, the entries after the
+//! snapshot are gone when it arrives. The follower then needs another snapshot, and so on for ever.
+
+use shaketable_sim::id::NodeId;
+use shaketable_sim::sorted::Map;
+use shaketable_sim::time::{Instant, Span};
+
+/// With very frequent snapshots, a follower may get all its updates from them. That does no harm
+/// while it lags by fewer entries than this.
+const MIN_LAG: u64 = 64;
+
+/// The log grows to at most this many entries for a follower that is slower than the clients.
+const MAX_RETAINED: u64 = 100_000;
+
+/// A follower is given up after this many election timeouts without progress.
+const PATIENCE: u64 = 4;
+
+/// The last entry that a follower has, and its pieces of a snapshot.
+pub(crate) type Position = (u64, u32);
+
+/// The followers that the log is kept for, each with its position and when it got there.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Retention(Map<NodeId, (Position, Instant)>);
+
+impl Retention {
+    /// Notes that a follower has installed a snapshot up to `last`, and needs another already.
+    pub(crate) fn on_outdated_snapshot(&mut self, follower: NodeId, last: u64, commit: u64, now: Instant) {
+        if commit.saturating_sub(last) >= MIN_LAG {
+            self.0.insert(follower, ((last, 0), now));
+        }
+    }
+
+    pub(crate) fn followers(&self) -> Vec<NodeId> {
+        self.0.keys().copied().collect()
+    }
+
+    /// Notes the position of a follower. It is released once it has reached `commit`.
+    pub(crate) fn on_progress(&mut self, follower: NodeId, position: Position, commit: u64, now: Instant) {
+        if position.0 >= commit {
+            self.0.remove(&follower);
+        } else if let Some(known) = self.0.get_mut(&follower).filter(|known| known.0 != position) {
+            *known = (position, now);
+        }
+    }
+
+    /// Returns whether a log of this length must not be compacted yet.
+    pub(crate) fn postpones(&mut self, length: u64, election_timeout: Span, now: Instant) -> bool {
+        self.0.retain(|_, (_, since)| length < MAX_RETAINED && now.since(*since) < election_timeout.times(PATIENCE));
+        !self.0.is_empty()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_log_is_kept_only_while_a_distant_follower_advances() {
+        let (follower, timeout, at) = (NodeId::at(1), Span::secs(1), |seconds| Instant::ZERO + Span::secs(seconds));
+        let mut retention = Retention::default();
+        retention.on_outdated_snapshot(follower, 100, 163, at(0));
+        assert!(!retention.postpones(1, timeout, at(0)));
+        retention.on_outdated_snapshot(follower, 100, 164, at(0));
+        retention.on_progress(follower, (100, 8), 200, at(3));
+        retention.on_progress(follower, (100, 8), 300, at(6));
+        assert!(retention.postpones(1, timeout, at(6)));
+        assert!(!retention.clone().postpones(1, timeout, at(7)), "it is silent");
+        assert!(!retention.clone().postpones(MAX_RETAINED, timeout, at(6)));
+        retention.on_progress(follower, (300, 0), 300, at(6));
+        assert!(!retention.postpones(1, timeout, at(6)), "it has caught up");
+    }
+}

@@ -1,0 +1,93 @@
+//! Delivers operator commands, and reports the faults that could not affect the protocol.
+
+use super::events::Availability;
+use super::nodes::Input;
+use super::{Core, Event};
+use crate::evidence::{Remark, RemarkClass};
+use crate::id::NodeId;
+use crate::node::{Command, Role};
+use crate::run::{NeverStruck, Obstacle};
+use crate::sort::CompactSort;
+
+/// A command that a fault has issued.
+#[derive(Clone)]
+pub(super) struct IssuedCommand {
+    command: Command,
+    /// The index of its fault in the plan.
+    planned: usize,
+    /// The index among the injected faults.
+    injected: usize,
+    /// The advice of the last node that has ignored it.
+    remedy: Option<&'static str>,
+}
+
+impl Core<'_> {
+    pub(super) fn issue_command(&mut self, command: &Command, nodes: &[NodeId], planned: usize, injected: usize) {
+        let index = self.commands.len();
+        self.commands.push(IssuedCommand { command: command.clone(), planned, injected, remedy: None });
+        nodes.iter().for_each(|&node| self.push(self.now, Event::Command { node, command: index }));
+    }
+
+    #[cold]
+    #[inline(never)]
+    pub(super) fn on_command(&mut self, node: NodeId, index: usize) {
+        let command = self.commands[index].command.clone();
+        self.mark_with(13, node.index(), 0, &command);
+        match self.availability(node, None) {
+            Availability::Now => {
+                self.coverage.commands += 1;
+                if let Command::Reconfigure(_) = command {
+                    self.reconfigured = Some(self.now);
+                }
+                self.record("command", |line| line.text("node", node).debug("command", &command));
+                self.handle(node, |nodes, core| nodes.on_input(core, node, Input::Command(index, &command)));
+            }
+            Availability::Never => {
+                self.record("dropped", |line| line.text("to", node).text("why", "node down"));
+                self.ignore_command(index, "set `node` to a node that is up at that time");
+            }
+            Availability::Later => self.postpone(node, Event::Command { node, command: index }),
+        }
+    }
+
+    /// Withdraws the effect that was counted for one recipient of a command.
+    pub(super) fn ignore_command(&mut self, index: usize, remedy: &'static str) {
+        self.commands[index].remedy = Some(remedy);
+        self.injector.withdraw_effect(self.commands[index].injected);
+    }
+
+    /// Lists the planned faults all of whose commands were ignored.
+    pub(super) fn count_ignored_commands(&mut self) {
+        for (planned, fault) in self.plan.faults.iter().enumerate() {
+            let mut own = self.commands.iter().filter(|issued| issued.planned == planned);
+            let Some(remedy) = own.clone().find_map(|issued| issued.remedy) else { continue };
+            if own.all(|issued| self.injector.injected()[issued.injected].acted == 0) {
+                let ignored =
+                    NeverStruck { number: planned + 1, kind: fault.kind.name.into(), reason: Obstacle::Ignored };
+                self.coverage.never_struck.push(ignored);
+                Remark::new(RemarkClass::Gap, Remark::IGNORED_COMMAND, fault.kind.name, remedy)
+                    .add_to(&mut self.coverage);
+            }
+        }
+        self.coverage.never_struck.compact_sort_by_key(|fault| fault.number);
+    }
+
+    /// Adds a remark if only peers without a replica have crashed, so that no data was at risk.
+    pub(super) fn note_idle_targets(&mut self) {
+        let nodes = || NodeId::all(self.plan.nodes);
+        let has_crashed =
+            |node: &NodeId| self.machines[node.index()].incarnation > 1 || !self.machines[node.index()].up;
+        let is_peer = |node: &NodeId| self.machines[node.index()].observation.role == Role::Peer;
+        let Some(witness) = nodes().find(|node| !has_crashed(node) && is_peer(node)) else { return };
+        if self.hosted.is_some() || self.reconfigured.is_some() || !self.kinds.is_empty() || self.coverage.crashes == 0
+        {
+            return;
+        }
+        let views = self.views_of(self.cluster(), &|node| *node == witness);
+        if nodes().filter(has_crashed).all(|node| !views.includes(node)) {
+            let reason = "the loss of a replica, because the crashed nodes own no key";
+            let remedy = "crash other nodes, or raise `keys` in [clients]";
+            Remark::new(RemarkClass::Gap, Remark::IDLE_TARGETS, reason, remedy).add_to(&mut self.coverage);
+        }
+    }
+}

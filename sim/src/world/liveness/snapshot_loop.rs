@@ -1,0 +1,71 @@
+//! Detects a replica that installs one snapshot after another, and never resumes replication.
+//!
+//! Such a replica has the entries from before the heal, so the deadline of the recovery accepts
+//! it. But it acknowledges no new entry, and the cluster has lost a part of its fault tolerance.
+
+use super::health::MILD_LOSS;
+use crate::id::NodeId;
+use crate::time::Instant;
+use crate::world::Core;
+
+/// The fewest entries in one step that suggest a snapshot.
+pub(in crate::world) const MIN_JUMP: u64 = 128;
+
+/// A correct leader may notice the problem only after the first snapshot, and then sends a second.
+const MAX_OUTDATED: u32 = 3;
+
+/// The latest large steps of a node, if each was slow, and left the node far behind.
+#[derive(Clone, Copy, Default)]
+pub(in crate::world) struct OutdatedSnapshots {
+    count: u32,
+    /// The time of the first.
+    since: Instant,
+    /// The committed entries at the time of the last. A node that applies them has resumed.
+    commits: u64,
+}
+
+impl Core<'_> {
+    /// A node has advanced by at least [`MIN_JUMP`] entries.
+    #[cold]
+    #[inline(never)]
+    pub(in crate::world) fn note_large_advance(&mut self, node: NodeId, before: u64, applied: u64) {
+        let round_trip = self.plan.network.delay.longest().times(2) + self.plan.disk.sync.longest();
+        let machine = &mut self.machines[node.index()];
+        // Large batches of a log follow each other within a round trip.
+        let is_slow = self.now.since(machine.advanced) >= round_trip.times(20);
+        let commits = self.coverage.commits;
+        let lag = commits.saturating_sub(applied);
+        if self.healed.is_none() || !is_slow || lag < MIN_JUMP || lag * 2 < applied - before {
+            return;
+        }
+        let series = machine.outdated_snapshots;
+        // A new leader knows nothing of the earlier snapshots.
+        machine.outdated_snapshots = if before < series.commits && series.since > self.elected {
+            OutdatedSnapshots { count: series.count + 1, commits, ..series }
+        } else {
+            OutdatedSnapshots { count: 1, since: self.now, commits }
+        };
+    }
+
+    /// Fails a finished run in which a healthy node is still in such a loop.
+    pub(in crate::world) fn check_snapshot_loops(&mut self) {
+        // A leader may give up on a follower that it hardly hears.
+        let is_undisturbed = self.injector.in_force().next().is_none() && self.plan.network.loss <= MILD_LOSS;
+        let Some(healed) = self.healed.as_ref().filter(|_| is_undisturbed && self.checks_liveness()) else { return };
+        let is_looping = |node: &NodeId| {
+            let machine = &self.machines[node.index()];
+            let series = machine.outdated_snapshots;
+            series.count > MAX_OUTDATED && machine.observation.applied < series.commits
+        };
+        let Some(node) = NodeId::all(self.plan.nodes).find(is_looping) else { return };
+        let OutdatedSnapshots { count, since, .. } = self.machines[node.index()].outdated_snapshots;
+        let applied = self.machines[node.index()].observation.applied;
+        let (elapsed, commits) = (self.now.since(healed.at), self.coverage.commits);
+        let story = vec![
+            format!("the faults ended at {}; {elapsed} later {node} has not resumed replication", healed.at),
+            format!("since {since}, it has received {count} snapshots or batches, each outdated on arrival"),
+            format!("it has applied {applied} of {commits} committed entries"),
+        ];
+        self.fail("liveness", "catch-up".to_owned(), story);
+    }
+}
