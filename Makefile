@@ -40,7 +40,7 @@ dist: ## Package a static binary as a tarball, a Debian package and a Python whe
 	.ci/dist/build
 
 ##@ Long checks
-.PHONY: ci checked samples demo hunt verdicts fuzz programs harnesses clock-steps suites check-ext4
+.PHONY: ci checked samples demo hunt verdicts mutants fuzz programs harnesses clock-steps suites check-ext4
 .PHONY: instructions viewer portability dist-test scale-test
 
 ci: ## Run every step of CI, including the nightly ones and those that have passed with the same inputs.
@@ -60,6 +60,9 @@ hunt: ## Hunt the correct protocols with new seeds for 8 hours. It resumes after
 
 verdicts: ## Check the verdicts of 5,000 generated scenarios of correct protocols, every planted bug with every harmless fault, 600 scenarios of programs and 300 workflows. Example: SEED=1 COUNT=500 ONLY=programs
 	SHAKETABLE_TEST_SCALE=full VERDICT_SCENARIOS=$(or $(COUNT),5000) VERDICT_PROGRAMS=$(or $(COUNT),600) VERDICT_WORKFLOWS=$(or $(COUNT),300) VERDICT_SEED=$(or $(SEED),$$(date +%s)) cargo test --release --workspace --test acceptance generated::$(ONLY) -- --nocapture
+
+mutants: ## Check that the tests of the verdicts' crate detect its mutants. Needs cargo-mutants. Example: ONLY=necessity
+	cargo mutants --no-config --gitignore true -p shaketable-verdicts --re '$(ONLY)' --output target -- --lib
 
 fuzz: ## Run each fuzz target with libFuzzer for 60 s, from the saved corpus. Needs a C++ compiler. Example: FOR=600 ONLY=histories
 	bash .ci/fuzz $(or $(FOR),60) $(ONLY)

@@ -3,16 +3,19 @@
 use shaketable_reports::PropertyResult;
 use shaketable_sim::history::Outcome;
 use shaketable_sim::protocol::internal::{TO_REVIEW, split_property};
+use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::spec::Spec;
-use shaketable_sim::time::Instant;
+use shaketable_sim::time::{Instant, Span};
 use shaketable_verdicts::fix::{Observation, Variation};
 use shaketable_verdicts::{Evidence, trials};
 
+use super::timing::postpone_heal;
 use super::unshrunk;
 use super::variations::Variations;
 use crate::execution::failure::FailureKey;
 use crate::execution::repetition::Attempt;
+use crate::execution::run_once::Subject;
 use crate::programs::keys::NO_UNPLANNED_EXIT;
 use crate::registry::{Abort, AnyService};
 use crate::runtime::Driver;
@@ -56,12 +59,26 @@ impl Variations<'_> {
         if self.is_reproduced_by(attempt) {
             return Some(Observation::Reproduced);
         }
-        // A shrunk scenario may be too small for what the simulator requires of a passing run, such
-        // as a response or an election, so its abort says nothing about the build.
-        if attempt.abort == Some(Abort::CannotSimulate) && !unshrunk::has_cuts(scenario, self.recorded) {
+        // A shrunk scenario may be too small for a required milestone, whatever the build.
+        let is_too_small = attempt.missed_requirement && unshrunk::has_cuts(scenario, self.recorded);
+        if attempt.abort == Some(Abort::CannotSimulate) && !is_too_small {
             return Some(Observation::Aborted);
         }
         attempt.failure().map(|_| Observation::OtherFailure)
+    }
+
+    /// Returns whether a protocol serves the case's workload without faults. A correct one may have
+    /// to refuse the few operations of a script under them, so the variations do not require it.
+    pub(super) fn is_served_without_faults(self) -> bool {
+        const WARM_UP: Span = Span::secs(5);
+        if self.case.protocol.hosted {
+            return true;
+        }
+        let Some(mut calm) = unshrunk::with_workload(self.case, self.recorded) else { return true };
+        calm.plan.faults.clear();
+        postpone_heal(&mut calm, WARM_UP);
+        let run = Subject::own(&calm).run(Seed(self.recorded.seed), None);
+        [true, false].into_iter().all(|is_read| has_success(&run, is_read, Instant::ZERO))
     }
 
     /// Returns what a run of a variation shows. `report` is that of its requests.

@@ -4,7 +4,7 @@ use serde_json::Value;
 use shaketable_reports::{Expects, Faithful, Left, Matches, Past, Replayed, Share};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Checkpoint, Run, Verdict};
-use shaketable_verdicts::fix::{Conclusion, Doubt};
+use shaketable_verdicts::fix::{Conclusion, Replay};
 
 use super::matching::faithful;
 use super::search::{Searched, explain, search};
@@ -99,11 +99,11 @@ fn compare_by_search(variations: Variations<'_>, first: Attempt, runner: Runner<
 
     let mut matches = differences(variations, &first.run, faults);
     matches.parted.extend(notes);
+    let replay = if matches.amiss.is_empty() { Replay::Matches } else { Replay::Diverges };
+    let conclusion = if case.protocol.hosted { conclusion } else { conclusion.given(replay) };
     let verdict = match conclusion {
-        // A protocol's run is also compared by its messages. If that shows a divergence, it is the
-        // more useful reason. If not, it stands in for a missing measurement.
-        Conclusion::Undecided(_) if !matches.amiss.is_empty() && !runner.is_over() => run.verdict.clone(),
-        Conclusion::Undecided(Doubt::Unmeasured) if !case.protocol.hosted => {
+        Conclusion::Diverged => run.verdict.clone(),
+        Conclusion::Matched(_) => {
             matches.parted.push("the case is not measured, so the search may have missed its bug".to_owned());
             run.verdict.clone()
         }

@@ -1,7 +1,7 @@
 //! Executes the [`Search`] of a case whose run has changed, and describes its result.
 
 use shaketable_reports::{Share, command, counted};
-use shaketable_verdicts::fix::{Conclusion, Doubt, Observation, Search, Tally};
+use shaketable_verdicts::fix::{Case, Conclusion, Doubt, Observation, Search, Tally};
 
 use super::evidence::effective_faults;
 use super::unshrunk;
@@ -38,7 +38,9 @@ pub(super) fn search(variations: Variations<'_>, mut attempt: Attempt, runner: R
         varied = Some(restored);
     }
     let replay = replay.unwrap_or(Observation::Ineffective);
-    let mut search = Search::new(&variations.facts(), &recorded.failure_rates, replay);
+    let facts =
+        Case { is_served: is_final(Some(replay)) || variations.is_served_without_faults(), ..variations.facts() };
+    let mut search = Search::new(&facts, &recorded.failure_rates, replay);
     variations.sample(&mut search, runner, &mut |scenario, next, observation| {
         acted = acted.max(effective_faults(&next.run));
         if is_final(Some(observation)) || (observation == Observation::OtherFailure && attempt.failure().is_none()) {
@@ -62,6 +64,9 @@ pub(super) fn explain(doubt: Doubt, case: &Scenario) -> (&'static str, Vec<Strin
     let refresh = |options: &str| command(&format!("regress refresh {options}{}", quoted(&case.path)));
     let (reason, remedy) = match doubt {
         Doubt::Stopped => return ("the search was stopped", Vec::new()),
+        Doubt::Refuses => {
+            return ("no variation fails, but all reads or all writes fail even without faults", Vec::new());
+        }
         Doubt::Unclear => (
             "the test still fails after a lost response, and also after a refusal, but not with a connection error",
             Some("a new hunt saves that failure for a review".to_owned()),

@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use shaketable_sim::faults::{PlannedFault, Start};
+use shaketable_sim::rng::Delay;
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::{Instant, Span};
 
@@ -22,15 +23,40 @@ const GAP_STEPS: [u64; 7] = [618_034, 732_051, 645_751, 316_625, 605_551, 123_10
 pub(super) const DELAY_STEP: u64 = 414_214;
 pub(super) const MILLION: u64 = 1_000_000;
 
-/// Extends the fault that ends last, which adds no overlap of faults. Shrinking leaves an outage so
+/// Extends one fault, from the last to the first in successive turns. Shrinking leaves an outage so
 /// short that a program that starts later would miss every multiple of it.
-pub(super) fn extend_last_fault(varied: &mut Scenario, recorded: &[PlannedFault]) {
-    let end = last_end(recorded);
-    let ends_last = |fault: &PlannedFault| period(fault).is_some_and(|period| period.end == end);
-    let index = recorded.iter().rposition(|fault| ends_last(fault) && !selects_request(fault));
-    let Some(lasting) = index.and_then(|index| varied.plan.faults.get_mut(index)?.lasting.as_mut()) else { return };
-    *lasting = (lasting.0 + REACH, lasting.1 + REACH);
+pub(super) fn extend_fault(varied: &mut Scenario, recorded: &[PlannedFault], turn: u64) {
+    let lasting = recorded.iter().filter(|fault| fault.lasting.is_some() && !selects_request(fault));
+    let mut ends: Vec<Instant> = lasting.filter_map(period).map(|period| period.end).collect();
+    ends.compact_sort();
+    ends.dedup();
+    let Some(&end) = ends.iter().rev().cycle().nth(turn as usize) else { return };
+    // The time is inserted before that end, so no faults overlap that did not before.
+    for (fault, old) in varied.plan.faults.iter_mut().zip(recorded).filter(|(_, old)| !selects_request(old)) {
+        match (period(old), &mut fault.start) {
+            (Some(old), Start::At(at)) if old.start >= end => *at += REACH,
+            (Some(old), _) if old.start >= end => fault.from += REACH,
+            (Some(old), _) if old.end >= end => {
+                fault.lasting = fault.lasting.map(|(low, high)| (low + REACH, high + REACH))
+            }
+            _ => {}
+        }
+    }
     postpone_heal(varied, REACH);
+}
+
+/// Shortens the latencies of a protocol's case in every other round. A bug may need a few round
+/// trips to fit into a timeout, which a change has shortened.
+pub(super) fn speed_up_network(varied: &mut Scenario, round: u64) {
+    let shorten = |span| scale(span, 1, [1, 2, 1, 4][round as usize % 4]);
+    for delay in [&mut varied.plan.network.delay, &mut varied.plan.disk.sync] {
+        *delay = match *delay {
+            Delay::Fixed(span) => Delay::Fixed(shorten(span)),
+            Delay::Uniform(low, high) => Delay::Uniform(shorten(low), shorten(high)),
+            Delay::Exponential { min, mean } => Delay::Exponential { min: shorten(min), mean: shorten(mean) },
+            Delay::LogNormal { median, p99 } => Delay::LogNormal { median: shorten(median), p99: shorten(p99) },
+        };
+    }
 }
 
 /// Moves the heal, with the scripted operations after it.

@@ -18,8 +18,8 @@ use shaketable_verdicts::fix::{self, Batch, Observation, Sampler, Variation};
 use shaketable_verdicts::suite::{Baseline, Test};
 
 use super::timing::{
-    DELAY_STEP, MILLION, REACH, extend_last_fault, fraction, last_end, move_separately, move_together, period,
-    postpone_heal, scale, warp,
+    DELAY_STEP, MILLION, REACH, extend_fault, fraction, last_end, move_separately, move_together, period,
+    postpone_heal, scale, speed_up_network, warp,
 };
 use super::unshrunk;
 use crate::execution::parallel::WorkItem;
@@ -42,7 +42,7 @@ const CHEAP_EFFORT: u64 = 10;
 /// The rounds of [`Variation::Sites`] that share a seed, and so the run that lists their sites.
 const ROUNDS_PER_LISTING: u64 = 8;
 
-/// One in this many rounds of [`Variation::Recorded`] extends the last fault.
+/// One in this many rounds of [`Variation::Recorded`] extends a fault.
 const ROUNDS_PER_EXTENSION: u64 = 3;
 
 /// The variations of one case.
@@ -75,6 +75,7 @@ impl<'a> Variations<'a> {
             sites: writes.map_or(0, |writes| writes.len() as u64),
             effort: if is_cheap { CHEAP_EFFORT } else { 1 },
             is_accepted: matches!(self.case.expect.verdict, Expected::Pass),
+            is_served: true,
         }
     }
 
@@ -170,7 +171,7 @@ impl<'a> Variations<'a> {
         if variation == Variation::Recorded {
             self.recorded.provenance.iter().for_each(|provenance| provenance.aim(&mut plan.faults, recorded, round));
             if round % ROUNDS_PER_EXTENSION == ROUNDS_PER_EXTENSION - 1 {
-                extend_last_fault(&mut varied, recorded);
+                extend_fault(&mut varied, recorded, round / ROUNDS_PER_EXTENSION);
             }
             return varied;
         }
@@ -196,6 +197,7 @@ impl<'a> Variations<'a> {
             return (varied, self.seed(round + 1));
         }
         warp(&mut varied, round);
+        speed_up_network(&mut varied, round);
         // The recorded seed keeps the delays of the messages, and often the order of the leaders.
         (varied, self.seed(if variation == Variation::Rigid { 0 } else { round + 1 }))
     }

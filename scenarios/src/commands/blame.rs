@@ -18,6 +18,7 @@ use shaketable_sim::sorted::Map;
 use shaketable_sim::time::{Instant, Span};
 use shaketable_sim::trace::TextSink;
 use shaketable_sim::trace::json::{self, Object};
+use shaketable_verdicts::necessity::Rigor;
 
 use super::shrink::OUT;
 use crate::cases::case_format::{render, render_minimal};
@@ -39,7 +40,7 @@ use crate::scenario::tables::Tables;
 use crate::scenario::{Scenario, Strategy};
 use crate::search::blame::{Failure, Means, change_points, curve};
 use crate::search::nearest::{FailedRun, near};
-use crate::search::necessary::{Reduced, Rigor, reduce};
+use crate::search::necessary::{Reduced, reduce};
 use crate::sweep::case_store::{Cases, Exhibit};
 use crate::trace::active_faults::faults_within;
 

@@ -53,7 +53,7 @@ pub(crate) struct Requirements {
     every_fault: bool,
     /// Whether even a few seeds need an effective fault. Programs often get no more than that.
     in_samples: bool,
-    /// Whether `max-down` must not prevent a stated fault in every run.
+    /// Whether no stated fault may be prevented by `max-down`, or ignored, in every run.
     #[serde(default)]
     no_veto: bool,
 }

@@ -23,6 +23,8 @@ pub(crate) struct Attempt {
     pub(crate) deterministic: bool,
     /// Why the run was aborted, if it was.
     pub(crate) abort: Option<Abort>,
+    /// Whether it has missed a milestone that a pass requires, such as a response or an election.
+    pub(crate) missed_requirement: bool,
     /// The cause of its violation, if the signature can have several.
     pub(crate) cause: Option<String>,
     pub(crate) restore: Restore,
@@ -40,7 +42,8 @@ pub(crate) enum Restore {
 impl From<Outcome<AnyService>> for Attempt {
     fn from(Outcome { run, diagnosis }: Outcome<AnyService>) -> Attempt {
         let restore = if diagnosis.is_restored { Restore::Unchecked } else { Restore::None };
-        Attempt { run, deterministic: true, abort: diagnosis.abort, cause: diagnosis.cause, restore }
+        let (abort, missed_requirement) = (diagnosis.abort, diagnosis.missed_requirement);
+        Attempt { run, deterministic: true, abort, missed_requirement, cause: diagnosis.cause, restore }
     }
 }
 

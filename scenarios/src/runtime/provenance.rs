@@ -131,6 +131,13 @@ impl Provenance {
         }
     }
 
+    /// Returns a fault that waits for its milestone from time 0, if it has one.
+    pub(crate) fn at_first_event(&self, fault: &PlannedFault, recorded: &[PlannedFault]) -> Option<PlannedFault> {
+        let mut aimed = fault.clone();
+        self.aim(std::slice::from_mut(&mut aimed), recorded, 0);
+        (aimed.start != fault.start).then_some(PlannedFault { from: Instant::ZERO, ..aimed })
+    }
+
     /// Describes how another run's processor and files differ.
     pub(crate) fn differences(&self, now: &Provenance) -> Vec<String> {
         let hash_in = |files: &[FileHash], path: &str| {

@@ -49,17 +49,22 @@ impl Scenario {
         origins.find(|origin| is_origin(&origin.file)).map(|origin| origin.name())
     }
 
-    /// Returns the path of a directory for this case, relative to the project that contains both it
-    /// and the origin. With that, the case finds its programs even if the origin is gone.
-    pub(crate) fn location_of(&self, directory: &Path) -> Option<String> {
-        let origin = Selection::of(self.origin().as_ref()).file;
-        if !self.protocol.hosted || origin.is_absolute() {
+    /// Returns the paths of this case's origin and of a directory for the case, relative to the
+    /// project that contains both. With those, the case finds its programs in any clone, even if
+    /// the origin is gone.
+    pub(crate) fn location_of(&self, directory: &Path) -> Option<(String, String)> {
+        if !self.protocol.hosted {
             return None;
+        }
+        let mut origin = PathBuf::from(self.origin());
+        // An absolute path would lead every clone back to this checkout.
+        if origin.is_absolute() {
+            origin = origin.strip_prefix(std::env::current_dir().ok()?).ok()?.to_owned();
         }
         // The directory does not exist before its first case.
         let directory = fs::canonicalize(directory).or_else(|_| path::absolute(directory)).ok()?;
-        let project = directory.ancestors().find(|root| is_origin(&root.join(&origin)))?;
-        directory.strip_prefix(project).ok()?.to_str().map(str::to_owned)
+        let project = directory.ancestors().find(|root| is_origin(&root.join(Selection::of(&origin).file)))?;
+        Some((origin.to_str()?.to_owned(), directory.strip_prefix(project).ok()?.to_str()?.to_owned()))
     }
 
     pub(crate) fn warn_of_changed_origin(&self, tables: &Tables) {

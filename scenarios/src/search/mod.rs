@@ -1,7 +1,6 @@
 //! Searches: hunt for failures, shrink them, and find their causes.
 
 pub(crate) mod blame;
-mod delta;
 pub(crate) mod hunt;
 pub(crate) mod nearest;
 pub(crate) mod necessary;

@@ -11,8 +11,8 @@ use shaketable_sim::plan::{Fork, Heal};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Checkpoint, Run, Verdict, Violation};
 use shaketable_sim::time::{Instant, Span};
+use shaketable_verdicts::delta;
 
-use super::delta;
 use crate::execution::failure::FailureKey;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::Runner;

@@ -166,7 +166,10 @@ pub(crate) fn program(logging: &str) -> Program {
         tasks = tasks.bug(mistake, "a mistake", "panic", move |config| *config = mistake);
     }
     let robust = robust.tolerates(|excess| matches!(excess, Excess::SilentLoss(_)));
-    let program = Program::new().protocol(sync).protocol(robust).protocol(tasks);
+    let flushing = Protocol::<super::flushing::Store>::new("flushing", "registers", |_| {
+        std::env::var("VARIANT").unwrap_or_default()
+    });
+    let program = Program::new().protocol(sync).protocol(robust).protocol(tasks).protocol(flushing);
     match logging {
         "global" => {
             log::set_logger(&Logger).expect("the first logger");

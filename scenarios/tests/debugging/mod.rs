@@ -2,11 +2,13 @@
 //! detection of nondeterminism.
 
 pub(crate) mod faulty;
+mod flushing;
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::{env, fs};
 
+use flushing::{a_store_that_serves_only_reads_has_not_recovered, only_a_sync_before_the_response_is_a_fix};
 use serde_json::Value;
 
 /// Set if this target runs as [`faulty::program`]. The value is its argument.
@@ -32,6 +34,8 @@ tests![
     every_seed_runs_twice_on_request,
     a_report_of_nondeterminism_has_the_field_and_the_usual_causes,
     a_stalled_server_fails_after_the_heal,
+    a_store_that_serves_only_reads_has_not_recovered,
+    only_a_sync_before_the_response_is_a_fix,
 ];
 
 struct Project {

@@ -20,11 +20,11 @@ const FIXED: &str = "t charges 'post /set/b?0 && post /set/b?1 && is b 1'";
 const CLOSES: &str = "t closes 'post /set/c?7 && is c 7'";
 
 /// Returns the scenario for a hunt that omits a part of its list.
-fn without(part: &str) -> String {
+pub(crate) fn without(part: &str) -> String {
     format!("{SUITE}[swarm]\nwithout = '{part}'")
 }
 
-fn project(name: &str, tests: &[&str]) -> Project {
+pub(crate) fn project(name: &str, tests: &[&str]) -> Project {
     let project = Project(folder(&format!("programs-counter-{name}")));
     compile("scenarios/tests/programs/counter.c", &["-static", "-s"], &project.0.join("counter"));
     file(&project.0, "tap.sh", include_str!("tap.sh"));
@@ -32,7 +32,7 @@ fn project(name: &str, tests: &[&str]) -> Project {
     project
 }
 
-fn write_tests(project: &Project, tests: &[&str]) {
+pub(crate) fn write_tests(project: &Project, tests: &[&str]) {
     file(&project.0, "tests.sh", &format!(". ./tap.sh\n{}\n", tests.join("\n")));
 }
 
@@ -179,4 +179,22 @@ fn a_pattern_that_needs_a_review_has_not_failed() {
     let project = project("review", &["t charges 'post /add/b'"]);
     let scenario = without("requests").replace("serve", "serve dead");
     assert_has(&report(&project, &scenario, "4", 4), &["patterns tried, none failed, 3 to review"]);
+}
+
+#[test]
+fn a_test_that_sleeps_before_it_finds_lost_data_has_not_stalled() {
+    let project = project("clock", &["sleep 6", "t keeps 'post /set/a?2 && is a 2 lost'"]);
+    let scenario =
+        SUITE.replace("serve", "serve clock").replace("suite =", "during = './counter POST /set/a?1'\nafter =");
+    file(&project.0, "s.toml", &format!("{scenario}[[fault]]\nclock-jump = {{ node = 'api', by = '-1h', at = '2s' }}"));
+    assert_has(&project.expect(&["run", "s.toml", "--seed=0"], 1), &["violated: command/after"]);
+}
+
+#[test]
+fn a_changed_address_is_not_blamed_for_what_any_restart_causes() {
+    let project = project("address", &[CHARGES]);
+    let fault = "[[fault]]\nchange-address = { node = 'api', at = '2s', for = '500ms' }";
+    file(&project.0, "s.toml", &(SUITE.replace("serve", "serve stuck") + fault));
+    let report = project.expect(&["run", "s.toml", "--seed=0"], 1);
+    assert!(!report.contains("addresses stay"), "{report}");
 }

@@ -2,6 +2,7 @@
 
 use super::compiler::compile;
 use super::project::{Project, assert_has, case_of};
+use super::rebuilds::edit;
 use crate::common::{file, folder};
 
 #[test]
@@ -27,14 +28,41 @@ fn orders(project: &Project, bug: u8, pause: &str) {
 }
 
 #[test]
-fn a_pattern_is_not_tolerated_unless_a_test_passes_after_it() {
-    let project = Project(folder("programs-trials-unchecked"));
-    orders(&project, 7, "800000");
-    let hunted = project.json("hunt s.toml --from=0 --runs=40", 0);
-    let patterns = hunted["scenarios"][0]["patterns"].as_array().expect("patterns");
-    let outages = patterns.iter().filter(|one| one["name"] == "outage under load" && one["target"] == "db");
-    assert_eq!(Vec::from_iter(outages.map(|one| &one["result"])), ["unchecked"], "{patterns:?}");
-    assert!(patterns.iter().any(|one| one["result"] == "tolerated"), "{patterns:?}");
+fn the_recovery_is_tested_after_an_excused_failure() {
+    for (bug, code, result) in [(0, 0, "tolerated"), (7, 1, "failed")] {
+        let project = Project(folder(&format!("programs-trials-recovery-{bug}")));
+        orders(&project, bug, "800000");
+        let hunted = project.json("hunt s.toml --from=0 --runs=40 --fail-fast", code);
+        let patterns = hunted["scenarios"][0]["patterns"].as_array().expect("patterns");
+        let of =
+            |name: &str| patterns.iter().find(|one| one["name"] == name && one["target"] == "db").expect("a pattern");
+        assert_eq!(of("outage under load")["result"], result, "{patterns:?}");
+        // It begins after the test has ended.
+        assert_eq!(of("outage")["result"], "unchecked");
+        if bug > 0 {
+            let case = case_of(&hunted["found"][0]);
+            assert_has(&project.expect(&["replay", case], 1), &["passes if the application is restarted"]);
+            project.expect(&["regress", "add", case], 0);
+            orders(&project, 0, "800000");
+            assert_eq!(project.json("regress run", 1)["cases"][0]["result"], "fixed");
+        }
+    }
+}
+
+#[test]
+fn a_fault_that_only_delays_a_crash_site_is_not_necessary() {
+    let project = Project(folder("programs-trials-delay"));
+    orders(&project, 3, "800000");
+    let faults = "crash-sites = true\n[[fault]]\npause = { node = 'api', at = '500ms', for = '2500ms' }\n\
+        [[fault]]\nkill = { node = 'db', after = 'site: truncate log', for = '10ms' }\n[heal]\nat = '11s'";
+    edit(&project, "s.toml", "within = '2min' }", &format!("within = '2min' }}\n{faults}"));
+    project.expect(&["run", "s.toml", "--seed=0"], 1);
+    let case = "shaketable-out/s-command-during-0.toml";
+    project.command(&["shrink", case, "--runs=12", "--to=small.toml"]);
+    let shrunk = std::fs::read_to_string(project.0.join("small.toml")).expect("a case");
+    assert_eq!(shrunk.matches("[[fault]]").count(), 1, "{shrunk}");
+    let blamed = project.command(&["blame", case, "--samples=1", "--points=2"]).stdout;
+    assert!(blamed.contains("kill") && !blamed.contains("pause"), "{blamed}");
 }
 
 #[test]

@@ -6,7 +6,9 @@
 use std::ops::Range;
 
 /// A list whose items a search tries to remove.
-pub(super) trait Reducible {
+#[expect(clippy::len_without_is_empty, reason = "the search needs only the length")]
+pub trait Reducible {
+    /// Returns the number of items that remain.
     fn len(&self) -> usize;
 
     /// Tries the list without each of these chunks, in order. Removes the first that is not needed,
@@ -16,15 +18,17 @@ pub(super) trait Reducible {
 
 /// The end of a list whose chunks are tried first.
 #[derive(Clone, Copy)]
-pub(super) enum Start {
+pub enum Start {
+    /// The first items.
     Front,
-    /// Such a run shares the longest prefix with the original, and can restore it from a snapshot.
+    /// The last items. Such a run shares the longest prefix with the original, and can restore it
+    /// from a snapshot.
     Back,
 }
 
 /// Removes halves, quarters and so on, down to single items. Stops at a size that would divide the
 /// list into more than `max_chunks`.
-pub(super) fn minimize(list: &mut dyn Reducible, start: Start, max_chunks: usize) {
+pub fn minimize(list: &mut dyn Reducible, start: Start, max_chunks: usize) {
     let mut size = list.len().div_ceil(2);
     while size > 0 && list.len() <= size.saturating_mul(max_chunks) {
         remove_chunks(list, size, start);
@@ -33,7 +37,7 @@ pub(super) fn minimize(list: &mut dyn Reducible, start: Start, max_chunks: usize
 }
 
 /// Tries to remove each chunk of this size once. Returns whether any was removed.
-pub(super) fn remove_chunks(list: &mut dyn Reducible, size: usize, start: Start) -> bool {
+pub fn remove_chunks(list: &mut dyn Reducible, size: usize, start: Start) -> bool {
     let before = list.len();
     let mut untried = 0..usize::MAX;
     loop {
@@ -47,7 +51,7 @@ pub(super) fn remove_chunks(list: &mut dyn Reducible, size: usize, start: Start)
 }
 
 /// Divides a range into chunks, in the order in which they are tried.
-pub(super) fn chunks(Range { start: low, end: high }: Range<usize>, size: usize, start: Start) -> Vec<Range<usize>> {
+pub fn chunks(Range { start: low, end: high }: Range<usize>, size: usize, start: Start) -> Vec<Range<usize>> {
     match start {
         Start::Front => (low..high).step_by(size).map(|first| first..high.min(first + size)).collect(),
         Start::Back => (low + 1..=high).rev().step_by(size).map(|end| end.saturating_sub(size).max(low)..end).collect(),

@@ -74,14 +74,15 @@ pub(crate) fn add(
     let old = &CaseRecord { seed: run.seed.0, cause, ..old.clone() };
     let (kept, run) = reduce(found.as_ref().unwrap_or(case), old)
         .ok_or_else(|| format!("error: {path} does not fail reproducibly\n"))?;
+    let (origin, location) = kept.location_of(folder).unzip();
     let mut new = CaseRecord {
         cause: old.cause.clone(),
         has_minimal_faults: case.has_minimal_faults(&run),
-        scenario: old.scenario.clone(),
+        scenario: old.scenario.clone().map(|recorded| origin.unwrap_or(recorded)),
         scenario_digest: old.scenario_digest,
         shrunk_from: old.shrunk_from,
         original: old.original,
-        location: kept.location_of(folder),
+        location,
         provenance: unlimited(Runner::UNLIMITED.provenance(subject(&kept), run.seed)),
         ..CaseRecord::of(&run, old.signature.clone(), &run.applied)
     };

@@ -1,7 +1,7 @@
 //! Explains a run that has ended.
 //!
-//! - `controls` repeats it with one condition changed, `cause` distinguishes its failure from
-//!   others, and `clock_stalls` finds the failures that only wait for a clock.
+//! - `controls` repeats it with one condition changed, and `cause` distinguishes its failure from
+//!   others.
 //! - `suite` has the controls that judge the tests of a suite, and `requests` lists a run's writes.
 //! - `evidence` finds what a pass is worth, and `remarks` lists the services that nothing has
 //!   checked.
@@ -11,7 +11,6 @@
 
 mod aims;
 pub(super) mod cause;
-mod clock_stalls;
 pub(super) mod controls;
 pub(super) mod evidence;
 #[cfg(unix)]

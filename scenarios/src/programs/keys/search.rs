@@ -89,3 +89,7 @@ pub(in crate::programs) const TEMPLATE_ERROR: &str = "error of a template";
 /// Makes a control run without faults repeat its suite as load. No scenario can have this key.
 #[cfg(feature = "programs")]
 pub(in crate::programs) const SUITE_AS_LOAD: &str = "suite as load";
+
+/// Makes a control run start `during` again at its heal. No scenario can have this key.
+#[cfg(feature = "programs")]
+pub(in crate::programs) const RETEST: &str = "second start of during";

@@ -1,5 +1,7 @@
 //! Removes the unneeded faults from each new case of programs, within a quarter of the budget.
 
+use shaketable_verdicts::necessity::Rigor;
+
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -11,7 +13,7 @@ use crate::cases::case_format::{render, render_minimal};
 use crate::execution::repetition::{Attempt, Restore};
 use crate::execution::runner::{Budget, Runner};
 use crate::runtime::Cancelled;
-use crate::search::necessary::{Reduced, Rigor, reduce};
+use crate::search::necessary::{Reduced, reduce};
 use crate::search::shrink::Failing;
 
 /// The search makes at least this many runs, or takes this many times as long, for each removal.
@@ -116,7 +118,14 @@ impl Hunt<'_> {
         let Reduced { failing: Failing { scenario, run }, faults, .. } = reduced;
         let signature = self.state.finds[index].signature.clone();
         let digest = run.digest;
-        let mut attempt = Attempt { run, deterministic: true, abort: None, cause: None, restore: Restore::Unchecked };
+        let mut attempt = Attempt {
+            run,
+            deterministic: true,
+            abort: None,
+            missed_requirement: false,
+            cause: None,
+            restore: Restore::Unchecked,
+        };
         self.cases.confirm(runner, &scenario, &mut attempt)?;
         if !attempt.deterministic || attempt.run.digest != digest {
             return Ok(());

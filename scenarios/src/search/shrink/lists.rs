@@ -6,7 +6,7 @@ use super::Shrinker;
 use super::edit::{changed, without_faults, without_operations};
 use super::effort::{FEW, MANY};
 use crate::scenario::Scenario;
-use crate::search::delta::{self, Reducible, Start};
+use shaketable_verdicts::delta::{self, Reducible, Start};
 
 /// Number of faults or operations that a person can follow.
 const SMALL: usize = 5;

@@ -67,8 +67,17 @@ const PASSES: &[fn(&mut Shrinker<'_>)] = &[
 ];
 
 /// The passes for programs: first those that make all later runs shorter.
-const PROGRAM_PASSES: &[fn(&mut Shrinker<'_>)] =
-    &[coarse_cuts::last_part, faults, coarse_cuts::keys, coarse_cuts::clients, clients, operations, idle_time, steps];
+const PROGRAM_PASSES: &[fn(&mut Shrinker<'_>)] = &[
+    coarse_cuts::last_part,
+    faults,
+    aimed_fault_alone,
+    coarse_cuts::keys,
+    coarse_cuts::clients,
+    clients,
+    operations,
+    idle_time,
+    steps,
+];
 
 /// More expensive passes, for when the others do not remove anything.
 const EXPENSIVE_PASSES: &[fn(&mut Shrinker<'_>)] =
@@ -99,6 +108,16 @@ fn remove_parts(shrinker: &mut Shrinker<'_>) {
         }
         shrinker.coarse = false;
     }
+}
+
+/// Tries each aimed fault alone, at the first occurrence of its milestone. The other faults may
+/// only delay that milestone until the recorded time.
+fn aimed_fault_alone(shrinker: &mut Shrinker<'_>) {
+    let all = &shrinker.scenario().plan.faults;
+    let Some(provenance) = shrinker.provenance.as_ref().filter(|_| all.len() > 1) else { return };
+    let aimed: Vec<_> = all.iter().rev().filter_map(|fault| provenance.at_first_event(fault, all)).collect();
+    let alone = |scenario: &Scenario, index: usize| changed(scenario, |it| it.plan.faults = vec![aimed[index].clone()]);
+    shrinker.try_all(aimed.len(), alone, ONCE);
 }
 
 /// Replaces random operations by a script of those that were invoked.

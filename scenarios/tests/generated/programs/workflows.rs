@@ -1,4 +1,5 @@
 //! Whole workflows: a hunt, the preparation of its case, `regress add`, a change and `regress run`.
+//! The last step has only a fresh copy of the project, without its output directories.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -31,9 +32,12 @@ struct Change {
     has_best: bool,
 }
 
+/// The last change, which follows an accepted fix.
+const RESTORED: &str = "bug restored";
+
 const LIVE_BUG: &[&str] = &[STILL_FAILS, DIFFERENT, UNDECIDED];
 
-const CHANGES: [Change; 7] = [
+const CHANGES: [Change; 8] = [
     Change { name: "fix", delay_ms: 7, builds: &[&["-DFIXED"]], allowed: &[FIXED, UNDECIDED], has_best: true },
     Change { name: "other timing", delay_ms: 130, builds: &[&[OTHER_BUG]], allowed: LIVE_BUG, has_best: true },
     Change { name: "other bug fixed", delay_ms: 40, builds: &[&[]], allowed: LIVE_BUG, has_best: true },
@@ -58,6 +62,13 @@ const CHANGES: [Change; 7] = [
         builds: &[&["-DBROKEN"]],
         allowed: &[DIFFERENT, UNDECIDED],
         has_best: false,
+    },
+    Change {
+        name: RESTORED,
+        delay_ms: 90,
+        builds: &[&[]],
+        allowed: &["fails-again", DIFFERENT, UNDECIDED],
+        has_best: true,
     },
 ];
 
@@ -101,7 +112,7 @@ fn prepare(system: &System, case: String, preparation: &str) -> String {
 }
 
 /// Returns the result of each change, or what is wrong with it.
-fn workflows(system: &System, seed: u64) -> Vec<Result<String, String>> {
+fn workflows(system: &mut System, seed: u64) -> Vec<Result<String, String>> {
     let mut rng = Seed(seed).stream("workflow");
     let preparation = *rng.pick(&PREPARATIONS).expect("a choice");
     let place = format!("{} with the bug {}, {preparation}", system.directory.display(), system.bug);
@@ -112,7 +123,18 @@ fn workflows(system: &System, seed: u64) -> Vec<Result<String, String>> {
     if code != Some(0) {
         return vec![Err(format!("{place}: the case was not added: {added}"))];
     }
+    for output in ["hunt", "shaketable-out"].map(|name| system.directory.join(name)).iter().filter(|path| path.exists())
+    {
+        fs::remove_dir_all(output).expect("the directory exists");
+    }
+    let copy = system.directory.with_extension("copy");
+    fs::rename(&system.directory, &copy).expect("the directory exists");
+    system.directory = copy;
     let judge = |change: &Change| {
+        if change.name == RESTORED {
+            system.install_with(system.bug, CHANGES[0].delay_ms, CHANGES[0].builds[0]);
+            execute(system, "regress refresh --accept=fixed --accept=diverged");
+        }
         system.install_with(system.bug, change.delay_ms, rng.pick(change.builds).expect("a choice"));
         let (report, code) = execute(system, "regress run");
         let result = report["cases"][0]["result"].as_str().unwrap_or_default();
@@ -132,8 +154,8 @@ fn no_change_gets_a_wrong_result_sampled() {
     let seeds: Vec<u64> = (first..).filter(|seed| has_latent_bug(*seed)).take(count as usize).collect();
     let root = folder("workflows");
     let results = in_parallel(seeds.len(), |index| {
-        let system = System::generate(seeds[index], root.join(seeds[index].to_string()));
-        let results = workflows(&system, seeds[index]);
+        let mut system = System::generate(seeds[index], root.join(seeds[index].to_string()));
+        let results = workflows(&mut system, seeds[index]);
         println!("{} {}: {results:?}", seeds[index], system.bug);
         let is_ideal = |(result, change): (&Result<String, String>, &Change)| {
             result.as_ref().is_ok_and(|result| !change.has_best || result == change.allowed[0])

@@ -14,7 +14,7 @@ use std::ops::Range;
 
 pub use measurement::Measurement;
 pub use rate::{FailureRate, MAX_RUNS, Variation, can_confirm_fix};
-pub use search::{Conclusion, Confirmation, Doubt, Search, Tally};
+pub use search::{Conclusion, Confirmation, Doubt, Replay, Search, Tally};
 
 use crate::Pass;
 
@@ -33,6 +33,8 @@ pub struct Case {
     pub effort: u64,
     /// Whether the user has accepted a fix, so that the case expects a pass.
     pub is_accepted: bool,
+    /// Whether the build serves requests at all. One that refuses them violates no safety property.
+    pub is_served: bool,
 }
 
 /// The next runs. They can execute in parallel, but their results must be recorded in order, and

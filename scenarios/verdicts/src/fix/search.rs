@@ -26,8 +26,36 @@ pub enum Conclusion {
     /// No run has failed. The user has accepted the fix without a usable measurement, and the
     /// faulty build is gone, so no later search can do better.
     Vouched(Confirmation),
+    /// No run has failed. The case has no measurement, but its replay has the recorded messages.
+    Matched(Confirmation),
+    /// No run has failed, but that confirms nothing, and the replay has left the recorded path.
+    Diverged,
     /// No run has failed, but that confirms nothing.
     Undecided(Doubt),
+}
+
+/// How the faults, operations and messages of a protocol's replay compare with its record.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Replay {
+    /// They match up to the recorded violation.
+    Matches,
+    /// Some are missing.
+    Diverges,
+}
+
+impl Conclusion {
+    /// Adds the evidence of a protocol's replay. Programs have none, because any rebuild changes
+    /// their messages.
+    #[must_use]
+    pub fn given(self, replay: Replay) -> Conclusion {
+        match (self, replay) {
+            (Conclusion::Undecided(Doubt::Stopped | Doubt::Refuses), _) => self,
+            (Conclusion::Undecided(_), Replay::Diverges) => Conclusion::Diverged,
+            // The cases of earlier releases have no measurement, and their faulty builds are gone.
+            (Conclusion::Undecided(Doubt::Unmeasured), Replay::Matches) => Conclusion::Matched(Confirmation(())),
+            _ => self,
+        }
+    }
 }
 
 /// Proof that a complete search had enough effective passes. Only a [`Search`] creates it.
@@ -41,6 +69,8 @@ pub enum Doubt {
     Stopped,
     /// The recorded test fails in a way that needs a review.
     Unclear,
+    /// The build refuses its requests even without faults.
+    Refuses,
     /// Too few runs could have shown the bug.
     Ineffective,
     /// The case has no measurement.
@@ -136,6 +166,8 @@ impl Search {
         Conclusion::Undecided(if self.next().is_some() {
             // Even after a confirmation, another variation may still find the bug.
             Doubt::Stopped
+        } else if !self.case.is_served {
+            Doubt::Refuses
         } else if self.has_unclear_run && !is_vouched {
             Doubt::Unclear
         } else if self.is_confirmed() {

@@ -16,6 +16,7 @@ fn case(variations: &[Variation], search_seeds: u64) -> Case {
         sites: 0,
         effort: 1,
         is_accepted: false,
+        is_served: true,
     }
 }
 
@@ -200,4 +201,25 @@ fn a_measurement_spends_its_remaining_runs_on_a_variation_that_survives_a_fix() 
     let fragile = measure(1, 300, 2, 999);
     assert_eq!((fragile.runs_to_confirm(false), fragile.runs_to_confirm(true)), (Some(1 + 22 + 2), None));
     assert!(measure(1, 300, 2, 2).runs_to_confirm(true).is_some());
+}
+
+#[test]
+fn a_build_that_serves_nothing_is_not_fixed() {
+    let rates = [FailureRate { variation: Shifted, failures: 6, runs: 6 }];
+    let mut search = Search::new(&Case { is_served: false, ..case(&[Shifted], 2) }, &rates, Observation::Ineffective);
+    while search.next().is_some() {
+        search.record(Observation::Passed(PASS));
+    }
+    assert_eq!(search.conclusion().given(Replay::Matches), Conclusion::Undecided(Doubt::Refuses));
+}
+
+#[test]
+fn the_messages_of_a_replay_decide_only_what_the_search_has_left_open() {
+    use Conclusion::{Matched, Reproduced, Undecided};
+    let given = |conclusion: Conclusion| [Replay::Matches, Replay::Diverges].map(|replay| conclusion.given(replay));
+    assert!(matches!(given(Undecided(Doubt::Unmeasured)), [Matched(_), Conclusion::Diverged]));
+    assert_eq!(given(Undecided(Doubt::Rare)), [Undecided(Doubt::Rare), Conclusion::Diverged]);
+    for conclusion in [Reproduced, Undecided(Doubt::Stopped), Undecided(Doubt::Refuses)] {
+        assert_eq!(given(conclusion), [conclusion; 2]);
+    }
 }

@@ -34,10 +34,27 @@ impl<T> FromIterator<T> for List<T> {
     }
 }
 
+/// Restores a stored list.
+impl<T> From<Vec<(T, State)>> for List<T> {
+    fn from(trials: Vec<(T, State)>) -> Self {
+        List(trials)
+    }
+}
+
 impl<T: PartialEq> List<T> {
     /// Returns each trial with its state.
     pub fn all(&self) -> &[(T, State)] {
         &self.0
+    }
+
+    /// Returns the trials for editing. Only [`List::record`] changes their states.
+    pub fn trials_mut(&mut self) -> impl Iterator<Item = &mut T> {
+        self.0.iter_mut().map(|(trial, _)| trial)
+    }
+
+    /// Adds a pending trial at a position.
+    pub fn insert(&mut self, index: usize, trial: T) {
+        self.0.insert(index, (trial, State::Pending));
     }
 
     /// Returns the trials in these states.
@@ -90,7 +107,7 @@ impl<T: PartialEq> List<T> {
     /// # Panics
     /// If a run that `is_alone` has several trials.
     pub fn record(&mut self, results: &[(&T, Observation)], is_alone: bool) {
-        assert!(!is_alone || results.len() == 1, "a trial that runs alone has no company");
+        assert!(!is_alone || results.len() <= 1, "a trial that runs alone has no company");
         // Without this, a run that ends before its first fault would be repeated for ever.
         let is_stuck = results.iter().all(|(_, observation)| *observation == Observation::Unreached);
         for &(trial, observation) in results {
@@ -109,14 +126,14 @@ impl<T: PartialEq> List<T> {
         }
     }
 
-    /// Adds the results of another shard. It has the same list, if it has begun.
+    /// Adds the results of another shard, and the trials that only it has discovered.
     pub fn merge(&mut self, other: List<T>) {
-        if self.0.is_empty() {
-            *self = other;
-            return;
-        }
-        for ((_, own), (_, other)) in self.0.iter_mut().zip(other.0) {
-            *own = own.merged(other);
+        for (trial, state) in other.0 {
+            match self.0.iter_mut().find(|(own, _)| *own == trial) {
+                Some(own) if own.1.merged(state) != own.1 => *own = (trial, state),
+                Some(_) => {}
+                None => self.0.push((trial, state)),
+            }
         }
     }
 }

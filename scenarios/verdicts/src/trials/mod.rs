@@ -92,8 +92,7 @@ impl State {
     }
 
     /// Returns the state after a run. `is_alone` says whether the run had no other trial.
-    #[must_use]
-    pub fn after(self, observation: Observation, is_alone: bool) -> State {
+    fn after(self, observation: Observation, is_alone: bool) -> State {
         // The escalation bounds the number of runs: at most two packs that decide nothing, and one
         // run alone.
         let escalated = |second_pack: State| match self {
@@ -122,8 +121,7 @@ impl State {
     }
 
     /// Combines the states that two shards have for one trial. Only its owner has run it.
-    #[must_use]
-    pub fn merged(self, other: State) -> State {
+    fn merged(self, other: State) -> State {
         if matches!(self, State::Pending | State::Skipped) && other != State::Pending { other } else { self }
     }
 

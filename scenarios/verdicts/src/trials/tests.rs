@@ -166,3 +166,12 @@ fn a_site_has_the_most_severe_state_of_its_trials() {
     assert_eq!(State::of_site([State::Suspected, State::Tolerated].into_iter()), State::Pending);
     assert_eq!(State::of_site([].into_iter()), State::Undecided);
 }
+
+#[test]
+fn a_merge_keeps_the_trials_that_one_shard_has_discovered() {
+    let (mut first, mut second) = (List::from(vec![(10, State::Failed)]), List::from_iter([1]));
+    second.insert(0, 2);
+    second.trials_mut().for_each(|trial| *trial *= 10);
+    first.merge(second);
+    assert_eq!(first.all(), [(10, State::Failed), (20, State::Pending)]);
+}

@@ -3,7 +3,10 @@
 //! A timer on the wall clock is late by the size of the step. That is how such timers are defined,
 //! so it deserves advice, and no alarm.
 
+use std::ops::Range;
+
 use shaketable_sim::faults::{PlannedFault, Start};
+use shaketable_sim::history::Outcome;
 use shaketable_sim::param::Value;
 use shaketable_sim::plan::Plan;
 use shaketable_sim::plan::safeguards::EXTEND_TO;
@@ -11,6 +14,7 @@ use shaketable_sim::run::{Run, Violation};
 use shaketable_sim::time::{Instant, Span};
 
 use crate::programs::keys::READY_AFTER_HEAL;
+use crate::programs::spec::test_commands::operation::Commands;
 use crate::registry::AnyService;
 
 const STEP: &str = "clock-jump";
@@ -18,11 +22,43 @@ const STEP: &str = "clock-jump";
 /// A test that fails sooner after its start and the heal has not waited for anything.
 const MIN_WAIT: Span = Span::secs(5);
 
+/// A command that is delayed by less has not stalled.
+const MIN_DELAY: Span = Span::secs(1);
+
 /// A run in which the clocks catch up.
 pub(super) struct CatchUp {
     pub(super) plan: Plan,
-    /// It shows a recovery from the stall only if it lasts until this time.
-    pub(super) stalled_until: Instant,
+    stall: Stall,
+}
+
+/// What such a run must show besides a pass.
+enum Stall {
+    /// The recovery lasts until this time.
+    OfRecovery(Instant),
+    /// A command waits until the steps are undone, at this time.
+    OfCommand(Instant),
+}
+
+impl CatchUp {
+    /// Returns whether its run has waited for the clock. `usual` is the run without clock faults.
+    pub(super) fn shows_stall(&self, run: &Run<AnyService>, usual: &Run<AnyService>) -> bool {
+        match self.stall {
+            Stall::OfRecovery(until) => run.end >= until,
+            // A test that merely sleeps takes as long with a correct clock.
+            Stall::OfCommand(at) => periods(run).filter(|(_, period)| period.contains(&at)).any(|(command, period)| {
+                let mut starts = periods(usual).filter(|(other, _)| *other == command);
+                starts.all(|(_, other)| period.end.since(period.start) >= other.end.since(other.start) + MIN_DELAY)
+            }),
+        }
+    }
+}
+
+/// Returns each command that has ended, with the period in which it ran.
+fn periods(run: &Run<AnyService>) -> impl Iterator<Item = (&String, Range<Instant>)> {
+    run.history.iter().filter_map(|operation| {
+        let Outcome::Ok { returned, .. } = &operation.outcome else { return None };
+        Some((&operation.op.typed::<Commands>()?.command, operation.invoked.at..returned.at))
+    })
 }
 
 /// Returns how far a fault sets clocks back, if it does.
@@ -69,7 +105,7 @@ fn outlast_steps(mut plan: Plan) -> Option<CatchUp> {
         total = total + step.min(longest);
     }
     plan.clients.mix.set(EXTEND_TO.stored, Value::Span(bound + total));
-    Some(CatchUp { plan, stalled_until })
+    Some(CatchUp { plan, stall: Stall::OfRecovery(stalled_until) })
 }
 
 /// Returns when to undo the steps for a test, whose own deadlines cannot be extended. The late time
@@ -94,5 +130,5 @@ fn undo_steps(mut plan: Plan, at: Instant) -> CatchUp {
     };
     let forward: Vec<PlannedFault> = plan.faults.iter().filter_map(undo).collect();
     plan.faults.extend(forward);
-    CatchUp { plan, stalled_until: at }
+    CatchUp { plan, stall: Stall::OfCommand(at) }
 }

@@ -13,7 +13,7 @@ mod repetition;
 
 use std::sync::Arc;
 
-use shaketable_sim::protocol::internal::{Abort, PropertyState, Remark, RemarkClass, TO_REVIEW, split_property};
+use shaketable_sim::protocol::internal::{Abort, PropertyState, TO_REVIEW, split_property};
 use shaketable_sim::run::{Verdict, Violation};
 use shaketable_sim::time::Span;
 
@@ -35,9 +35,6 @@ struct Finding {
 
 /// The control of a passing run with a suite.
 pub(super) fn judge(run: &mut Examination<'_>) -> Result<(), Cancelled> {
-    if run.program.suite().is_none() || run.outcome.run.verdict != Verdict::Pass {
-        return Ok(());
-    }
     let recorded = run.outcome.diagnosis.requests.take();
     let Some(observed) = recorded.as_ref().and_then(|recorded| recorded.downcast_ref::<Observed>()) else {
         return Ok(());
@@ -69,10 +66,6 @@ impl Examination<'_> {
     fn withdraw_pass(&mut self, why: String, abort: Option<Abort>) {
         self.outcome.run.verdict = Verdict::Inconclusive(why);
         self.outcome.diagnosis.abort = abort;
-    }
-
-    fn remark(&mut self, class: RemarkClass, kind: &str, reason: &str, remedy: &str) {
-        Remark::new(class, kind, reason, remedy).add_to(&mut self.outcome.run.coverage);
     }
 
     /// Makes a finding the verdict, unless the scenario disables it.

@@ -1,16 +1,14 @@
 //! Judges a run in which a suite was the load.
 
-use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::param::Value;
-use shaketable_sim::protocol::internal::{HOSTED_FAULTS, RemarkClass};
-use shaketable_sim::time::{Instant, Span};
+use shaketable_sim::protocol::internal::RemarkClass;
+use shaketable_sim::time::Instant;
 use shaketable_verdicts::Step;
 use shaketable_verdicts::suite::recovery::{Control, Reason, Recovered, Recovery};
 use shaketable_verdicts::suite::{Start, Test};
 
 use super::Finding;
 use crate::programs::explain::controls::Examination;
-use crate::programs::explain::requests::applications;
 use crate::programs::keys::search::SUITE_AS_LOAD;
 use crate::programs::machine::suite::{Attempt, Observed};
 use crate::registry::{AnyService, Outcome};
@@ -76,23 +74,13 @@ fn describe(last: &Attempt, test: Test, reason: Reason) -> Finding {
 
 impl Examination<'_> {
     fn repeated_starts(&mut self) -> Result<Vec<Start>, Cancelled> {
-        let mut args = self.args();
-        args.set(SUITE_AS_LOAD, Value::Flag(true));
+        let args = self.args_with(SUITE_AS_LOAD, Value::Flag(true));
         Ok(starts_since(&self.execute(self.without_faults(), args)?, Instant::ZERO))
     }
 
     /// Restarts the application's services at the heal, and returns the starts after that.
     fn starts_after_restart(&mut self, observed: &Observed, heal: Instant) -> Result<Vec<Start>, Cancelled> {
-        let kill = HOSTED_FAULTS.iter().find(|kind| kind.name == "kill").expect("programs can be killed");
-        let services = applications(&observed.requests, self.setting.plan.nodes);
-        let Some(just_before) = heal.as_nanos().checked_sub(1).filter(|_| !services.is_empty()) else {
-            return Ok(Vec::new());
-        };
-        let mut plan = self.with_injected_faults();
-        for service in services {
-            let fault = PlannedFault::of(kill, &[("node", &service.to_string()), ("max-down", "any")]);
-            plan.faults.push(fault.expect("the fault is valid").at(Span::nanos(just_before)));
-        }
+        let Some(plan) = self.with_restart(observed, heal) else { return Ok(Vec::new()) };
         Ok(starts_since(&self.execute(plan, self.args())?, heal))
     }
 }

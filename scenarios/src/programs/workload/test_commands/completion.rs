@@ -54,6 +54,12 @@ pub(in crate::programs) fn has_passed(run: &Run<AnyService>, wanted: &str) -> bo
     endings(run).any(|(command, ending)| command == wanted && matches!(ending, Ending::Passed))
 }
 
+/// Returns whether the last start of a run is of this command, and has passed.
+pub(in crate::programs) fn has_passed_last(run: &Run<AnyService>, wanted: &str) -> bool {
+    run.history.last().is_some_and(|last| matches!(last.outcome, Outcome::Ok { .. }))
+        && matches!(endings(run).last(), Some((command, Ending::Passed)) if command == wanted)
+}
+
 /// Returns the commands that were killed at a default time limit, each with its report.
 fn expired(run: &Run<AnyService>) -> Vec<(String, String)> {
     let unfinished = endings(run).filter_map(|(command, ending)| match ending {

@@ -18,7 +18,7 @@ use crate::programs::spec::program::Program;
 use crate::programs::spec::test_commands::{Kind, stated_template};
 use crate::runtime::Driver;
 
-pub(in crate::programs) use completion::{add_remarks, has_passed};
+pub(in crate::programs) use completion::{add_remarks, has_passed, has_passed_last};
 pub(in crate::programs) use protocol::{protocol, workload};
 pub(in crate::programs) use suite::is_load;
 

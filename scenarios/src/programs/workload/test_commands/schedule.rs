@@ -11,7 +11,7 @@ use shaketable_sim::protocol::internal::{CommandSchedule, CommandStep, CommandVi
 use shaketable_sim::rng::Seed;
 use shaketable_sim::time::{Instant, Ppm, Span};
 
-use crate::programs::keys::search::COMMAND_WINDOW;
+use crate::programs::keys::search::{COMMAND_WINDOW, RETEST};
 use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::Program;
 use crate::programs::spec::test_commands::operation::{Commands, Ending, Start};
@@ -54,6 +54,8 @@ pub(super) struct Schedule {
     has_drivers: bool,
     /// Whether faults stop a machine only while it runs no command.
     protects_commands: bool,
+    /// Whether a second start of `during` replaces the final checks.
+    is_retest: bool,
 }
 
 impl Schedule {
@@ -87,6 +89,7 @@ impl Schedule {
             longest_pause: Span::nanos(window.as_nanos() / rng.between(PAUSES.0, PAUSES.1) * 2).min(LONGEST_PAUSE),
             is_singleton: driver == Some(Kind::Singleton),
             has_drivers: driver.is_some(),
+            is_retest: setting.args.get(RETEST).is_some(),
             protects_commands: program.discovery.protects_commands
                 && intends_finally
                 && seed.0 % UNPROTECTED_INTERVAL != UNPROTECTED_INTERVAL - 1,
@@ -118,6 +121,7 @@ impl CommandSchedule<Commands> for Schedule {
         let state = State { schedule: self, tests, view, history };
         match state.choose(Kind::During).filter(|_| history.is_empty()) {
             Some(during) => state.start(tests.concurrency, during).unwrap_or(WAIT),
+            None if view.is_healed && self.is_retest => state.retest().unwrap_or(WAIT),
             None if view.is_healed => state.after_heal(),
             None => {
                 self.script.as_ref().map_or_else(|| state.sampled(), |script| state.scripted(script)).unwrap_or(WAIT)
@@ -308,6 +312,19 @@ impl<'a> State<'a> {
                 && self.final_command().is_none();
             self.start(operation.id.client.index(), self.tests.launch(&operation.op).filter(|_| needs_retry)?)
         })
+    }
+
+    /// Cancels the commands from before the heal, and runs `during` again.
+    fn retest(&self) -> Option<Step> {
+        let second = self.started(|kind| kind == Kind::During).nth(1);
+        let is_late = self.view.now >= self.schedule.heal + LONG_WITHIN;
+        match (self.running(|_| true).next(), second) {
+            _ if is_late => Some((CommandStep::Inconclusive("the second start has not ended".to_owned()), None)),
+            (Some(earlier), None) => self.signal(earlier, Control::Cancel),
+            (None, None) => self.start(self.tests.concurrency, self.choose(Kind::During)?),
+            (Some(_), Some(_)) => None,
+            (None, Some(_)) => Some((CommandStep::Finish, None)),
+        }
     }
 
     fn after_heal(&self) -> Step {

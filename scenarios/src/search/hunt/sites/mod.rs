@@ -14,13 +14,14 @@ mod results;
 #[cfg(all(feature = "programs", target_os = "linux", target_arch = "x86_64"))]
 #[cfg(test)]
 mod tests;
+mod trial;
 
 use serde::{Deserialize, Serialize};
 use shaketable_reports::CrashSiteResults;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::protocol::internal::SiteVisit;
 use shaketable_sim::sort::CompactSort;
-use shaketable_verdicts::trials::State;
+use shaketable_verdicts::trials::{List, State};
 
 use super::origin::SiteRun;
 use super::trial_result;
@@ -28,6 +29,7 @@ use crate::scenario::Scenario;
 use crate::scenario::auto::{SiteAim, SiteFault, SiteTrial};
 use crate::sweep::shards::Shard;
 use plan::{Candidate, Listing, Stage};
+use trial::{Trial, shared_aim};
 
 const MAX_SITES: usize = 200;
 
@@ -46,26 +48,12 @@ pub(super) enum Preference {
     Packable,
 }
 
-/// One fault at one site.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-struct Trial {
-    /// Indexes of sites. A merged trial has several, and the second listing has none.
-    sites: Vec<usize>,
-    #[serde(flatten)]
-    run: SiteTrial,
-    #[serde(default)]
-    stage: Stage,
-    result: State,
-    /// `None` if it needs its exact visit.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    aim: Option<SiteAim>,
-}
-
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct SitePass {
     names: Vec<String>,
     /// They run in this order within their stages.
-    trials: Vec<Trial>,
+    #[serde(with = "trial")]
+    trials: List<Trial>,
     /// The number of sites beyond the limit.
     omitted: usize,
     /// The properties that fail even without faults, and so say nothing about a site.
@@ -76,26 +64,6 @@ pub(crate) struct SitePass {
     packed: (u32, u32),
 }
 
-impl Trial {
-    fn new(sites: Vec<usize>, stage: Stage, run: SiteTrial, aim: Option<SiteAim>) -> Trial {
-        Trial { sites, run, stage, result: State::Pending, aim }
-    }
-
-    /// Returns whether its site is in no listing, so that it has no exact visit.
-    fn is_discovered(&self) -> bool {
-        self.aim.as_ref().is_some_and(|aim| aim.follows.is_some())
-    }
-
-    /// Returns whether no single visit of a listing can place its fault.
-    fn needs_trigger(&self) -> bool {
-        self.is_discovered() || self.run.fault == SiteFault::KillEach
-    }
-
-    fn shared_aim(&self) -> Option<&SiteAim> {
-        self.aim.as_ref().filter(|_| self.result.may_share_run())
-    }
-}
-
 impl SitePass {
     /// Plans the pass from the visits of the scenario's run without faults, and the properties that
     /// this run has violated.
@@ -103,15 +71,15 @@ impl SitePass {
         let mut pass = SitePass { ignored, ..SitePass::default() };
         pass.add_sites(scenario, &Listing::new(scenario, visits.iter().collect(), false), None);
         // Without sites, the programs store nothing that a restart could recover.
-        let Some(node) = pass.trials.first().map(|trial| trial.run.node) else { return pass };
+        let Some(node) = pass.trials.all().first().map(|(trial, _)| trial.run.node) else { return pass };
         if !scenario.listing_restarts().is_empty() {
             let listing = SiteTrial::at_start(node, SiteFault::None, true);
-            pass.trials.insert(0, Trial::new(Vec::new(), Stage::Likely, listing, None));
+            pass.trials.insert(0, Trial { sites: Vec::new(), run: listing, stage: Stage::Likely, aim: None });
         }
         let fault = SiteFault::UnsyncedStartup;
         if scenario.site_fault(fault, NodeId::at(node)).is_some() {
             let run = SiteTrial::at_start(node, fault, false);
-            pass.trials.insert(0, Trial::new(vec![pass.names.len()], Stage::Urgent, run, None));
+            pass.trials.insert(0, Trial { sites: vec![pass.names.len()], run, stage: Stage::Urgent, aim: None });
             pass.names.push(STARTUP_SITE.to_owned());
         }
         pass
@@ -160,7 +128,7 @@ impl SitePass {
         candidates: impl Iterator<Item = (Candidate, usize)>,
         follows: Option<(&SiteAim, SiteFault)>,
     ) {
-        let first = self.trials.len();
+        let first = self.trials.all().len();
         let mut repetitions: Vec<usize> = Vec::new();
         for (Candidate { stage, repetition, run, aim }, site) in candidates {
             let aim = aim.map(|aim| match follows {
@@ -176,11 +144,12 @@ impl SitePass {
                     && scenario.share_group(known.run.node, run.node);
                 known.run == run || has_same_aim
             };
-            match self.trials[first..].iter_mut().zip(&repetitions).find(is_equivalent) {
+            let equivalent = self.trials.trials_mut().skip(first).zip(&repetitions).find(is_equivalent);
+            match equivalent {
                 Some((known, _)) if known.sites.contains(&site) => {}
                 Some((known, _)) => known.sites.push(site),
                 None => {
-                    self.trials.push(Trial::new(vec![site], stage, run, aim));
+                    self.trials.insert(first + repetitions.len(), Trial { sites: vec![site], run, stage, aim });
                     repetitions.push(repetition);
                 }
             }
@@ -188,21 +157,21 @@ impl SitePass {
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.trials.is_empty()
+        self.trials.all().is_empty()
     }
 
     /// Returns the run of a trial that a released version has planned.
     pub(super) fn stored_run(&self, index: usize) -> Option<SiteRun> {
-        self.trials.get(index).map(|trial| SiteRun::Alone(trial.run))
+        self.trials.all().get(index).map(|(trial, _)| SiteRun::Alone(trial.run))
     }
 
     /// Returns the trials that a shard has yet to run, in their order. Every shard needs the second
     /// listing, and no other knows the sites that it has discovered.
-    fn pending(&self, shard: Shard) -> Vec<&Trial> {
+    fn pending(&self, shard: Shard) -> Vec<&(Trial, State)> {
         let is_own = |trial: &Trial| trial.is_discovered() || trial.sites.first().is_none_or(|site| shard.owns(*site));
-        let is_due = |trial: &&Trial| trial.result.is_open() && is_own(trial);
-        let mut pending: Vec<&Trial> = self.trials.iter().filter(is_due).collect();
-        pending.compact_sort_by_key(|trial| trial.stage);
+        let mut pending =
+            Vec::from_iter(self.trials.all().iter().filter(|(trial, state)| state.is_open() && is_own(trial)));
+        pending.compact_sort_by_key(|(trial, _)| trial.stage);
         pending
     }
 
@@ -219,15 +188,15 @@ impl SitePass {
         preference: Preference,
     ) -> Option<SiteRun> {
         let mut pending = self.pending(shard);
-        pending.retain(|trial| !taken.contains(&trial.run));
-        let first = *match preference {
-            Preference::Urgent => pending.first().filter(|trial| trial.stage == Stage::Urgent),
+        pending.retain(|(trial, _)| !taken.contains(&trial.run));
+        let (first, state) = *match preference {
+            Preference::Urgent => pending.first().filter(|(trial, _)| trial.stage == Stage::Urgent),
             Preference::First => pending.first(),
-            Preference::Packable => pending.iter().find(|trial| trial.shared_aim().is_some()).or(pending.first()),
+            Preference::Packable => pending.iter().find(|entry| shared_aim(entry).is_some()).or(pending.first()),
         }?;
         let candidates: Vec<(SiteTrial, &SiteAim)> = match &first.aim {
-            Some(_) if first.result.may_share_run() => {
-                pending.iter().filter_map(|trial| Some((trial.run, trial.shared_aim()?))).collect()
+            Some(_) if state.may_share_run() => {
+                pending.iter().filter_map(|entry| Some((entry.0.run, shared_aim(entry)?))).collect()
             }
             Some(aim) if first.needs_trigger() => vec![(first.run, aim)],
             _ => return Some(SiteRun::Alone(first.run)),
@@ -238,14 +207,14 @@ impl SitePass {
     /// Estimates the number of runs for a shard's pending trials.
     pub(super) fn remaining_runs(&self, shard: Shard) -> u64 {
         let pending = self.pending(shard);
-        let packable = pending.iter().filter(|trial| trial.shared_aim().is_some()).count() as u64;
+        let packable = pending.iter().filter(|entry| shared_aim(entry).is_some()).count() as u64;
         let (packs, injected) = self.packed;
         let per_pack = u64::from(injected).checked_div(packs.into()).unwrap_or(USUAL_PACK).max(1);
         pending.len() as u64 - packable + packable.div_ceil(per_pack)
     }
 
     /// Adds the results of another shard, and the sites that only it has listed or discovered.
-    pub(super) fn merge(&mut self, other: SitePass) {
+    pub(super) fn merge(&mut self, mut other: SitePass) {
         if self.is_empty() {
             *self = other;
             return;
@@ -258,33 +227,26 @@ impl SitePass {
             })
         };
         let indexes: Vec<usize> = other.names.into_iter().map(&mut index_of).collect();
-        for mut trial in other.trials {
+        for trial in other.trials.trials_mut() {
             trial.sites = trial.sites.iter().filter_map(|site| indexes.get(*site).copied()).collect();
-            match self.trials.iter_mut().find(|own| own.run == trial.run) {
-                Some(own) if own.result.merged(trial.result) != own.result => *own = trial,
-                Some(_) => {}
-                None => self.trials.push(trial),
-            }
         }
+        self.trials.merge(other.trials);
         self.omitted = self.omitted.max(other.omitted);
         self.packed = (self.packed.0.saturating_add(other.packed.0), self.packed.1.saturating_add(other.packed.1));
     }
 
-    fn trials_of(&self, site: usize) -> impl Iterator<Item = &Trial> {
-        self.trials.iter().filter(move |trial| trial.sites.contains(&site))
+    fn states_of(&self, site: usize) -> impl Iterator<Item = State> {
+        self.trials.all().iter().filter(move |(trial, _)| trial.sites.contains(&site)).map(|(_, state)| *state)
     }
 
     /// Returns each site with the most severe result of its trials.
     pub(super) fn results(&self) -> impl Iterator<Item = (&str, State)> {
-        self.names
-            .iter()
-            .enumerate()
-            .map(|(site, name)| (name.as_str(), State::of_site(self.trials_of(site).map(|trial| trial.result))))
+        self.names.iter().enumerate().map(|(site, name)| (name.as_str(), State::of_site(self.states_of(site))))
     }
 
     /// Returns the number of sites at which at least one trial has ended.
     pub(super) fn tried_sites(&self) -> usize {
-        let is_tried = |site: &usize| self.trials_of(*site).any(|trial| !trial.result.is_open());
+        let is_tried = |site: &usize| self.states_of(*site).any(|state| !state.is_open());
         (0..self.names.len()).filter(is_tried).count()
     }
 
@@ -299,7 +261,7 @@ impl SitePass {
     }
 
     fn second_listing(&self) -> Option<State> {
-        self.trials.iter().find(|trial| trial.run.fault == SiteFault::None).map(|trial| trial.result)
+        self.trials.all().iter().find(|(trial, _)| trial.run.fault == SiteFault::None).map(|(_, state)| *state)
     }
 
     /// Returns each site with its result; `None` if there is no pass.
@@ -307,7 +269,7 @@ impl SitePass {
         (!self.is_empty()).then(|| CrashSiteResults {
             sites: self.results().map(|(name, result)| (name.to_owned(), trial_result::name(result))).collect(),
             omitted: self.omitted,
-            trials: self.trials.len(),
+            trials: self.trials.all().len(),
             pending_trials: self.pending(Shard::WHOLE).len(),
         })
     }

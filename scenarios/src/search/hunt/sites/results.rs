@@ -99,16 +99,17 @@ impl SitePass {
     }
 
     fn trial_mut(&mut self, run: SiteTrial) -> Option<&mut Trial> {
-        self.trials.iter_mut().find(|trial| trial.run == run)
+        self.trials.trials_mut().find(|trial| trial.run == run)
     }
 
     fn record_alone(&mut self, run: SiteTrial, observed: Observed<'_>) {
-        let Some(trial) = self.trial_mut(run) else { return };
-        trial.result = trial.result.after(observed.result_alone(run), true);
-        if trial.result != State::Tolerated {
+        let Some(trial) = self.trial_mut(run).cloned() else { return };
+        let observation = observed.result_alone(run);
+        self.trials.record(&[(&trial, observation)], true);
+        if !matches!(observation, Observation::Tolerated(_)) {
             return;
         }
-        match trial.aim.clone() {
+        match trial.aim {
             Some(aim) => self.discover_sites(&[(run, &aim)], observed),
             None if run.fault == SiteFault::None => self.add_second_listing(observed),
             None => {}
@@ -124,9 +125,9 @@ impl SitePass {
             if let Verdict::Violation(violation) = &observed.run.verdict { violation.at } else { Instant::MAX };
         let last_before_failure = triggers.iter().flatten().map(|visit| visit.at).filter(|at| *at < failed_at).max();
 
+        let (is_alone, mut results) = (pack.slots.len() == 1, Vec::new());
         for (slot, trigger) in pack.slots.iter().zip(&triggers) {
             let Some(trial) = self.trial_mut(slot.trial) else { continue };
-            let is_alone = pack.slots.len() == 1;
             let is_suspect = !has_passed && !is_alone;
             let observation = match trigger {
                 Some(visit) if is_suspect || observed.is_clean(slot, visit) => {
@@ -135,12 +136,13 @@ impl SitePass {
                 None if !has_passed && injected > 0 => Observation::Unreached,
                 Some(_) | None => Observation::Missed,
             };
-            trial.result = trial.result.after(observation, is_alone);
+            results.push((trial.clone(), observation));
             // The failure has its case already, so most suspects can wait.
             if is_suspect && trigger.is_some_and(|visit| Some(visit.at) != last_before_failure) {
                 trial.stage = trial.stage.max(Stage::Plausible);
             }
         }
+        self.trials.record(&Vec::from_iter(results.iter().map(|(trial, observation)| (trial, *observation))), is_alone);
         if has_passed {
             let as_injected = |(slot, trigger): (&'a Slot, Option<&SiteVisit>)| {
                 trigger.map(|visit| (SiteTrial { at: visit.at, node: visit.node.index(), ..slot.trial }, &slot.aim))

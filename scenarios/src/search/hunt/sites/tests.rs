@@ -18,7 +18,13 @@ fn cluster(name: &str, keys: &str) -> Scenario {
 
 /// Returns the pass over one site that the first `nodes` nodes visit in turn, throughout the run.
 fn pass(scenario: &Scenario, site: &str, nodes: usize) -> SitePass {
-    let site = CrashSite { kind: SiteKind::Change, name: site.to_owned(), unsynced: 1, error: None };
+    let site = CrashSite {
+        kind: SiteKind::Change,
+        name: site.to_owned(),
+        can_tear: site == "write log",
+        unsynced: 1,
+        error: None,
+    };
     let visit = |index: usize| SiteVisit {
         site: site.clone(),
         node: NodeId::at(index % nodes),
@@ -28,7 +34,7 @@ fn pass(scenario: &Scenario, site: &str, nodes: usize) -> SitePass {
 }
 
 fn count(pass: &SitePass, is_wanted: impl Fn(&Trial) -> bool) -> usize {
-    pass.trials.iter().filter(|trial| is_wanted(trial)).count()
+    pass.trials.all().iter().filter(|(trial, _)| is_wanted(trial)).count()
 }
 
 #[test]
@@ -36,8 +42,8 @@ fn a_kill_of_every_replica_keeps_its_trigger_when_it_runs_alone() {
     let scenario = cluster("sites-alone", "");
     let alone = |fault: SiteFault| {
         let mut pass = pass(&scenario, "write log", 3);
-        pass.trials.retain(|trial| trial.run.fault == fault);
-        pass.trials[0].result = State::Isolated;
+        let trial = pass.trials.trials_mut().find(|trial| trial.run.fault == fault).expect("a trial").clone();
+        pass.trials = vec![(trial, State::Isolated)].into();
         pass.next_run(&scenario, Shard::WHOLE, &[], Preference::First)
     };
     assert!(matches!(alone(SiteFault::Kill), Some(SiteRun::Alone(_))));
