@@ -240,7 +240,7 @@ pub trait Rules: Debug + Sync {
         true
     }
 
-    /// Live §5.5 sends a snapshot to a replica whose entries were truncated. If it is outdated
+    /// Live §5.5 sends a snapshot to a replica whose entries were truncated. If two are outdated
     /// on arrival, the sender keeps the log after the next one until the receiver has caught up.
     ///
     /// Otherwise a follower whose transfer outlasts the snapshot interval never leaves that state.

@@ -7,7 +7,7 @@
 //! - A node that lacks dropped decisions is sent the snapshot in parts. It receives a window of
 //!   them at a time, and asks for the next window. The snapshot that it is being sent stays the
 //!   same until it has arrived, even if the sender takes newer ones meanwhile.
-//! - If it is outdated on arrival, the sender takes no further one while that node catches up.
+//! - If two are outdated on arrival, the sender takes no further one while that node catches up.
 
 use shaketable_sim::id::NodeId;
 use shaketable_sim::node::Ctx;
@@ -130,7 +130,8 @@ impl<S: Spec> Paxos<S> {
         if first <= self.ledger.start() && outgoing.get(&node).is_some_and(is_recent) {
             retention.on_outdated_snapshot(node, last, commit, ctx.monotonic());
         }
-        retention.on_progress(node, (last, received.map_or(0, |received| received.pieces)), commit, ctx.monotonic());
+        let pieces = received.map_or(0, |received| received.pieces);
+        retention.on_progress(node, (last, pieces), last, commit, ctx.monotonic());
     }
 
     /// Stores a snapshot, and drops the slots that it replaces.

@@ -154,7 +154,7 @@ pub trait Rules: Debug + Sync {
         true
     }
 
-    /// §7 sends a snapshot to a follower whose entries were discarded. If it is outdated
+    /// §7 sends a snapshot to a follower whose entries were discarded. If two are outdated
     /// on arrival, the sender keeps the log after the next one until the receiver has caught up.
     ///
     /// Otherwise a follower whose transfer outlasts the snapshot interval never leaves that state.

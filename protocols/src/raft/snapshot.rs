@@ -5,8 +5,8 @@
 //! - A leader sends its snapshot to a follower only if it has dropped entries that the follower
 //!   lacks. Chunks are sent one at a time: each must be acknowledged before the next is sent, and
 //!   is resent as entries are.
-//! - If a snapshot is outdated on arrival, the leader takes no further one until that follower has
-//!   caught up.
+//! - If two snapshots are outdated on arrival, the leader takes no further one until that follower
+//!   has caught up.
 
 use shaketable_sim::id::NodeId;
 use shaketable_sim::node::Ctx;
@@ -78,9 +78,10 @@ impl<S: Spec> Raft<S> {
     fn retains_log(&mut self, ctx: &Ctx<'_, Self>) -> bool {
         let Role::Leader(leader) = &mut self.role else { return false };
         for follower in leader.retention.followers() {
-            let sent = leader.peers[follower.index()].next.previous().get();
+            let peer = &leader.peers[follower.index()];
+            let (matched, sent) = (peer.matched.get(), peer.next.previous().get());
             let pieces = leader.outgoing.get(&follower).map_or(0, |outgoing| outgoing.received);
-            leader.retention.on_progress(follower, (sent, pieces), self.commit.get(), ctx.monotonic());
+            leader.retention.on_progress(follower, (matched, pieces), sent, self.commit.get(), ctx.monotonic());
         }
         let length = self.commit.distance(self.log.start().index) as u64;
         leader.retention.postpones(length, self.config.election_timeout.1, ctx.monotonic())

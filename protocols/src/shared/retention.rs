@@ -20,15 +20,27 @@ const PATIENCE: u64 = 4;
 /// The last entry that a follower has, and its pieces of a snapshot.
 pub(crate) type Position = (u64, u32);
 
-/// The followers that the log is kept for, each with its position and when it got there.
+#[derive(Clone, Copy, Debug)]
+struct Follower {
+    position: Position,
+    /// When it reached that position.
+    since: Instant,
+    /// One outdated snapshot is normal after a pause. The log is kept from the second on.
+    is_looping: bool,
+    /// The end of its backlog, once all of that has been sent.
+    backlog: Option<u64>,
+}
+
+/// The followers that have installed an outdated snapshot, and have not caught up since.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Retention(Map<NodeId, (Position, Instant)>);
+pub(crate) struct Retention(Map<NodeId, Follower>);
 
 impl Retention {
     /// Notes that a follower has installed a snapshot up to `last`, and needs another already.
     pub(crate) fn on_outdated_snapshot(&mut self, follower: NodeId, last: u64, commit: u64, now: Instant) {
         if commit.saturating_sub(last) >= MIN_LAG {
-            self.0.insert(follower, ((last, 0), now));
+            let is_looping = self.0.contains_key(&follower);
+            self.0.insert(follower, Follower { position: (last, 0), since: now, is_looping, backlog: None });
         }
     }
 
@@ -36,19 +48,23 @@ impl Retention {
         self.0.keys().copied().collect()
     }
 
-    /// Notes the position of a follower. It is released once it has reached `commit`.
-    pub(crate) fn on_progress(&mut self, follower: NodeId, position: Position, commit: u64, now: Instant) {
-        if position.0 >= commit {
+    /// Notes the acknowledged position of a follower, and the last entry that was sent to it.
+    ///
+    /// It is released once it has acknowledged its backlog, a part of which may have to be resent.
+    /// A distant follower never acknowledges the latest commit, so that only has to be on its way.
+    pub(crate) fn on_progress(&mut self, follower: NodeId, position: Position, sent: u64, commit: u64, now: Instant) {
+        let Some(known) = self.0.get_mut(&follower) else { return };
+        if sent >= commit && position.0 >= *known.backlog.get_or_insert(commit) {
             self.0.remove(&follower);
-        } else if let Some(known) = self.0.get_mut(&follower).filter(|known| known.0 != position) {
-            *known = (position, now);
+        } else if known.position != position {
+            (known.position, known.since) = (position, now);
         }
     }
 
     /// Returns whether a log of this length must not be compacted yet.
     pub(crate) fn postpones(&mut self, length: u64, election_timeout: Span, now: Instant) -> bool {
-        self.0.retain(|_, (_, since)| length < MAX_RETAINED && now.since(*since) < election_timeout.times(PATIENCE));
-        !self.0.is_empty()
+        self.0.retain(|_, known| length < MAX_RETAINED && now.since(known.since) < election_timeout.times(PATIENCE));
+        self.0.values().any(|follower| follower.is_looping)
     }
 }
 
@@ -61,14 +77,15 @@ mod tests {
         let (follower, timeout, at) = (NodeId::at(1), Span::secs(1), |seconds| Instant::ZERO + Span::secs(seconds));
         let mut retention = Retention::default();
         retention.on_outdated_snapshot(follower, 100, 163, at(0));
+        retention.on_outdated_snapshot(follower, 100, 164, at(0));
         assert!(!retention.postpones(1, timeout, at(0)));
         retention.on_outdated_snapshot(follower, 100, 164, at(0));
-        retention.on_progress(follower, (100, 8), 200, at(3));
-        retention.on_progress(follower, (100, 8), 300, at(6));
+        retention.on_progress(follower, (100, 8), 100, 200, at(3));
+        retention.on_progress(follower, (100, 8), 300, 300, at(6));
         assert!(retention.postpones(1, timeout, at(6)));
         assert!(!retention.clone().postpones(1, timeout, at(7)), "it is silent");
         assert!(!retention.clone().postpones(MAX_RETAINED, timeout, at(6)));
-        retention.on_progress(follower, (300, 0), 300, at(6));
+        retention.on_progress(follower, (300, 0), 310, 310, at(6));
         assert!(!retention.postpones(1, timeout, at(6)), "it has caught up");
     }
 }

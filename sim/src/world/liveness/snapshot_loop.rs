@@ -11,7 +11,7 @@ use crate::world::Core;
 /// The fewest entries in one step that suggest a snapshot.
 pub(in crate::world) const MIN_JUMP: u64 = 128;
 
-/// A correct leader may notice the problem only after the first snapshot, and then sends a second.
+/// A correct leader may notice the problem only after two snapshots, and then sends a third.
 const MAX_OUTDATED: u32 = 3;
 
 /// The latest large steps of a node, if each was slow, and left the node far behind.
