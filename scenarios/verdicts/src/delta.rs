@@ -97,6 +97,12 @@ mod tests {
     }
 
     #[test]
+    fn a_round_reports_whether_it_has_removed_anything() {
+        let mut numbers = Numbers { items: vec![0, 1], needed: &[1], experiments: 0 };
+        assert_eq!([(); 2].map(|()| remove_chunks(&mut numbers, 1, Start::Front)), [true, false]);
+    }
+
+    #[test]
     fn chunks_cover_a_range_from_either_end() {
         assert_eq!(chunks(2..9, 3, Start::Front), [2..5, 5..8, 8..9]);
         assert_eq!(chunks(2..9, 3, Start::Back), [6..9, 3..6, 2..3]);

@@ -223,3 +223,29 @@ fn the_messages_of_a_replay_decide_only_what_the_search_has_left_open() {
         assert_eq!(given(conclusion), [conclusion; 2]);
     }
 }
+
+#[test]
+fn a_variation_runs_in_one_piece_and_is_listed_only_if_it_has_run() {
+    let case = Case { effort: 5, ..case(&[Delayed, Shifted], 1) };
+    let measured = "delayed 6 of 6, shifted 6 of 60";
+    assert_eq!(runs(&search(&case, measured, |_, _| Reproduced)), [(Delayed, 1)]);
+    for passes in 0..5 {
+        let mut order = Vec::new();
+        search(&case, measured, |variation, round| {
+            order.push(variation);
+            if variation == Shifted || round < passes { PASSED } else { Ineffective }
+        });
+        order.dedup();
+        assert_eq!(order, [Delayed, Shifted], "{passes} passes");
+    }
+}
+
+#[test]
+fn an_accepted_fix_without_rates_needs_passes_for_half_of_its_seeds() {
+    let case = Case { is_accepted: true, ..case(&[Shifted], 20) };
+    let holds = |passes| {
+        let search = search(&case, "", |_, round| if round < passes { PASSED } else { Ineffective });
+        matches!(search.conclusion(), Conclusion::Vouched(_))
+    };
+    assert_eq!([9, 10].map(holds), [false, true]);
+}
