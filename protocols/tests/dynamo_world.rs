@@ -111,8 +111,7 @@ fn the_store_keeps_its_promises_under_what_it_claims_to_bear_sampled() {
         assert!(count >= least, "figure {place}: {count} of at least {least} in {:?}", reached.named());
     }
     let milestones = &reached.milestones;
-    assert_eq!(milestones.len(), DYNAMO.milestones.len(), "{milestones:?}");
-    assert!(milestones.values().all(|&count| count >= 100 / divisor), "{milestones:?}");
+    assert!(DYNAMO.milestones.iter().all(|it| milestones.get(it.name) >= Some(&(100 / divisor))), "{milestones:?}");
 }
 
 #[test]

@@ -105,7 +105,11 @@ fn a_disabled_invariant_does_not_hide_an_enabled_one() {
 
 #[test]
 fn a_disabled_invariant_causes_no_false_violation() {
-    assert_as_expected(&run("selection-false", NOT_VIOLATED, false));
+    let mut results = run("selection-false", NOT_VIOLATED, false);
+    // With this bug, n1 wins its first campaign, and ignores the command for the second.
+    let index = results.iter().position(|result| result["protocol"] == "raft/votes-by-length").expect("it ran");
+    assert_eq!(results.remove(index)["evidence"]["gaps"][0]["kind"], "uninjected-fault");
+    assert_as_expected(&results);
 }
 
 #[test]

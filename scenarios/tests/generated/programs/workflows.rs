@@ -133,7 +133,7 @@ fn workflows(system: &mut System, seed: u64) -> Vec<Result<String, String>> {
     let judge = |change: &Change| {
         if change.name == RESTORED {
             system.install_with(system.bug, CHANGES[0].delay_ms, CHANGES[0].builds[0]);
-            execute(system, "regress refresh --accept=fixed --accept=diverged");
+            execute(system, "regress refresh --accept=diverged");
         }
         system.install_with(system.bug, change.delay_ms, rng.pick(change.builds).expect("a choice"));
         let (report, code) = execute(system, "regress run");
