@@ -100,7 +100,7 @@ scale-test: ## Run the Slurm and Dask recipes on this machine. It names any pack
 
 ##@ Benchmarks
 .PHONY: bench peers growth speed snapshots build-times detection mechanisms clean-hunts defects planted maze
-.PHONY: slow-tests rates shrink-table rebuilds protocol-fixes
+.PHONY: slow-tests rates shrink-table rebuilds explanations protocol-fixes
 
 bench: ## Run the microbenchmarks and their references, and print the ratios.
 	cargo bench -p shaketable-sim -p shaketable-protocols --features benchmarks
@@ -152,5 +152,8 @@ shrink-table: ## Measure the size and time of shrinking a failure of each plante
 rebuilds: ## Run the regression cases of ten bugs in programs after timing changes, and after their fixes. Example: ONLY=lease SEED=1000
 	REBUILD_BUGS="$(or $(ONLY),all)" REBUILD_SEED=$(or $(SEED),0) cargo test --release --workspace --test acceptance rebuilds::matrix -- --nocapture
 
-protocol-fixes: binary ## Do the same for the planted bugs of Paxos, Raft and the ring. Example: ONLY=^ring
+explanations: binary ## Compare the explanations of Paxos, Raft and the ring with their planted bugs. Example: ONLY=^ring
+	.ci/bench/explanations.py --only '$(ONLY)'
+
+protocol-fixes: binary ## Judge the cases of their planted bugs after a fix, and after a change of timing. Example: ONLY=^ring
 	.ci/bench/protocol_fixes.py --only '$(ONLY)'

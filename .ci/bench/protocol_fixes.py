@@ -60,17 +60,22 @@ def judge(scenario: Path, runs: int) -> tuple[list[str], str, float]:
     return live, *result("fixed", re.sub(r"(?m)^protocol = .*", f'protocol = "{protocol}"', case))
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
+def parse_selection(parser: argparse.ArgumentParser) -> tuple[list[Path], int]:
+    """Returns the scenarios that the command line selects, and the budget for shrinking each."""
     parser.add_argument("--only", default="", metavar="REGEX", help="selects scenarios by their names")
     parser.add_argument("--runs", type=int, default=1000, help="the budget for shrinking (default: 1000)")
     args = parser.parse_args()
     scenarios = [file for name in TIMEOUTS for file in sorted((ROOT / "scenarios/negative").glob(f"{name}-*.toml"))]
     scenarios = [file for file in scenarios if re.search(args.only, file.stem)]
     WORK.mkdir(parents=True, exist_ok=True)
+    return scenarios, args.runs
+
+
+def main() -> int:
+    scenarios, runs = parse_selection(argparse.ArgumentParser(description=__doc__))
     with_bug, without_bug = Counter[str](), Counter[str]()
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        for scenario, job in [(scenario, pool.submit(judge, scenario, args.runs)) for scenario in scenarios]:
+        for scenario, job in [(scenario, pool.submit(judge, scenario, runs)) for scenario in scenarios]:
             try:
                 live, fixed, seconds = job.result()
             except Error as error:

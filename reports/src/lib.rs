@@ -44,7 +44,7 @@ pub mod traffic;
 
 pub use cause::Annotations;
 #[doc(hidden)]
-pub use cause::suspects_json;
+pub use cause::{explanation_json, suspects_json};
 pub use documents::format::{Document, Pace};
 pub use documents::kill_matrix::markdown;
 pub use documents::placement::survey_markdown;
@@ -101,9 +101,11 @@ pub use {
     results::needed_faults::{FaultComparison, NeededFaults},
     results::properties::{PropertyResult, add_properties_json},
     results::replay::replayed_json,
+    results::run_summary::RunSummary,
     results::{blame::Told, check::Spot, replay::Left, statistics::Statistics, triage},
+    text::ci::junit::outcomes_junit,
     text::hunt::{hunted_text_with, new_finding_text},
     text::needed_faults::needed_faults_text,
-    text::replay::replay_heading,
+    text::replay::{brief_replay, replay_heading, replayed_with},
     text::{also_in_lines, brief::FEW, check::wrong, columns, counted, grouped, shrink::headline, visible},
 };

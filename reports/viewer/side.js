@@ -47,12 +47,20 @@ function drawStory(app) {
     violation
       ? (cause && (isProgram || /^(invariant|linearizability)\//.test(violation.property)) ? folded : section)("Counterexample", ...drawViolation(app, violation))
       : section("Result", h("p", {}, run.verdict === "pass" ? "No checked property was violated." : "No violation was found, but the check was inconclusive.")),
+    run.summary?.length ? (violation ? folded : section)("This run", drawSummary(run.summary)) : null,
     run.bugDoc ? folded("Planted bug", h("p", {}, run.bugDoc)) : null,
     drawProperties(run.properties, app.view.main === "cause" ? Infinity : app.view.cursor - app.shifts[app.active]),
     section("Trace",
       aside(`${events} in ${clock(run.end, run.end / 1000)} of simulated time. Digest `, h("code", {}, run.digest), `, written by Shaketable ${tool}.`),
       run.truncated > 0 ? aside(`To keep this file small, the details of ${grouped(run.truncated)} events were omitted. Replay the run to see them.`) : null),
   ];
+}
+
+/** The figures precede the timeline, which can be long. @param {[string, string[]][]} rows */
+function drawSummary(rows) {
+  const sorted = [...rows].sort(([one], [other]) => Number(one === "timeline") - Number(other === "timeline"));
+  return h("dl", { class: "facts tall figures" }, ...sorted.map(([label, lines]) =>
+    h("div", {}, h("dt", {}, label), h("dd", {}, ...lines.map((line) => h("span", {}, line))))));
 }
 
 /** A section that is collapsed at first. @param {string} title @param {(Node | string | null)[]} children */

@@ -39,7 +39,7 @@ interface Cause {
 }
 interface RunHeader {
   /** Older data has none of these. `events` counts simulated events, including unrecorded ones. */
-  cause?: Cause | null; events?: number | null; bugDoc?: string | null;
+  cause?: Cause | null; events?: number | null; bugDoc?: string | null; summary?: [label: string, lines: string[]][];
   name: string; scenario: string; protocol: string; bug: string | null; seed: string; digest: string;
   reproduce: string; end: number; verdict: "violation" | "pass" | "inconclusive"; violation: Violation | null;
   lanes: LaneHeader[]; kinds: string[]; labels: string[]; details: string[]; fields: string[]; values: string[];

@@ -182,7 +182,8 @@ impl Program {
         call_program(name.to_owned());
         terminal::width().into_iter().for_each(limit_width);
         let command = without_maelstrom_help(grouped_command(), &words);
-        let matches = without_empty_variables(command).name(name).bin_name(name).get_matches_from(words);
+        let matches = without_empty_variables(command).name(name).bin_name(name).try_get_matches_from(&words);
+        let matches = matches.unwrap_or_else(|error| crate::cli::hints::improve(error, &words).exit());
         let mut cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
         cli.keep_released_formats(&matches);
         let supervised = || guard::supervise(restarts(&cli.command)?, cli.look.quiet);

@@ -7,6 +7,7 @@ mod ci;
 mod cli;
 mod common;
 mod determinism;
+mod explanations;
 mod gallery;
 mod generated;
 mod hunt;

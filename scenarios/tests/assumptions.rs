@@ -99,7 +99,7 @@ fn answers_that_no_lease_gave_are_not_excused_by_a_clock_sampled() {
     let path = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("assumptions/set-late/lease.toml");
     let mut drawn = 0;
     for seed in 0..count {
-        let text = shaketable(&["replay", path.to_str().expect("text"), "--seed", &seed.to_string()]).stdout;
+        let text = shaketable(&["replay", "--full", path.to_str().expect("text"), "--seed", &seed.to_string()]).stdout;
         let Some(told) = text.lines().skip_while(|line| *line != "  counterexample").nth(1) else { continue };
         let culprit = told.split_whitespace().skip(1).take(4).collect::<Vec<_>>().join(" ");
         assert!(text.lines().any(|line| line.contains(&culprit) && line.ends_with("╡ ✗")), "{seed}: {culprit}\n{text}");

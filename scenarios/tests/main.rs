@@ -4,8 +4,11 @@
 
 mod common;
 mod layers;
+mod options;
 mod quick;
 mod readable;
 mod recipes;
 mod recorded;
+mod ring;
+mod summary;
 mod tidy;

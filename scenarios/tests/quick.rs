@@ -12,7 +12,7 @@ const SCENARIO: &str = "nodes = 3\nduration = '1500ms'\nseeds = '0..2'\n[disk]\n
     [[fault]]\ncrash = { node = 'all', at = '600ms', for = '10ms', disk = 'lose-unsynced', max-down = 'any' }";
 
 /// Creates a directory with a passing scenario and a failing one.
-fn project(name: &str) -> PathBuf {
+pub(crate) fn project(name: &str) -> PathBuf {
     let directory = folder(name);
     file(&directory, "good.toml", &format!("protocol = 'raft'\n{SCENARIO}"));
     file(&directory, "bad.toml", &format!("protocol = 'raft/acks-before-sync'\n{SCENARIO}"));
@@ -21,7 +21,7 @@ fn project(name: &str) -> PathBuf {
 
 /// Runs command lines. Each must have its exit code, and print its text.
 #[track_caller]
-fn expect(directory: &Path, lines: &[(&str, i32, &str)]) {
+pub(crate) fn expect(directory: &Path, lines: &[(&str, i32, &str)]) {
     for &(line, code, text) in lines {
         let output = command(&Vec::from_iter(line.split(' '))).current_dir(directory).output().expect("it runs");
         let printed = String::from_utf8([output.stdout, output.stderr].concat()).expect("text");

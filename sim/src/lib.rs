@@ -37,6 +37,7 @@ mod size;
 mod slab;
 mod timers;
 
+mod availability;
 mod coverage;
 pub mod digest;
 mod outcome;

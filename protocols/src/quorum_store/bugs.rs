@@ -4,7 +4,7 @@
 //! A planted bug is one line in the table below. The correct code does not know about any of them.
 
 use shaketable_sim::digest::digest_of;
-use shaketable_sim::id::{ClientId, Key, OpId};
+use shaketable_sim::id::{ClientId, Key, NodeId, OpId};
 use shaketable_sim::spec::any::Any;
 
 use super::Store;
@@ -44,6 +44,26 @@ bugs! {
         doc: "anti-entropy hashes keys but not their versions, so a replica with stale versions of all keys appears up to date",
         source: "Dynamo §4.7; ferrosa, whose Merkle trees omitted values and timestamps",
         caught_by: "invariant/convergence";
+    "serves-before-transfer": Planted::Rules(&ServesBeforeTransfer),
+        doc: "coordinators switch to a key's new replicas before its transfer has ended, so a read misses earlier writes",
+        source: "RAMBO without a quorum of the old configuration",
+        caught_by: "linearizability";
+    "no-pending-writes": Planted::Rules(&NoPendingWrites),
+        doc: "during a transfer, writes go only to the old replicas, so the new ones miss those that follow their copy",
+        source: "RAMBO without a quorum of the new configuration",
+        caught_by: "linearizability";
+    "stale-ring": Planted::Rules(&StaleRing),
+        doc: "replicas serve a coordinator with an outdated ring, although they have handed its keys over",
+        source: "Dynamo §4.8, where the membership spreads only by gossip",
+        caught_by: "linearizability";
+    "transfer-without-quorum": Planted::Rules(&TransferWithoutQuorum),
+        doc: "a transfer waits for one source too few, so a new replica may copy a key from one that has missed a write",
+        source: "Dynamo §4.9, where a single node hands each range over",
+        caught_by: "linearizability";
+    "concurrent-changes": Planted::Rules(&ConcurrentChanges),
+        doc: "the proposer of a membership change ignores earlier votes, so two different rings get the same number",
+        source: "Paxos §2.2, phase 2(a) without the adoption of accepted values",
+        caught_by: "invariant/placement";
 }
 
 #[derive(Debug)]
@@ -98,4 +118,61 @@ impl Rules for ComparesKeysOnly {
     fn fingerprint(&self, key: Key, _: Tag, _: Ballot) -> u64 {
         digest_of(&key)
     }
+}
+
+#[derive(Debug)]
+struct ServesBeforeTransfer;
+
+impl Rules for ServesBeforeTransfer {
+    fn needs_old_quorum(&self) -> bool {
+        false
+    }
+}
+
+#[derive(Debug)]
+struct NoPendingWrites;
+
+impl Rules for NoPendingWrites {
+    fn needs_new_quorum(&self) -> bool {
+        false
+    }
+}
+
+#[derive(Debug)]
+struct StaleRing;
+
+impl Rules for StaleRing {
+    fn serves_epoch(&self, own: u64, sender: u64) -> bool {
+        sender <= own
+    }
+}
+
+#[derive(Debug)]
+struct TransferWithoutQuorum;
+
+impl Rules for TransferWithoutQuorum {
+    fn completes_transfer(&self, silent: usize, smaller_quorum: usize) -> bool {
+        silent <= smaller_quorum
+    }
+}
+
+#[derive(Debug)]
+struct ConcurrentChanges;
+
+impl Rules for ConcurrentChanges {
+    fn next_members(&self, earlier: Option<&[NodeId]>, own: Option<&[NodeId]>) -> Option<Vec<NodeId>> {
+        own.or(earlier).map(<[_]>::to_vec)
+    }
+}
+
+/// Plants a bug of the store in the node around it.
+#[doc(hidden)]
+pub fn planted_in_node(name: &str) -> Option<crate::tamper::Planted<dyn Rules, super::membership::RingNode>> {
+    Some(match planted(name)? {
+        Planted::Rules(rules) => crate::tamper::Planted::Rules(rules),
+        Planted::Effects(_) => {
+            assert_eq!(name, "acks-before-sync", "no other bug edits effects");
+            crate::tamper::Planted::Effects(&AcksBeforeSync)
+        }
+    })
 }

@@ -1,13 +1,20 @@
 //! The store's entry in the catalogue of protocols.
 
-use shaketable_sim::spec::any::Any;
+use shaketable_sim::param::Args;
+use shaketable_sim::plan::Plan;
 
-use super::Store;
-use super::bugs::{BUGS, planted};
-use super::config::{Config, PARAMS, unservable};
-use super::invariants::PROPERTIES;
-use super::swarm;
+use super::bugs::{BUGS, planted_in_node as planted};
+use super::config::{Config, PARAMS, PLACEMENT_SEED, unservable};
+use super::invariants::{CONVERGENCE, PROPERTIES};
+use super::membership::RingNode;
+use super::{hunt, milestones, swarm};
 use crate::shared::tables::protocol;
+
+fn convergence_obstacle(args: &Args, plan: &Plan) -> Option<String> {
+    let needed = Config::from_args(args).ok()?.repair_time(plan.nodes);
+    (plan.heal?.within < needed)
+        .then(|| format!("anti-entropy needs {needed} after the heal; raise `within` in [heal]"))
+}
 
 protocol! {
     /// The store, as scenarios see it.
@@ -17,8 +24,17 @@ protocol! {
                 are up and reachable; fewer than half of a key's replicas with a lost or corrupted disk; any message \
                 loss, delay, duplication and reordering; any clock error",
     notation: "`12@c3#7` is a tag: position 12 in a key's write order, assigned to the write c3#7",
-    milestones: &[],
-    nodes: Store<Any>,
+    milestones: milestones::ALL,
+    nodes: RingNode,
     config: |args, plan| Config::from_args(args).map(|config| config.for_plan(plan)),
     misfits: unservable(args, plan),
+    kinds: [
+        numbered_target("replicas(kN)", "the replicas of key N; during a transfer, the old and the new ones"),
+        numbered_target("rack(N)", "the nodes of rack N, counted from 1"),
+    ],
+    guarantees: [
+        modes(hunt::MODES),
+        seeded_by(PLACEMENT_SEED.name),
+        unchecked_if(CONVERGENCE, convergence_obstacle),
+    ],
 }

@@ -15,7 +15,22 @@ use super::placement::{Member, Placement, Rack};
 use super::rules::{Paper, Rules};
 
 /// The parameters of `[ring]`.
-pub static PARAMS: &[Param] = &[REPLICAS, READ_QUORUM, WRITE_QUORUM, PLACEMENT, VIRTUAL_NODES, RACKS, RETRY, COMPARE];
+pub static PARAMS: &[Param] =
+    &[REPLICAS, READ_QUORUM, WRITE_QUORUM, PLACEMENT, VIRTUAL_NODES, RACKS, RETRY, COMPARE, MEMBERS, PLACEMENT_SEED];
+
+const MEMBERS: Param = Param {
+    name: "members",
+    shape: Shape::Count(1, 100),
+    default: DefaultValue::Absent,
+    doc: "number of initial members, counted from n1; the others can join with `reconfigure` (if unset, all nodes are members, and generated faults do not change that)",
+};
+
+pub(super) const PLACEMENT_SEED: Param = Param {
+    name: "placement-seed",
+    shape: Shape::Count(0, 1_000_000),
+    default: DefaultValue::Absent,
+    doc: "selects the hash function of keys, and so their replicas (if unset, it is 0, and hunts vary it)",
+};
 
 pub(crate) const REPLICAS: Param = Param {
     name: "replicas",
@@ -86,6 +101,9 @@ pub struct Config {
     pub(super) read_quorum: usize,
     pub(super) write_quorum: usize,
     pub(super) layout: Layout,
+    pub(super) placement_seed: u64,
+    /// The number of initial members, unless all nodes are.
+    pub(super) members: Option<usize>,
     pub(super) retry: (Span, Span),
     pub(super) compare: (Span, Span),
     /// How long after a heal the invariants of a quiet cluster are checked, if there is a heal.
@@ -127,10 +145,14 @@ impl Layout {
         }
     }
 
+    pub(super) fn rack(&self, node: NodeId) -> Rack {
+        Rack((node.index() % self.racks) as u16)
+    }
+
     /// Returns the placement of keys on these nodes.
     pub(crate) fn place(&self, members: &[NodeId]) -> Rc<dyn Placement> {
-        let rack = |node: NodeId| Rack((node.index() % self.racks) as u16);
-        let members: Vec<Member> = members.iter().map(|&node| Member { node, weight: 1, rack: rack(node) }).collect();
+        let members: Vec<Member> =
+            members.iter().map(|&node| Member { node, weight: 1, rack: self.rack(node) }).collect();
         match self.placement {
             Kind::Ring => Rc::new(Ring::new(&members, self.virtual_nodes)),
             Kind::Rendezvous => Rc::new(Rendezvous::new(&members)),
@@ -150,6 +172,8 @@ impl Config {
             read_quorum: args.count("read-quorum") as usize,
             write_quorum: args.count("write-quorum") as usize,
             layout: Layout::from_args(args),
+            placement_seed: args.get(PLACEMENT_SEED.name).map_or(0, |_| args.count(PLACEMENT_SEED.name)),
+            members: args.get(MEMBERS.name).map(|_| args.count(MEMBERS.name) as usize),
             retry: args.spans("retry"),
             compare: args.spans("compare"),
             recovery: None,
@@ -169,9 +193,10 @@ impl Config {
         Config { rules, ..self }
     }
 
-    /// Returns the placement of keys on a cluster of `nodes` nodes.
-    pub(super) fn place(&self, nodes: usize) -> Rc<dyn Placement> {
-        self.layout.place(&NodeId::all(nodes).collect::<Vec<_>>())
+    /// Returns the time in which every pair of nodes compares twice, with a second to spare for
+    /// lost messages.
+    pub(super) fn repair_time(&self, nodes: usize) -> Span {
+        self.compare.1.times(2 * nodes as u64) + Span::secs(1)
     }
 
     fn errors(&self) -> Vec<(&'static str, ParamError)> {
@@ -180,7 +205,10 @@ impl Config {
         if r + w <= n {
             let message =
                 format!("a read quorum of {r} and a write quorum of {w} might not intersect among {n} replicas");
-            let help = format!("R + W > N is required: use a read quorum of at least {}", (n + 1).saturating_sub(w));
+            let help = format!(
+                "R + W > N is required: use a read quorum of at least {}; to see smaller quorums fail, run `ring/small-quorums`, which subtracts one from each",
+                (n + 1).saturating_sub(w)
+            );
             errors.push(("read-quorum", error(message, help)));
         }
         errors.extend(oversized(n, r, w));
@@ -224,6 +252,12 @@ pub(crate) fn unservable(args: &Args, plan: &Plan) -> Vec<(&'static str, ParamEr
     if replicas > plan.nodes as u64 {
         let message = format!("a replication factor of {replicas} exceeds the cluster size of {}", plan.nodes);
         errors.push(("replicas", error(message, format!("use at most {}", plan.nodes))));
+    }
+    if let Some(members) = args.get(MEMBERS.name).map(|_| args.count(MEMBERS.name))
+        && !(replicas..=plan.nodes as u64).contains(&members)
+    {
+        let message = format!("{members} members do not fit {replicas} replicas and {} nodes", plan.nodes);
+        errors.push((MEMBERS.name, error(message, "use at least `replicas`, and at most `nodes`".to_owned())));
     }
     match plan.clients.workload {
         "register" => {}
@@ -269,6 +303,8 @@ mod tests {
         let mut given = args(5, 2, 4);
         given.set("placement", Value::Choice("jump"));
         given.set("virtual-nodes", Value::Count(7));
+        given.set("members", Value::Count(6));
+        given.set("placement-seed", Value::Count(8));
         given.set("racks", Value::Count(2));
         given.set("retry", Value::Spans(Span::millis(1), Span::millis(2)));
         given.set("compare", Value::Spans(Span::millis(3), Span::millis(4)));
@@ -276,6 +312,7 @@ mod tests {
         let config = Config::from_args(&given).unwrap();
         assert_eq!((config.replicas, config.read_quorum, config.write_quorum), (5, 2, 4));
         assert_eq!(config.layout, Layout { placement: Kind::Jump, virtual_nodes: 7, racks: 2 });
+        assert_eq!((config.members, config.placement_seed), (Some(6), 8));
         assert_eq!(config.retry, (Span::millis(1), Span::millis(2)));
         assert_eq!(config.compare, (Span::millis(3), Span::millis(4)));
     }

@@ -8,15 +8,15 @@
 //! - A replica refuses if it has promised a later attempt at the same write. Then the task waits a
 //!   little and makes an attempt that is later still.
 
-use std::collections::BTreeSet;
-
 use shaketable_sim::id::{Key, NodeId, OpId, RequestId};
 use shaketable_sim::node::{Ctx, Op};
-use shaketable_sim::sorted::Map;
+use shaketable_sim::sorted::{Map, Set};
 use shaketable_sim::spec::{Footprint, Spec};
 
-use super::Store;
+use super::envelope::Envelope;
+use super::ownership::Ownership;
 use super::types::{Ballot, Call, Msg, Proposal, Timer, Version};
+use super::{Config, Store};
 
 /// An operation in progress, or a repair.
 #[derive(Clone, Debug)]
@@ -44,11 +44,11 @@ pub(super) struct Repairs {
 #[derive(Clone, Debug)]
 enum Step<V> {
     /// A read: asks for the newest version.
-    Ask { told: Map<NodeId, Option<Proposal<V>>> },
+    Ask { told: Map<NodeId, Told<V>> },
     /// First phase of a write: asks for the known tags, and for an earlier attempt at this write.
     Claim { write: Write<V>, ballot: Ballot, claimed: Map<NodeId, Claimed<V>> },
     /// Second phase of a write, or the write-back of a read: asks replicas to keep this version.
-    Keep { proposal: Proposal<V>, stored: BTreeSet<NodeId>, then: Then },
+    Keep { proposal: Proposal<V>, stored: Set<NodeId>, then: Then },
     /// A pause, because a replica has promised a later attempt at the same write.
     Refused { write: Write<V>, promised: Ballot },
 }
@@ -58,6 +58,13 @@ enum Step<V> {
 struct Write<V> {
     op: OpId,
     value: V,
+}
+
+/// A replica's answer to a read.
+#[derive(Clone, Debug)]
+pub(super) struct Told<V> {
+    pub(super) newest: Option<Proposal<V>>,
+    pub(super) is_contested: bool,
 }
 
 /// A replica's answer to a claim.
@@ -75,9 +82,27 @@ enum Then {
     AskAgain,
 }
 
+/// Returns those of a key's old and new replicas that an operation needs during a transfer.
+fn consulted<'a>(replicas: &'a [NodeId], config: &Config) -> &'a [NodeId] {
+    let start = if config.rules.needs_old_quorum() { 0 } else { config.replicas };
+    &replicas[start..if config.rules.needs_new_quorum() { replicas.len() } else { config.replicas }]
+}
+
+/// Counts answers towards a quorum. During a transfer, the smaller count of two sets decides.
+fn count<'a>(ring: &Ownership, config: &Config, key: Key, nodes: impl Iterator<Item = &'a NodeId> + Clone) -> usize {
+    if !ring.is_changing() {
+        return nodes.count();
+    }
+    let among = |replicas: &[NodeId]| nodes.clone().filter(|node| replicas.contains(node)).count();
+    consulted(&ring.of(key), config).chunks(config.replicas).map(among).min().unwrap_or(0)
+}
+
 impl<S: Spec> Store<S> {
     /// Starts an operation for a client.
-    pub(super) fn coordinate(&mut self, request: RequestId, op: Op<Self>, ctx: &mut Ctx<'_, Self>) {
+    pub(super) fn coordinate<N: Envelope<S>>(&mut self, request: RequestId, op: Op<Self>, ctx: &mut Ctx<'_, N>) {
+        if self.replica.is_none() {
+            return ctx.reject(request, None);
+        }
         if self.tasks.values().filter_map(|task| task.client.as_ref()).any(|(open, _)| open.op == request.op) {
             return; // The client has timed out and asks again; one answer is enough.
         }
@@ -96,22 +121,27 @@ impl<S: Spec> Store<S> {
         }
     }
 
-    pub(super) fn on_told(
+    pub(super) fn on_told<N: Envelope<S>>(
         &mut self,
         from: NodeId,
         call: Call,
-        newest: Option<Proposal<S::State>>,
-        ctx: &mut Ctx<'_, Self>,
+        answer: Told<S::State>,
+        ctx: &mut Ctx<'_, N>,
     ) {
         let quorum = self.config.rules.quorum(self.config.read_quorum);
         let write_quorum = self.config.rules.quorum(self.config.write_quorum);
-        let Some(Step::Ask { told }) = self.step(call) else { return };
-        told.insert(from, newest);
-        if told.len() < quorum {
+        let Some(Task { key, step: Step::Ask { told }, .. }) = self.tasks.get_mut(&call) else { return };
+        told.insert(from, answer);
+        if count(&self.ring, &self.config, *key, told.keys()) < quorum {
             return;
         }
-        let newest = told.values().flatten().max_by_key(|proposal| (proposal.version.tag, proposal.ballot)).cloned();
-        let holders = told.values().flatten().filter(|&proposal| Some(proposal) == newest.as_ref()).count();
+        let versions = told.values().filter_map(|told| told.newest.as_ref());
+        let newest = versions.max_by_key(|proposal| (proposal.version.tag, proposal.ballot)).cloned();
+        let holds = |told: &Told<_>| {
+            told.newest == newest && (!told.is_contested || self.config.rules.trusts_contested_version())
+        };
+        let holders =
+            count(&self.ring, &self.config, *key, told.iter().filter(|(_, told)| holds(told)).map(|(node, _)| node));
         let Some(task) = self.end(call, ctx) else { return };
         match newest {
             None => self.answer_read(&task, &S::State::default(), ctx),
@@ -119,25 +149,25 @@ impl<S: Spec> Store<S> {
                 self.answer_read(&task, &proposal.version.value, ctx);
             }
             Some(proposal) => {
-                let step = Step::Keep { proposal, stored: BTreeSet::new(), then: Then::Answer };
+                let step = Step::Keep { proposal, stored: Set::new(), then: Then::Answer };
                 self.begin(Task { step, ..task }, ctx);
             }
         }
     }
 
-    pub(super) fn on_claimed(
+    pub(super) fn on_claimed<N: Envelope<S>>(
         &mut self,
         from: NodeId,
         call: Call,
         highest: u64,
         accepted: Option<Proposal<S::State>>,
-        ctx: &mut Ctx<'_, Self>,
+        ctx: &mut Ctx<'_, N>,
     ) {
         let rules = self.config.rules;
         let quorum = rules.quorum(self.config.read_quorum);
-        let Some(Step::Claim { claimed, .. }) = self.step(call) else { return };
+        let Some(Task { key, step: Step::Claim { claimed, .. }, .. }) = self.tasks.get_mut(&call) else { return };
         claimed.insert(from, Claimed { highest, accepted });
-        if claimed.len() < quorum {
+        if count(&self.ring, &self.config, *key, claimed.keys()) < quorum {
             return;
         }
         let Some(Task { key, client, step: Step::Claim { write, ballot, claimed } }) = self.end(call, ctx) else {
@@ -150,14 +180,14 @@ impl<S: Spec> Store<S> {
         let own = client.as_ref().is_none_or(|(request, _)| request.op == write.op);
         let then = if own { Then::Answer } else { Then::AskAgain };
         let proposal = Proposal { ballot, version: Version { op: write.op, tag, value: write.value } };
-        self.begin(Task { key, client, step: Step::Keep { proposal, stored: BTreeSet::new(), then } }, ctx);
+        self.begin(Task { key, client, step: Step::Keep { proposal, stored: Set::new(), then } }, ctx);
     }
 
-    pub(super) fn on_stored(&mut self, from: NodeId, call: Call, ctx: &mut Ctx<'_, Self>) {
+    pub(super) fn on_stored<N: Envelope<S>>(&mut self, from: NodeId, call: Call, ctx: &mut Ctx<'_, N>) {
         let quorum = self.config.rules.quorum(self.config.write_quorum);
-        let Some(Step::Keep { stored, .. }) = self.step(call) else { return };
+        let Some(Task { key, step: Step::Keep { stored, .. }, .. }) = self.tasks.get_mut(&call) else { return };
         stored.insert(from);
-        if stored.len() < quorum {
+        if count(&self.ring, &self.config, *key, stored.iter()) < quorum {
             return;
         }
         let Some(task) = self.end(call, ctx) else { return };
@@ -175,19 +205,19 @@ impl<S: Spec> Store<S> {
 
     /// Brings the other replicas of a key up to this node's newest version of it, unless a repair
     /// of the key is in progress.
-    pub(super) fn spread(&mut self, key: Key, proposal: Proposal<S::State>, ctx: &mut Ctx<'_, Self>) {
+    pub(super) fn spread<N: Envelope<S>>(&mut self, key: Key, proposal: Proposal<S::State>, ctx: &mut Ctx<'_, N>) {
         if self.tasks.values().any(|task| task.client.is_none() && task.key == key) {
             return;
         }
         let first = Repairs { latest: self.next, late_refusals: 0, promised: 0 };
-        let repairs = self.repairs.get_or_insert_with(key, || first);
+        let repairs = self.repairs.entry(key).or_insert(first);
         repairs.latest = self.next;
         if repairs.late_refusals >= LATE_REFUSALS {
             let number = std::mem::replace(repairs, first).promised.max(proposal.ballot.number).saturating_add(1);
             let write = Write { op: proposal.version.op, value: proposal.version.value };
             return self.claim(key, None, write, number, ctx);
         }
-        let step = Step::Keep { proposal, stored: BTreeSet::new(), then: Then::Answer };
+        let step = Step::Keep { proposal, stored: Set::new(), then: Then::Answer };
         self.begin(Task { key, client: None, step }, ctx);
     }
 
@@ -212,7 +242,7 @@ impl<S: Spec> Store<S> {
     }
 
     /// Handles the timeout of a call: asks again, or makes a later attempt after a refusal.
-    pub(super) fn ask_again(&mut self, call: Call, ctx: &mut Ctx<'_, Self>) {
+    pub(super) fn ask_again<N: Envelope<S>>(&mut self, call: Call, ctx: &mut Ctx<'_, N>) {
         match self.step(call) {
             None => {}
             Some(Step::Refused { .. }) => {
@@ -224,20 +254,33 @@ impl<S: Spec> Store<S> {
         }
     }
 
+    /// Asks all questions again, because the answers of different epochs make no quorum.
+    pub(super) fn restart_calls<N: Envelope<S>>(&mut self, ctx: &mut Ctx<'_, N>) {
+        for call in Vec::from_iter(self.tasks.keys().copied()) {
+            match self.step(call) {
+                Some(Step::Ask { told }) => told.clear(),
+                Some(Step::Claim { claimed, .. }) => claimed.clear(),
+                Some(Step::Keep { stored, .. }) => stored.clear(),
+                Some(Step::Refused { .. }) | None => continue,
+            }
+            self.ask(call, ctx);
+        }
+    }
+
     /// Makes an attempt at a write.
-    fn claim(
+    fn claim<N: Envelope<S>>(
         &mut self,
         key: Key,
         client: Option<(RequestId, S::Op)>,
         write: Write<S::State>,
         number: u32,
-        ctx: &mut Ctx<'_, Self>,
+        ctx: &mut Ctx<'_, N>,
     ) {
         let ballot = Ballot { number, call: self.next };
         self.begin(Task { key, client, step: Step::Claim { write, ballot, claimed: Map::new() } }, ctx);
     }
 
-    fn begin(&mut self, task: Task<S>, ctx: &mut Ctx<'_, Self>) {
+    fn begin<N: Envelope<S>>(&mut self, task: Task<S>, ctx: &mut Ctx<'_, N>) {
         let call = self.next;
         self.next = Call(call.0 + 1);
         self.tasks.insert(call, task);
@@ -246,11 +289,14 @@ impl<S: Spec> Store<S> {
 
     /// Sends a task's question to all replicas that have not answered it, and sets the timer for
     /// the next try.
-    fn ask(&mut self, call: Call, ctx: &mut Ctx<'_, Self>) {
+    fn ask<N: Envelope<S>>(&mut self, call: Call, ctx: &mut Ctx<'_, N>) {
         let Some(task) = self.tasks.get(&call) else { return };
         let key = task.key;
-        for &replica in self.preferred(key).iter() {
+        let replicas = self.ring.of(key);
+        let replicas = if self.ring.is_changing() { consulted(&replicas, &self.config) } else { &replicas };
+        for (index, &replica) in replicas.iter().enumerate() {
             let msg = match &task.step {
+                _ if index >= self.config.replicas && replicas[..index].contains(&replica) => continue,
                 Step::Ask { told } if !told.contains_key(&replica) => Msg::Ask { call, key },
                 Step::Claim { write, ballot, claimed } if !claimed.contains_key(&replica) => {
                     Msg::Claim { ballot: *ballot, key, op: write.op }
@@ -260,13 +306,13 @@ impl<S: Spec> Store<S> {
                 }
                 _ => continue,
             };
-            ctx.send(replica, msg);
+            ctx.send(replica, N::message(msg, self.stamp()));
         }
         let wait = ctx.rng().span(self.config.retry);
-        ctx.set_timer(Timer::AskAgain(call), wait);
+        ctx.set_timer(Timer::AskAgain(call).into(), wait);
     }
 
-    fn answer_read(&self, task: &Task<S>, state: &S::State, ctx: &mut Ctx<'_, Self>) {
+    fn answer_read<N: Envelope<S>>(&self, task: &Task<S>, state: &S::State, ctx: &mut Ctx<'_, N>) {
         if let Some((request, op)) = &task.client {
             ctx.reply(*request, S::apply(&mut state.clone(), op));
         }
@@ -276,8 +322,8 @@ impl<S: Spec> Store<S> {
         Some(&mut self.tasks.get_mut(&call)?.step)
     }
 
-    fn end(&mut self, call: Call, ctx: &mut Ctx<'_, Self>) -> Option<Task<S>> {
-        ctx.cancel_timer(Timer::AskAgain(call));
+    fn end<N: Envelope<S>>(&mut self, call: Call, ctx: &mut Ctx<'_, N>) -> Option<Task<S>> {
+        ctx.cancel_timer(Timer::AskAgain(call).into());
         self.tasks.remove(&call)
     }
 }

@@ -33,6 +33,7 @@
 //! | a write that its client repeats happens once | Paxos §2.2 | `coordinator`, `replica` |
 //! | the state of a replica | | [`replica`] |
 //! | anti-entropy: replicas that missed a write catch up | Dynamo §4.7 | `repair` |
+//! | nodes join and leave | Dynamo §4.9; RAMBO | `membership`, `ownership` |
 //! | invariants | | [`invariants`] |
 //!
 //! Why it works, and its limits:
@@ -49,17 +50,15 @@
 //!   quorums and hinted handoff (§4.6) would break linearizability: the store that has them is
 //!   [`crate::dynamo`].
 //! - Versions are ordered by tags and not by vector clocks: there are no siblings.
-//! - The members are those of the cluster, and do not change.
+//! - Changes of the members are decided by consensus, one at a time. A [`Store`] by itself has
+//!   fixed members.
 //! - A replica keeps something of every write, tombstones included, and its journal only grows.
 //! - Replicas compare one hash over all keys that two of them share, and not trees of hashes.
 
-use std::cell::RefCell;
-use std::collections::BTreeSet;
-use std::rc::Rc;
+use std::collections::BTreeMap;
 
 use shaketable_sim::id::{Key, NodeId, OpId, RequestId};
 use shaketable_sim::node::{Cluster, Ctx, Node, Observation, Op, Recovered, Role, VoterSet};
-use shaketable_sim::sort::CompactSort;
 use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Spec;
 
@@ -67,7 +66,13 @@ pub mod bugs;
 pub(crate) mod catalogue;
 pub mod config;
 mod coordinator;
+mod envelope;
+mod hunt;
 pub mod invariants;
+#[doc(hidden)]
+pub mod membership;
+mod milestones;
+mod ownership;
 pub mod placement;
 mod repair;
 #[doc(hidden)]
@@ -78,8 +83,10 @@ pub mod types;
 
 pub use catalogue::RING;
 pub use config::Config;
-use coordinator::{Repairs, Task};
-use placement::{Placement, Point};
+use coordinator::{Repairs, Task, Told};
+use envelope::{Envelope, Stamp};
+use ownership::{Ownership, View};
+use repair::Summaries;
 use replica::Replica;
 use types::{Call, Msg, Record, Tag, Timer};
 
@@ -87,22 +94,19 @@ use types::{Call, Msg, Record, Tag, Timer};
 #[derive(Clone, Debug)]
 pub struct Store<S: Spec> {
     config: Config,
-    placement: Rc<dyn Placement>,
-    /// Cache of the replicas of each key, computed from `placement`.
-    preferred: RefCell<Map<Key, Rc<[NodeId]>>>,
+    ring: Ownership,
+    is_member: bool,
     /// `None` if the disk has lost promises: then the node takes no part.
     replica: Option<Replica<S::State>>,
     tasks: Map<Call, Task<S>>,
-    repairs: Map<Key, Repairs>,
+    repairs: BTreeMap<Key, Repairs>,
     /// The next call.
     next: Call,
     /// Every write that this node has seen settled since it booted, in order, with its key and tag.
     settled: Vec<(Key, OpId, Tag)>,
     /// Number of comparisons with other nodes.
     comparisons: usize,
-    /// By other node: the last digest that was compared with its own, and the number of changes
-    /// that it covers.
-    digests: RefCell<Map<NodeId, (usize, u64)>>,
+    summaries: Summaries,
 }
 
 impl<S: Spec> Node for Store<S> {
@@ -114,67 +118,21 @@ impl<S: Spec> Node for Store<S> {
     type Invariants = invariants::Register;
 
     fn boot(config: &Config, disk: Recovered<Record<S::State>>, ctx: &mut Ctx<'_, Self>) -> Self {
-        let replica = match Replica::recover(&disk) {
-            Ok((replica, torn)) => {
-                if torn {
-                    ctx.compact(disk.records.iter().filter_map(intact).collect());
-                }
-                if disk.first_boot || disk.records.iter().filter_map(intact).next().is_none() {
-                    ctx.write(Record::Formatted);
-                }
-                ctx.after_sync(|_| {});
-                Some(replica)
-            }
-            Err(why) => {
-                ctx.note(why);
-                None
-            }
-        };
-        let store = Store {
-            config: *config,
-            placement: config.place(ctx.nodes()),
-            preferred: RefCell::default(),
-            replica,
-            tasks: Map::new(),
-            repairs: Map::new(),
-            next: Call(ctx.rng().next() >> 1), // Room for 2⁶³ calls until the next restart.
-            settled: Vec::new(),
-            comparisons: 0,
-            digests: RefCell::default(),
-        };
-        if store.replica.is_some() {
-            store.await_comparison(ctx);
-        }
-        store
+        Store::start(config, &disk, ctx)
     }
 
     fn on_message(&mut self, from: NodeId, msg: Msg<S::State>, ctx: &mut Ctx<'_, Self>) {
-        if self.replica.is_none() {
-            return;
-        }
-        match msg {
-            Msg::Ask { .. } | Msg::Claim { .. } | Msg::Store { .. } => self.serve(from, msg, ctx),
-            Msg::Told { call, newest } => self.on_told(from, call, newest, ctx),
-            Msg::Claimed { call, highest, accepted } => self.on_claimed(from, call, highest, accepted, ctx),
-            Msg::Stored { call } => self.on_stored(from, call, ctx),
-            Msg::Refused { call, promised } => self.on_refused(call, promised),
-            Msg::Compare { digest } => self.on_compare(from, digest, ctx),
-            Msg::Differs { newest } => self.on_differs(from, &newest, ctx),
+        if self.replica.is_some() {
+            self.receive(from, msg, Stamp::default(), ctx);
         }
     }
 
     fn on_request(&mut self, id: RequestId, op: Op<Self>, ctx: &mut Ctx<'_, Self>) {
-        match self.replica {
-            Some(_) => self.coordinate(id, op, ctx),
-            None => ctx.reject(id, None),
-        }
+        self.coordinate(id, op, ctx);
     }
 
     fn on_timer(&mut self, timer: Timer, ctx: &mut Ctx<'_, Self>) {
-        match timer {
-            Timer::AskAgain(call) => self.ask_again(call, ctx),
-            Timer::Compare => self.compare(ctx),
-        }
+        self.expire(timer, ctx);
     }
 
     fn observe(&self) -> Observation {
@@ -185,12 +143,7 @@ impl<S: Spec> Node for Store<S> {
     /// Returns the replicas of each key, with the larger of R and W as their quorum (strict
     /// quorums).
     fn voter_sets(&self, cluster: Cluster) -> Vec<VoterSet> {
-        let quorum = self.config.read_quorum.max(self.config.write_quorum);
-        let replicas = (0..cluster.keys).map(|key| self.replicas(Key::at(key)).into_iter().collect());
-        let mut apart: Vec<BTreeSet<NodeId>> = replicas.collect();
-        apart.compact_sort();
-        apart.dedup();
-        apart.into_iter().map(|members| VoterSet { members, quorum }).collect()
+        self.ring.voter_sets(cluster.keys, self.config.read_quorum.max(self.config.write_quorum))
     }
 
     fn details(&self) -> Vec<(&'static str, String)> {
@@ -206,25 +159,92 @@ impl<S: Spec> Store<S> {
 
     /// Returns the nodes that keep a key, the most preferred first.
     pub fn replicas(&self, key: Key) -> Vec<NodeId> {
-        self.preferred(key).to_vec()
+        self.ring.of(key).iter().copied().take(self.config.replicas).collect()
     }
 
-    /// Returns the same as [`Store::replicas`], computed once for each key.
-    fn preferred(&self, key: Key) -> Rc<[NodeId]> {
-        Rc::clone(self.preferred.borrow_mut().get_or_insert_with(key, || self.place(key)))
+    fn start<N: Envelope<S>>(config: &Config, disk: &Recovered<N::Record>, ctx: &mut Ctx<'_, N>) -> Self {
+        let replica = match Replica::recover(disk, N::content) {
+            Ok((replica, torn)) => {
+                if torn {
+                    ctx.compact(disk.records.iter().filter_map(intact).collect());
+                }
+                if disk.first_boot || disk.records.iter().filter_map(intact).next().is_none() {
+                    ctx.write(Record::Formatted.into());
+                }
+                ctx.after_sync(|_| {});
+                Some(replica)
+            }
+            Err(why) => {
+                ctx.note(why);
+                None
+            }
+        };
+        let ring = Ownership::initial(config, ctx.nodes());
+        let store = Store {
+            config: *config,
+            is_member: ring.view.members.contains(&ctx.me()),
+            ring,
+            replica,
+            tasks: Map::new(),
+            repairs: BTreeMap::new(),
+            next: Call(ctx.rng().next() >> 1), // Room for 2⁶³ calls until the next restart.
+            settled: Vec::new(),
+            comparisons: 0,
+            summaries: Summaries::default(),
+        };
+        if store.replica.is_some() {
+            store.await_comparison(ctx);
+        }
+        store
     }
 
-    fn place(&self, key: Key) -> Rc<[NodeId]> {
-        let points = [Point::of(key.index() as u64)];
-        self.placement.place(&points, self.config.replicas).into_iter().flatten().collect()
+    fn receive<N: Envelope<S>>(&mut self, from: NodeId, msg: Msg<S::State>, stamp: Stamp, ctx: &mut Ctx<'_, N>) {
+        match msg {
+            Msg::Ask { .. } | Msg::Claim { .. } | Msg::Store { .. } => self.serve(from, msg, stamp.epoch, ctx),
+            Msg::Told { call, newest } => {
+                self.on_told(from, call, Told { newest, is_contested: stamp.is_contested }, ctx)
+            }
+            Msg::Claimed { call, highest, accepted } => self.on_claimed(from, call, highest, accepted, ctx),
+            Msg::Stored { call } => self.on_stored(from, call, ctx),
+            Msg::Refused { call, promised } => self.on_refused(call, promised),
+            Msg::Compare { digest } => self.on_compare(from, digest, ctx),
+            Msg::Differs { newest } => self.on_differs(from, &newest, ctx),
+        }
+    }
+
+    fn expire<N: Envelope<S>>(&mut self, timer: Timer, ctx: &mut Ctx<'_, N>) {
+        match timer {
+            Timer::AskAgain(call) => self.ask_again(call, ctx),
+            Timer::Compare => self.compare(ctx),
+        }
+    }
+
+    fn stamp(&self) -> Stamp {
+        Stamp { epoch: self.ring.view.epoch, is_contested: false }
+    }
+
+    /// Moves to a later version of the ring, and drops the keys that have left this node.
+    fn enter<N: Envelope<S>>(&mut self, view: View, ctx: &mut Ctx<'_, N>) {
+        assert!(view.epoch > self.ring.view.epoch, "epochs only grow");
+        self.is_member = view.members.contains(&ctx.me());
+        (self.ring, self.summaries) = (Ownership::new(view, &self.config), Summaries::default());
+        self.replica.iter_mut().for_each(|replica| replica.retain_keys(|key| self.ring.of(key).contains(&ctx.me())));
+        self.restart_calls(ctx);
     }
 
     /// Answers a coordinator, as a replica. Everything in the answer is durable before it is sent.
-    fn serve(&mut self, from: NodeId, msg: Msg<S::State>, ctx: &mut Ctx<'_, Self>) {
+    fn serve<N: Envelope<S>>(&mut self, from: NodeId, msg: Msg<S::State>, epoch: u64, ctx: &mut Ctx<'_, N>) {
+        let mut stamp = Stamp { epoch, is_contested: false };
         let rules = self.config.rules;
         let Some(replica) = &mut self.replica else { return };
         let (record, answer) = match msg {
-            Msg::Ask { call, key } => (None, Msg::Told { call, newest: replica.newest(key).cloned() }),
+            Msg::Ask { call, key } => {
+                let newest = replica.newest(key);
+                // Before the first transfer, every version was accepted before any later promise.
+                stamp.is_contested =
+                    epoch > 0 && newest.is_some_and(|it| replica.promised(key, it.version.op) > Some(it.ballot));
+                (None, Msg::Told { call, newest: newest.cloned() })
+            }
             Msg::Claim { ballot, key, op } => {
                 let call = ballot.call;
                 match replica.claim(key, op, ballot, rules) {
@@ -243,11 +263,11 @@ impl<S: Spec> Store<S> {
         };
         if let Some(record) = record {
             replica.apply(&record);
-            ctx.write(record);
+            ctx.write(record.into());
         }
         // An answer that writes nothing may still report records that are written and not yet
         // durable.
-        ctx.after_sync(|ctx| ctx.send(from, answer));
+        ctx.after_sync(|ctx| ctx.send(from, N::message(answer, stamp)));
     }
 }
 

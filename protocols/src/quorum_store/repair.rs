@@ -5,82 +5,120 @@
 //! hash over all keys that they share, and if it differs, their tags. A version is distributed as
 //! in a read's write-back: in the attempt that proposed it or, if that was overtaken, in another.
 
-use std::rc::Rc;
-
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::id::{Key, NodeId};
 use shaketable_sim::node::Ctx;
+use shaketable_sim::sort::CompactSort;
+use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Spec;
 
 use super::Store;
+use super::envelope::Envelope;
 use super::types::{Ballot, Msg, Tag, Timer};
 
 impl<S: Spec> Store<S> {
     /// Sets the timer for the next comparison.
-    pub(super) fn await_comparison(&self, ctx: &mut Ctx<'_, Self>) {
+    pub(super) fn await_comparison<N: Envelope<S>>(&self, ctx: &mut Ctx<'_, N>) {
         if ctx.nodes() > 1 {
             let wait = ctx.rng().span(self.config.compare);
-            ctx.set_timer(Timer::Compare, wait);
+            ctx.set_timer(Timer::Compare.into(), wait);
         }
     }
 
     /// Compares versions with the next of the other nodes, in turn.
-    pub(super) fn compare(&mut self, ctx: &mut Ctx<'_, Self>) {
+    pub(super) fn compare<N: Envelope<S>>(&mut self, ctx: &mut Ctx<'_, N>) {
         let peers: Vec<NodeId> = ctx.peers().collect();
         let peer = peers[self.comparisons % peers.len()];
         self.comparisons += 1;
-        let digest = self.digest(ctx.me(), peer);
+        let digest = self.shared(ctx.me(), peer).digest();
         // Versions must be durable before another node hears of them.
-        ctx.after_sync(|ctx| ctx.send(peer, Msg::Compare { digest }));
+        ctx.after_sync(|ctx| ctx.send(peer, N::message(Msg::Compare { digest }, self.stamp())));
         self.await_comparison(ctx);
     }
 
-    pub(super) fn on_compare(&self, from: NodeId, digest: u64, ctx: &mut Ctx<'_, Self>) {
-        if self.digest(ctx.me(), from) != digest {
-            let newest = self.shared(ctx.me(), from);
-            ctx.after_sync(|ctx| ctx.send(from, Msg::Differs { newest }));
+    pub(super) fn on_compare<N: Envelope<S>>(&mut self, from: NodeId, digest: u64, ctx: &mut Ctx<'_, N>) {
+        let shared = self.shared(ctx.me(), from);
+        if shared.digest() != digest {
+            let newest = shared.newest.clone();
+            ctx.after_sync(|ctx| ctx.send(from, N::message(Msg::Differs { newest }, self.stamp())));
         }
     }
 
-    pub(super) fn on_differs(&mut self, from: NodeId, theirs: &[(Key, Tag, Ballot)], ctx: &mut Ctx<'_, Self>) {
-        for (key, tag, ballot) in self.shared(ctx.me(), from) {
-            let known = theirs.iter().find(|(known, ..)| *known == key);
-            let newer = known.is_none_or(|&(_, theirs, attempt)| (tag, ballot) > (theirs, attempt));
-            let proposal = self.replica.as_ref().and_then(|replica| replica.newest(key)).filter(|_| newer).cloned();
-            if let Some(proposal) = proposal {
+    pub(super) fn on_differs<N: Envelope<S>>(
+        &mut self,
+        from: NodeId,
+        mut theirs: &[(Key, Tag, Ballot)],
+        ctx: &mut Ctx<'_, N>,
+    ) {
+        let mut newer = Vec::new();
+        // Both lists are sorted by key, so one pass over each is enough.
+        for own in &self.shared(ctx.me(), from).newest {
+            while theirs.first().is_some_and(|known| known.0 < own.0) {
+                theirs = &theirs[1..];
+            }
+            if theirs.first().is_none_or(|known| known.0 != own.0 || known < own) {
+                newer.push(own.0);
+            }
+        }
+        for key in newer {
+            if let Some(proposal) = self.replica.as_ref().and_then(|replica| replica.newest(key)).cloned() {
                 self.spread(key, proposal, ctx);
             }
         }
     }
 
-    /// Returns the digest of the keys that two nodes share. It is cached, because most comparisons
-    /// find that nothing has changed since the one before.
-    fn digest(&self, me: NodeId, peer: NodeId) -> u64 {
-        let changes = self.replica.as_ref().map_or(0, |replica| replica.changes().len());
-        let known = self.digests.borrow().get(&peer).filter(|(then, _)| *then == changes).map(|(_, digest)| *digest);
-        known.unwrap_or_else(|| {
-            let fingerprint = |(key, tag, ballot)| self.config.rules.fingerprint(key, tag, ballot);
-            let digest = digest_of(&self.shared(me, peer).into_iter().map(fingerprint).collect::<Vec<_>>());
-            self.digests.borrow_mut().insert(peer, (changes, digest));
-            digest
-        })
-    }
-
-    /// Returns this node's newest version of every key that both nodes keep.
-    fn shared(&self, me: NodeId, peer: NodeId) -> Vec<(Key, Tag, Ballot)> {
-        let Some(replica) = &self.replica else { return Vec::new() };
-        // Both are sorted by key, so one pass over each is enough.
-        let preferred = self.preferred.borrow();
-        let mut lists = preferred.iter().peekable();
-        let mut shared = Vec::new();
-        for (key, tag, ballot) in replica.all_newest() {
-            while lists.next_if(|(known, _)| **known < key).is_some() {}
-            let known = lists.peek().filter(|(known, _)| **known == key);
-            let replicas = known.map_or_else(|| self.place(key), |(_, list)| Rc::clone(list));
-            if replicas.contains(&me) && replicas.contains(&peer) {
-                shared.push((key, tag, ballot));
+    /// Returns this node's versions of the keys that both nodes keep.
+    fn shared(&mut self, me: NodeId, peer: NodeId) -> &mut SharedKeys {
+        let Summaries { changes, peers } = &mut self.summaries;
+        if let Some(replica) = &self.replica {
+            let mut keys: Vec<Key> = replica.changes()[*changes..].iter().map(|(key, _)| *key).collect();
+            *changes = replica.changes().len();
+            keys.compact_sort();
+            keys.dedup();
+            for (key, newest) in keys.into_iter().filter_map(|key| Some((key, replica.newest(key)?))) {
+                let (tag, ballot, replicas) = (newest.version.tag, newest.ballot, self.ring.of(key));
+                let fingerprint = self.config.rules.fingerprint(key, tag, ballot);
+                // The transfer supplies the next replicas.
+                let replicas = &replicas[..self.config.replicas.min(replicas.len())];
+                for &other in replicas.iter().filter(|other| **other != me && replicas.contains(&me)) {
+                    peers.get_or_default(other).update((key, tag, ballot), fingerprint);
+                }
             }
         }
-        shared
+        peers.get_or_default(peer)
+    }
+}
+
+/// The versions that a node compares with each peer. Only changed keys are placed and hashed again.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Summaries {
+    /// The number of the replica's changes that they include.
+    changes: usize,
+    peers: Map<NodeId, SharedKeys>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct SharedKeys {
+    /// Sorted by key.
+    newest: Vec<(Key, Tag, Ballot)>,
+    /// One for each of them.
+    fingerprints: Vec<u64>,
+    digest: Option<u64>,
+}
+
+impl SharedKeys {
+    fn update(&mut self, version: (Key, Tag, Ballot), fingerprint: u64) {
+        self.digest = None;
+        match self.newest.binary_search_by_key(&version.0, |(key, ..)| *key) {
+            Ok(index) => (self.newest[index], self.fingerprints[index]) = (version, fingerprint),
+            Err(index) => {
+                self.newest.insert(index, version);
+                self.fingerprints.insert(index, fingerprint);
+            }
+        }
+    }
+
+    fn digest(&mut self) -> u64 {
+        *self.digest.get_or_insert_with(|| digest_of(&self.fingerprints))
     }
 }

@@ -7,6 +7,7 @@
 //! - That version may be withdrawn for an older one, if a later attempt at the same write settles
 //!   on a lower tag. No client was answered with a version that is withdrawn.
 
+use std::collections::BTreeMap;
 use std::panic::{RefUnwindSafe, UnwindSafe};
 
 use crate::shared::nested_map::NestedMap;
@@ -22,7 +23,7 @@ use super::types::{Ballot, Proposal, Record, Tag};
 /// The state of a replica: a function of its journal.
 #[derive(Clone, Debug)]
 pub struct Replica<V> {
-    objects: Map<Key, Object<V>>,
+    objects: BTreeMap<Key, Object<V>>,
     /// Every change, in order, for the invariants and the digests.
     changes: Vec<(Key, OpId)>,
 }
@@ -58,7 +59,10 @@ impl<V: Data + Eq> Replica<V> {
     ///
     /// # Errors
     /// Fails if promises are lost; the text says how this was detected.
-    pub(super) fn recover(disk: &Recovered<Record<V>>) -> Result<(Replica<V>, bool), &'static str> {
+    pub(super) fn recover<R>(
+        disk: &Recovered<R>,
+        content: impl Fn(&R) -> Option<&Record<V>>,
+    ) -> Result<(Replica<V>, bool), &'static str> {
         let (records, torn) = match disk.records.split_last() {
             Some((Stored::Damaged, rest)) => (rest, true),
             _ => (disk.records.as_slice(), false),
@@ -66,10 +70,10 @@ impl<V: Data + Eq> Replica<V> {
         if records.is_empty() && !disk.first_boot && !torn {
             return Err("the journal is empty: the disk was lost, including versions and promises");
         }
-        let mut replica = Replica { objects: Map::new(), changes: Vec::new() };
+        let mut replica = Replica { objects: BTreeMap::new(), changes: Vec::new() };
         for record in records {
             match record {
-                Stored::Intact(record) => replica.apply(record),
+                Stored::Intact(record) => content(record).into_iter().for_each(|record| replica.apply(record)),
                 Stored::Damaged => return Err("a durable record is corrupt: versions or promises are lost"),
             }
         }
@@ -142,6 +146,40 @@ impl<V: Data + Eq> Replica<V> {
         }
     }
 
+    pub(super) fn key_count(&self) -> usize {
+        self.objects.len()
+    }
+
+    pub(super) fn keys_from(&self, first: Key) -> impl Iterator<Item = Key> {
+        self.objects.range(first..).map(|(key, _)| *key)
+    }
+
+    pub(super) fn retain_keys(&mut self, is_kept: impl Fn(Key) -> bool) {
+        self.objects.retain(|key, _| is_kept(*key));
+    }
+
+    /// Returns records that restore a key. They include its older writes, because a client may
+    /// still retry one, and because the newest may be withdrawn.
+    pub(super) fn export(&self, key: Key) -> impl Iterator<Item = Record<V>> {
+        self.objects[&key].writes.iter().flat_map(move |((client, seq), Write { promised, accepted })| {
+            let is_implied = accepted.as_ref().is_some_and(|proposal| proposal.ballot == *promised);
+            let promise =
+                (!is_implied).then_some(Record::Promised { key, op: OpId { client, seq }, ballot: *promised });
+            promise.into_iter().chain(accepted.clone().map(|proposal| Record::Accepted { key, proposal }))
+        })
+    }
+
+    /// Returns whether another replica's record is of a later attempt than this one knows.
+    pub(super) fn lacks(&self, record: &Record<V>) -> bool {
+        match record {
+            Record::Formatted => false,
+            Record::Promised { key, op, ballot } => self.promised(*key, *op) < Some(*ballot),
+            Record::Accepted { key, proposal } => {
+                self.accepted(*key, proposal.version.op).is_none_or(|own| own.ballot < proposal.ballot)
+            }
+        }
+    }
+
     /// Applies a record to the state.
     pub(super) fn apply(&mut self, record: &Record<V>) {
         let (key, op, ballot, proposal) = match record {
@@ -150,7 +188,7 @@ impl<V: Data + Eq> Replica<V> {
             Record::Accepted { key, proposal } => (*key, proposal.version.op, proposal.ballot, Some(proposal)),
         };
         let new = || Object { writes: NestedMap::default(), order: Map::new() };
-        let object = self.objects.get_or_insert_with(key, new);
+        let object = self.objects.entry(key).or_insert_with(new);
         let write =
             object.writes.get_or_insert_with((op.client, op.seq), || Write { promised: ballot, accepted: None });
         write.promised = write.promised.max(ballot);
@@ -193,7 +231,7 @@ mod tests {
     }
 
     fn recover(first_boot: bool, records: Vec<Stored<Record<u8>>>) -> Result<(Replica<u8>, bool), &'static str> {
-        Replica::recover(&Recovered { first_boot, records })
+        Replica::recover(&Recovered { first_boot, records }, |record| Some(record))
     }
 
     fn newest(replica: &Replica<u8>) -> (u8, u64) {

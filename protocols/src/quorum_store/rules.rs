@@ -4,13 +4,15 @@
 //! - ABD: Attiya, Bar-Noy & Dolev, "Sharing Memory Robustly in Message-Passing Systems", 1995, with
 //!   the two-phase writes of Lynch & Shvartsman 1997 for many writers.
 //! - Paxos: Lamport, "Paxos Made Simple", 2001.
+//! - RAMBO: Lynch & Shvartsman, "RAMBO: A Reconfigurable Atomic Memory Service for Dynamic
+//!   Networks", 2002.
 //!
 //! The default bodies follow the papers; [`Paper`] changes none of them.
 
 use std::fmt::Debug;
 
 use shaketable_sim::digest::digest_of;
-use shaketable_sim::id::{Key, OpId};
+use shaketable_sim::id::{Key, NodeId, OpId};
 
 use super::types::{Ballot, Tag};
 
@@ -77,6 +79,56 @@ pub trait Rules: Debug + Sync {
     /// the key.
     fn fingerprint(&self, key: Key, tag: Tag, ballot: Ballot) -> u64 {
         digest_of(&(key, tag, ballot))
+    }
+
+    /// Paxos §2.2, phase 2(a): the proposer of a change takes over the members of the latest
+    /// earlier vote that a majority reports. Only without one does it propose its own.
+    ///
+    /// Otherwise two concurrent changes get one number, and their quorums need not intersect.
+    fn next_members(&self, earlier: Option<&[NodeId]>, own: Option<&[NodeId]>) -> Option<Vec<NodeId>> {
+        earlier.or(own).map(<[_]>::to_vec)
+    }
+
+    /// RAMBO: an operation must learn of every newer configuration that its quorum knows. Here, a
+    /// node handles only messages of its own epoch.
+    ///
+    /// Otherwise a coordinator with a stale ring completes operations on replicas that have already
+    /// handed their keys over, as with the gossip of Dynamo §4.8.
+    fn serves_epoch(&self, own: u64, sender: u64) -> bool {
+        own == sender
+    }
+
+    /// RAMBO: an operation needs a quorum of every active configuration, and the old one is active
+    /// until the transfer has ended.
+    ///
+    /// Otherwise a read asks new replicas that do not have the key yet (Dynamo §4.9).
+    fn needs_old_quorum(&self) -> bool {
+        true
+    }
+
+    /// RAMBO: the new configuration is active as soon as the transfer has begun.
+    ///
+    /// Otherwise the new replicas miss a write that follows the transfer of its key (Dynamo §4.9).
+    fn needs_new_quorum(&self) -> bool {
+        true
+    }
+
+    /// RAMBO retires a configuration after it has reached a read and a write quorum of it. Here,
+    /// the old members that have not sent their keys must be too few for either quorum of any key.
+    ///
+    /// Otherwise a node copies a key from a replica that has missed a write, and replaces one that
+    /// has it. That can happen in Dynamo §4.9, where one node hands a range over.
+    fn completes_transfer(&self, silent: usize, smaller_quorum: usize) -> bool {
+        silent < smaller_quorum
+    }
+
+    /// Paxos §2.2, phase 2(b): only a vote that precedes every later promise counts. A transfer can
+    /// combine one replica's version with another's later promise, so such a pair does not count
+    /// for [`Rules::may_answer`].
+    ///
+    /// Otherwise copies make an abandoned attempt look settled, and the write happens twice.
+    fn trusts_contested_version(&self) -> bool {
+        false
     }
 }
 

@@ -6,8 +6,27 @@ use shaketable_sim::swarm::{FaultModel, TunableParam};
 use shaketable_sim::time::Ppm;
 
 /// The kinds of its messages.
-pub(super) const MESSAGES: &[&str] =
-    &["Ask", "Told", "Claim", "Claimed", "Store", "Stored", "Refused", "Compare", "Differs"];
+pub(super) const MESSAGES: &[&str] = &[
+    "Ask",
+    "Told",
+    "Claim",
+    "Claimed",
+    "Store",
+    "Stored",
+    "Refused",
+    "Compare",
+    "Differs",
+    "Ring",
+    "Prepare",
+    "Accept",
+    "Voted",
+    "Fetch",
+    "Ranges",
+    "Transferred",
+];
+
+/// The number of those that a fixed ring sends.
+const STORE_MESSAGES: usize = 9;
 
 /// Parameters worth varying.
 pub(super) const DIALS: &[TunableParam] = &[TunableParam {
@@ -18,6 +37,7 @@ pub(super) const DIALS: &[TunableParam] = &[TunableParam {
 /// The store tolerates the loss of fewer than half of the disks that keep a key, and any clocks.
 pub(super) fn fault_model(args: &Args, plan: &Plan) -> FaultModel {
     let replicas = args.count("replicas") as usize;
+    let is_fixed = args.get("members").is_none();
     FaultModel {
         disks: (replicas.min(plan.nodes) - 1) / 2,
         for_ever: true,
@@ -26,8 +46,8 @@ pub(super) fn fault_model(args: &Args, plan: &Plan) -> FaultModel {
         under_way: None,
         leaders: false,
         patience: args.spans("retry").1.times(3),
-        messages: MESSAGES,
-        milestones: &[],
-        commands: &[],
+        messages: if is_fixed { &MESSAGES[..STORE_MESSAGES] } else { MESSAGES },
+        milestones: if is_fixed { &[] } else { super::milestones::ALL },
+        commands: if is_fixed { &[] } else { &["reconfigure"] },
     }
 }

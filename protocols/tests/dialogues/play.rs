@@ -7,7 +7,7 @@ use shaketable_protocols::dynamo::Dynamo;
 use shaketable_protocols::files::FileSystem;
 use shaketable_protocols::paxos::Paxos;
 use shaketable_protocols::queue::Broker;
-use shaketable_protocols::quorum_store::Store;
+use shaketable_protocols::quorum_store::membership::RingNode;
 use shaketable_protocols::raft::Raft;
 use shaketable_protocols::registry::Registry;
 use shaketable_protocols::shards::Shards;
@@ -88,7 +88,7 @@ fn play_as(name: &str, boot: &Boot, number: usize, lines: &[Line<'_>]) -> Result
         "raft" => perform(setup::<Raft<Any>>(&args, boot.nodes, way).map_err(at_boot)?, lines),
         "paxos" => perform(setup::<Paxos<Any>>(&args, boot.nodes, way).map_err(at_boot)?, lines),
         "synod" => perform(setup::<Synod<Any>>(&args, boot.nodes, way).map_err(at_boot)?, lines),
-        "ring" => perform(setup::<Store<Any>>(&args, boot.nodes, way).map_err(at_boot)?, lines),
+        "ring" => perform(setup::<RingNode>(&args, boot.nodes, way).map_err(at_boot)?, lines),
         "dynamo" => perform(setup::<Dynamo<Any>>(&args, boot.nodes, way).map_err(at_boot)?, lines),
         "shards" => perform(setup::<Shards>(&args, boot.nodes, way).map_err(at_boot)?, lines),
         "files" => perform(setup::<FileSystem>(&args, boot.nodes, way).map_err(at_boot)?, lines),

@@ -5,17 +5,20 @@
 //! - Calls are left out: they are random numbers, which tell a reader nothing.
 //! - There is no `disk` line: a script brings records to a disk by the events that write them.
 
-use shaketable_protocols::quorum_store::bugs::{Planted, planted};
+use shaketable_protocols::quorum_store::Config;
+use shaketable_protocols::quorum_store::bugs::planted_in_node;
+use shaketable_protocols::quorum_store::membership::{Layer, RingNode};
 use shaketable_protocols::quorum_store::rules::Rules;
 use shaketable_protocols::quorum_store::types::{Ballot, Msg, Proposal, Record, Tag};
-use shaketable_protocols::quorum_store::{Config, Store};
+use shaketable_protocols::tamper::Planted;
 use shaketable_sim::id::Key;
+use shaketable_sim::node::{Message, Node};
 use shaketable_sim::param::{Args, ParamError};
-use shaketable_sim::spec::any::{Any, State};
+use shaketable_sim::spec::any::State;
 
 use crate::dialogues::spoken::{Setup, Spoken, value};
 
-impl Spoken for Store<Any> {
+impl Spoken for RingNode {
     const LINEARIZABLE: bool = true;
 
     fn config(args: &Args, _: usize) -> Result<Config, Vec<(&'static str, ParamError)>> {
@@ -23,7 +26,7 @@ impl Spoken for Store<Any> {
     }
 
     fn planted(config: Config, bug: &str) -> Option<Setup<Self>> {
-        Some(match planted(bug)? {
+        Some(match planted_in_node(bug)? {
             Planted::Rules(rules) => Setup::plain(config.with_rules(rules)),
             Planted::Effects(tamper) => Setup { config, tamper: Some(tamper) },
         })
@@ -32,6 +35,7 @@ impl Spoken for Store<Any> {
     fn broken(config: Config, rule: &str) -> Option<Setup<Self>> {
         let rules: &'static dyn Rules = match rule {
             "may_promise" => &PromisesAnything,
+            "trusts_contested_version" => &TrustsAnyVersion,
             _ => return None,
         };
         Some(Setup::plain(config.with_rules(rules)))
@@ -42,14 +46,19 @@ impl Spoken for Store<Any> {
     }
 
     fn state(&self) -> String {
-        let Some(replica) = self.replica() else { return "faulty".to_owned() };
+        let Some(replica) = self.store().replica() else { return "faulty".to_owned() };
         let keys: Vec<Key> = replica.all_newest().map(|(key, ..)| key).collect();
         let newest = keys.iter().map(|&key| format!("{key}: {}", known(replica.newest(key))));
         let newest: Vec<String> = newest.collect();
-        if newest.is_empty() { "empty".to_owned() } else { newest.join("; ") }
+        let keys = if newest.is_empty() { "empty".to_owned() } else { newest.join("; ") };
+        match self.details().into_iter().find(|(name, _)| *name == "members") {
+            Some((_, members)) => format!("ring {members}; {keys}"),
+            None => keys,
+        }
     }
 
     fn message(msg: &Self::Msg) -> String {
+        let Some(msg) = msg.of_store() else { return format!("epoch {}", msg.epoch()) };
         match msg {
             Msg::Ask { key, .. } => key.to_string(),
             Msg::Told { newest, .. } => known(newest.as_ref()),
@@ -70,6 +79,7 @@ impl Spoken for Store<Any> {
     }
 
     fn record(record: &Self::Record) -> String {
+        let Layer::Store(record) = record else { return format!("{record:?}") };
         match record {
             Record::Formatted => "formatted".to_owned(),
             Record::Promised { key, op, ballot } => format!("{key}: {op} promised to attempt {}", ballot.number),
@@ -84,6 +94,16 @@ struct PromisesAnything;
 
 impl Rules for PromisesAnything {
     fn may_promise(&self, _: Option<Ballot>, _: Ballot) -> bool {
+        true
+    }
+}
+
+/// Lets a read count a version whose replica has promised a later attempt.
+#[derive(Debug)]
+struct TrustsAnyVersion;
+
+impl Rules for TrustsAnyVersion {
+    fn trusts_contested_version(&self) -> bool {
         true
     }
 }

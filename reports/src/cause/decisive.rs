@@ -6,7 +6,7 @@ use serde_json::Value;
 use shaketable_sim::protocol::groups::ends_processes;
 use shaketable_sim::sort::CompactSort;
 
-use super::{Failure, effects};
+use super::{Failure, Weight, effects};
 use crate::recording::{Band, Change, Down, Fate, LaneAt, LaneKind, Operation, Part, Place, Recording, Stop};
 
 /// Maximum number of operations, of faults and of elections.
@@ -32,6 +32,8 @@ pub(super) enum Reason {
     Fault,
     /// It writes a record that this crash destroys.
     LostWrite(Place),
+    /// It acknowledges a record before the sync, and a crash destroys that record.
+    EarlyAcknowledgement,
     /// A node starts again after a crash.
     Restart,
     /// A node acts for the first time after a pause.
@@ -41,6 +43,21 @@ pub(super) enum Reason {
     Sent(Place),
     /// It is among the events with the highest rank.
     Ranked,
+}
+
+impl Reason {
+    pub(super) fn weight(self, failure: &Failure<'_>, place: Place) -> Weight {
+        match self {
+            Reason::EarlyAcknowledgement => Weight::Cause,
+            Reason::Served(_) => Weight::Key,
+            Reason::Conflict if place != failure.shown => Weight::Key,
+            Reason::Violation | Reason::Conflict | Reason::Returned(_) | Reason::Sent(_) => Weight::Involved,
+            Reason::Fault if failure.acknowledgement.as_ref().is_some_and(|early| early.crash == place) => {
+                Weight::Involved
+            }
+            _ => Weight::Step,
+        }
+    }
 }
 
 /// Events that are always shown. Those without a reason are not numbered.
@@ -74,7 +91,13 @@ pub(super) fn involved(recording: &Recording) -> Vec<&Operation> {
 
 pub(super) fn find(failure: &Failure<'_>) -> Chosen {
     let mut chosen = Chosen::new();
-    add(&mut chosen, failure.shown, Reason::Violation);
+    if !failure.is_at_deadline() {
+        add(&mut chosen, failure.shown, Reason::Violation);
+    }
+    if let Some(early) = &failure.acknowledgement {
+        add(&mut chosen, early.event, Reason::EarlyAcknowledgement);
+        add(&mut chosen, early.crash, Reason::Fault);
+    }
     failure.violation.against.iter().for_each(|place| add(&mut chosen, *place, Reason::Conflict));
     for (index, operation) in failure.operations.iter().enumerate() {
         add_operation(failure, index, operation, &mut chosen);
@@ -110,7 +133,7 @@ pub(super) fn quorum(failure: &Failure<'_>) -> Vec<Place> {
         let event = failure.recording.event(*place);
         event.label == last.label && !event.routine && !event.detail.contains("\"effects\":")
     };
-    let counts = last.from.is_some() && !last.detail.contains("\"packet\":");
+    let counts = !failure.is_at_deadline() && last.from.is_some() && !last.detail.contains("\"packet\":");
     failure.before(last.lane, failure.shown).take(if counts { RECENT } else { 0 }).filter(alike).take(QUORUM).collect()
 }
 
@@ -165,6 +188,8 @@ fn faults<'a>(failure: &Failure<'a>, first: Place, lanes: &[LaneAt]) -> Vec<&'a 
     let recording = failure.recording;
     let since = recording.event(first).at;
     let mut bands: Vec<&Band> = before_violation(failure).collect();
+    // A known cause needs no fault that had ended before its story began.
+    bands.retain(|band| failure.acknowledgement.is_none() || band.to.is_none_or(|to| to >= since));
     let weight = |band: &Band| {
         let active = band.to.is_none_or(|to| to >= since);
         let hits = super::faults::targets(recording, band).iter().any(|lane| lanes.contains(lane));
@@ -203,7 +228,7 @@ fn add_fault(failure: &Failure<'_>, band: &Band, chosen: &mut Chosen) {
         if nth > 0 && is_replica && band.on.len() > 2 && down.lane != recording.event(failure.shown).lane {
             continue;
         }
-        if let Some(write) = lost_write(failure, down.lane, down.event) {
+        if let Some(write) = lost_write(failure, down.lane, down.event).filter(|_| failure.acknowledgement.is_none()) {
             add(chosen, write, Reason::LostWrite(down.event));
         }
         let acts = |place: &Place| {
@@ -240,6 +265,15 @@ pub(super) fn unsynced<'a>(line: &'a Value, node: &'a str) -> impl Iterator<Item
 /// The event that wrote the last record that a crash destroyed.
 fn lost_write(failure: &Failure<'_>, lane: LaneAt, crash: Place) -> Option<Place> {
     let line = failure.recording.line(failure.recording.event(crash));
-    let write = format!("{{\"write\":{}", unsynced(&line, failure.name(lane)).last()?);
-    failure.before(lane, Place(crash.0 + 1)).find(|place| failure.recording.event(*place).detail.contains(&write))
+    writer_of(failure, lane, crash, unsynced(&line, failure.name(lane)).last()?)
+}
+
+/// The event that wrote a record which a crash destroyed. A restart has no unsynced records.
+pub(super) fn writer_of(failure: &Failure<'_>, lane: LaneAt, crash: Place, record: &Value) -> Option<Place> {
+    let write = format!("{{\"write\":{record}");
+    let writes = |place: &Place| failure.recording.event(*place).detail.contains(&write);
+    failure
+        .before(lane, Place(crash.0 + 1))
+        .find(|place| writes(place) || failure.kind(*place) == "boot")
+        .filter(writes)
 }

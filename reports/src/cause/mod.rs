@@ -3,6 +3,7 @@
 //! The page and the terminal both draw an [`Explanation`]. Nothing here knows a protocol's logic.
 //!
 //! - [`decisive`] finds the events that are always shown, each with its reason.
+//! - [`acknowledgement`] finds a response that has vouched for a lost write.
 //! - [`ranking`] fills the remaining rows with the events that are causally closest to these
 //!   and carry the most [`information`]; [`logs`] ranks the output of programs.
 //! - [`requests`] adds the suspect requests of programs.
@@ -10,6 +11,7 @@
 //! - [`rows`] and [`steps`] describe the events; [`contents`] shortens messages and records.
 //! - [`summary`], [`faults`] and [`lanes`] name the anomaly, the faults and the nodes.
 
+mod acknowledgement;
 pub(crate) mod contents;
 mod decisive;
 pub(crate) mod faults;
@@ -27,12 +29,14 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
+use serde_json::{Value, json};
+use shaketable_sim::protocol::internal::Availability;
 use shaketable_sim::time::{Instant, Span};
 
 use crate::recording::{Event, LaneAt, Omitted, Operation, Origin, Place, Recording, Violation};
 use crate::traffic::Traffic;
 use crate::traffic::suspects::{self, Suspect};
+use acknowledgement::EarlyAcknowledgement;
 use decisive::Reason;
 pub(crate) use lanes::Lifeline;
 pub(crate) use requests::Request;
@@ -41,6 +45,9 @@ pub(crate) use summary::Summary;
 
 /// Closeness of a decisive event.
 const FULL: u64 = 1_000;
+
+/// The most nodes that get lanes only because one fault hits them.
+const MAX_TARGETS: usize = 5;
 
 /// Facts about a run that a [`Recording`] has no field for.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -65,6 +72,7 @@ pub struct Annotations {
     /// The events whose details the reader dropped.
     pub(crate) omitted: Omitted,
     pub(crate) traffic: Traffic,
+    pub(crate) availability: Option<Availability>,
 }
 
 impl Annotations {
@@ -86,6 +94,7 @@ impl Annotations {
     pub(crate) fn read_footer(&mut self, footer: &Value) {
         let list = |path: &str| footer.pointer(path).and_then(Value::as_array).into_iter().flatten();
         let conflict = |earlier: &Value| Some((earlier["event"].as_u64()?, earlier["what"].as_str()?.to_owned()));
+        self.availability = serde_json::from_value(footer["availability"].clone()).ok();
         self.events = footer["events"].as_u64();
         self.has_minimal_faults = footer["minimal-faults"] == true;
         self.advice = footer["advice"].as_str().map(str::to_owned);
@@ -120,8 +129,22 @@ pub(crate) struct Row {
     pub(crate) effects: Vec<String>,
     /// The number and the explanation of a decisive event.
     pub(crate) step: Option<(usize, String)>,
+    pub(crate) weight: Weight,
     /// The state of each of the [lanes](Explanation::lanes) after the event.
     pub(crate) lifelines: Vec<Lifeline>,
+}
+
+/// How much a row contributes to the explanation. A short form keeps the heaviest.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Weight {
+    Context,
+    Step,
+    /// The violation is about it.
+    Involved,
+    /// It gives the wrong answer, or the violation contradicts it.
+    Key,
+    /// It is wrong by itself, and the violation needs it.
+    Cause,
 }
 
 /// How a row is drawn.
@@ -152,6 +175,7 @@ struct Failure<'a> {
     ineffective_faults: &'a [Place],
     traffic: &'a Traffic,
     suspects: Vec<Suspect<'a>>,
+    acknowledgement: Option<EarlyAcknowledgement>,
 }
 
 impl<'a> Failure<'a> {
@@ -160,7 +184,7 @@ impl<'a> Failure<'a> {
         let violation = recording.violation()?;
         let (shown, operations) = (violation.event?, decisive::involved(recording));
         let hosts_groups = recording.events.iter().any(|event| event.detail.contains("{\"write\":{\"group\":["));
-        Some(Failure {
+        let mut failure = Failure {
             recording,
             violation,
             shown,
@@ -171,7 +195,18 @@ impl<'a> Failure<'a> {
             ineffective_faults,
             traffic,
             suspects: suspects::find(recording, traffic, shown),
-        })
+            acknowledgement: None,
+        };
+        failure.acknowledgement = acknowledgement::find(&failure);
+        Some(failure)
+    }
+
+    /// Whether a deadline has shown the violation, so that the last event is unrelated to it.
+    fn is_at_deadline(&self) -> bool {
+        let Violation { signature, came, .. } = self.violation;
+        let is_later = self.recording.event(self.shown).at < *came;
+        self.recording.about.protocol != "program"
+            && (signature.starts_with("liveness/") || (signature.starts_with("invariant/") && is_later))
     }
 
     /// The events of the slice, each decisive one with its reasons.
@@ -255,14 +290,18 @@ pub(crate) fn explain(recording: &Recording, annotations: &Annotations) -> Optio
     let mut rows: Vec<Row> = slice.keys().map(|place| rows::row(&failure, *place)).collect();
     for row in &mut rows {
         row.step = steps.of(row);
+        row.weight =
+            slice[&row.event].iter().map(|reason| reason.weight(&failure, row.event)).max().unwrap_or(Weight::Context);
         if let Some((why, step)) = requests::describe(&failure, row).zip(row.step.as_mut()) {
             step.1 = why;
         }
     }
     let mut lanes = shaketable_sim::sorted::Set::new();
-    for lane in rows.iter().flat_map(|row| row.on.iter().chain(&row.from)) {
+    // A fault on a large cluster is drawn only on the lanes that other rows need.
+    for lane in rows.iter().filter(|row| row.on.len() <= MAX_TARGETS).flat_map(|row| row.on.iter().chain(&row.from)) {
         lanes.insert(*lane);
     }
+    rows.iter_mut().for_each(|row| row.on.retain(|lane| lanes.contains(lane)));
     let lanes: Vec<LaneAt> = lanes.iter().copied().collect();
     for row in &mut rows {
         row.lifelines = lanes.iter().map(|lane| lanes::lifeline(&failure, *lane, row.event)).collect();
@@ -299,4 +338,14 @@ fn effects(line: &Value) -> &[Value] {
 /// The textual effects of a line that begin with `prefix`, without it.
 fn notes<'a>(line: &'a Value, prefix: &'a str) -> impl Iterator<Item = &'a str> {
     effects(line).iter().filter_map(move |effect| effect.as_str()?.strip_prefix(prefix))
+}
+
+/// Returns the rows that explain a violation, as a JSON array.
+pub fn explanation_json(recording: &Recording, annotations: &Annotations) -> Value {
+    let json = |row: Row| {
+        let (event, (step, why)) = (recording.event(row.event), row.step.unzip());
+        let (text, is_cause) = (why.unwrap_or(row.text), row.weight == Weight::Cause);
+        json!({ "event": event.number, "at": event.at, "step": step, "text": text, "is-cause": is_cause })
+    };
+    explain(recording, annotations).into_iter().flat_map(|explanation| explanation.rows).map(json).collect()
 }

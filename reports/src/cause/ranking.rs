@@ -25,6 +25,9 @@ const RANKED_STEPS: (usize, usize) = (2, 5);
 /// Number of events that compete for the free rows.
 const CANDIDATES: usize = 600;
 
+/// With this many lanes, context adds no further one. They would push the text off the screen.
+const MAX_LANES: usize = 10;
+
 /// Maximum number of rows that say the same.
 const REPEATS: usize = 3;
 
@@ -86,6 +89,10 @@ pub(super) fn fill(failure: &Failure<'_>, mut chosen: Chosen) -> Chosen {
     let (mut replication, mut context) = (0, Vec::new());
     // Even a slice that is full of decisive events gets its best ranked ones.
     for _ in 0..ROWS.saturating_sub(chosen.len()).max(RANKED_STEPS.0) {
+        let lanes_of =
+            |place: Place| [failure.recording.event(place).lane].into_iter().chain(failure.recording.event(place).from);
+        let lanes: BTreeSet<LaneAt> = chosen.keys().copied().flat_map(lanes_of).collect();
+        candidates.retain(|other| lanes.len() < MAX_LANES || lanes_of(other.place).all(|lane| lanes.contains(&lane)));
         let Some(best) = (0..candidates.len()).max_by_key(|at| (candidates[*at].rank, candidates[*at].place)) else {
             break;
         };

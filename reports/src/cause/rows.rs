@@ -54,6 +54,7 @@ pub(super) fn row(failure: &Failure<'_>, place: Place) -> Row {
         text: String::new(),
         effects: describe_effects(failure, place, &line),
         step: None,
+        weight: super::Weight::Context,
         lifelines: Vec::new(),
     };
     row.text = match failure.kind(place) {

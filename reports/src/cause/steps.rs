@@ -3,7 +3,7 @@
 use super::contents::{body, cut, record};
 use super::decisive::{Chosen, Reason, unsynced};
 use super::{Annotations, Failure, Lifeline, Mark, Row, effects, faults, lanes, rounded, rows};
-use crate::recording::{Fate, LaneAt, Operation, Part, Place};
+use crate::recording::{Fate, LaneAt, Operation, Part, Place, Stop};
 
 /// Maximum length of a description that repeats a row, in characters.
 const BRIEF: usize = 180;
@@ -65,6 +65,15 @@ impl<'a> Steps<'a> {
             Reason::Fault => self.fault(row),
             Reason::Sent(message) => self.sent(node, message),
             Reason::LostWrite(crash) => self.lost_write(row.event, crash),
+            Reason::EarlyAcknowledgement => {
+                let early = failure.acknowledgement.as_ref()?;
+                format!(
+                    "{node} sends {} before it has synced {}. The crash in step {} destroys this write",
+                    early.response,
+                    record(&early.record, BRIEF / 4),
+                    self.number(early.crash)
+                )
+            }
             Reason::Restart => {
                 let before_sends = row.effects.iter().take_while(|effect| !effect.starts_with("sends "));
                 let state = before_sends.cloned().collect::<Vec<_>>().join("; ");
@@ -109,9 +118,28 @@ impl<'a> Steps<'a> {
         let answers = matches!(failure.kind(row.event), "message" | "own") && event.detail.contains("{\"send\":");
         let decides = event.detail.contains("\"reached ") || failure.violation.against.contains(&row.event);
         let stores = self.kinds[event.lane.0 as usize] != lanes::FRONT_END;
-        let silent = if answers && decides && stores && !writes { ", without a disk write" } else { "" };
+        let silent = if answers && decides && stores && !writes && self.is_forgotten(row, &line) {
+            ", without a disk write"
+        } else {
+            ""
+        };
         let colon = if effects.is_empty() { "" } else { ": " };
         cut(&format!("{trigger}{silent}{colon}{}", effects.join("; ")), longest)
+    }
+
+    /// Whether a node answers only its sender, and crashes before the violation. Most other events
+    /// are right to write nothing.
+    fn is_forgotten(&self, row: &Row, line: &serde_json::Value) -> bool {
+        let (recording, later) = (self.failure.recording, row.event..=self.failure.shown);
+        let lane = recording.event(row.event).lane;
+        effects(line)
+            .iter()
+            .filter_map(|effect| effect.get("send"))
+            .all(|to| *to == line["from"] || *to == line["node"])
+            && recording
+                .down
+                .iter()
+                .any(|down| down.lane == lane && down.why == Stop::Crash && later.contains(&down.event))
     }
 
     fn sent(&self, node: &str, message: Place) -> String {
@@ -209,13 +237,8 @@ impl<'a> Steps<'a> {
         let lost = writes().rfind(is_lost).map(|write| record(write, BRIEF / 2)).unwrap_or_default();
         let kept = writes().find(|write| !is_lost(write));
         let kept = kept.map(|write| format!(", but its write of {} survives", record(write, BRIEF / 3)));
-        // Effects after a sync wait for it, and are not in this line.
-        let sent = effects(&line).iter().filter_map(|effect| effect["msg"].as_str()).next();
-        let replied = super::notes(&line, "reply ").next().map(|_| "its reply");
-        let early = replied.or(sent).map(|what| format!(" and sends {what} before the write is synced"));
         format!(
-            "{node} writes {lost}{}. The crash in step {} destroys this write{}",
-            early.unwrap_or_default(),
+            "{node} writes {lost}. The crash in step {} destroys this write{}",
             self.number(crash),
             kept.unwrap_or_default()
         )

@@ -20,6 +20,7 @@ use shaketable_sim::time::Instant;
 use crate::cause::Annotations;
 use crate::recording::{Place, Recording};
 use crate::results::diff::Difference;
+use crate::results::run_summary::RunSummary;
 use columns::Columns;
 use log::Log;
 
@@ -43,6 +44,9 @@ const EVENT_BYTES: usize = 8;
 
 /// Maximum number of attempts to find the amount of details that fits.
 const ATTEMPTS: usize = 3;
+
+/// The most faults and leaders that the summary lists.
+const MAX_TIMELINE: usize = 200;
 
 /// A run on a page.
 #[derive(Clone, Debug)]
@@ -117,6 +121,8 @@ fn build(one: &Shown<'_>, annotations: [&Annotations; 2], other: Option<(&Shown<
             let mut run = run::run(shown, annotations, &kept(shown.recording, cause.as_ref(), share), &mut columns);
             run.fields["cause"] = json!(cause);
             run.fields["events"] = json!(annotations.events);
+            run.fields["summary"] =
+                json!(RunSummary::new(Some(shown.recording), annotations.availability.clone()).rows(MAX_TIMELINE));
             run.fields["bugDoc"] = json!(annotations.bug);
             header.runs.push(run);
         }

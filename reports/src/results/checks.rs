@@ -4,6 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use shaketable_sim::protocol::internal::Outage;
 use shaketable_sim::sorted::Map;
 
 use super::statistics::Statistics;
@@ -121,6 +122,7 @@ pub fn not_checked(checks: &[Check], runs: &Verdicts<'_>) -> Vec<String> {
 pub struct Checklist {
     checks: Map<String, Vec<Check>>,
     statistics: Map<String, Statistics>,
+    outages: Map<String, (u64, Outage)>,
 }
 
 impl FromIterator<(String, Vec<Check>)> for Checklist {
@@ -137,6 +139,15 @@ impl Checklist {
     pub fn with_statistics(mut self, scenarios: impl IntoIterator<Item = (String, Statistics)>) -> Checklist {
         scenarios.into_iter().for_each(|(name, statistics)| drop(self.statistics.insert(name, statistics)));
         self
+    }
+
+    /// Adds the longest outage of a scenario, with its seed.
+    pub fn add_outage(&mut self, scenario: &str, longest: (u64, Outage)) {
+        self.outages.insert(scenario.to_owned(), longest);
+    }
+
+    pub(crate) fn outage(&self, tested: &Tested) -> Option<(u64, Outage)> {
+        self.outages.get(&tested.name).copied()
     }
 
     pub(crate) fn statistics(&self, tested: &Tested) -> Option<&Statistics> {

@@ -25,7 +25,14 @@ pub(crate) struct Gap {
     pub(crate) prevents_pass: bool,
 }
 
+const UNINJECTED_FAULT: &str = "uninjected-fault";
+const NO_EFFECTIVE_FAULT: &str = "no-effective-fault";
+
 impl Gap {
+    pub(crate) fn is_about_faults(&self) -> bool {
+        [UNINJECTED_FAULT, NO_EFFECTIVE_FAULT].contains(&self.kind.as_str())
+    }
+
     pub(crate) fn text(&self) -> String {
         format!("{}; {}", self.reason, self.remedy)
     }
@@ -148,7 +155,7 @@ impl Evidence<'_> {
         let what = if fault.reason == Obstacle::Ignored { "had no effect" } else { "was never injected" };
         let waiver = "correct the fault, or allow this with `every-fault-strikes = false` in [expect]";
         Some(Gap {
-            kind: "uninjected-fault".to_owned(),
+            kind: UNINJECTED_FAULT.to_owned(),
             reason: format!("fault {} ({}) {what}: {}", fault.number, fault.kind, fault.reason),
             remedy: self.remedy_for(fault).unwrap_or_else(|| waiver.to_owned()),
             prevents_pass: true,
@@ -185,7 +192,7 @@ impl Evidence<'_> {
             ("no fault was injected", "add a [[fault]], or generate faults with `hunt`")
         };
         let gap = Gap {
-            kind: "no-effective-fault".to_owned(),
+            kind: NO_EFFECTIVE_FAULT.to_owned(),
             reason: reason.to_owned(),
             remedy: remedy.to_owned(),
             prevents_pass,

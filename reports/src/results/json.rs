@@ -33,6 +33,7 @@
 //!   `with-completed-workload`, `with-final-checks`, `properties`, `evaluated-properties`, and
 //!   `gaps`, each with `kind`, `reason`, `remedy` and `prevents-pass`
 //! - `remarks`, if there are any: each with `class`, `kind`, `reason` and `remedy`
+//! - `longest-outage`, if clients ran: `seed`, `start`, `duration` and `affects`
 //! - `statistics`, for Maelstrom nodes: `operations`, `succeeded`, `failed`, `server-messages`,
 //!   `server-messages-per-op`, and `stable-latency` with `min`, `median`, `p95`, `p99` and `max`
 //!
@@ -105,6 +106,10 @@ pub(crate) fn scenario(tested: &Tested, checklist: &Checklist) -> Value {
     }
     add_properties_json(&mut json, &tested.coverage);
     Evidence(&tested.coverage).add_json(&mut json);
+    if let Some((seed, outage)) = checklist.outage(tested) {
+        json["longest-outage"] = value!(outage);
+        json["longest-outage"]["seed"] = seed.into();
+    }
     if let Some(statistics) = checklist.statistics(tested) {
         json["statistics"] = statistics.json();
     }

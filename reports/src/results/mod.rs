@@ -25,6 +25,7 @@ pub(crate) mod properties;
 pub(crate) mod regressions;
 pub(crate) mod replay;
 pub(crate) mod replay_match;
+pub(crate) mod run_summary;
 pub(crate) mod shrink;
 pub(crate) mod shrink_table;
 pub(crate) mod statistics;

@@ -2,7 +2,7 @@
 
 use super::spacetime::{arrow, put, stacked_heading};
 use super::{Style, Tint, counted, visible, width};
-use crate::cause::{self, Annotations, Explanation, Lifeline, Mark, Request, Row, contents, lanes};
+use crate::cause::{self, Annotations, Explanation, Lifeline, Mark, Request, Row, Weight, contents, lanes};
 use crate::recording::{LaneAt, Recording};
 
 /// Width of a step's number and of the time, in columns.
@@ -24,32 +24,11 @@ pub fn causal_slice(recording: &Recording, annotations: &Annotations, columns: u
     let Some(Explanation { summary, lanes, rows }) = cause::explain(recording, annotations) else {
         return String::new();
     };
-    let margin = NUMBER + TIME + 1;
-    let lane_width = (columns.saturating_sub(margin + 1 + TEXT.0) / lanes.len().max(1)).clamp(LANE.0, LANE.1);
-    let diagram = Diagram { lanes: &lanes, lane_width };
-    let room = columns.saturating_sub(margin + 1 + lanes.len() * lane_width).max(TEXT.1);
-    let names: String =
-        lanes.iter().map(|lane| format!("{:^lane_width$}", visible(&recording.lane(*lane).name))).collect();
-    let positions: Vec<_> = lanes.iter().map(|&lane| (lane, margin + diagram.column(lane))).collect();
-    let mut text = stacked_heading(recording, &positions, lane_width)
-        .unwrap_or_else(|| format!("{}\n", format!("{:margin$}{names}", "").trim_end()));
-    for row in &rows {
-        let mut lines =
-            wrap(&[&row.text].into_iter().chain(&row.effects).cloned().collect::<Vec<_>>().join("; "), room);
-        if row.step.is_none() && lines.len() > CONTEXT_LINES {
-            let rest = lines.split_off(CONTEXT_LINES - 1).join(" ");
-            lines.push(contents::cut(&rest, room));
-        }
-        let number = row.step.as_ref().map_or(String::new(), |(number, _)| format!("{number}."));
-        let (tint, number) = (if row.step.is_some() { Tint::None } else { Tint::Faint }, format!("{number:>NUMBER$}"));
-        for (index, line) in lines.iter().enumerate() {
-            let left = match index {
-                0 => format!("{}{:>TIME$} {}", style.paint(Tint::Strong, &number), row.time, diagram.marked(row)),
-                _ => format!("{:margin$}{}", "", diagram.lifelines(row).into_iter().collect::<String>()),
-            };
-            text += &format!("{left} {}\n", style.paint(tint, line));
-        }
-    }
+    let lines = |row: &Row, room: usize| {
+        let all = [&row.text].into_iter().chain(&row.effects).cloned().collect::<Vec<_>>().join("; ");
+        clipped(&all, room, if row.step.is_none() { CONTEXT_LINES } else { usize::MAX })
+    };
+    let mut text = draw(recording, &lanes, &rows, (columns, style), &lines);
     let values = match (&summary.expected, &summary.actual) {
         (Some(expected), Some(actual)) => format!(": expected {expected}, got {actual}"),
         _ => String::new(),
@@ -79,6 +58,78 @@ pub fn causal_slice(recording: &Recording, annotations: &Annotations, columns: u
         [format!("{} of {total} shown", rows.len())].into_iter().chain(kinds).chain(notation).collect();
     item("     ", &notes.join(" · "));
     text
+}
+
+/// Draws the weightiest rows that fit into a number of lines, each with its explanation.
+pub(super) fn key_events(
+    recording: &Recording,
+    explanation: Explanation,
+    height: usize,
+    look: (usize, Style),
+) -> String {
+    let Explanation { mut lanes, mut rows, .. } = explanation;
+    let lines = |row: &Row, room: usize| {
+        let most = if row.weight > Weight::Step { CONTEXT_LINES + 1 } else { CONTEXT_LINES };
+        row.step.as_ref().map_or_else(|| clipped(&row.text, room, 1), |(_, why)| clipped(why, room, most))
+    };
+    loop {
+        let text = draw(recording, &lanes, &rows, look, &lines);
+        // Of equal rows, the earliest is the farthest from the violation.
+        match (0..rows.len()).min_by_key(|index| rows[*index].weight) {
+            Some(lightest) if text.lines().count() > height => drop(rows.remove(lightest)),
+            _ => return text,
+        }
+        for index in (0..lanes.len()).rev() {
+            if rows.iter().all(|row| row.from != Some(lanes[index]) && !row.on.contains(&lanes[index])) {
+                lanes.remove(index);
+                for row in &mut rows {
+                    row.lifelines.remove(index);
+                }
+            }
+        }
+    }
+}
+
+/// Draws rows. `lines` returns the text of one, given the columns that are left for it.
+fn draw(
+    recording: &Recording,
+    lanes: &[LaneAt],
+    rows: &[Row],
+    (columns, style): (usize, Style),
+    lines: &dyn Fn(&Row, usize) -> Vec<String>,
+) -> String {
+    let margin = NUMBER + TIME + 1;
+    let lane_width = (columns.saturating_sub(margin + 1 + TEXT.0) / lanes.len().max(1)).clamp(LANE.0, LANE.1);
+    let diagram = Diagram { lanes, lane_width };
+    let room = columns.saturating_sub(margin + 1 + lanes.len() * lane_width).max(TEXT.1);
+    let names: String =
+        lanes.iter().map(|lane| format!("{:^lane_width$}", visible(&recording.lane(*lane).name))).collect();
+    let positions: Vec<_> = lanes.iter().map(|&lane| (lane, margin + diagram.column(lane))).collect();
+    let mut text = stacked_heading(recording, &positions, lane_width)
+        .unwrap_or_else(|| format!("{}\n", format!("{:margin$}{names}", "").trim_end()));
+    for row in rows {
+        let lines = lines(row, room);
+        let number = row.step.as_ref().map_or(String::new(), |(number, _)| format!("{number}."));
+        let (tint, number) = (if row.step.is_some() { Tint::None } else { Tint::Faint }, format!("{number:>NUMBER$}"));
+        for (index, line) in lines.iter().enumerate() {
+            let left = match index {
+                0 => format!("{}{:>TIME$} {}", style.paint(Tint::Strong, &number), row.time, diagram.marked(row)),
+                _ => format!("{:margin$}{}", "", diagram.lifelines(row).into_iter().collect::<String>()),
+            };
+            text += &format!("{left} {}\n", style.paint(tint, line));
+        }
+    }
+    text
+}
+
+/// Wraps a text, and cuts it after at most this many lines.
+fn clipped(text: &str, room: usize, most: usize) -> Vec<String> {
+    let mut lines = wrap(text, room);
+    if lines.len() > most {
+        let rest = lines.split_off(most - 1).join(" ");
+        lines.push(contents::cut(&rest, room));
+    }
+    lines
 }
 
 struct Diagram<'a> {

@@ -3,6 +3,7 @@
 use shaketable_sim::run::Coverage;
 
 use crate::program::line_width;
+use crate::results::checks::Checklist;
 use crate::results::evidence::Evidence;
 use crate::results::summary::Tested;
 use crate::text::brief::FEW;
@@ -15,10 +16,7 @@ const INDENT: usize = 13;
 /// Returns one line for the sum of all scenarios, and one for each gap. Of many scenarios, only the
 /// gaps that prevent a pass are shown.
 pub(crate) fn lines(scenarios: &[(&str, &Coverage)], style: Style) -> String {
-    let line = |tint: Tint, label: &str, text: &str| {
-        let text = wrapped(text.split(' ').map(str::to_owned), INDENT, line_width(WIDTH));
-        format!("{}{}{text}\n", style.paint(tint, label), " ".repeat(INDENT - label.len()))
-    };
+    let line = |tint: Tint, label: &str, text: &str| labelled(tint, label, text, style);
     let mut sum = Coverage::default();
     scenarios.iter().for_each(|(_, coverage)| sum.add(coverage));
     let mut text = Evidence(&sum).summary().map_or_else(String::new, |summary| line(Tint::Faint, "tested", &summary));
@@ -38,4 +36,22 @@ pub(crate) fn lines(scenarios: &[(&str, &Coverage)], style: Style) -> String {
 pub(crate) fn of_sweep(scenarios: &[Tested], style: Style) -> String {
     let named: Vec<_> = scenarios.iter().map(|tested| (tested.name.as_str(), &tested.coverage)).collect();
     lines(&named, style)
+}
+
+/// Returns the longest outage of each scenario, or of many scenarios the longest of all.
+pub(crate) fn outages(scenarios: &[Tested], checklist: &Checklist, style: Style) -> String {
+    let mut all = Vec::from_iter(scenarios.iter().filter_map(|tested| Some((&tested.name, checklist.outage(tested)?))));
+    if scenarios.len() > FEW {
+        all = Vec::from_iter(all.into_iter().max_by_key(|(_, (_, outage))| outage.duration));
+    }
+    let line = |(name, (seed, outage)): (&String, _)| {
+        let place = if scenarios.len() > 1 { format!(" of {}", visible(name)) } else { String::new() };
+        labelled(Tint::Faint, "max outage", &format!("{outage} in seed {seed}{place}"), style)
+    };
+    all.into_iter().map(line).collect()
+}
+
+fn labelled(tint: Tint, label: &str, text: &str, style: Style) -> String {
+    let text = wrapped(text.split(' ').map(str::to_owned), INDENT, line_width(WIDTH));
+    format!("{}{}{text}\n", style.paint(tint, label), " ".repeat(INDENT - label.len()))
 }

@@ -3,28 +3,82 @@
 use shaketable_sim::run::{Checkpoint, Verdict};
 use shaketable_sim::time::Instant;
 
+use super::cause::key_events;
 use super::lanes::{Bar, Lanes, lanes};
 use super::needed_faults::MAX_UNTESTED;
 use super::report_block::{Block, add_divergence};
+use crate::cause::{Annotations, Row, Weight, explain};
+use crate::recording::Recording;
 use crate::results::replay::{Expects, Judgement, Past, Replayed};
 use crate::results::replay_match::Faithful;
-use crate::text::{Style, Tint, counted, grouped};
+use crate::results::run_summary::RunSummary;
+use crate::text::{Style, Tint, counted, grouped, visible};
 
 /// The result of a single run for a terminal. The last line says how it compares with the recorded
 /// run.
 pub fn replayed(replayed: &Replayed, style: Style) -> String {
+    report(replayed, Vec::new(), true, style)
+}
+
+/// [`replayed()`] with the summary of the run. Unless it `is_full`, a long timeline is shortened.
+pub fn replayed_with(replayed: &Replayed, summary: &RunSummary, is_full: bool, style: Style) -> String {
+    report(replayed, summary.rows(if is_full { usize::MAX } else { TIMELINE }), true, style)
+}
+
+/// The most entries of the timeline of a pass, and of a violation, whose diagram has its faults.
+const TIMELINE: usize = 24;
+const BRIEF_TIMELINE: usize = 3;
+
+/// The lines of a brief report, and the fewest that its diagram gets.
+const HEIGHT: usize = 50;
+const MIN_DIAGRAM: usize = 14;
+
+/// A violation on one screen: the failure, its key events, and the summary of the run.
+pub fn brief_replay(
+    replayed: &Replayed,
+    (recording, annotations): (&Recording, &Annotations),
+    columns: usize,
+    style: Style,
+) -> Option<String> {
+    let (Verdict::Violation(violation), explanation) = (&replayed.verdict, explain(recording, annotations)?) else {
+        return None;
+    };
+    if violation.check == "panic" {
+        return None; // Its backtrace and the log before it matter more than brevity.
+    }
+    let mut head = Block::new(style);
+    head.title(Tint::Bad, "violated", &violation.signature());
+    let (failure, details) = violation.story.split_at(violation.story.len().min(1));
+    head.lines("failure", failure);
+    let key = explanation.rows.iter().filter(|row| row.weight >= Weight::Key).max_by_key(|row| row.weight);
+    if let Some(Row { weight, step: Some((number, why)), .. }) = key {
+        head.line(
+            if *weight == Weight::Cause { "cause" } else { "key event" },
+            &format!("step {number}: {}", visible(why)),
+        );
+    }
+    head.lines("details", details);
+    let (head, summary) = (head.text(), RunSummary::new(Some(recording), annotations.availability.clone()));
+    let more = style.paint(Tint::Faint, "`--full` shows all steps, the faults, and the state of each node");
+    let rest = format!("{more}\n\n{}", report(replayed, summary.rows(BRIEF_TIMELINE), false, style));
+    let height = HEIGHT.saturating_sub(head.lines().count() + rest.lines().count() + 1).max(MIN_DIAGRAM);
+    Some(format!("{head}\n{}{rest}", key_events(recording, explanation, height, (columns, style))))
+}
+
+fn report(replayed: &Replayed, summary: Vec<(&str, Vec<String>)>, has_violation: bool, style: Style) -> String {
     let mut block = Block::new(style);
     block.line("scenario", &replayed.scenario);
     block.line("protocol", &replayed.protocol);
     block.line("seed", &replayed.seed.to_string());
     block.line("run", &format!("{} in {}", counted(replayed.events, "event"), replayed.end));
     block.line("digest", &format!("{:016x}", replayed.digest));
-    if let Verdict::Violation(violation) = &replayed.verdict {
+    summary.iter().for_each(|(label, lines)| block.lines(label, lines));
+    if let (Verdict::Violation(violation), true) = (&replayed.verdict, has_violation) {
         if violation.at > Instant::ZERO {
             block.line("detected at", &violation.at.to_string());
         }
         block.lines("counterexample", &violation.story);
-        block.lines("timeline", &picture(&replayed.operations, style));
+        block.lines("operations", &picture(&replayed.operations, style));
         block.faults(&replayed.faults);
     }
     if let Some(past) = &replayed.recorded {

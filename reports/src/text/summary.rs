@@ -58,7 +58,11 @@ impl Checklist {
             Some(table(&name.into_iter().chain(self.statistics(tested)?.lines()).map(row).collect::<Vec<_>>(), style))
         }));
         head.push(properties(scenarios, style));
-        head.push(super::evidence::of_sweep(scenarios, style) + &gaps(scenarios, self, style));
+        head.push(
+            super::evidence::outages(scenarios, self, style)
+                + &super::evidence::of_sweep(scenarios, style)
+                + &gaps(scenarios, self, style),
+        );
         let (tint, sentence) = sentence(summary);
         (head, format!("{}\n", style.paint(tint, &sentence)))
     }

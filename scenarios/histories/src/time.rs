@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use chrono::{DateTime, FixedOffset, NaiveDateTime};
+use chrono::{DateTime, FixedOffset, NaiveDate, NaiveDateTime};
 
 use super::value::Value;
 
@@ -29,7 +29,7 @@ impl Time {
         Time(i128::from(whole) * ONE)
     }
 
-    /// Reads `15`, `1.5`, `1.5e3`, or a date of ISO 8601, which is in UTC unless it names a zone.
+    /// Reads `15`, `1.5`, `1.5e3`, or a date, which is in UTC unless it names a zone.
     pub(super) fn parse(text: &str) -> Option<Time> {
         decimal(text).or_else(|| date(text)).map(Time)
     }
@@ -56,8 +56,15 @@ fn decimal(text: &str) -> Option<i128> {
     if shift < 0 { Some(number / scale) } else { number.checked_mul(scale) }
 }
 
+/// Only unambiguous forms: the year comes first, or the month is a word.
+const DATE_FORMATS: [&str; 9] =
+    ["%Y-%m-%d", "%Y/%m/%d", "%Y.%m.%d", "%d %B %Y", "%d-%B-%Y", "%d/%B/%Y", "%B %d, %Y", "%B %d %Y", "%A, %d %B %Y"];
+
 fn date(text: &str) -> Option<i128> {
-    let text = text.replacen(' ', "T", 1).replace(',', ".");
+    let (day, rest) = DATE_FORMATS.iter().find_map(|format| NaiveDate::parse_and_remainder(text, format).ok())?;
+    let time = if rest.is_empty() { "00:00:00" } else { rest.trim_start_matches([' ', 'T', 't', ':', ',']) };
+    // A year of two digits is out of the range of timestamps, so `01/02/03` is refused below.
+    let text = format!("{day}T{}", time.replace(',', ".").replace(" GMT", "Z"));
     let zoned = text.parse::<DateTime<FixedOffset>>().map(|date| date.naive_utc());
     let date = zoned.or_else(|_| text.parse::<NaiveDateTime>()).ok()?;
     Some(i128::from(date.and_utc().timestamp_nanos_opt()?) * ONE)
@@ -75,7 +82,22 @@ mod tests {
         assert_eq!(time("2023-11-14T23:13:20.5+01:00").whole(), Some(1_700_000_000_500_000_000));
         assert_eq!(time("2023-11-14 22:13:20.5"), time("1.7000000005e18"));
         assert_eq!(time("2023-11-14 23:13:20,5+0100"), time("2023-11-14T22:13:20.5Z"));
-        for text in ["", ".", "NaN", "1e99", "1.2.3", "12:30", "01/02/2024 10:00"] {
+        for day in ["2024/01/31", "31 Jan 2024", "31 January 2024", "Jan 31, 2024", "Wed, 31 Jan 2024", "31/Jan/2024"] {
+            assert_eq!(time(&format!("{day} 11:00:00.5 +0100")), time("2024-01-31T10:00:00.5Z"));
+            assert_eq!(time(day), time("2024-01-31 00:00:00 GMT"));
+        }
+        for text in [
+            "",
+            ".",
+            "01/02/03 10:00:00",
+            "01/02/2024",
+            "31 Feb 2024",
+            "NaN",
+            "1e99",
+            "1.2.3",
+            "12:30",
+            "01/02/2024 10:00",
+        ] {
             assert_eq!(Time::parse(text), None, "{text}");
         }
     }

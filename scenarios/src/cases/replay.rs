@@ -33,13 +33,13 @@ pub(crate) struct Comparison {
 /// Runs a seed twice, and compares it with the record of that seed, if there is one. If the run
 /// of a case has changed, the result is that of a [`search`].
 ///
-/// The second run leaves the outputs that are `wanted` of a failure in the cache.
+/// The second run leaves the outputs that are `wanted` in the cache.
 pub(crate) fn compare(runner: Runner<'_>, subject: Subject<'_>, seed: Seed, wanted: Outputs) -> Comparison {
     let scenario = subject.scenario;
     let recorded = scenario.recorded.as_ref().filter(|recorded| Seed(recorded.seed) == seed);
     let first = Attempt::from(subject.execute(seed));
     let has_failed = first.failure().is_some();
-    let mut outputs = if has_failed { wanted } else { Outputs::NONE };
+    let mut outputs = wanted;
     // Unless a case fails exactly as recorded, its inputs are compared with the record.
     outputs.provenance |= recorded.is_some_and(|recorded| !has_failed || recorded.digest != first.run.digest);
     let attempt = unlimited(Runner::UNLIMITED.repeat(subject, first, outputs));

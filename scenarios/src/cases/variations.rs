@@ -10,6 +10,7 @@ use std::sync::atomic::AtomicBool;
 
 use shaketable_sim::faults::{PlannedFault, Start};
 use shaketable_sim::param::Value;
+use shaketable_sim::plan::safeguards::BOUNDS;
 use shaketable_sim::protocol::internal::{RequestSelector, TO_REVIEW};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::time::{Instant, Span};
@@ -92,6 +93,11 @@ impl<'a> Variations<'a> {
         }
     }
 
+    /// Returns whether the recorded failure is an outage or a latency beyond its bound.
+    fn exceeds_bound(self) -> bool {
+        BOUNDS.iter().any(|(_, signature)| *signature == self.recorded.signature)
+    }
+
     /// Returns the cause, if the recorded failure is that of a suite's test.
     pub(super) fn suite_cause(self) -> Option<SuiteCause> {
         let is_of_suite = [SUITE, TO_REVIEW].contains(&self.recorded.signature.as_str());
@@ -129,6 +135,8 @@ impl<'a> Variations<'a> {
                 let (scenario, seed) = match variation {
                     Variation::Sites if self.case.is_request_trial() => self.at_request(round, runner)?,
                     Variation::Sites => self.at_site(round, runner)?,
+                    // Longer faults would exceed the bound in a correct build too.
+                    _ if self.exceeds_bound() => (self.unshrunk(variation), self.seed(round + 1)),
                     _ if !self.case.protocol.hosted => self.of_protocol(variation, round),
                     _ => (self.scenario(variation, round), self.seed(round)),
                 };
@@ -158,6 +166,9 @@ impl<'a> Variations<'a> {
         let generated = unshrunk::with_workload(self.case, self.recorded).filter(|_| !keeps_script);
         let restored = generated.or_else(|| unshrunk::with_bound(self.case, self.recorded));
         let mut varied = restored.unwrap_or_else(|| self.case.clone());
+        if !self.exceeds_bound() {
+            varied.plan.remove_bounds();
+        }
         // The loader ends each fault's window at the recorded heal, which a variation may postpone.
         let timed = varied.plan.faults.iter_mut().filter(|fault| matches!(fault.start, Start::At(_)));
         timed.for_each(|fault| fault.until = Instant::MAX);

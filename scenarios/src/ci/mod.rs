@@ -24,7 +24,7 @@ use crate::sweep::case_store::Cases;
 use crate::sweep::{Choice, Task, sweep};
 use properties::with_violated;
 
-mod properties;
+pub(crate) mod properties;
 
 /// Fresh seeds of each scenario in one round, if a time limit decides how many rounds there are.
 const ROUND: u64 = 20;

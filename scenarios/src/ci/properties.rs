@@ -6,7 +6,7 @@ use crate::scenario::{Expected, Scenario};
 
 /// Returns the properties of a scenario, with those that its programs reported, and those that its
 /// runs violated and that only the operations of a user's own workload could tell.
-pub(super) fn with_violated(scenario: &Scenario, tested: &Tested) -> Vec<Property> {
+pub(crate) fn with_violated(scenario: &Scenario, tested: &Tested) -> Vec<Property> {
     let mut properties = properties(scenario);
     if let Expected::Pass = scenario.expect.verdict {
         let line = line_of(&scenario.text, &["[program]"]);

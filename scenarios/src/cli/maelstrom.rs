@@ -116,8 +116,6 @@ pub(crate) struct MaelstromTest {
     #[arg(short, long, hide = true)]
     pub(crate) node: Vec<String>,
     #[arg(long, hide = true)]
-    pub(crate) nodes: Option<String>,
-    #[arg(long, hide = true)]
     pub(crate) nodes_file: Option<String>,
 }
 

@@ -8,6 +8,7 @@ use crate::output::progress::Show;
 use crate::output::terminal::When;
 use crate::scenario::Strategy;
 
+pub(crate) mod hints;
 #[cfg(feature = "programs")]
 pub(crate) mod maelstrom;
 pub(crate) mod number;

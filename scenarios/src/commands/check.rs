@@ -16,6 +16,7 @@ use shaketable_histories::typed::parse_value;
 use shaketable_histories::value::Value;
 use shaketable_histories::{CheckOptions, HistoryOptions, check_file, source};
 use shaketable_reports::{Checked, Exit, Wrong, checked, checked_all, checked_json, command, wrong};
+use shaketable_reports::{Style, outcomes_junit};
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::check::transactions::Assumptions;
 
@@ -24,6 +25,7 @@ use crate::cli::{Format, Look};
 use crate::guard::interrupt::{self, POLL_INTERVAL};
 use crate::guard::{self, journal};
 use crate::input::forbid_restart_if_piped;
+use crate::output::junit::Junit;
 use crate::output::report_file::Report;
 use crate::output::terminal::{NARROWEST, WIDEST, columns, print, stderr_style, stdout_style, tell};
 use crate::scenario::files;
@@ -103,6 +105,9 @@ pub(crate) struct Check {
 
     #[command(flatten)]
     pub(crate) report: Report,
+
+    #[command(flatten)]
+    pub(crate) junit: Junit,
 }
 
 /// Assumptions about the keys of `rw-register`.
@@ -252,11 +257,22 @@ pub(super) fn check(args: &Check, look: &Look) -> io::Result<Exit> {
     if interrupted {
         let rest = if partly { ", and one was partly checked" } else { "" };
         tell(&format!("interrupted: {whole} of {of} histories were checked{rest}\n"));
+    }
+    let exit_of = |(index, one): (usize, &Checked)| if ended_worker(index) { Exit::Inconclusive } else { one.exit() };
+    let exits = || all.iter().take(whole).enumerate().map(exit_of);
+    let exit = args.junit.write(exits().fold(Exit::Pass, Exit::or), &|| {
+        let report = |one| wrong(one, Style::Plain) + &checked(one, columns(args.width), Style::Plain);
+        let mut tests =
+            Vec::from_iter(all.iter().zip(exits()).map(|(one, exit)| (one.name.clone(), exit, report(one))));
+        tests.extend(
+            interrupted.then(|| ("remaining histories".to_owned(), Exit::Interrupted, "interrupted".to_owned())),
+        );
+        tests.extend((!wrong_paths.is_empty()).then(|| ("arguments".to_owned(), Exit::Usage, wrong_paths.clone())));
+        outcomes_junit("check", &tests)
+    });
+    if interrupted {
         return Ok(Exit::Interrupted);
     }
-    let exit =
-        all.iter().enumerate().map(|(index, one)| if ended_worker(index) { Exit::Inconclusive } else { one.exit() });
-    let exit = exit.fold(Exit::Pass, Exit::or);
     Ok(if written && wrong_paths.is_empty() { exit } else { exit.or(Exit::Usage) })
 }
 

@@ -88,6 +88,8 @@ pub(super) fn demo(args: &Demo, look: &Look, tables: &Tables) -> io::Result<Exit
             let which = Which { seed: None, strategy: Strategy::File };
             let page = args.out.join("demo.html");
             let args = Replay {
+                full: false,
+                junit: Default::default(),
                 path: smallest,
                 which,
                 trace: None,

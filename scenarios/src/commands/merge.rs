@@ -6,12 +6,14 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use shaketable_reports::Exit;
+use shaketable_reports::{Style, Summary, Tested, outcomes_junit};
 use shaketable_sim::sort::CompactSort;
 
 use super::{hunt, refuse, report, warn};
 use crate::cases::case_format;
 use crate::cli::{Details, Format, Look};
 use crate::input;
+use crate::output::junit::Junit;
 use crate::output::report_file::{Report, can_save_into};
 use crate::output::terminal::tell;
 use crate::runtime::identity::SystemIdentity;
@@ -45,6 +47,9 @@ pub(crate) struct Merge {
 
     #[command(flatten)]
     pub(crate) report: Report,
+
+    #[command(flatten)]
+    pub(crate) junit: Junit,
 
     #[command(flatten)]
     pub(crate) baseline: Baseline,
@@ -83,7 +88,15 @@ pub(super) fn merge(args: &Merge, look: &Look, tables: Tables) -> io::Result<Exi
     }
     let collector = collector.with_systems(systems);
     warn(&cases);
-    report((&summary, &checklist), None, (&args.report, collector, &parts), (args.format, &args.details), look, true)
+    let exit = args.junit.write(summary.exit(), &|| {
+        let test = |tested: &Tested| {
+            let alone =
+                Summary { version: summary.version.clone(), interrupted: false, scenarios: vec![tested.clone()] };
+            (tested.name.clone(), alone.exit(), checklist.failures_first(&alone, false, Style::Plain))
+        };
+        outcomes_junit("run", &Vec::from_iter(summary.scenarios.iter().map(test)))
+    });
+    report((&summary, &checklist), None, (&args.report, collector, &parts), (args.format, &args.details), look, exit)
 }
 
 fn merge_hunt(files: &[PathBuf], args: &Merge, look: &Look, tables: Tables) -> io::Result<Exit> {
@@ -93,7 +106,14 @@ fn merge_hunt(files: &[PathBuf], args: &Merge, look: &Look, tables: Tables) -> i
             &format!("error: {other} cannot be merged with a hunt; name the shards of only one\n").into(),
         ));
     }
-    let output = hunt::Output { format: args.format, report: &args.report, baseline: &args.baseline, look, tables };
+    let output = hunt::Output {
+        format: args.format,
+        report: &args.report,
+        junit: &args.junit,
+        baseline: &args.baseline,
+        look,
+        tables,
+    };
     match Merged::read(files) {
         Ok(merged) => hunt::merge(merged, &args.out, &output),
         Err(Refusal { exit, text }) => {

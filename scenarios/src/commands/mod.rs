@@ -68,10 +68,10 @@ fn report(
     (file, collector, parts): (&Report, Collector, &[Part]),
     (format, details): (Format, &Details),
     look: &Look,
-    are_others_written: bool,
+    exit: Exit,
 ) -> io::Result<Exit> {
     let written = file.write(|| summary.triage_document(checklist, pace, &collector.sweep(summary, parts)));
-    let exit = if written && are_others_written { summary.exit() } else { summary.exit().or(Exit::Usage) };
+    let exit = if written { exit } else { exit.or(Exit::Usage) };
     print(&match format {
         Format::Human => checklist.failures_first(summary, details.details, stdout_style(look.color)),
         Format::Json => json_text(checklist.json(summary), exit),

@@ -6,28 +6,40 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand, ValueEnum};
 use serde_json::json;
+use shaketable_reports::{Ci, ci_junit};
 use shaketable_reports::{Exit, Kept, Style, kept_json, kept_text, regressions, regressions_json};
+use shaketable_sim::rng::Seed;
+use shaketable_sim::run::Verdict;
 use shaketable_verdicts::fix::MAX_RUNS;
 
 use super::refuse;
+use super::shrink::OUT;
+use crate::cases::case_format::render;
 use crate::cases::regress::{self, Accept, Added, Renewed, read_cases, replay_all};
+use crate::cli::Which;
 use crate::cli::number::{number, number_in};
 use crate::cli::{Format, Look, OutputFormat};
 use crate::execution::parallel::threads;
+use crate::execution::run_once::Subject;
 use crate::guard::interrupt;
 use crate::input::project::REGRESSIONS;
+use crate::output::junit::Junit;
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
 use crate::scenario::Scenario;
 use crate::scenario::files::read;
 use crate::scenario::tables::Tables;
+use crate::sweep::case_store::Cases;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Regress {
     /// Add a saved case to the regression cases, if it still fails as recorded
     Add {
-        /// Saved case, preferably a shrunk one
+        /// Saved case, preferably a shrunk one, or a scenario with `--seed`
         #[arg(value_name = "CASE")]
         case: PathBuf,
+
+        #[command(flatten)]
+        which: Which,
 
         /// Name of the new file [default: the protocol and the violation]
         ///
@@ -47,9 +59,8 @@ pub(crate) enum Regress {
     },
     /// List regression cases
     List {
-        /// Regression cases, or directories that contain them
-        #[arg(default_value = REGRESSIONS, value_name = "FILE|DIR")]
-        paths: Vec<PathBuf>,
+        #[command(flatten)]
+        paths: Selected,
 
         /// Output format
         #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
@@ -57,15 +68,17 @@ pub(crate) enum Regress {
     },
     /// Replay regression cases and check their expected results
     Run {
-        /// Regression cases, or directories that contain them
-        #[arg(default_value = REGRESSIONS, value_name = "FILE|DIR")]
-        paths: Vec<PathBuf>,
+        #[command(flatten)]
+        paths: Selected,
 
         /// Number of cases to replay in parallel [default: one per core]
         ///
         /// Does not affect the results.
         #[arg(short, long, env = "SHAKETABLE_JOBS", value_parser = number::<NonZeroUsize>, value_name = "N")]
         jobs: Option<NonZeroUsize>,
+
+        #[command(flatten)]
+        junit: Junit,
 
         /// Output format
         #[arg(long, value_enum, default_value_t = Format::Human, env = "SHAKETABLE_FORMAT")]
@@ -75,9 +88,8 @@ pub(crate) enum Regress {
     ///
     /// Only cases that still behave as expected are updated.
     Refresh {
-        /// Regression cases, or directories that contain them
-        #[arg(default_value = REGRESSIONS, value_name = "FILE|DIR")]
-        paths: Vec<PathBuf>,
+        #[command(flatten)]
+        paths: Selected,
 
         /// Also update cases whose behaviour changed in this way; they then expect a pass
         #[arg(long, value_enum, value_name = "WHAT")]
@@ -89,6 +101,23 @@ pub(crate) enum Regress {
         #[command(flatten)]
         output: OutputFormat,
     },
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct Selected {
+    /// Regression cases, or directories that contain them
+    #[arg(default_value = REGRESSIONS, value_name = "FILE|DIR")]
+    paths: Vec<PathBuf>,
+
+    /// Directory of regression cases, as for `regress add`
+    #[arg(long, conflicts_with = "paths", value_name = "DIR")]
+    dir: Option<PathBuf>,
+}
+
+impl Selected {
+    pub(super) fn paths(&self) -> &[PathBuf] {
+        self.dir.as_ref().map_or(&self.paths, std::slice::from_ref)
+    }
 }
 
 #[derive(Args, Debug)]
@@ -115,18 +144,20 @@ pub(crate) enum Accepted {
 /// If the results cannot be printed.
 pub(super) fn regress(what: &Regress, look: &Look, tables: &Tables) -> io::Result<Exit> {
     let color = stderr_style(look.color) == Style::Color;
-    let read = |paths: &[PathBuf]| {
-        read_cases(paths, tables, color)
+    let read = |paths: &Selected| {
+        read_cases(paths.paths(), tables, color)
             .inspect(|cases| cases.iter().for_each(|case| case.warn_of_changed_origin(tables)))
     };
     let done = match what {
-        Regress::Add { case, name, dir, measurement, output } => {
-            let added = read_case(case, tables, color)
+        Regress::Add { case, which, name, dir, measurement, output } => {
+            let added = read_case(case, which, tables, color)
                 .and_then(|case| regress::add(&case, dir, name.as_deref(), measurement.runs, tables));
             return report_addition(added, name.as_deref(), *output);
         }
         Regress::List { paths, format } => read(paths).map(|cases| list(&cases, *format, look)),
-        Regress::Run { paths, jobs, format } => read(paths).map(|cases| replay(&cases, threads(*jobs), *format, look)),
+        Regress::Run { paths, jobs, junit, format } => {
+            read(paths).map(|cases| replay(&cases, threads(*jobs), junit, *format, look))
+        }
         Regress::Refresh { paths, accept, measurement, output } => {
             read(paths).map(|cases| refresh(&cases, *accept, measurement.runs, *output, tables))
         }
@@ -143,20 +174,35 @@ fn list(cases: &[Scenario], format: Format, look: &Look) -> io::Result<Exit> {
     Ok(Exit::Pass)
 }
 
-fn replay(cases: &[Scenario], threads: NonZeroUsize, format: Format, look: &Look) -> io::Result<Exit> {
+fn replay(cases: &[Scenario], threads: NonZeroUsize, junit: &Junit, format: Format, look: &Look) -> io::Result<Exit> {
     let cases: Vec<&Scenario> = cases.iter().collect();
     let done = replay_all(&cases, threads, interrupt::handle(), |_| {});
     print(&match format {
         Format::Human => regressions(&done, stdout_style(look.color)),
         Format::Json => format!("{:#}\n", regressions_json(&done)),
     })?;
-    Ok(done.exit())
+    let as_ci = || Ci {
+        version: done.version.clone(),
+        own: Vec::new(),
+        regressions: done.clone(),
+        fresh: None,
+        cut_short: None,
+    };
+    Ok(junit.write(done.exit(), &|| ci_junit(&as_ci())))
 }
 
-fn read_case(path: &Path, tables: &Tables, color: bool) -> Result<Scenario, String> {
-    let case = read(path, tables, color)?;
+fn read_case(path: &Path, which: &Which, tables: &Tables, color: bool) -> Result<Scenario, String> {
+    let case = read(path, tables, color)?.by(which.strategy)?;
+    if let Some(seed) = which.seed.filter(|seed| case.recorded.as_ref().is_none_or(|recorded| recorded.seed != *seed)) {
+        let run = Subject::own(&case).run(Seed(seed), None);
+        let Verdict::Violation(violation) = &run.verdict else {
+            return Err(format!("error: seed {seed} of {} has no violation: {}\n", path.display(), run.verdict));
+        };
+        let saved = Cases::new(Path::new(OUT), render, *tables).save(&case, &run, &violation.signature());
+        return read(&saved.map_err(|why| format!("error: {why}\n"))?, tables, color);
+    }
     if case.recorded.is_none() {
-        return Err(format!("error: {} is not a saved case: it has no [recorded] table\n", case.path.display()));
+        return Err(format!("error: {} is not a saved case: pass `--seed N`\n", case.path.display()));
     }
     case.warn_of_changed_origin(tables);
     Ok(case)

@@ -4,12 +4,12 @@ use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use serde_json::json;
+use serde_json::{Value, json};
 use shaketable_histories::drawn::contradiction;
 use shaketable_histories::export::{export, header};
 use shaketable_reports::{
-    Exit, Judgement, Side, Style, Tint, Verdicts, causal_slice, command, counted, not_checked, replay_heading,
-    replayed, replayed_json, states, suspects_json,
+    Exit, Judgement, RunSummary, Side, Style, Tint, Verdicts, brief_replay, causal_slice, command, counted,
+    explanation_json, not_checked, outcomes_junit, replay_heading, replayed_json, replayed_with, states, suspects_json,
 };
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::rng::Seed;
@@ -25,6 +25,7 @@ use crate::execution::run_once::Subject;
 use crate::execution::runner::{Outputs, Runner, unlimited};
 use crate::input::selection::ComposeOptions;
 use crate::output::atomic_file::write_atomic;
+use crate::output::junit::Junit;
 use crate::output::shell::quoted;
 use crate::output::terminal::{columns, print, stderr_style, stdout_style, tell, unless_closed};
 use crate::output::{destination, streams};
@@ -36,11 +37,14 @@ use crate::scenario::files::read;
 use crate::scenario::tables::Tables;
 use crate::sweep::case_store::Cases;
 use crate::trace::trace_writer::TraceFile;
-use crate::trace::traced_run::record_for_page;
+use crate::trace::traced_run::{Source, record_for_page};
+
+/// A timeline needs a recording, which takes too much time and memory for a longer passing run.
+const MAX_RECORDED_EVENTS: u64 = 300_000;
 
 #[derive(Args, Debug)]
 pub(crate) struct Replay {
-    /// Saved case or scenario
+    /// Saved case, scenario or trace
     #[arg(value_name = "FILE")]
     #[arg(default_value_if("compose_files", clap::builder::ArgPredicate::IsPresent, "."))]
     #[arg(required = false, required_unless_present = "compose_files")]
@@ -48,6 +52,10 @@ pub(crate) struct Replay {
 
     #[command(flatten)]
     pub(crate) which: Which,
+
+    /// Show all steps of a violation, the states of the nodes, and the whole timeline
+    #[arg(long)]
+    pub(crate) full: bool,
 
     /// Write every event to this file, one JSON object per line
     ///
@@ -68,11 +76,14 @@ pub(crate) struct Replay {
     /// Stop in the debugger just before this event, such as `57`
     ///
     /// Start the program under gdb or lldb. The seed runs once, and only its verdict is printed.
-    #[arg(long, conflicts_with_all = ["trace", "page", "history", "format"], value_parser = number_in::<u64>(1..=u64::MAX), value_name = "N")]
+    #[arg(long, conflicts_with_all = ["trace", "page", "history", "format", "junit"], value_parser = number_in::<u64>(1..=u64::MAX), value_name = "N")]
     pub(crate) break_at: Option<u64>,
 
     #[command(flatten)]
     pub(crate) output: OutputFormat,
+
+    #[command(flatten)]
+    pub(crate) junit: Junit,
 
     #[command(flatten)]
     pub(crate) compose: ComposeOptions,
@@ -84,14 +95,9 @@ pub(crate) struct Replay {
 /// If the report cannot be printed.
 pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<Exit> {
     let color = stderr_style(look.color) == Style::Color;
-    let scenario = match read(&args.path, tables, color).and_then(|scenario| scenario.by(args.which.strategy)) {
-        Ok(scenario) => scenario,
+    let (scenario, seed, traced_digest) = match open(args, tables, color) {
+        Ok(opened) => opened,
         Err(why) => return Ok(wrong(&why)),
-    };
-    let recorded_seed = scenario.recorded.as_ref().map(|recorded| recorded.seed);
-    let Some(seed) = args.which.seed.or(recorded_seed) else {
-        let path = scenario.path.display();
-        return Ok(wrong(&format!("error: {path} is not a saved case: pass `--seed N`\n")));
     };
     let subject = Subject { scenario: &scenario, side: Side::Own };
     if let Some(event) = args.break_at {
@@ -126,7 +132,7 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
     let has_failed = matches!(run.verdict, Verdict::Violation(_));
     let told = has_failed && !to_stdout && !args.output.is_json();
     let lists_suspects = has_failed && args.output.is_json() && scenario.protocol.hosted;
-    let recorded = (args.page.is_some() || told || lists_suspects)
+    let recorded = (args.page.is_some() || told || lists_suspects || run.coverage.events <= MAX_RECORDED_EVENTS)
         .then(|| unlimited(record_for_page(Runner::UNLIMITED, subject, Seed(seed), tables)));
     if let (Some(path), Some(recorded)) = (&args.page, &recorded) {
         let text = recorded.page();
@@ -134,8 +140,27 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
             return Ok(wrong(&format!("error: cannot write {}: {error}\n", path.display())));
         }
     }
+    let availability = subject.scenario.waits(&run).map(|waits| waits.availability());
+    let summary = RunSummary::new(recorded.as_ref().map(|run| &run.recording), availability);
+    let report = |style| replayed_with(&result, &summary, args.full, style);
+    let mut exit = result.exit();
+    if let Some(digest) = traced_digest.filter(|digest| *digest != format!("{:016x}", run.digest)) {
+        tell(&format!(
+            "error: this is not the run of the trace, whose digest is {}\n  help: the scenario or the code has changed; `{}` shows the recorded run\n",
+            digest.escape_debug(),
+            command(&format!("trace {}", quoted(&args.path)))
+        ));
+        exit = Exit::Nondeterministic;
+    }
+    let test = || {
+        (format!("{} with seed {seed}", result.scenario), exit, format!("{}\n{}", result.verdict, report(Style::Plain)))
+    };
+    let exit = args.junit.write(exit, &|| outcomes_junit("replay", &[test()]));
     let json = || {
         let mut json = replayed_json(&result);
+        json.get_mut("exit").into_iter().for_each(|code| *code = exit.code().into());
+        json["summary"] = summary.json();
+        json["explanation"] = json!(recorded.as_ref().map(|run| explanation_json(&run.recording, &run.annotations)));
         json["cause"] = cause.clone().into();
         json["minimal-faults"] = scenario.has_minimal_faults(&run).into();
         if let Some(run) = recorded.as_ref().filter(|_| lists_suspects) {
@@ -145,7 +170,12 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
         json
     };
     if to_stdout {
-        tell(&args.output.select(&replayed(&result, stderr_style(look.color)), json()));
+        tell(&args.output.select(&report(stderr_style(look.color)), json()));
+    } else if let Some(run) = recorded.as_ref().filter(|_| told && !args.full && !scenario.protocol.hosted)
+        && let Some(text) =
+            brief_replay(&result, (&run.recording, &run.annotations), columns(None), stdout_style(look.color))
+    {
+        print(&text)?;
     } else {
         let style = stdout_style(look.color);
         let picture = recorded.as_ref().filter(|_| told).map(|run| {
@@ -157,14 +187,17 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
         });
         let label = style.paint(Tint::Doubtful, "not checked");
         let gaps: String = gaps(&scenario, &run).iter().map(|gap| format!("{label}  {gap}\n")).collect();
-        // The diagram and the logs of programs can have hundreds of lines.
+        // The diagram and the logs can have hundreds of lines.
         let heading = match &run.verdict {
-            Verdict::Violation(violation) if picture.is_some() && scenario.protocol.name == PROGRAM => {
+            Verdict::Violation(violation) if picture.is_some() && scenario.protocol.name != PROGRAM => {
+                replay_heading(&violation.signature(), &violation.story[..violation.story.len().min(1)], &[], style)
+            }
+            Verdict::Violation(violation) if picture.is_some() => {
                 replay_heading(&violation.signature(), story::beginning(&violation.story), &result.faults, style)
             }
             _ => String::new(),
         };
-        let text = format!("{heading}{}{gaps}{}", picture.unwrap_or_default(), replayed(&result, style));
+        let text = format!("{heading}{}{gaps}{}", picture.unwrap_or_default(), report(style));
         print(&args.output.select(&text, json()))?;
     }
     if let (Some(found), Verdict::Violation(violation)) = (&found, &run.verdict) {
@@ -180,7 +213,31 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
         let refresh = command(&format!("regress refresh {}", quoted(&scenario.path)));
         tell(&format!("to confirm a fix later, measure the case while the bug is present: {refresh}\n"));
     }
-    Ok(result.exit())
+    Ok(exit)
+}
+
+/// Returns the scenario and the seed to replay. A trace names both, and has the digest of its run.
+fn open(args: &Replay, tables: &Tables, color: bool) -> Result<(Scenario, u64, Option<String>), String> {
+    let source = Source::open(&args.path, (args.which.seed, args.which.strategy), Side::Own, tables, color)?;
+    if let Source::Run(scenario, _, seed) = source {
+        return Ok((*scenario, seed.0, None));
+    }
+    let (mut first, mut last) = (None, String::new());
+    source.lines(&mut |line| {
+        first.get_or_insert_with(|| line.to_owned());
+        line.clone_into(&mut last);
+        Ok(())
+    })?;
+    let [header, footer] = [first.unwrap_or_default(), last].map(|line| line.parse::<Value>().unwrap_or_default());
+    let (Some(path), Some(seed), true) = (header["scenario"].as_str(), header["seed"].as_u64(), header["trace"] == 1)
+    else {
+        return Err(format!("error: {} does not begin with the header of a trace\n", args.path.display()));
+    };
+    let strategy = serde_json::from_value(header["strategy"].clone()).unwrap_or_default();
+    let help =
+        format!("  help: a replay needs the scenario of the trace; `{}` shows it without that\n", command("trace"));
+    let scenario = read(Path::new(path), tables, color).map_err(|why| why + &help)?.by(strategy)?;
+    Ok((scenario, seed, footer["digest"].as_str().map(str::to_owned)))
 }
 
 /// Runs a seed once, so that the user's breakpoints see a single run, and stops before `event`.

@@ -1,4 +1,4 @@
-//! The options that select an application from Compose files.
+//! The options that select an application from Compose files, or override keys of a scenario.
 //!
 //! They become part of the scenario's name, as in `compose.yaml --profile test`. Cases, shards,
 //! hunt states and traces all store that name, so each can load the same application again.
@@ -35,9 +35,13 @@ pub(crate) struct ComposeOptions {
     #[arg(long = "exempt", value_delimiter = ',', value_name = "SERVICE")]
     pub(crate) exemptions: Vec<String>,
 
-    /// Simulated time of a run, such as `2min` [default: 30s]
-    #[arg(long, value_name = "TIME")]
+    /// Simulated time of a run, such as `2min` [default: the scenario's; 30s for Compose]
+    #[arg(long, value_name = "TIME", help_heading = "Overrides")]
     pub(crate) duration: Option<Span>,
+
+    /// Number of nodes [default: the scenario's]
+    #[arg(long, value_parser = clap::value_parser!(u64).range(1..=100), value_name = "N", help_heading = "Overrides")]
+    pub(crate) nodes: Option<u64>,
 
     /// First build the services' images, and pull the missing ones, with Docker or Podman
     #[arg(long)]
@@ -47,6 +51,11 @@ pub(crate) struct ComposeOptions {
 impl ComposeOptions {
     pub(crate) fn is_given(&self) -> bool {
         *self != ComposeOptions::default()
+    }
+
+    /// Returns whether all given options also apply to a scenario without a Compose file.
+    pub(crate) fn are_overrides(&self) -> bool {
+        !ComposeOptions { duration: None, nodes: None, ..self.clone() }.is_given()
     }
 }
 
@@ -65,7 +74,6 @@ impl Selection {
         text.and_then(Selection::parse).unwrap_or_else(plain)
     }
 
-    #[cfg(feature = "programs")]
     fn parse(text: &str) -> Option<Selection> {
         let mut words = shlex::split(text)?.into_iter().peekable();
         let named = words.next_if(|word| word != "-f").map(PathBuf::from);
@@ -79,15 +87,11 @@ impl Selection {
                 "--omit" => options.omitted.push(value),
                 "--exempt" => options.exemptions.push(value),
                 "--duration" => options.duration = Some(value.parse().ok()?),
+                "--nodes" => options.nodes = Some(value.parse().ok()?),
                 _ => return None,
             }
         }
         Some(Selection { file: named.or_else(|| options.files.first().cloned())?, options })
-    }
-
-    #[cfg(not(feature = "programs"))]
-    fn parse(_: &str) -> Option<Selection> {
-        None
     }
 
     pub(crate) fn name(&self) -> PathBuf {
@@ -97,7 +101,8 @@ impl Selection {
 
     /// Returns the arguments that select it, quoted for a shell.
     pub(crate) fn arguments(&self) -> String {
-        let ComposeOptions { files, profiles, env_files, omitted, exemptions, duration, build: _ } = &self.options;
+        let ComposeOptions { files, profiles, env_files, omitted, exemptions, duration, nodes, build: _ } =
+            &self.options;
         let path = |file: &PathBuf| if file == Path::new("-") { "-".to_owned() } else { quoted(file) };
         let mut words: Vec<String> = files.iter().map(|file| format!("-f {}", path(file))).collect();
         if words.is_empty() {
@@ -110,6 +115,7 @@ impl Selection {
             words.extend(names.into_iter().map(|name| format!("{option} {}", quoted(name.as_ref()))));
         }
         words.extend(duration.map(|duration| format!("--duration {duration}")));
+        words.extend(nodes.map(|nodes| format!("--nodes {nodes}")));
         words.join(" ")
     }
 

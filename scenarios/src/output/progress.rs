@@ -20,7 +20,7 @@ pub(crate) enum Show {
 }
 
 /// The progress of a sweep.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Done {
     /// Number of seeds counted so far.
     pub(crate) seeds: u64,
@@ -28,6 +28,8 @@ pub(crate) struct Done {
     pub(crate) left: u64,
     /// Number of scenarios with unexpected violations.
     pub(crate) failing: usize,
+    /// Describes the latest seed, if it is the first failure of its scenario.
+    pub(crate) first_failure: Option<String>,
     /// Work done and work left, in milliseconds of simulated time, because seeds differ in length.
     pub(crate) work: (u64, u64),
 }
@@ -70,14 +72,14 @@ impl Progress {
     pub(crate) fn lines(show: Show, quiet: bool) -> Progress {
         let progress = Progress::new(show, quiet);
         if let Progress::Bar(bar) = &progress {
-            bar.set_style(ProgressStyle::with_template("{spinner} {msg}").expect("the template is well formed"));
+            bar.set_style(ProgressStyle::with_template("{spinner} {wide_msg}").expect("the template is well formed"));
         }
         progress
     }
 
     fn bar() -> Progress {
         let bar = ProgressBar::with_draw_target(Some(0), ProgressDrawTarget::stderr_with_hz(8));
-        let template = "{bar:30} {msg}";
+        let template = "{bar:16} {wide_msg}";
         Progress::Bar(bar.with_style(ProgressStyle::with_template(template).expect("the template is well formed")))
     }
 
@@ -90,17 +92,22 @@ impl Progress {
 
     /// Updates the display after a seed.
     pub(crate) fn update(&mut self, done: Done) {
+        // After the last seed, the report follows at once.
+        if let Some(failure) = done.first_failure.as_ref().filter(|_| done.left > 0 && !matches!(self, Progress::None))
+        {
+            self.tell(failure);
+        }
         match self {
             Progress::None => {}
             Progress::Bar(bar) => {
                 bar.set_length(done.work.0.saturating_add(done.work.1));
                 bar.set_position(done.work.0);
-                bar.set_message(outlook(done, bar.elapsed()));
+                bar.set_message(outlook(&done, bar.elapsed()));
             }
             Progress::Counter { began, told } => {
                 if told.elapsed() >= PAUSE {
                     *told = Instant::now();
-                    tell(&format!("{}\n", outlook(done, began.elapsed())));
+                    tell(&format!("{}\n", outlook(&done, began.elapsed())));
                 }
             }
         }
@@ -139,13 +146,13 @@ impl Progress {
     }
 }
 
-fn line(done: Done, elapsed: Duration) -> String {
+fn line(done: &Done, elapsed: Duration) -> String {
     let all = done.seeds.saturating_add(done.left);
     format!("{} of {} seeds, {}", grouped(done.seeds), grouped(all), speed(done, elapsed))
 }
 
 /// Describes the progress, with the remaining time once it can be estimated.
-fn outlook(done: Done, elapsed: Duration) -> String {
+fn outlook(done: &Done, elapsed: Duration) -> String {
     match elapsed.as_secs() {
         0..3 => line(done, elapsed),
         _ => format!("{}, about {} left", line(done, elapsed), left(done, elapsed)),
@@ -153,14 +160,14 @@ fn outlook(done: Done, elapsed: Duration) -> String {
 }
 
 /// Estimates the remaining time, in words.
-fn left(done: Done, elapsed: Duration) -> String {
+fn left(done: &Done, elapsed: Duration) -> String {
     let (gone, left) = done.work;
     let seconds = elapsed.as_secs().saturating_mul(left) / gone.max(1);
     if seconds < 90 { format!("{seconds}s") } else { format!("{} min", seconds.div_ceil(60)) }
 }
 
 /// Returns the speed, and the number of failing scenarios if there are any.
-fn speed(done: Done, elapsed: Duration) -> String {
+fn speed(done: &Done, elapsed: Duration) -> String {
     let rate = u128::from(done.seeds) * 1_000 / elapsed.as_millis().max(1);
     let rate = format!("{} per second", grouped(u64::try_from(rate).unwrap_or(u64::MAX)));
     match done.failing {
@@ -175,11 +182,11 @@ mod tests {
 
     #[test]
     fn the_counter_says_how_far_how_fast_and_what_fails() {
-        let done = Done { seeds: 1_200, left: 800, failing: 0, work: (100, 900) };
-        assert_eq!(line(done, Duration::from_secs(10)), "1,200 of 2,000 seeds, 120 per second");
-        let failing = Done { failing: 2, ..done };
-        assert_eq!(line(failing, Duration::ZERO), "1,200 of 2,000 seeds, 1,200,000 per second, 2 scenarios failing");
+        let done = Done { seeds: 1_200, left: 800, failing: 0, first_failure: None, work: (100, 900) };
+        assert_eq!(line(&done, Duration::from_secs(10)), "1,200 of 2,000 seeds, 120 per second");
+        let failing = Done { failing: 2, ..done.clone() };
+        assert_eq!(line(&failing, Duration::ZERO), "1,200 of 2,000 seeds, 1,200,000 per second, 2 scenarios failing");
         // A tenth of the work is done, although more than half of the seeds are.
-        assert_eq!([5, 60].map(|gone| left(done, Duration::from_secs(gone))), ["45s".to_owned(), "9 min".to_owned()]);
+        assert_eq!([5, 60].map(|gone| left(&done, Duration::from_secs(gone))), ["45s".to_owned(), "9 min".to_owned()]);
     }
 }

@@ -5,11 +5,16 @@ use shaketable_histories::simulated::{self, CONSISTENCY};
 use shaketable_reports::{Check, Checklist, Stage};
 use shaketable_sim::param::Value;
 use shaketable_sim::plan::guarantee::{CONVERGENCE, EVENTUAL, LEADER_STABILITY};
+use shaketable_sim::plan::safeguards::BOUNDS;
+use shaketable_sim::protocol::internal::Waits;
+use shaketable_sim::run::Run;
 
-use super::Scenario;
+use super::{Scenario, Strategy};
 use crate::programs::keys;
+use crate::registry::AnyService;
 use crate::runtime::Driver;
 
+const OTHER_FAULTS: &str = "the bound applies to the scenario's own faults, and this strategy generates others";
 const NO_HEAL: &str = "the scenario has no [heal]";
 const NOT_CLAIMED: &str = "the protocol does not guarantee it in general";
 const NO_LIVENESS: &str = "disabled in [program.maelstrom]";
@@ -18,6 +23,12 @@ const NO_LEASES: &str = "the protocol serves no reads under a lease, or has seve
 const NO_LEADERS: &str = "the protocol's fault model declares no elections";
 
 impl Scenario {
+    /// Returns how long the clients of a run have waited, if it has any.
+    pub(crate) fn waits(&self, run: &Run<AnyService>) -> Option<Waits> {
+        let has_clients = self.runtime.driver() == Driver::Clients && !run.history.is_empty();
+        has_clients.then(|| Waits::of(&run.history, &self.drawn(run.seed).plan, run.end))
+    }
+
     /// Returns the properties, in the order of reports.
     pub(crate) fn checks(&self) -> Vec<Check> {
         let (plan, protocol) = (&self.plan, self.protocol);
@@ -44,6 +55,8 @@ impl Scenario {
                 disabled || (stage == Stage::History && !plan.check.linearizable),
             );
             check.skipped = check.skipped.or_else(|| plan.convergence_obstacle().filter(|_| at_rest));
+            let mut obstacles = protocol.check_obstacles.iter().filter(|(property, _)| *property == name);
+            check.skipped = check.skipped.or_else(|| obstacles.find_map(|(_, why)| why(&self.config, plan)));
             checks.push(check);
         }
         if let Some(property) = simulated::property(plan) {
@@ -84,6 +97,10 @@ impl Scenario {
             let mut check = check(format!("liveness/{LEADER_STABILITY}"), Stage::Heal, false);
             check.skipped = check.skipped.or_else(|| (!self.fault_model().leaders).then(|| NO_LEADERS.to_owned()));
             checks.push(check);
+        }
+        for (_, signature) in BOUNDS.iter().filter(|(key, _)| plan.clients.mix.get(key.stored).is_some()) {
+            let skipped = (self.strategy != Strategy::File).then(|| OTHER_FAULTS.to_owned());
+            checks.push(Check { name: (*signature).to_owned(), stage: Stage::History, skipped });
         }
         checks.push(check("panic".to_owned(), Stage::Event, false));
         checks

@@ -77,8 +77,9 @@ fn is_example(path: &Path, tables: &Tables) -> bool {
 /// # Errors
 /// If the file cannot be read, or is invalid: all mistakes at once.
 pub(crate) fn read(path: &Path, tables: &Tables, color: bool) -> Result<Scenario, String> {
-    let candidates = if path.exists() { &[] } else { tables.carried.get() };
-    let carried = candidates.iter().find(|(name, _)| Path::new(name) == without_dot(path));
+    let file = &Selection::of(path).file;
+    let candidates = if file.exists() { &[] } else { tables.carried.get() };
+    let carried = candidates.iter().find(|(name, _)| Path::new(name) == without_dot(file));
     let text = match carried {
         Some((_, text)) => (*text).to_owned(),
         None => read_text(path).map_err(|error| cannot_read(path, &error))?,
@@ -156,7 +157,11 @@ pub(crate) fn find(paths: &[PathBuf], tables: &Tables) -> Result<(Vec<PathBuf>, 
                 Ok(())
             }
             Err(error) => {
-                below = embedded(path, tables);
+                // The name of a single file may include options.
+                below = embedded(&file, tables)
+                    .into_iter()
+                    .map(|found| if file == *path { found } else { path.clone() })
+                    .collect();
                 if below.is_empty() { Err((path.clone(), error)) } else { Ok(()) }
             }
         };

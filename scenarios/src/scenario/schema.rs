@@ -123,7 +123,13 @@ const ODDS: &str = r"^[0-9][0-9_]*(\.[0-9_]+)?\s*(%|ppm)$";
 /// Returns the schema of the list of faults. Each fault is an object with exactly one of many keys,
 /// so that an editor marks the table that is wrong.
 fn faults(tables: &Tables) -> Json {
-    let own: Vec<&str> = tables.protocols.iter().flat_map(ProtocolType::target_names).collect();
+    let numbered = tables.protocols.iter().flat_map(|protocol| &protocol.numbered_targets);
+    let numbered =
+        numbered.map(|(pattern, _)| pattern.replace('N', "[0-9]+")).flat_map(|it| [format!("[a-z]+({it})"), it]);
+    let numbered: Vec<String> = numbered.collect();
+    let own = Vec::from_iter(
+        tables.protocols.iter().flat_map(ProtocolType::target_names).chain(numbered.iter().map(String::as_str)),
+    );
     let kinds: Map<String, Json> = tables.faults.iter().map(|kind| (kind.name.to_owned(), fault(kind, &own))).collect();
     json!({
         "type": "array",

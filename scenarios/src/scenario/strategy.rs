@@ -59,6 +59,11 @@ impl Scenario {
             // The measurement must not depend on the seed that happens to be first.
             self.failover_time();
         }
+        if self.strategy != Strategy::File && self.plan.has_bounds() {
+            let mut unbounded = self.clone();
+            unbounded.plan.remove_bounds();
+            return Cow::Owned(unbounded.drawn(seed).into_owned());
+        }
         if let Some(lenient) = self.with_time_to_recover() {
             return Cow::Owned(lenient.drawn(seed).into_owned());
         }

@@ -7,6 +7,7 @@
 use shaketable_sim::faults::FaultType;
 use shaketable_sim::node::Milestone;
 use shaketable_sim::param::{DefaultValue, Literal, Param, Shape};
+use shaketable_sim::plan::safeguards::{MAX_LATENCY, MAX_OUTAGE};
 use shaketable_sim::plan::{CHECK, CLIENTS, CLOCK, DISK, HEAL, LIMITS, NETWORK};
 use shaketable_sim::protocol::internal::HOSTED_FAULTS;
 use shaketable_sim::run::Coverage;
@@ -231,7 +232,21 @@ pub(crate) static EXPECT: &[Param] = &[
         doc: "whether each `[[fault]]` must be injected in at least one seed; without this key, programs require that, \
              and other protocols one effective fault",
     },
+    bound(MAX_OUTAGE.name, Shape::Span, "the longest time that clients may wait while no read, or no write, succeeds"),
+    bound(MAX_LATENCY.name, Shape::Table(LATENCIES), "bounds on the latency of successful operations, in each run"),
 ];
+
+/// The keys of `max-latency = { … }`.
+static LATENCIES: &[Param] = &[
+    bound("p50", Shape::Span, "the median"),
+    bound("p90", Shape::Span, "the 90th percentile"),
+    bound("p99", Shape::Span, "the 99th percentile"),
+    bound("max", Shape::Span, "the slowest operation"),
+];
+
+const fn bound(name: &'static str, shape: Shape, doc: &'static str) -> Param {
+    Param { name, shape, default: DefaultValue::Absent, doc }
+}
 
 /// The keys of `verdict = { … }`.
 static VIOLATION: &[Param] = &[

@@ -12,6 +12,7 @@ use shaketable_reports::{
     Tested, Unmet,
 };
 use shaketable_sim::digest::digest_of;
+use shaketable_sim::protocol::internal::Outage;
 use shaketable_sim::run::Coverage;
 use shaketable_sim::time::{Instant, Span};
 use shaketable_sim::world::RUNAWAY;
@@ -106,6 +107,9 @@ pub(crate) struct Counts {
     pub(crate) statistics: Option<Statistics>,
     #[serde(default, skip_serializing_if = "FirstRuns::is_empty")]
     pub(crate) first_runs: FirstRuns,
+    /// The longest outage of the scenario's own runs, with its first seed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) longest_outage: Option<(u64, Outage)>,
 }
 
 /// The runs without a verdict. Shards store only the notice.
@@ -295,6 +299,11 @@ impl Counts {
         add_later(&mut self.statistics, later.statistics, |known, more| known.add(&more));
         add_later(&mut self.exceeded, later.exceeded, |known, more| known.seeds += more.seeds);
         add_later(&mut self.wavering, later.wavering, |known, more| known.seeds += more.seeds);
+        self.note_outage(later.longest_outage);
+    }
+
+    pub(crate) fn note_outage(&mut self, later: Option<(u64, Outage)>) {
+        self.longest_outage = later.into_iter().chain(self.longest_outage).max_by_key(|(_, outage)| outage.duration);
     }
 
     /// Returns the violations with this signature so far.

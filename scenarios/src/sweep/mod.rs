@@ -21,6 +21,7 @@ use shaketable_sim::rng::Seed;
 use crate::execution::audit::Audit;
 use crate::execution::parallel::{WorkItem, run_ordered};
 use crate::execution::repetition::is_repeated;
+use crate::execution::reproduce::from_seed;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Runner, unlimited};
 use crate::guard::journal;
@@ -42,6 +43,8 @@ pub(crate) struct Task<'a> {
     pub(crate) seeds: Range<u64>,
     /// The range of indexes into `seeds` that run here.
     share: Range<u64>,
+    /// Whether its first failure ends it.
+    pub(crate) fails_fast: bool,
 }
 
 /// Estimate for a scenario that expects a violation: one of this many seeds runs before it is
@@ -69,7 +72,7 @@ impl<'a> Task<'a> {
             seeds.end = seeds.end.min(seeds.start.saturating_add(within_seeds));
         }
         let share = 0..seeds.end.saturating_sub(seeds.start);
-        Task { scenario, seeds, share }
+        Task { scenario, seeds, share, fails_fast: false }
     }
 
     /// Returns the part of the task that a shard runs. `place` is the index of the task in the
@@ -107,7 +110,7 @@ impl<'a> Task<'a> {
 
     /// Returns the name of this task in the journal.
     fn key(&self) -> String {
-        let Task { scenario: Scenario { path, text, strategy, .. }, seeds, share } = self;
+        let Task { scenario: Scenario { path, text, strategy, .. }, seeds, share, .. } = self;
         format!("{} {} {strategy:?} {seeds:?} {share:?}", path.display(), digest_of(text))
     }
 
@@ -119,7 +122,9 @@ impl<'a> Task<'a> {
         let compares =
             matches!(self.scenario.expect.verdict, Expected::Violation { .. }) && self.scenario.bug.is_some();
         let outcome = subject(Side::Own).execute(seed);
+        let expects_pass = matches!(self.scenario.expect.verdict, Expected::Pass);
         Trial {
+            outage: expects_pass.then(|| self.scenario.waits(&outcome.run)?.longest_outage()).flatten(),
             statistics: self.scenario.statistics(&outcome.run),
             own: unlimited(confirmation::repeat_or_defer(Runner::UNLIMITED, subject(Side::Own), outcome, repeat)),
             right: compares.then(|| unlimited(Runner::UNLIMITED.attempt(subject(Side::Reference), seed, repeat))),
@@ -155,7 +160,11 @@ impl Swept {
 
 /// Returns the properties and the statistics of these scenarios.
 pub(crate) fn checklist(parts: &[Part]) -> Checklist {
-    let checklist: Checklist = parts.iter().map(|part| (part.terms.name.clone(), part.terms.checks.clone())).collect();
+    let mut checklist: Checklist =
+        parts.iter().map(|part| (part.terms.name.clone(), part.terms.checks.clone())).collect();
+    for part in parts {
+        part.counts.longest_outage.into_iter().for_each(|longest| checklist.add_outage(&part.terms.name, longest));
+    }
     let measured = parts.iter().filter_map(|part| Some((part.terms.name.clone(), part.counts.statistics.clone()?)));
     checklist.with_statistics(measured)
 }
@@ -187,6 +196,17 @@ pub(crate) fn count(
     }
 }
 
+/// Describes the first failure of a scenario, while its sweep continues.
+fn announcement(scenario: &Scenario, trial: &Trial) -> String {
+    let (side, attempt) = match &trial.right {
+        Some(right) if trial.own.deterministic => (Side::Reference, right),
+        _ => (Side::Own, &trial.own),
+    };
+    let what =
+        attempt.failure().filter(|_| attempt.deterministic).map_or("nondeterminism".to_owned(), |it| it.signature);
+    format!("found: {what}\n  {}\n", from_seed(&scenario.path, scenario.strategy, side, attempt.run.seed.0))
+}
+
 /// Returns `None` if a snapshot may have changed a result. `recalls` continues from the journal.
 fn count_once(
     tasks: &[Task<'_>],
@@ -207,7 +227,8 @@ fn count_once(
     let mut work_left: Vec<u64> =
         tasks.iter().zip(&lengths).map(|(task, length)| task.work().min(length.saturating_mul(task.each()))).collect();
     let failing = tallies.iter().filter(|tally| tally.is_failing()).count();
-    let mut done = Done { seeds: sum(&recalled), left: sum(&lengths), failing, work: (0, sum(&work_left)) };
+    let mut done =
+        Done { seeds: sum(&recalled), left: sum(&lengths), failing, first_failure: None, work: (0, sum(&work_left)) };
     // The first place of each lane that ran away. Its result ends the lane, but others are claimed
     // before it is taken.
     let ran_away: Vec<AtomicU64> = tasks.iter().map(|_| AtomicU64::new(u64::MAX)).collect();
@@ -225,7 +246,11 @@ fn count_once(
         let flow = trial.filter(|_| !audit.has_failed()).map_or(ControlFlow::Break(()), |mut trial| {
             tallies[lane].confirm(&mut trial.own, cases);
             unlimited(audit.take(Runner::UNLIMITED, lane, tasks[lane].scenario, &mut trial.own));
-            tallies[lane].take(&trial, cases)
+            let flow = tallies[lane].take(&trial, cases);
+            if !was_failing && tallies[lane].is_failing() {
+                done.first_failure = Some(announcement(tasks[lane].scenario, &trial));
+            }
+            if tasks[lane].fails_fast && tallies[lane].is_failing() { ControlFlow::Break(()) } else { flow }
         });
         if flow.is_break() || place + 1 == lengths[lane] || kept.elapsed() >= journal::INTERVAL {
             tallies[lane].keep(&keys[lane]);
@@ -238,7 +263,7 @@ fn count_once(
         let before = work_left[lane];
         work_left[lane] = if flow.is_break() { 0 } else { before.saturating_sub(each) };
         done.work = (done.work.0 + each, done.work.1.saturating_sub(before - work_left[lane]));
-        watch(done);
+        watch(Done { first_failure: done.first_failure.take(), ..done });
         flow
     });
     audit.finish(Runner::UNLIMITED).then(|| Swept { parts: tallies.into_iter().map(Tally::finish).collect(), done })

@@ -3,6 +3,7 @@
 use std::ops::{ControlFlow, Range};
 
 use shaketable_reports::{Nondeterminism, Notice, Side, Statistics};
+use shaketable_sim::protocol::internal::Outage;
 use shaketable_sim::protocol::internal::RUNS_WITHOUT_WORKLOAD;
 use shaketable_sim::run::{Verdict, Violation};
 use shaketable_sim::time::Span;
@@ -28,6 +29,8 @@ pub(crate) struct Trial {
     pub(crate) right: Option<Attempt>,
     /// The statistics of the first run, if its nodes have any.
     pub(crate) statistics: Option<Statistics>,
+    /// Its longest outage, if it has clients.
+    pub(crate) outage: Option<Outage>,
 }
 
 /// The counts of a scenario so far.
@@ -67,6 +70,7 @@ impl<'a> Tally<'a> {
         if let Some(statistics) = &trial.statistics {
             self.counts.statistics.get_or_insert_default().add(statistics);
         }
+        self.counts.note_outage(trial.outage.map(|outage| (trial.own.run.seed.0, outage)));
         // Faults that a seed draws follow those of the file. Other strategies replace some of
         // those.
         let written = if self.scenario.strategy == Strategy::File { self.scenario.plan.faults.len() } else { 0 };

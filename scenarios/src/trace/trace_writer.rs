@@ -17,6 +17,7 @@
 //! - `checks`, if programs have reported properties: their results, as in the JSON of a sweep
 //! - `minimal-faults`, if experiments have shown that the violation needs each fault
 //! - `advice`, if the violation of programs needs a clock fault
+//! - `availability`, if the run has clients: `reads`, `writes`, `latency` and `longest-outage`
 //! - `ineffective-faults`, for programs: the `number` of each fault that had no effect
 //! - `history`, if the violation is about operations of clients. Its `story` names these
 //!   operations. If the history is not linearizable, `culprit` is the operation whose result the
@@ -93,6 +94,9 @@ pub(super) fn footer(subject: Subject<'_>, run: &Run<AnyService>) -> String {
     }
     if subject.scenario.has_minimal_faults(run) {
         footer["minimal-faults"] = true.into();
+    }
+    if let Some(waits) = subject.scenario.waits(run) {
+        footer["availability"] = json!(waits.availability());
     }
     let advice = Remark::all(RemarkClass::Advice, &run.coverage);
     if let Some(Remark { reason, remedy, .. }) = advice.iter().find(|remark| remark.kind == CLOCK_FAULT_ADVICE) {

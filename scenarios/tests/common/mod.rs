@@ -84,3 +84,10 @@ pub(crate) fn files(folders: &[&str], ending: &str) -> Vec<PathBuf> {
     assert!(!found.is_empty(), "no {ending} in {folders:?}");
     found
 }
+
+/// Runs a command line in a directory, and returns its output in the format `json`.
+pub(crate) fn json_in(directory: &Path, line: &str) -> serde_json::Value {
+    let output = command(&Vec::from_iter(line.split(' '))).arg("--format=json").current_dir(directory).output();
+    let output = output.expect("the program runs");
+    serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{}", String::from_utf8_lossy(&output.stderr)))
+}

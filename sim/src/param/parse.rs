@@ -402,7 +402,7 @@ mod tests {
                 "7: expected a target or a list of targets, found an integer \
                  (write `\"leader\"`, `\"n1\"`, `\"not(leader)\"` or `[\"n1\", \"n2\"]`)",
                 "0: missing key `wait` (how long; write `\"150ms\"` or `[\"150ms\", \"300ms\"]`)",
-                "9: expected a percentage, found a float (write `\"1%\"`, `\"0.05%\"` or `\"50ppm\"`)",
+                "9: expected a percentage, found a float (write `\"5%\"` for a probability of 0.05, or `\"50ppm\"` for 0.00005)",
             ]
         );
     }

@@ -36,7 +36,7 @@ impl Shape {
             Shape::Spans => "`\"150ms\"` or `[\"150ms\", \"300ms\"]`",
             Shape::Shift => "`\"+50ms\"` or `\"-3s\"`",
             Shape::Shifts => "`\"+50ms\"` or `[\"-50ms\", \"+50ms\"]`",
-            Shape::Odds => "`\"1%\"`, `\"0.05%\"` or `\"50ppm\"`",
+            Shape::Odds => "`\"5%\"` for a probability of 0.05, or `\"50ppm\"` for 0.00005",
             Shape::Choice(words) => return quoted(words.iter().map(|(word, _)| *word)),
             Shape::Names => "`\"all\"`, `\"one\"` or `[\"one\", \"another\"]`",
             Shape::Delay => {

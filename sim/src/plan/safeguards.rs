@@ -25,7 +25,15 @@ pub const EXTEND_TO: Key = Key { section: "heal", name: "extend-to", stored: "ex
 /// The number of repeated messages that is a storm.
 pub const STORM: Key = Key { section: "limits", name: "storm", stored: "storm in [limits]" };
 
-/// All keys of this module.
+/// The longest outage that a run may have.
+pub const MAX_OUTAGE: Key = Key { section: "expect", name: "max-outage", stored: "max-outage in [expect]" };
+/// The highest latency that each percentile may have.
+pub const MAX_LATENCY: Key = Key { section: "expect", name: "max-latency", stored: "max-latency in [expect]" };
+
+/// The bounds on the service to clients, each with the signature of its violation.
+pub const BOUNDS: [(Key, &str); 2] = [(MAX_OUTAGE, "liveness/outage"), (MAX_LATENCY, "liveness/latency")];
+
+/// All other keys of this module.
 pub const KEYS: [Key; 3] = [ASSIGNMENT, EXTEND_TO, STORM];
 
 /// A value of [`ASSIGNMENT`].
@@ -33,9 +41,9 @@ pub const ROUND_ROBIN: &str = "round-robin";
 /// A value of [`ASSIGNMENT`].
 pub const RANDOM: &str = "random";
 
-/// Returns whether this name in the mix belongs to one of the [`KEYS`].
+/// Returns whether this name in the mix belongs to one of the [`KEYS`] or the [`BOUNDS`].
 pub fn is_stored(name: &str) -> bool {
-    KEYS.iter().any(|key| key.stored == name)
+    KEYS.iter().any(|key| key.stored == name) || BOUNDS.iter().any(|(key, _)| key.stored == name)
 }
 
 impl ClientPlan {
@@ -46,6 +54,18 @@ impl ClientPlan {
 }
 
 impl Plan {
+    /// Returns whether it has one of the [`BOUNDS`].
+    #[doc(hidden)]
+    pub fn has_bounds(&self) -> bool {
+        BOUNDS.iter().any(|(key, _)| self.clients.mix.get(key.stored).is_some())
+    }
+
+    /// Removes them, because they hold only for the faults that they were written for.
+    #[doc(hidden)]
+    pub fn remove_bounds(&mut self) {
+        BOUNDS.iter().for_each(|(key, _)| self.clients.mix.remove(key.stored));
+    }
+
     /// Returns the time after the heal until which a run that has not recovered continues.
     #[doc(hidden)]
     pub fn extend_to(&self) -> Option<Span> {

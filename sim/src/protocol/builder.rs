@@ -358,6 +358,14 @@ impl<N: Node<Service: Service>> Protocol<N> {
         self.add_target(name, doc)
     }
 
+    /// Declares fault targets that [`Node::named`] resolves. `N` in the pattern is a number.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn numbered_target(mut self, pattern: &'static str, doc: &'static str) -> Self {
+        self.about.numbered_targets.push((pattern, doc));
+        self
+    }
+
     fn add_target(mut self, name: &'static str, doc: &'static str) -> Self {
         assert!(name.parse::<target::Target>().is_err(), "`{name}` is a built-in target");
         self.about.targets.push((name, doc));

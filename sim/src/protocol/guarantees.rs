@@ -15,6 +15,14 @@ use crate::param::{Value, suggest};
 use crate::plan::guarantee::{CONVERGENCE, LEVELS};
 
 impl<N: Node<Service: Service>> Protocol<N> {
+    /// Declares why some scenarios cannot check a property, so that reports do not show it as held.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn unchecked_if(mut self, property: &'static str, why: super::CheckObstacle) -> Self {
+        self.about.check_obstacles.push((property, why));
+        self
+    }
+
     /// Sets the consistency level of scenarios that select none, such as `causal` or `eventual`.
     /// The default is `linearizable`, or `strict-serializable` for transactions.
     ///

@@ -64,6 +64,7 @@ pub use service::Service;
 const DEFAULT_FAULT_MODEL: &str = "a minority of nodes temporarily down, paused or isolated, with their disks intact; any message loss, delay, \
      duplication and reordering; clock drift of up to 1%";
 
+type CheckObstacle = fn(&Args, &Plan) -> Option<String>;
 type Tolerates = dyn Fn(&Args, &Plan) -> FaultModel + Send + Sync;
 type Misfits = dyn Fn(&Args, &Plan) -> Vec<(&'static str, ParamError)> + Send + Sync;
 
@@ -114,6 +115,12 @@ pub struct ProtocolType {
     #[doc(hidden)]
     pub targets: Vec<(&'static str, &'static str)>,
     #[doc(hidden)]
+    pub numbered_targets: Vec<(&'static str, &'static str)>,
+    #[doc(hidden)]
+    pub seed_param: Option<&'static str>,
+    #[doc(hidden)]
+    pub check_obstacles: Vec<(&'static str, CheckObstacle)>,
+    #[doc(hidden)]
     pub workloads: Vec<WorkloadType>,
     #[doc(hidden)]
     pub hunt: internal::HuntProfile,
@@ -159,6 +166,9 @@ impl ProtocolType {
             milestones: &[],
             bugs: Vec::new(),
             targets: Vec::new(),
+            numbered_targets: Vec::new(),
+            seed_param: None,
+            check_obstacles: Vec::new(),
             hunt: internal::HuntProfile::default(),
             hosted: false,
             selectors: Vec::new(),
@@ -302,6 +312,16 @@ impl ProtocolType {
     #[doc(hidden)]
     pub fn target_names(&self) -> impl Iterator<Item = &str> {
         self.targets.iter().map(|(name, _)| *name).chain(self.selectors.iter().map(String::as_str))
+    }
+
+    /// Returns whether a word is a numbered target, or selects among one: `random(rack(2))`.
+    #[doc(hidden)]
+    pub fn has_numbered_target(&self, word: &str) -> bool {
+        let name = kinds::parse_selector(word).map_or(word, |(_, name)| name);
+        self.numbered_targets.iter().filter_map(|(pattern, _)| pattern.split_once('N')).any(|(start, end)| {
+            let number = name.strip_prefix(start).and_then(|rest| rest.strip_suffix(end));
+            number.is_some_and(|number| number.parse::<std::num::NonZeroU32>().is_ok())
+        })
     }
 
     /// Returns the declared node kinds, each with its nodes in a cluster of this size.

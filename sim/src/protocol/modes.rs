@@ -136,6 +136,14 @@ fn values(choices: Choices, params: &[Param]) -> Result<Vec<(&'static str, Vec<V
 }
 
 impl<N: Node<Service: Service>> Protocol<N> {
+    /// Names a parameter that only seeds a hash function, so that a hunt can vary it in every run.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn seeded_by(mut self, param: &'static str) -> Self {
+        self.about.seed_param = Some(param);
+        self
+    }
+
     /// Adds modes for hunts from a minimal scenario.
     ///
     /// # Panics

@@ -86,7 +86,7 @@ impl Core<'_> {
         let views = self.views_of(self.cluster(), &|node| *node == witness);
         if nodes().filter(has_crashed).all(|node| !views.includes(node)) {
             let reason = "the loss of a replica, because the crashed nodes own no key";
-            let remedy = "crash other nodes, or raise `keys` in [clients]";
+            let remedy = "crash the replicas of a key, or raise `keys` in [clients]";
             Remark::new(RemarkClass::Gap, Remark::IDLE_TARGETS, reason, remedy).add_to(&mut self.coverage);
         }
     }

@@ -168,6 +168,11 @@ impl Core<'_> {
         if let Some(kind) = self.kinds.iter().find(|kind| kind.name == name) {
             return Some(select(&selector, &kind.members, view, rng));
         }
+        if name != word
+            && let members @ [_, ..] = &self.nodes().named(self, name)[..]
+        {
+            return Some(select(&selector, members, view, rng));
+        }
         let ends: Vec<Endpoint> = self.nodes().named(self, word).into_iter().map(Endpoint::Node).collect();
         (!ends.is_empty() || word.parse::<Target>().is_err()).then(|| Target::exactly(&ends))
     }

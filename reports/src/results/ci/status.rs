@@ -170,6 +170,20 @@ fn reach(tested: &Tested, name: &str) -> Option<Status> {
     (tested.outcome != Outcome::Unfinished).then(|| Status::Broken(without_run(message)))
 }
 
+impl Examined {
+    /// Returns the name of a property. That for the evidence is named after what is missing.
+    pub(crate) fn name_of(&self, property: &Property) -> String {
+        let gaps = Evidence(&self.tested.coverage).decisive_gaps();
+        let lacks_faults =
+            self.tested.outcome == Outcome::NothingTested && !gaps.is_empty() && gaps.iter().all(Gap::is_about_faults);
+        if property.about == About::Something && lacks_faults {
+            "faults take effect".to_owned()
+        } else {
+            property.about.name()
+        }
+    }
+}
+
 fn something(tested: &Tested) -> Option<Status> {
     let gaps: Vec<String> = Evidence(&tested.coverage).decisive_gaps().iter().map(Gap::text).collect();
     if tested.outcome == Outcome::NothingTested && !gaps.is_empty() {

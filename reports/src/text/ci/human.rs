@@ -23,7 +23,10 @@ impl Checklist {
     /// [`ci_human()`], with the properties that were not checked.
     pub fn ci_human(&self, ci: &Ci, style: Style) -> String {
         let own: Vec<Tested> = ci.own.iter().map(|examined| examined.tested.clone()).collect();
-        let mut parts = vec![part("scenarios", &ci.own, coverage(&own, style) + &gaps(&own, self, style), style)];
+        let mut parts = Vec::new();
+        if !own.is_empty() || ci.regressions.asked == 0 {
+            parts.push(part("scenarios", &ci.own, coverage(&own, style) + &gaps(&own, self, style), style));
+        }
         if ci.regressions.asked > 0 {
             let text =
                 format!("{}\n\n{}", style.paint(Tint::Strong, "regression cases"), regressions(&ci.regressions, style));

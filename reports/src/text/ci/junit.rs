@@ -36,13 +36,36 @@ impl Checklist {
                 report.add_test_suite(suite);
             }
         }
-        // The writer removes control characters, but not the other two that XML forbids.
-        let mut text = report.to_string().expect("a text takes any XML").replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}");
-        if !text.ends_with('\n') {
-            text.push('\n');
-        }
-        text
+        xml(&report)
     }
+}
+
+/// Returns JUnit XML with one test for each name, given its result and its report.
+pub fn outcomes_junit(command: &str, outcomes: &[(String, Exit, String)]) -> String {
+    let test = |(name, exit, text): &(String, Exit, String)| {
+        let mut status = match exit {
+            Exit::Pass => TestCaseStatus::success(),
+            Exit::Inconclusive | Exit::Interrupted => TestCaseStatus::skipped(),
+            Exit::Violation | Exit::NothingTested => TestCaseStatus::non_success(NonSuccessKind::Failure),
+            _ => TestCaseStatus::non_success(NonSuccessKind::Error),
+        };
+        status.set_message(text.trim().lines().next().unwrap_or_default()).set_description(text.as_str());
+        let mut case = TestCase::new(name.as_str(), status);
+        case.set_classname(command);
+        case
+    };
+    let (mut report, mut suite) = (Report::new("shaketable"), TestSuite::new(command));
+    suite.add_test_cases(outcomes.iter().map(test));
+    xml(report.add_test_suite(suite))
+}
+
+fn xml(report: &Report) -> String {
+    // The writer removes control characters, but not the other two that XML forbids.
+    let mut text = report.to_string().expect("a text takes any XML").replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}");
+    if !text.ends_with('\n') {
+        text.push('\n');
+    }
+    text
 }
 
 fn suite(examined: &Examined, what: &str, checklist: &Checklist) -> TestSuite {
@@ -80,7 +103,7 @@ fn test_case(examined: &Examined, property: &Property, class: &str, checklist: &
         Status::Unsteady(failure) => failed(NonSuccessKind::Error, &failure),
         Status::Unknown(why) => skipped(&why),
     };
-    let mut case = TestCase::new(property.about.name().as_str(), status);
+    let mut case = TestCase::new(examined.name_of(property).as_str(), status);
     case.set_classname(class);
     case.extra.insert("file".into(), examined.tested.name.as_str().into());
     case.extra.insert("line".into(), property.line.to_string().into());

@@ -2,7 +2,7 @@
 
 mod github;
 mod human;
-mod junit;
+pub(crate) mod junit;
 
 pub use github::{ci_github, ci_github_log};
 pub use human::ci_human;

@@ -11,6 +11,7 @@ use shaketable_reports::columns::wrap;
 use shaketable_reports::{Expects, command};
 use shaketable_sim::faults::InjectedFault;
 use shaketable_sim::param::{Args, Value};
+use shaketable_sim::plan::safeguards::BOUNDS;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
 
@@ -46,7 +47,7 @@ fn render_with(scenario: &Scenario, run: &Run<AnyService>, observed: Observed, h
     opening(&mut text, scenario, run);
     let recorded = CaseRecord { has_minimal_faults, ..record(scenario, run, observed) };
     case_body(&mut text, &scenario.drawn(run.seed), run.seed, &run.applied, recorded.original.has_generated_workload);
-    outcome(&mut text, run, &recorded);
+    outcome(&mut text, scenario, run, &recorded);
     text
 }
 
@@ -63,7 +64,7 @@ pub(crate) fn render_smaller(
     comment(&mut text, &format!("To replay it, pass this file to {}.", replay_command()));
     case_body(&mut text, scenario, run.seed, &run.applied, larger.original.has_generated_workload);
     let (shrunk_from, original) = (Some(larger.digest), larger.original);
-    outcome(&mut text, run, &CaseRecord { shrunk_from, original, ..record(scenario, run, observed) });
+    outcome(&mut text, scenario, run, &CaseRecord { shrunk_from, original, ..record(scenario, run, observed) });
     text
 }
 
@@ -86,7 +87,7 @@ pub(crate) fn render_kept(
         paragraph(&mut text, &format!("Planted bug: {}{source}.", bug.doc));
     }
     case_body(&mut text, scenario, Seed(recorded.seed), faults, recorded.original.has_generated_workload);
-    text + &expect_and_recorded(expects, recorded)
+    text + &expect_and_recorded(scenario, expects, recorded)
 }
 
 fn opening(text: &mut String, scenario: &Scenario, run: &Run<AnyService>) {
@@ -136,13 +137,13 @@ fn record(scenario: &Scenario, run: &Run<AnyService>, Observed { cause, provenan
     }
 }
 
-fn outcome(text: &mut String, run: &Run<AnyService>, recorded: &CaseRecord) {
+fn outcome(text: &mut String, scenario: &Scenario, run: &Run<AnyService>, recorded: &CaseRecord) {
     let expects = if matches!(run.verdict, Verdict::Violation(_)) { Expects::Violation } else { Expects::Pass };
-    *text += &expect_and_recorded(expects, recorded);
+    *text += &expect_and_recorded(scenario, expects, recorded);
 }
 
 /// Returns the tables `[expect]` and `[recorded]`: the expected outcome, and the record of the run.
-pub(crate) fn expect_and_recorded(expects: Expects, recorded: &CaseRecord) -> String {
+pub(crate) fn expect_and_recorded(case: &Scenario, expects: Expects, recorded: &CaseRecord) -> String {
     let CaseRecord { seed, digest, version, signature, scenario, shrunk_from, .. } = recorded;
     let verdict = match expects {
         Expects::Violation => {
@@ -152,7 +153,8 @@ pub(crate) fn expect_and_recorded(expects: Expects, recorded: &CaseRecord) -> St
         Expects::Pass => Value::Choice("pass"),
     };
     let mut text = String::new();
-    table(&mut text, "expect", &Args::new(vec![("verdict", verdict)]));
+    let bounds = BOUNDS.iter().filter_map(|(key, _)| Some((key.name, case.plan.clients.mix.get(key.stored)?.clone())));
+    table(&mut text, "expect", &Args::new([("verdict", verdict)].into_iter().chain(bounds).collect()));
     let mut args = Args::new(vec![
         ("seed", Value::Count(*seed)),
         ("digest", Value::Text(format!("{digest:016x}"))),

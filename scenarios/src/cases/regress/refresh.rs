@@ -104,7 +104,7 @@ pub(crate) fn refresh(
         _ => old.failure_rates.clone(),
     };
     let text = (found.map(|found| render_kept(&found, &faults, expects, &new)))
-        .or_else(|| replace_record(&case.text, &expect_and_recorded(expects, &new)))
+        .or_else(|| replace_record(&case.text, &expect_and_recorded(case, expects, &new)))
         .ok_or_else(|| {
             format!("error: {} does not end with the tables [expect] and [recorded]\n", case.path.display())
         })?;

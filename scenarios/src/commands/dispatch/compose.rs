@@ -26,6 +26,7 @@ pub(super) fn select(cli: &mut Cli, tables: &Tables) -> Result<(), String> {
         | Command::Hunt(super::hunt::HuntArgs { maelstrom, compose, .. })
             if maelstrom.bin.is_some() =>
         {
+            maelstrom.node_count = compose.nodes.take().or(maelstrom.node_count);
             selector.each(Vec::new(), compose)
         }
         Command::Run(args) => selector.several(&mut args.paths, &args.compose),
@@ -90,6 +91,13 @@ impl Selector<'_> {
         let mut inputs = Vec::new();
         for path in paths.drain(..) {
             let application = application_in(&path, options);
+            if !path.exists()
+                && options.is_given()
+                && let built_in @ [_, ..] = &self.scenarios_in(&path)[..]
+            {
+                inputs.extend_from_slice(built_in);
+                continue;
+            }
             if !path.is_dir() || (application.is_none() && !options.is_given()) {
                 inputs.push(path);
                 continue;
@@ -130,7 +138,9 @@ impl Selector<'_> {
                 found
             } else if options.is_given()
                 && !path.is_dir()
-                && files::read_text(path).ok().is_none_or(|text| uses_compose(path, &text))
+                && files::read_text(path)
+                    .ok()
+                    .is_none_or(|text| uses_compose(path, &text) || (options.are_overrides() && is_scenario(&text)))
             {
                 Selection { file: path.clone(), options: options.clone() }
             } else {
@@ -144,6 +154,11 @@ impl Selector<'_> {
             }
             is_used = true;
             *path = selection.name();
+        }
+        if options.is_given() && !is_used && options.are_overrides() {
+            return Err("error: `--nodes` and `--duration` need a scenario file\n  \
+                        help: a saved case or a trace keeps the values of its run; Maelstrom nodes have `--time-limit`\n"
+                .into());
         }
         if options.is_given() && !is_used {
             return Err("error: the Compose options need a Compose file, or a scenario with `compose`\n  \

@@ -92,7 +92,6 @@ fn refuse_unsupported(args: &MaelstromTest) -> Result<(), String> {
         ("--log-net-send", args.log_net_send, &trace),
         ("--log-net-recv", args.log_net_recv, &trace),
         ("--node", !args.node.is_empty(), names),
-        ("--nodes", args.nodes.is_some(), names),
         ("--nodes-file", args.nodes_file.is_some(), names),
     ];
     match unsupported.into_iter().find(|(_, is_given, _)| *is_given) {

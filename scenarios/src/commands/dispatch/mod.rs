@@ -73,11 +73,11 @@ Exit codes:
     0  all results are as expected
     1  an unexpected violation, or an expected violation that did not occur
     2  invalid arguments or an invalid input file
-    3  inconclusive: a budget ran out, or a quorum was still catching up
-    4  nothing was tested: no operation completed, or the faults exceeded the fault model
+    3  inconclusive: a budget ran out, a quorum was still catching up, or a program cannot be simulated
+    4  nothing was tested: a pass lacks its evidence, or the faults exceeded the fault model
     5  a run was nondeterministic, or a replay diverged from the recording
    70  internal error
-   75  `shrink` ran out of budget; run it again to resume
+   75  `shrink` or `blame` ran out of budget; `shrink` resumes if you run it again
   130  interrupted";
 
 #[derive(Subcommand, Debug)]
@@ -109,7 +109,7 @@ pub(crate) enum Command {
     /// if the hunt proves nothing: no operation completed, or it missed its canary (a planted bug
     /// that it must find).
     Hunt(hunt::HuntArgs),
-    /// Replay a saved case, or one seed of a scenario
+    /// Replay a saved case, a trace, or one seed of a scenario
     Replay(replay::Replay),
     /// Show the events of a run as text, a diagram, an HTML page or an export
     ///
@@ -208,7 +208,7 @@ pub(crate) fn dispatch(mut cli: Cli, tables: Tables) -> Exit {
         return Exit::Usage;
     }
     if let Command::Hunt(args) = &cli.command
-        && let Some(error) = args.missing_budget()
+        && let Some(error) = args.missing_budget(&tables)
     {
         tell(&error);
         return Exit::Usage;
@@ -223,6 +223,9 @@ pub(crate) fn dispatch(mut cli: Cli, tables: Tables) -> Exit {
     }
     if let Err(why) = outputs::spare_inputs(&cli.command, &tables) {
         tell(&why);
+        return Exit::Usage;
+    }
+    if outputs::junit(&cli.command).is_some_and(|junit| !junit.can_be_written()) {
         return Exit::Usage;
     }
     #[cfg(feature = "programs")]

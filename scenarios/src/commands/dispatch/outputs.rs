@@ -5,6 +5,8 @@ use std::path::{Path, PathBuf};
 use super::Command;
 use super::overwrite::check;
 use crate::commands::merge;
+use crate::commands::regress::Regress;
+use crate::output::junit::Junit;
 use crate::output::report_file::Report;
 use crate::scenario::files;
 use crate::scenario::tables::Tables;
@@ -19,11 +21,15 @@ pub(super) fn spare_inputs(command: &Command, tables: &Tables) -> Result<(), Str
     let scenarios =
         |paths: &[PathBuf]| files::find(paths, tables).map(|(found, _)| with_included(found)).unwrap_or_default();
     match command {
-        Command::Run(args) => {
-            check(&[("--digests", args.digests.as_deref()), args.functions.output(), report(&args.report)], &|| {
-                [scenarios(&args.paths), args.baseline.known.clone()].concat()
-            })
-        }
+        Command::Run(args) => check(
+            &[
+                ("--digests", args.digests.as_deref()),
+                args.functions.output(),
+                report(&args.report),
+                args.junit.output(),
+            ],
+            &|| [scenarios(&args.paths), args.baseline.known.clone()].concat(),
+        ),
         Command::Ci(args) => {
             let outputs = [
                 ("--junit", args.junit.as_deref()),
@@ -33,19 +39,22 @@ pub(super) fn spare_inputs(command: &Command, tables: &Tables) -> Result<(), Str
             ];
             check(&outputs, &|| scenarios(&args.paths))
         }
-        Command::Hunt(args) => check(&[args.functions.output(), report(&args.report)], &|| {
+        Command::Hunt(args) => check(&[args.functions.output(), report(&args.report), args.junit.output()], &|| {
             [scenarios(&args.paths), args.baseline.known.clone()].concat()
         }),
         Command::Bugs(args) => check(&[report(&args.report)], &|| scenarios(&args.paths)),
-        Command::Merge(args) => {
-            check(&[report(&args.report)], &|| [merge::shard_files(&args.paths), args.baseline.known.clone()].concat())
+        Command::Merge(args) => check(&[report(&args.report), args.junit.output()], &|| {
+            [merge::shard_files(&args.paths), args.baseline.known.clone()].concat()
+        }),
+        Command::Check(args) => {
+            check(&[report(&args.report), args.junit.output()], &|| files::histories(&args.paths).0)
         }
-        Command::Check(args) => check(&[report(&args.report)], &|| files::histories(&args.paths).0),
         Command::Replay(args) => {
             let outputs = [
                 ("--trace", unless_stdout(&args.trace)),
                 ("--history", unless_stdout(&args.history)),
                 ("--page", args.page.as_deref()),
+                args.junit.output(),
             ];
             check(&outputs, &|| with_included(vec![args.path.clone()]))
         }
@@ -62,6 +71,9 @@ pub(super) fn spare_inputs(command: &Command, tables: &Tables) -> Result<(), Str
             with_included(args.other.iter().chain([&args.one]).cloned().collect())
         }),
         Command::Shrink(args) => check(&[("--to", args.to.as_deref())], &|| scenarios(&args.paths)),
+        Command::Regress { what: Regress::Run { paths, junit, .. } } => {
+            check(&[junit.output()], &|| scenarios(paths.paths()))
+        }
         // These read no files, or write only new ones. `regress refresh` rewrites on purpose.
         #[cfg(feature = "protocols")]
         Command::Demo(_) | Command::Placements(_) => Ok(()),
@@ -74,6 +86,19 @@ pub(super) fn spare_inputs(command: &Command, tables: &Tables) -> Result<(), Str
         | Command::Explain { .. }
         | Command::Schema { .. }
         | Command::Completions { .. } => Ok(()),
+    }
+}
+
+/// Returns the option `--junit` of a command other than `ci`, which checks its own files.
+pub(super) fn junit(command: &Command) -> Option<&Junit> {
+    match command {
+        Command::Run(args) => Some(&args.junit),
+        Command::Hunt(args) => Some(&args.junit),
+        Command::Merge(args) => Some(&args.junit),
+        Command::Check(args) => Some(&args.junit),
+        Command::Replay(args) => Some(&args.junit),
+        Command::Regress { what: Regress::Run { junit, .. } } => Some(junit),
+        _ => None,
     }
 }
 

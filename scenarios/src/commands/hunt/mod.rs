@@ -20,10 +20,12 @@ use crate::cli::shard::Part;
 use crate::cli::{Format, Look, Search};
 use crate::guard::interrupt;
 use crate::input::selection::{ComposeOptions, Selection};
+use crate::output::junit::Junit;
 use crate::output::report_file::Report;
 use crate::output::shell::quoted;
 use crate::output::terminal::{stderr_style, tell};
 use crate::runtime::executions::ExecutionCounts;
+use crate::scenario::files;
 use crate::scenario::files::{LoadError, read_all};
 use crate::scenario::load::is_compose;
 use crate::scenario::tables::Tables;
@@ -90,6 +92,9 @@ pub(crate) struct HuntArgs {
     pub(crate) report: Report,
 
     #[command(flatten)]
+    pub(crate) junit: Junit,
+
+    #[command(flatten)]
     pub(crate) baseline: Baseline,
 
     #[command(flatten)]
@@ -112,10 +117,15 @@ impl HuntArgs {
     }
 
     /// Returns the usage error for a missing budget. Compose files need none.
-    pub(super) fn missing_budget(&self) -> Option<String> {
+    pub(super) fn missing_budget(&self, tables: &Tables) -> Option<String> {
         const BUDGET: &str = "<--for <TIME>|--runs <N>>";
         let has_default = !self.paths.is_empty()
             && self.paths.iter().all(|path| is_compose(&Selection::of(path).file, "") && !path.is_dir());
+        if let Err(LoadError::Nothing(why)) = files::find(&self.paths, tables)
+            && !self.has_budget()
+        {
+            return Some(format!("{why}  help: name a scenario or a Compose file, or a directory that has one\n"));
+        }
         (!self.has_budget() && !has_default).then(|| {
             format!(
                 "error: the following required arguments were not provided:\n  {BUDGET}\n\n\
@@ -140,7 +150,14 @@ pub(super) const OUT: &str = "shaketable-out";
 /// # Errors
 /// If the report cannot be printed.
 pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<Exit> {
-    let output = Output { format: args.format, report: &args.report, baseline: &args.baseline, look, tables };
+    let output = Output {
+        format: args.format,
+        report: &args.report,
+        junit: &args.junit,
+        baseline: &args.baseline,
+        look,
+        tables,
+    };
     let opened = match open(args, &output) {
         Ok(opened) => opened,
         Err(error) => return Ok(refuse(&error)),

@@ -5,6 +5,7 @@ use std::num::NonZeroUsize;
 use std::time::{Duration, Instant};
 
 use shaketable_reports::{Executions, Exit, HuntDetails, Hunted, counted, grouped, hunted_text_with, new_finding_text};
+use shaketable_reports::{Style, outcomes_junit};
 use shaketable_sim::time::Span;
 
 use super::results::{canaries, details, grounds, prey, span, write_pages};
@@ -13,6 +14,7 @@ use crate::cli::{Format, Look, Search};
 use crate::execution::parallel::threads;
 use crate::execution::runner::{Budget, Runner};
 use crate::guard::{self, interrupt};
+use crate::output::junit::Junit;
 use crate::output::progress::Progress;
 use crate::output::report_file::Report;
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
@@ -29,6 +31,7 @@ use crate::triage::{Baseline, Collector};
 pub(in crate::commands) struct Output<'a> {
     pub(in crate::commands) format: Format,
     pub(in crate::commands) report: &'a Report,
+    pub(in crate::commands) junit: &'a Junit,
     pub(in crate::commands) baseline: &'a Baseline,
     pub(in crate::commands) look: &'a Look,
     pub(in crate::commands) tables: Tables,
@@ -127,8 +130,10 @@ pub(super) fn run(
         removal_time: span(removal_time),
     };
     let exit = conclude(done.exit()).or(if kept.is_ok() && written { Exit::Pass } else { Exit::Usage });
-    let details =
+    let mut details =
         HuntDetails { findings, executions: has_programs.then_some(executions), exit: Some(exit), ..own_details };
+    let exit = output.junit.write(exit, &|| junit(&done, &details, exit));
+    details.exit = Some(exit);
     print(&match output.format {
         Format::Human => hunted_text_with(&done, &details, stdout_style(look.color)),
         Format::Json => format!("{:#}\n", done.json_with(&details)),
@@ -155,4 +160,15 @@ fn progress_line(state: &State, before: u64, elapsed: Duration, lasting: Option<
         None => String::new(),
     };
     format!("{}, {rate} per second, {} found{canary}{left}", counted(state.runs(), "run"), counted(found, "failure"))
+}
+
+/// Returns a test for the whole hunt, with its report, and one for each unexpected violation.
+fn junit(done: &Hunted, details: &HuntDetails, exit: Exit) -> String {
+    let names: Vec<&str> = done.grounds.iter().map(|scenario| scenario.name.as_str()).collect();
+    let mut tests = vec![(names.join(", "), exit, hunted_text_with(done, details, Style::Plain))];
+    for finding in done.prey.iter().filter(|finding| !finding.expected) {
+        let name = format!("{}: {}", finding.protocol, finding.signature);
+        tests.push((name, Exit::Violation, format!("reproduce: {}", finding.reproduce)));
+    }
+    outcomes_junit("hunt", &tests)
 }

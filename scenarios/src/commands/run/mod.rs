@@ -9,19 +9,22 @@ use std::time::Instant;
 
 use clap::Args;
 use serde_json::{Value, json};
+use shaketable_reports::{Ci, Examined, Regressions, Summary, Tested};
 use shaketable_reports::{Exit, FEW, Pace, Style, command, counted};
 use shaketable_sim::rng::Seed;
+use shaketable_sim::time::Span;
 
 use super::function_coverage::FunctionCoverage;
 use super::{elapsed, fresh, refuse, report, warn};
 use crate::cases::case_format;
+use crate::ci::properties::with_violated;
 use crate::cli::number::{number, number_in};
 use crate::cli::shard::Part;
 use crate::cli::{Details, Format, Look};
 use crate::execution::parallel::threads;
-use crate::guard::interrupt;
 use crate::input::selection::ComposeOptions;
 use crate::output::atomic_file::{can_write, write_atomic};
+use crate::output::junit::Junit;
 use crate::output::progress::Progress;
 use crate::output::report_file::{Report, can_save_into};
 use crate::output::terminal::{print, stderr_style, tell};
@@ -31,9 +34,10 @@ use crate::scenario::render::render_drawn;
 use crate::scenario::tables::Tables;
 use crate::scenario::{Scenario, Strategy};
 use crate::sweep::case_store::Cases;
-use crate::sweep::{Choice, Task, checklist, count};
+use crate::sweep::{Choice, Task, checklist};
 use crate::triage::{Baseline, Collector};
 
+mod limits;
 mod shard;
 
 #[derive(Args, Debug)]
@@ -55,6 +59,16 @@ pub(crate) struct Run {
     /// Run only this seed, such as `7`
     #[arg(long, conflicts_with = "seeds", value_parser = number_in::<u64>(0..=u64::MAX - 1), value_name = "N")]
     pub(crate) seed: Option<u64>,
+
+    /// Start no further seed after this much time, such as `10min`
+    ///
+    /// Each scenario is judged by the seeds that ran. If one got none, the result is inconclusive.
+    #[arg(long = "for", conflicts_with_all = ["shard", "shard_index"], value_name = "TIME")]
+    pub(crate) lasting: Option<Span>,
+
+    /// Stop at the first unexpected violation
+    #[arg(long, conflicts_with_all = ["shard", "shard_index"])]
+    pub(crate) fail_fast: bool,
 
     /// Fault generation strategy
     #[arg(long, value_enum, default_value_t, value_name = "HOW")]
@@ -94,6 +108,9 @@ pub(crate) struct Run {
 
     #[command(flatten)]
     pub(crate) report: Report,
+
+    #[command(flatten)]
+    pub(crate) junit: Junit,
 
     #[command(flatten)]
     pub(crate) baseline: Baseline,
@@ -163,13 +180,14 @@ pub(super) fn run(args: &Run, look: &Look, tables: Tables) -> io::Result<Exit> {
         return print(&explain_seed(&scenarios, Seed(seed), args.format)).map(|()| Exit::Pass);
     }
     let choice = choose(args, look);
-    let tasks: Vec<_> = scenarios.iter().map(|scenario| Task::new(scenario, &choice)).collect();
+    let mut tasks: Vec<_> = scenarios.iter().map(|scenario| Task::new(scenario, &choice)).collect();
+    tasks.iter_mut().for_each(|task| task.fails_fast = args.fail_fast);
     if !can_save_into(&args.out) || !args.functions.start(&scenarios) {
         return Ok(Exit::Usage);
     }
     if let Some(shard) = shard {
-        if args.report.report.is_some() {
-            let merge = command("merge --report FILE");
+        if args.report.report.is_some() || args.junit.junit.is_some() {
+            let merge = command(if args.junit.junit.is_some() { "merge --junit FILE" } else { "merge --report FILE" });
             let wrong =
                 format!("error: a shard cannot write a report: use `{merge}` for a report of the whole sweep\n");
             return Ok(refuse(&LoadError::Wrong(wrong)));
@@ -195,7 +213,7 @@ pub(super) fn run(args: &Run, look: &Look, tables: Tables) -> io::Result<Exit> {
     cases.digests = args.digests.as_ref().map(|_| BTreeMap::new());
     let mut progress = Progress::new(look.progress, look.quiet);
     progress.begin(&announced(&tasks));
-    let swept = count(&tasks, threads(args.jobs), interrupt::handle(), &mut cases, |done| progress.update(done));
+    let swept = limits::count_within(args, &tasks, &mut cases, &mut progress);
     let (checklist, parts) = (checklist(&swept.parts), swept.parts.clone());
     let mut summary = swept.judge(&mut cases);
     progress.finish();
@@ -210,8 +228,29 @@ pub(super) fn run(args: &Run, look: &Look, tables: Tables) -> io::Result<Exit> {
     }
     let collector = collector.with_scenarios(&scenarios);
     let pace = Pace { elapsed: elapsed(began), threads: threads(args.jobs).get() as u64 };
-    let (file, is_coverage_written) = ((&args.report, collector, &parts[..]), args.functions.write());
-    report((&summary, &checklist), Some(pace), file, (args.format, &args.details), look, is_coverage_written)
+    let exit = match summary.exit() {
+        Exit::Interrupted if !summary.interrupted => Exit::Inconclusive,
+        exit => exit,
+    };
+    let exit = args.junit.write(exit, &|| checklist.ci_junit(&as_ci(&scenarios, &summary)));
+    let exit = if args.functions.write() { exit } else { exit.or(Exit::Usage) };
+    report(
+        (&summary, &checklist),
+        Some(pace),
+        (&args.report, collector, &parts),
+        (args.format, &args.details),
+        look,
+        exit,
+    )
+}
+
+/// Returns a sweep with the properties that `ci` reports for it.
+fn as_ci(scenarios: &[Scenario], summary: &Summary) -> Ci {
+    let examine =
+        |(scenario, tested)| Examined { properties: with_violated(scenario, tested), tested: Tested::clone(tested) };
+    let own = scenarios.iter().zip(&summary.scenarios).map(examine).collect();
+    let regressions = Regressions { version: summary.version.clone(), cases: Vec::new(), asked: 0 };
+    Ci { version: summary.version.clone(), own, regressions, fresh: None, cut_short: None }
 }
 
 /// Announces a sweep of many scenarios. Empty for a few.

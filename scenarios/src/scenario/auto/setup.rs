@@ -36,6 +36,11 @@ pub(crate) fn smallest_cluster(most: usize, fits: impl FnMut(&usize) -> bool) ->
 
 /// Returns the time scale of the run's faults.
 pub(super) fn sample(run: &mut Scenario, selection: &Selection, mode: Option<Mode>, swarm: &Swarm, seed: Seed) -> Span {
+    let is_free =
+        |param: &&str| run.config.get(param).is_none() && swarm.config.has(param) && selection.has("parameters");
+    if let Some(param) = run.protocol.seed_param.filter(is_free) {
+        run.config.set(param, Value::Count(seed.stream(param).below(1_000)));
+    }
     let rng = &mut seed.stream("auto setup");
     if !run.freedom.is_minimal() {
         if selection.has("parameters") {

@@ -33,7 +33,14 @@ pub(crate) fn explainer(tables: &Tables) -> impl Fn(&str) -> Result<String, Stri
 }
 
 fn look_up(name: &str, all: &[Meaning]) -> Result<String, String> {
-    let bare = split_property(name).map_or(name.trim_matches(['[', ']']), |(check, _)| check);
+    let bare = name.trim_matches(['[', ']']);
+    // Most checks name their violations after an operation, an anomaly or a user's own property.
+    let check = bare.split_once('/').map(|(check, _)| check).filter(|check| {
+        split_property(name).is_some() || (*check != "invariant" && CHECKS.iter().any(|(known, _)| known == check))
+    });
+    let general = ["-process", "-realtime"].into_iter().find_map(|order| bare.strip_suffix(order));
+    let mut candidates = [bare].into_iter().chain(general).chain(check);
+    let bare = candidates.find(|candidate| all.iter().any(|meaning| meaning.has_name(candidate))).unwrap_or(bare);
     let mut page = Page::default();
     for meaning in all.iter().filter(|meaning| meaning.has_name(bare)) {
         page.gap();
@@ -71,6 +78,15 @@ impl Meaning {
     }
 }
 
+/// Returns the violations, gaps, remarks and patterns that reports name.
+fn reported_names() -> impl Iterator<Item = Meaning> {
+    include_str!("reported.txt").split("\n[").skip(1).flat_map(|section| {
+        let (kind, entries) = section.split_once(']').expect("a section has a title");
+        let entries = entries.lines().filter_map(|line| line.split_once(": "));
+        entries.map(move |(name, doc)| Meaning::new(&[name], kind, move |page| page.paragraph(2, doc)))
+    })
+}
+
 fn meanings(tables: &Tables) -> Vec<Meaning> {
     let mut all = Vec::new();
     for protocol in tables.protocols {
@@ -84,7 +100,7 @@ fn meanings(tables: &Tables) -> Vec<Meaning> {
             let kind = format!("a coverage point (milestone) of {}, for `[expect] reach`", protocol.name);
             all.push(Meaning::new(&[milestone.name], kind, |page| page.paragraph(2, milestone.doc)));
         }
-        for (name, doc) in &protocol.targets {
+        for (name, doc) in protocol.targets.iter().chain(&protocol.numbered_targets) {
             let kind = format!("a fault target for {}", protocol.name);
             all.push(Meaning::new(&[name], kind, |page| page.paragraph(2, doc)));
         }
@@ -137,6 +153,7 @@ fn meanings(tables: &Tables) -> Vec<Meaning> {
     }));
     let checks = CHECKS.iter().chain(super::PROGRAM_CHECKS);
     all.extend(checks.map(|(name, doc)| Meaning::new(&[name], "a check", |page| page.paragraph(2, doc))));
+    all.extend(reported_names());
     all.extend(LEVELS.iter().map(|(name, doc)| {
         Meaning::new(&[name], "a consistency level, for `level` in `[check]`", |page| write_level(page, name, doc))
     }));
@@ -218,7 +235,7 @@ fn write_protocol(page: &mut Page, protocol: &ProtocolType) {
         "Coverage points (milestones)",
         protocol.milestones.iter().map(|milestone| (milestone.name, milestone.doc)),
     );
-    write_names(page, "Protocol-specific targets", protocol.targets.iter().copied());
+    write_names(page, "Protocol-specific targets", protocol.targets.iter().chain(&protocol.numbered_targets).copied());
     write_names(page, "Planted bugs", protocol.bugs.iter().map(|bug| (bug.name, bug.doc)));
 }
 

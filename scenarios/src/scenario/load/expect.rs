@@ -4,7 +4,9 @@
 use std::ops::Range;
 
 use shaketable_sim::param::{Args, Param, Raw, RawKind, Value, suggest};
+use shaketable_sim::plan::Plan;
 use shaketable_sim::plan::guarantee::LEADER_STABILITY;
+use shaketable_sim::plan::safeguards::BOUNDS;
 use shaketable_sim::protocol::internal::{PROPERTY_CHECKS, split_property};
 use shaketable_verdicts::fix::FailureRate;
 
@@ -12,6 +14,7 @@ use super::sections::Sections;
 use super::span;
 use super::{Parser, parse_seeds};
 use crate::registry::{CHECKS, ProtocolType, WorkloadType};
+use crate::runtime::Driver;
 use crate::runtime::provenance::{Aim, FileHash, Provenance, SEARCH_SEEDS};
 use crate::scenario::case_record::Original;
 use crate::scenario::case_record::{Acted, CaseRecord, Meaning, Traffic, read_checkpoint, read_digest};
@@ -23,14 +26,16 @@ use crate::scenario::{Expect, Expected};
 const SEEDS: u64 = 100;
 
 impl Parser<'_> {
-    /// Reads the expected outcome and the seeds.
+    /// Reads the expected outcome and the seeds, and adds the bounds on the service to the plan.
     pub(super) fn expect(
         &mut self,
         sections: &Sections,
         protocol: Option<&'static ProtocolType>,
+        plan: Option<&mut Plan>,
     ) -> Option<(Expect, Range<u64>)> {
         self.validate_disabled(sections);
         let (args, reach) = self.expectation(protocol);
+        plan.into_iter().for_each(|plan| self.add_bounds(&args, plan));
         let raw = self.root.get("expect").and_then(|expect| expect.get("verdict"));
         let seeds = self.seeds(sections);
         let (verdict, seeds) = match (args.get("verdict")?, raw) {
@@ -41,6 +46,20 @@ impl Parser<'_> {
         // A saved case has one run, and an expected violation ends the sweep early.
         let requires_evidence = !sections.is_saved_case && matches!(verdict, Expected::Pass);
         Some((Expect { verdict, reach, every_fault_strikes, requires_evidence }, seeds))
+    }
+
+    fn add_bounds(&mut self, args: &Args, plan: &mut Plan) {
+        for (key, _) in BOUNDS {
+            let Some((value, raw)) = args.get(key.name).zip(self.key_in(key.section, key.name)) else { continue };
+            if self.runtime.driver() != Driver::Clients {
+                self.error(
+                    raw.error(format!("`{}` needs the operations of clients", key.name)).help("let a test check it"),
+                );
+            } else if matches!(value, Value::Table(bounds) if bounds.iter().next().is_none()) {
+                self.error(raw.error("no percentile has a bound").help("write `{ p99 = \"100ms\" }`"));
+            }
+            plan.clients.mix.set(key.stored, value.clone());
+        }
     }
 
     /// Returns whether the scenario's programs may report a property with this name.
@@ -244,6 +263,9 @@ impl Parser<'_> {
                 property.map_or_else(|| properties().any(checked), checked)
             }
             ("liveness", _) if property == Some(LEADER_STABILITY) => sections.check.get("leader-changes").is_some(),
+            ("liveness", _) => {
+                BOUNDS.iter().all(|(key, own)| *own != signature || self.key_in(key.section, key.name).is_some())
+            }
             ("lease", _) => sections.check.get("leases") == Some(&Value::Flag(true)),
             _ => disabled(sections).iter().all(|name| name != signature),
         };

@@ -31,6 +31,30 @@ fn collect_names<'a>(targets: &'a Raw, names: &mut Vec<&'a str>) {
     }
 }
 
+/// Returns the targets in a value, also those in a list or in `not(…)`.
+fn target_words(raw: &Raw) -> Vec<&str> {
+    match &raw.kind {
+        RawKind::Text(text) => {
+            let negated = text.trim().strip_prefix("not(").and_then(|rest| rest.strip_suffix(')'));
+            negated.unwrap_or(text).split(',').map(str::trim).collect()
+        }
+        RawKind::List(items) => items.iter().flat_map(target_words).collect(),
+        _ => Vec::new(),
+    }
+}
+
+/// Returns the help for a key that other tools use for a fault, or for its type.
+fn fault_hint(entry: &Entry) -> Option<String> {
+    Some(match (entry.key.as_str(), &entry.value.kind) {
+        ("type" | "kind" | "name", RawKind::Text(kind)) => {
+            format!("the type is the key: write `{} = {{ … }}`", kind.escape_debug())
+        }
+        ("delay" | "latency", _) => "write `slow-link = { by = \"100ms\", at = \"1s\" }`".to_owned(),
+        ("restart" | "reboot", _) => "write `crash = { node = \"n1\", at = \"1s\", for = \"100ms\" }`".to_owned(),
+        _ => return None,
+    })
+}
+
 impl Parser<'_> {
     /// Reads all faults.
     pub(super) fn faults(&mut self, sections: &Sections) -> Vec<PlannedFault> {
@@ -67,7 +91,9 @@ impl Parser<'_> {
                     misplaced = true;
                     format!("`{}` belongs inside `{} = {{ … }}`", entry.key, kind.name)
                 }
-                _ => self.suggest_place(&entry.key, "fault").unwrap_or_else(|| suggest(&entry.key, kinds())),
+                _ => fault_hint(entry)
+                    .or_else(|| self.suggest_place(&entry.key, "fault"))
+                    .unwrap_or_else(|| suggest(&entry.key, kinds())),
             };
             self.errors.push(error.help(help));
         }
@@ -93,6 +119,10 @@ impl Parser<'_> {
             // The programs have not been loaded, so any name may be that of a service.
             let targets = raw.entries().iter().filter(|entry| TARGET_KEYS.contains(&&*entry.key));
             targets.for_each(|target| collect_names(&target.value, &mut own));
+        }
+        if let Some(protocol) = sections.protocol {
+            let words = raw.entries().iter().flat_map(|entry| target_words(&entry.value));
+            own.extend(words.filter(|word| protocol.has_numbered_target(word)));
         }
         let mut written = with_position_of_key(entry);
         if let RawKind::Table(entries) = &mut written.kind

@@ -15,19 +15,26 @@ const DURATION: Span = Span::secs(10);
 const MOST_NODES: usize = 100;
 
 impl Parser<'_> {
-    /// Returns the workload of a file that names none. For a minimal file, that is the first one
-    /// that the protocol accepts.
+    /// Returns the workload of a file that names none. That is the first one that the protocol
+    /// accepts with the file's keys.
     pub(super) fn default_workload(&self, protocol: &'static ProtocolType) -> Option<&'static str> {
         let usual = protocol.default_workload()?;
         let empty = Raw { at: 0..0, kind: RawKind::Table(Vec::new()) };
         let (config, errors) = parse_table(&[protocol.params], self.root.get(protocol.name).unwrap_or(&empty));
-        if !errors.is_empty() || ["nodes", "duration"].iter().all(|key| self.root.get(key).is_some()) {
+        if !errors.is_empty() || self.root.get("recorded").is_some() {
+            return Some(usual);
+        }
+        let clients = self.root.get("clients").unwrap_or(&empty);
+        // The operations of a script are read later, as those of the workload.
+        if clients.get("script").is_some() && ["nodes", "duration"].iter().all(|key| self.root.get(key).is_some()) {
             return Some(usual);
         }
         let is_accepted = |name: &&'static str| {
             let Some(workload) = self.tables.workload(name, Some(protocol)) else { return false };
             let mut args = Args::defaults(CLIENTS);
             Args::defaults(workload.params).iter().for_each(|(name, value)| args.set(name, value.clone()));
+            // A key such as `cas = 0` can make a workload acceptable.
+            parse_table(&[workload.params], clients).0.iter().for_each(|(name, value)| args.set(name, value.clone()));
             let clients = ClientPlan::drawing(&args, workload.name, workload.params);
             let plan = Plan { clients, ..Plan::without_faults(3, DURATION) };
             default_nodes(protocol, &config, &plan, workload).is_some()

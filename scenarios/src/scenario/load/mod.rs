@@ -107,6 +107,11 @@ struct Parser<'a> {
 impl Parser<'_> {
     /// Reads the scenario. Returns `None` only if a mistake was reported.
     fn scenario(&mut self, path: &Path, text: &str) -> Option<Scenario> {
+        if let (None, Some(table)) = (self.root.get("protocol"), self.root.entry(PROGRAM)) {
+            let error = ParamError::new(table.at.clone(), "missing key `protocol`");
+            self.error(error.help("write `protocol = \"program\"` at the top of the file"));
+            return None;
+        }
         let what = if self.runs_programs() {
             self.program(&Selection::of(path).file, text).map(|protocol| (protocol, None))
         } else {
@@ -118,11 +123,11 @@ impl Parser<'_> {
         self.complete_safeguards(&mut sections);
         self.select_level(&mut sections);
         // A plan needs every value, so it is built only if all of them were read.
-        let plan = if self.errors.is_empty() { Some(sections.plan(workload?)) } else { None };
+        let mut plan = if self.errors.is_empty() { Some(sections.plan(workload?)) } else { None };
         self.validate(&sections, what.map(|(protocol, _)| protocol), workload);
         let faults = self.faults(&sections);
         let (swarm, disabled) = self.swarm(what.map(|(protocol, _)| protocol)).unzip();
-        let expected = self.expect(&sections, what.map(|(protocol, _)| protocol));
+        let expected = self.expect(&sections, what.map(|(protocol, _)| protocol), plan.as_mut());
         let recorded = self.recorded(expected.as_ref().map(|(_, seeds)| seeds));
         let ((protocol, bug), mut plan) = (what?, plan?);
         plan.faults = faults;

@@ -80,7 +80,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    fn key_in(&self, section: &str, key: &str) -> Option<&'a Raw> {
+    pub(super) fn key_in(&self, section: &str, key: &str) -> Option<&'a Raw> {
         self.root.get(section)?.get(key)
     }
 }

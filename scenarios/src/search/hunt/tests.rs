@@ -75,7 +75,8 @@ fn recording(scenario: &Scenario, run: &Run<AnyService>, observed: Observed) -> 
     let origin = Some(scenario.path.display().to_string());
     let recorded = CaseRecord { scenario: origin, ..CaseRecord::of(run, violation.signature(), &[]) };
     let seeds = format!("seeds = \"{}..{}\"\nnodes", run.seed, run.seed.0 + 1);
-    render(scenario, run, observed).replacen("nodes", &seeds, 1) + &expect_and_recorded(Expects::Violation, &recorded)
+    render(scenario, run, observed).replacen("nodes", &seeds, 1)
+        + &expect_and_recorded(scenario, Expects::Violation, &recorded)
 }
 
 /// Returns scenarios of which one passes, two sometimes fail, and one expects to fail.

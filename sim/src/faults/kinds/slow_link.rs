@@ -16,6 +16,12 @@ pub(super) const SLOW_LINK: FaultType = FaultType {
         Param { name: "by", shape: Shape::Delay, default: DefaultValue::Required, doc: "the added latency" },
         end("from", "the senders"),
         end("to", "the receivers"),
+        Param {
+            name: "both",
+            shape: Shape::Flag,
+            default: DefaultValue::Absent,
+            doc: "also affect the reverse direction",
+        },
         MESSAGE,
         EPOCH,
         NTH,
@@ -25,6 +31,6 @@ pub(super) const SLOW_LINK: FaultType = FaultType {
     action: |args, _| Action::Links {
         rule: LinkRule::Slow(args.delay("by")),
         about: about(args),
-        links: links(&ends(args, "from"), &ends(args, "to"), false),
+        links: links(&ends(args, "from"), &ends(args, "to"), args.get("both").is_some_and(|_| args.flag("both"))),
     },
 };

@@ -18,6 +18,7 @@ use crate::cli::number::{number, number_in};
 use crate::commands::hunt::{DEFAULT_MINUTES, FROM_MAX, HuntArgs, OUT};
 use crate::input::selection::{ComposeOptions, Selection};
 use crate::output::atomic_file::write_anew;
+use crate::output::junit::Junit;
 use crate::output::report_file::Report;
 use crate::output::shell::quoted_word;
 use crate::output::terminal::{print, tell};
@@ -74,6 +75,9 @@ pub(crate) struct TestArgs {
     report: Report,
 
     #[command(flatten)]
+    junit: Junit,
+
+    #[command(flatten)]
     compose: ComposeOptions,
 }
 
@@ -125,7 +129,7 @@ impl TestArgs {
         let written = write_anew(out, "test", &text);
         let (file, _) = written.map_err(|error| format!("cannot write to {}: {error}", out.display()))?;
 
-        let TestArgs { lasting, runs, fail_fast, from, jobs, format, out, report, .. } = self;
+        let TestArgs { lasting, runs, fail_fast, from, jobs, format, out, report, junit, .. } = self;
         let lasting = lasting.or(runs.is_none().then(|| Span::secs(60 * DEFAULT_MINUTES)));
         // The scenario names the files, and the other options become part of its name.
         let compose = application.map(|found| ComposeOptions { files: Vec::new(), ..found.options });
@@ -135,7 +139,20 @@ impl TestArgs {
             unreachable!("the command is `hunt`")
         };
         let (paths, compose) = (vec![file], compose.unwrap_or_default());
-        Ok(Some(HuntArgs { paths, lasting, runs, fail_fast, from, jobs, format, out, report, compose, ..defaults }))
+        Ok(Some(HuntArgs {
+            paths,
+            lasting,
+            runs,
+            fail_fast,
+            from,
+            jobs,
+            format,
+            out,
+            report,
+            junit,
+            compose,
+            ..defaults
+        }))
     }
 
     fn application(&self) -> Option<Selection> {

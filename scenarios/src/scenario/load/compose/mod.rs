@@ -126,10 +126,6 @@ fn apply(
         }
         take(root, PROGRAM);
         set_default(root, PROGRAM, program);
-        if let Some(duration) = options.duration {
-            take(root, "duration");
-            set_default(root, "duration", text(&files[0], duration.to_string()));
-        }
         set_default(root, "duration", text(&files[0], DURATION));
     }
 }

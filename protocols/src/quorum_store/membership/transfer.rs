@@ -1,0 +1,104 @@
+//! Copies the keys that a change gives to a node from their old replicas.
+//!
+//! A replica that keeps a key needs nothing: if each new replica has every write and every promise
+//! of an old quorum, no more replicas lack them than before.
+
+use std::collections::BTreeSet;
+
+use shaketable_sim::id::{Key, NodeId};
+use shaketable_sim::sorted::{Map, Set};
+use shaketable_sim::spec::any::State;
+
+use super::types::Body;
+use super::{Ctx, RingNode};
+use crate::quorum_store::types::Record;
+use crate::quorum_store::{Config, milestones};
+
+/// A message takes no further key once it has this many records.
+const CHUNK: usize = 256;
+
+/// The volatile progress of a next member. After a restart, it fetches everything again.
+#[derive(Clone, Debug)]
+pub(super) struct Transfer {
+    /// The old members that have more to send, each with its next key.
+    cursors: Map<NodeId, Key>,
+    received: BTreeSet<Key>,
+    is_complete: bool,
+    /// The next members that have their keys.
+    ready: Set<NodeId>,
+}
+
+impl Transfer {
+    pub(super) fn new(sources: &[NodeId]) -> Transfer {
+        let cursors = sources.iter().map(|&source| (source, Key::at(0))).collect();
+        Transfer { cursors, received: BTreeSet::new(), is_complete: false, ready: Set::new() }
+    }
+}
+
+impl RingNode {
+    /// Sends the requests or the result of this node's transfer. Returns whether it has one.
+    pub(super) fn continue_transfer(&self, ctx: &mut Ctx<'_>) -> bool {
+        let Some(transfer) = &self.transfer else { return false };
+        if transfer.is_complete {
+            let next = self.view().next.iter().flatten();
+            ctx.after_sync(|ctx| next.for_each(|&node| self.send(node, Body::Transferred {}, ctx)));
+        } else {
+            transfer.cursors.iter().for_each(|(&source, &first)| self.send(source, Body::Fetch { first }, ctx));
+        }
+        true
+    }
+
+    pub(super) fn on_fetch(&self, from: NodeId, first: Key, ctx: &mut Ctx<'_>) {
+        let (Some(replica), me) = (&self.store.replica, ctx.me()) else { return };
+        let mut keys = replica.keys_from(first).filter(|&key| self.store.ring.moves(key, me, from));
+        let mut records = Vec::new();
+        while records.len() < CHUNK
+            && let Some(key) = keys.next()
+        {
+            records.extend(replica.export(key));
+        }
+        ctx.after_sync(|ctx| self.send(from, Body::Ranges { first, records, next: keys.next() }, ctx));
+    }
+
+    pub(super) fn on_ranges(
+        &mut self,
+        from: NodeId,
+        first: Key,
+        records: &[Record<State>],
+        next: Option<Key>,
+        ctx: &mut Ctx<'_>,
+    ) {
+        let (Some(transfer), Some(replica)) = (&mut self.transfer, &mut self.store.replica) else { return };
+        if transfer.is_complete || transfer.cursors.get(&from) != Some(&first) {
+            return;
+        }
+        for record in records {
+            if let Record::Promised { key, .. } | Record::Accepted { key, .. } = record {
+                self.keys_received += usize::from(transfer.received.insert(*key));
+            }
+            if replica.lacks(record) {
+                replica.apply(record);
+                ctx.write(record.clone().into());
+            }
+        }
+        if let Some(first) = next {
+            transfer.cursors.insert(from, first);
+            return self.send(from, Body::Fetch { first }, ctx);
+        }
+        transfer.cursors.remove(&from);
+        let Config { rules, read_quorum, write_quorum, .. } = self.store.config;
+        if rules.completes_transfer(transfer.cursors.len(), read_quorum.min(write_quorum)) {
+            transfer.is_complete = true;
+            ctx.reached(milestones::TRANSFER_COMPLETED);
+            self.continue_transfer(ctx);
+        }
+    }
+
+    pub(super) fn on_transferred(&mut self, from: NodeId, ctx: &mut Ctx<'_>) {
+        let (Some(transfer), Some(next)) = (&mut self.transfer, &self.store.ring.view.next) else { return };
+        transfer.ready.insert(from);
+        if next.iter().all(|node| transfer.ready.contains(node)) {
+            self.announce(next.clone(), None, ctx);
+        }
+    }
+}

@@ -1,0 +1,155 @@
+//! What happened in one run: its faults and leaders, the service to clients, and the moved keys.
+
+use serde::Serialize;
+use serde_json::{Value, json};
+use shaketable_sim::protocol::internal::{Availability, PERCENTILES, Successes, brief};
+use shaketable_sim::sort::CompactSort;
+use shaketable_sim::sorted::Map;
+use shaketable_sim::time::Instant;
+
+use crate::cause::{faults, rounded};
+use crate::recording::{Change, LaneAt, Place, Recording};
+use crate::text::{counted, grouped, visible};
+
+/// With more owners of keys than this, the text has only the range of their shares.
+const MAX_OWNERS: usize = 8;
+
+/// The summary of a run.
+#[derive(Clone, Debug, Default)]
+pub struct RunSummary {
+    /// `None` without a recording.
+    timeline: Option<Vec<Entry>>,
+    availability: Option<Availability>,
+    /// The number of keys that each node stores at the end, if it reports that.
+    ownership: Vec<(String, u64)>,
+    keys_moved: u64,
+}
+
+#[derive(Clone, Debug, Serialize)]
+struct Entry {
+    at: Instant,
+    kind: &'static str,
+    text: String,
+    /// The end of a fault.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    until: Option<Instant>,
+}
+
+/// Returns the changes of a field of the nodes' states, each with its new value.
+fn changes<'a>(recording: &'a Recording, field: &str) -> impl Iterator<Item = (&'a Change, &'a str)> {
+    let field = recording.fields.find(field);
+    let own = recording.changes.iter().filter(move |change| Some(change.field) == field);
+    own.map(|change| (change, recording.values.word(change.value)))
+}
+
+fn timeline(recording: &Recording) -> Vec<Entry> {
+    let mut all: Vec<(Place, Entry)> = Vec::new();
+    let mut add =
+        |place, kind, text, until| all.push((place, Entry { at: recording.event(place).at, kind, text, until }));
+    for band in &recording.faults {
+        add(band.event, "fault", faults::label(&band.kind, &band.what), band.to.filter(|to| *to > band.from));
+    }
+    for (change, _) in changes(recording, "role").filter(|(_, role)| *role == "leader") {
+        let node = &recording.lane(recording.event(change.event).lane).name;
+        add(change.event, "leader", format!("{node} becomes leader"), None);
+    }
+    let mut decided = 0;
+    for (change, count) in changes(recording, "reconfigurations") {
+        let Some(count) = count.parse().ok().filter(|count| *count > decided) else { continue };
+        decided = count;
+        let lane = recording.event(change.event).lane;
+        let earlier = changes(recording, "members").take_while(|(other, _)| other.event <= change.event);
+        let members = earlier.filter(|(other, _)| recording.event(other.event).lane == lane).last();
+        let text =
+            members.map_or("the members have changed".to_owned(), |(_, members)| format!("the members are {members}"));
+        add(change.event, "membership", text, None);
+    }
+    for (place, _) in recording.placed().filter(|(_, event)| recording.kinds.word(event.kind) == "heal") {
+        add(place, "heal", "the faults end".to_owned(), None);
+    }
+    all.compact_sort_by_key(|(place, _)| *place);
+    all.into_iter().map(|(_, entry)| entry).collect()
+}
+
+impl RunSummary {
+    /// Summarizes a run. A long one may have no recording, and an older trace no availability.
+    pub fn new(recording: Option<&Recording>, availability: Option<Availability>) -> RunSummary {
+        let Some(recording) = recording else { return RunSummary { availability, ..RunSummary::default() } };
+        let mut owners: Map<LaneAt, u64> = Map::new();
+        for (change, count) in changes(recording, "stored-keys") {
+            owners.insert(recording.event(change.event).lane, count.parse().unwrap_or(0));
+        }
+        // The count of a node begins again at each restart.
+        let increase = |(change, now): (&Change, &str)| {
+            let before = recording.before_and_after(change).0.and_then(|before| before.parse().ok()).unwrap_or(0);
+            now.parse().unwrap_or(0_u64).saturating_sub(before)
+        };
+        RunSummary {
+            timeline: Some(timeline(recording)),
+            availability,
+            ownership: owners.iter().map(|(lane, count)| (recording.lane(*lane).name.clone(), *count)).collect(),
+            keys_moved: changes(recording, "keys-received").map(increase).fold(0, u64::saturating_add),
+        }
+    }
+
+    /// Returns labelled lines, with at most the last `entries` of the timeline.
+    pub(crate) fn rows(&self, entries: usize) -> Vec<(&'static str, Vec<String>)> {
+        let mut rows = vec![("timeline", self.timeline_lines(entries))];
+        if let Some(Availability { reads, writes, latency, longest_outage }) = &self.availability {
+            let share = |(count, noun): (&Successes, &str)| {
+                (count.invoked > 0).then(|| format!("{} of {}", grouped(count.succeeded), counted(count.invoked, noun)))
+            };
+            let shares = Vec::from_iter([(reads, "read"), (writes, "write")].into_iter().filter_map(share));
+            rows.push(("succeeded", vec![shares.join(", ")]));
+            let percentiles = PERCENTILES.iter().zip(latency.iter().flatten());
+            let percentiles = Vec::from_iter(percentiles.map(|((name, _), span)| format!("{name} {}", brief(*span))));
+            rows.push(("latency", vec![percentiles.join(", ")]));
+            rows.push(("max outage", longest_outage.iter().map(ToString::to_string).collect()));
+        }
+        let counts = self.ownership.iter().map(|(_, count)| *count);
+        let ownership = match counts.clone().min().zip(counts.max()) {
+            Some((least, most)) if self.ownership.len() > MAX_OWNERS => {
+                format!("{} to {} on each of {} nodes", grouped(least), grouped(most), self.ownership.len())
+            }
+            _ => Vec::from_iter(self.ownership.iter().map(|(node, count)| format!("{} on {node}", grouped(*count))))
+                .join(", "),
+        };
+        rows.push(("keys stored", vec![ownership]));
+        rows.push(("keys moved", Vec::from_iter((self.keys_moved > 0).then(|| grouped(self.keys_moved)))));
+        rows.retain(|(_, lines)| lines.iter().any(|line| !line.is_empty()));
+        rows
+    }
+
+    fn timeline_lines(&self, entries: usize) -> Vec<String> {
+        let Some(timeline) = &self.timeline else {
+            return vec!["omitted for such a long run; its page has it".to_owned()];
+        };
+        // The note on omitted entries takes a line itself.
+        let omitted = if timeline.len() > entries { timeline.len() - entries + 1 } else { 0 };
+        let line = |Entry { at, text, until, .. }: &Entry| {
+            let until = until.map(|until| format!(" until {}", rounded(until))).unwrap_or_default();
+            format!("{:<7} {}{until}", rounded(*at), visible(text))
+        };
+        let count = |kind: &str| timeline[..omitted].iter().filter(|entry| entry.kind == kind).count() as u64;
+        let note = (omitted > 0).then(|| match count("leader") {
+            0 => format!("earlier: {}", counted(count("fault"), "fault")),
+            leaders => format!("earlier: {} and {}", counted(count("fault"), "fault"), counted(leaders, "election")),
+        });
+        note.into_iter().chain(timeline[omitted..].iter().map(line)).collect()
+    }
+
+    /// Returns it as JSON. Times are in nanoseconds.
+    pub fn json(&self) -> Value {
+        let mut json = self.availability.as_ref().map_or_else(|| json!({}), |availability| json!(availability));
+        if let Some(latency) = self.availability.as_ref().and_then(|availability| availability.latency) {
+            json["latency"] =
+                PERCENTILES.iter().zip(latency).map(|((name, _), span)| (*name, span.as_nanos())).collect();
+        }
+        json["timeline"] = json!(self.timeline);
+        if !self.ownership.is_empty() {
+            json["keys-stored"] = self.ownership.iter().cloned().collect();
+            json["keys-moved"] = self.keys_moved.into();
+        }
+        json
+    }
+}

@@ -1,0 +1,36 @@
+//! Tips for options that belong to another command. A similar spelling would mislead there.
+
+use clap::builder::StyledStr;
+use clap::error::{ContextKind, ContextValue, Error, ErrorKind};
+use std::ffi::OsString;
+
+/// A command, an option that it lacks, and the tip.
+const TIPS: [(&str, &str, &str); 8] = [
+    ("run", "--trace", "a trace is of one seed: use `replay FILE --seed N --trace FILE`"),
+    ("run", "--history", "a history is of one seed: use `replay FILE --seed N --history FILE`"),
+    ("run", "--page", "a page is of one seed: use `replay FILE --seed N --page FILE`"),
+    ("run", "--runs", "to run N seeds, use `--seeds 0..N`"),
+    ("hunt", "--seed", FIRST_SEED),
+    ("hunt", "--seeds", FIRST_SEED),
+    ("test", "--seed", FIRST_SEED),
+    ("test", "--seeds", FIRST_SEED),
+];
+
+const FIRST_SEED: &str = "to choose the first seed, use `--from SEED`; `--runs N` limits their number";
+
+/// Replaces the suggestions of an error in these arguments, if a better one is known.
+pub(crate) fn improve(mut error: Error, words: &[OsString]) -> Error {
+    let is_unknown = |option: &str| {
+        error.kind() == ErrorKind::UnknownArgument
+            && matches!(error.get(ContextKind::InvalidArg), Some(ContextValue::String(given)) if given == option)
+    };
+    let command = words.iter().skip(1).find(|word| !word.to_string_lossy().starts_with('-'));
+    if let Some((.., tip)) =
+        TIPS.iter().find(|(name, option, _)| command.is_some_and(|it| it == name) && is_unknown(option))
+    {
+        error.remove(ContextKind::SuggestedArg);
+        error.remove(ContextKind::Usage);
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![StyledStr::from(*tip)]));
+    }
+    error
+}

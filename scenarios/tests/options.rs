@@ -1,0 +1,127 @@
+//! The inputs that a new user tries first, and the hints for those that cannot work.
+
+use std::fs;
+use std::path::Path;
+
+use crate::common::{file, folder, json_in};
+use crate::quick::{expect, project};
+
+#[test]
+fn every_protocol_has_a_default_workload() {
+    let directory = folder("default-workloads");
+    for protocol in json_in(&directory, "list protocols").as_array().unwrap() {
+        if !["program", "maelstrom"].contains(&protocol["name"].as_str().unwrap()) {
+            file(&directory, "s.toml", &format!("protocol = {}\nnodes = 9\nduration = '5s'", protocol["name"]));
+            expect(&directory, &[("run s.toml --explain-seed=0", 0, "")]);
+        }
+    }
+}
+
+#[test]
+fn overrides_equal_an_edit_of_the_file_and_are_saved_with_a_case() {
+    let directory = project("overrides");
+    let text = fs::read_to_string(directory.join("bad.toml")).unwrap();
+    file(&directory, "edited.toml", &text.replace("nodes = 3", "nodes = 5").replace("1500ms", "1s"));
+    let digest = |arguments: &str| json_in(&directory, &format!("replay {arguments}"))["digest"].take();
+    let edited = digest("edited.toml --seed=0");
+    assert_ne!(digest("bad.toml --seed=0"), edited);
+    assert_eq!(digest("bad.toml --seed=0 --nodes=5 --duration=1s"), edited);
+    let sweep = json_in(&directory, "run bad.toml --seed=0 --nodes=5 --duration=1s");
+    let (_, case) =
+        sweep["scenarios"][0]["violations"][0]["reproduce"].as_str().unwrap().split_once("replay ").unwrap();
+    assert_eq!(digest(case), edited);
+    expect(
+        &directory,
+        &[(&format!("replay {case} --nodes=3"), 2, "keeps the values"), ("run good.toml --nodes=0", 2, "1..=100")],
+    );
+}
+
+#[test]
+fn a_long_sweep_ends_at_its_limit_or_its_first_failure() {
+    let directory = project("limits");
+    for jobs in [1, 2] {
+        let sweep = json_in(&directory, &format!("run bad.toml --seeds=0..100000000 --fail-fast --jobs={jobs}"));
+        assert_eq!((&sweep["exit"], &sweep["scenarios"][0]["violations"][0]["seed"]), (&1.into(), &0.into()));
+    }
+    expect(
+        &directory,
+        &[("run good.toml --seeds=0..100000000 --for=1s --jobs=1", 0, "pass"), ("run good.toml --for=1ns", 3, "")],
+    );
+}
+
+#[test]
+fn a_trace_replays_while_its_scenario_is_unchanged() {
+    let directory = project("replay-trace");
+    expect(
+        &directory,
+        &[("replay bad.toml --seed=1 --trace=t.ndjson", 1, ""), ("replay t.ndjson", 1, "seed        1")],
+    );
+    fs::rename(directory.join("good.toml"), directory.join("bad.toml")).unwrap();
+    expect(&directory, &[("replay t.ndjson", 5, "not the run of the trace")]);
+    fs::remove_file(directory.join("bad.toml")).unwrap();
+    expect(&directory, &[("replay t.ndjson", 2, "needs the scenario of the trace")]);
+}
+
+/// Runs command lines with `--junit`. The file must have a failure exactly if the exit code is 1.
+fn expect_junit(directory: &Path, lines: &[(&str, i32)]) {
+    for &(line, code) in lines {
+        expect(directory, &[(&format!("{line} --junit=junit.xml"), code, "")]);
+        let xml = fs::read_to_string(directory.join("junit.xml")).unwrap();
+        assert!(xml.contains("<testcase") && xml.contains("<failure") == (code == 1), "{line}: {xml}");
+        fs::remove_file(directory.join("junit.xml")).unwrap();
+    }
+}
+
+#[test]
+fn searches_write_junit() {
+    let directory = project("junit-searches");
+    expect(
+        &directory,
+        &[("run bad.toml --shard=1/1 --out=parts", 0, ""), ("run good.toml --junit=good.toml", 2, "--junit")],
+    );
+    expect_junit(
+        &directory,
+        &[
+            ("run good.toml", 0),
+            ("run bad.toml", 1),
+            ("merge parts", 1),
+            ("hunt bad.toml --strategy=file --runs=2 --from=0", 1),
+        ],
+    );
+}
+
+#[test]
+fn single_runs_write_junit() {
+    let directory = project("junit-runs");
+    expect(
+        &directory,
+        &[
+            ("regress add bad.toml --seed=0 --runs=0 --dir=kept", 0, "added"),
+            ("regress add good.toml --seed=0", 2, "has no violation"),
+        ],
+    );
+    expect_junit(
+        &directory,
+        &[
+            ("replay good.toml --seed=0 --history=h.ndjson", 0),
+            ("replay bad.toml --seed=0", 1),
+            ("check h.ndjson", 0),
+            ("regress run --dir=kept", 0),
+        ],
+    );
+}
+
+#[test]
+fn hints_name_the_intended_key_or_command() {
+    let directory = project("hints");
+    expect(&directory, &[("run good.toml --trace=t", 2, "`replay FILE"), ("hunt good.toml --seed=1", 2, "--from")]);
+    for (text, hint) in [
+        ("[[fault]]\ndelay = { at = '1s' }", "`slow-link = "),
+        ("[[fault]]\nrestart = { at = '1s' }", "`crash = "),
+        ("[network]\nloss = 0.05", "\"5%\""),
+        ("[ring]\nread-quorum = 1\nwrite-quorum = 1", "ring/small-quorums"),
+    ] {
+        file(&directory, "s.toml", &format!("protocol = 'ring'\nnodes = 3\nduration = '2s'\n{text}"));
+        expect(&directory, &[("run s.toml", 2, hint)]);
+    }
+}

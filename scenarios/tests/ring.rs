@@ -1,0 +1,58 @@
+//! The ring's movement of keys, its fault targets and its check of convergence.
+
+use serde_json::Value;
+
+use crate::common::{file, folder, json_in};
+
+fn replay(name: &str, text: &str) -> Value {
+    let directory = folder(name);
+    file(&directory, "s.toml", &format!("protocol = 'ring'\nnodes = 6\n{text}"));
+    let mut result = json_in(&directory, "replay s.toml --seed=0");
+    assert_eq!(result["exit"], 0, "{result:#}");
+    result["summary"].take()
+}
+
+#[test]
+fn a_join_moves_only_the_share_of_the_new_node() {
+    let script = Vec::from_iter((1..=120).map(|key| format!("c{} {}ms write k{key} 1", key % 4 + 1, key * 10)));
+    let summary = replay(
+        "ring-join",
+        &format!(
+            "duration = '3s'\n[ring]\nmembers = 5\n[clients]\ncount = 4\nworkload = 'register'\nscript = {script:?}\n\
+         [[fault]]\nreconfigure = {{ node = 'n1', members = 'all', at = '2s' }}"
+        ),
+    );
+    let stored = &summary["keys-stored"];
+    assert_eq!(stored.as_object().unwrap().values().filter_map(Value::as_u64).sum::<u64>(), 360);
+    assert_eq!(summary["keys-moved"], stored["n6"]);
+    assert!((45..=75).contains(&stored["n6"].as_u64().unwrap()), "{stored}");
+}
+
+#[test]
+fn a_fault_finds_the_replicas_of_a_key_in_each_placement() {
+    let owners = [0, 1].map(|seed| {
+        let summary = replay(
+            "ring-targets",
+            &format!(
+                "duration = '500ms'\n[ring]\nracks = 3\nplacement-seed = {seed}\n[clients]\nkeys = 1\n\
+             [[fault]]\nisolate = {{ node = 'replicas(k1)', at = '300ms', for = '10ms' }}\n\
+             [[fault]]\nisolate = {{ node = 'rack(2)', at = '400ms', for = '10ms' }}"
+            ),
+        );
+        let stored = summary["keys-stored"].as_object().unwrap();
+        let owners = Vec::from_iter(stored.keys().filter(|node| stored[*node] == 1).cloned()).join(", ");
+        assert_eq!(summary["timeline"][0]["text"], format!("isolate {owners}"));
+        assert_eq!(summary["timeline"][1]["text"], "isolate n2, n5");
+        owners
+    });
+    assert_ne!(owners[0], owners[1]);
+}
+
+#[test]
+fn the_time_that_a_replica_was_down_does_not_count_towards_its_repair() {
+    let directory = folder("ring-convergence");
+    let text = "protocol = 'ring'\nnodes = 5\nduration = '60s'\n[ring]\ncompare = ['2s', '4s']\n\
+        [clients]\nworkload = 'register'\nkeys = 1000\ncount = 1\n[[fault]]\ncrash = { node = 'n2', at = '2s' }\n[heal]\nat = '55s'";
+    file(&directory, "s.toml", text);
+    crate::quick::expect(&directory, &[("run s.toml --seed=0", 0, "anti-entropy needs 41s")]);
+}

@@ -1,0 +1,54 @@
+//! The summary of a run, and the bounds that a scenario sets on it.
+
+use std::path::{Path, PathBuf};
+
+use serde_json::Value;
+
+use crate::common::{file, folder, json_in};
+use crate::quick::expect;
+
+fn failover(name: &str, expectation: &str) -> PathBuf {
+    let directory = folder(name);
+    let text = "protocol = 'raft'\nnodes = 3\nduration = '3s'\nseeds = '0..2'\n[clients]\ncount = 1\n\
+        [[fault]]\ncrash = { node = 'leader', at = '1s', for = '1s' }\n[expect]\n";
+    file(&directory, "s.toml", &format!("{text}{expectation}"));
+    directory
+}
+
+fn summary(directory: &Path, seed: u64) -> Value {
+    json_in(directory, &format!("replay s.toml --seed={seed}"))["summary"].take()
+}
+
+#[test]
+fn a_pass_shows_its_leaders_and_a_sweep_its_worst_outage() {
+    let directory = failover("summary", "");
+    let runs = [0, 1].map(|seed| summary(&directory, seed));
+    let kinds = Vec::from_iter(runs[0]["timeline"].as_array().unwrap().iter().map(|entry| &entry["kind"]));
+    assert_eq!(kinds, ["leader", "fault", "leader"]);
+    let worst = (0..2).max_by_key(|seed| runs[*seed]["longest-outage"]["duration"].as_u64().unwrap()).unwrap();
+    expect(
+        &directory,
+        &[("run s.toml", 0, &format!("in seed {worst}")), ("replay s.toml --seed=0", 0, "becomes leader")],
+    );
+}
+
+#[test]
+fn a_bound_fails_exactly_if_the_summary_exceeds_it() {
+    let summary = summary(&failover("bounds", ""), 0);
+    for (key, figure, signature) in [
+        ("max-outage", &summary["longest-outage"]["duration"], "liveness/outage"),
+        ("max-latency.p90", &summary["latency"]["p90"], "liveness/latency"),
+    ] {
+        for (code, text) in [(0, "pass"), (1, signature)] {
+            let directory = failover("bounds", &format!("{key} = '{}ns'", figure.as_i64().unwrap() - i64::from(code)));
+            expect(&directory, &[("run s.toml --seed=0", code, text)]);
+        }
+    }
+}
+
+#[test]
+fn a_violated_bound_shrinks_and_replays() {
+    let lines =
+        [("shrink s.toml --seed=0 --runs=20 --to=case.toml", 75, ""), ("replay case.toml", 1, "liveness/outage")];
+    expect(&failover("bound-case", "max-outage = '100ms'"), &lines);
+}
