@@ -128,6 +128,16 @@ fn a_command_that_the_protocol_ignores_is_no_pass() {
         ("raft", reconfigure, joint, 0, "1 with effective faults"),
         ("raft", &reconfigure.replace("leader", "follower"), joint, 4, "\"leader\"`"),
         ("paxos", reconfigure, "", 4, "`alpha`"),
+        ("raft", "reconfigure = { node = 'leader', members = 'all', at = '900ms' }", joint, 4, "other `members`"),
+        ("raft", "transfer = { node = 'leader', to = 'leader', at = '900ms' }", "", 4, "other than the leader"),
+        ("paxos", "transfer = { node = 'leader', to = 'leader', at = '900ms' }", "", 4, "other than the leader"),
+        (
+            "raft",
+            "pause = { node = 'n1', at = '1ms' } }, { campaign = { node = 'n1', at = '2ms' }",
+            "",
+            4,
+            "not paused",
+        ),
         ("ring", "campaign = { node = 'n1', at = '900ms' }", "", 4, "remove the fault"),
     ] {
         let start = format!("protocol = '{protocol}'\nnodes = 3\nduration = '1s'\nseeds = '0..1'");

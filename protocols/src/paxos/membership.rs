@@ -101,8 +101,13 @@ impl<S: Spec> Paxos<S> {
         } else if goal.is_none() {
             ctx.ignore_command("choose `members` that fit `phase1-quorum` and `phase2-quorum` in [paxos]");
         } else {
+            let was_idle = leader.goal.is_none();
             leader.goal = goal;
             self.reconfigure_if_ready(ctx);
+            // This is void if the leader has proposed a change.
+            if was_idle && matches!(&self.role, Role::Leader(leader) if leader.goal.is_none()) {
+                ctx.ignore_command(crate::shared::commands::NEEDS_OTHER_MEMBERS);
+            }
         }
     }
 

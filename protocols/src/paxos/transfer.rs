@@ -23,6 +23,8 @@ impl<S: Spec> Paxos<S> {
         if to != self.me && heir {
             leader.resigned = true;
             ctx.send(to, Msg::TakeOver(leader.ballot));
+        } else {
+            ctx.ignore_command(crate::shared::commands::NEEDS_OTHER_VOTER);
         }
     }
 

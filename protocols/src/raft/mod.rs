@@ -116,7 +116,7 @@ use membership::Membership;
 use recovery::Persistent;
 use snapshot::Incoming;
 
-use crate::shared::commands::{NEEDS_FOLLOWER, NEEDS_LEADER};
+use crate::shared::commands::{NEEDS_FOLLOWER, NEEDS_LEADER, NEEDS_OTHER_VOTER};
 use crate::shared::compaction::SnapshotSize;
 use types::{DiskLossId, LogIndex, Msg, MsgOf, PieceOf, RecordOf, Snapshot, Term, Timer};
 
@@ -282,6 +282,9 @@ impl<S: Spec> Node for Raft<S> {
             // A server that has promised not to vote has promised not to stand.
             (Command::Campaign, _) if self.leases() && self.hears_a_leader(ctx) => {}
             (Command::Campaign, Role::Follower(_) | Role::Candidate(_)) => self.campaign(ctx),
+            (Command::Transfer(to), Role::Leader(_)) if *to == self.me || !self.configuration().is_voter(*to) => {
+                ctx.ignore_command(NEEDS_OTHER_VOTER)
+            }
             (Command::Transfer(to), Role::Leader(_)) => self.begin_transfer(*to, ctx),
             (Command::Reconfigure(voters), Role::Leader(_)) => self.begin_reconfiguration(voters, ctx),
             (Command::Campaign, _) => ctx.ignore_command(NEEDS_FOLLOWER),

@@ -4,3 +4,7 @@ pub(crate) const UNSUPPORTED: &str = "remove the fault, because the protocol doe
 pub(crate) const NEEDS_LEADER: &str = "set `node = \"leader\"` in the fault";
 pub(crate) const NEEDS_FOLLOWER: &str = "set `node = \"follower\"` in the fault";
 pub(crate) const NEEDS_DISK: &str = "set `node` to a node that has not lost its disk";
+pub(crate) const NEEDS_OTHER_VOTER: &str = "set `to` in the fault to a voter other than the leader";
+pub(crate) const NEEDS_REPLICA: &str =
+    "set `node` to a member of the Raft group, and `membership` in [raft] for `reconfigure`";
+pub(crate) const NEEDS_OTHER_MEMBERS: &str = "name other `members` than the present ones";

@@ -36,7 +36,7 @@ struct Follower {
 pub(crate) struct Retention(Map<NodeId, Follower>);
 
 impl Retention {
-    /// Notes that a follower has installed a snapshot up to `last`, and needs another already.
+    /// Notes that a follower has installed a snapshot up to `last`, if that leaves it far behind.
     pub(crate) fn on_outdated_snapshot(&mut self, follower: NodeId, last: u64, commit: u64, now: Instant) {
         if commit.saturating_sub(last) >= MIN_LAG {
             let is_looping = self.0.contains_key(&follower);

@@ -19,12 +19,20 @@ pub(super) struct IssuedCommand {
     injected: usize,
     /// The advice of the last node that has ignored it.
     remedy: Option<&'static str>,
+    /// The number of nodes that have yet to receive it.
+    waiting: usize,
 }
 
 impl Core<'_> {
     pub(super) fn issue_command(&mut self, command: &Command, nodes: &[NodeId], planned: usize, injected: usize) {
         let index = self.commands.len();
-        self.commands.push(IssuedCommand { command: command.clone(), planned, injected, remedy: None });
+        self.commands.push(IssuedCommand {
+            command: command.clone(),
+            planned,
+            injected,
+            remedy: None,
+            waiting: nodes.len(),
+        });
         nodes.iter().for_each(|&node| self.push(self.now, Event::Command { node, command: index }));
     }
 
@@ -46,8 +54,9 @@ impl Core<'_> {
                 self.record("dropped", |line| line.text("to", node).text("why", "node down"));
                 self.ignore_command(index, "set `node` to a node that is up at that time");
             }
-            Availability::Later => self.postpone(node, Event::Command { node, command: index }),
+            Availability::Later => return self.postpone(node, Event::Command { node, command: index }),
         }
+        self.commands[index].waiting -= 1;
     }
 
     /// Withdraws the effect that was counted for one recipient of a command.
@@ -58,6 +67,11 @@ impl Core<'_> {
 
     /// Lists the planned faults all of whose commands were ignored.
     pub(super) fn count_ignored_commands(&mut self) {
+        for index in 0..self.commands.len() {
+            for _ in 0..std::mem::take(&mut self.commands[index].waiting) {
+                self.ignore_command(index, "set `node` to a node that is not paused");
+            }
+        }
         for (planned, fault) in self.plan.faults.iter().enumerate() {
             let mut own = self.commands.iter().filter(|issued| issued.planned == planned);
             let Some(remedy) = own.clone().find_map(|issued| issued.remedy) else { continue };
