@@ -56,3 +56,10 @@ fn the_time_that_a_replica_was_down_does_not_count_towards_its_repair() {
     file(&directory, "s.toml", text);
     crate::quick::expect(&directory, &[("run s.toml --seed=0", 0, "anti-entropy needs 41s")]);
 }
+
+#[test]
+fn a_dead_rack_can_be_removed() {
+    let text = "duration = '1s'\n[ring]\nracks = 3\n[[fault]]\ncrash = { node = 'rack(1)', at = '200ms' }\n\
+        [[fault]]\nreconfigure = { node = 'n2', members = 'not(rack(1))', at = '300ms' }";
+    assert_eq!(replay("ring-rack", text)["timeline"][2]["text"], "the members are n2 n3 n5 n6");
+}

@@ -145,6 +145,10 @@ impl Layout {
         }
     }
 
+    pub(super) fn count_racks<'a>(&self, nodes: impl IntoIterator<Item = &'a NodeId>) -> usize {
+        shaketable_sim::sorted::Set::from_iter(nodes.into_iter().map(|node| self.rack(*node).0)).len()
+    }
+
     pub(super) fn rack(&self, node: NodeId) -> Rack {
         Rack((node.index() % self.racks) as u16)
     }

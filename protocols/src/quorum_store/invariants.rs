@@ -8,7 +8,7 @@
 //! be trusted, or else the run proves nothing.
 
 use crate::shared::nested_map::NestedMap;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use shaketable_sim::check::invariant::{InvariantViolation, Invariants, NodeEvent, Now, Property, Selection};
 use shaketable_sim::history::{History, Outcome};
@@ -18,6 +18,7 @@ use shaketable_sim::spec::Spec;
 use shaketable_sim::time::Instant;
 
 use super::Store;
+use super::key_map::KeyMap;
 use super::ownership::View;
 use super::types::Tag;
 
@@ -59,11 +60,11 @@ pub struct Register {
     /// By node: how many of its changes were checked, and how many settled writes since it booted.
     seen: Vec<(usize, usize)>,
     /// By key: its replicas in the first ring, and the first sight of a node that kept it.
-    replicas: BTreeMap<Key, (Vec<NodeId>, NodeEvent)>,
+    replicas: KeyMap<(Vec<NodeId>, NodeEvent)>,
     /// By epoch: the later rings, and the first sight of each.
     views: Map<u64, (View, NodeEvent)>,
     /// The write of each tag, and the first sight of a node that kept it.
-    tags: BTreeMap<Key, Map<Tag, (OpId, NodeEvent)>>,
+    tags: KeyMap<Map<Tag, (OpId, NodeEvent)>>,
     /// The tag under which each write was settled first, and the sight of the node that settled it.
     settled: NestedMap<ClientId, u32, (Key, Tag, NodeEvent)>,
     /// The further tags under which writes were settled, if [`ONE_TAG`] is disabled.
@@ -79,9 +80,9 @@ impl<S: Spec> Invariants<Store<S>> for Register {
     fn new(nodes: usize) -> Self {
         Register {
             seen: vec![(0, 0); nodes],
-            replicas: BTreeMap::new(),
+            replicas: KeyMap::default(),
             views: Map::new(),
-            tags: BTreeMap::new(),
+            tags: KeyMap::default(),
             settled: NestedMap::default(),
             retagged: Vec::new(),
             now: Now::default(),
@@ -219,12 +220,12 @@ impl Register {
         replicas: &[NodeId],
         count: usize,
     ) -> Result<(), Box<InvariantViolation>> {
-        let known = self.replicas.get(&key);
+        let known = self.replicas.get(key);
         if known.is_some_and(|(known, _)| known == replicas) && replicas.contains(&id) {
             return Ok(()); // Their number was checked when they were seen first.
         }
         let first = known.map(|(_, first)| *first);
-        let (known, _) = self.replicas.entry(key).or_insert_with(|| (replicas.to_vec(), NodeEvent::of(id, self.now)));
+        let (known, _) = self.replicas.get_or_insert_with(key, || (replicas.to_vec(), NodeEvent::of(id, self.now)));
         let distinct: BTreeSet<NodeId> = replicas.iter().copied().collect();
         let story = if *known != replicas {
             format!("{id} places {key} on {replicas:?}, but another node places it on {known:?}")
@@ -241,7 +242,7 @@ impl Register {
     /// Checks that the tag under which a node has accepted a write belongs to no other write.
     fn unique(&mut self, id: NodeId, key: Key, tag: Tag, op: OpId) -> Result<(), Box<InvariantViolation>> {
         let (first, by) =
-            *self.tags.entry(key).or_default().get_or_insert_with(tag, || (op, NodeEvent::of(id, self.now)));
+            *self.tags.get_or_insert_with(key, Map::new).get_or_insert_with(tag, || (op, NodeEvent::of(id, self.now)));
         if first == op {
             return Ok(());
         }

@@ -69,6 +69,7 @@ mod coordinator;
 mod envelope;
 mod hunt;
 pub mod invariants;
+mod key_map;
 #[doc(hidden)]
 pub mod membership;
 mod milestones;

@@ -1,16 +1,17 @@
 //! The numbered versions of the ring, and the replicas of each key in one of them.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt;
 use std::rc::Rc;
 
 use serde::Serialize;
 use shaketable_sim::id::{Key, NodeId};
 use shaketable_sim::node::VoterSet;
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::sorted::Map;
 
-use super::Config;
+use super::config::Config;
+use super::key_map::KeyMap;
 use super::placement::{Placement, Point};
 
 /// A version of the ring. Each change takes two: one for its transfer, and one for its result.
@@ -40,7 +41,9 @@ pub(super) struct Ownership {
     placements: Vec<Rc<dyn Placement>>,
     count: usize,
     seed: u64,
-    replicas: RefCell<BTreeMap<Key, Rc<[NodeId]>>>,
+    replicas: RefCell<KeyMap<Rc<[NodeId]>>>,
+    /// The same by segment of the ring, of which there are far fewer than keys.
+    segments: RefCell<Map<usize, Rc<[NodeId]>>>,
     /// The distinct sets of replicas among this many keys.
     distinct: RefCell<(usize, Vec<BTreeSet<NodeId>>)>,
 }
@@ -49,8 +52,16 @@ impl Ownership {
     pub(super) fn new(view: View, config: &Config) -> Ownership {
         let placements =
             [&view.members].into_iter().chain(&view.next).map(|nodes| config.layout.place(nodes)).collect();
-        let (replicas, distinct) = Default::default();
-        Ownership { view, placements, count: config.replicas, seed: config.placement_seed, replicas, distinct }
+        let (replicas, segments, distinct) = Default::default();
+        Ownership {
+            view,
+            placements,
+            count: config.replicas,
+            seed: config.placement_seed,
+            replicas,
+            segments,
+            distinct,
+        }
     }
 
     pub(super) fn initial(config: &Config, nodes: usize) -> Ownership {
@@ -64,15 +75,17 @@ impl Ownership {
 
     /// Returns the N replicas of a key. During a transfer, its next N replicas follow them.
     pub(super) fn of(&self, key: Key) -> Rc<[NodeId]> {
-        let place = || {
-            let points = [self.point(key.index())];
-            self.placements.iter().flat_map(|placement| placement.place(&points, self.count)).flatten().collect()
-        };
-        Rc::clone(self.replicas.borrow_mut().entry(key).or_insert_with(place))
+        Rc::clone(self.replicas.borrow_mut().get_or_insert_with(key, || self.place(key)))
     }
 
-    fn point(&self, key: usize) -> Point {
-        Point::of(self.seed << 32 | key as u64)
+    fn place(&self, key: Key) -> Rc<[NodeId]> {
+        let point = Point::of(self.seed << 32 | key.index() as u64);
+        let place =
+            || self.placements.iter().flat_map(|placement| placement.place(&[point], self.count)).flatten().collect();
+        match self.placements[0].segment(point).filter(|_| !self.is_changing()) {
+            Some(segment) => Rc::clone(self.segments.borrow_mut().get_or_insert_with(segment, place)),
+            None => place(),
+        }
     }
 
     /// Returns whether the transfer copies a key from one node to another.
@@ -86,13 +99,10 @@ impl Ownership {
     pub(super) fn voter_sets(&self, keys: usize, quorum: usize) -> Vec<VoterSet> {
         let mut distinct = self.distinct.borrow_mut();
         if distinct.0 != keys {
-            let points: Vec<Point> = (0..keys).map(|key| self.point(key)).collect();
-            let mut sets = BTreeSet::new();
-            for mut replicas in self.placements.iter().flat_map(|placement| placement.place(&points, self.count)) {
-                replicas.compact_sort();
-                sets.insert(replicas);
-            }
-            *distinct = (keys, sets.into_iter().map(BTreeSet::from_iter).collect());
+            let mut lists = BTreeSet::new();
+            lists.extend((0..keys).map(|key| self.of(Key::at(key))));
+            let sets = lists.iter().flat_map(|list| list.chunks(self.count)).map(|set| set.iter().copied().collect());
+            *distinct = (keys, BTreeSet::from_iter(sets).into_iter().collect());
         }
         distinct.1.iter().map(|members| VoterSet { members: members.clone(), quorum }).collect()
     }

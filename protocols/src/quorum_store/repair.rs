@@ -8,7 +8,6 @@
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::id::{Key, NodeId};
 use shaketable_sim::node::Ctx;
-use shaketable_sim::sort::CompactSort;
 use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Spec;
 
@@ -53,6 +52,12 @@ impl<S: Spec> Store<S> {
         let mut newer = Vec::new();
         // Both lists are sorted by key, so one pass over each is enough.
         for own in &self.shared(ctx.me(), from).newest {
+            if let [same, rest @ ..] = theirs
+                && same == own
+            {
+                theirs = rest;
+                continue;
+            }
             while theirs.first().is_some_and(|known| known.0 < own.0) {
                 theirs = &theirs[1..];
             }
@@ -73,7 +78,7 @@ impl<S: Spec> Store<S> {
         if let Some(replica) = &self.replica {
             let mut keys: Vec<Key> = replica.changes()[*changes..].iter().map(|(key, _)| *key).collect();
             *changes = replica.changes().len();
-            keys.compact_sort();
+            keys.sort_unstable();
             keys.dedup();
             for (key, newest) in keys.into_iter().filter_map(|key| Some((key, replica.newest(key)?))) {
                 let (tag, ballot, replicas) = (newest.version.tag, newest.ballot, self.ring.of(key));
@@ -81,11 +86,13 @@ impl<S: Spec> Store<S> {
                 // The transfer supplies the next replicas.
                 let replicas = &replicas[..self.config.replicas.min(replicas.len())];
                 for &other in replicas.iter().filter(|other| **other != me && replicas.contains(&me)) {
-                    peers.get_or_default(other).update((key, tag, ballot), fingerprint);
+                    peers.get_or_default(other).changed.push(((key, tag, ballot), fingerprint));
                 }
             }
         }
-        peers.get_or_default(peer)
+        let shared = peers.get_or_default(peer);
+        shared.merge();
+        shared
     }
 }
 
@@ -104,17 +111,28 @@ struct SharedKeys {
     /// One for each of them.
     fingerprints: Vec<u64>,
     digest: Option<u64>,
+    /// Later versions with their fingerprints, in order.
+    changed: Vec<((Key, Tag, Ballot), u64)>,
 }
 
 impl SharedKeys {
-    fn update(&mut self, version: (Key, Tag, Ballot), fingerprint: u64) {
-        self.digest = None;
-        match self.newest.binary_search_by_key(&version.0, |(key, ..)| *key) {
-            Ok(index) => (self.newest[index], self.fingerprints[index]) = (version, fingerprint),
-            Err(index) => {
-                self.newest.insert(index, version);
-                self.fingerprints.insert(index, fingerprint);
+    /// Applies the changes. Each entry moves once, however many keys are new.
+    fn merge(&mut self) {
+        let mut added = Map::new();
+        for (version, fingerprint) in self.changed.drain(..) {
+            self.digest = None;
+            match self.newest.binary_search_by_key(&version.0, |(key, ..)| *key) {
+                Ok(index) => (self.newest[index], self.fingerprints[index]) = (version, fingerprint),
+                Err(index) => _ = added.insert(version.0, (index, version, fingerprint)),
             }
+        }
+        let mut end = self.newest.len();
+        self.newest.extend(added.values().map(|(_, version, _)| *version));
+        self.fingerprints.resize(self.newest.len(), 0);
+        for (earlier, &(index, version, fingerprint)) in added.values().enumerate().rev() {
+            self.newest.copy_within(index..end, index + earlier + 1);
+            self.fingerprints.copy_within(index..end, index + earlier + 1);
+            (self.newest[index + earlier], self.fingerprints[index + earlier], end) = (version, fingerprint, index);
         }
     }
 

@@ -7,7 +7,6 @@
 //! - That version may be withdrawn for an older one, if a later attempt at the same write settles
 //!   on a lower tag. No client was answered with a version that is withdrawn.
 
-use std::collections::BTreeMap;
 use std::panic::{RefUnwindSafe, UnwindSafe};
 
 use crate::shared::nested_map::NestedMap;
@@ -17,34 +16,37 @@ use shaketable_sim::node::{Recovered, Stored};
 use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Data;
 
+use super::key_map::KeyMap;
 use super::rules::Rules;
 use super::types::{Ballot, Proposal, Record, Tag};
 
 /// The state of a replica: a function of its journal.
 #[derive(Clone, Debug)]
 pub struct Replica<V> {
-    objects: BTreeMap<Key, Object<V>>,
+    objects: KeyMap<Object>,
+    writes: Writes<V>,
     /// Every change, in order, for the invariants and the digests.
     changes: Vec<(Key, OpId)>,
 }
 
 /// The state of one key.
 #[derive(Clone, Debug)]
-struct Object<V> {
-    writes: NestedMap<ClientId, u32, Write<V>>,
+struct Object {
+    writes: Vec<OpId>,
     /// The write of each tag. Invariant: it names the accepted versions of `writes`, and no others.
     order: Map<Tag, OpId>,
 }
 
-// `Replica` was released with the auto traits of a `BTreeMap`, which need less of `V`.
-impl<V> Unpin for Object<V> {}
-impl<V: RefUnwindSafe> UnwindSafe for Object<V> {}
+/// The writes of all keys. Those of a client arrive nearly in order, so they share one list.
+#[derive(Clone, Debug)]
+struct Writes<V>(NestedMap<ClientId, (u32, Key), Write<V>>);
 
-impl<V> Object<V> {
-    fn newest(&self) -> Option<&Proposal<V>> {
-        let (_, op) = self.order.last_key_value()?;
-        self.writes.get(&(op.client, op.seq))?.accepted.as_ref()
-    }
+// `Replica` was released with the auto traits of a `BTreeMap`, which need less of `V`.
+impl<V> Unpin for Writes<V> {}
+impl<V: RefUnwindSafe> UnwindSafe for Writes<V> {}
+
+fn position(key: Key, op: OpId) -> (ClientId, (u32, Key)) {
+    (op.client, (op.seq, key))
 }
 
 /// The state of one write.
@@ -70,7 +72,8 @@ impl<V: Data + Eq> Replica<V> {
         if records.is_empty() && !disk.first_boot && !torn {
             return Err("the journal is empty: the disk was lost, including versions and promises");
         }
-        let mut replica = Replica { objects: BTreeMap::new(), changes: Vec::new() };
+        let mut replica =
+            Replica { objects: KeyMap::default(), writes: Writes(NestedMap::default()), changes: Vec::new() };
         for record in records {
             match record {
                 Stored::Intact(record) => content(record).into_iter().for_each(|record| replica.apply(record)),
@@ -82,25 +85,25 @@ impl<V: Data + Eq> Replica<V> {
 
     /// Returns the newest version of a key.
     pub fn newest(&self, key: Key) -> Option<&Proposal<V>> {
-        self.objects.get(&key)?.newest()
+        self.accepted(key, *self.objects.get(key)?.order.last_key_value()?.1)
     }
 
     /// Returns the tag and attempt of the newest version of every key, in order of the keys.
     pub fn all_newest(&self) -> impl Iterator<Item = (Key, Tag, Ballot)> {
-        self.objects.iter().filter_map(|(&key, object)| {
-            let newest = object.newest()?;
+        self.keys_from(Key::at(0)).filter_map(|key| {
+            let newest = self.newest(key)?;
             Some((key, newest.version.tag, newest.ballot))
         })
     }
 
     /// Returns the version that was accepted for a write.
     pub fn accepted(&self, key: Key, op: OpId) -> Option<&Proposal<V>> {
-        self.objects.get(&key)?.writes.get(&(op.client, op.seq))?.accepted.as_ref()
+        self.writes.0.get(&position(key, op))?.accepted.as_ref()
     }
 
     /// Returns the latest attempt that was promised for a write.
     pub(super) fn promised(&self, key: Key, op: OpId) -> Option<Ballot> {
-        Some(self.objects.get(&key)?.writes.get(&(op.client, op.seq))?.promised)
+        Some(self.writes.0.get(&position(key, op))?.promised)
     }
 
     /// Returns every change since the node booted, those replayed from the journal first: the key
@@ -151,20 +154,24 @@ impl<V: Data + Eq> Replica<V> {
     }
 
     pub(super) fn keys_from(&self, first: Key) -> impl Iterator<Item = Key> {
-        self.objects.range(first..).map(|(key, _)| *key)
+        self.objects.keys_from(first)
     }
 
     pub(super) fn retain_keys(&mut self, is_kept: impl Fn(Key) -> bool) {
-        self.objects.retain(|key, _| is_kept(*key));
+        for key in Vec::from_iter(self.keys_from(Key::at(0)).filter(|key| !is_kept(*key))) {
+            for op in self.objects.remove(key).into_iter().flat_map(|object| object.writes) {
+                self.writes.0.remove(&position(key, op));
+            }
+        }
     }
 
     /// Returns records that restore a key. They include its older writes, because a client may
     /// still retry one, and because the newest may be withdrawn.
     pub(super) fn export(&self, key: Key) -> impl Iterator<Item = Record<V>> {
-        self.objects[&key].writes.iter().flat_map(move |((client, seq), Write { promised, accepted })| {
+        self.objects.get(key).into_iter().flat_map(|object| &object.writes).flat_map(move |&op| {
+            let Write { promised, accepted } = self.writes.0.get(&position(key, op)).expect("a key lists its writes");
             let is_implied = accepted.as_ref().is_some_and(|proposal| proposal.ballot == *promised);
-            let promise =
-                (!is_implied).then_some(Record::Promised { key, op: OpId { client, seq }, ballot: *promised });
+            let promise = (!is_implied).then_some(Record::Promised { key, op, ballot: *promised });
             promise.into_iter().chain(accepted.clone().map(|proposal| Record::Accepted { key, proposal }))
         })
     }
@@ -187,10 +194,12 @@ impl<V: Data + Eq> Replica<V> {
             Record::Promised { key, op, ballot } => (*key, *op, *ballot, None),
             Record::Accepted { key, proposal } => (*key, proposal.version.op, proposal.ballot, Some(proposal)),
         };
-        let new = || Object { writes: NestedMap::default(), order: Map::new() };
-        let object = self.objects.entry(key).or_insert_with(new);
-        let write =
-            object.writes.get_or_insert_with((op.client, op.seq), || Write { promised: ballot, accepted: None });
+        let new = || Object { writes: Vec::new(), order: Map::new() };
+        let object = self.objects.get_or_insert_with(key, new);
+        let write = self.writes.0.get_or_insert_with(position(key, op), || {
+            object.writes.push(op);
+            Write { promised: ballot, accepted: None }
+        });
         write.promised = write.promised.max(ballot);
         if let Some(proposal) = proposal {
             let before = write.accepted.replace(proposal.clone()).map(|accepted| accepted.version.tag);

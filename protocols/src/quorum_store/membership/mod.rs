@@ -34,7 +34,7 @@ use crate::shared::commands::{NEEDS_DISK, UNSUPPORTED};
 use agreement::Proposer;
 use transfer::Transfer;
 pub use types::Layer;
-use types::{Acceptor, Body, Change, Msg, Saved, Stamped};
+use types::{Acceptor, Body, Msg, RetryChange, Saved, Stamped};
 
 type Ctx<'a> = node::Ctx<'a, RingNode>;
 
@@ -70,7 +70,7 @@ impl Envelope<Any> for RingNode {
 impl Node for RingNode {
     type Config = Config;
     type Msg = Msg;
-    type Timer = Layer<store::Timer, Change>;
+    type Timer = Layer<store::Timer, RetryChange>;
     type Record = Layer<store::Record<State>, Box<Saved>>;
     type Service = Any;
     type Invariants = StoreInvariants;
@@ -111,7 +111,7 @@ impl Node for RingNode {
     fn on_timer(&mut self, timer: Self::Timer, ctx: &mut Ctx<'_>) {
         match timer {
             Layer::Store(timer) => self.store.expire(timer, ctx),
-            Layer::Membership(Change) => self.continue_change(ctx),
+            Layer::Membership(RetryChange) => self.continue_change(ctx),
         }
     }
 
@@ -251,7 +251,7 @@ impl RingNode {
 
     fn retry_change(&self, patience: u64, ctx: &mut Ctx<'_>) {
         let wait = ctx.rng().span(self.store.config.retry).times(patience);
-        ctx.set_timer(Layer::Membership(Change), wait);
+        ctx.set_timer(Layer::Membership(RetryChange), wait);
     }
 }
 

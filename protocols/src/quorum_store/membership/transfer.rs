@@ -86,8 +86,11 @@ impl RingNode {
             return self.send(from, Body::Fetch { first }, ctx);
         }
         transfer.cursors.remove(&from);
-        let Config { rules, read_quorum, write_quorum, .. } = self.store.config;
-        if rules.completes_transfer(transfer.cursors.len(), read_quorum.min(write_quorum)) {
+        let Config { rules, read_quorum, write_quorum, layout, replicas, .. } = self.store.config;
+        // With enough racks, a key has at most one replica in each.
+        let is_spread = layout.count_racks(&self.store.ring.view.members) >= replicas;
+        let silent = if is_spread { layout.count_racks(transfer.cursors.keys()) } else { transfer.cursors.len() };
+        if rules.completes_transfer(silent, read_quorum.min(write_quorum)) {
             transfer.is_complete = true;
             ctx.reached(milestones::TRANSFER_COMPLETED);
             self.continue_transfer(ctx);

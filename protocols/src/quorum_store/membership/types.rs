@@ -145,7 +145,7 @@ impl Msg {
 
 /// The timer that repeats the unanswered messages of a change.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Change;
+pub struct RetryChange;
 
 /// The durable state of the membership.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize)]

@@ -70,6 +70,11 @@ pub trait Placement: Debug {
     /// preferred node first. The nodes are distinct and spread over as many racks as there are.
     /// There are fewer than `count` only if there are fewer members.
     fn place(&self, keys: &[Point], count: usize) -> Vec<Vec<NodeId>>;
+
+    /// Returns a number that only keys with the same replicas share, if the method has such ranges.
+    fn segment(&self, _key: Point) -> Option<usize> {
+        None
+    }
 }
 
 /// Returns the first `count` nodes of an `order` of preference, but takes nodes in new racks before

@@ -48,6 +48,10 @@ impl Ring {
 }
 
 impl Placement for Ring {
+    fn segment(&self, key: Point) -> Option<usize> {
+        Some(self.tokens.partition_point(|&(token, _)| token < key.0))
+    }
+
     fn place(&self, keys: &[Point], count: usize) -> Vec<Vec<NodeId>> {
         keys.iter().map(|&key| spread(&self.members, self.walk(key), count)).collect()
     }
