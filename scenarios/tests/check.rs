@@ -365,7 +365,8 @@ fn a_run_and_its_history_have_the_same_verdict_sampled() {
     for (scenario, seeds) in runs {
         for seed in seeds {
             let seed = seed.to_string();
-            let run = shaketable(&["replay", scenario, "--seed", &seed, "--history", history, "--trace", trace]);
+            let run =
+                shaketable(&["replay", "--full", scenario, "--seed", &seed, "--history", history, "--trace", trace]);
             let checked = json(&[history, trace]);
             let verdict = match run.stdout.lines().last() {
                 Some("pass") => "holds",
@@ -393,10 +394,11 @@ fn a_run_and_its_history_have_the_same_verdict_sampled() {
         passed >= 4 && violated >= 4 && same >= 3,
         "{passed} passed, {violated} did not, {same} for the same reason"
     );
-    let to_stdout = shaketable(&["replay", "scenarios/raft/calm.toml", "--seed", "1", "--history", "-"]);
+    let to_stdout = shaketable(&["replay", "--full", "scenarios/raft/calm.toml", "--seed", "1", "--history", "-"]);
     assert!(to_stdout.stdout.starts_with("{\"history\":1,\"model\":"), "{}", to_stdout.stdout);
     assert_eq!(check_stdin(&[], to_stdout.stdout.as_bytes()).code, Some(0));
-    let nowhere = shaketable(&["replay", "scenarios/raft/calm.toml", "--seed", "1", "--history", "missing/x"]);
+    let nowhere =
+        shaketable(&["replay", "--full", "scenarios/raft/calm.toml", "--seed", "1", "--history", "missing/x"]);
     assert_eq!(nowhere.code, Some(2));
 }
 

@@ -274,7 +274,7 @@ fn where_nothing_can_be_kept_is_said_before_anything_runs() {
 fn a_replay_draws_what_is_not_linearizable() {
     for (case, draws) in [("raft-local-reads-linearizability-read", true), ("raft-forgets-vote-election-safety", false)]
     {
-        let replayed = shaketable(&["replay", &format!("scenarios/regressions/{case}.toml")]);
+        let replayed = shaketable(&["replay", "--full", &format!("scenarios/regressions/{case}.toml")]);
         assert_eq!(replayed.code, Some(1), "{}", replayed.stderr);
         assert_eq!(replayed.stdout.contains('╞'), draws, "{}", replayed.stdout);
     }

@@ -1,4 +1,4 @@
-//! Compares explanations with the planted bugs, and checks that `explain` knows the names in reports.
+//! Compares explanations with the planted bugs, and `explain` with the names in reports.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -41,11 +41,22 @@ fn a_replay_fits_a_screen_and_accuses_no_sync_of_another_bug() {
     }
 }
 
+#[test]
+fn the_key_event_is_the_stale_read_even_if_the_checker_rejects_a_later_one() {
+    let text = shaketable(&["replay", "scenarios/negative/paxos-lease-ignores-clock-bound.toml", "--seed=1"]).stdout;
+    assert!(
+        text.lines().any(|line| line.starts_with("  key event") && line.contains("still acts as leader")),
+        "{text}"
+    );
+}
+
 /// Returns the first column of a table in the manual.
 fn names_in(page: &str, heading: &str) -> Vec<String> {
-    let text = fs::read_to_string(Path::new(ROOT).join("docs/reference").join(page)).unwrap();
+    let text = fs::read_to_string(Path::new(ROOT).join("docs/reference").join(page)).expect("a file");
     let rows = text.split_once(heading).expect("the table").1.lines().skip(2).take_while(|line| line.starts_with('|'));
-    rows.map(|row| row.split('|').nth(1).unwrap().trim_matches([' ', '`']).to_owned()).collect()
+    rows.flat_map(|row| row.split('|').nth(1).expect("a cell").split(','))
+        .map(|name| name.trim_matches([' ', '`']).to_owned())
+        .collect()
 }
 
 #[test]

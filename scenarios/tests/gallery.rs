@@ -74,7 +74,7 @@ fn page((title, name, famous): (&str, &str, &str)) -> String {
     let (protocol, bug) = name.split_once('-').expect("a protocol and its bug");
     let explained = output_of(&["explain", &format!("{protocol}/{bug}")]);
     let seed = ["--seed", "1"];
-    let replayed = shaketable(&[&["replay", &path][..], &seed].concat()).stdout;
+    let replayed = shaketable(&[&["replay", "--full", &path][..], &seed].concat()).stdout;
     let story: String = replayed
         .lines()
         .skip_while(|line| *line != "  counterexample")

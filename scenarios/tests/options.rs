@@ -40,7 +40,8 @@ fn overrides_equal_an_edit_of_the_file_and_are_saved_with_a_case() {
 fn a_long_sweep_ends_at_its_limit_or_its_first_failure() {
     let directory = project("limits");
     for jobs in [1, 2] {
-        let sweep = json_in(&directory, &format!("run bad.toml --seeds=0..100000000 --fail-fast --jobs={jobs}"));
+        let sweep =
+            json_in(&directory, &format!("run bad.toml good.toml --seeds=0..100000000 --fail-fast --jobs={jobs}"));
         assert_eq!((&sweep["exit"], &sweep["scenarios"][0]["violations"][0]["seed"]), (&1.into(), &0.into()));
     }
     expect(
@@ -56,6 +57,16 @@ fn a_trace_replays_while_its_scenario_is_unchanged() {
         &directory,
         &[("replay bad.toml --seed=1 --trace=t.ndjson", 1, ""), ("replay t.ndjson", 1, "seed        1")],
     );
+    let trace = fs::read_to_string(directory.join("t.ndjson")).unwrap();
+    file(&directory, "cut.ndjson", trace.trim_end().rsplit_once('\n').unwrap().0);
+    expect(
+        &directory,
+        &[
+            ("replay cut.ndjson", 2, "incomplete"),
+            ("replay t.ndjson --history=bad.toml", 2, "would overwrite"),
+            ("replay t.ndjson --nodes=5", 2, "keeps the values"),
+        ],
+    );
     fs::rename(directory.join("good.toml"), directory.join("bad.toml")).unwrap();
     expect(&directory, &[("replay t.ndjson", 5, "not the run of the trace")]);
     fs::remove_file(directory.join("bad.toml")).unwrap();
@@ -66,9 +77,9 @@ fn a_trace_replays_while_its_scenario_is_unchanged() {
 fn expect_junit(directory: &Path, lines: &[(&str, i32)]) {
     for &(line, code) in lines {
         expect(directory, &[(&format!("{line} --junit=junit.xml"), code, "")]);
-        let xml = fs::read_to_string(directory.join("junit.xml")).unwrap();
+        let xml = fs::read_to_string(directory.join("junit.xml")).expect("a file");
         assert!(xml.contains("<testcase") && xml.contains("<failure") == (code == 1), "{line}: {xml}");
-        fs::remove_file(directory.join("junit.xml")).unwrap();
+        fs::remove_file(directory.join("junit.xml")).expect("a file");
     }
 }
 
@@ -124,4 +135,12 @@ fn hints_name_the_intended_key_or_command() {
         file(&directory, "s.toml", &format!("protocol = 'ring'\nnodes = 3\nduration = '2s'\n{text}"));
         expect(&directory, &[("run s.toml", 2, hint)]);
     }
+}
+
+#[test]
+fn a_table_may_have_dates_with_commas_and_without_seconds() {
+    let directory = folder("dates");
+    let rows = "client,op,key,value,start,end\n1,write,k,1,\"Jan 31, 2024 10:00:00\",2024/01/31 10:01\n";
+    file(&directory, "h.csv", &format!("{rows}2,read,k,1,31 Jan 2024 10:02,\"Wed, 31 Jan 2024 10:03:00 GMT\"\n"));
+    expect(&directory, &[("check h.csv --model=register", 0, "linearizable")]);
 }

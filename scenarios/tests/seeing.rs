@@ -88,7 +88,7 @@ fn what_a_crash_has_taken_is_shown() {
     let case = "scenarios/negative/directed/raft-acks-before-sync.toml";
     let text = shaketable(&["trace", case, "--seed", "1", "--kind", "fault"]).stdout;
     assert!(text.contains("→ n2 loses its unsynced writes (1): append: "), "{text}");
-    let mut wide = common::command(&["replay", case, "--seed", "1"]);
+    let mut wide = common::command(&["replay", "--full", case, "--seed", "1"]);
     let wide = wide.env("COLUMNS", "200").output().expect("it runs").stdout;
     assert!(String::from_utf8_lossy(&wide).contains("Fault: crash n2 until 220ms; n2 loses unsynced data: append("));
 }
@@ -186,7 +186,7 @@ fn what_a_violation_goes_against_is_drawn_too() {
     ];
     for bug in bugs {
         let scenario = format!("scenarios/negative/directed/{bug}.toml");
-        let text = shaketable(&["replay", &scenario, "--seed", "1"]).stdout;
+        let text = shaketable(&["replay", "--full", &scenario, "--seed", "1"]).stdout;
         // The diagram rounds times down to milliseconds.
         let millis = |time: &str| time.parse::<Span>().expect("a time").as_nanos() / 1_000_000;
         let told = text.lines().filter_map(|line| line.trim().strip_prefix("earlier, "));
@@ -216,7 +216,9 @@ fn what_a_violation_goes_against_is_drawn_too() {
 #[test]
 fn the_failures_of_pipelines_are_explained_in_whole_sentences() {
     let explained = |name: &str| {
-        let text = shaketable(&["replay", &format!("scenarios/negative/directed/{name}.toml"), "--seed", "0"]).stdout;
+        let text =
+            shaketable(&["replay", "--full", &format!("scenarios/negative/directed/{name}.toml"), "--seed", "0"])
+                .stdout;
         text.split_whitespace().collect::<Vec<_>>().join(" ")
     };
     let text = explained("stream-checkpoints-no-alignment");

@@ -47,8 +47,24 @@ fn a_bound_fails_exactly_if_the_summary_exceeds_it() {
 }
 
 #[test]
-fn a_violated_bound_shrinks_and_replays() {
-    let lines =
-        [("shrink s.toml --seed=0 --runs=20 --to=case.toml", 75, ""), ("replay case.toml", 1, "liveness/outage")];
-    expect(&failover("bound-case", "max-outage = '100ms'"), &lines);
+fn a_violated_bound_shrinks_within_its_cluster_and_replays() {
+    let directory = failover("bound-case", "max-outage = '450ms'");
+    expect(&directory, &[("shrink s.toml --seed=0 --to=case.toml", 0, ""), ("replay case.toml", 1, "liveness/outage")]);
+    assert!(std::fs::read_to_string(directory.join("case.toml")).unwrap().contains("nodes = 3"));
+}
+
+#[test]
+fn an_outage_includes_the_pauses_between_failures_but_no_idle_time() {
+    let (directory, start) = (folder("pauses"), "protocol = 'raft'\nnodes = 3\nduration = '6s'\n[clients]\ncount = 1");
+    for (rest, is_outage) in [
+        ("pause = '1s'\ngive-up = '600ms'\n[[fault]]\ncut = { from = 'all', to = 'all', at = '1s' }", true),
+        (
+            "on-rejection = 'give-up'\nscript = ['c1 10ms put k1 7', 'c1→n1 4s get k1', 'c1→n2 4100ms get k1', 'c1→n3 4200ms get k1']",
+            false,
+        ),
+    ] {
+        file(&directory, "s.toml", &format!("{start}\n{rest}\n[expect]\nmax-outage = '1500ms'"));
+        let verdict = json_in(&directory, "replay s.toml --seed=0")["verdict"].to_string();
+        assert_eq!(verdict.contains("outage"), is_outage, "{verdict}");
+    }
 }

@@ -104,12 +104,14 @@ impl Waits {
             let following = std::mem::replace(&mut next[client], start);
             let (end, has_succeeded) = match &operation.outcome {
                 Outcome::Ok { returned, .. } => (returned.at, true),
+                // The first rejection has ended it. `pause` covers the time that this took.
+                Outcome::Failed if plan.clients.gives_up_on_rejection() => (start + Span::nanos(1), false),
                 _ => (following.min(start + plan.clients.give_up), false),
             };
             all.push(Wait { start, end, is_read: S::is_read(&operation.op), has_succeeded });
         }
         all.reverse();
-        Waits { all, pause: plan.clients.timeout }
+        Waits { all, pause: plan.clients.timeout + plan.clients.pause.longest() }
     }
 
     /// Returns the longest outage. Among equal ones, that of all operations comes first.

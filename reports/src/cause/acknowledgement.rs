@@ -43,7 +43,7 @@ pub(super) fn find(failure: &Failure<'_>) -> Option<EarlyAcknowledgement> {
             let Some(event) = writer_of(failure, down.lane, down.event, record) else { continue };
             let line = recording.line(recording.event(event));
             let Some((response, body)) = early_response(&line, record) else { continue };
-            // The other members of a quorum have sent the same response as the one that completes it.
+            // The other members of a quorum have sent the same response as its last one.
             let is_in_quorum = |(_, place): &(usize, Place)| {
                 event < *place && !body.is_null() && recording.line(recording.event(*place))["body"] == *body
             };

@@ -49,6 +49,7 @@ impl Reason {
     pub(super) fn weight(self, failure: &Failure<'_>, place: Place) -> Weight {
         match self {
             Reason::EarlyAcknowledgement => Weight::Cause,
+            Reason::Served(_) if is_deposed(failure, place) => Weight::Stale,
             Reason::Served(_) => Weight::Key,
             Reason::Conflict if place != failure.shown => Weight::Key,
             Reason::Violation | Reason::Conflict | Reason::Returned(_) | Reason::Sent(_) => Weight::Involved,
@@ -148,6 +149,10 @@ fn elects(recording: &Recording, change: &Change) -> bool {
     recording.fields.word(change.field) == "role" && recording.values.word(change.value) == "leader"
 }
 
+fn is_deposed(failure: &Failure<'_>, place: Place) -> bool {
+    super::lanes::successor(failure, failure.recording.event(place).lane, place).is_some()
+}
+
 fn add_operation(failure: &Failure<'_>, index: usize, operation: &Operation, chosen: &mut Chosen) {
     if operation.from > failure.shown {
         return;
@@ -168,7 +173,8 @@ fn add_operation(failure: &Failure<'_>, index: usize, operation: &Operation, cho
     add(chosen, end, Reason::Returned(index));
     let on_node = |place: &Place| failure.recording.lane(failure.recording.event(*place).lane).kind == LaneKind::Node;
     if let Some(served) = failure.sender(end).filter(on_node).filter(|_| operation.fate == Fate::Ok) {
-        match end == failure.shown {
+        // The checker may reject a correct read, because a stale one has preceded it.
+        match end == failure.shown || (reads(operation) && is_deposed(failure, served)) {
             true => add(chosen, served, Reason::Served(index)),
             false => drop(chosen.entry(served).or_default()),
         }

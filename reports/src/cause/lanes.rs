@@ -89,3 +89,11 @@ pub(super) fn inferred(recording: &Recording) -> Vec<String> {
     };
     lanes.iter().zip(&recording.lanes).map(kind).collect()
 }
+
+/// Returns the leader of a later epoch, if this node still acts as a leader.
+pub(super) fn successor(failure: &Failure<'_>, lane: LaneAt, place: Place) -> Option<LaneAt> {
+    let epoch = |lane: LaneAt| failure.state(lane, "epoch", place)?.parse::<u64>().ok();
+    let leads = |lane: &LaneAt| lifeline(failure, *lane, place) == Lifeline::Leader;
+    let mut leaders = (0..failure.recording.lanes.len() as u32).map(LaneAt).filter(leads);
+    leaders.find(|other| epoch(*other) > epoch(lane)).filter(|_| leads(&lane))
+}

@@ -143,6 +143,8 @@ pub(crate) enum Weight {
     Involved,
     /// It gives the wrong answer, or the violation contradicts it.
     Key,
+    /// A deposed leader answers an operation of the violation.
+    Stale,
     /// It is wrong by itself, and the violation needs it.
     Cause,
 }

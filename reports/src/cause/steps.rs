@@ -2,7 +2,7 @@
 
 use super::contents::{body, cut, record};
 use super::decisive::{Chosen, Reason, unsynced};
-use super::{Annotations, Failure, Lifeline, Mark, Row, effects, faults, lanes, rounded, rows};
+use super::{Annotations, Failure, Mark, Row, effects, faults, lanes, rounded, rows};
 use crate::recording::{Fate, LaneAt, Operation, Part, Place, Stop};
 
 /// Maximum length of a description that repeats a row, in characters.
@@ -199,8 +199,10 @@ impl<'a> Steps<'a> {
             }
             _ => String::new(),
         };
-        let milestones: String =
-            super::notes(&failure.line(place), "reached ").map(|name| format!(" [{name}]")).collect();
+        let mut milestones =
+            Vec::from_iter(super::notes(&failure.line(place), "reached ").map(|name| format!(" [{name}]")));
+        milestones.dedup();
+        let milestones = milestones.concat();
         format!("{node} responds to {}{how}{milestones}{}", operation.id, self.standing(lane, place))
     }
 
@@ -208,9 +210,7 @@ impl<'a> Steps<'a> {
     fn standing(&self, lane: LaneAt, place: Place) -> String {
         let failure = self.failure;
         let epoch = |lane: LaneAt| failure.state(lane, "epoch", place)?.parse::<u64>().ok();
-        let leads = |lane: &LaneAt| lanes::lifeline(failure, *lane, place) == Lifeline::Leader;
-        let mut leaders = (0..failure.recording.lanes.len() as u32).map(LaneAt).filter(leads);
-        let newer = leaders.find(|other| epoch(*other) > epoch(lane)).filter(|_| leads(&lane));
+        let newer = lanes::successor(failure, lane, place);
         let node = failure.name(lane);
         if let Some(((old, new), other)) = newer.and_then(|other| Some((epoch(lane).zip(epoch(other))?, other))) {
             return format!(

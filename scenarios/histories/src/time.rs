@@ -63,6 +63,7 @@ const DATE_FORMATS: [&str; 9] =
 fn date(text: &str) -> Option<i128> {
     let (day, rest) = DATE_FORMATS.iter().find_map(|format| NaiveDate::parse_and_remainder(text, format).ok())?;
     let time = if rest.is_empty() { "00:00:00" } else { rest.trim_start_matches([' ', 'T', 't', ':', ',']) };
+    let time = if time.len() == "10:00".len() { &format!("{time}:00") } else { time };
     // A year of two digits is out of the range of timestamps, so `01/02/03` is refused below.
     let text = format!("{day}T{}", time.replace(',', ".").replace(" GMT", "Z"));
     let zoned = text.parse::<DateTime<FixedOffset>>().map(|date| date.naive_utc());

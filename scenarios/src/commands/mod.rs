@@ -18,6 +18,7 @@ mod list;
 mod merge;
 mod metrics;
 mod new;
+mod overwrite;
 #[cfg(feature = "protocols")]
 mod placements;
 mod regress;

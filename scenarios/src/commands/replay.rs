@@ -23,7 +23,7 @@ use crate::cli::{Look, OutputFormat, Which};
 use crate::debug::breakpoint::break_at;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Outputs, Runner, unlimited};
-use crate::input::selection::ComposeOptions;
+use crate::input::selection::{ComposeOptions, Selection};
 use crate::output::atomic_file::write_atomic;
 use crate::output::junit::Junit;
 use crate::output::shell::quoted;
@@ -107,13 +107,13 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
     scenario.warn_of_changed_origin(tables);
     let Comparison { replayed: mut result, run, cause, found } =
         compare(Runner::on_all_cores(), subject, Seed(seed), Outputs::TRACE);
+    let (subject, seed) = (Subject { scenario: found.as_ref().unwrap_or(&scenario), ..subject }, run.seed.0);
     if result.wavering.is_none() && subject.varies(&run) {
         result.wavering = Some(subject.split(run.seed));
     }
     if let Verdict::Violation(violation) = &mut result.verdict {
         violation.story.extend(subject.backtrace(&run));
     }
-    let (subject, seed) = (Subject { scenario: found.as_ref().unwrap_or(&scenario), ..subject }, run.seed.0);
     let check = &scenario.plan.check;
     result.operations = contradiction(&run, Budget { states: check.states, bytes: check.bytes });
     let to_stdout =
@@ -153,7 +153,9 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
         exit = Exit::Nondeterministic;
     }
     let test = || {
-        (format!("{} with seed {seed}", result.scenario), exit, format!("{}\n{}", result.verdict, report(Style::Plain)))
+        let heading =
+            if exit == Exit::Nondeterministic { "the replay diverged".to_owned() } else { result.verdict.to_string() };
+        (format!("{} with seed {seed}", result.scenario), exit, format!("{heading}\n{}", report(Style::Plain)))
     };
     let exit = args.junit.write(exit, &|| outcomes_junit("replay", &[test()]));
     let json = || {
@@ -222,6 +224,9 @@ fn open(args: &Replay, tables: &Tables, color: bool) -> Result<(Scenario, u64, O
     if let Source::Run(scenario, _, seed) = source {
         return Ok((*scenario, seed.0, None));
     }
+    if Selection::of(&args.path).options.is_given() {
+        return Err("error: a trace keeps the values of its run, so no option can replace them\n".to_owned());
+    }
     let (mut first, mut last) = (None, String::new());
     source.lines(&mut |line| {
         first.get_or_insert_with(|| line.to_owned());
@@ -237,7 +242,21 @@ fn open(args: &Replay, tables: &Tables, color: bool) -> Result<(Scenario, u64, O
     let help =
         format!("  help: a replay needs the scenario of the trace; `{}` shows it without that\n", command("trace"));
     let scenario = read(Path::new(path), tables, color).map_err(|why| why + &help)?.by(strategy)?;
-    Ok((scenario, seed, footer["digest"].as_str().map(str::to_owned)))
+    let outputs = [
+        ("--trace", args.trace.as_deref()),
+        ("--history", args.history.as_deref()),
+        ("--page", args.page.as_deref()),
+        args.junit.output(),
+    ];
+    super::overwrite::check(&outputs, &|| vec![Selection::of(path.as_ref()).file])?;
+    let digest = footer["digest"].as_str().ok_or_else(|| {
+        format!(
+            "error: {} is incomplete, so a replay cannot be compared with it\n  help: `{}` runs its seed\n",
+            args.path.display(),
+            command(&format!("replay {} --seed {seed}", Selection::of(path.as_ref()).arguments()))
+        )
+    })?;
+    Ok((scenario, seed, Some(digest.to_owned())))
 }
 
 /// Runs a seed once, so that the user's breakpoints see a single run, and stops before `event`.

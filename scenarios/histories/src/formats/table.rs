@@ -283,7 +283,7 @@ impl Times {
         }
         let number = cell.replace(',', ".");
         let joined = || Time::parse(&number.replace(|letter: char| letter.is_whitespace() || letter == '_', ""));
-        Time::parse(&number).or_else(joined).map(Some).ok_or_else(|| {
+        Time::parse(&number).or_else(|| Time::parse(cell)).or_else(joined).map(Some).ok_or_else(|| {
             let allowed = "timestamps are numbers in a single unit, such as `1500` or `1.5`, or dates, such as \
                            `2024-01-31 12:00:00.250`";
             Mistake::new(row.line, format!("invalid timestamp `{}`", cut(cell, 40)), allowed)

@@ -28,7 +28,6 @@ mod maelstrom;
 #[cfg(feature = "programs")]
 mod maelstrom_scenario;
 mod outputs;
-mod overwrite;
 #[cfg(feature = "programs")]
 mod suite;
 

@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use super::Command;
-use super::overwrite::check;
 use crate::commands::merge;
+use crate::commands::overwrite::check;
 use crate::commands::regress::Regress;
 use crate::output::junit::Junit;
 use crate::output::report_file::Report;

@@ -9,7 +9,7 @@ use std::time::Instant;
 
 use clap::Args;
 use serde_json::{Value, json};
-use shaketable_reports::{Ci, Examined, Regressions, Summary, Tested};
+use shaketable_reports::{About, Ci, Examined, Regressions, Summary, Tested};
 use shaketable_reports::{Exit, FEW, Pace, Style, command, counted};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::time::Span;
@@ -229,10 +229,17 @@ pub(super) fn run(args: &Run, look: &Look, tables: Tables) -> io::Result<Exit> {
     let collector = collector.with_scenarios(&scenarios);
     let pace = Pace { elapsed: elapsed(began), threads: threads(args.jobs).get() as u64 };
     let exit = match summary.exit() {
-        Exit::Interrupted if !summary.interrupted => Exit::Inconclusive,
+        // A limit has left a scenario unfinished, which must not hide the failure of another.
+        Exit::Interrupted if !summary.interrupted => summary
+            .scenarios
+            .iter()
+            .map(|tested| tested.outcome.exit())
+            .filter(|exit| *exit != Exit::Interrupted)
+            .fold(Exit::Inconclusive, Exit::or),
         exit => exit,
     };
-    let exit = args.junit.write(exit, &|| checklist.ci_junit(&as_ci(&scenarios, &summary)));
+    let has_own_seeds = args.seeds.is_none() && args.seed.is_none() && args.strategy == Strategy::File;
+    let exit = args.junit.write(exit, &|| checklist.ci_junit(&as_ci(&scenarios, &summary, has_own_seeds)));
     let exit = if args.functions.write() { exit } else { exit.or(Exit::Usage) };
     report(
         (&summary, &checklist),
@@ -245,9 +252,15 @@ pub(super) fn run(args: &Run, look: &Look, tables: Tables) -> io::Result<Exit> {
 }
 
 /// Returns a sweep with the properties that `ci` reports for it.
-fn as_ci(scenarios: &[Scenario], summary: &Summary) -> Ci {
-    let examine =
-        |(scenario, tested)| Examined { properties: with_violated(scenario, tested), tested: Tested::clone(tested) };
+fn as_ci(scenarios: &[Scenario], summary: &Summary, has_own_seeds: bool) -> Ci {
+    let examine = |(scenario, tested): (&Scenario, &Tested)| {
+        let mut properties = with_violated(scenario, tested);
+        // `reach` is checked only over the scenario's own seeds.
+        let is_whole = has_own_seeds && tested.seeds.ran == scenario.seeds.end - scenario.seeds.start;
+        properties
+            .retain(|property| is_whole || !tested.unmet.is_empty() || !matches!(property.about, About::Reach(..)));
+        Examined { properties, tested: tested.clone() }
+    };
     let own = scenarios.iter().zip(&summary.scenarios).map(examine).collect();
     let regressions = Regressions { version: summary.version.clone(), cases: Vec::new(), asked: 0 };
     Ci { version: summary.version.clone(), own, regressions, fresh: None, cut_short: None }
