@@ -132,6 +132,10 @@ impl Remark {
     pub const UNFINISHED_SHARD: &str = "unfinished-shard";
     /// The kind of the gap of a test suite that no fault can reach.
     pub const UNTESTED_SUITE: &str = "untested-suite";
+    /// The kind of the gap of a test that has failed in a long outage, and cannot run twice.
+    pub const UNREPEATABLE_TEST: &str = "unrepeatable-test";
+    /// The kind of the gap of a test that keeps failing after a long outage and a restart.
+    pub const UNCLEAR_RECOVERY: &str = "unclear-recovery";
     /// The kind of the remedy for an ignored command. Its reason is the type of the fault.
     pub const IGNORED_COMMAND: &str = "ignored-command";
     /// The kind of the gap of crashes that hit no replica. It applies only if all runs have it.

@@ -2,6 +2,7 @@
 
 use shaketable_reports::PropertyResult;
 use shaketable_sim::history::Outcome;
+use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::protocol::internal::{TO_REVIEW, split_property};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
@@ -102,6 +103,12 @@ impl Variations<'_> {
         // After an edit of the suite, the recorded fault may hit another test.
         let is_on_target = !self.case.is_request_trial() || variation == Variation::Sites;
         if is_on_target && report.is_some_and(|report| report.observations.contains(&trials::Observation::Unclear)) {
+            return Observation::Unclear;
+        }
+        // Such a run may have the bug. Without it, only the runs that miss the bug would count.
+        let has_failed_test =
+            |gap: &Remark| [Remark::UNCLEAR_RECOVERY, Remark::UNREPEATABLE_TEST].contains(&&*gap.kind);
+        if Remark::all(RemarkClass::Gap, &run.coverage).iter().any(has_failed_test) {
             return Observation::Unclear;
         }
         let has_missed_aim = variation.needs_aims() && run.applied.len() < self.case.plan.faults.len();

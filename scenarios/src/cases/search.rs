@@ -32,7 +32,8 @@ pub(super) fn search(variations: Variations<'_>, mut attempt: Attempt, runner: R
     let mut replay = variations.failure(case, &attempt);
     let is_final = |failure| matches!(failure, Some(Observation::Reproduced | Observation::Aborted));
     // Any other result of a shrunk case may be due to its cut recovery bound.
-    if let Some(restored) = unshrunk::with_bound(case, recorded).filter(|_| !is_final(replay)) {
+    let later = || replay.and_then(|_| unshrunk::with_later_deadline(case, recorded));
+    if let Some(restored) = unshrunk::with_bound(case, recorded).or_else(later).filter(|_| !is_final(replay)) {
         attempt = Subject::own(&restored).execute(attempt.run.seed).into();
         replay = variations.failure(&restored, &attempt);
         varied = Some(restored);

@@ -69,6 +69,17 @@ pub(super) fn with_bound(case: &Scenario, recorded: &CaseRecord) -> Option<Scena
     Some(restored)
 }
 
+/// Returns the shrunk case of a protocol with time to recover, unless it is about liveness.
+pub(super) fn with_later_deadline(case: &Scenario, recorded: &CaseRecord) -> Option<Scenario> {
+    let is_cut =
+        recorded.shrunk_from.is_some() && !case.protocol.hosted && !recorded.signature.starts_with("liveness/");
+    let (heal, mut restored) = (case.plan.heal.filter(|_| is_cut)?, case.clone());
+    let extra = HEAL_PHASE + case.plan.clients.give_up + case.plan.clients.timeout;
+    restored.plan.heal = Some(Heal { within: heal.within + extra, ..heal });
+    restored.plan.duration = case.plan.duration + extra;
+    Some(restored)
+}
+
 /// Returns a case with the workload that its script has replaced, if it can be generated again.
 pub(super) fn with_workload(case: &Scenario, recorded: &CaseRecord) -> Option<Scenario> {
     if !recorded.original.has_generated_workload || case.script.is_none() {

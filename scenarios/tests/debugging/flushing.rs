@@ -77,5 +77,6 @@ pub(super) fn only_a_sync_before_the_response_is_a_fix() {
         project = project.with("VARIANT", variant);
         let report: serde_json::Value = project.run("regress run --format json").stdout.parse().expect("JSON");
         assert_eq!(report["cases"][0]["result"], result, "{variant}: {report}");
+        assert_ne!(project.run("replay case.toml").code, 5, "a variation is no nondeterminism");
     }
 }

@@ -37,6 +37,7 @@ fn the_recovery_is_tested_after_an_excused_failure() {
         let of =
             |name: &str| patterns.iter().find(|one| one["name"] == name && one["target"] == "db").expect("a pattern");
         assert_eq!(of("outage under load")["result"], result, "{patterns:?}");
+        assert!(bug > 0 || hunted.to_string().contains("excused-failure"));
         // It begins after the test has ended.
         assert_eq!(of("outage")["result"], "unchecked");
         if bug > 0 {
@@ -45,6 +46,8 @@ fn the_recovery_is_tested_after_an_excused_failure() {
             project.expect(&["regress", "add", case], 0);
             orders(&project, 0, "800000");
             assert_eq!(project.json("regress run", 1)["cases"][0]["result"], "fixed");
+            orders(&project, 8, "800000");
+            assert_eq!(project.json("regress run", 3)["cases"][0]["result"], "undecided");
         }
     }
 }

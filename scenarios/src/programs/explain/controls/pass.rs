@@ -4,7 +4,7 @@ use shaketable_sim::faults::Start;
 use shaketable_sim::history::Outcome;
 use shaketable_sim::param::Value;
 use shaketable_sim::plan::Plan;
-use shaketable_sim::protocol::internal::{PropertyState, RemarkClass};
+use shaketable_sim::protocol::internal::{PropertyState, Remark, RemarkClass};
 use shaketable_sim::run::{self, Violation};
 use shaketable_sim::time::{Instant, Span};
 use shaketable_verdicts::Step;
@@ -77,17 +77,18 @@ pub(super) fn review(run: &mut Examination<'_>) -> Result<(), Cancelled> {
             let own = &mut run.outcome.run;
             own.coverage.record_property(&test().property(PropertyState::Satisfied));
             run.outcome.diagnosis.evaluations.push((own.history[0].node, own.end));
+            run.remark(RemarkClass::Gap, "excused-failure", "the data across a long outage: `during` has failed in it, and its second start shows only the recovery", "to check that data, state the outage in a [[fault]], and let the test wait for its end");
         }
         Verdict::NeedsRestart => run.report_missed_recovery(test()),
         Verdict::Unrepeatable => run.remark(
             RemarkClass::Gap,
-            "unrepeatable-test",
+            Remark::UNREPEATABLE_TEST,
             "the recovery from a long outage, because a second start of `during` fails even without faults",
             "let the test reset its data first",
         ),
         Verdict::Unclear => run.remark(
             RemarkClass::Gap,
-            "unclear-recovery",
+            Remark::UNCLEAR_RECOVERY,
             "the recovery from a long outage: a second start of `during` fails, also after a restart of the callers",
             "check whether the data is damaged, or let the test remove the data of an interrupted start",
         ),
