@@ -11,6 +11,7 @@ permissions:
   contents: read
 env:
   SCENARIO: app.toml
+  SUITE: "" # An existing test suite, such as `pytest tests/integration`. Install its dependencies first.
   SHAKETABLE_NO_PAYLOADS: "1" # Pages and reports become artifacts, and payloads may have credentials.
   WHEEL: ${{ vars.SHAKETABLE_WHEEL }}
 jobs:
@@ -28,6 +29,8 @@ jobs:
           docker compose config --images | xargs docker save -o images/all.tar
       - if: hashFiles('scenarios/regressions/*.toml') != ''
         run: shaketable regress run
+      - if: env.SUITE != ''
+        run: eval "shaketable test --junit shaketable-out/junit.xml -- $SUITE"
       - if: github.event_name == 'pull_request'
         run: shaketable run "$SCENARIO" --strategy auto --seeds 0..32 --report shaketable-out/report.html
       - if: github.event_name != 'pull_request'

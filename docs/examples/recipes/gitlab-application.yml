@@ -9,6 +9,7 @@
 #     security_opt = ["apparmor=unconfined", '''seccomp=PROFILE''']
 variables:
   SCENARIO: app.toml
+  SUITE: "" # An existing test suite, such as `pytest tests/integration`. Install its dependencies first.
   SHAKETABLE_NO_PAYLOADS: "1" # Pages and reports become artifacts, and payloads may have credentials.
 
 workflow:
@@ -26,7 +27,7 @@ images:
     - mkdir -p images
     - docker compose config --images | xargs docker save -o images/all.tar
   artifacts:
-    paths: [images]
+    paths: [images] # A self-managed GitLab allows only 100 MB by default.
     expire_in: 1 day
 
 shaketable:
@@ -38,6 +39,7 @@ shaketable:
     - pip install "$SHAKETABLE_WHEEL"
   script:
     - if [ -d scenarios/regressions ]; then shaketable regress run; fi
+    - if [ -n "$SUITE" ]; then eval "shaketable test --junit shaketable-out/junit.xml -- $SUITE"; fi
     - |
       if [ "$CI_PIPELINE_SOURCE" = schedule ]; then
         shaketable hunt "$SCENARIO" --for 2h --report shaketable-out/report.html

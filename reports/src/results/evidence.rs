@@ -63,7 +63,9 @@ impl Evidence<'_> {
         if !self.has(Counter::Passed) {
             return remarked.filter(|gap| gap.prevents_pass).collect();
         }
-        let faults = self.uninjected_fault().or_else(|| self.no_effective_fault());
+        // No change of the faults would help such a suite.
+        let is_explained = remarked.clone().any(|gap| gap.kind == Remark::UNTESTED_SUITE);
+        let faults = self.uninjected_fault().or_else(|| self.no_effective_fault().filter(|_| !is_explained));
         let phases = [self.workload(), self.early_end(), self.final_checks()];
         let checks = [self.unevaluated_properties(), self.unchecked_durability()];
         [faults].into_iter().chain(phases).chain(checks).flatten().chain(remarked).collect()

@@ -1,10 +1,11 @@
 //! Decodes a connection while its run is in progress, so that a fault can wait for a request.
 
 use super::Side;
+pub use super::protocols::Sql;
 use super::protocols::{Decoder, Role};
 
 /// A complete request or response.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Decoded {
     /// Equal for a request and its response.
     pub id: u64,
@@ -12,6 +13,8 @@ pub struct Decoded {
     pub text: String,
     /// Whether it is a response that reports an error.
     pub is_error: bool,
+    /// Empty for other protocols than PostgreSQL.
+    pub sql: Sql,
 }
 
 /// The messages in some bytes of a stream.
@@ -48,7 +51,12 @@ impl LiveDecoder {
         for message in self.0.feed(sender, position, bytes).messages.into_iter().filter(|it| it.role == role) {
             progress.touched.push(message.id);
             if message.is_complete {
-                progress.completed.push(Decoded { id: message.id, text: message.text, is_error: message.is_error });
+                progress.completed.push(Decoded {
+                    id: message.id,
+                    text: message.text,
+                    is_error: message.is_error,
+                    sql: message.sql,
+                });
             }
         }
         progress

@@ -53,6 +53,10 @@ pub struct Project {
     pub directory: PathBuf,
     /// Whether it stays read-only if the host cannot mount the layer. Otherwise that is an error.
     pub is_optional: bool,
+    /// Whether its files keep the order of their times, and are also at their paths on the host.
+    pub is_as_on_host: bool,
+    /// The user's home directory, if that gets a writable layer too.
+    pub home: Option<PathBuf>,
 }
 
 /// The initial content of a named volume, as a lower layer of an overlay.

@@ -46,14 +46,16 @@ pub struct NetworkOptions {
     pub published: Vec<PublishedPort>,
 }
 
-/// A port that a service publishes on the machine of the tests.
+/// Consecutive ports that a service publishes on the machine of the tests.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PublishedPort {
-    /// The port on `localhost`.
-    pub local: u16,
+    /// The loopback address, unless it is `localhost`.
+    pub address: Option<Ipv4Addr>,
+    /// The ports on that address.
+    pub local: std::ops::RangeInclusive<u16>,
     /// A name of the service's machine in [`Config::hosts`](crate::Config::hosts).
     pub host: String,
-    /// The port on that machine.
+    /// The first port on that machine.
     pub target: u16,
 }
 

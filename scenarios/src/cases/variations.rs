@@ -250,7 +250,9 @@ impl<'a> Variations<'a> {
         let mut calm = self.unshrunk(Variation::Sites);
         let after_test = RequestSelector::of(&calm.plan.faults.remove(0).args).and_then(|selector| selector.after_test);
         let listing = runner.outcome(Subject::own(&calm), seed, Purpose::Variation)?;
-        let Some((start, mut writes)) = RequestReport::of(&listing.diagnosis).and_then(|it| it.baseline.clone()) else {
+        let Some((start, mut writes)) =
+            RequestReport::of(&listing.diagnosis).and_then(|it| Some((it.baseline.clone()?, it.sites.clone())))
+        else {
             return Ok(Vec::new());
         };
         let (baseline, cause) = (Baseline(&start), self.suite_cause());

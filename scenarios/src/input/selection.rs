@@ -29,6 +29,10 @@ pub(crate) struct ComposeOptions {
     #[arg(long = "omit", value_delimiter = ',', value_name = "SERVICE")]
     pub(crate) omitted: Vec<String>,
 
+    /// Omit all services but these
+    #[arg(id = "selected_services", long = "services", value_delimiter = ',', value_name = "SERVICE")]
+    pub(crate) selected: Vec<String>,
+
     /// Exempt these services from all faults, or from one class, as in `db:crash`
     ///
     /// The classes are network, crash, kill, terminate, pause, clock and disk.
@@ -85,6 +89,7 @@ impl Selection {
                 "--profile" => options.profiles.push(value),
                 "--env-file" => options.env_files.push(value.into()),
                 "--omit" => options.omitted.push(value),
+                "--services" => options.selected.push(value),
                 "--exempt" => options.exemptions.push(value),
                 "--duration" => options.duration = Some(value.parse().ok()?),
                 "--nodes" => options.nodes = Some(value.parse().ok()?),
@@ -101,7 +106,7 @@ impl Selection {
 
     /// Returns the arguments that select it, quoted for a shell.
     pub(crate) fn arguments(&self) -> String {
-        let ComposeOptions { files, profiles, env_files, omitted, exemptions, duration, nodes, build: _ } =
+        let ComposeOptions { files, profiles, env_files, omitted, selected, exemptions, duration, nodes, build: _ } =
             &self.options;
         let path = |file: &PathBuf| if file == Path::new("-") { "-".to_owned() } else { quoted(file) };
         let mut words: Vec<String> = files.iter().map(|file| format!("-f {}", path(file))).collect();
@@ -109,7 +114,9 @@ impl Selection {
             words.push(path(&self.file));
         }
         words.extend(env_files.iter().map(|file| format!("--env-file {}", quoted(file))));
-        for (option, names) in [("--profile", profiles), ("--omit", omitted), ("--exempt", exemptions)] {
+        for (option, names) in
+            [("--profile", profiles), ("--omit", omitted), ("--services", selected), ("--exempt", exemptions)]
+        {
             // The order has no meaning, and must not keep a hunt from resuming.
             let names: std::collections::BTreeSet<&String> = names.iter().collect();
             words.extend(names.into_iter().map(|name| format!("{option} {}", quoted(name.as_ref()))));

@@ -43,6 +43,9 @@ pub(crate) struct RequestSite {
     pub(crate) after_test: Option<String>,
     /// Its number among the requests of its kind since then.
     pub(crate) nth: u64,
+    /// Whether it seems to prepare the database for the tests. Such sites are tried last.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_migration: bool,
 }
 
 /// The cause of a suite's failure. Saved cases store it as text, and find their test through it.
@@ -107,14 +110,14 @@ impl SuiteCause {
 /// What a concluded run of programs has shown about its requests.
 #[derive(Clone, Default)]
 pub(crate) struct RequestReport {
-    /// In the order of their first requests. A suite has them only in its run without faults.
+    /// By test, and then by priority. A suite has them only in its run without faults.
     pub(crate) sites: Vec<RequestSite>,
     /// For a suite: one for each injected fault that selects a request, in their order.
     pub(crate) observations: Vec<Observation>,
     /// For a suite: the tests that pass without faults, and show no bug with those of this run.
     pub(crate) cleared: Vec<Test>,
-    /// For a suite without faults: its results, and all of its writes, of which `sites` has a few.
-    pub(crate) baseline: Option<(Start, Vec<RequestSite>)>,
+    /// For a suite without faults: its results.
+    pub(crate) baseline: Option<Start>,
     /// Whether some nodes are an application, and not only the dependencies of a suite.
     pub(crate) has_application: bool,
 }

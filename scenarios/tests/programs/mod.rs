@@ -51,6 +51,7 @@ mod snapshots;
 mod steps;
 mod stored_hunts;
 mod storms;
+mod suite_commands;
 pub(crate) mod suite_verdicts;
 pub(crate) mod suites;
 mod test_commands;

@@ -36,6 +36,19 @@ pub(super) enum Role {
     Control,
 }
 
+/// The facts about a statement that its shortened text lacks.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Sql {
+    /// For a request: the exact statement. It is not masked, so no output may show it.
+    pub statement: String,
+    /// Whether the statement is too long to be known in full.
+    pub is_truncated: bool,
+    /// For a response: the tag of each completed command, such as `UPDATE 3`.
+    pub tags: Vec<String>,
+    /// For a response: whether a transaction is open after it.
+    pub is_in_transaction: bool,
+}
+
 /// A message, or the part of it that is known so far.
 #[derive(Clone, Debug)]
 pub(super) struct Message {
@@ -47,11 +60,12 @@ pub(super) struct Message {
     pub(super) is_error: bool,
     /// The position after it in the stream. Its last bytes may not have been sent yet.
     pub(super) end: u64,
+    pub(super) sql: Sql,
 }
 
 impl Message {
     pub(super) fn new(role: Role, id: u64, text: String) -> Message {
-        Message { role, id, text, is_complete: true, is_error: false, end: 0 }
+        Message { role, id, text, is_complete: true, is_error: false, end: 0, sql: Sql::default() }
     }
 }
 

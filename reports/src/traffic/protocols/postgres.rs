@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use super::{MAX_OPEN, Output, Role, Side, Step, number};
+use super::{MAX_OPEN, Output, Role, Side, Sql, Step, number};
 use crate::traffic::preview::{self, MASK, MAX_TEXT, SAMPLE};
 use crate::traffic::secrets;
 
@@ -14,6 +14,9 @@ const GSS: u64 = 80_877_104;
 
 /// Maximum number of values of a row or of parameters in a label, and their length in characters.
 const VALUES: (u64, usize) = (6, 32);
+
+/// Maximum number of bytes of a statement that are kept for its classification.
+const MAX_STATEMENT: usize = 8 << 10;
 
 /// Recognizes the first message of a connection, a query, or a password.
 pub(super) fn detect(sender: Side, input: &[u8]) -> bool {
@@ -51,12 +54,15 @@ pub(super) struct Postgres {
     waiting: VecDeque<(Until, Option<u64>)>,
     requests: u64,
     /// The request that further messages of the extended protocol belong to, and its text.
-    open: Option<(u64, String)>,
+    open: Option<(u64, String, Sql)>,
     /// The text of each prepared statement, and whether its parameters may be credentials.
-    statements: BTreeMap<Vec<u8>, (String, bool)>,
+    statements: BTreeMap<Vec<u8>, (String, bool, Sql)>,
     /// The first row of the current statement, and the result of the last one.
     row: Option<String>,
     result: Option<String>,
+    /// The tags since the last response.
+    tags: Vec<String>,
+    is_in_transaction: bool,
 }
 
 impl Postgres {
@@ -85,9 +91,11 @@ impl Postgres {
             out.conceal(start as u64..size);
         }
         let Some(body) = input.get(start..size.min(2 * SAMPLE as u64) as usize) else { return Step::NeedsMore };
+        // Waiting for the rest would move the packet in which a fault finds its request.
+        let known = &input[start..input.len().min(size as usize).min(MAX_STATEMENT)];
         match (sender, kind) {
             (Side::Client, 0) => self.startup(body, out),
-            (Side::Client, _) => self.frontend(kind, body, out),
+            (Side::Client, _) => self.frontend(kind, body, known, out),
             (Side::Server, _) => self.backend(kind, body, out),
         }
         Step::Took(size)
@@ -96,7 +104,7 @@ impl Postgres {
     /// Returns whether a `Bind`, which may be incomplete, is for a statement with credentials.
     fn binds_credentials(&self, mut body: &[u8]) -> bool {
         let (_portal, name) = (string(&mut body), string(&mut body));
-        self.statements.get(name).is_some_and(|(_, is_secret)| *is_secret)
+        self.statements.get(name).is_some_and(|(_, is_secret, _)| *is_secret)
     }
 
     fn request(&mut self, text: String, until: Until, out: &mut Output) {
@@ -126,9 +134,13 @@ impl Postgres {
         }
     }
 
-    fn frontend(&mut self, kind: u8, mut body: &[u8], out: &mut Output) {
+    /// `known` is `body`, with as much of its rest as has arrived.
+    fn frontend(&mut self, kind: u8, mut body: &[u8], known: &[u8], out: &mut Output) {
         match kind {
-            b'Q' => self.request(preview::text(string(&mut body), MAX_TEXT), Until::Ready, out),
+            b'Q' => {
+                self.request(preview::text(string(&mut body), MAX_TEXT), Until::Ready, out);
+                out.messages.last_mut().expect("it was just added").sql = statement(known);
+            }
             b'F' => self.request("FunctionCall".to_owned(), Until::Ready, out),
             b'P' => {
                 let (name, whole) = (string(&mut body), string(&mut body));
@@ -136,17 +148,19 @@ impl Postgres {
                 if self.statements.len() == MAX_OPEN {
                     self.statements.pop_first();
                 }
-                self.extend(Some(preview::joined("PREPARE", " ", &sql)), out);
-                self.statements.insert(name.to_vec(), (sql, secrets::mentions_credential(whole)));
+                let facts = statement(known.get(name.len() + 1..).unwrap_or_default());
+                self.extend(Some((preview::joined("PREPARE", " ", &sql), facts.clone())), out);
+                self.statements.insert(name.to_vec(), (sql, secrets::mentions_credential(whole), facts));
             }
             b'B' => {
                 let (_portal, name) = (string(&mut body), string(&mut body));
-                let unknown = || (preview::joined("EXECUTE", " ", &preview::text(name, MAX_TEXT)), false);
-                let (sql, is_secret) = self.statements.get(name).cloned().unwrap_or_else(unknown);
+                let unknown =
+                    || (preview::joined("EXECUTE", " ", &preview::text(name, MAX_TEXT)), false, statement(b""));
+                let (sql, is_secret, facts) = self.statements.get(name).cloned().unwrap_or_else(unknown);
                 let formats = body.split_off(..2).map_or(0, number) as usize;
                 let values =
                     if is_secret { MASK.to_owned() } else { values(body.get(2 * formats..).unwrap_or_default()) };
-                self.extend(Some(preview::joined(&sql, " with ", &values)), out);
+                self.extend(Some((preview::joined(&sql, " with ", &values), facts)), out);
             }
             b'E' => {
                 let id = self.extend(None, out);
@@ -154,7 +168,7 @@ impl Postgres {
                 self.open = None;
             }
             b'S' | b'H' => {
-                let id = self.open.take().map(|(id, _)| id);
+                let id = self.open.take().map(|(id, ..)| id);
                 if kind == b'S' || id.is_some() {
                     self.waiting.push_back((if kind == b'S' { Until::Ready } else { Until::Prepared }, id));
                 }
@@ -168,12 +182,15 @@ impl Postgres {
     }
 
     /// Continues the open request, or opens one. Returns its id.
-    fn extend(&mut self, text: Option<String>, out: &mut Output) -> u64 {
+    fn extend(&mut self, text: Option<(String, Sql)>, out: &mut Output) -> u64 {
         self.requests += u64::from(self.open.is_none());
-        let (id, known) = self.open.get_or_insert_with(|| (self.requests, "EXECUTE".to_owned()));
+        let (id, known, facts) = self.open.get_or_insert_with(|| (self.requests, "EXECUTE".to_owned(), statement(b"")));
         let is_complete = text.is_none();
-        *known = text.unwrap_or_else(|| known.clone());
-        out.add(Role::Request, *id, known.clone()).is_complete = is_complete;
+        if let Some(new) = text {
+            (*known, *facts) = new;
+        }
+        let message = out.add(Role::Request, *id, known.clone());
+        (message.is_complete, message.sql) = (is_complete, facts.clone());
         *id
     }
 
@@ -186,11 +203,12 @@ impl Postgres {
                     _ => if kind == b'I' { "empty query" } else { "suspended" }.to_owned(),
                 };
                 self.result = Some(preview::joined(&tag, ": ", &self.row.take().unwrap_or_default()));
+                self.note_tag(tag);
                 self.finish_statement(out);
             }
             b'1' | b'2' => self.respond(Until::Prepared, out),
             b'E' => {
-                let id = self.waiting.front().map_or(self.open.as_ref().map(|(id, _)| *id), |(_, id)| *id);
+                let id = self.waiting.front().map_or(self.open.as_ref().map(|(id, ..)| *id), |(_, id)| *id);
                 out.add(if id.is_some() { Role::Response } else { Role::Push }, id.unwrap_or(0), notice(body))
                     .is_error = true;
                 if self.waiting.pop_front_if(|(until, _)| *until != Until::Ready).is_none() {
@@ -199,12 +217,13 @@ impl Postgres {
                 (self.row, self.result) = (None, None);
             }
             b'Z' => {
+                self.is_in_transaction = body != b"I";
                 // After an error, the server skips all messages up to `Sync`.
                 while let Some((_, id)) = self.waiting.pop_front_if(|(until, _)| *until != Until::Ready) {
                     out.add(Role::Response, id.unwrap_or(0), "skipped after an error".to_owned()).is_error = true;
                 }
                 self.respond(Until::Ready, out);
-                self.result = None;
+                (self.result, self.tags) = Default::default();
                 out.control("ready");
             }
             b'A' => {
@@ -230,6 +249,18 @@ impl Postgres {
         }
     }
 
+    /// A pipeline has no `ReadyForQuery` between its statements, so the tags track its transaction.
+    fn note_tag(&mut self, tag: String) {
+        match tag.as_str() {
+            "BEGIN" | "START TRANSACTION" => self.is_in_transaction = true,
+            "COMMIT" => self.is_in_transaction = false,
+            _ => {}
+        }
+        if self.tags.len() < MAX_OPEN {
+            self.tags.push(tag);
+        }
+    }
+
     /// A `Sync` commits the statement before it, and that can fail. Its response is then complete
     /// only when the server is ready again.
     fn finish_statement(&mut self, out: &mut Output) {
@@ -246,9 +277,19 @@ impl Postgres {
     /// Completes the next response, if it has waited for this message.
     fn respond(&mut self, reached: Until, out: &mut Output) {
         if let Some((_, Some(id))) = self.waiting.pop_front_if(|(until, _)| *until == reached) {
-            out.add(Role::Response, id, self.result.take().unwrap_or_else(|| "ready".to_owned()));
+            out.add(Role::Response, id, self.result.take().unwrap_or_else(|| "ready".to_owned())).sql = Sql {
+                tags: std::mem::take(&mut self.tags),
+                is_in_transaction: self.is_in_transaction,
+                ..Sql::default()
+            };
         }
     }
+}
+
+/// Reads a statement that ends with a zero, unless it is truncated.
+fn statement(mut input: &[u8]) -> Sql {
+    let is_truncated = !input.contains(&0);
+    Sql { statement: String::from_utf8_lossy(string(&mut input)).into_owned(), is_truncated, ..Sql::default() }
 }
 
 /// Splits off a string that ends with a zero, or with the input.

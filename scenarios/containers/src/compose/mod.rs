@@ -33,6 +33,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 pub use network::Networking;
+pub use ports::PortMapping;
 pub use process::{Process, RestartPolicy};
 pub use project::read;
 pub use resources::SECRETS_DIRECTORY;
@@ -96,6 +97,8 @@ pub struct Request {
     pub profiles: Vec<String>,
     /// The services to omit.
     pub omitted: Vec<String>,
+    /// If there are any, all other services are omitted.
+    pub selected: Vec<String>,
     /// Whether to read the contents of `build`.
     pub builds: bool,
 }
@@ -207,9 +210,8 @@ pub struct Service {
     pub optional_dependencies: BTreeSet<String>,
     /// Replaces parts of the image's `HEALTHCHECK`.
     pub healthcheck: Option<Spanned<Healthcheck>>,
-    /// The TCP ports of the container that are published, each with a port of the host. That is 0
-    /// if the engine chooses it.
-    pub ports: BTreeSet<(u16, u16)>,
+    /// The TCP ports of the container that are published.
+    pub ports: BTreeSet<PortMapping>,
     /// The restart policy.
     pub restart: Option<Spanned<Restart>>,
     /// How its process starts, stops and restarts.

@@ -1,6 +1,7 @@
 //! Reads `ports`. They are published on the simulated machine of the tests, and never on the host.
 
-use std::iter;
+use std::fmt;
+use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;
 
 use super::reader::{Reader, get, items, require};
@@ -17,6 +18,43 @@ fn range(text: &str) -> Option<RangeInclusive<u16>> {
     (*range.start() > 0 && !range.is_empty()).then_some(range)
 }
 
+/// Ports of a container, with their place on the host.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct PortMapping {
+    /// The first port of the container.
+    pub target: u16,
+    /// The first port of the host, or 0 if the engine chooses it.
+    pub local: u16,
+    /// The number of ports after the first.
+    pub further: u16,
+    /// A loopback address of the host other than that of `localhost`.
+    pub address: Option<Ipv4Addr>,
+}
+
+impl PortMapping {
+    /// Reads `[[ADDRESS:]LOCAL:]PORT[-LAST]`, as scenarios have it.
+    pub fn parse(text: &str) -> Option<PortMapping> {
+        let mut parts = text.rsplitn(3, ':');
+        let (target, last) = range(parts.next()?)?.into_inner();
+        let local = parts.next().map_or(Ok(target), str::parse).ok()?;
+        let address: Option<Ipv4Addr> = parts.next().map(str::parse).transpose().ok()?;
+        let is_valid = local.checked_add(last - target).is_some() && address.is_none_or(|it| it.is_loopback());
+        is_valid.then_some(PortMapping { target, local, further: last - target, address })
+    }
+}
+
+impl fmt::Display for PortMapping {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let PortMapping { target, local, further, address } = *self;
+        match address {
+            Some(address) => write!(f, "{address}:{local}:{target}")?,
+            None if local != target => write!(f, "{local}:{target}")?,
+            None => write!(f, "{target}")?,
+        }
+        if further > 0 { write!(f, "-{}", target + further) } else { Ok(()) }
+    }
+}
+
 impl Reader<'_> {
     /// Adds the TCP ports of a list. An invalid entry only costs its probe.
     pub(super) fn ports(&mut self, service: &mut Service, list: &Node) -> Result<(), Error> {
@@ -25,12 +63,19 @@ impl Reader<'_> {
             let mut parts = mapping.rsplit(':');
             let target = parts.next().unwrap_or_default();
             // For one port and a range of the host, Docker takes the first that is free.
-            let published = parts.next().and_then(range).into_iter().flatten().chain(iter::repeat(0));
+            let mut published = parts.next().and_then(range).into_iter().flatten();
+            let address = parts.next().and_then(|text| text.parse::<Ipv4Addr>().ok());
+            let address = address.filter(|address| address.is_loopback() && *address != Ipv4Addr::LOCALHOST);
+            let mut map =
+                |target, further| PortMapping { target, local: published.next().unwrap_or(0), further, address };
             let (ports, protocol) = target.split_once('/').unwrap_or((target, "tcp"));
             match range(ports) {
                 _ if !protocol.eq_ignore_ascii_case("tcp") => {}
-                Some(ports) if ports.len() <= MAX_RANGE => service.ports.extend(ports.zip(published)),
-                Some(_) => self.warn(&item.at, &format!("a range of more than {MAX_RANGE} ports is not probed")),
+                Some(ports) if ports.len() <= MAX_RANGE => service.ports.extend(ports.map(|port| map(port, 0))),
+                Some(ports) => {
+                    service.ports.insert(map(*ports.start(), ports.end() - ports.start()));
+                    self.warn(&item.at, &format!("a range of more than {MAX_RANGE} ports is not probed"));
+                }
                 None => self.warn(&item.at, "this port is invalid, and is not probed"),
             }
         }
@@ -45,6 +90,9 @@ impl Reader<'_> {
         let mut target = self.text(require(item, "target")?)?.value;
         if let Some(published) = get(item, "published") {
             target = format!("{}:{target}", self.text(published)?.value);
+            if let Some(address) = get(item, "host_ip") {
+                target = format!("{}:{target}", self.text(address)?.value);
+            }
         }
         match get(item, "protocol") {
             Some(protocol) => Ok(format!("{target}/{}", self.text(protocol)?.value)),

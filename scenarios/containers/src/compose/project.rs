@@ -64,8 +64,10 @@ impl Reader<'_> {
             drafts.push(self.draft(definition, request, &name, &mut profiles)?);
         }
         let services = sections.get("services").iter().map(|service| service.name.value.clone()).collect();
-        for (kind, given, known) in [("service", &request.omitted, services), ("profile", &request.profiles, profiles)]
-        {
+        for (kind, given, known) in [
+            ("service", &[&request.omitted[..], &request.selected].concat(), services),
+            ("profile", &request.profiles, profiles),
+        ] {
             if let Some(name) = given.iter().find(|name| !known.contains(*name)) {
                 let error = Error::new(&files[0].at, format!("the command line names the undefined {kind} `{name}`"));
                 return Err(suggest(error, name, known.iter().map(String::as_str)));
@@ -115,9 +117,10 @@ impl Reader<'_> {
         let mut draft = Draft::default();
         draft.service.name = name.clone();
         draft.scope = layers[0].scope.clone();
-        if request.omitted.contains(&name.value) {
+        let is_selected = request.selected.contains(&name.value);
+        if request.omitted.contains(&name.value) || !(is_selected || request.selected.is_empty()) {
             draft.service.replicas = Some(name.with(0));
-        } else if !profiles.is_empty() && !enabled.split(',').map(str::trim).any(selects) {
+        } else if !is_selected && !profiles.is_empty() && !enabled.split(',').map(str::trim).any(selects) {
             draft.is_inactive = true;
         } else if layers.iter().any(|layer| get(&layer.node, "provider").is_some()) {
             self.warn(&name.at, &format!("the service `{}` is omitted, because it has a `provider`", name.value));

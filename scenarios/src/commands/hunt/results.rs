@@ -73,7 +73,9 @@ pub(super) fn grounds(
             reproduce: from_seed(&scenario.path, scenario.strategy, Side::Own, wavering.first),
         };
         let mut coverage = lane.judged_coverage(scenario, state.runs());
-        let threads = threads.and_then(|threads| u32::try_from(threads.get()).ok()).filter(|_| clock.runs > 0);
+        // The run of a suite without faults has no controls, and so predicts too little.
+        let is_timed = clock.runs > u64::from(scenario.has_suite());
+        let threads = threads.and_then(|threads| u32::try_from(threads.get()).ok()).filter(|_| is_timed);
         lane.add_progress(scenario, threads.map(|threads| clock.mean() / threads), &mut coverage);
         for shard in stopped_shards {
             let reason = format!("shard {shard} was stopped before the end of its budget");

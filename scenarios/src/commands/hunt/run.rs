@@ -87,7 +87,8 @@ pub(super) fn run(
     let (mut progress, before) = (Progress::lines(look.progress, look.quiet), state.runs());
     let mut watch = |event: Event<'_>| match event {
         Event::Progress(state) => progress.say(|elapsed| progress_line(state, before, elapsed, limits.lasting)),
-        Event::Found(_) if look.quiet => {}
+        Event::Found(_) | Event::Phase(_) if look.quiet => {}
+        Event::Phase(text) => progress.tell(&format!("{text}\n")),
         Event::Found(find) => {
             let (finding, details) = (prey(find, folder, strategy, None), details(find, folder, strategy));
             progress.tell(&format!("{}\n", new_finding_text(&finding, &details, stderr_style(look.color))));
@@ -159,13 +160,25 @@ fn progress_line(state: &State, before: u64, elapsed: Duration, lasting: Option<
         Some(None) => ", finishing the current runs".to_owned(),
         None => String::new(),
     };
+    if let [lane] = &state.lanes[..]
+        && let ((tried, all), runs @ 1..) = (lane.requests.counts(), lane.requests.remaining_runs())
+    {
+        // The elapsed time includes the control runs and the confirmations.
+        let needed = Span::secs((elapsed.as_secs() * runs / (state.runs() - before).max(1) + 1).next_multiple_of(10));
+        return format!(
+            "{tried} of {all} lost responses (about {needed} more), {} found{left}",
+            counted(found, "failure")
+        );
+    }
     format!("{}, {rate} per second, {} found{canary}{left}", counted(state.runs(), "run"), counted(found, "failure"))
 }
 
 /// Returns a test for the whole hunt, with its report, and one for each unexpected violation.
 fn junit(done: &Hunted, details: &HuntDetails, exit: Exit) -> String {
     let names: Vec<&str> = done.grounds.iter().map(|scenario| scenario.name.as_str()).collect();
-    let mut tests = vec![(names.join(", "), exit, hunted_text_with(done, details, Style::Plain))];
+    let report = hunted_text_with(done, details, Style::Plain);
+    let conclusion = report.lines().last().unwrap_or_default();
+    let mut tests = vec![(names.join(", "), exit, format!("{conclusion}\n\n{report}"))];
     for finding in done.prey.iter().filter(|finding| !finding.expected) {
         let name = format!("{}: {}", finding.protocol, finding.signature);
         tests.push((name, Exit::Violation, format!("reproduce: {}", finding.reproduce)));

@@ -1,39 +1,48 @@
 //! Turns the decoded requests of a passing run into the sites of faults.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use shaketable_sim::id::NodeId;
 
 use crate::programs::machine::suite::Observed;
-use crate::programs::machine::traffic::RequestLog;
+use crate::programs::machine::traffic::{EXCHANGE, Effect, RequestLog};
 use crate::registry::Diagnosis;
 use crate::runtime::requests::{RequestReport, RequestSite};
 
-/// The most sites of one shape among tests that are reported together.
-const MAX_SPREAD: usize = 4;
+/// Returns all writes of a run by test. Within one, each shape has its turn before any has another.
+pub(super) fn sites(log: &RequestLog) -> Vec<RequestSite> {
+    // Migrations precede the first result, and also write data.
+    let is_early_schema = |(site, effect): &(RequestSite, Effect)| *effect == Effect::Schema && is_before_results(site);
+    let setup = &log.writes[..log.first_rollback.unwrap_or(log.writes.len())];
+    let last_write =
+        setup.iter().rposition(|(_, effect)| *effect == Effect::Write).filter(|_| log.first_rollback.is_none());
+    let end_of_migrations = setup[..last_write.unwrap_or(setup.len())].iter().rposition(is_early_schema);
 
-/// Returns the sites of a run. `tests_after` returns how many tests follow a result before the
-/// next; each gets about one site of each shape.
-pub(super) fn sites(log: &RequestLog, tests_after: &dyn Fn(Option<&str>) -> usize) -> Vec<RequestSite> {
-    let mut sites = Vec::new();
-    for writes in &log.writes {
-        let count = tests_after(writes.after_test.as_deref()).min(MAX_SPREAD).min(writes.numbers.len());
-        for index in 0..count {
-            let nth = writes.numbers[index * writes.numbers.len() / count];
-            sites.push(RequestSite { shape: writes.shape.clone(), after_test: writes.after_test.clone(), nth });
-        }
+    let (mut tests, mut occurrences, mut ranked) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+    for (index, (site, effect)) in log.writes.iter().enumerate() {
+        let test = *tests.entry(&site.after_test).or_insert(index);
+        let occurrence = *occurrences.entry((test, &site.shape, effect)).and_modify(|count| *count += 1).or_insert(0);
+        let is_migration = Some(index) <= end_of_migrations || (*effect == Effect::Schema && site.after_test.is_some());
+        ranked.insert(
+            (test, is_migration, occurrence, *effect == Effect::Doubtful, index),
+            RequestSite { is_migration, ..site.clone() },
+        );
     }
-    sites
+    ranked.into_values().collect()
 }
 
-/// Returns every recorded write of a run.
-pub(super) fn all_writes(log: &RequestLog) -> Vec<RequestSite> {
-    let sites = log.writes.iter().flat_map(|writes| {
-        let site = |&nth| RequestSite { shape: writes.shape.clone(), after_test: writes.after_test.clone(), nth };
-        writes.numbers.iter().map(site)
-    });
-    sites.collect()
+fn is_before_results(site: &RequestSite) -> bool {
+    site.after_test.as_deref() == Some("")
+}
+
+/// Returns whether the tests roll their writes back, and only their set-up has committed any.
+pub(super) fn only_rolls_back(log: &RequestLog) -> bool {
+    let Some(first) = log.first_rollback else { return false };
+    let has_migration = log.writes[..first].iter().any(|(_, effect)| *effect == Effect::Schema);
+    let may_write = |(site, effect): &(RequestSite, Effect)| *effect == Effect::Write || site.shape.kind == EXCHANGE;
+    let mut writes = log.writes.iter().enumerate().filter(|(_, write)| may_write(write));
+    writes.all(|(index, (site, _))| has_migration && index < first && is_before_results(site))
 }
 
 /// Returns the nodes that are likely the user's own: they call other nodes, or serve a web API to
@@ -49,7 +58,44 @@ pub(super) fn applications(log: &RequestLog, nodes: usize) -> BTreeSet<NodeId> {
 /// Replaces what a run without a suite has recorded by its report.
 pub(in crate::programs) fn report(diagnosis: &mut Diagnosis) {
     if let Some(observed) = Observed::of(diagnosis) {
-        let sites = sites(&observed.requests, &|_| 1);
+        let sites = sites(&observed.requests);
         diagnosis.requests = Some(Arc::new(RequestReport { sites, ..RequestReport::default() }));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::runtime::requests::RequestShape;
+
+    /// Reads one letter for each event: a result (`|`), a rollback (`r`), a change of the schema
+    /// (`s`), a doubtful read (`?`), or a write of that kind.
+    fn log(events: &str) -> RequestLog {
+        let (mut log, mut test) = (RequestLog::default(), String::new());
+        for letter in events.chars() {
+            let shape = RequestShape { caller: 1, server: 0, kind: letter.to_string(), detail: String::new() };
+            let site = RequestSite { shape, after_test: Some(test.clone()), nth: 1, is_migration: false };
+            match letter {
+                '|' => test.push('t'),
+                'r' => _ = log.first_rollback.get_or_insert(log.writes.len()),
+                's' => log.writes.push((site, Effect::Schema)),
+                '?' => log.writes.push((site, Effect::Doubtful)),
+                _ => log.writes.push((site, Effect::Write)),
+            }
+        }
+        log
+    }
+
+    #[test]
+    fn kinds_order_the_writes_of_each_test_and_drop_none() {
+        let order = |events| String::from_iter(sites(&log(events)).into_iter().map(|site| site.shape.kind));
+        assert_eq!(order("sms?aab|ccd"), "ab?asmscdc");
+        assert_eq!(order("saas"), "aass");
+    }
+
+    #[test]
+    fn only_a_commit_of_a_test_counts_against_its_rollbacks() {
+        assert_eq!(["smsmr|r|?s", "srr", "r"].map(|events| only_rolls_back(&log(events))), [true; 3]);
+        assert_eq!(["sr|a", "s|ar", "sra", "ar", "s"].map(|events| only_rolls_back(&log(events))), [false; 5]);
     }
 }

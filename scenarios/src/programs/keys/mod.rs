@@ -242,6 +242,8 @@ static DISCOVERY: &[Param] = &[
 /// The keys of `[program.test]`.
 pub(crate) static TEST: &[Param] = &[
     optional("suite", Shape::Text, "a test suite that expects no faults; its tests are judged by comparison"),
+    optional("setup", Shape::Text, "a command that prepares the tests without faults, such as a build or a migration"),
+    optional("root", Shape::Text, "the highest directory whose files the tests need, such as `../..`"),
     optional("during", Shape::Text, "a command that runs during the faults, and must exit with code 0"),
     optional("after", Shape::Text, "a command that runs after the heal, and must exit with code 0"),
     optional(

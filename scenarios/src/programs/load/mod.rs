@@ -30,7 +30,7 @@ use super::spec::addresses::mentions_address;
 use super::spec::execution_model::{self, ExecutionModel, Feature};
 use super::spec::maelstrom::Options;
 use super::spec::paths::Paths;
-use super::spec::program::{Group, HOST_PATH, List, OTHER_PORT, PLACEHOLDERS, Program, RESPONSES, Software};
+use super::spec::program::{Group, List, OTHER_PORT, PLACEHOLDERS, Program, RESPONSES, Software};
 use super::spec::template::{expand, is_name};
 
 pub(super) use test_commands::configures_clients;
@@ -221,7 +221,11 @@ impl Reader {
         let groups: Vec<&str> = entries(args, raw, "groups").iter().map(|(name, ..)| *name).chain([SERVER]).collect();
         for (name, _) in args.iter().filter(|(name, _)| is_list(raw, name)) {
             let Some(list) = raw.get(name) else { continue };
-            self.check_name(name, list, name != HOST_PATH && self.program.placeholder(name, 0, 1, true).is_some());
+            self.check_name(
+                name,
+                list,
+                self.program.paths.placeholder(name).is_none() && self.program.placeholder(name, 0, 1, true).is_some(),
+            );
             let each = list.get("each").map(|each| self.template(each, true)).unwrap_or_default();
             let (join, group) = (text(list.get("join")).unwrap_or(",").to_owned(), text(list.get("group")));
             if let Some(group) = group.filter(|group| !groups.contains(group)) {

@@ -78,6 +78,12 @@ pub(in crate::programs) enum Feature {
     StartupControl,
     /// Preemptions know the functions of Rust by their demangled names.
     RustNames,
+    /// Faults count the exchanges of undecoded protocols, and select SQL without its comments.
+    AllRequests,
+    /// A suite finds its project at its own path too, with the order of its files' times.
+    ProjectAsOnHost,
+    /// Tests wait for late ports, and reach the services on the host's network.
+    HostPorts,
 }
 
 impl Feature {
@@ -92,6 +98,7 @@ impl Feature {
             HiddenOutput | LookupsInProvenance | Overcommit | JoinedMappings | IoUring => 3,
             BaselineProbes | StrictResponses | AwaitedConvergence | ClockStalls | StartupControl | RustNames => 4,
             FreshContainers | DockerHealthChecks | LanLatency | FreeIdleTime | LocalTests | RunnerMessages => 4,
+            AllRequests | ProjectAsOnHost | HostPorts => 5,
         }
     }
 }

@@ -5,7 +5,7 @@ use std::path::{Component, Path, PathBuf};
 use std::{env, fs};
 
 use shaketable_guest::container::PathFilter;
-use shaketable_guest::{PRIVATE, SCENARIO};
+use shaketable_guest::{DATA, PRIVATE, SCENARIO};
 
 use super::template::is_name;
 use crate::input::project;
@@ -51,6 +51,10 @@ fn is_scenario(path: &Path) -> bool {
     let mut top_level = text.split(['\n', '\r']).map(str::trim).take_while(|line| !line.starts_with('['));
     top_level
         .any(|line| line.split_once('=').is_some_and(|(key, _)| key.trim().trim_matches(['"', '\'']) == "protocol"))
+}
+
+fn home() -> Option<PathBuf> {
+    env::home_dir()?.canonicalize().ok().filter(|home| home.parent().is_some())
 }
 
 fn canonical(directory: &Path) -> PathBuf {
@@ -121,6 +125,20 @@ impl Paths {
         self.shows_all = true;
         let root = hidden_root(&self.base).filter(|root| root.components().count() >= 3 && !root.starts_with("/dev"));
         self.exposed.extend(root.filter(|root| !self.exposed.contains(root)));
+    }
+
+    /// Returns the user's `PATH` or home directory. A port or a list of that name takes precedence.
+    pub(in crate::programs) fn placeholder(&self, word: &str) -> Option<String> {
+        match word {
+            "path" => Some(self.search.clone()),
+            "home" => Some(home().unwrap_or_else(|| DATA.into()).to_string_lossy().into_owned()),
+            _ => None,
+        }
+    }
+
+    /// Returns the home directory, if the scenario refers to it.
+    pub(in crate::programs) fn mentioned_home(&self) -> Option<PathBuf> {
+        self.mentioned.contains("{home}").then(home).flatten()
     }
 
     /// Makes the files visible that a text refers to.

@@ -38,9 +38,6 @@ pub(in crate::programs) const OTHER_PORT: &str = "other";
 /// The placeholders that every template has.
 pub(in crate::programs) const PLACEHOLDERS: [&str; 4] = ["name", "ip", "index", "data"];
 
-/// The placeholder for the user's `PATH`, unless a port or a list has this name.
-pub(in crate::programs) const HOST_PATH: &str = "path";
-
 /// Clients have the addresses 10.0.1.1 and up.
 pub(crate) const MAX_CLIENTS: usize = 250;
 
@@ -222,7 +219,7 @@ impl Program {
             return Some(port.to_string());
         }
         let Some(list) = self.lists.iter().find(|list| list.name == word && !in_list) else {
-            return (word == HOST_PATH).then(|| self.paths.search.clone());
+            return self.paths.placeholder(word);
         };
         let members =
             (0..nodes).filter(|&node| list.group.as_ref().is_none_or(|name| name == self.group_of(node, nodes).name));

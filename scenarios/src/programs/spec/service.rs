@@ -2,6 +2,7 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
+use shaketable_containers::compose::PortMapping;
 use shaketable_guest::container::ProcessOptions;
 use shaketable_sim::protocol::groups::GroupRules;
 use shaketable_sim::time::Span;
@@ -28,7 +29,7 @@ pub(in crate::programs) struct Service {
     pub(in crate::programs) may_fail: bool,
     pub(in crate::programs) published: Vec<u16>,
     /// The ports of the tests' `localhost`, each with the published port that it leads to.
-    pub(in crate::programs) local_ports: Vec<(u16, u16)>,
+    pub(in crate::programs) local_ports: Vec<PortMapping>,
     pub(in crate::programs) restart: Restart,
     pub(in crate::programs) restarts_after_outage: bool,
     /// `None` is unlimited.

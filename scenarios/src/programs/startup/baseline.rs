@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use shaketable_guest::Error;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::time::Span;
 
@@ -32,6 +33,25 @@ impl Startup<'_> {
         }
     }
 
+    /// Returns how long tests wait for a published port. A database may initialize itself first.
+    fn port_timeout(&self) -> Option<Span> {
+        let program = &self.config.program;
+        (program.tests.is_some() && program.model.has(Feature::HostPorts))
+            .then(|| program.start_timeout.max(LATEST_PORT))
+    }
+
+    /// Continues the discovery until all published ports are open.
+    pub(super) fn await_ports(&mut self, origin: Span) -> Result<(), Error> {
+        let Some(timeout) = self.port_timeout() else { return Ok(()) };
+        let all = NodeId::all(self.config.nodes).map(|node| self.config.software(node).service.published.len()).sum();
+        while !self.has_failed && self.working_ports(origin, false).len() < all {
+            if !self.step(origin + timeout, &mut |_, _, _| {})? {
+                break;
+            }
+        }
+        Ok(())
+    }
+
     /// Returns the nodes that may take over this node's role, itself included.
     fn twins(&self, node: NodeId) -> impl Iterator<Item = NodeId> {
         let identity = |node: NodeId| {
@@ -48,7 +68,9 @@ impl Startup<'_> {
             let mut all =
                 member.guest.probes.working().map(|(target, at)| (node, target.clone(), at.since(member.clock)));
             all.find(|(_, target, at)| {
-                target.port == port && target.path.is_some() == is_http && *at <= origin + LATEST_PORT
+                target.port == port
+                    && target.path.is_some() == is_http
+                    && *at <= origin + self.port_timeout().unwrap_or(LATEST_PORT)
             })
         };
         let mut found = Vec::new();

@@ -135,8 +135,8 @@ struct Exits {
 fn explore(config: &Config, scope: Scope, tries_http: bool) -> Result<(Discovery, Exits), Error> {
     Purpose::Setup.count(1);
     let cluster = Rc::default();
-    // This run does not know which properties the scenario disables.
-    let mut startup = Startup { checks_properties: false, ..Startup::new(config, &cluster, Seed(0))? };
+    // This run knows neither which properties the scenario disables, nor when a set-up can begin.
+    let mut startup = Startup { checks_properties: false, setup: None, ..Startup::new(config, &cluster, Seed(0))? };
     startup.first = startup.first.filter(|_| !scope.is_driven);
     startup.explore_ports(tries_http);
     let mut seen = Observations::default();
@@ -149,6 +149,7 @@ fn explore(config: &Config, scope: Scope, tries_http: bool) -> Result<(Discovery
             &mut seen,
             if scope.is_driven { Some(SETTLING) } else { scope.limit.map(|limit| limit.max(SETTLING)) },
         )?;
+        startup.await_ports(seen.origin)?;
     }
     let mut found = Discovery { setup: cluster.setup_writer.get(), ..Discovery::default() };
     let mut exits = Exits { has_failed: startup.has_failed, servers: 0 };

@@ -11,6 +11,7 @@ pub(super) mod launcher;
 mod operations;
 mod readiness;
 pub(super) mod rehearsal;
+mod setup;
 mod sharing;
 mod workload;
 
@@ -28,6 +29,7 @@ use super::machine::guest::{Checking, Cluster, Guest};
 use super::machine::io::{Action, Io, Wire};
 use super::spec::program::READY;
 use super::spec::service::Service;
+use super::spec::template::CommandLine;
 use super::spec::test_commands::{self, Launch};
 
 pub(super) use discovery::discover;
@@ -70,6 +72,8 @@ pub(super) struct Startup<'a> {
     initialized: usize,
     /// The `first_` command of the test template.
     first: Option<Launch<'a>>,
+    /// The set-up command of the tests.
+    setup: Option<&'a CommandLine>,
     has_failed: bool,
     /// When the cluster first became ready.
     ready_at: Option<Span>,
@@ -105,6 +109,7 @@ impl<'a> Startup<'a> {
             sent,
             initialized,
             first,
+            setup: config.program.tests.as_ref().and_then(|tests| tests.setup.as_ref()),
             has_failed,
             ready_at,
             loads_clients,
@@ -163,8 +168,9 @@ impl<'a> Startup<'a> {
                 self.ready_at = Some(self.now);
                 self.add_clients()?;
             } else if self.are_clients_loaded(end) && self.awaited().is_none() {
+                let taken = self.run_setup(report)?;
                 self.branch();
-                self.run_first_command(end, report)?;
+                self.run_first_command(end + taken, report)?;
                 self.sync_writes()?;
                 break;
             } else if self.now < ready_after {

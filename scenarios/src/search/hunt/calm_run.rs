@@ -3,11 +3,13 @@
 
 use std::borrow::Cow;
 
+use shaketable_reports::counted;
 use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Verdict;
 use shaketable_sim::time::Instant;
 
+use super::Event;
 use super::Hunt;
 use super::counting::count_doubt;
 use super::origin::{RequestRun, RunOrigin};
@@ -87,6 +89,9 @@ impl<'a> Hunt<'a> {
             let is_new = self.state.lanes[lane].runs == 0 && self.state.rest.is_empty();
             let is_due = is_new && !runner.is_spent(self.state.runs()) && !self.has_failed_fast();
             let Some(one) = is_due.then(|| self.calm_run(lane)).flatten() else { continue };
+            if hunted.has_suite() {
+                (self.watch)(Event::Phase("running the suite without faults"));
+            }
             if expects_pass(hunted) {
                 self.check_setup(runner, &one)?;
             }
@@ -128,6 +133,10 @@ impl<'a> Hunt<'a> {
         }
         if hunted.has_suite() || hunted.has_services() {
             state.requests = RequestList::new(hunted, &report, known.clone());
+        }
+        if let (true, (_, sites @ 1..)) = (hunted.has_suite(), state.requests.counts()) {
+            let (sites, runs) = (counted(sites as u64, "response"), counted(state.requests.remaining_runs(), "run"));
+            (self.watch)(Event::Phase(&format!("losing {sites}, in at least {runs} of the suite")));
         }
         if has_sites {
             state.sites = SitePass::new(hunted, visits, known);

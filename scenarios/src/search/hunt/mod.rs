@@ -99,6 +99,8 @@ pub(crate) struct Options {
 
 /// What a running hunt reports.
 pub(crate) enum Event<'a> {
+    /// A step begins that may take minutes.
+    Phase(&'a str),
     /// A run has been counted.
     Progress(&'a State),
     /// An unexpected failure is new. Its case and the state are saved.

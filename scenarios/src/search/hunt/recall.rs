@@ -149,6 +149,10 @@ fn add_known(state: &mut State, folder: &Path, find: Find) {
         Ok(place) => {
             let known = &mut state.finds[place].kept;
             let gone = matches!(&known.evidence, Evidence::Case(name) if !folder.join(name).exists());
+            // The stored summary may have payloads that this start omits.
+            if known.evidence == find.kept.evidence {
+                known.summary.clone_from(&find.kept.summary);
+            }
             if gone || find.kept.cost() < known.cost() {
                 if known.evidence != find.kept.evidence {
                     remove_case(folder, &known.evidence);

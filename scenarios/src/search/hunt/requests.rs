@@ -89,7 +89,7 @@ impl RequestList {
                         pack.len() < PACK && pack.iter().all(fits)
                     }
                 };
-                if has_room && !(only_untried && tried.contains(&site.shape)) {
+                if has_room && !(only_untried && (site.is_migration || tried.contains(&site.shape))) {
                     tried.insert(&site.shape);
                     tests.extend(site.after_test.as_ref());
                     pack.push((index, site));
@@ -140,7 +140,7 @@ impl RequestList {
     }
 
     /// Returns about how many runs remain. A suite needs one for each site of its busiest test.
-    pub(super) fn remaining_runs(&self) -> u64 {
+    pub(crate) fn remaining_runs(&self) -> u64 {
         let waiting: Vec<&RequestSite> =
             self.trials.at(&[State::Pending, State::Missed, State::Overshadowed]).collect();
         let packs = match waiting.first() {
@@ -151,6 +151,11 @@ impl RequestList {
         };
         let alone = self.unconfirmed() + self.trials.at(&[State::Isolated]).count();
         (packs + alone).max(usize::from(self.has_pending(Shard::WHOLE))) as u64
+    }
+
+    /// Returns the number of sites that have a result, and the number of all.
+    pub(crate) fn counts(&self) -> (usize, usize) {
+        (self.trials.all().iter().filter(|(_, state)| !state.is_open()).count(), self.trials.all().len())
     }
 
     pub(super) fn progress(&self) -> String {

@@ -94,11 +94,12 @@ impl<T: PartialEq> List<T> {
         let unclear = || first(State::Unclear, &[&confirmed[..], &reviewed[..]].concat());
         // A suspect comes first, because a hunt that ends without its confirmation has no verdict.
         (first(State::Suspected, &confirmed).map(Pending::Alone))
+            // Reviews are few, and a long list would never reach them.
+            .or_else(|| first(State::NeedsCase, &[]).map(Pending::Review))
+            .or_else(|| unclear().filter(|_| reviewed.len() < MAX_REVIEWS).map(Pending::Alone))
             .or_else(|| pack(&[State::Pending, State::Missed]))
             // An untried trial could fail, and overshadow them again.
             .or_else(|| pack(&[State::Overshadowed]))
-            .or_else(|| first(State::NeedsCase, &[]).map(Pending::Review))
-            .or_else(|| unclear().filter(|_| reviewed.len() < MAX_REVIEWS).map(Pending::Alone))
             .or_else(|| first(State::Isolated, &[]).map(Pending::Alone))
     }
 

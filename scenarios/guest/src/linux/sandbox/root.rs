@@ -97,6 +97,8 @@ pub(in crate::linux) struct Root {
     pub(in crate::linux) layered: Option<Store>,
     /// The device of the scenario's files, if they are writable.
     pub(in crate::linux) project_device: Option<u64>,
+    /// The device of the home directory, likewise.
+    pub(in crate::linux) home_device: Option<u64>,
     /// Those of the image, the project, `layered` and `shared` that exist and are overlays.
     pub(in crate::linux) overlays: Vec<Rc<Overlay>>,
     /// The targets of the container's read-only binds.
@@ -280,6 +282,7 @@ impl Sandbox {
             binds,
             layered: None,
             project_device: None,
+            home_device: None,
             overlays: Vec::new(),
         })
     }

@@ -8,8 +8,15 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use super::Network;
 use crate::model::packet::{Body, Flag, Packet, Segment};
 use crate::model::socket::Shared;
+use crate::network::PublishedPort;
 
 const LOCALHOST: [IpAddr; 2] = [IpAddr::V4(Ipv4Addr::LOCALHOST), IpAddr::V6(Ipv6Addr::LOCALHOST)];
+
+impl PublishedPort {
+    fn addresses(&self) -> [IpAddr; 2] {
+        self.address.map_or(LOCALHOST, |address| [address.into(); 2])
+    }
+}
 
 impl Network {
     /// Redirects a segment for a published port to its service, unless a local socket takes it.
@@ -21,23 +28,32 @@ impl Network {
     }
 
     fn published_target(&self, packet: &Packet) -> Option<SocketAddr> {
-        let port = self.options.published.iter().find(|port| port.local == packet.to.port())?;
+        let port =
+            self.options.published.iter().find(|port| {
+                port.local.contains(&packet.to.port()) && port.addresses().contains(&packet.destination)
+            })?;
         let Body::Tcp(segment) = &packet.body else { return None };
         let from = SocketAddr::new(packet.source, packet.from.port());
         let to = SocketAddr::new(packet.destination, packet.to.port());
         let has_listener = || segment.flag == Flag::Syn && self.receiver(false, from, to).is_some();
-        if !LOCALHOST.contains(&to.ip()) || self.owner(from, to, segment).is_some() || has_listener() {
+        if self.owner(from, to, segment).is_some() || has_listener() {
             return None;
         }
         let (_, address) = self.hosts.iter().find(|(name, _)| *name == port.host)?;
         // Docker closes the published ports of a stopped container, so connections are refused.
-        (!self.stopped.contains(address)).then(|| SocketAddr::new((*address).into(), port.target))
+        (!self.stopped.contains(address))
+            .then(|| SocketAddr::new((*address).into(), port.target + (to.port() - port.local.start())))
     }
 
     /// Returns the socket of a service's segment, if it has connected to a published port.
     pub(super) fn translated_owner(&self, from: SocketAddr, to: SocketAddr, segment: &Segment) -> Option<Shared> {
-        let ports = self.options.published.iter().filter(|port| port.target == from.port());
-        let mut peers = ports.flat_map(|port| LOCALHOST.map(|ip| SocketAddr::new(ip, port.local)));
-        peers.find_map(|peer| self.owner(peer, SocketAddr::new(peer.ip(), to.port()), segment))
+        self.options.published.iter().find_map(|port| {
+            let local = port.local.clone().nth(from.port().checked_sub(port.target)?.into())?;
+            // A connection to another loopback address may come from `localhost`.
+            let mut ends = port.addresses().into_iter().flat_map(|peer| [(peer, peer), (peer, LOCALHOST[0])]);
+            ends.find_map(|(peer, own)| {
+                self.owner(SocketAddr::new(peer, local), SocketAddr::new(own, to.port()), segment)
+            })
+        })
     }
 }

@@ -7,6 +7,7 @@ use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Parser};
+use shaketable_containers::compose::SECRET_PREFIX;
 use shaketable_reports::Exit;
 use shaketable_sim::param::Value;
 use shaketable_sim::time::Span;
@@ -22,7 +23,7 @@ use crate::output::junit::Junit;
 use crate::output::report_file::Report;
 use crate::output::shell::quoted_word;
 use crate::output::terminal::{print, tell};
-use crate::programs::escape;
+use crate::programs::{DEFAULT_IMAGES, escape};
 use crate::scenario::load::application_in;
 
 #[derive(Args, Debug)]
@@ -34,6 +35,10 @@ pub(crate) struct TestArgs {
     /// Set a variable for the tests, or pass on your own; repeat for each variable
     #[arg(short, long, value_name = "NAME[=VALUE]")]
     env: Vec<String>,
+
+    /// Run this shell command once before the tests and without faults, such as a migration
+    #[arg(long, value_name = "COMMAND")]
+    setup: Option<String>,
 
     /// Run the tests in the image of this service, with its environment and volumes
     #[arg(long, value_name = "SERVICE")]
@@ -101,6 +106,24 @@ fn string(text: &str) -> String {
     Value::Text(text.to_owned()).to_string()
 }
 
+/// Returns how far the working directory is below the root of its repository, or 0 without one.
+fn depth_in_repository() -> usize {
+    let (start, home) = (env::current_dir().unwrap_or_default(), env::home_dir());
+    // Neither a repository of dotfiles nor the one around a build directory is the project.
+    let may_be_project = |path: &&Path| Some(*path) != home.as_deref() && !path.join("CACHEDIR.TAG").exists();
+    start.ancestors().take_while(may_be_project).position(|path| path.join(".git").exists()).unwrap_or(0)
+}
+
+fn parent(depth: usize) -> String {
+    if depth == 0 { ".".to_owned() } else { vec![".."; depth].join("/") }
+}
+
+/// Returns the reference to a variable of the user. Its value may be a secret.
+fn inherited(name: &str) -> Result<String, String> {
+    let value = env::var(name).map_err(|error| format!("`--env {name}`: {error}"))?;
+    Ok(if value.is_empty() { value } else { format!("{SECRET_PREFIX}{name}}}") })
+}
+
 impl TestArgs {
     /// Returns `None` if it has printed the scenario.
     fn into_hunt(self, quiet: bool) -> Result<Option<HuntArgs>, String> {
@@ -129,6 +152,9 @@ impl TestArgs {
         let written = write_anew(out, "test", &text);
         let (file, _) = written.map_err(|error| format!("cannot write to {}: {error}", out.display()))?;
 
+        if !quiet && application.is_some() {
+            tell("starting the services\n");
+        }
         let TestArgs { lasting, runs, fail_fast, from, jobs, format, out, report, junit, .. } = self;
         let lasting = lasting.or(runs.is_none().then(|| Span::secs(60 * DEFAULT_MINUTES)));
         // The scenario names the files, and the other options become part of its name.
@@ -158,7 +184,7 @@ impl TestArgs {
     fn application(&self) -> Option<Selection> {
         match self.compose.files.first() {
             Some(file) => Some(Selection { file: file.clone(), options: self.compose.clone() }),
-            None => application_in(Path::new("."), &self.compose),
+            None => (0..=depth_in_repository()).find_map(|depth| application_in(parent(depth).as_ref(), &self.compose)),
         }
     }
 
@@ -173,19 +199,28 @@ impl TestArgs {
             let names: Vec<String> = options.files.iter().map(name).collect::<Result<_, _>>()?;
             let value = if names.is_empty() { name(file)? } else { format!("[{}]", names.join(", ")) };
             lines.push(format!("compose = {value}"));
+            let images = file.with_file_name(DEFAULT_IMAGES);
+            if images.is_dir() && !Path::new(DEFAULT_IMAGES).exists() {
+                lines.push(format!("images = {}", name(&images)?));
+            }
         }
 
         let (words, mut variables) = runners::verbose(&self.command);
         let command = Vec::from_iter(words.iter().map(|word| quoted_word(word))).join(" ");
         lines.extend([String::new(), "[program.test]".to_owned(), format!("suite = {}", string(&escape(&command)))]);
         lines.extend(self.service.iter().map(|service| format!("service = {}", string(service))));
+        let setup = self.setup.as_ref().map(|script| escape(&format!("sh -c {}", quoted_word(script))));
+        lines.extend(setup.map(|command| format!("setup = {}", string(&command))));
+        if let depth @ 1.. = depth_in_repository() {
+            lines.push(format!("root = {}", string(&parent(depth))));
+        }
         if self.service.is_none() {
-            variables.push(("PATH", "{path}".to_owned()));
+            variables.extend([("PATH", "{path}".to_owned()), ("HOME", "{home}".to_owned())]);
         }
         for variable in &self.env {
             let (name, value) = match variable.split_once('=') {
                 Some((name, value)) => (name, value.to_owned()),
-                None => (&**variable, env::var(variable).map_err(|error| format!("`--env {variable}`: {error}"))?),
+                None => (&**variable, inherited(variable)?),
             };
             variables.retain(|(known, _)| *known != name);
             variables.push((name, escape(&value)));

@@ -3,8 +3,9 @@
 use std::path::Path;
 
 /// Each runner with its options. A group is omitted if the command has one of its conflicts.
-const OPTIONS: [(&str, &[&str], &[&str]); 11] = [
+const OPTIONS: [(&str, &[&str], &[&str]); 12] = [
     ("unittest", &["-v"], &["--verbose"]),
+    ("manage.py", &["--verbosity=2"], &["--verbosity", "-v", "-v0", "-v1", "-v2", "-v3"]),
     ("jest", &["--verbose"], &[]),
     ("jest", &["--runInBand"], &["-i", "-w", "--maxWorkers"]),
     ("vitest", &["--reporter=verbose"], &["--reporter"]),
@@ -21,10 +22,18 @@ const OPTIONS: [(&str, &[&str], &[&str]); 11] = [
 const GO_BINARY: &str = "NAME.test";
 const RUST_BINARY: &str = "deps/NAME";
 
-/// pytest's own tracebacks parse the source of every frame, which takes longer than most tests. A
-/// run that replaces the cache files of a native run cannot use snapshots.
-const PYTHON_VARIABLES: [(&str, &str); 2] =
-    [("PYTEST_ADDOPTS", "--verbosity=1 --tb=native -o cache_dir=/tmp/pytest-cache"), ("PYTHONDONTWRITEBYTECODE", "1")];
+/// The variables for each runner. They also reach one that `make` or a script starts.
+const VARIABLES: [(&[&str], &str, &str); 5] = [
+    // pytest's own tracebacks parse the source of every frame, which takes longer than most tests.
+    // A run that replaces the cache files of a native run cannot use snapshots.
+    (&["pytest", "unittest"], "PYTEST_ADDOPTS", "--verbosity=1 --tb=native -o cache_dir=/tmp/pytest-cache"),
+    (&["pytest", "unittest", "manage.py"], "PYTHONDONTWRITEBYTECODE", "1"),
+    // The simulator has no package index.
+    (&["uv"], "UV_NO_SYNC", "1"),
+    // Go would print a cached result, and hold back the output of packages that run in parallel.
+    (&["go"], "GOFLAGS", "-count=1 -v -p=1 -parallel=1"),
+    (&["cargo"], "RUST_TEST_THREADS", "1"),
+];
 
 /// Returns the name of the runner that a word would be.
 fn runner(word: &str, is_first: bool) -> &str {
@@ -54,10 +63,20 @@ pub(super) fn verbose<'a>(command: &[String]) -> (Vec<String>, Vec<(&'a str, Str
     if runners[0] == "node" && has_option(command, "--test") && !has_option(command, "--test-reporter") {
         words.insert(1, "--test-reporter=tap".to_owned());
     }
-    // A script may start either runner.
-    let may_be_python = runners.contains(&"pytest") || runners.contains(&"unittest") || words == command;
-    let variables = PYTHON_VARIABLES.iter().filter(|_| may_be_python);
-    (words, variables.map(|(name, value)| (*name, (*value).to_owned())).collect())
+    // These come last, because they must override the user's options.
+    if runners.contains(&"pytest") && !has_option(command, "--") {
+        let has = |short, long| command.iter().any(|word| word.starts_with(short)) || has_option(command, long);
+        words.extend(has("-q", "--quiet").then(|| "--verbosity=1".to_owned()));
+        words.extend(has("-n", "--numprocesses").then(|| "--numprocesses=0".to_owned()));
+    }
+    let is_used = |users: &[&str]| users.iter().any(|user| runners.contains(user));
+    let is_unknown = words == command && !VARIABLES.iter().any(|(users, ..)| is_used(users));
+    let lacks_cache = command.iter().any(|word| word.ends_with("no:cacheprovider"));
+    let variables = VARIABLES.iter().filter(|(users, ..)| is_unknown || is_used(users)).map(|&(_, name, value)| {
+        let shortened = value.split_once(" -o cache_dir").filter(|_| lacks_cache);
+        (name, shortened.map_or(value, |(start, _)| start).to_owned())
+    });
+    (words, variables.collect())
 }
 
 /// Returns a faster way to run the tests of a compiled language.
@@ -84,6 +103,8 @@ mod tests {
     #[test]
     fn known_runners_get_their_options() {
         assert_eq!(completed("python3 -m unittest a"), "python3 -m unittest a -v");
+        assert_eq!(completed("uv run pytest -q -n 2"), "uv run pytest -q -n 2 --verbosity=1 --numprocesses=0");
+        assert_eq!(completed("./manage.py test"), "./manage.py test --verbosity=2");
         assert_eq!(completed("npx jest"), "npx jest --verbose --runInBand");
         assert_eq!(completed("./lock.test"), "./lock.test -test.v -test.parallel=1");
         assert_eq!(completed("target/debug/deps/api-1f"), "target/debug/deps/api-1f --test-threads=1");

@@ -1,13 +1,15 @@
 //! The run of a suite without faults. Only the tests that pass in it are judged in other runs.
 
 use shaketable_reports::counted;
+use shaketable_sim::id::NodeId;
 use shaketable_sim::plan::Plan;
 use shaketable_sim::protocol::internal::{Abort, Remark, RemarkClass};
 use shaketable_verdicts::suite::{Baseline, Start, Status, Test};
 
 use crate::programs::explain::controls::Examination;
-use crate::programs::explain::requests::{all_writes, applications, sites};
+use crate::programs::explain::requests::{applications, only_rolls_back, sites};
 use crate::programs::machine::suite::{Attempt, Observed};
+use crate::programs::spec::execution_model::Feature;
 use crate::runtime::Cancelled;
 use crate::runtime::requests::{RequestReport, subject};
 
@@ -17,8 +19,22 @@ const MAX_LISTED: usize = 20;
 /// This many failures at the end of a suite are listed as one.
 const MIN_ABANDONED: usize = 6;
 
+/// Names the published ports that the start-up has waited for in vain.
+fn closed_ports(run: &Examination<'_>) -> Vec<String> {
+    let (program, nodes, mut lines) = (&run.program, run.setting.plan.nodes, Vec::new());
+    for node in NodeId::all(nodes) {
+        let (probes, name) = (program.discovery.probes_of(node), program.name(node.index(), nodes));
+        let ports = program.software(node.index(), nodes).service.published.iter();
+        let closed = ports.filter(|port| probes.iter().all(|probe| probe.port != **port));
+        lines.extend(closed.map(|port| {
+            format!("the published port {name}:{port} was not seen to open; `inspect --boot` shows the logs")
+        }));
+    }
+    lines
+}
+
 /// Returns why nothing can be compared with a baseline, if no test passes.
-fn refusal(attempt: &Attempt, start: &Start) -> Option<String> {
+fn refusal(run: &Examination<'_>, attempt: &Attempt, start: &Start) -> Option<String> {
     if !start.passing().is_empty() {
         return None;
     }
@@ -31,7 +47,7 @@ fn refusal(attempt: &Attempt, start: &Start) -> Option<String> {
     };
     let failure = failed.map(|test| attempt.failure(&test));
     let details = failure.iter().flat_map(|failure| failure.message().into_iter().chain(failure.story()));
-    let lines: Vec<String> = [summary].into_iter().chain(details).collect();
+    let lines: Vec<String> = [summary].into_iter().chain(closed_ports(run)).chain(details).collect();
     Some(format!("{} this suite: {}", Abort::CannotSimulate, lines.join("\n")))
 }
 
@@ -52,7 +68,7 @@ impl Examination<'_> {
             return Ok(None);
         };
         let start = attempt.start();
-        if let Some(why) = refusal(attempt, &start) {
+        if let Some(why) = refusal(self, attempt, &start) {
             self.withdraw_pass(why, Some(Abort::CannotSimulate));
             return Ok(None);
         }
@@ -64,23 +80,29 @@ impl Examination<'_> {
 pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> RequestReport {
     let Some(attempt) = observed.attempts.first() else { return RequestReport::default() };
     let start = attempt.start();
-    if let Some(why) = refusal(attempt, &start) {
+    if let Some(why) = refusal(run, attempt, &start) {
         run.withdraw_pass(why, Some(Abort::CannotSimulate));
         return RequestReport::default();
     }
     describe_tests(run, attempt, &start);
     describe_traffic(run, observed);
-    // An unknown runner hides how many tests there are.
-    let tests_after = |after_test: Option<&str>| match Baseline(&start).tests_after(after_test.unwrap_or_default())[..]
-    {
-        [Test::Whole] => usize::MAX,
-        ref tests => tests.len(),
-    };
+    let mut sites = sites(&observed.requests);
+    // The report lists the excluded tests, whose faults nothing could judge.
+    sites.retain(|site| !Baseline(&start).tests_after(site.after_test.as_deref().unwrap_or_default()).is_empty());
+    if only_rolls_back(&observed.requests) {
+        // The result cannot be a pass, and a migration would only delay it.
+        let migrations = counted(sites.extract_if(.., |site| site.is_migration).count() as u64, "write");
+        let reason =
+            format!("the tests roll their transactions back, and never commit; the migrations have {migrations}");
+        let remedy =
+            "select tests that commit, such as Django's `TransactionTestCase`, or turn transactional tests off";
+        run.remark(RemarkClass::Gap, Remark::UNTESTED_SUITE, &reason, remedy);
+    }
     RequestReport {
-        sites: sites(&observed.requests, &tests_after),
+        sites,
         observations: Vec::new(),
         cleared: start.passing(),
-        baseline: Some((start, all_writes(&observed.requests))),
+        baseline: Some(start),
         has_application: !applications(&observed.requests, run.setting.plan.nodes).is_empty(),
     }
 }
@@ -139,6 +161,13 @@ fn describe_traffic(run: &mut Examination<'_>, observed: &Observed) {
     if !has_shared_files && routes.keys().all(|(caller, _)| caller.index() < nodes) {
         let remedy = "if it starts its own servers, declare them as services, so that faults can reach them";
         run.remark(RemarkClass::Gap, Remark::UNTESTED_SUITE, "the suite sends no request to a service", remedy);
+    }
+    if let omitted @ 1.. = observed.requests.omitted {
+        let reason = format!("{} beyond the limit of a hunt", counted(omitted, "write"));
+        run.remark(RemarkClass::Gap, "unfinished-list", &reason, "select fewer tests");
+    }
+    if run.program.model.has(Feature::AllRequests) {
+        return;
     }
     for ((_, server), _) in routes.iter().filter(|(_, protocols)| protocols.iter().all(|name| *name == "TLS")) {
         let reason = format!("lost responses of {}", run.program.name(server.index(), nodes));

@@ -13,7 +13,7 @@ use crate::programs::explain::controls::Examination;
 use crate::programs::keys::search::is_under_review;
 use crate::programs::machine::payloads;
 use crate::programs::machine::suite::{Attempt, Observed};
-use crate::programs::machine::traffic::Hit;
+use crate::programs::machine::traffic::{EXCHANGE, Hit};
 use crate::runtime::Cancelled;
 use crate::runtime::requests::{LOSE_RESPONSE, Occasion, REFUSE_REQUEST, RequestReport, SuiteCause};
 
@@ -125,9 +125,13 @@ fn describe(
 /// A server that has forgotten a script rejects the first resend.
 fn describe_resend(hit: &Hit) -> Vec<String> {
     let answered = || hit.followers.iter().filter(|other| other.response.as_ref().is_some_and(|it| !it.is_error));
-    let same = hit.followers.iter().find(|other| other.request == hit.exchange.request);
+    let same = hit.followers.iter().find(|other| other.content == hit.exchange.content);
     let (label, follower) = match (same, answered().next()) {
         (Some(same), _) => ("sent again", same),
+        // Sequence numbers or encryption can hide a resend.
+        (None, _) if hit.kind == EXCHANGE => {
+            return vec!["the protocol is not decoded; the page shows its packets".to_owned()];
+        }
         (None, Some(similar)) => ("next request of this kind", similar),
         (None, None) => return vec!["the request is not sent again".to_owned()],
     };

@@ -91,9 +91,14 @@ impl Candidate<'_> {
     fn aim(self, fault: &mut PlannedFault, calm: &Start, requests: &RequestLog) {
         let Hit { route, kind, after_test, .. } = self.hit;
         let is_on_route = |shape: &RequestShape| (shape.caller, shape.server) == (route.0.index(), route.1.index());
-        let mut then = self.requests.writes.iter().filter(|it| is_on_route(&it.shape) && it.after_test == *after_test);
+        let mut then = self
+            .requests
+            .writes
+            .iter()
+            .map(|(site, _)| site)
+            .filter(|it| is_on_route(&it.shape) && it.after_test == *after_test);
         let caller = self.baseline.counterpart(self.caller, calm);
-        let mut now = requests.writes.iter().filter(|it| {
+        let mut now = requests.writes.iter().map(|(site, _)| site).filter(|it| {
             let tests = || Baseline(calm).tests_after(it.after_test.as_deref().unwrap_or_default());
             is_on_route(&it.shape) && tests().contains(&caller)
         });

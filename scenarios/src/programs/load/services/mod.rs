@@ -4,6 +4,7 @@ mod network;
 
 use std::net::Ipv4Addr;
 
+use shaketable_containers::compose::PortMapping;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::param::{Args, Raw, RawKind, Value, suggest};
 use shaketable_sim::protocol::groups::FAULT_CLASSES;
@@ -161,20 +162,19 @@ impl Reader {
         None
     }
 
-    /// Reads `[LOCAL:]PORT`. The local port 0 is none.
+    /// Reads the published ports. Those of a range are not probed.
     fn publish(&mut self, service: &mut Service, list: Option<&Raw>) {
         for (mapping, place) in texts(list) {
-            let (local, port) = mapping.split_once(':').unwrap_or((mapping, mapping));
-            let (Ok(local), Ok(port @ 1..)) = (local.parse(), port.parse()) else {
+            let Some(mapping) = PortMapping::parse(mapping) else {
                 let error = place.error("expected a port from 1 to 65535");
                 self.errors.push(error.help("write `PORT`, or `LOCAL:PORT` for another port of `localhost`"));
                 continue;
             };
-            if !service.published.contains(&port) {
-                service.published.push(port);
+            if mapping.further == 0 && !service.published.contains(&mapping.target) {
+                service.published.push(mapping.target);
             }
-            if local > 0 {
-                service.local_ports.push((local, port));
+            if mapping.local > 0 {
+                service.local_ports.push(mapping);
             }
         }
     }

@@ -83,6 +83,8 @@ impl Reader {
                 tests.commands.push(TestCommand { id: key.to_owned(), kind, is_qualified: false, places });
             }
         }
+        tests.setup = raw.get("setup").map(|command| self.command_in(&software, command));
+        raw.get("root").into_iter().for_each(|root| self.project_root(root));
         if tests.suite().is_some() {
             self.check_suite(raw);
         } else {
@@ -97,12 +99,21 @@ impl Reader {
         let machines: Vec<NodeId> =
             tests.commands.iter().flat_map(|command| &command.places).map(|place| place.0).collect();
         tests.from_images = machines.iter().any(|other| *other != machine);
-        if machines.contains(&machine) {
+        if machines.contains(&machine) || tests.setup.is_some() {
             self.program.client = Some(software);
         } else if let Some(place) = raw.get("service").filter(|_| raw.get("templates").is_none()) {
             self.errors.push(place.error("`service` applies only to `suite`, `during`, `after` and `templates`"));
         }
         tests
+    }
+
+    fn project_root(&mut self, place: &Raw) {
+        let root = text(Some(place)).unwrap_or_default().trim_end_matches('/');
+        if root == "." || root.split('/').all(|part| part == "..") {
+            self.program.paths.mention(&format!("{root}/"));
+        } else {
+            self.errors.push(place.error("`root` must be a parent directory").help("write `..` or `../..`"));
+        }
     }
 
     fn check_suite(&mut self, raw: &Raw) {

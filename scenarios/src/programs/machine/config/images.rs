@@ -51,6 +51,8 @@ impl Config {
             directory: self.program.paths.top().to_owned(),
             // Other commands have worked without it in earlier releases.
             is_optional: self.program.suite().is_none(),
+            is_as_on_host: self.program.has_project_as_on_host(),
+            home: self.program.paths.mentioned_home(),
         });
         hardware.container.unlisted = self.program.own_files();
         hardware.container.process.clone_from(&self.software(machine).process.options);

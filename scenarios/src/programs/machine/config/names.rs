@@ -3,10 +3,12 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
+use shaketable_containers::compose::PortMapping;
 use shaketable_guest::network::{NetworkOptions, PublishedPort};
 use shaketable_sim::id::NodeId;
 
 use super::Config;
+use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::service::{NetworkMode, Networking};
 
 /// The host's address on Docker's default bridge.
@@ -137,8 +139,17 @@ impl Config {
         let mut ports = Vec::new();
         for (index, group) in self.program.groups.iter().enumerate().filter(|(_, group)| group.nodes > 0) {
             let host = self.name(NodeId::at(self.program.members(index).start));
-            let publish = |&(local, target): &(u16, u16)| PublishedPort { local, host: host.clone(), target };
+            let publish = |&PortMapping { address, local, target, further }: &PortMapping| PublishedPort {
+                address,
+                local: local..=local + further,
+                host: host.clone(),
+                target,
+            };
             ports.extend(group.software.service.local_ports.iter().map(publish));
+        }
+        if let Some(group) = self.program.host_group().filter(|_| self.program.model.has(Feature::HostPorts)) {
+            let host = self.name(NodeId::at(self.program.members(group).start));
+            ports.push(PublishedPort { address: None, local: 1..=u16::MAX, host, target: 1 });
         }
         ports
     }

@@ -31,7 +31,7 @@ impl Faults {
     pub(super) fn on_data(&mut self, (flow, kind): (Flow, SegmentKind), data: &[u8], config: &Config) -> Option<Fate> {
         let SegmentKind::Transfer { sent, .. } = kind else { return None };
         let Found { connection, serial, is_from_server, conversation } = self.connections.find(flow)?;
-        let messages = conversation.decode(is_from_server, sent, data)?;
+        let messages = conversation.decode(is_from_server, sent, data, config.program.model)?;
         let route = (connection.client, connection.server);
         for (_, class) in &messages.requests {
             let is_wanted = |trigger: &&&str| trigger.strip_prefix(REQUEST_PREFIX) == Some(&class.kind);
@@ -41,7 +41,7 @@ impl Faults {
             }
         }
         let fate = if is_from_server {
-            self.on_responses(serial, &messages).map(Fate::LostResponse)
+            self.on_responses(route, serial, &messages).map(Fate::LostResponse)
         } else {
             self.requests.on_data(route, conversation.protocol());
             self.on_requests(route, serial, &messages).map(Fate::RefusedRequest)
@@ -57,7 +57,7 @@ impl Faults {
             for active in &mut self.active {
                 if active.selects(route, &class.kind, self.requests.after_test()) {
                     active.target = Some(key);
-                    self.requests.on_hit(active.number, route, key, &request.text, &class.kind);
+                    self.requests.on_hit(active.number, route, key, &request.text, class);
                 }
             }
         }
@@ -70,9 +70,9 @@ impl Faults {
     }
 
     /// Returns the number of the fault that loses them.
-    fn on_responses(&mut self, serial: u64, messages: &Messages) -> Option<usize> {
-        for response in &messages.responses {
-            self.requests.on_response((serial, response.id), response);
+    fn on_responses(&mut self, route: Route, serial: u64, messages: &Messages) -> Option<usize> {
+        for (response, class) in &messages.responses {
+            self.requests.on_response(route, (serial, response.id), response, class);
         }
         let loses = |active: &Active| messages.answers.iter().any(|id| active.target == Some((serial, *id)));
         let index = self.active.iter().position(loses)?;

@@ -105,7 +105,14 @@ impl Input {
             AccessKind::Content => hashes::file(&on_host?),
             // A command's link has no content of its own, and the search path decides its target.
             AccessKind::Status if self.path.starts_with(HOST_COMMANDS) => hashes::file(&on_host?),
-            AccessKind::Status => hashes::status(&on_host?, [self.mount(program)?.0, program.paths.top()]),
+            AccessKind::Status => {
+                let status = hashes::status(on_host.as_ref()?, [self.mount(program)?.0, program.paths.top()])?;
+                // A build tool sees an edit in the time of a file, which differs between clones.
+                let is_source =
+                    |file: &PathBuf| program.has_project_as_on_host() && self.is_in_project() && file.is_file();
+                let content = on_host.filter(is_source).and_then(|file| hashes::file(&file));
+                Some(content.map_or_else(|| status.clone(), |content| hashes::text(&format!("{status} {content}"))))
+            }
             AccessKind::Listing => Some(self.hash_listing(program, on_host.as_deref())),
         }
     }

@@ -1,18 +1,25 @@
 //! Decodes the segments of one TCP connection as they are sent.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 use shaketable_reports::traffic::live::{Decoded, LiveDecoder};
 
-use super::kinds::{Class, Classifier};
+use super::kinds::{self, Class, Classifier};
+use crate::programs::spec::execution_model::{ExecutionModel, Feature};
+
+/// Marks the ids of exchanges, so that they differ from those of the decoder.
+const EXCHANGE_ID: u64 = 1 << 63;
+
+/// Bounds the memory of a connection whose requests get no responses.
+const MAX_UNANSWERED: usize = 10_000;
 
 /// The messages in the new data of a segment.
 #[derive(Default)]
 pub(in crate::programs) struct Messages {
     /// The requests that end in it.
     pub(in crate::programs) requests: Vec<(Decoded, Class)>,
-    /// The responses that end in it.
-    pub(in crate::programs) responses: Vec<Decoded>,
+    /// The responses that end in it, each with the final class of its request.
+    pub(in crate::programs) responses: Vec<(Decoded, Class)>,
     /// The ids of the responses that have any part in it.
     pub(in crate::programs) answers: Vec<u64>,
 }
@@ -21,6 +28,11 @@ pub(in crate::programs) struct Messages {
 pub(in crate::programs) struct Conversation {
     decoder: LiveDecoder,
     classifier: Classifier,
+    unanswered: BTreeMap<u64, Class>,
+    /// Whether its beginning was of no known protocol. A later `PING` does not make it Redis.
+    is_unknown: bool,
+    /// The undecoded request that the server has not answered yet.
+    exchange: Option<(u64, Class)>,
     /// The ends of the decoded data of the client and of the server.
     decoded: [u64; 2],
     /// The requests for whose delivery a trigger may wait, each with its end in the stream.
@@ -29,11 +41,17 @@ pub(in crate::programs) struct Conversation {
 
 impl Conversation {
     pub(in crate::programs) fn protocol(&self) -> Option<&'static str> {
-        self.decoder.protocol()
+        self.decoder.protocol().filter(|_| !self.is_unknown)
     }
 
     /// Decodes data that ends at this position. Returns `None` if all of it is a retransmission.
-    pub(in crate::programs) fn decode(&mut self, is_from_server: bool, end: u64, data: &[u8]) -> Option<Messages> {
+    pub(in crate::programs) fn decode(
+        &mut self,
+        is_from_server: bool,
+        end: u64,
+        data: &[u8],
+        model: ExecutionModel,
+    ) -> Option<Messages> {
         let decoded = &mut self.decoded[usize::from(is_from_server)];
         let length = end.saturating_sub(*decoded).min(data.len() as u64);
         if length == 0 {
@@ -41,17 +59,58 @@ impl Conversation {
         }
         *decoded = end;
         let (position, data) = (end - length, &data[data.len() - length as usize..]);
-        if is_from_server {
-            let progress = self.decoder.responses(position, data);
-            return Some(Messages { requests: Vec::new(), responses: progress.completed, answers: progress.touched });
+        let (was_decoded, sees_all) = (self.is_decoded(), model.has(Feature::AllRequests));
+        let messages = match is_from_server {
+            _ if self.is_unknown => Messages::default(),
+            true => self.responses(position, data),
+            false => self.requests(position, data, sees_all),
+        };
+        if was_decoded || self.is_decoded() || !sees_all {
+            return Some(messages);
         }
-        let completed = self.decoder.requests(position, data).completed;
-        let protocol = self.decoder.protocol().unwrap_or_default();
-        let mut requests = Vec::new();
-        for request in completed {
-            let class = self.classifier.classify(protocol, &request.text);
-            requests.push((request, class));
+        self.is_unknown |= is_from_server && position == 0;
+        Some(self.exchange(is_from_server, position, data))
+    }
+
+    fn is_decoded(&self) -> bool {
+        self.protocol().is_some_and(|name| name != "TLS")
+    }
+
+    fn requests(&mut self, position: u64, data: &[u8], reads_statements: bool) -> Messages {
+        let mut messages = Messages::default();
+        for request in self.decoder.requests(position, data).completed {
+            let class = self.classifier.on_request(self.protocol().unwrap_or_default(), &request, reads_statements);
+            if self.unanswered.len() == MAX_UNANSWERED {
+                self.unanswered.pop_first();
+            }
+            self.unanswered.insert(request.id, class.clone());
+            messages.requests.push((request, class));
         }
-        Some(Messages { requests, ..Messages::default() })
+        messages
+    }
+
+    fn responses(&mut self, position: u64, data: &[u8]) -> Messages {
+        let (protocol, progress) = (self.protocol().unwrap_or_default(), self.decoder.responses(position, data));
+        let mut messages = Messages { answers: progress.touched, ..Messages::default() };
+        for response in progress.completed {
+            let class = self.unanswered.remove(&response.id).unwrap_or_default();
+            let class = self.classifier.on_response(protocol, class, &response);
+            messages.responses.push((response, class));
+        }
+        messages
+    }
+
+    /// Without a decoder, a request is all that a client sends until the server's next data.
+    fn exchange(&mut self, is_from_server: bool, position: u64, data: &[u8]) -> Messages {
+        // Credentials in an unknown protocol cannot be masked.
+        let message = |id| Decoded { id, text: format!("{} bytes", data.len()), ..Decoded::default() };
+        let mut messages = Messages::default();
+        if let Some((id, class)) = self.exchange.take_if(|_| is_from_server) {
+            (messages.responses, messages.answers) = (vec![(message(id), class)], vec![id]);
+        } else if !is_from_server && self.exchange.is_none() {
+            let (id, class) = self.exchange.insert((EXCHANGE_ID | position, kinds::exchange(data)));
+            messages.requests.push((message(*id), class.clone()));
+        }
+        messages
     }
 }

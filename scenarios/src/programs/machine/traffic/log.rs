@@ -5,14 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use shaketable_reports::traffic::live::Decoded;
 use shaketable_sim::id::NodeId;
 
+use super::Effect;
 use super::kinds::Class;
-use crate::runtime::requests::RequestShape;
+use crate::runtime::requests::{RequestShape, RequestSite};
 
 /// Bounds the memory of a run whose kinds of requests contain values.
 const MAX_WRITES: usize = 20_000;
-
-/// The most occurrences of one shape in one test that are kept.
-const MAX_OCCURRENCES: usize = 64;
 
 /// The most requests after a hit that are examined for its resend.
 const MAX_FOLLOWERS: usize = 8;
@@ -27,6 +25,8 @@ pub(in crate::programs) type RequestKey = (u64, u64);
 pub(in crate::programs) struct Exchange {
     key: RequestKey,
     pub(in crate::programs) request: String,
+    /// Equal for a request and its resend.
+    pub(in crate::programs) content: u64,
     pub(in crate::programs) response: Option<Decoded>,
 }
 
@@ -43,19 +43,14 @@ pub(in crate::programs) struct Hit {
     pub(in crate::programs) followers: Vec<Exchange>,
 }
 
-/// The successful writes of one shape in one test, or in a whole run without a suite.
-#[derive(Clone)]
-pub(in crate::programs) struct Writes {
-    pub(in crate::programs) shape: RequestShape,
-    pub(in crate::programs) after_test: Option<String>,
-    /// Their numbers among the requests of their kind.
-    pub(in crate::programs) numbers: Vec<u64>,
-}
-
 #[derive(Clone, Default)]
 pub(in crate::programs) struct RequestLog {
-    /// In the order of their first requests.
-    pub(in crate::programs) writes: Vec<Writes>,
+    /// In the order of their responses. Without a suite, only the first of each shape is kept.
+    pub(in crate::programs) writes: Vec<(RequestSite, Effect)>,
+    /// The number of writes beyond [`MAX_WRITES`].
+    pub(in crate::programs) omitted: u64,
+    /// The number of writes before the first rollback that has discarded one.
+    pub(in crate::programs) first_rollback: Option<usize>,
     pub(in crate::programs) hits: Vec<Hit>,
     /// The machines that have sent data to a server, with its protocol if that was ever decoded.
     pub(in crate::programs) routes: BTreeMap<Route, BTreeSet<&'static str>>,
@@ -64,10 +59,10 @@ pub(in crate::programs) struct RequestLog {
     after_test: Option<String>,
     /// The number of requests of each kind in the current test.
     counts: BTreeMap<(Route, String), u64>,
-    /// The indexes of the current test's entries in `writes`.
-    current: BTreeMap<RequestShape, usize>,
-    /// The writes without a response, each with the index of its entry and its number.
-    unanswered: BTreeMap<RequestKey, (usize, u64)>,
+    /// The shapes in `writes`, if there is no suite.
+    shapes: BTreeSet<RequestShape>,
+    /// The requests without a response, each with its test and its number.
+    unanswered: BTreeMap<RequestKey, (Option<String>, u64)>,
 }
 
 /// A client that has reconnected sends a script instead of its hash.
@@ -84,7 +79,6 @@ impl RequestLog {
     pub(in crate::programs) fn on_test_boundary(&mut self, after_test: &str) {
         self.after_test = Some(after_test.to_owned());
         self.counts.clear();
-        self.current.clear();
     }
 
     pub(in crate::programs) fn on_data(&mut self, route: Route, protocol: Option<&'static str>) {
@@ -96,7 +90,7 @@ impl RequestLog {
         for hit in current_hits.filter(|hit| hit.route == route && is_related(&hit.kind, &class.kind)) {
             // The rest of a pipeline precedes the reset, and so is no reaction to it.
             if hit.followers.len() < MAX_FOLLOWERS && hit.exchange.key.0 != key.0 {
-                hit.followers.push(Exchange { key, request: text.to_owned(), response: None });
+                hit.followers.push(Exchange { key, request: text.to_owned(), content: class.content, response: None });
             }
         }
         if self.is_closed || self.writes.len().max(self.counts.len()).max(self.unanswered.len()) >= MAX_WRITES {
@@ -104,25 +98,36 @@ impl RequestLog {
         }
         let count = self.counts.entry((route, class.kind.clone())).or_default();
         *count += 1;
-        if !class.is_write {
+        self.unanswered.insert(key, (self.after_test.clone(), *count));
+    }
+
+    fn note_effect(&mut self, route: Route, key: RequestKey, class: &Class) {
+        let Some((after_test, nth)) = self.unanswered.remove(&key) else {
+            self.omitted +=
+                u64::from(class.effect != Effect::None && self.writes.len().max(self.counts.len()) >= MAX_WRITES);
             return;
+        };
+        if class.is_rollback {
+            self.first_rollback.get_or_insert(self.writes.len());
         }
-        let Class { kind, detail, .. } = class.clone();
-        let shape = RequestShape { caller: route.0.index(), server: route.1.index(), kind, detail };
-        let index = *self.current.entry(shape.clone()).or_insert(self.writes.len());
-        if index == self.writes.len() {
-            self.writes.push(Writes { shape, after_test: self.after_test.clone(), numbers: Vec::new() });
-        }
-        if self.writes[index].numbers.len() < MAX_OCCURRENCES {
-            self.unanswered.insert(key, (index, *count));
+        // Other workloads repeat their requests, and their faults need not select one.
+        if class.effect >= if after_test.is_some() { Effect::Doubtful } else { Effect::Write } {
+            let Class { kind, detail, .. } = class.clone();
+            let shape = RequestShape { caller: route.0.index(), server: route.1.index(), kind, detail };
+            if after_test.is_some() || self.shapes.insert(shape.clone()) {
+                self.writes.push((RequestSite { shape, after_test, nth, is_migration: false }, class.effect));
+            }
         }
     }
 
-    pub(in crate::programs) fn on_response(&mut self, key: RequestKey, response: &Decoded) {
-        // A write that has failed had no effect, so losing its response equals refusing it.
-        if let Some((index, number)) = self.unanswered.remove(&key).filter(|_| !response.is_error) {
-            self.writes[index].numbers.push(number);
-        }
+    pub(in crate::programs) fn on_response(
+        &mut self,
+        route: Route,
+        key: RequestKey,
+        response: &Decoded,
+        class: &Class,
+    ) {
+        self.note_effect(route, key, class);
         let current_hits = self.hits.iter_mut().rev().take_while(|hit| hit.after_test == self.after_test);
         let exchanges = current_hits.flat_map(|hit| hit.followers.iter_mut().chain([&mut hit.exchange]));
         for exchange in exchanges.filter(|exchange| exchange.key == key) {
@@ -130,9 +135,16 @@ impl RequestLog {
         }
     }
 
-    pub(in crate::programs) fn on_hit(&mut self, fault: usize, route: Route, key: RequestKey, text: &str, kind: &str) {
-        let exchange = Exchange { key, request: text.to_owned(), response: None };
-        let (kind, after_test) = (kind.to_owned(), self.after_test.clone());
+    pub(in crate::programs) fn on_hit(
+        &mut self,
+        fault: usize,
+        route: Route,
+        key: RequestKey,
+        text: &str,
+        class: &Class,
+    ) {
+        let exchange = Exchange { key, request: text.to_owned(), content: class.content, response: None };
+        let (kind, after_test) = (class.kind.clone(), self.after_test.clone());
         self.hits.push(Hit { fault, route, kind, after_test, exchange, followers: Vec::new() });
     }
 }

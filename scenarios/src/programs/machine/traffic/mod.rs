@@ -4,9 +4,15 @@
 //! that a hunt or a report needs.
 
 mod conversation;
+mod effect;
 mod kinds;
 mod log;
+mod sql;
+#[cfg(test)]
+mod tests;
 
 pub(super) use conversation::{Conversation, Messages};
+pub(in crate::programs) use effect::Effect;
+pub(in crate::programs) use kinds::EXCHANGE;
 pub(in crate::programs) use log::{Hit, RequestLog};
 pub(super) use log::{RequestKey, Route};

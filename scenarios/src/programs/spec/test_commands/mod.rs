@@ -13,6 +13,7 @@ use shaketable_sim::protocol::internal::{PropertyEvent, PropertyKind, PropertySt
 use shaketable_sim::rng::{Seed, Stream};
 use shaketable_sim::time::Span;
 
+use super::execution_model::Feature;
 use super::program::{Program, intern};
 use super::template::CommandLine;
 use super::text::printable;
@@ -136,6 +137,14 @@ pub(in crate::programs) struct Tests {
     pub(in crate::programs) is_patient: bool,
     pub(in crate::programs) env: Vec<(&'static str, String)>,
     pub(in crate::programs) from_images: bool,
+    /// The command that ends the start-up, on the test machine.
+    pub(in crate::programs) setup: Option<CommandLine>,
+}
+
+impl Program {
+    pub(in crate::programs) fn has_project_as_on_host(&self) -> bool {
+        self.suite().is_some() && self.model.has(Feature::ProjectAsOnHost)
+    }
 }
 
 impl Tests {

@@ -27,7 +27,10 @@ impl Scenario {
         self.freedom.enables(REQUESTS) && self.lost_response(site).is_some_and(|fault| self.may_generate(&fault))
     }
 
-    pub(crate) fn lost_response(&self, RequestSite { shape, after_test, nth }: &RequestSite) -> Option<PlannedFault> {
+    pub(crate) fn lost_response(
+        &self,
+        RequestSite { shape, after_test, nth, .. }: &RequestSite,
+    ) -> Option<PlannedFault> {
         let server = (shape.server < self.plan.nodes).then(|| NodeId::at(shape.server))?;
         let caller = match shape.caller.checked_sub(self.plan.nodes) {
             Some(client) => ClientId::at(client).to_string(),

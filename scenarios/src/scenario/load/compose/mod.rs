@@ -60,8 +60,8 @@ pub(super) fn application_in(directory: &Path, options: &ComposeOptions) -> Opti
 }
 
 fn request(files: Vec<Spanned<PathBuf>>, is_exact: bool, options: &ComposeOptions) -> Request {
-    let ComposeOptions { env_files, profiles, omitted, .. } = options.clone();
-    Request { files, is_exact, env_files, profiles, omitted, builds: options.build }
+    let ComposeOptions { env_files, profiles, omitted, selected, .. } = options.clone();
+    Request { files, is_exact, env_files, profiles, omitted, selected, builds: options.build }
 }
 
 /// Expands the Compose files that a scenario names. Their positions follow those of its text.

@@ -1,4 +1,4 @@
-//! Substitutes the references to secrets in groups, whether Compose files or a case define them.
+//! Substitutes the references to secrets in groups and tests, from Compose files or from a case.
 
 use std::path::{Path, PathBuf};
 
@@ -31,8 +31,13 @@ pub(in crate::scenario::load) fn reveal(root: &mut Raw, file: &Path, included: &
     let host = Files { already_read: None, base: None };
     let base = base_directory(root, file);
     let mut secrets = Secrets::new(&host, &base);
-    let Some(groups) = child(root, PROGRAM).and_then(|program| child(program, "groups")) else { return };
-    for (key, value) in children(groups).into_iter().flat_map(|(_, group)| children(group)) {
+    let Some(program) = child(root, PROGRAM) else { return };
+    let tables = children(program).into_iter().flat_map(|(key, value)| match key {
+        "groups" => children(value),
+        "test" => vec![(key, value)],
+        _ => Vec::new(),
+    });
+    for (key, value) in tables.flat_map(|(_, table)| children(table)) {
         if key == "env" || key == MOUNTED_FILES || COMMANDS.contains(&key) {
             reveal_all(value, COMMANDS.contains(&key), &mut secrets, &mut included.errors);
         } else if key == "volumes" {

@@ -46,9 +46,9 @@ impl Kernel {
         self.is_from_layer(file) && !self.files.pinned.contains_key(&file)
     }
 
-    /// Returns whether a file of a writable project is still the host's.
+    /// Returns whether a file of a writable project or home directory is still the host's.
     pub(super) fn is_unchanged_in_project(&self, file: Key) -> bool {
-        self.root.project_device == Some(file.0) && self.is_unchanged(file)
+        [self.root.project_device, self.root.home_device].contains(&Some(file.0)) && self.is_unchanged(file)
     }
 
     fn may_change_identity(&self, file: &Metadata) -> bool {

@@ -32,6 +32,7 @@ pub(super) struct HostStatus {
     pub(super) sectors: u64,
     /// In seconds since the epoch.
     pub(super) modified: i64,
+    pub(super) modified_nanos: u64,
 }
 
 impl HostStatus {
@@ -45,6 +46,7 @@ impl HostStatus {
             size: file.size(),
             sectors: file.blocks(),
             modified: file.mtime(),
+            modified_nanos: file.mtime_nsec() as u64,
         }
     }
 
@@ -58,6 +60,7 @@ impl HostStatus {
             size: u64_at(bytes, offset_of!(libc::stat, st_size)),
             sectors: u64_at(bytes, offset_of!(libc::stat, st_blocks)),
             modified: u64_at(bytes, offset_of!(libc::stat, st_mtime)) as i64,
+            modified_nanos: u64_at(bytes, offset_of!(libc::stat, st_mtime_nsec)),
         }
     }
 }

@@ -55,6 +55,13 @@ fn words(time: Timestamp) -> [u64; 2] {
     [time.seconds as u64, time.nanos]
 }
 
+/// Moves the time of a file before the simulated date. Build tools compare such times.
+fn earlier(file: &HostStatus) -> Timestamp {
+    const YEAR: i64 = 365 * 86_400;
+    // ZIP archives have no times before 1980.
+    Timestamp { seconds: (file.modified - 20 * YEAR).max(11 * YEAR), nanos: file.modified_nanos }
+}
+
 /// Returns whether a path is the scenario's own, and not part of a Python installation beside it.
 fn is_scenario_path(path: &Path, binds: &[PathBuf]) -> bool {
     let is_installation = |directory: &Path| {
@@ -70,12 +77,24 @@ impl Kernel {
         self.root.devices.iter().position(|&own| own == device).map_or(1, |index| index as u64 + 2)
     }
 
+    /// Returns the project's path on the host, if guests see it as it is there.
+    fn own_path(&self) -> Option<&Path> {
+        self.config
+            .container
+            .project
+            .as_ref()
+            .filter(|project| project.is_as_on_host)
+            .map(|project| &*project.directory)
+    }
+
     fn is_in_scenario(&mut self, call: &Call, target: Target, path: &[u8], file: Key) -> bool {
         if let Some(&known) = self.files.in_scenario.get(&file) {
             return known;
         }
         let (Target::Descriptor(directory) | Target::At(directory, ..)) = target;
         let path = self.locate(call, directory, as_path(path), true).and_then(|file| file.guest_path());
+        let below = |path: &Path| Some(Path::new(SCENARIO).join(path.strip_prefix(self.own_path()?).ok()?));
+        let path = path.map(|path| below(&path).filter(|_| self.root.project_device == Some(file.0)).unwrap_or(path));
         *self
             .files
             .in_scenario
@@ -132,10 +151,14 @@ impl Kernel {
         // These files look as in a read-only project. Python's caches depend on their times.
         if kind != libc::S_IFLNK && self.is_unchanged_in_project(file) {
             let is_own = self.is_in_scenario(call, target, &path, file);
-            status.mode = kind | checkout_mode(mode);
+            status.mode = if self.root.home_device == Some(device) { mode } else { kind | checkout_mode(mode) };
             if kind == libc::S_IFREG {
                 status.links = 1;
-                status.times = Times::all(if is_own { FIXED_TIME } else { Timestamp::new(real.modified, 0) });
+                status.times = Times::all(match is_own {
+                    true if self.own_path().is_some() => earlier(&real),
+                    true => FIXED_TIME,
+                    false => Timestamp::new(real.modified, 0),
+                });
             }
         }
         Ok(status)

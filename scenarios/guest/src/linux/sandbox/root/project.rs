@@ -14,7 +14,14 @@ use super::paths::set_mode;
 use super::{Mount, Root, sorted_entries};
 use crate::container::Project;
 use crate::linux::sandbox::Sandbox;
-use crate::{Config, Error, SCENARIO};
+use crate::{Config, Error, PRIVATE, SCENARIO};
+
+/// The first mount point of the writable home directory.
+const HOME: &str = "/.home";
+
+fn is_private_root(path: &Path) -> bool {
+    PRIVATE.iter().chain(&["", "var/tmp"]).any(|name| path == Path::new("/").join(name))
+}
 
 impl Project {
     /// Returns whether the lower layer has an entry of [`Config::mounts`]. It lacks the targets of
@@ -78,7 +85,36 @@ impl Sandbox {
             self.show(source, target)?;
             root.mounts.push(Mount { path: target.clone(), file_system: "ext4", device: None, is_read_only: true });
         }
+        if let Some(project) = project.filter(|_| config.container.image.is_none()) {
+            // The home directory often contains the project, so it comes first.
+            project
+                .home
+                .iter()
+                .filter(|home| !is_private_root(home))
+                .try_for_each(|home| self.mount_home(root, home, config))?;
+            // A project such as `/tmp` or `/data` would replace a directory of the machine.
+            if project.is_as_on_host && !is_private_root(&project.directory) {
+                self.show_again(SCENARIO, &project.directory)?;
+            }
+        }
         Ok(())
+    }
+
+    /// Toolchains keep their caches there. The mount table omits it, as it varies by host.
+    fn mount_home(&mut self, root: &mut Root, home: &Path, config: &Config) -> Result<(), Error> {
+        // Overlayfs refuses a directory with mount points, which then stays read-only.
+        let Ok(overlay) = self.mount_overlay(vec![home.to_owned()], HOME, config.limits.disk, &|_| Ok(())) else {
+            return Ok(());
+        };
+        root.devices.push(overlay.merged.device);
+        root.home_device = Some(overlay.merged.device);
+        root.overlays.push(Rc::new(overlay));
+        self.show_again(HOME, home)
+    }
+
+    fn show_again(&mut self, mount: &str, target: &Path) -> Result<(), Error> {
+        self.create_directory(target);
+        self.bind_inside(Path::new(mount), target)
     }
 
     fn mount_project(&mut self, root: &mut Root, project: &Project, config: &Config) -> Result<(), Error> {

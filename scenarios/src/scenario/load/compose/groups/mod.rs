@@ -140,10 +140,6 @@ fn merge(base: &mut Raw, overrides: Raw) {
     }
 }
 
-fn published((target, local): (u16, u16)) -> String {
-    if local == target { target.to_string() } else { format!("{local}:{target}") }
-}
-
 fn group(service: &Service, directory: &Path) -> Raw {
     let Service { name, mounts, .. } = service;
     let env = service.environment.iter().map(|(name, value)| (name.as_str(), text(value, escape(&value.value))));
@@ -167,7 +163,7 @@ fn group(service: &Service, directory: &Path) -> Raw {
         ("ipv6-address", service.network.ipv6_address.as_ref().map(verbatim)),
         ("depends-on", (!service.depends_on.is_empty()).then(|| dependencies(service))),
         ("healthcheck", service.healthcheck.as_ref().map(healthcheck).filter(|check| !check.entries().is_empty())),
-        ("publish", list(service.ports.iter().map(|port| text(name, published(*port))))),
+        ("publish", list(service.ports.iter().map(|port| text(name, port.to_string())))),
         ("restart-after-outage", restart.is_none().then(|| Raw { at: name.at.clone(), kind: RawKind::Flag(true) })),
         ("restart", restart),
         ("max-restarts", max_restarts.flatten()),
