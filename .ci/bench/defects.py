@@ -1,7 +1,7 @@
 #!/usr/bin/env -S python3 -B
 """Measures how much CPU time `shaketable hunt` needs to find published and planted defects.
 
-docs/examples/programs/benchmark/README.md describes the method. Repeating a command resumes it. The
+.ci/bench/benchmark/README.md describes the method. Repeating a command resumes it. The
 exit code is 1 if a control fails, or if a hunt cannot run or is nondeterministic.
 """
 

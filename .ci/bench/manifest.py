@@ -8,7 +8,7 @@ from typing import Any
 
 from common import ROOT, Error
 
-SYSTEMS = ROOT / "docs/examples/programs/benchmark"
+SYSTEMS = ROOT / ".ci/bench/benchmark"
 STORE = ROOT / "target/defects"
 SEED_DISTANCE = 1_000_000
 """The distance between default first seeds. A hunt uses consecutive seeds, so nearby ones would share runs."""

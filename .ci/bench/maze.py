@@ -1,7 +1,7 @@
 #!/usr/bin/env -S python3 -B
 """Measures the deepest stage of a maze that `shaketable hunt` reaches within a number of runs.
 
-docs/examples/programs/benchmark/maze/README.md describes the method.
+.ci/bench/benchmark/maze/README.md describes the method.
 """
 
 import argparse

@@ -1,0 +1,1 @@
+../../../../docs/examples/programs/mariadb/client.py

@@ -1,0 +1,1 @@
+../../../../docs/examples/programs/restate/service.mjs

@@ -1,1 +1,0 @@
-../../restate/service.mjs
