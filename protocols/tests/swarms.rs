@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use shaketable_protocols::{CATALOGUE, Protocol};
-use shaketable_sim::param::{Args, DefaultValue};
+use shaketable_sim::param::{Args, DefaultValue, Value};
 use shaketable_sim::plan::{Heal, Plan};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
@@ -29,7 +29,11 @@ fn run(protocol: &'static Protocol, seed: u64) -> Run<Any> {
     let workload = WORKLOADS.iter().find(|known| known.name == name).expect("a workload of that name");
     (plan.clients.workload, plan.clients.mix) = (workload.name, Args::defaults(workload.params));
     plan.check.linearizable = !["dynamo", "queue", "zab"].contains(&protocol.name);
-    let defaults = Args::defaults(protocol.params);
+    let mut defaults = Args::defaults(protocol.params);
+    if protocol.name == "ring" && seed.is_multiple_of(2) {
+        // Only a ring that names its members can change them.
+        defaults.set("members", Value::Count(4));
+    }
     let draws = (0..8).map(|draw| Swarm::ALL.config(&defaults, protocol.params, protocol.dials, Seed(seed), draw));
     let config = draws.into_iter().find(|config| (protocol.check)(config, &plan).is_empty()).unwrap_or(defaults);
     let mut drawn = Swarm::ALL.plan(&plan, &(protocol.bears)(&config, &plan), Seed(seed), 0);

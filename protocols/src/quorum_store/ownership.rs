@@ -8,7 +8,6 @@ use std::rc::Rc;
 use serde::Serialize;
 use shaketable_sim::id::{Key, NodeId};
 use shaketable_sim::node::VoterSet;
-use shaketable_sim::sorted::Map;
 
 use super::config::Config;
 use super::key_map::KeyMap;
@@ -43,7 +42,7 @@ pub(super) struct Ownership {
     seed: u64,
     replicas: RefCell<KeyMap<Rc<[NodeId]>>>,
     /// The same by segment of the ring, of which there are far fewer than keys.
-    segments: RefCell<Map<usize, Rc<[NodeId]>>>,
+    segments: RefCell<Vec<Option<Rc<[NodeId]>>>>,
     /// The distinct sets of replicas among this many keys.
     distinct: RefCell<(usize, Vec<BTreeSet<NodeId>>)>,
 }
@@ -82,10 +81,12 @@ impl Ownership {
         let point = Point::of(self.seed << 32 | key.index() as u64);
         let place =
             || self.placements.iter().flat_map(|placement| placement.place(&[point], self.count)).flatten().collect();
-        match self.placements[0].segment(point).filter(|_| !self.is_changing()) {
-            Some(segment) => Rc::clone(self.segments.borrow_mut().get_or_insert_with(segment, place)),
-            None => place(),
+        let Some(segment) = self.placements[0].segment(point).filter(|_| !self.is_changing()) else { return place() };
+        let mut segments = self.segments.borrow_mut();
+        if segments.len() <= segment {
+            segments.resize(segment + 1, None);
         }
+        Rc::clone(segments[segment].get_or_insert_with(place))
     }
 
     /// Returns whether the transfer copies a key from one node to another.

@@ -108,6 +108,8 @@ pub(super) struct Summaries {
 struct SharedKeys {
     /// Sorted by key.
     newest: Vec<(Key, Tag, Ballot)>,
+    /// Their keys again, which a search reads with fewer cache misses.
+    keys: Vec<Key>,
     /// One for each of them.
     fingerprints: Vec<u64>,
     digest: Option<u64>,
@@ -121,16 +123,19 @@ impl SharedKeys {
         let mut added = Map::new();
         for (version, fingerprint) in self.changed.drain(..) {
             self.digest = None;
-            match self.newest.binary_search_by_key(&version.0, |(key, ..)| *key) {
+            match self.keys.binary_search(&version.0) {
                 Ok(index) => (self.newest[index], self.fingerprints[index]) = (version, fingerprint),
                 Err(index) => _ = added.insert(version.0, (index, version, fingerprint)),
             }
         }
         let mut end = self.newest.len();
         self.newest.extend(added.values().map(|(_, version, _)| *version));
+        self.keys.extend(added.keys());
         self.fingerprints.resize(self.newest.len(), 0);
         for (earlier, &(index, version, fingerprint)) in added.values().enumerate().rev() {
             self.newest.copy_within(index..end, index + earlier + 1);
+            self.keys.copy_within(index..end, index + earlier + 1);
+            self.keys[index + earlier] = version.0;
             self.fingerprints.copy_within(index..end, index + earlier + 1);
             (self.newest[index + earlier], self.fingerprints[index + earlier], end) = (version, fingerprint, index);
         }

@@ -3,7 +3,7 @@
 //! Such a replica has the entries from before the heal, so the deadline of the recovery accepts
 //! it. But it acknowledges no new entry, and the cluster has lost a part of its fault tolerance.
 
-use super::health::MILD_LOSS;
+use super::health::{Grade, MILD_LOSS};
 use crate::id::NodeId;
 use crate::time::Instant;
 use crate::world::Core;
@@ -49,15 +49,22 @@ impl Core<'_> {
 
     /// Fails a finished run in which a healthy node is still in such a loop.
     pub(in crate::world) fn check_snapshot_loops(&mut self) {
-        // A leader may give up on a follower that it hardly hears.
-        let is_undisturbed = self.injector.in_force().next().is_none() && self.plan.network.loss <= MILD_LOSS;
-        let Some(healed) = self.healed.as_ref().filter(|_| is_undisturbed && self.checks_liveness()) else { return };
+        let Some(healed) = self.healed.as_ref().filter(|_| self.checks_liveness()) else { return };
         let is_looping = |node: &NodeId| {
             let machine = &self.machines[node.index()];
             let series = machine.outdated_snapshots;
             series.count > MAX_OUTDATED && machine.observation.applied < series.commits
         };
         let Some(node) = NodeId::all(self.plan.nodes).find(is_looping) else { return };
+        // A leader may give up on a follower that it hardly hears.
+        let health = self.observed_health();
+        let is_degraded = |node| health.node(node) != Grade::Healthy;
+        if self.plan.network.loss > MILD_LOSS
+            || health.faulty_links().next().is_some()
+            || NodeId::all(self.plan.nodes).any(is_degraded)
+        {
+            return;
+        }
         let OutdatedSnapshots { count, since, .. } = self.machines[node.index()].outdated_snapshots;
         let applied = self.machines[node.index()].observation.applied;
         let (elapsed, commits) = (self.now.since(healed.at), self.coverage.commits);
