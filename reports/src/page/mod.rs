@@ -24,9 +24,9 @@ use crate::results::run_summary::RunSummary;
 use columns::Columns;
 use log::Log;
 
-/// Maximum size of a page, in bytes. To reach it, details are left out of events that are far from
-/// the violation. A run with very many events exceeds it all the same. The log and the requests do
-/// not count.
+/// Maximum size of a page's data, in bytes. To reach it, details are left out of events that are
+/// far from the violation. A run with very many events exceeds it all the same. The viewer, the log
+/// and the requests do not count.
 const MOST_BYTES: usize = 1_000_000;
 
 /// The usual compression ratio of details. Compressing more than can fit would waste time.
@@ -128,11 +128,10 @@ fn build(one: &Shown<'_>, annotations: [&Annotations; 2], other: Option<(&Shown<
         }
         columns.packed(&header)
     };
-    let room = MOST_BYTES.saturating_sub(assets::bytes());
     let events: usize = runs.iter().map(|shown| shown.recording.events.len()).sum();
-    let likely = (room.saturating_sub(events * EVENT_BYTES) * TYPICAL_RATIO).max(MIN_DETAILS);
+    let likely = (MOST_BYTES.saturating_sub(events * EVENT_BYTES) * TYPICAL_RATIO).max(MIN_DETAILS);
     let share = runs.iter().map(|shown| size(shown.recording)).max().unwrap_or(0).min(likely);
-    let mut data = fitted(&packed, share, room);
+    let mut data = fitted(&packed, share, MOST_BYTES);
     let logs: Vec<Log> = runs.iter().zip(annotations).map(|(run, of)| Log::new(run.recording, of)).collect();
     let annotations = &annotations[..runs.len()];
     let has_traffic = annotations.iter().any(|of| !of.traffic.connections.is_empty());

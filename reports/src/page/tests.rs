@@ -93,7 +93,8 @@ fn a_page_has_all_of_a_run() {
 fn a_page_stays_small_by_leaving_out_what_is_far_from_the_violation() {
     let recording = run(4000, 1000);
     let page = page(&shown(&recording), None);
-    assert!(page.len() <= MOST_BYTES && page.len() > MOST_BYTES / 2, "{} bytes", page.len());
+    let data = page.len() - assets::inlined("", "").len();
+    assert!(data <= MOST_BYTES && data > MOST_BYTES / 2, "{data} bytes");
     let (header, columns) = unpacked(&page);
     let detail = &columns.iter().find(|(name, _)| name == "detail").expect("the column").1;
     assert_eq!(header["runs"][0]["truncated"], detail.iter().filter(|number| **number == 0).count());

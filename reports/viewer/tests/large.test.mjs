@@ -6,7 +6,7 @@ import { load } from "./load.mjs";
 import { oneRun } from "./synthetic.mjs";
 
 const EVENTS = 100_000;
-/** The page writer omits details to reach 1 MB. This run has a fixed share of them. */
+/** The page writer omits details to reach 1 MB of data. This run has a fixed share of them. */
 const MOST_BYTES = 1_000_000;
 
 /** @type {Browser} */
@@ -69,7 +69,7 @@ async function widen(page) {
 }
 
 test("a hundred thousand events", async (t) => {
-  assert.ok(file.bytes < MOST_BYTES, `${file.bytes} bytes`);
+  assert.ok(base64.length < MOST_BYTES, `${base64.length} bytes`);
   t.diagnostic(`file: ${file.bytes} bytes`);
   const page = await browser.open(file.url);
   const times = await page.evaluate(() => ({ drawn: performance.getEntriesByName("drawn")[0].startTime, paint: performance.getEntriesByName("first-contentful-paint")[0]?.startTime }));
