@@ -46,9 +46,10 @@ pub(super) fn extend_fault(varied: &mut Scenario, recorded: &[PlannedFault], tur
 }
 
 /// Shortens the latencies of a protocol's case in every other round. A bug may need a few round
-/// trips to fit into a timeout, which a change has shortened.
+/// trips, or the failover of a client, to fit into a timeout that a change has shortened.
 pub(super) fn speed_up_network(varied: &mut Scenario, round: u64) {
     let shorten = |span| scale(span, 1, [1, 2, 1, 4][round as usize % 4]);
+    varied.plan.clients.timeout = shorten(varied.plan.clients.timeout);
     for delay in [&mut varied.plan.network.delay, &mut varied.plan.disk.sync] {
         *delay = match *delay {
             Delay::Fixed(span) => Delay::Fixed(shorten(span)),
