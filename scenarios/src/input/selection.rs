@@ -44,12 +44,18 @@ pub(crate) struct ComposeOptions {
     pub(crate) duration: Option<Span>,
 
     /// Number of nodes [default: the scenario's]
-    #[arg(long, value_parser = clap::value_parser!(u64).range(1..=100), value_name = "N", help_heading = "Overrides")]
+    #[arg(long, value_parser = node_count, value_name = "N", help_heading = "Overrides")]
     pub(crate) nodes: Option<u64>,
 
     /// First build the services' images, and pull the missing ones, with Docker or Podman
     #[arg(long)]
     pub(crate) build: bool,
+}
+
+/// Maelstrom has an option of the same name, which takes the names of the nodes.
+fn node_count(text: &str) -> Result<u64, &'static str> {
+    let count = text.parse().ok().filter(|count| (1..=100).contains(count));
+    count.ok_or("expected a number from 1 to 100; with `--bin`, use `--node-count`")
 }
 
 impl ComposeOptions {

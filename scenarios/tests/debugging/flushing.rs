@@ -73,7 +73,7 @@ pub(super) fn only_a_sync_before_the_response_is_a_fix() {
     project.run("shrink scenarios/it.toml --seed 0 --runs 1000 --to case.toml");
     let added = project.run("regress add case.toml");
     assert_eq!(added.code, 0, "{added:?}");
-    for (variant, result) in [("flushes-often", "still-fails"), ("refuses", "fails-differently"), ("syncs", "fixed")] {
+    for (variant, result) in [("flushes-often", "still-fails"), ("refuses", "undecided"), ("syncs", "fixed")] {
         project = project.with("VARIANT", variant);
         let report: serde_json::Value = project.run("regress run --format json").stdout.parse().expect("JSON");
         assert_eq!(report["cases"][0]["result"], result, "{variant}: {report}");

@@ -22,7 +22,7 @@ fn the_main_command_passes() {
 fn the_first_example_works_as_shown() {
     let directory = folder("manual-readme");
     let ran = follow(&first_example(), &directory).unwrap_or_else(|error| panic!("{error}"));
-    assert_eq!(ran, 5);
+    assert_eq!(ran, 6);
     let report = std::fs::read_to_string(directory.join("junit.xml")).expect("the report of `ci`");
     assert!(report.contains("failures=\"0\""), "{report}");
 }
