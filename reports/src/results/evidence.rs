@@ -185,6 +185,8 @@ impl Evidence<'_> {
                 "no fault had an effect in a passing run",
                 "add runs, or aim the faults at links and disks that are in use",
             )
+        } else if Remark::all(RemarkClass::Gap, self.0).iter().any(|gap| gap.kind == "unfinished-list") {
+            ("no fault was injected", "give the hunt more time or runs")
         } else if prevents_pass || !self.0.never_struck.is_empty() {
             (
                 "no fault was injected",

@@ -300,6 +300,10 @@ pub trait Machine {
     /// Returns the monotonic time at which the machine must run again, unless it gets input.
     fn next_wakeup(&self) -> Option<Instant>;
 
+    /// Tells the [`cache`] that later runs will likely make the same calls up to here, and others
+    /// afterwards. It has no effect on the run.
+    fn mark_prepared(&mut self) {}
+
     /// Ends the start-up with a [`branch`](Machine::branch).
     fn reseed(&mut self, rng: Stream);
 

@@ -101,7 +101,7 @@ impl Variations<'_> {
             None => {}
         }
         // After an edit of the suite, the recorded fault may hit another test.
-        let is_on_target = !self.case.is_request_trial() || variation == Variation::Sites;
+        let is_on_target = !self.case.is_request_trial() || variation.visits_sites();
         if is_on_target && report.is_some_and(|report| report.observations.contains(&trials::Observation::Unclear)) {
             return Observation::Unclear;
         }

@@ -27,6 +27,7 @@ pub(super) struct Searched {
 
 /// Searches for the recorded violation. `attempt` is the replay of the case.
 pub(super) fn search(variations: Variations<'_>, mut attempt: Attempt, runner: Runner<'_>) -> Searched {
+    let first = attempt.clone();
     let Variations { case, recorded, .. } = variations;
     let (mut acted, mut varied) = (effective_faults(&attempt.run), None);
     let mut replay = variations.failure(case, &attempt);
@@ -42,12 +43,15 @@ pub(super) fn search(variations: Variations<'_>, mut attempt: Attempt, runner: R
     let facts =
         Case { is_served: is_final(Some(replay)) || variations.is_served_without_faults(), ..variations.facts() };
     let mut search = Search::new(&facts, &recorded.failure_rates, replay);
-    variations.sample(&mut search, runner, &mut |scenario, next, observation| {
+    let is_valid = variations.sample(&mut search, runner, &mut |scenario, next, observation| {
         acted = acted.max(effective_faults(&next.run));
         if is_final(Some(observation)) || (observation == Observation::OtherFailure && attempt.failure().is_none()) {
             (attempt, varied) = (next, Some(scenario));
         }
     });
+    if !is_valid {
+        return self::search(variations, first, runner);
+    }
     let of = variations.recorded_faults();
     let notes = search.tallies().map(describe).collect();
     Searched { conclusion: search.conclusion(), attempt, varied, faults: Share { met: acted.min(of), of }, notes }

@@ -9,7 +9,7 @@ use std::ops::ControlFlow;
 use std::sync::atomic::AtomicBool;
 
 use shaketable_sim::faults::{PlannedFault, Start};
-use shaketable_sim::param::Value;
+use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::safeguards::BOUNDS;
 use shaketable_sim::protocol::internal::{RequestSelector, TO_REVIEW};
 use shaketable_sim::rng::Seed;
@@ -23,6 +23,7 @@ use super::timing::{
     postpone_heal, scale, speed_up_network, warp,
 };
 use super::unshrunk;
+use crate::execution::audit::Audit;
 use crate::execution::parallel::WorkItem;
 use crate::execution::repetition::Attempt;
 use crate::execution::run_once::Subject;
@@ -53,6 +54,8 @@ pub(super) struct Variations<'a> {
     pub(super) recorded: &'a CaseRecord,
     /// The events that the faults of programs were aimed at.
     aims: &'a [Aim],
+    /// The variation that visits the writes of a suite's test.
+    at_writes: Variation,
 }
 
 impl<'a> Variations<'a> {
@@ -60,36 +63,60 @@ impl<'a> Variations<'a> {
     /// of whose runs takes seconds.
     pub(super) fn of(case: &'a Scenario, recorded: &'a CaseRecord) -> Option<Variations<'a>> {
         let aims = if case.protocol.hosted { &recorded.provenance.as_ref()?.aims[..] } else { &[] };
-        (recorded.signature.split('/').next() != Some(RUNAWAY)).then_some(Variations { case, recorded, aims })
+        // A test's passes count only if it has failed under the same conditions.
+        let has_failed_alone = recorded.failure_rates.iter().any(|rate| rate.variation == Variation::Alone);
+        let at_writes = if has_failed_alone { Variation::Alone } else { Variation::Sites };
+        (recorded.signature.split('/').next() != Some(RUNAWAY)).then_some(Variations {
+            case,
+            recorded,
+            aims,
+            at_writes,
+        })
+    }
+
+    /// Returns the variations in which the failed test of a suite runs alone, if it can.
+    pub(super) fn alone(self) -> Option<Variations<'a>> {
+        self.config_of_test().map(|_| Variations { at_writes: Variation::Alone, ..self })
+    }
+
+    fn config_of_test(self) -> Option<Args> {
+        let cause = self.suite_cause().filter(|cause| self.case.is_request_trial() && !cause.is_indirect)?;
+        self.case.runtime.with_only_test(&self.case.config, &cause.test)
     }
 
     /// Describes the case for its measurement and its search.
     pub(super) fn facts(self) -> fix::Case {
         let all = [Variation::Recorded, Variation::Rigid].into_iter().chain(Variation::MEASURED);
         let variations: Vec<Variation> = all.filter(|variation| self.applies(*variation)).collect();
-        let is_cheap = self.case.runtime.cost() == RunCost::Milliseconds && self.recorded.shrunk_from.is_some();
         let writes = self.case.is_request_trial().then(|| unlimited(self.writes(self.seed(0), Runner::UNLIMITED)));
         fix::Case {
             fragile: variations.iter().copied().filter(|variation| self.depends_on_site(*variation)).collect(),
             variations,
             search_seeds: self.recorded.provenance.as_ref().map_or(SEARCH_SEEDS, |provenance| provenance.search_seeds),
             sites: writes.map_or(0, |writes| writes.len() as u64),
-            effort: if is_cheap { CHEAP_EFFORT } else { 1 },
+            effort: self.effort(),
             is_accepted: matches!(self.case.expect.verdict, Expected::Pass),
             is_served: true,
         }
+    }
+
+    /// Returns the factor on its numbers of runs.
+    pub(super) fn effort(self) -> u64 {
+        let is_cheap = self.case.runtime.cost() == RunCost::Milliseconds && self.recorded.shrunk_from.is_some();
+        if is_cheap { CHEAP_EFFORT } else { 1 }
     }
 
     fn applies(self, variation: Variation) -> bool {
         match variation {
             Variation::Recorded => true,
             // A fix often replaces the request, so only its successors can confirm that.
-            _ if self.case.is_request_trial() => variation == Variation::Sites,
+            _ if self.case.is_request_trial() => variation == self.at_writes,
             Variation::Rigid => self.case.plan.faults.len() > 1 || !self.case.protocol.hosted,
             Variation::Aimed | Variation::Delayed => !self.aims.is_empty(),
             Variation::Scripted => unshrunk::with_workload(self.case, self.recorded).is_some(),
             Variation::Sites => self.fault_at_site().is_some(),
             Variation::Shifted => true,
+            Variation::Alone => false,
         }
     }
 
@@ -123,17 +150,22 @@ impl<'a> Variations<'a> {
     }
 
     /// Executes the runs that a decision asks for, until it is made or the runner is stopped.
+    /// Returns `false` if a snapshot has changed a run. The caller must then start again.
+    #[must_use]
     pub(super) fn sample(
         self,
         sampler: &mut dyn Sampler,
         runner: Runner<'_>,
         watch: &mut dyn FnMut(Scenario, Attempt, Observation),
-    ) {
+    ) -> bool {
+        let mut audit = Audit::new([self.case].into_iter().filter(|case| case.is_request_trial()));
         while let Some(Batch { variation, rounds }) = sampler.next().filter(|_| !runner.is_over()) {
             let work = |item: WorkItem| {
                 let round = rounds.start + item.place;
                 let (scenario, seed) = match variation {
-                    Variation::Sites if self.case.is_request_trial() => self.at_request(round, runner)?,
+                    Variation::Sites | Variation::Alone if self.case.is_request_trial() => {
+                        self.at_request(round, runner)?
+                    }
                     Variation::Sites => self.at_site(round, runner)?,
                     // Longer faults would exceed the bound in a correct build too.
                     _ if self.exceeds_bound() => (self.unshrunk(variation), self.seed(round + 1)),
@@ -145,17 +177,25 @@ impl<'a> Variations<'a> {
                 Ok((self.observe(variation, &scenario, &attempt, report.as_ref()), scenario, attempt))
             };
             let count = rounds.end - rounds.start;
-            runner.in_order(&[count], &AtomicBool::new(false), work, |_, (observation, scenario, attempt)| {
+            runner.in_order(&[count], &AtomicBool::new(false), work, |_, (observation, scenario, mut attempt)| {
+                if audit.take(runner, 0, &scenario, &mut attempt).is_err() {
+                    return ControlFlow::Break(());
+                }
                 sampler.record(observation);
                 watch(scenario, attempt, observation);
                 let continues = sampler.next().is_some_and(|next| next.variation == variation);
                 if continues { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
             });
         }
+        audit.finish(runner.until_interrupt())
     }
 
-    /// Faults name their nodes, so the search needs start-ups that elect different leaders.
     fn seed(self, round: u64) -> Seed {
+        // Seeds that differ only in their low bits share their start-up, and so its snapshot.
+        if self.case.is_request_trial() {
+            return Seed(self.recorded.seed ^ round);
+        }
+        // Faults name their nodes, so the search needs start-ups that elect different leaders.
         let step = self.case.runtime.seeds_per_startup(&self.case.config);
         Seed(self.recorded.seed.wrapping_add(round.wrapping_mul(step)) % u64::MAX)
     }
@@ -166,6 +206,9 @@ impl<'a> Variations<'a> {
         let generated = unshrunk::with_workload(self.case, self.recorded).filter(|_| !keeps_script);
         let restored = generated.or_else(|| unshrunk::with_bound(self.case, self.recorded));
         let mut varied = restored.unwrap_or_else(|| self.case.clone());
+        if let Some(config) = self.config_of_test().filter(|_| variation == Variation::Alone) {
+            varied.config = config;
+        }
         if !self.exceeds_bound() {
             varied.plan.remove_bounds();
         }
@@ -247,7 +290,7 @@ impl<'a> Variations<'a> {
     /// Returns the writes of the present build that can affect the recorded test. There are none if
     /// that test is gone, or does not pass without faults.
     fn writes(self, seed: Seed, runner: Runner<'_>) -> Result<Vec<RequestSite>, Cancelled> {
-        let mut calm = self.unshrunk(Variation::Sites);
+        let mut calm = self.unshrunk(self.at_writes);
         let after_test = RequestSelector::of(&calm.plan.faults.remove(0).args).and_then(|selector| selector.after_test);
         let listing = runner.outcome(Subject::own(&calm), seed, Purpose::Variation)?;
         let Some((start, mut writes)) =
@@ -278,7 +321,7 @@ impl<'a> Variations<'a> {
     /// Returns a round of [`Variation::Sites`] for a suite. It takes each of those writes in turn.
     fn at_request(self, round: u64, runner: Runner<'_>) -> Result<(Scenario, Seed), Cancelled> {
         let seed = self.seed(round / ROUNDS_PER_LISTING);
-        let mut varied = self.unshrunk(Variation::Sites);
+        let mut varied = self.unshrunk(self.at_writes);
         let recorded = varied.plan.faults.remove(0);
         let sites = self.writes(seed, runner)?;
         // Without a site, the run lacks its fault, and so confirms nothing.

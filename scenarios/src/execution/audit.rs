@@ -47,7 +47,9 @@ impl Audit {
         scenario: &Scenario,
         attempt: &mut Attempt,
     ) -> Result<(), Cancelled> {
-        if attempt.restore == Restore::Unchecked && !self.lanes.contains_key(&index) {
+        // A suite's preparation can cost as much as ten trials, and it has few. Its last check also
+        // finds what the first would, only later.
+        if attempt.restore == Restore::Unchecked && !scenario.has_suite() && !self.lanes.contains_key(&index) {
             *attempt = runner.repeat(Subject::own(scenario), attempt.clone(), Outputs::NONE)?;
             self.lanes.insert(index, Lane::default());
         }

@@ -1,6 +1,7 @@
 //! Shows the progress of a sweep on stderr. Its wall clock decides only what is shown.
 
 use std::io::{self, IsTerminal};
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 use clap::ValueEnum;
@@ -32,6 +33,23 @@ pub(crate) struct Done {
     pub(crate) first_failure: Option<String>,
     /// Work done and work left, in milliseconds of simulated time, because seeds differ in length.
     pub(crate) work: (u64, u64),
+}
+
+/// Prints a text if it has not been dropped after some time.
+pub(crate) struct Reminder {
+    _sender: mpsc::Sender<()>,
+}
+
+impl Reminder {
+    pub(crate) fn after(delay: Duration, text: &'static str) -> Reminder {
+        let (sender, receiver) = mpsc::channel();
+        std::thread::spawn(move || {
+            if receiver.recv_timeout(delay) == Err(RecvTimeoutError::Timeout) {
+                tell(text);
+            }
+        });
+        Reminder { _sender: sender }
+    }
 }
 
 /// Time between two lines of the counter.

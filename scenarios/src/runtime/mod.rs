@@ -21,6 +21,7 @@ use shaketable_sim::run::{Checkpoint, Run};
 use shaketable_sim::time::Span;
 use shaketable_sim::trace::{Sink, TextSink};
 use shaketable_sim::world::Watch;
+use shaketable_verdicts::suite::Test;
 
 use crate::registry::{AnyService, Outcome, ProtocolType, Setting};
 use identity::SystemIdentity;
@@ -144,6 +145,11 @@ pub(crate) trait Runtime: Any + Sync {
 
     /// Makes all further runs of the command execute from the start.
     fn disable_snapshots(&self) {}
+
+    /// Returns the parameters with which a test of the suite runs alone, if its runner allows that.
+    fn with_only_test(&self, _args: &Args, _test: &Test) -> Option<Args> {
+        None
+    }
 
     /// Returns the size of the groups of consecutive seeds that have the same start-up.
     fn seeds_per_startup(&self, _: &Args) -> u64 {

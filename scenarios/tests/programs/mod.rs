@@ -39,6 +39,7 @@ mod obligations;
 mod operations;
 pub(crate) mod patterns;
 mod preemption;
+mod prepared_suites;
 mod probes;
 pub(crate) mod project;
 mod rebuilds;
@@ -362,7 +363,7 @@ fn the_examples_obey_the_schema_of_programs() {
     let schema: Value = serde_json::from_str(&shaketable(&["schema", "--program"]).stdout).expect("JSON");
     let validator = crate::json_schema::Validator::new(schema);
     let is_valid = |text: &str| validator.is_valid(&toml::from_str(text).expect("TOML"));
-    let mut scenarios: Vec<PathBuf> = common::files(&["docs/examples/programs"], ".toml");
+    let mut scenarios: Vec<PathBuf> = common::files(&["docs/examples/programs", ".ci/bench/benchmark"], ".toml");
     scenarios.retain(|path| !path.ends_with("Cargo.toml") && !path.ends_with("defects.toml"));
     for nested in ["cases", "benchmark"] {
         assert!(scenarios.iter().any(|path| path.iter().any(|part| part == nested)), "no scenario in {nested}");

@@ -1,7 +1,7 @@
 //! The command of a suite runs as on the host, and all of its writes are tried.
 
 use std::fs::{self, File};
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use super::project::{Project, assert_has, case_of};
 use super::suite_verdicts::{project, without, write_tests};
@@ -67,7 +67,7 @@ fn an_unknown_protocol_has_a_site_for_each_exchange() {
 fn an_edit_of_a_source_rebuilds_its_target_and_restarts_the_hunt() {
     let project = project("stale", &["[ source -nt built ] && cp source built", "t counts '. ./built && is a 1'"]);
     file(&project.0, "s.toml", &without("patterns"));
-    let start = SystemTime::now();
+    let start = fs::metadata(project.0.join("s.toml")).unwrap().modified().unwrap();
     for (index, (name, write, code)) in
         [("source", "set", 0), ("built", "set", 0), ("source", "add", 1)].into_iter().enumerate()
     {

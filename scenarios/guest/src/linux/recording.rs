@@ -60,6 +60,8 @@ struct Recording {
     /// A snapshot is lost if its restore fails, or if a guest could notice it.
     backoff: Backoff,
     early_attempts: EarlyAttempts,
+    /// The number of steps before a suite's first request, which include its builds and imports.
+    prepared_at: Option<usize>,
     cluster: Cluster,
 }
 
@@ -127,7 +129,8 @@ impl Recording {
         if !self.backoff.allows_snapshots() || self.snapshots.last().is_some_and(|(last, ..)| *last == position) {
             return;
         } else if self.snapshots.len() == MAX_SNAPSHOTS {
-            self.snapshots.remove(1); // The first one serves the most runs.
+            // The first one serves the most runs, and that of a prepared suite saves the most work.
+            self.snapshots.remove(if self.prepared_at == Some(self.snapshots[1].0) { 2 } else { 1 });
         }
         match self.cluster.save() {
             Ok(saved) => self.snapshots.extend(pool::reserve(saved.bytes).map(|room| (position, saved, room))),
@@ -137,6 +140,7 @@ impl Recording {
                     self.early_attempts = EarlyAttempts::Due;
                 }
             }
+            Err(cause) if self.prepared_at == Some(position) => self.cluster.note(&cause.0),
             // The machine still has an earlier snapshot.
             Err(_) => {}
         }
@@ -200,6 +204,14 @@ impl Player {
         self.call(self.machines, creation)?;
         self.machines += 1;
         Ok(self.machines - 1)
+    }
+
+    fn mark_prepared(&mut self) {
+        // Otherwise, the recorded run has passed this point.
+        if self.is_live && self.is_cached && !self.has_ended {
+            self.recording.prepared_at = Some(self.recording.steps.len());
+            self.recording.take_snapshot(self.recording.steps.len());
+        }
     }
 
     /// Ends the recording, and keeps it out of the cache.

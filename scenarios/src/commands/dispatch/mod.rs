@@ -275,7 +275,13 @@ pub(crate) fn dispatch(mut cli: Cli, tables: Tables) -> Exit {
 fn has_many_runs(command: &Command) -> bool {
     matches!(
         command,
-        Command::Run(_) | Command::Hunt(_) | Command::Ci(_) | Command::Shrink(_) | Command::Blame(_) | Command::Diff(_)
+        Command::Run(_)
+            | Command::Hunt(_)
+            | Command::Ci(_)
+            | Command::Shrink(_)
+            | Command::Blame(_)
+            | Command::Diff(_)
+            | Command::Regress { .. }
     )
 }
 

@@ -21,6 +21,7 @@ use crate::cli::{Format, Look, Search};
 use crate::guard::interrupt;
 use crate::input::selection::{ComposeOptions, Selection};
 use crate::output::junit::Junit;
+use crate::output::progress::Reminder;
 use crate::output::report_file::Report;
 use crate::output::shell::quoted;
 use crate::output::terminal::{stderr_style, tell};
@@ -145,6 +146,9 @@ pub(super) const FROM_MAX: u64 = 1 << 62;
 /// Folder for the folders of hunts, unless `--out` names another one.
 pub(super) const OUT: &str = "shaketable-out";
 
+const SLOW_SUITE: &str = "note: the suite is slow in the simulator, and a hunt runs it many times\n  \
+    help: select fewer tests; if the command compiles them, build them first, as with `cargo test --no-run` or `go test -c`\n";
+
 /// Runs a hunt, and prints the results.
 ///
 /// # Errors
@@ -237,7 +241,13 @@ fn open(args: &HuntArgs, output: &Output<'_>) -> Result<Opened, LoadError> {
     folder.extend(shard.map(shard_folder));
     let collector = Collector::new((output.report, output.baseline), &folder, output.tables, output.look.quiet)?;
     let build = Build { scenarios: &scenarios, is_guided: search == Search::Guided };
+    // The store identifies the build by its run without faults.
+    let reminder = (!output.look.quiet && scenarios.iter().any(Scenario::has_suite)).then(|| {
+        tell("running the suite without faults\n");
+        Reminder::after(Duration::from_secs(40), SLOW_SUITE)
+    });
     let (store, earlier) = Store::open(&folder, (identity, build), args.from, || fresh(1).start)?;
+    drop(reminder);
     let mut state = resume(earlier, &scenarios, output.look);
     warn(&recall(&mut state, &scenarios, &store, &output.tables));
     Ok(Opened { scenarios, search, store, state, collector, executions, stopped_shards: Vec::new() })

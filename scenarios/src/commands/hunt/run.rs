@@ -164,7 +164,12 @@ fn progress_line(state: &State, before: u64, elapsed: Duration, lasting: Option<
         && let ((tried, all), runs @ 1..) = (lane.requests.counts(), lane.requests.remaining_runs())
     {
         // The elapsed time includes the control runs and the confirmations.
-        let needed = Span::secs((elapsed.as_secs() * runs / (state.runs() - before).max(1) + 1).next_multiple_of(10));
+        // The run without faults, which is the first, precedes that time.
+        let timed = state.runs().saturating_sub(before.max(1)).max(1);
+        // A fault that breaks a shared fixture takes a whole run, which only the pace so far shows.
+        let pace = state.runs().saturating_sub(1) * (all - tried) as u64 / tried.max(1) as u64;
+        let runs = runs.max(runs.midpoint(pace));
+        let needed = Span::secs((elapsed.as_secs() * runs / timed + 1).next_multiple_of(10));
         return format!(
             "{tried} of {all} lost responses (about {needed} more), {} found{left}",
             counted(found, "failure")

@@ -19,6 +19,7 @@ use super::run_once::Subject;
 use crate::registry::{AnyService, Outcome};
 use crate::runtime::executions::Purpose;
 use crate::runtime::provenance::Provenance;
+use crate::runtime::requests::selects_request;
 use crate::runtime::{Cancelled, ControlRun, RunControl, RunCost, workers};
 use crate::scenario::Scenario;
 use cache::{Cache, Entry, MAX_TRACE_BYTES, Query};
@@ -69,13 +70,14 @@ enum Reuse {
 }
 
 impl Reuse {
-    fn of(purpose: Purpose) -> Reuse {
+    fn of(purpose: Purpose, scenario: &Scenario) -> Reuse {
         use Purpose::*;
         match purpose {
             Setup | Run | Continuation | Control | Removal | Fork | Provenance => Reuse::All,
             // A saved case or a page must not depend on a snapshot.
             Confirmation | Report => Reuse::Unrestored,
-            // Each has a start-up of its own, so snapshots would save little, and need checks.
+            Variation if scenario.has_suite() && scenario.plan.faults.iter().all(selects_request) => Reuse::All,
+            // Each other one has a start-up of its own, so snapshots would save little.
             Variation => Reuse::Unrestored,
             Check => Reuse::Nothing,
         }
@@ -101,8 +103,11 @@ impl Runner<'_> {
         let Experiment { subject, seed, purpose, .. } = experiment;
         let drawn = subject.scenario.drawn(seed);
         let subject = Subject { scenario: &drawn, ..subject };
-        let mut executed = self.execute(Experiment { subject, ..experiment }, Reuse::of(purpose))?;
-        self.conclude(subject, seed, &mut executed.outcome, Reuse::of(purpose))?;
+        let reuse = Reuse::of(purpose, &drawn);
+        let mut executed = self.execute(Experiment { subject, ..experiment }, reuse)?;
+        // A check samples one execution. The controls of a screening only select further runs.
+        let of_controls = if purpose == Purpose::Check && drawn.is_screening() { Reuse::All } else { reuse };
+        self.conclude(subject, seed, &mut executed.outcome, of_controls)?;
         Ok(executed)
     }
 

@@ -32,7 +32,7 @@ pub(super) fn sites(log: &RequestLog) -> Vec<RequestSite> {
     ranked.into_values().collect()
 }
 
-fn is_before_results(site: &RequestSite) -> bool {
+pub(super) fn is_before_results(site: &RequestSite) -> bool {
     site.after_test.as_deref() == Some("")
 }
 

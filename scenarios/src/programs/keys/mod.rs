@@ -259,6 +259,7 @@ pub(crate) static TEST: &[Param] = &[
     optional("model", Shape::Text, "the model that checks the history in $SHAKETABLE_HISTORY, as in `check --model`"),
     optional("level", Shape::Text, "the consistency level of that history, as in `check --level`"),
     search::REVIEW,
+    search::ONLY,
 ];
 
 /// The key of a group that holds the secrets and configs of a Compose service.

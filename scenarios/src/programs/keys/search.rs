@@ -24,6 +24,10 @@ pub(crate) const REVIEW: Param = optional(
     "report a test of the suite that mishandles both a lost response and a refusal as `command/review`",
 );
 
+/// A key of `[program.test]`.
+pub(crate) const ONLY: Param =
+    optional("only", Shape::Text, "the test of the suite that runs alone, by the name that its runner prints");
+
 /// Returns a value of `[program.test]`.
 pub(crate) fn test_key<'a>(args: &'a Args, key: &str) -> Option<&'a Value> {
     if let Value::Table(test) = args.get("test")? { test.get(key) } else { None }

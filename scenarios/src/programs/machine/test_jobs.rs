@@ -205,6 +205,7 @@ impl Jobs {
     ) {
         let (machine, id) = (launch.machine, launch.command.id.clone());
         let mut command = config.command(launch.line, machine);
+        command.args.extend_from_slice(&config.test_filter);
         if launch.command.template().is_some() {
             // An image has a working directory of its own.
             let path = Path::new(&config.program.paths.working_directory()).join(&command.program);

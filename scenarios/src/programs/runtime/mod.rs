@@ -18,6 +18,7 @@ use shaketable_sim::run::{Checkpoint, Run, Verdict};
 use shaketable_sim::time::Span;
 use shaketable_sim::trace::TextSink;
 use shaketable_sim::world::Watch;
+use shaketable_verdicts::suite::Test;
 
 use super::explain::{cause, controls, evidence, provenance, remarks, requests, trace_names, versions};
 use super::keys::SYNC_STARTUP;
@@ -27,6 +28,7 @@ use super::machine::redaction::Redaction;
 use super::machine::{observer, payloads, refusals, snapshots};
 use super::spec::execution_model::Feature;
 use super::spec::program::Program;
+use super::spec::test_commands::selection;
 use super::startup::boot::{Booted, boot};
 use super::startup::rehearsal::{Problem, rehearse};
 use super::workload::{maelstrom, test_commands};
@@ -222,6 +224,10 @@ impl Runtime for Supervised {
 
     fn disable_snapshots(&self) {
         snapshots::disable();
+    }
+
+    fn with_only_test(&self, args: &Args, test: &Test) -> Option<Args> {
+        selection::with_only_test(args, test)
     }
 
     fn seeds_per_startup(&self, args: &Args) -> u64 {

@@ -89,9 +89,6 @@ impl<'a> Hunt<'a> {
             let is_new = self.state.lanes[lane].runs == 0 && self.state.rest.is_empty();
             let is_due = is_new && !runner.is_spent(self.state.runs()) && !self.has_failed_fast();
             let Some(one) = is_due.then(|| self.calm_run(lane)).flatten() else { continue };
-            if hunted.has_suite() {
-                (self.watch)(Event::Phase("running the suite without faults"));
-            }
             if expects_pass(hunted) {
                 self.check_setup(runner, &one)?;
             }

@@ -98,11 +98,11 @@ impl Hunt<'_> {
         }
     }
 
-    /// Saves the state with a new finding, and reports the finding unless it is expected.
+    /// Saves the state with a new finding, and reports it if it is unexpected or needs a review.
     fn announce(&mut self, index: usize) {
         self.save_state_early();
         let find = &self.state.finds[index];
-        if !find.expected {
+        if !find.expected || find.signature == TO_REVIEW {
             self.announced.push(find.kept.evidence.clone());
             (self.watch)(Event::Found(find));
         }

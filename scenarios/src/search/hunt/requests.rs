@@ -19,7 +19,7 @@ use crate::scenario::Scenario;
 use crate::sweep::shards::Shard;
 
 /// A fault that ends the suite costs a whole run. After this many of one shape, its other sites are
-/// skipped.
+/// postponed.
 const MAX_ENDINGS: usize = 4;
 
 /// Without a suite: the most sites of a hunt, and of one run.
@@ -65,7 +65,10 @@ impl RequestList {
     pub(super) fn next_run(&self, shard: Shard, planned: &[&RequestRun]) -> Option<RequestRun> {
         let planned: Vec<&RequestSite> = planned.iter().flat_map(|run| run.sites()).collect();
         Some(match self.trials.next(|index| shard.owns(index), &planned, has_same_shape)? {
-            Pending::Pack(waiting) => RequestRun::Packed(self.pack(&waiting, &planned)),
+            Pending::Pack(waiting) => {
+                let cheap: Vec<_> = waiting.iter().copied().filter(|site| !self.ends_suite(&site.shape)).collect();
+                RequestRun::Packed(self.pack(if cheap.is_empty() { &waiting } else { &cheap }, &planned))
+            }
             Pending::Alone(site) => RequestRun::Alone(site.clone()),
             Pending::Review(site) => RequestRun::Review(site.clone()),
         })
@@ -120,15 +123,12 @@ impl RequestList {
 
         let reached = judged.iter().rposition(|observation| *observation != Observation::Unreached);
         if let Some(last) = reached.filter(|last| last + 1 < judged.len()) {
-            self.note_ending(&sites[last].shape);
+            self.endings.push(sites[last].shape.clone());
         }
     }
 
-    fn note_ending(&mut self, shape: &RequestShape) {
-        self.endings.push(shape.clone());
-        if self.endings.iter().filter(|other| *other == shape).count() >= MAX_ENDINGS {
-            self.trials.skip(|site| site.shape == *shape);
-        }
+    fn ends_suite(&self, shape: &RequestShape) -> bool {
+        self.endings.iter().filter(|other| *other == shape).count() >= MAX_ENDINGS
     }
 
     /// Adds the results of another shard. It has the same list, if it has begun.

@@ -75,6 +75,13 @@ impl Measurement {
 
     /// Returns the index of the variation that runs next, and its most runs.
     fn current(&self) -> Option<(usize, u64)> {
+        // A test that has tolerated the loss of each of its responses needs other tests to fail.
+        let needs_suite = |Sample { rate, .. }: &Sample| {
+            rate.variation == Variation::Alone && rate.failures == 0 && rate.runs >= self.case.sites
+        };
+        if self.samples.iter().any(needs_suite) {
+            return None;
+        }
         let unmeasured = self.samples.iter().enumerate().filter(|(_, sample)| !sample.is_measured());
         if let Some((index, _)) = unmeasured.clone().find(|(_, sample)| sample.rate.runs < self.trial) {
             return Some((index, self.trial));

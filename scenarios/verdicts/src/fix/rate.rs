@@ -30,12 +30,20 @@ pub enum Variation {
     /// A fault that was aimed at a crash site visits all sites of the present build in turn. For
     /// a suite, these are the writes of the failed test.
     Sites,
+    /// The same for a suite, whose runner executes only the failed test.
+    Alone,
 }
 
 impl Variation {
     /// The variations that do not depend on the recorded timing, and so can confirm a fix.
-    pub const MEASURED: [Variation; 5] =
-        [Variation::Aimed, Variation::Delayed, Variation::Scripted, Variation::Shifted, Variation::Sites];
+    pub const MEASURED: [Variation; 6] = [
+        Variation::Aimed,
+        Variation::Delayed,
+        Variation::Scripted,
+        Variation::Shifted,
+        Variation::Sites,
+        Variation::Alone,
+    ];
 
     /// Returns the name in reports and saved cases.
     pub fn name(self) -> &'static str {
@@ -47,7 +55,13 @@ impl Variation {
             Variation::Shifted => "shifted",
             Variation::Scripted => "scripted",
             Variation::Sites => "sites",
+            Variation::Alone => "alone",
         }
+    }
+
+    /// Returns whether its fault visits the sites of the present build in turn.
+    pub fn visits_sites(self) -> bool {
+        matches!(self, Variation::Sites | Variation::Alone)
     }
 
     /// Returns whether its faults wait for events.

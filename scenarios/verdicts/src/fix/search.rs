@@ -8,6 +8,9 @@ const CROSS_CHECK_RUNS: u64 = 64;
 /// The least runs of each variation in a search that has met another failure.
 const RUNS_AFTER_FAILURE: u64 = 4;
 
+/// A test that fails alone needs no others, so the whole suite only cross-checks its fix.
+const WHOLE_SUITE_RUNS: u64 = 2;
+
 /// The bounds of [`Tally::runs_per_pass`].
 const MIN_RUNS_PER_PASS: u64 = 10;
 const MAX_RUNS_PER_PASS: u64 = 40;
@@ -102,8 +105,12 @@ impl Tally {
         let seeds = case.search_seeds * case.effort * if variation == Variation::Shifted { 2 } else { 1 };
         // Without a measurement, the minimum is all there is.
         let seeds = if can_confirm_fix(rates) { seeds.div_ceil(2) } else { seeds };
-        // The build may have more sites than the measured one, and any of them may have the bug.
-        let minimum = if variation == Variation::Sites { seeds.max(case.sites) } else { seeds };
+        let minimum = match variation {
+            // The build may have more sites than the measured one, and any may have the bug.
+            _ if variation.visits_sites() => seeds.max(case.sites),
+            _ if case.variations.contains(&Variation::Alone) => seeds.min(WHOLE_SUITE_RUNS),
+            _ => seeds,
+        };
         Tally { variation, rate, needed: rate.and_then(FailureRate::passes_needed), runs: 0, passes: 0, minimum }
     }
 

@@ -53,7 +53,8 @@ impl Test {
         self.printed_name() == other.printed_name()
     }
 
-    fn printed_name(&self) -> Option<&str> {
+    /// Returns the name without that number.
+    pub fn printed_name(&self) -> Option<&str> {
         let Test::Named(name) = self else { return None };
         let numbered = name.strip_suffix(')').and_then(|rest| rest.rsplit_once(" ("));
         Some(numbered.filter(|(_, number)| number.parse::<u64>().is_ok()).map_or(name, |(printed, _)| printed))

@@ -118,15 +118,6 @@ impl<T: PartialEq> List<T> {
         }
     }
 
-    /// Gives up the selected trials, unless their faults have been injected.
-    pub fn skip(&mut self, is_selected: impl Fn(&T) -> bool) {
-        for (trial, state) in &mut self.0 {
-            if matches!(state, State::Pending | State::Missed) && is_selected(trial) {
-                *state = State::Skipped;
-            }
-        }
-    }
-
     /// Adds the results of another shard, and the trials that only it has discovered.
     pub fn merge(&mut self, other: List<T>) {
         for (trial, state) in other.0 {

@@ -76,7 +76,7 @@ pub enum State {
     Failed,
     /// Even alone, it had no verdict or missed its site.
     Undecided,
-    /// It will not run, because similar trials were too expensive.
+    /// It will not run. Only the stored hunts of earlier releases have such trials.
     Skipped,
 }
 

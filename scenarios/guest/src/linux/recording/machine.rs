@@ -71,6 +71,10 @@ impl Machine for Recorded {
         self.call(Request::WriteFile(path.into(), content.into())).map(drop)
     }
 
+    fn mark_prepared(&mut self) {
+        self.player.borrow_mut().mark_prepared();
+    }
+
     fn persist(&mut self) -> Result<(), Error> {
         self.call(Request::Persist).map(drop)
     }

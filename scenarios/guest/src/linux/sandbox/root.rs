@@ -29,7 +29,7 @@ use syscalls::Sysno;
 use self::host::resolve;
 pub(in crate::linux) use self::opaque::DirectoryChange;
 pub(crate) use self::overlay::index_image;
-pub(in crate::linux) use self::overlay::{Overlay, image_inode};
+pub(in crate::linux) use self::overlay::{Overlay, image_inode, project_id};
 use self::paths::set_mode;
 pub(crate) use self::shared::SharedDisk;
 pub(in crate::linux) use self::volumes::Store;

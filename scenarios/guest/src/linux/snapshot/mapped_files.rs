@@ -112,9 +112,12 @@ impl<'a> MappedFiles<'a> {
                 Ok(())
             };
         };
-        // The frozen process would keep it busy after the original has ended.
+        // The frozen process keeps it busy after the original has ended. On a test machine, the
+        // supervisor sees the result of each opening for a write, and so notices `ETXTBSY`. No
+        // fault makes it rewrite such a file itself, unless that is in a shared volume.
         let executable = fs::metadata(format!("/proc/{process}/exe"))?;
-        if fs::metadata(&path)?.key() == executable.key() {
+        let is_watched = kernel.root.project_device.is_some() && kernel.root.shared.is_none();
+        if !is_watched && fs::metadata(&path)?.key() == executable.key() {
             return unsupported("an executable that a program has written");
         }
         if !self.known.contains(&path) {

@@ -15,7 +15,7 @@ use super::unsupported;
 use crate::Error;
 use crate::linux::data_directory::{each_page, open, with_access};
 use crate::linux::kernel::Kernel;
-use crate::linux::sandbox::root::{Overlay, image_inode};
+use crate::linux::sandbox::root::{Overlay, image_inode, project_id};
 use crate::linux::tracing::identity::{self, Identity};
 use crate::linux::x86_64::vdso;
 use crate::model::disk::{Id, PAGE};
@@ -134,6 +134,8 @@ pub(super) struct Tree {
     pub(super) device: u64,
     /// Only the entries of the upper layer are saved.
     layers: Option<Rc<Overlay>>,
+    /// The lower layer, if that is the project or the home directory.
+    project: Option<PathBuf>,
     /// By relative path. `None` stands for a file of the image that has been deleted.
     entries: BTreeMap<PathBuf, Option<Entry>>,
 }
@@ -151,7 +153,9 @@ impl Tree {
             for (root, layers) in plain.chain(overlays).chain(shared) {
                 let top = fs::metadata(&root)?;
                 if trees.iter().all(|known| known.device != top.dev()) {
-                    let mut tree = Tree { root, device: top.dev(), layers, entries: BTreeMap::new() };
+                    let is_project = [kernel.root.project_device, kernel.root.home_device].contains(&Some(top.dev()));
+                    let project = layers.as_ref().filter(|_| is_project).map(|layers| layers.lowers[0].clone());
+                    let mut tree = Tree { root, device: top.dev(), layers, project, entries: BTreeMap::new() };
                     tree.add(Path::new(""), Some(top))?;
                     trees.push(tree);
                 }
@@ -201,6 +205,35 @@ impl Tree {
         self.files().find(|(_, entry)| device == self.device && entry.id == id).map(|(name, _)| self.root.join(name))
     }
 
+    /// Undoes the first change to a file of the project, such as a runner's report. Overlayfs
+    /// cannot uncover the original, so a copy takes over its id. Returns whether that is possible.
+    fn revert(&self, name: &Path, original: &Metadata) -> io::Result<bool> {
+        let (Some(project), Some(id), Some(parent)) = (&self.project, project_id(original.ino()), name.parent()) else {
+            return Ok(false);
+        };
+        // A directory that was deleted and created again hides the original.
+        let was_visible = parent == Path::new("") || image_inode(fs::metadata(self.root.join(parent))?.id()).is_some();
+        if !was_visible || !original.is_file() || original.nlink() > 1 {
+            return Ok(false);
+        }
+        let path = self.root.join(name);
+        if path.symlink_metadata().is_ok() {
+            fs::remove_file(&path)?;
+        }
+        fs::copy(project.join(name), &path)?;
+        identity::assign(&fs::symlink_metadata(&path)?, id);
+        self.restore_time(name).map(|()| true)
+    }
+
+    /// Guests see the real modification time of a project's file until they change it.
+    fn restore_time(&self, name: &Path) -> io::Result<()> {
+        let original = self.project.as_ref().and_then(|project| project.join(name).symlink_metadata().ok());
+        let Some(original) = original else { return Ok(()) };
+        let copy = File::open(self.root.join(name))?;
+        // A time in the first second is the mark of a mapped file.
+        if copy.metadata()?.mtime() == 0 { Ok(()) } else { copy.set_modified(original.modified()?) }
+    }
+
     /// Removes all files that are not at their saved place, and notes the modes of the others.
     fn prune(
         &self,
@@ -223,6 +256,9 @@ impl Tree {
             stays = file.as_ref().is_some_and(|file| {
                 file.is_dir() && image_inode(file.id()) == Some(original.ino()) && file.mode() == original.mode()
             });
+            if saved.is_none() && !file.as_ref().is_some_and(Metadata::is_dir) && self.revert(name, &original)? {
+                return Ok(());
+            }
             if !stays && (saved.is_none() || original.is_dir()) {
                 let name = name.display();
                 return unsupported(&format!("`{name}` of the image or the project, which a run has changed"));
@@ -253,6 +289,9 @@ impl Tree {
                 (Some(&mode), _) => entry.update(&path, mode)?,
                 (None, Some(other)) => fs::hard_link(self.root.join(other), path)?,
                 (None, None) => entry.create(&path)?,
+            }
+            if matches!(entry.body, Body::File(_)) && image_inode(entry.id).is_some() {
+                self.restore_time(name)?;
             }
         }
         Ok(())

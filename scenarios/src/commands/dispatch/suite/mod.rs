@@ -206,6 +206,8 @@ impl TestArgs {
         }
 
         let (words, mut variables) = runners::verbose(&self.command);
+        let manifest = std::fs::read_to_string("package.json").unwrap_or_default();
+        let words = runners::through_script(&words, &manifest).unwrap_or(words);
         let command = Vec::from_iter(words.iter().map(|word| quoted_word(word))).join(" ");
         lines.extend([String::new(), "[program.test]".to_owned(), format!("suite = {}", string(&escape(&command)))]);
         lines.extend(self.service.iter().map(|service| format!("service = {}", string(service))));

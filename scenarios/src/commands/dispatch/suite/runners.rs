@@ -25,8 +25,13 @@ const RUST_BINARY: &str = "deps/NAME";
 /// The variables for each runner. They also reach one that `make` or a script starts.
 const VARIABLES: [(&[&str], &str, &str); 5] = [
     // pytest's own tracebacks parse the source of every frame, which takes longer than most tests.
-    // A run that replaces the cache files of a native run cannot use snapshots.
-    (&["pytest", "unittest"], "PYTEST_ADDOPTS", "--verbosity=1 --tb=native -o cache_dir=/tmp/pytest-cache"),
+    // Uncaptured output would run into the results.
+    // The cache of a native run could change the order of the tests.
+    (
+        &["pytest", "unittest"],
+        "PYTEST_ADDOPTS",
+        "--verbosity=1 --tb=native --capture=fd -o cache_dir=/tmp/pytest-cache",
+    ),
     (&["pytest", "unittest", "manage.py"], "PYTHONDONTWRITEBYTECODE", "1"),
     // The simulator has no package index.
     (&["uv"], "UV_NO_SYNC", "1"),
@@ -47,6 +52,23 @@ fn runner(word: &str, is_first: bool) -> &str {
 
 fn has_option(command: &[String], option: &str) -> bool {
     command.iter().any(|word| word == option || word.split('=').next() == Some(option))
+}
+
+/// Appends the options for the runner that a script of `package.json` ends with.
+pub(super) fn through_script(command: &[String], manifest: &str) -> Option<Vec<String>> {
+    let words: Vec<&str> = command.iter().map(String::as_str).collect();
+    let (["npm" | "pnpm" | "yarn", "run", name, rest @ ..] | ["npm" | "pnpm" | "yarn", name, rest @ ..]) = &words[..]
+    else {
+        return None;
+    };
+    let manifest: serde_json::Value = serde_json::from_str(manifest.trim_start_matches('\u{feff}')).ok()?;
+    let last = manifest["scripts"][name].as_str()?.rsplit(['&', '|', ';']).next()?;
+    let mut inner = shlex::split(last).filter(|inner| !inner.is_empty())?;
+    inner.extend(rest.iter().map(|word| (*word).to_owned()));
+    let (completed, _) = verbose(&inner);
+    let options = completed.strip_prefix(&inner[..]).filter(|options| !options.is_empty())?;
+    let separator = (words[0] == "npm" && !rest.contains(&"--")).then(|| "--".to_owned());
+    Some(command.iter().cloned().chain(separator).chain(options.iter().cloned()).collect())
 }
 
 /// Returns the command with those options, and the variables that have the same purpose.
@@ -82,12 +104,12 @@ pub(super) fn verbose<'a>(command: &[String]) -> (Vec<String>, Vec<(&'a str, Str
 /// Returns a faster way to run the tests of a compiled language.
 pub(super) fn advice(command: &[String]) -> Option<&'static str> {
     match (runner(&command[0], true), command.get(1)?.as_str()) {
-        ("go", "test") => {
-            Some("each run would compile the tests; build them with `go test -c`, and name that executable")
-        }
-        ("cargo", "test") => {
-            Some("each run would compile the tests; build them with `cargo test --no-run`, and name that executable")
-        }
+        ("go", "test") => Some(
+            "compilers are slow in the simulator; it is faster to run `go test -c -o suite.test ./PACKAGE`, and then to name `./suite.test` as the command",
+        ),
+        ("cargo", "test") => Some(
+            "compilers are slow in the simulator; run `cargo test --no-run` first, so that nothing is left to build",
+        ),
         _ => None,
     }
 }
@@ -109,6 +131,16 @@ mod tests {
         assert_eq!(completed("./lock.test"), "./lock.test -test.v -test.parallel=1");
         assert_eq!(completed("target/debug/deps/api-1f"), "target/debug/deps/api-1f --test-threads=1");
         assert_eq!(completed("node --test a.js"), "node --test-reporter=tap --test a.js");
+    }
+
+    #[test]
+    fn a_script_passes_the_options_on_to_its_last_command() {
+        let manifest = r#"{"scripts": {"test": "tsc && jest -i", "e2e": "vitest run", "all": "jest && eslint ."}}"#;
+        let completed = |command| through_script(&shlex::split(command)?, manifest).map(|words| words.join(" "));
+        assert_eq!(completed("npm test").as_deref(), Some("npm test -- --verbose"));
+        let vitest = "pnpm run e2e --reporter=tap";
+        assert_eq!(completed(vitest), Some(format!("{vitest} --no-file-parallelism")));
+        assert_eq!(["npm run all", "npm run missing", "npm"].map(completed), [None, None, None]);
     }
 
     #[test]

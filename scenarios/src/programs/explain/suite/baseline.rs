@@ -4,10 +4,10 @@ use shaketable_reports::counted;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::plan::Plan;
 use shaketable_sim::protocol::internal::{Abort, Remark, RemarkClass};
-use shaketable_verdicts::suite::{Baseline, Start, Status, Test};
+use shaketable_verdicts::suite::{Baseline, Message, Start, Status, Test};
 
 use crate::programs::explain::controls::Examination;
-use crate::programs::explain::requests::{applications, only_rolls_back, sites};
+use crate::programs::explain::requests::{applications, is_before_results, only_rolls_back, sites};
 use crate::programs::machine::suite::{Attempt, Observed};
 use crate::programs::spec::execution_model::Feature;
 use crate::runtime::Cancelled;
@@ -33,6 +33,16 @@ fn closed_ports(run: &Examination<'_>) -> Vec<String> {
     lines
 }
 
+/// Names the services that a test cannot find on `localhost`.
+fn unpublished_services(run: &Examination<'_>) -> Vec<String> {
+    let (program, nodes) = (&run.program, run.setting.plan.nodes);
+    let hidden = (0..nodes).filter(|&node| program.software(node, nodes).service.published.is_empty());
+    let names = hidden.map(|node| program.name(node, nodes));
+    names
+        .map(|name| format!("{name} publishes no port, so tests reach it by its name, but not on `localhost`"))
+        .collect()
+}
+
 /// Returns why nothing can be compared with a baseline, if no test passes.
 fn refusal(run: &Examination<'_>, attempt: &Attempt, start: &Start) -> Option<String> {
     if !start.passing().is_empty() {
@@ -47,7 +57,11 @@ fn refusal(run: &Examination<'_>, attempt: &Attempt, start: &Start) -> Option<St
     };
     let failure = failed.map(|test| attempt.failure(&test));
     let details = failure.iter().flat_map(|failure| failure.message().into_iter().chain(failure.story()));
-    let lines: Vec<String> = [summary].into_iter().chain(closed_ports(run)).chain(details).collect();
+    let mut lines = [vec![summary], closed_ports(run)].concat();
+    if failure.as_ref().is_some_and(|failure| failure.class() == Message::ConnectionError) {
+        lines.extend(unpublished_services(run));
+    }
+    lines.extend(details);
     Some(format!("{} this suite: {}", Abort::CannotSimulate, lines.join("\n")))
 }
 
@@ -91,7 +105,10 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> RequestRe
     sites.retain(|site| !Baseline(&start).tests_after(site.after_test.as_deref().unwrap_or_default()).is_empty());
     if only_rolls_back(&observed.requests) {
         // The result cannot be a pass, and a migration would only delay it.
-        let migrations = counted(sites.extract_if(.., |site| site.is_migration).count() as u64, "write");
+        let has_migration = sites.iter().any(|site| site.is_migration);
+        // Migrations end with queries of the schema, which count as doubtful reads.
+        let setup = sites.extract_if(.., |site| site.is_migration || (has_migration && is_before_results(site)));
+        let migrations = counted(setup.count() as u64, "write");
         let reason =
             format!("the tests roll their transactions back, and never commit; the migrations have {migrations}");
         let remedy =
@@ -123,7 +140,7 @@ fn describe_tests(run: &mut Examination<'_>, attempt: &Attempt, start: &Start) {
         run.remark(RemarkClass::Gap, "unfinished-suite", &reason, "`replay` shows the output of the suite");
     }
     if attempt.results.is_empty() {
-        let remedy = "make the runner print the result of each test, as with `-v`";
+        let remedy = "its writes take a run each; `-v` or a TAP reporter may make its runner report each test";
         return run.remark(RemarkClass::Advice, "unknown-runner", "the whole suite counts as one test", remedy);
     }
     let [passed, skipped, mut failed] =

@@ -8,7 +8,7 @@ use shaketable_verdicts::suite::{Baseline, Test};
 use shaketable_verdicts::trials::Observation;
 
 use super::Finding;
-use super::repetition::{Candidate, repeat};
+use super::repetition::{Candidate, repeat, suite_of};
 use crate::programs::explain::controls::Examination;
 use crate::programs::keys::search::is_under_review;
 use crate::programs::machine::payloads;
@@ -37,7 +37,9 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<Re
         for (index, Judgement { observation, witness }) in judgements.iter_mut().enumerate() {
             if let (Observation::Failed, Some(witness), Some(hit)) = (*observation, witness, hits[index]) {
                 let caller = &faults[index].tests[0];
-                *observation = repeat(run, Candidate { baseline, witness, caller, hit, requests: &observed.requests })?;
+                let calm = suite_of(&run.execute(run.baseline_plan(), run.args())?);
+                let requests = calm.as_ref().map_or(&observed.requests, |(_, requests)| requests);
+                *observation = repeat(run, Candidate { baseline, witness, caller, hit, requests })?;
             }
         }
     }

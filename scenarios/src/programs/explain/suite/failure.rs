@@ -20,6 +20,7 @@ static CONNECTION_ERROR: LazyLock<Regex> = LazyLock::new(|| {
         r"Connection(?:Reset|Refused|Aborted|Closed|Lost)?(?:Error|Exception)|Disconnected|SocketClosed",
         r"(?i:connection (?:is |was |has been )?(?:reset|refused|closed|lost|aborted|terminated|ended|broken|error))",
         r"(?i:closed (?:the|network) connection|lost connection|bad connection|conn closed|server disconnected)",
+        r"server has gone away|reading greeting packet|EOFError|NotConnected|MongoNetworkError",
         r"(?i:broken pipe|socket hang up|socket closed|other side closed|fetch failed|stream isn't writeable)",
     ];
     Regex::new(&phrases.join("|")).expect("the pattern is valid")
@@ -74,7 +75,7 @@ impl Failure<'_> {
         self.lines.iter().map(String::as_str).filter(|line| !TAP_SYNTAX.is_match(line)).collect()
     }
 
-    fn class(&self) -> Message {
+    pub(super) fn class(&self) -> Message {
         if self.expiry.is_some() {
             Message::Other
         } else if self.lines.iter().all(|line| line.trim().is_empty()) {
@@ -105,6 +106,18 @@ impl Failure<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_totals_of_a_runner_are_not_its_message() {
+        for (before, message, after) in [
+            ("1) LockTest::testLock", "PDOException: MySQL server has gone away", "ERRORS!\nTests: 3, Assertions: 2"),
+            ("  1) Error:\nTube#test_put:", "EOFError: end of file", "20 runs, 20 assertions, 0 failures"),
+        ] {
+            let report: Vec<String> = format!("{before}\n{message}\n\n{after}").lines().map(String::from).collect();
+            let failure = Failure { lines: &report, expiry: None };
+            assert_eq!((failure.message().as_deref(), failure.class()), (Some(message), Message::ConnectionError));
+        }
+    }
 
     #[test]
     fn the_syntax_of_tap_is_not_a_message() {

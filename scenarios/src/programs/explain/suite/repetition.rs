@@ -2,8 +2,8 @@
 
 use shaketable_reports::counted;
 use shaketable_sim::faults::PlannedFault;
-use shaketable_sim::param::Value;
-use shaketable_sim::protocol::internal::RemarkClass;
+use shaketable_sim::param::{Args, Value};
+use shaketable_sim::protocol::internal::{RemarkClass, RequestSelector};
 use shaketable_sim::rng::Seed;
 use shaketable_verdicts::Step;
 use shaketable_verdicts::suite::{Baseline, Repeat, Repeated, Repetition, Start, Status, Test};
@@ -12,9 +12,10 @@ use shaketable_verdicts::trials::Observation;
 use crate::programs::explain::controls::Examination;
 use crate::programs::machine::suite::Observed;
 use crate::programs::machine::traffic::{Hit, RequestLog};
+use crate::programs::spec::test_commands::selection::with_only_test;
 use crate::registry::{AnyService, Outcome};
 use crate::runtime::Cancelled;
-use crate::runtime::requests::{RequestShape, subject};
+use crate::runtime::requests::{RequestShape, RequestSite, subject};
 
 /// A test that has failed after a lost response, and has passed with a refusal.
 #[derive(Clone, Copy)]
@@ -25,13 +26,19 @@ pub(super) struct Candidate<'a> {
     /// The test that has made the request.
     pub(super) caller: &'a Test,
     pub(super) hit: &'a Hit,
+    /// Those of the same seed without faults.
     pub(super) requests: &'a RequestLog,
 }
 
 /// Returns `None` if the run has ended before its suite.
-fn suite_of(outcome: &Outcome<AnyService>) -> Option<(Start, RequestLog)> {
+pub(super) fn suite_of(outcome: &Outcome<AnyService>) -> Option<(Start, RequestLog)> {
     let observed = Observed::of(&outcome.diagnosis)?;
     Some((observed.attempts.first()?.start(), observed.requests.clone()))
+}
+
+/// Returns the number of the last write of a kind, or 0.
+fn last_nth<'a>(writes: impl Iterator<Item = &'a RequestSite>, kind: &str) -> u64 {
+    writes.filter(|write| write.shape.kind == kind).map(|write| write.nth).max().unwrap_or(0)
 }
 
 /// Returns what the failure of a candidate means.
@@ -40,16 +47,19 @@ pub(super) fn repeat(run: &mut Examination<'_>, candidate: Candidate<'_>) -> Res
     // Seeds that differ only in their low bits share their start-up.
     let own = run.setting.seed.0;
     let seed = |round: u64| Seed(own ^ round);
-    let (mut repetition, mut calm) = (Repetition::default(), None);
+    let (whole, mut calm) = (run.args(), None);
+    let alone = with_only_test(&whole, witness).filter(|_| candidate.is_direct());
+    let args = |is_alone: bool| alone.as_ref().filter(|_| is_alone).unwrap_or(&whole).clone();
+    let mut repetition = if alone.is_some() { Repetition::alone() } else { Repetition::default() };
     loop {
         match repetition.step() {
-            Step::Run(Repeat { round, with_fault: false }) => {
-                calm = suite_of(&run.execute_seed(run.baseline_plan(), run.args(), seed(round))?);
+            Step::Run(Repeat { round, with_fault: false, is_alone }) => {
+                calm = suite_of(&run.execute_seed(run.baseline_plan(), args(is_alone), seed(round))?);
                 let fails = |start| baseline.status(&baseline.counterpart(witness, start), start) == Status::Failed;
                 repetition.record(calm.as_ref().is_some_and(|(start, _)| fails(start)));
             }
-            Step::Run(Repeat { round, with_fault: true }) => repetition.record(match &calm {
-                Some((start, requests)) => candidate.fails_again(run, seed(round), start, requests)?,
+            Step::Run(Repeat { round, with_fault: true, is_alone }) => repetition.record(match &calm {
+                Some((start, requests)) => candidate.fails_again(run, args(is_alone), seed(round), start, requests)?,
                 None => false,
             }),
             Step::Done(Repeated::Confirmed) => return Ok(Observation::Failed),
@@ -70,40 +80,51 @@ pub(super) fn repeat(run: &mut Examination<'_>, candidate: Candidate<'_>) -> Res
 }
 
 impl Candidate<'_> {
+    /// Returns whether the failed test may have made the request itself.
+    fn is_direct(self) -> bool {
+        self.baseline.tests_after(self.hit.after_test.as_deref().unwrap_or_default()).contains(self.witness)
+    }
+
     /// Runs another seed with the fault. `calm` and `requests` are from that seed without it.
     fn fails_again(
         self,
         run: &mut Examination<'_>,
+        args: Args,
         seed: Seed,
         calm: &Start,
         requests: &RequestLog,
     ) -> Result<bool, Cancelled> {
         let mut plan = run.with_injected_faults();
         let of_test = plan.faults.get_mut(self.hit.fault).filter(|fault| fault.args.get("after-test").is_some());
-        of_test.into_iter().for_each(|fault| self.aim(fault, calm, requests));
-        let (outcome, witness) =
-            (run.execute_seed(plan, run.args(), seed)?, self.baseline.counterpart(self.witness, calm));
+        of_test.into_iter().for_each(|fault| self.aim(fault, calm, requests, args != *run.setting.args));
+        let (outcome, witness) = (run.execute_seed(plan, args, seed)?, self.baseline.counterpart(self.witness, calm));
         Ok(suite_of(&outcome).is_some_and(|(start, _)| Baseline(calm).status(&witness, &start) == Status::Failed))
     }
 
     /// Makes a fault select the same write in another seed. That seed may run the tests in another
     /// order, and the kind of a request may contain a random key.
-    fn aim(self, fault: &mut PlannedFault, calm: &Start, requests: &RequestLog) {
+    fn aim(self, fault: &mut PlannedFault, calm: &Start, requests: &RequestLog, is_alone: bool) {
         let Hit { route, kind, after_test, .. } = self.hit;
         let is_on_route = |shape: &RequestShape| (shape.caller, shape.server) == (route.0.index(), route.1.index());
-        let mut then = self
+        let then = self
             .requests
             .writes
             .iter()
             .map(|(site, _)| site)
             .filter(|it| is_on_route(&it.shape) && it.after_test == *after_test);
-        let caller = self.baseline.counterpart(self.caller, calm);
-        let mut now = requests.writes.iter().map(|(site, _)| site).filter(|it| {
+        let caller = self.baseline.counterpart(if self.is_direct() { self.witness } else { self.caller }, calm);
+        let now = requests.writes.iter().map(|(site, _)| site).filter(|it| {
             let tests = || Baseline(calm).tests_after(it.after_test.as_deref().unwrap_or_default());
             is_on_route(&it.shape) && tests().contains(&caller)
         });
         let same = now.clone().find(|it| it.shape.kind == *kind);
-        if let Some(writes) = same.or_else(|| now.nth(then.position(|it| it.shape.kind == *kind)?)) {
+        if let Some(writes) = same.or_else(|| now.clone().nth(then.clone().position(|it| it.shape.kind == *kind)?)) {
+            if is_alone {
+                // The first test of a start also has the writes of shared fixtures, before its own.
+                let nth = RequestSelector::of(&fault.args).map_or(1, |selector| selector.nth);
+                let nth = (nth + last_nth(now, &writes.shape.kind)).saturating_sub(last_nth(then, kind));
+                fault.args.set("nth", Value::Count(nth.max(1)));
+            }
             fault.args.set("request", Value::Text(writes.shape.kind.clone()));
             fault.args.set("after-test", Value::Text(writes.after_test.clone().unwrap_or_default()));
         }

@@ -9,10 +9,11 @@ use shaketable_sim::time::Span;
 
 use super::operations::has_templates;
 use super::{Reader, entries, setting, text};
-use crate::programs::keys::search::REVIEW;
+use crate::programs::keys::search::{ONLY, REVIEW};
 use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::{Group, Program, Software};
 use crate::programs::spec::service::Service;
+use crate::programs::spec::test_commands::selection;
 use crate::programs::spec::test_commands::{Kind, Start, TestCommand, Tests};
 
 const CONCURRENCY: u64 = 4;
@@ -85,6 +86,12 @@ impl Reader {
         }
         tests.setup = raw.get("setup").map(|command| self.command_in(&software, command));
         raw.get("root").into_iter().for_each(|root| self.project_root(root));
+        if let Some(only) = raw.get(ONLY.name)
+            && text(raw.get("suite")).and_then(|command| selection::arguments(command, "")).is_none()
+        {
+            let error = only.error("`only` needs a `suite` whose runner is known to select tests");
+            self.errors.push(error.help("select the test in the command instead"));
+        }
         if tests.suite().is_some() {
             self.check_suite(raw);
         } else {

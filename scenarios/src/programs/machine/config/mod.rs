@@ -27,7 +27,7 @@ use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::{Program, Software, intern};
 use crate::programs::spec::service::Condition;
 use crate::programs::spec::template::{CommandLine, expand};
-use crate::programs::spec::test_commands::{Tests, stated_template};
+use crate::programs::spec::test_commands::{Tests, selection, stated_template};
 use crate::runtime::requests::REQUEST_PREFIX;
 
 const DEFAULT_USER: u32 = 1000;
@@ -51,6 +51,8 @@ pub(in crate::programs) struct Config {
     pub(in crate::programs) client_give_up: Span,
     pub(in crate::programs) seeds_per_startup: u64,
     pub(in crate::programs) test_template: Option<&'static str>,
+    /// The arguments that select one test of the suite.
+    pub(in crate::programs) test_filter: Vec<String>,
     /// The period of faults that `during` was written for, if a search has postponed the heal.
     pub(in crate::programs) tolerated_window: Option<Span>,
     /// In a control run, the service whose exit is in question.
@@ -93,6 +95,7 @@ impl Config {
             // The slots of test commands share one machine.
             clients: if program.tests.is_some() { 1 } else { plan.clients.count },
             test_template: stated_template(args),
+            test_filter: selection::stated_arguments(args).unwrap_or_default(),
             tolerated_window: match (args.get(COMMAND_WINDOW.name), plan.heal) {
                 (Some(&Value::Span(window)), Some(heal)) if Instant::ZERO + window < heal.at => Some(window),
                 _ => None,

@@ -38,12 +38,15 @@ static FORMS: LazyLock<[Form; 10]> = LazyLock::new(|| {
     ])
 });
 
-/// An uncaught exception of Python or JavaScript. In the report of one test, it is the failure. In
-/// the output of a whole command, it may have been handled.
-static EXCEPTIONS: LazyLock<[Form; 2]> = LazyLock::new(|| {
+/// An uncaught exception. In the report of one test, it is the failure. In the output of a whole
+/// command, it may have been handled.
+static EXCEPTIONS: LazyLock<[Form; 4]> = LazyLock::new(|| {
     forms([
         ("Traceback (", r"^Traceback \(.*\n(?: .*\n)+(\S.*)"),
         ("Error", r"^ *(\w*Error\b[^:\n]*(?:: .*)?)\n(?:.*\n){0,20}? +at "),
+        // PHPUnit and Minitest, which end with their totals
+        (", Assertions: ", r"^\d+\) \S+::.*\n(\S.*)"),
+        (" assertions, ", r"^(?: *\d+\) )?(?:Failure|Error):\n.*:\n(\S.*)"),
     ])
 });
 

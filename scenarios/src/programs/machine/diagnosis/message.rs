@@ -61,7 +61,10 @@ pub(in crate::programs) fn of_test(output: &[&str], model: ExecutionModel) -> Op
 
 /// Returns the message as the test printed it.
 pub(in crate::programs) fn verbatim(output: &[&str], model: ExecutionModel) -> Option<String> {
-    find(output, model).map(|(_, message)| message.trim().to_owned())
+    // The plan of TAP follows the result of the failed test.
+    let is_plan = |line: &str| line.strip_prefix("1..").is_some_and(|count| count.parse::<u64>().is_ok());
+    let output: Vec<&str> = output.iter().copied().filter(|line| !is_plan(line)).collect();
+    find(&output, model).map(|(_, message)| message.trim().to_owned())
 }
 
 /// Returns the message in a runner's report on a single test. Some runners indent all of it.
@@ -215,6 +218,12 @@ mod tests {
         ] {
             assert_eq!(message(output), expected, "{output}");
         }
+    }
+
+    #[test]
+    fn the_headline_of_tap_names_the_test() {
+        let output = ["ok 1 - opens", "not ok 2 - pays", "ok 3 - closes", "1..3"];
+        assert_eq!(verbatim(&output, ExecutionModel::of(&Default::default())).as_deref(), Some(output[1]));
     }
 
     #[test]

@@ -32,8 +32,10 @@ impl Guest {
     }
 
     pub(super) fn note_suite_packet(&self, packet: &Packet) {
-        if self.tests.suite().is_some() && !packet.payload().is_empty() {
-            self.cluster.suite.borrow_mut().on_request();
+        let is_request = self.tests.suite().is_some() && !packet.payload().is_empty();
+        if is_request && self.cluster.suite.borrow_mut().on_request() {
+            // No fault at a request can act earlier, so all trials of this seed can start here.
+            self.host.machine.borrow_mut().mark_prepared();
         }
     }
 

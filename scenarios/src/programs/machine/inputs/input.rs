@@ -35,6 +35,10 @@ impl Input {
         // Linux adds this suffix to a file that was replaced after it was mounted.
         let name = access.path.to_string_lossy();
         let path = resolve(Path::new(name.trim_end_matches(" (deleted)")), &|_| None)?;
+        // A suite also has its project at the host's path, which differs between clones.
+        let in_project =
+            path.strip_prefix(program.paths.top()).ok().map(|name| Path::new(SCENARIO).iter().chain(name).collect());
+        let path = in_project.filter(|_| program.has_project_as_on_host() && container.image.is_none()).unwrap_or(path);
         let group = match container.mount_of(&path) {
             Some(mount) if matches!(mount.source, Source::Host(_)) => {
                 let mut groups = program.groups.iter();

@@ -51,6 +51,7 @@ struct Running {
 pub(super) struct SuiteLog {
     pub(super) attempts: Vec<Attempt>,
     running: Option<Running>,
+    has_request: bool,
 }
 
 impl SuiteLog {
@@ -69,10 +70,12 @@ impl SuiteLog {
         Some(test)
     }
 
-    pub(super) fn on_request(&mut self) {
+    /// Returns whether it is the first request of the run.
+    pub(super) fn on_request(&mut self) -> bool {
         if let Some(running) = &mut self.running {
             running.reader.note_request();
         }
+        !std::mem::replace(&mut self.has_request, true)
     }
 
     pub(super) fn deadline(&self) -> Option<Instant> {

@@ -39,6 +39,22 @@ pub(in crate::programs) struct Conversation {
     pub(in crate::programs) in_flight: VecDeque<(u64, &'static str)>,
 }
 
+/// Credentials in an unknown protocol cannot be masked, so only a leading keyword is shown.
+fn summary(data: &[u8]) -> String {
+    const LONGEST_HEADER: usize = 8;
+    let keyword = |start: usize| {
+        let rest = data.get(start..)?;
+        let word = &rest[..rest.iter().take(16).position(|byte| *byte == b' ')?];
+        let is_command = start == 0 && word.iter().all(u8::is_ascii_lowercase);
+        let follows_header = start == 0 || data[start - 1].is_ascii_control();
+        (word.len() >= 3 && follows_header && (is_command || word.iter().all(u8::is_ascii_uppercase))).then_some(word)
+    };
+    match (0..=LONGEST_HEADER).find_map(keyword) {
+        Some(word) => format!("{} … ({} bytes)", word.escape_ascii(), data.len()),
+        None => format!("{} bytes", data.len()),
+    }
+}
+
 impl Conversation {
     pub(in crate::programs) fn protocol(&self) -> Option<&'static str> {
         self.decoder.protocol().filter(|_| !self.is_unknown)
@@ -102,8 +118,7 @@ impl Conversation {
 
     /// Without a decoder, a request is all that a client sends until the server's next data.
     fn exchange(&mut self, is_from_server: bool, position: u64, data: &[u8]) -> Messages {
-        // Credentials in an unknown protocol cannot be masked.
-        let message = |id| Decoded { id, text: format!("{} bytes", data.len()), ..Decoded::default() };
+        let message = |id| Decoded { id, text: summary(data), ..Decoded::default() };
         let mut messages = Messages::default();
         if let Some((id, class)) = self.exchange.take_if(|_| is_from_server) {
             (messages.responses, messages.answers) = (vec![(message(id), class)], vec![id]);
@@ -113,4 +128,12 @@ impl Conversation {
         }
         messages
     }
+}
+
+#[test]
+fn undecoded_data_shows_at_most_its_keyword() {
+    assert_eq!(summary(b"put 0 0 60 2\r\n"), "put … (14 bytes)");
+    assert_eq!(summary(b"A\0\0\0\x03INSERT INTO"), "INSERT … (16 bytes)");
+    assert_eq!(summary(b"\x0b\0\0\x03open sesame"), "15 bytes");
+    assert_eq!(summary(b"SECRET\r\n"), "8 bytes");
 }

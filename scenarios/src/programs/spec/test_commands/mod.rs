@@ -6,6 +6,7 @@
 //! machine.
 
 pub(in crate::programs) mod operation;
+pub(in crate::programs) mod selection;
 
 use shaketable_sim::id::NodeId;
 use shaketable_sim::param::{Args, Value};

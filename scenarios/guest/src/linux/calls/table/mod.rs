@@ -97,6 +97,9 @@ impl Kernel {
             _ => Ok(Outcome::Pass),
         };
         if let Err(Failure::Errno(errno)) = reply {
+            if errno.0 == nix::libc::ETXTBSY {
+                self.notice("a write to an executable that has run");
+            }
             self.check_file_limit(call, errno)?;
         }
         reply

@@ -48,6 +48,11 @@ pub(in crate::linux) fn image_inode(number: u64) -> Option<u64> {
     (number & LAYER_BITS != 0).then_some(number & !LAYER_BITS)
 }
 
+/// The reverse of [`image_inode`], for an overlay with a single lower layer.
+pub(in crate::linux) fn project_id(inode: u64) -> Option<u64> {
+    (inode & LAYER_BITS == 0).then_some(inode | 1 << 63)
+}
+
 fn describe(file: &Metadata, listed: Option<&Attributes>) -> ImageFile {
     let real = file.mode() & 0o7777;
     let Attributes { user, group, mode } = listed.copied().unwrap_or(Attributes { user: 0, group: 0, mode: real });
