@@ -54,8 +54,8 @@ pub(super) struct Variations<'a> {
     pub(super) recorded: &'a CaseRecord,
     /// The events that the faults of programs were aimed at.
     aims: &'a [Aim],
-    /// The variation that visits the writes of a suite's test.
-    at_writes: Variation,
+    /// Whether the failed test of a suite confirms its fix alone.
+    is_alone: bool,
 }
 
 impl<'a> Variations<'a> {
@@ -64,19 +64,14 @@ impl<'a> Variations<'a> {
     pub(super) fn of(case: &'a Scenario, recorded: &'a CaseRecord) -> Option<Variations<'a>> {
         let aims = if case.protocol.hosted { &recorded.provenance.as_ref()?.aims[..] } else { &[] };
         // A test's passes count only if it has failed under the same conditions.
-        let has_failed_alone = recorded.failure_rates.iter().any(|rate| rate.variation == Variation::Alone);
-        let at_writes = if has_failed_alone { Variation::Alone } else { Variation::Sites };
-        (recorded.signature.split('/').next() != Some(RUNAWAY)).then_some(Variations {
-            case,
-            recorded,
-            aims,
-            at_writes,
-        })
+        let is_alone =
+            case.is_request_trial() && recorded.failure_rates.iter().any(|rate| rate.variation == Variation::Alone);
+        (recorded.signature.split('/').next() != Some(RUNAWAY)).then_some(Variations { case, recorded, aims, is_alone })
     }
 
     /// Returns the variations in which the failed test of a suite runs alone, if it can.
     pub(super) fn alone(self) -> Option<Variations<'a>> {
-        self.config_of_test().map(|_| Variations { at_writes: Variation::Alone, ..self })
+        self.config_of_test().map(|_| Variations { is_alone: true, ..self })
     }
 
     fn config_of_test(self) -> Option<Args> {
@@ -88,12 +83,14 @@ impl<'a> Variations<'a> {
     pub(super) fn facts(self) -> fix::Case {
         let all = [Variation::Recorded, Variation::Rigid].into_iter().chain(Variation::MEASURED);
         let variations: Vec<Variation> = all.filter(|variation| self.applies(*variation)).collect();
-        let writes = self.case.is_request_trial().then(|| unlimited(self.writes(self.seed(0), Runner::UNLIMITED)));
+        let at_writes = variations.iter().filter(|variation| self.case.is_request_trial() && variation.visits_sites());
+        let writes = at_writes.map(|&variation| unlimited(self.writes(variation, self.seed(0), Runner::UNLIMITED)));
+        let sites = writes.map(|writes| writes.len() as u64).max().unwrap_or(0);
         fix::Case {
             fragile: variations.iter().copied().filter(|variation| self.depends_on_site(*variation)).collect(),
             variations,
             search_seeds: self.recorded.provenance.as_ref().map_or(SEARCH_SEEDS, |provenance| provenance.search_seeds),
-            sites: writes.map_or(0, |writes| writes.len() as u64),
+            sites,
             effort: self.effort(),
             is_accepted: matches!(self.case.expect.verdict, Expected::Pass),
             is_served: true,
@@ -108,9 +105,10 @@ impl<'a> Variations<'a> {
 
     fn applies(self, variation: Variation) -> bool {
         match variation {
+            _ if self.is_alone => variation.visits_sites(),
             Variation::Recorded => true,
             // A fix often replaces the request, so only its successors can confirm that.
-            _ if self.case.is_request_trial() => variation == self.at_writes,
+            _ if self.case.is_request_trial() => variation == Variation::Sites,
             Variation::Rigid => self.case.plan.faults.len() > 1 || !self.case.protocol.hosted,
             Variation::Aimed | Variation::Delayed => !self.aims.is_empty(),
             Variation::Scripted => unshrunk::with_workload(self.case, self.recorded).is_some(),
@@ -164,7 +162,7 @@ impl<'a> Variations<'a> {
                 let round = rounds.start + item.place;
                 let (scenario, seed) = match variation {
                     Variation::Sites | Variation::Alone if self.case.is_request_trial() => {
-                        self.at_request(round, runner)?
+                        self.at_request(variation, round, runner)?
                     }
                     Variation::Sites => self.at_site(round, runner)?,
                     // Longer faults would exceed the bound in a correct build too.
@@ -289,8 +287,8 @@ impl<'a> Variations<'a> {
 
     /// Returns the writes of the present build that can affect the recorded test. There are none if
     /// that test is gone, or does not pass without faults.
-    fn writes(self, seed: Seed, runner: Runner<'_>) -> Result<Vec<RequestSite>, Cancelled> {
-        let mut calm = self.unshrunk(self.at_writes);
+    fn writes(self, variation: Variation, seed: Seed, runner: Runner<'_>) -> Result<Vec<RequestSite>, Cancelled> {
+        let mut calm = self.unshrunk(variation);
         let after_test = RequestSelector::of(&calm.plan.faults.remove(0).args).and_then(|selector| selector.after_test);
         let listing = runner.outcome(Subject::own(&calm), seed, Purpose::Variation)?;
         let Some((start, mut writes)) =
@@ -319,11 +317,11 @@ impl<'a> Variations<'a> {
     }
 
     /// Returns a round of [`Variation::Sites`] for a suite. It takes each of those writes in turn.
-    fn at_request(self, round: u64, runner: Runner<'_>) -> Result<(Scenario, Seed), Cancelled> {
+    fn at_request(self, variation: Variation, round: u64, runner: Runner<'_>) -> Result<(Scenario, Seed), Cancelled> {
         let seed = self.seed(round / ROUNDS_PER_LISTING);
-        let mut varied = self.unshrunk(self.at_writes);
+        let mut varied = self.unshrunk(variation);
         let recorded = varied.plan.faults.remove(0);
-        let sites = self.writes(seed, runner)?;
+        let sites = self.writes(variation, seed, runner)?;
         // Without a site, the run lacks its fault, and so confirms nothing.
         let fault = sites.get(round as usize % sites.len().max(1)).and_then(|site| varied.lost_response(site));
         varied.plan.faults.extend(fault.map(|fault| PlannedFault { kind: recorded.kind, ..fault }));

@@ -28,6 +28,8 @@ fn a_test_that_fails_alone_confirms_its_fix_alone() {
     assert_has(&keep(&project, &scenario), &["alone 6 of 6 failed"]);
     for (test, result, code) in [
         ("t charges 'post /add/c && post /add/b && is b 1'", "still-fails", 0),
+        ("t charges 'if is a 5; then post /add/b && is b 1; else post /set/b?1; fi'", "still-fails", 0),
+        ("t charges 'post /set/b?1 && ! is a 5'", "undecided", 3),
         ("t charges 'post /set/b?1 && is b 1 && is a 5'", "undecided", 3),
         ("t charges 'post /set/b?1 && is b 1'", "fixed", 1),
     ] {

@@ -22,7 +22,7 @@ fn compose(directory: &std::path::Path, text: &str) {
 #[track_caller]
 fn run(project: &Project, directory: &str, args: &[&str], code: i32) -> String {
     let mut command = command(args);
-    command.current_dir(project.0.join(directory)).env("API_KEY", "k7f3a9c1e5").env("HOME", project.0.join("home"));
+    command.current_dir(project.0.join(directory)).env("API_KEY", "kxfyazcqew").env("HOME", project.0.join("home"));
     let output = command.output().expect("the program runs");
     let text = String::from_utf8([output.stdout, output.stderr].concat()).expect("text");
     assert_eq!(output.status.code(), Some(code), "{text}");
@@ -61,6 +61,13 @@ fn an_unknown_protocol_has_a_site_for_each_exchange() {
             );
         }
     }
+}
+
+#[test]
+fn a_reconnection_does_not_take_the_place_of_a_write() {
+    let scenario = without("patterns").replace("./counter serve", "./lines").replace("sh tests.sh", "./lines pool");
+    let hunted = hunt(&Project::new("lines", "pool"), &scenario, "--from=0 --runs=20", 1);
+    assert_eq!(findings(&hunted), ["command/suite: the test `adds` fails when the response to `exchange` is lost"]);
 }
 
 #[test]
@@ -128,12 +135,23 @@ fn published_ports_work_in_all_of_their_forms() {
 
 #[test]
 fn inherited_variables_stay_out_of_files_and_payloads_out_of_a_resumed_hunt() {
-    let project = project("secret", &["t adds 'post /add/a?payload && is a 1 \"${#API_KEY} letters: $API_KEY\"'"]);
+    let project = project(
+        "secret",
+        &["t adds-$API_KEY 'post /add/$API_KEY?payload && is $API_KEY 1 \"${#API_KEY} letters: $API_KEY\"'"],
+    );
     compose(&project.0, API);
     let args = ["test", "-e", "API_KEY", "--runs=3", "--", "sh", "tests.sh"];
     assert_has(&run(&project, ".", &args, 1), &["10 letters", "?payload"]);
     let resumed = run(&project, ".", &[&["--no-payloads"], &args[..]].concat(), 1);
-    assert!(!resumed.contains("?payload") && !resumed.contains("k7f3a9c1e5"), "{resumed}");
-    let search = std::process::Command::new("grep").args(["-rl", "k7f3a9c1e5"]).arg(&project.0).output().unwrap();
+    assert!(!resumed.contains("?payload") && !resumed.contains("kxfyazcqew"), "{resumed}");
+    let search = std::process::Command::new("grep").args(["-rl", "kxfyazcqew"]).arg(&project.0).output().unwrap();
     assert_eq!(search.status.code(), Some(1), "{search:?}");
+}
+
+#[test]
+fn a_link_within_the_project_follows_its_rebuilt_target() {
+    let project = project("link", &["echo new >built", "t follows 'grep -q new link && ln -sfn other link'", PASSES]);
+    file(&project.0, "built", "old");
+    std::os::unix::fs::symlink("built", project.0.join("link")).unwrap();
+    assert_has(&hunt(&project, &without("patterns"), "--from=0 --runs=2", 0).to_string(), &["2 of 2 tests passed"]);
 }

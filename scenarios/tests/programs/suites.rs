@@ -115,7 +115,7 @@ fn an_error_that_reaches_the_test_is_counted_and_is_no_violation() {
         "without faults: 4 of 5 tests passed",
         "the test `is broken` fails without faults (expected 9, got 1); it is excluded",
         "4 of 4 lost responses tried, none failed, 2 tolerated, 2 where the error reached the test",
-        "nothing found in 3 runs",
+        "nothing found in 4 runs",
     ];
     assert_has(&text, &expected);
 }

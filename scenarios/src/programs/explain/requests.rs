@@ -32,13 +32,13 @@ pub(super) fn sites(log: &RequestLog) -> Vec<RequestSite> {
     ranked.into_values().collect()
 }
 
-pub(super) fn is_before_results(site: &RequestSite) -> bool {
+fn is_before_results(site: &RequestSite) -> bool {
     site.after_test.as_deref() == Some("")
 }
 
 /// Returns whether the tests roll their writes back, and only their set-up has committed any.
 pub(super) fn only_rolls_back(log: &RequestLog) -> bool {
-    let Some(first) = log.first_rollback else { return false };
+    let Some(first) = log.first_rollback.or(log.has_open_write.then_some(0)) else { return false };
     let has_migration = log.writes[..first].iter().any(|(_, effect)| *effect == Effect::Schema);
     let may_write = |(site, effect): &(RequestSite, Effect)| *effect == Effect::Write || site.shape.kind == EXCHANGE;
     let mut writes = log.writes.iter().enumerate().filter(|(_, write)| may_write(write));
@@ -69,7 +69,7 @@ mod tests {
     use crate::runtime::requests::RequestShape;
 
     /// Reads one letter for each event: a result (`|`), a rollback (`r`), a change of the schema
-    /// (`s`), a doubtful read (`?`), or a write of that kind.
+    /// (`s`), a doubtful read (`?`), an uncommitted write (`o`), or a write of that kind.
     fn log(events: &str) -> RequestLog {
         let (mut log, mut test) = (RequestLog::default(), String::new());
         for letter in events.chars() {
@@ -78,6 +78,7 @@ mod tests {
             match letter {
                 '|' => test.push('t'),
                 'r' => _ = log.first_rollback.get_or_insert(log.writes.len()),
+                'o' => log.has_open_write = true,
                 's' => log.writes.push((site, Effect::Schema)),
                 '?' => log.writes.push((site, Effect::Doubtful)),
                 _ => log.writes.push((site, Effect::Write)),
@@ -95,7 +96,7 @@ mod tests {
 
     #[test]
     fn only_a_commit_of_a_test_counts_against_its_rollbacks() {
-        assert_eq!(["smsmr|r|?s", "srr", "r"].map(|events| only_rolls_back(&log(events))), [true; 3]);
-        assert_eq!(["sr|a", "s|ar", "sra", "ar", "s"].map(|events| only_rolls_back(&log(events))), [false; 5]);
+        assert_eq!(["smsmr|r|?s", "srr", "r", "so|o"].map(|events| only_rolls_back(&log(events))), [true; 4]);
+        assert_eq!(["sr|a", "s|ar", "sra", "ar", "s", "soa"].map(|events| only_rolls_back(&log(events))), [false; 6]);
     }
 }

@@ -1,5 +1,6 @@
 //! Masks the secrets that programs print, because results quote their logs. This happens outside
-//! the run, so it changes neither a digest nor the match of a log pattern.
+//! the run, so it changes neither a digest nor the match of a log pattern. Only the names by which
+//! faults select the tests and requests of a suite are masked during it.
 
 use std::borrow::Cow;
 use std::cmp::Reverse;
@@ -10,12 +11,21 @@ use shaketable_sim::run::Verdict;
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::trace::json;
 
+use crate::programs::spec::program::Program;
+
 /// A shorter text would match by accident.
 const MIN_LENGTH: usize = 6;
 
 /// The texts to mask, longest first, because one may contain another.
 #[derive(Debug)]
 pub(in crate::programs) struct Redaction(Vec<String>);
+
+/// Masks a text from which a saved case may take the name of a test or of a request.
+pub(super) fn mask_name(program: &Program, text: &mut String) {
+    if let Some(secrets) = program.tests.as_ref().and_then(|tests| tests.secrets.get()) {
+        Redaction::new(secrets).mask(text);
+    }
+}
 
 impl Redaction {
     pub(in crate::programs) fn new(secrets: &[String]) -> Redaction {
@@ -31,6 +41,11 @@ impl Redaction {
         let before = text.len();
         for secret in &self.0 {
             *text = text.replace(secret, "***");
+            // The summary of a request shortens long values.
+            let ends = (MIN_LENGTH..secret.len()).rev().filter(|_| text.contains('…'));
+            for start in Vec::from_iter(ends.filter_map(|end| secret.get(..end))) {
+                *text = text.replace(&format!("{start}…"), "***");
+            }
         }
         text.len() < before
     }
@@ -83,4 +98,11 @@ impl Redaction {
         }
         if has_changed { event.to_string().into() } else { line.into() }
     }
+}
+
+#[test]
+fn a_shortened_secret_is_masked() {
+    let mut text = "SET k7f3a9c… k7…".to_owned();
+    Redaction::new(&["k7f3a9c1e5".to_owned()]).mask(&mut text);
+    assert_eq!(text, "SET *** k7…");
 }

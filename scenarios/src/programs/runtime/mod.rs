@@ -318,6 +318,9 @@ impl Runtime for Supervised {
 
     fn conceal(&self, secrets: Vec<String>) {
         self.redaction.get_or_init(|| Redaction::new(&secrets));
+        if let Some(tests) = self.program.tests.as_ref().filter(|_| self.program.has_project_as_on_host()) {
+            tests.secrets.get_or_init(|| secrets);
+        }
     }
 
     fn track_inputs(&self) {

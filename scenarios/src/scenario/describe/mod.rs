@@ -21,7 +21,7 @@ pub(crate) use explain::explainer;
 const PROGRAM_CHECKS: &[(&str, &str)] = &[
     ("assertion", "programs: the assertions that they report hold (`assertion/ID`)"),
     ("log", "programs: their logs satisfy `never` and `sometimes` (`log/NAME`)"),
-    ("command", "programs: every test command exits with code 0 (`command/NAME`)"),
+    ("command", "programs: every test command and suite passes (`command/NAME`)"),
     ("history", "programs: the history that tests record is valid (`history/MODEL`)"),
 ];
 

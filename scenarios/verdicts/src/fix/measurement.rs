@@ -46,7 +46,7 @@ impl Measurement {
             is_robust: !case.fragile.contains(&variation),
         };
         let measured = case.variations.iter().filter(|variation| Variation::MEASURED.contains(variation));
-        let samples: Vec<Sample> = measured.map(sample).collect();
+        let samples: Vec<Sample> = measured.filter(|variation| !case.is_suite_check(**variation)).map(sample).collect();
         assert!(!samples.is_empty(), "every case has a variation that can confirm a fix");
         let trial = (TRIAL_RUNS * case.effort).min(limit / samples.len() as u64);
         Measurement { case: case.clone(), samples, limit, trial }

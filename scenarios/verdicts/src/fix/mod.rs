@@ -37,6 +37,14 @@ pub struct Case {
     pub is_served: bool,
 }
 
+impl Case {
+    /// Returns whether a variation only checks the whole suite for a test that fails alone. The
+    /// data of earlier tests may lead a fix onto a path that still has the bug.
+    fn is_suite_check(&self, variation: Variation) -> bool {
+        variation == Variation::Sites && self.variations.contains(&Variation::Alone)
+    }
+}
+
 /// The next runs. They can execute in parallel, but their results must be recorded in order, and
 /// only as long as the decision asks for them.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -8,9 +8,6 @@ const CROSS_CHECK_RUNS: u64 = 64;
 /// The least runs of each variation in a search that has met another failure.
 const RUNS_AFTER_FAILURE: u64 = 4;
 
-/// A test that fails alone needs no others, so the whole suite only cross-checks its fix.
-const WHOLE_SUITE_RUNS: u64 = 2;
-
 /// The bounds of [`Tally::runs_per_pass`].
 const MIN_RUNS_PER_PASS: u64 = 10;
 const MAX_RUNS_PER_PASS: u64 = 40;
@@ -106,9 +103,9 @@ impl Tally {
         // Without a measurement, the minimum is all there is.
         let seeds = if can_confirm_fix(rates) { seeds.div_ceil(2) } else { seeds };
         let minimum = match variation {
+            _ if case.is_suite_check(variation) => case.sites,
             // The build may have more sites than the measured one, and any may have the bug.
             _ if variation.visits_sites() => seeds.max(case.sites),
-            _ if case.variations.contains(&Variation::Alone) => seeds.min(WHOLE_SUITE_RUNS),
             _ => seeds,
         };
         Tally { variation, rate, needed: rate.and_then(FailureRate::passes_needed), runs: 0, passes: 0, minimum }
@@ -151,7 +148,8 @@ impl Search {
         let mut tallies: Vec<Tally> = case.variations.iter().map(|&one| Tally::new(one, case, rates)).collect();
         // Runs close to the recorded one are the most likely to fail. After them, the variation
         // that failed most often gives the quickest result, with or without the bug.
-        tallies.sort_by_key(|tally| (Variation::MEASURED.contains(&tally.variation), tally.needed.unwrap_or(u64::MAX)));
+        let is_measured = |variation| Variation::MEASURED.contains(&variation) && !case.is_suite_check(variation);
+        tallies.sort_by_key(|tally| (is_measured(tally.variation), tally.needed.unwrap_or(u64::MAX)));
         let mut search = Search { case: case.clone(), tallies, finding: None, has_unclear_run: false };
         search.note_failure(replay);
         search
@@ -177,6 +175,8 @@ impl Search {
             Doubt::Refuses
         } else if self.has_unclear_run && !is_vouched {
             Doubt::Unclear
+        } else if self.tallies.iter().any(|tally| self.case.is_suite_check(tally.variation) && tally.passes == 0) {
+            Doubt::Ineffective
         } else if self.is_confirmed() {
             return Conclusion::Fixed(Confirmation(()));
         } else if is_measured || passes * 2 < self.case.search_seeds {

@@ -1,7 +1,7 @@
 //! Measurements and searches of scripted systems.
 
 use Observation::{Aborted, Ineffective, OtherFailure, Reproduced, Unclear};
-use Variation::{Aimed, Delayed, Recorded, Shifted, Sites};
+use Variation::{Aimed, Alone, Delayed, Recorded, Shifted, Sites};
 
 use super::*;
 use crate::testing::{PASS, chance, sequences};
@@ -55,6 +55,19 @@ fn the_needed_passes_agree_with_the_hypergeometric_distribution() {
             "{failures} of {runs}"
         );
     }
+}
+
+#[test]
+fn a_test_that_fails_alone_must_also_pass_in_its_suite() {
+    let case = Case { sites: 3, ..case(&[Sites, Alone], 2) };
+    assert_eq!(drive(Measurement::new(&case, 300), |_, _| Reproduced).rates(), rates("alone 6 of 6"));
+    assert_eq!(drive(Measurement::new(&case, 300), |_, _| PASSED).rates(), rates("alone 0 of 3"));
+    let with =
+        |in_suite| search(&case, "alone 6 of 6", |variation, _| if variation == Sites { in_suite } else { PASSED });
+    assert!(is_fixed(&with(PASSED)));
+    assert_eq!(runs(&with(PASSED)), [(Sites, 3), (Alone, 4)]);
+    assert_eq!(with(Reproduced).conclusion(), Conclusion::Reproduced);
+    assert_eq!(with(Ineffective).conclusion(), Conclusion::Undecided(Doubt::Ineffective));
 }
 
 #[test]

@@ -14,6 +14,8 @@ pub struct Fault {
     pub tests: Vec<Test>,
     /// Whether the request has occurred.
     pub has_hit: bool,
+    /// Whether it has hit another request than the one of the baseline that it was planned for.
+    pub is_displaced: bool,
     /// Whether it loses the response. Otherwise it refuses the request, and has no control.
     pub loses_response: bool,
 }
@@ -65,24 +67,26 @@ impl<'a> Comparison<'a> {
         let mut judgements: Vec<Judgement> = (0..self.faults.len()).map(|index| self.own_tests(index)).collect();
 
         // The damage of a fault may show in a later test, and a parallel runner reports a request's
-        // test late. So a passing test clears its fault only if all later failures are explained.
-        let mut unexplained = failed;
-        for (fault, judgement) in self.faults.iter().zip(&judgements) {
-            if judgement.observation == Observation::ErrorReached {
-                unexplained.retain(|test| !fault.tests.contains(test));
-            }
-        }
+        // test late. So a passing test clears its fault only if all later tests pass. One that has
+        // failed through a fault of its own has not reached its assertions.
         let has_other_suspect = judgements.iter().any(|judgement| judgement.witness.is_some());
         for (index, judgement) in judgements.iter_mut().enumerate() {
             let Observation::Tolerated(_) = judgement.observation else { continue };
             let own = self.baseline.rank(&self.faults[index].tests[0]);
             // If this fault is the only one, the order of the results does not matter.
             let may_follow = |test: &&Test| self.faults.len() == 1 || own <= self.baseline.rank(test);
-            let later: Vec<Test> = unexplained.iter().filter(may_follow).cloned().collect();
+            let later: Vec<Test> = failed.iter().filter(may_follow).cloned().collect();
             match self.start.witness(&later) {
                 Some(_) if has_other_suspect => judgement.observation = Observation::Overshadowed,
                 Some(witness) => *judgement = self.other_test(index, witness),
                 None => {}
+            }
+        }
+        // After an earlier fault, a test may have to reconnect. The handshake shifts the numbers of
+        // its requests, so its result says nothing about the intended one.
+        for (fault, judgement) in self.faults.iter().zip(&mut judgements) {
+            if fault.is_displaced {
+                *judgement = Judgement { observation: Observation::Missed, witness: None };
             }
         }
         Step::Done(judgements)

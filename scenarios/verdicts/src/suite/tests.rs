@@ -39,7 +39,12 @@ fn tests(text: &str) -> Vec<Test> {
 
 fn lost_response(baseline: &str, test: usize) -> Fault {
     let previous = test.checked_sub(1).map_or(String::new(), |index| index.to_string());
-    Fault { tests: Baseline(&start(baseline)).tests_after(&previous), has_hit: true, loses_response: true }
+    Fault {
+        tests: Baseline(&start(baseline)).tests_after(&previous),
+        has_hit: true,
+        is_displaced: false,
+        loses_response: true,
+    }
 }
 
 /// `refused` is empty if the control must not run, and `-` if it misses its requests.
@@ -97,14 +102,16 @@ fn only_a_lost_response_that_has_hit_can_fail() {
     let fault = || lost_response(".0", 0);
     assert_eq!(judge(Fault { has_hit: false, ..fault() }, ".0"), Missed);
     assert_eq!(judge(Fault { has_hit: false, ..fault() }, "F1"), Unreached);
+    assert_eq!(judge(Fault { is_displaced: true, ..fault() }, ".0"), Missed);
     assert_eq!(judge(Fault { loses_response: false, ..fault() }, "F1"), Unclear);
 }
 
 #[test]
-fn a_pack_clears_a_fault_unless_a_later_failure_is_unexplained() {
+fn a_pack_clears_a_fault_unless_a_later_test_fails() {
     let faults = [0, 1].map(|test| lost_response("...0", test));
     for (lost, refused, expected) in [
-        (".E.1", ".E.1", [TOLERATED, ErrorReached]),
+        (".E.1", ".E.1", [Observation::Overshadowed, ErrorReached]),
+        ("E..1", "E..1", [ErrorReached, TOLERATED]),
         ("F..1", "...0", [Failed, TOLERATED]),
         (".F.1", "...0", [Observation::Overshadowed, Failed]),
         ("..F1", "...0", [Failed, Failed]),

@@ -7,8 +7,10 @@ use shaketable_sim::protocol::internal::{Abort, Remark, RemarkClass};
 use shaketable_verdicts::suite::{Baseline, Message, Start, Status, Test};
 
 use crate::programs::explain::controls::Examination;
-use crate::programs::explain::requests::{applications, is_before_results, only_rolls_back, sites};
+use crate::programs::explain::requests::{applications, only_rolls_back, sites};
+use crate::programs::keys::search::{ONLY, test_key};
 use crate::programs::machine::suite::{Attempt, Observed};
+use crate::programs::machine::traffic::RequestLog;
 use crate::programs::spec::execution_model::Feature;
 use crate::runtime::Cancelled;
 use crate::runtime::requests::{RequestReport, subject};
@@ -58,6 +60,9 @@ fn refusal(run: &Examination<'_>, attempt: &Attempt, start: &Start) -> Option<St
     let failure = failed.map(|test| attempt.failure(&test));
     let details = failure.iter().flat_map(|failure| failure.message().into_iter().chain(failure.story()));
     let mut lines = [vec![summary], closed_ports(run)].concat();
+    lines.extend(
+        test_key(run.setting.args, ONLY.name).map(|test| format!("only {test} ran, and it may need other tests")),
+    );
     if failure.as_ref().is_some_and(|failure| failure.class() == Message::ConnectionError) {
         lines.extend(unpublished_services(run));
     }
@@ -73,7 +78,7 @@ impl Examination<'_> {
     }
 
     /// Executes the run without faults. If it is unusable, this run gets no verdict.
-    pub(super) fn suite_baseline(&mut self) -> Result<Option<Start>, Cancelled> {
+    pub(super) fn suite_baseline(&mut self) -> Result<Option<(Start, RequestLog)>, Cancelled> {
         let control = self.execute(self.baseline_plan(), self.args())?;
         let Some(attempt) = Observed::of(&control.diagnosis).and_then(|observed| observed.attempts.first()) else {
             let why =
@@ -86,7 +91,7 @@ impl Examination<'_> {
             self.withdraw_pass(why, Some(Abort::CannotSimulate));
             return Ok(None);
         }
-        Ok(Some(start))
+        Ok(Observed::of(&control.diagnosis).map(|observed| (start, observed.requests.clone())))
     }
 }
 
@@ -105,10 +110,7 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> RequestRe
     sites.retain(|site| !Baseline(&start).tests_after(site.after_test.as_deref().unwrap_or_default()).is_empty());
     if only_rolls_back(&observed.requests) {
         // The result cannot be a pass, and a migration would only delay it.
-        let has_migration = sites.iter().any(|site| site.is_migration);
-        // Migrations end with queries of the schema, which count as doubtful reads.
-        let setup = sites.extract_if(.., |site| site.is_migration || (has_migration && is_before_results(site)));
-        let migrations = counted(setup.count() as u64, "write");
+        let migrations = counted(sites.extract_if(.., |site| site.is_migration).count() as u64, "write");
         let reason =
             format!("the tests roll their transactions back, and never commit; the migrations have {migrations}");
         let remedy =
@@ -178,6 +180,10 @@ fn describe_traffic(run: &mut Examination<'_>, observed: &Observed) {
     if !has_shared_files && routes.keys().all(|(caller, _)| caller.index() < nodes) {
         let remedy = "if it starts its own servers, declare them as services, so that faults can reach them";
         run.remark(RemarkClass::Gap, Remark::UNTESTED_SUITE, "the suite sends no request to a service", remedy);
+    }
+    if !routes.is_empty() && observed.requests.writes.is_empty() {
+        let remedy = "select tests that change data";
+        run.remark(RemarkClass::Advice, "no-writes", "the suite has no write whose response could be lost", remedy);
     }
     if let omitted @ 1.. = observed.requests.omitted {
         let reason = format!("{} beyond the limit of a hunt", counted(omitted, "write"));

@@ -8,7 +8,7 @@ use shaketable_verdicts::suite::{Baseline, Test};
 use shaketable_verdicts::trials::Observation;
 
 use super::Finding;
-use super::repetition::{Candidate, repeat, suite_of};
+use super::repetition::{Candidate, repeat};
 use crate::programs::explain::controls::Examination;
 use crate::programs::keys::search::is_under_review;
 use crate::programs::machine::payloads;
@@ -19,11 +19,16 @@ use crate::runtime::requests::{LOSE_RESPONSE, Occasion, REFUSE_REQUEST, RequestR
 
 /// Judges each fault that selects a request, and reports the worst finding.
 pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<RequestReport, Cancelled> {
-    let (Some(attempt), Some(without_faults)) = (observed.attempts.first(), run.suite_baseline()?) else {
+    let (Some(attempt), Some((without_faults, requests))) = (observed.attempts.first(), run.suite_baseline()?) else {
         return Ok(RequestReport::default());
     };
     let (baseline, start) = (Baseline(&without_faults), &attempt.start());
-    let (faults, hits) = faults_of(&run.outcome.run.applied, observed, baseline);
+    let (mut faults, hits) = faults_of(&run.outcome.run.applied, observed, baseline);
+    // Only a screening has planned its faults for the requests of the baseline. Nothing can have
+    // displaced its first one.
+    for (fault, hit) in faults.iter_mut().zip(&hits).skip(1).filter(|_| run.is_suite_disabled()) {
+        fault.is_displaced = hit.is_some_and(|hit| !requests.contexts.contains(&hit.context));
+    }
     let mut control = None;
     let (comparison, mut judgements) = loop {
         let comparison = Comparison { baseline, start, faults: &faults, control: control.as_ref() };
@@ -37,9 +42,7 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<Re
         for (index, Judgement { observation, witness }) in judgements.iter_mut().enumerate() {
             if let (Observation::Failed, Some(witness), Some(hit)) = (*observation, witness, hits[index]) {
                 let caller = &faults[index].tests[0];
-                let calm = suite_of(&run.execute(run.baseline_plan(), run.args())?);
-                let requests = calm.as_ref().map_or(&observed.requests, |(_, requests)| requests);
-                *observation = repeat(run, Candidate { baseline, witness, caller, hit, requests })?;
+                *observation = repeat(run, Candidate { baseline, witness, caller, hit, requests: &requests })?;
             }
         }
     }
@@ -73,7 +76,10 @@ fn faults_of<'a>(
         let hit = observed.requests.hits.iter().find(|hit| hit.fault == number && fault.acted > 0);
         let after_test = hit.map(|hit| hit.after_test.clone().unwrap_or_default()).or(selector.after_test);
         let tests = after_test.map(|name| baseline.tests_after(&name)).unwrap_or_default();
-        Some((Fault { tests, has_hit: hit.is_some(), loses_response: fault.kind == LOSE_RESPONSE }, hit))
+        Some((
+            Fault { tests, has_hit: hit.is_some(), is_displaced: false, loses_response: fault.kind == LOSE_RESPONSE },
+            hit,
+        ))
     };
     applied.iter().enumerate().filter_map(convert).unzip()
 }

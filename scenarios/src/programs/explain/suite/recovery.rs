@@ -36,7 +36,7 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> Result<Re
     let mut recovery = Recovery::new(load, checks);
     let Recovered { passed, unrepeatable, finding, .. } = loop {
         let starts = match recovery.step() {
-            Step::Run(Control::Baseline) => Vec::from_iter(run.suite_baseline()?),
+            Step::Run(Control::Baseline) => Vec::from_iter(run.suite_baseline()?.map(|(start, _)| start)),
             Step::Run(Control::Repeated) => run.repeated_starts()?,
             Step::Run(Control::Restarted) => run.starts_after_restart(observed, heal)?,
             Step::Done(recovered) => break recovered,

@@ -31,7 +31,7 @@ pub(super) struct Candidate<'a> {
 }
 
 /// Returns `None` if the run has ended before its suite.
-pub(super) fn suite_of(outcome: &Outcome<AnyService>) -> Option<(Start, RequestLog)> {
+fn suite_of(outcome: &Outcome<AnyService>) -> Option<(Start, RequestLog)> {
     let observed = Observed::of(&outcome.diagnosis)?;
     Some((observed.attempts.first()?.start(), observed.requests.clone()))
 }

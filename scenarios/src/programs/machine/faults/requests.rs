@@ -7,6 +7,7 @@ use shaketable_sim::protocol::internal::{Disturbance, ProgramEvent, RequestSelec
 use super::connections::Found;
 use super::{Active, Fate, Faults};
 use crate::programs::machine::config::Config;
+use crate::programs::machine::redaction::mask_name;
 use crate::programs::machine::traffic::{Messages, Route};
 use crate::runtime::requests::REQUEST_PREFIX;
 
@@ -31,7 +32,11 @@ impl Faults {
     pub(super) fn on_data(&mut self, (flow, kind): (Flow, SegmentKind), data: &[u8], config: &Config) -> Option<Fate> {
         let SegmentKind::Transfer { sent, .. } = kind else { return None };
         let Found { connection, serial, is_from_server, conversation } = self.connections.find(flow)?;
-        let messages = conversation.decode(is_from_server, sent, data, config.program.model)?;
+        let mut messages = conversation.decode(is_from_server, sent, data, config.program.model)?;
+        for (_, class) in messages.requests.iter_mut().chain(&mut messages.responses) {
+            mask_name(&config.program, &mut class.kind);
+            mask_name(&config.program, &mut class.detail);
+        }
         let route = (connection.client, connection.server);
         for (_, class) in &messages.requests {
             let is_wanted = |trigger: &&&str| trigger.strip_prefix(REQUEST_PREFIX) == Some(&class.kind);

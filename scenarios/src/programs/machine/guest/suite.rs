@@ -5,6 +5,7 @@ use shaketable_sim::time::Instant;
 
 use super::Guest;
 use crate::programs::machine::io::{Action, Io};
+use crate::programs::machine::redaction::mask_name;
 
 impl Guest {
     /// Notes that a test command has started, in case it is the suite.
@@ -20,7 +21,9 @@ impl Guest {
         let mut suite = self.cluster.suite.borrow_mut();
         match output {
             Output::JobLine(job, line) if self.tests.suite() == Some(*job) => {
-                if let Some(test) = suite.on_line(line, self.now) {
+                let mut line = line.clone();
+                mask_name(&self.config.program, &mut line);
+                if let Some(test) = suite.on_line(&line, self.now) {
                     self.cluster.faults.borrow_mut().requests.on_test_boundary(test);
                 }
             }

@@ -8,7 +8,7 @@ use super::kinds::{self, Class, Classifier};
 use crate::programs::spec::execution_model::{ExecutionModel, Feature};
 
 /// Marks the ids of exchanges, so that they differ from those of the decoder.
-const EXCHANGE_ID: u64 = 1 << 63;
+pub(super) const EXCHANGE_ID: u64 = 1 << 63;
 
 /// Bounds the memory of a connection whose requests get no responses.
 const MAX_UNANSWERED: usize = 10_000;

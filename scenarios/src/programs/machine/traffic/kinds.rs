@@ -41,13 +41,17 @@ pub(in crate::programs) const EXCHANGE: &str = "exchange";
 pub(in crate::programs) struct Class {
     pub(in crate::programs) kind: String,
     /// Distinguishes the scripts or the transactions of one kind.
-    pub(super) detail: String,
+    pub(in crate::programs) detail: String,
     /// A statement inside a transaction has none, and its commit has that of all statements.
     pub(super) effect: Effect,
     /// Equal for a request and its resend. That of a commit covers its transaction.
     pub(super) content: u64,
     /// Whether it discards a transaction that has written.
     pub(super) is_rollback: bool,
+    /// Whether it leaves a transaction open that has written.
+    pub(super) is_open_write: bool,
+    /// Whether it may commit a part of its work before it fails.
+    commits_midway: bool,
 }
 
 /// The writes of an open transaction.
@@ -91,7 +95,12 @@ impl Classifier {
             "PostgreSQL" => {
                 let is_known = reads_statements && !facts.statement.is_empty();
                 let kind = if is_known { sql::kind(&sql::code(&facts.statement)) } else { sql::kind(text) };
-                Class { kind, effect: sql::hidden_effect(facts), ..Class::default() }
+                Class {
+                    kind,
+                    effect: sql::hidden_effect(facts),
+                    commits_midway: sql::commits_midway(facts),
+                    ..Class::default()
+                }
             }
             "HTTP/1" | "HTTP/2" | "gRPC" => http(text),
             _ => Class { kind: protocol.to_owned(), ..Class::default() },
@@ -116,8 +125,10 @@ impl Classifier {
     /// Corrects the class of a request by its response.
     pub(super) fn on_response(&mut self, protocol: &str, mut class: Class, response: &Decoded) -> Class {
         if response.is_error {
-            // A write that has failed had no effect, so losing its response equals refusing it.
-            class.effect = Effect::None;
+            // Redis does not undo a failed script. `NOSCRIPT` is the code of one that has not run.
+            let is_script = ["EVAL", "EVALSHA", "FCALL"].contains(&&*class.kind) && !response.text.contains("NOSCRIPT");
+            // Any other failed write had no effect, so losing its response equals refusing it.
+            class.effect = if class.commits_midway || is_script { Effect::Doubtful } else { Effect::None };
         } else if protocol == "PostgreSQL" {
             let (hidden, Sql { tags, is_in_transaction, .. }) = (take(&mut class.effect), &response.sql);
             for tag in tags {
@@ -128,7 +139,7 @@ impl Classifier {
             }
             // A rollback to a savepoint has the same tag, but leaves the transaction open.
             match tags.last().map(String::as_str) {
-                _ if *is_in_transaction => {}
+                _ if *is_in_transaction => class.is_open_write = self.transaction.effect == Effect::Write,
                 Some("ROLLBACK") => class.is_rollback = take(&mut self.transaction).effect >= Effect::Write,
                 _ => self.transaction.commit(&mut class),
             }
@@ -142,7 +153,7 @@ pub(super) fn exchange(data: &[u8]) -> Class {
     let words = data.split(|byte| !byte.is_ascii_alphabetic()).filter(|word| word.len() >= 3).take(2);
     // The state of a hunt stores this, and a few bits cannot reveal a password.
     let detail = (digest_of(&Vec::from_iter(words)) % 1024).to_string();
-    Class { kind: EXCHANGE.to_owned(), detail, effect: Effect::Doubtful, content: digest_of(&data), is_rollback: false }
+    Class { kind: EXCHANGE.to_owned(), detail, effect: Effect::Doubtful, content: digest_of(&data), ..Class::default() }
 }
 
 fn redis(text: &str) -> Class {

@@ -3,9 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use shaketable_reports::traffic::live::Decoded;
+use shaketable_sim::digest::digest_of;
 use shaketable_sim::id::NodeId;
 
 use super::Effect;
+use super::conversation::EXCHANGE_ID;
 use super::kinds::Class;
 use crate::runtime::requests::{RequestShape, RequestSite};
 
@@ -39,6 +41,8 @@ pub(in crate::programs) struct Hit {
     pub(in crate::programs) kind: String,
     pub(in crate::programs) after_test: Option<String>,
     pub(in crate::programs) exchange: Exchange,
+    /// See [`RequestLog::contexts`].
+    pub(in crate::programs) context: u64,
     /// The next requests of its kind, which include any resend.
     pub(in crate::programs) followers: Vec<Exchange>,
 }
@@ -51,18 +55,22 @@ pub(in crate::programs) struct RequestLog {
     pub(in crate::programs) omitted: u64,
     /// The number of writes before the first rollback that has discarded one.
     pub(in crate::programs) first_rollback: Option<usize>,
+    /// Whether an open transaction has had a write. Closing its connection discards it too.
+    pub(in crate::programs) has_open_write: bool,
+    /// For each write of a suite, a digest of the requests of its kind in its test, up to itself.
+    pub(in crate::programs) contexts: BTreeSet<u64>,
     pub(in crate::programs) hits: Vec<Hit>,
     /// The machines that have sent data to a server, with its protocol if that was ever decoded.
     pub(in crate::programs) routes: BTreeMap<Route, BTreeSet<&'static str>>,
     /// Whether new writes are no sites, because faults have ended.
     pub(in crate::programs) is_closed: bool,
     after_test: Option<String>,
-    /// The number of requests of each kind in the current test.
-    counts: BTreeMap<(Route, String), u64>,
+    /// The number of requests of each kind in the current test, and their digest.
+    counts: BTreeMap<(Route, String), (u64, u64)>,
     /// The shapes in `writes`, if there is no suite.
     shapes: BTreeSet<RequestShape>,
-    /// The requests without a response, each with its test and its number.
-    unanswered: BTreeMap<RequestKey, (Option<String>, u64)>,
+    /// The requests without a response, each with its test, its number and its context.
+    unanswered: BTreeMap<RequestKey, (Option<String>, u64, u64)>,
 }
 
 /// A client that has reconnected sends a script instead of its hash.
@@ -96,17 +104,20 @@ impl RequestLog {
         if self.is_closed || self.writes.len().max(self.counts.len()).max(self.unanswered.len()) >= MAX_WRITES {
             return;
         }
-        let count = self.counts.entry((route, class.kind.clone())).or_default();
+        let (count, context) = self.counts.entry((route, class.kind.clone())).or_default();
         *count += 1;
-        self.unanswered.insert(key, (self.after_test.clone(), *count));
+        let opens_connection = key.1 == EXCHANGE_ID;
+        *context = digest_of(&(*context, &self.after_test, route, &class.kind, &class.detail, opens_connection));
+        self.unanswered.insert(key, (self.after_test.clone(), *count, *context));
     }
 
     fn note_effect(&mut self, route: Route, key: RequestKey, class: &Class) {
-        let Some((after_test, nth)) = self.unanswered.remove(&key) else {
+        let Some((after_test, nth, context)) = self.unanswered.remove(&key) else {
             self.omitted +=
                 u64::from(class.effect != Effect::None && self.writes.len().max(self.counts.len()) >= MAX_WRITES);
             return;
         };
+        self.has_open_write |= class.is_open_write;
         if class.is_rollback {
             self.first_rollback.get_or_insert(self.writes.len());
         }
@@ -115,6 +126,7 @@ impl RequestLog {
             let Class { kind, detail, .. } = class.clone();
             let shape = RequestShape { caller: route.0.index(), server: route.1.index(), kind, detail };
             if after_test.is_some() || self.shapes.insert(shape.clone()) {
+                self.contexts.insert(context);
                 self.writes.push((RequestSite { shape, after_test, nth, is_migration: false }, class.effect));
             }
         }
@@ -145,6 +157,7 @@ impl RequestLog {
     ) {
         let exchange = Exchange { key, request: text.to_owned(), content: class.content, response: None };
         let (kind, after_test) = (class.kind.clone(), self.after_test.clone());
-        self.hits.push(Hit { fault, route, kind, after_test, exchange, followers: Vec::new() });
+        let context = self.unanswered.get(&key).map_or(0, |(.., context)| *context);
+        self.hits.push(Hit { fault, route, kind, after_test, exchange, context, followers: Vec::new() });
     }
 }

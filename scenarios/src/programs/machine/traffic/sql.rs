@@ -53,12 +53,29 @@ fn words(text: &str) -> Vec<&str> {
     text.split(|letter| !is_in_name(letter)).filter(|word| !word.is_empty()).collect()
 }
 
+/// Skips a literal with backslash escapes, or one in dollar quotes.
+fn after_special_literal(text: &str) -> Option<&str> {
+    if let Some(body) = text.strip_prefix(['E', 'e']).and_then(|rest| rest.strip_prefix('\'')) {
+        let mut is_escaped = false;
+        let is_end = |letter| {
+            let is_end = letter == '\'' && !is_escaped;
+            is_escaped = letter == '\\' && !is_escaped;
+            is_end
+        };
+        return Some(body.split_once(is_end).map_or("", |(_, after)| after));
+    }
+    let (tag, body) = text.strip_prefix('$')?.split_once('$')?;
+    let is_tag = tag.chars().all(is_in_name) && !tag.starts_with(|letter: char| letter.is_ascii_digit());
+    is_tag.then(|| body.split_once(&text[..tag.len() + 2]).map_or("", |(_, after)| after))
+}
+
 /// Replaces each comment and each string literal by a space.
 pub(super) fn code(mut rest: &str) -> String {
     let mut code = String::new();
     while let Some(letter) = rest.chars().next() {
         let skip = |(open, close)| Some(rest.strip_prefix(open)?.split_once(close).map_or("", |(_, after)| after));
         let after = [("--", "\n"), ("/*", "*/"), ("'", "'")].into_iter().find_map(skip);
+        let after = after.or_else(|| after_special_literal(rest).filter(|_| !code.ends_with(is_in_name)));
         code.push(if after.is_some() { ' ' } else { letter });
         rest = after.unwrap_or(&rest[letter.len_utf8()..]);
     }
@@ -99,6 +116,7 @@ pub(super) fn hidden_effect(request: &Sql) -> Effect {
     let is_of_system = |name: &str| name.starts_with("PG_") || name == "SET_CONFIG";
     match called_function(&code.replace(" (", "(").replace("PG_CATALOG.", "pg_catalog.")) {
         _ if words.windows(2).any(writes) => Effect::Write,
+        _ if words.iter().any(|word| word.ends_with(".NEXTVAL") || word.ends_with(".SETVAL")) => Effect::Write,
         Some(name) if !is_of_system(name) => Effect::Write,
         Some(_) => Effect::Doubtful,
         None if request.is_truncated || ["EXECUTE", "INTO", "CREATE"].iter().any(|it| words.contains(it)) => {
@@ -106,6 +124,13 @@ pub(super) fn hidden_effect(request: &Sql) -> Effect {
         }
         None => Effect::None,
     }
+}
+
+/// Returns whether a request is a procedure, or has further statements after a commit.
+pub(super) fn commits_midway(request: &Sql) -> bool {
+    let code = code(&request.statement).to_ascii_uppercase();
+    matches!(&words(&code)[..], [rest @ .., _] if rest.contains(&"COMMIT"))
+        || matches!(words(&code)[..], ["CALL" | "DO", ..])
 }
 
 /// Returns the effect of a completed command. `hidden` is the [`hidden_effect`] of its request.

@@ -41,6 +41,9 @@ fn sql_is_classified_by_its_whole_statement_and_its_answer() {
         (&long(9), "SELECT 1", "I", "SELECT bump", Write),
         (&long(900), "SELECT 1", "I", "SELECT", Doubtful),
         ("SELECT bump (8)", "SELECT 1", "I", "SELECT", Write),
+        (r"SELECT E'it\'s', bump(1)", "SELECT 1", "I", "SELECT bump", Write),
+        ("SELECT $1, $a$it's$a$, bump($2)", "SELECT 1", "I", "SELECT bump", Write),
+        ("SELECT pg_catalog.nextval('s')", "SELECT 1", "I", "SELECT", Write),
         ("WITH a AS (SELECT 1) TABLE a", "SELECT 1", "I", "WITH", Effect::None),
         ("WITH a AS (DELETE FROM t) SELECT 1", "SELECT 1", "I", "WITH", Write),
         ("CREATE TABLE t (n int)", "CREATE TABLE", "I", "CREATE", Schema),
@@ -49,6 +52,18 @@ fn sql_is_classified_by_its_whole_statement_and_its_answer() {
     let classes = converse(&rows.map(|(statement, tags, state, ..)| query(statement, tags, state)));
     assert_eq!(Vec::from_iter(classes.iter().map(|it| (&*it.kind, it.effect))), rows.map(|row| (row.3, row.4)));
     assert_eq!(classes.iter().position(|class| class.is_rollback), Some(rows.len() - 1));
+}
+
+#[test]
+fn a_failed_request_is_a_site_only_if_it_may_have_committed() {
+    let effect = |statement| {
+        let [request, _] = query(statement, "", "I");
+        converse(&[[request, b"E\0\0\0\x05\0Z\0\0\0\x05I".into()]])[0].effect
+    };
+    assert_eq!(["CALL p()", "DELETE FROM t; COMMIT; SELECT 1/0"].map(effect), [Doubtful; 2]);
+    assert_eq!(["DELETE FROM t", "COMMIT"].map(effect), [Effect::None; 2]);
+    let script = |error: &str| converse(&[[b"*2\r\n$7\r\nEVALSHA\r\n$1\r\na\r\n".into(), error.into()]])[0].effect;
+    assert_eq!(["-ERR late\r\n", "-NOSCRIPT\r\n"].map(script), [Doubtful, Effect::None]);
 }
 
 #[test]

@@ -25,9 +25,11 @@ fn is_private_root(path: &Path) -> bool {
 
 impl Project {
     /// Returns whether the lower layer has an entry of [`Config::mounts`]. It lacks the targets of
-    /// symbolic links.
+    /// symbolic links, but a suite keeps those that stay within its project.
     fn provides(&self, (source, target): &(PathBuf, PathBuf)) -> bool {
-        target.strip_prefix(SCENARIO).is_ok_and(|name| self.directory.join(name) == *source)
+        let Ok(entry) = target.strip_prefix(SCENARIO).map(|name| self.directory.join(name)) else { return false };
+        let is_inner = |link: PathBuf| link.is_relative() && entry.with_file_name(link) == *source;
+        entry == *source || (self.is_as_on_host && entry.read_link().is_ok_and(is_inner))
     }
 
     /// Hides the entries that `config` does not show, and adds the mount points of the others.
