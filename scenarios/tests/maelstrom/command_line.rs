@@ -150,7 +150,6 @@ fn no_option_is_ignored_silently() {
     for (options, code, expected) in [
         ("--log-stderr", USAGE, "`--log-stderr` is not supported"),
         ("--nodes a,b", USAGE, "use `--node-count`"),
-        ("--nodes 3", USAGE, "use `--node-count`"),
         ("--nemesis flood", USAGE, "partition, kill, pause"),
         ("--consistency-models prefix", USAGE, "read-committed"),
         ("--rate 0", USAGE, "--rate"),

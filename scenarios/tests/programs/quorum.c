@@ -108,8 +108,8 @@ static int client(void) {
     for (char line[200]; fgets(line, sizeof line, stdin);) {
         struct message state = {0};
         if (strstr(line, "\"write\"")) state.version = ++writes, state.value = atol(strstr(line, "\"value\":") + 8);
-        /* A read writes its result back. */
-        if ((state.version == 0 && !exchange(&state)) || !exchange(&state)) puts("{\"type\":\"info\"}");
+        /* A read writes its result back. It ignores a newer state that it sees then, which may lack a quorum. */
+        if ((state.version == 0 && !exchange(&state)) || !exchange((struct message[]){state})) puts("{\"type\":\"info\"}");
         else if (state.version == 0) puts("{\"type\":\"ok\",\"value\":null}");
         else printf("{\"type\":\"ok\",\"value\":%ld}\n", state.value);
     }

@@ -16,11 +16,6 @@ use crate::output::terminal::{print, tell};
 /// # Errors
 /// The exit status, if nothing is left to do.
 pub(super) fn write_scenarios(mut cli: Cli) -> Result<Cli, Exit> {
-    let has_nodes = match &cli.command {
-        Command::Run(run) => run.compose.nodes.is_some(),
-        Command::Hunt(hunt) => hunt.compose.nodes.is_some(),
-        _ => false,
-    };
     let (test, paths, out, has_seeds) = match &mut cli.command {
         Command::Run(run) => (&run.maelstrom, &mut run.paths, &*run.out, run.seeds.is_some() || run.seed.is_some()),
         Command::Hunt(hunt) => {
@@ -30,8 +25,6 @@ pub(super) fn write_scenarios(mut cli: Cli) -> Result<Cli, Exit> {
     };
     let Some(bin) = &test.bin else { return Ok(cli) };
     let written = match test.test_count {
-        // The workload's other defaults depend on the number of nodes.
-        _ if has_nodes => Err("`--nodes` cannot be used with `--bin`; use `--node-count`".to_owned()),
         Some(_) if has_seeds => Err("`--test-count` cannot be used with `--seed`, `--seeds` or `hunt`".to_owned()),
         _ => write(test, (bin, paths), out, cli.look.quiet),
     };
