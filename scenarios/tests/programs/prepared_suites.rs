@@ -92,3 +92,11 @@ fn a_service_without_a_published_port_is_named() {
     let scenario = without("patterns").replace("publish = ['8080:8080']\n", "");
     assert_has(&hunt(&project, &scenario, "--from=0 --runs=9", 3).to_string(), &["api publishes no port"]);
 }
+
+#[test]
+fn writes_whose_faults_end_the_suite_are_all_tried() {
+    let tests = "export TRIES=1; for key in 1 2 3 4 5 6 7; do post /add/$key || exit 1; t adds-$key true; done";
+    let project = project("endings", &["trap - EXIT", tests]);
+    let hunted = hunt(&project, &without("patterns"), "--from=0 --runs=20", 0);
+    assert_has(&hunted.to_string(), &["7 of 7 lost responses tried"]);
+}
