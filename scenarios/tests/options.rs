@@ -32,7 +32,7 @@ fn overrides_equal_an_edit_of_the_file_and_are_saved_with_a_case() {
     assert_eq!(digest(case), edited);
     expect(
         &directory,
-        &[(&format!("replay {case} --nodes=3"), 2, "keeps the values"), ("run good.toml --nodes=0", 2, "1..=100")],
+        &[(&format!("replay {case} --nodes=3"), 2, "keeps the values"), ("run good.toml --nodes=0", 2, "1 to 100")],
     );
 }
 
