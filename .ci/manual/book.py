@@ -22,6 +22,14 @@ MUST_BE_LISTED = re.compile(r"docs/((guides|reference|protocols|results|internal
 IMAGES = (".png", ".svg")
 # The page of a directory omits larger files, such as lock files.
 INLINE_BYTES = 20_000
+GALLERY = "reports/gallery/README.md"
+# .ci/book generates these pages, so only the book can link to them.
+EXAMPLE_REPORTS = """
+## Example reports
+
+- [A sweep](../../../reports/sweep.html) over planted bugs, correct protocols, and a scenario that fails unexpectedly
+- [Key placement](../../../reports/placements.html): how algorithms distribute keys over nodes, and how many keys move
+"""
 
 
 def location(path: str) -> str:
@@ -86,7 +94,8 @@ def stage(sources: Sources, directory: Path) -> None:
             shutil.copy(sources.root / path, output)
             continue
         text = chapter(sources, path)
-        output.write_text(markdown.replace_links(text, partial(relocate, path)), encoding="utf-8")
+        appendix = EXAMPLE_REPORTS if path == GALLERY else ""
+        output.write_text(markdown.replace_links(text, partial(relocate, path)) + appendix, encoding="utf-8")
         pending.extend(filter(None, (target_of(path, link) for link in markdown.links(text))))
         if path not in listed:
             titles[location(path)] = next(iter(markdown.headings(text)), path)

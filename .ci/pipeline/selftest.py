@@ -122,7 +122,7 @@ class PipelineTest(unittest.TestCase):
         of_programs = of_hosts | {"servers", "harnesses", "packages", "schemas"}
         for changed, expected in {
             ".ci/run": names,
-            "sim/src/lib.rs": names - {"viewer"},
+            "sim/src/lib.rs": names,
             "scenarios/guest/src/lib.rs": always | of_programs,
             "docs/guides/alerts.md": always | {"packages", "metrics"},
             "scenarios/tests/cli.rs": always | {"schemas"},

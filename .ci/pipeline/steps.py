@@ -44,7 +44,7 @@ STEPS = [
     Step("outside", "bash .ci/outside", after=("release",), inputs=SIMULATOR, has_timeouts=True),
     Step("crates", "bash .ci/outside --published", after=("outside",), inputs=SIMULATOR, is_nightly=True),
     Step("lint-scripts", ".ci/lint-scripts; .ci/api --selftest"),
-    Step("book", ".ci/book; .ci/book --selftest"),
+    Step("book", ".ci/book; .ci/book --selftest", after=("release",)),
     Step(
         "servers",
         ".ci/programs",
@@ -73,13 +73,13 @@ STEPS = [
         ".ci/harnesses",
         after=("release",),
         inputs=CODE,
-        tools=("mmdebstrap --version", "umoci --version"),
+        tools=("mmdebstrap --version", "umoci --version", "go version"),
     ),
     Step(
         "viewer",
         "bash .ci/viewer --tests",
-        after=("lint-scripts",),
-        inputs=(".ci", "reports/viewer", "reports/gallery"),
+        after=("lint-scripts", "release"),
+        inputs=SIMULATOR,  # It also tests the reports that the binary writes.
         tools=("node --version", '"${CHROMIUM:-/usr/bin/chromium}" --version'),
         has_timeouts=True,
     ),

@@ -7,7 +7,7 @@
 
 use std::fmt::Write;
 
-use crate::common::{ROOT, file, folder, shaketable};
+use crate::common::{ROOT, shaketable};
 
 /// For each bug a title, the directed scenario that shows it, and why it is famous.
 const PICTURES: [(&str, &str, &str); 11] = [
@@ -93,43 +93,6 @@ fn page((title, name, famous): (&str, &str, &str)) -> String {
     )
 }
 
-/// Returns a report that the program writes, without its figures on speed.
-fn report(args: &[&str]) -> String {
-    let path = folder("gallery").join("report.html");
-    let path = path.to_str().expect("text");
-    shaketable(&[args, &["--report", path]].concat());
-    let text = std::fs::read_to_string(path).expect("a report");
-    let of_speed = ["elapsed", "runs per second", "events per second", "simulated seconds per second"];
-    let is_of_speed = |line: &&str| of_speed.iter().any(|name| line.contains(&format!("<dt>{name}</dt>")));
-    text.lines().filter(|line| !is_of_speed(line)).fold(String::new(), |text, line| text + line + "\n")
-}
-
-/// Returns the report of small sweeps: of directed scenarios, of correct protocols, and of a broken
-/// protocol that is expected to pass.
-fn sweep() -> String {
-    let folder = folder("gallery-sweep");
-    let broken =
-        std::fs::read_to_string(format!("{ROOT}/scenarios/negative/raft-votes-twice.toml")).expect("a scenario");
-    let (broken, _) = broken.split_once("[expect]").expect("what it expects");
-    let mine = file(&folder, "mine.toml", broken);
-    let out = folder.join("out");
-    let out = out.to_str().expect("text");
-    let paths = [&mine, "scenarios/negative/directed", "scenarios/raft/crashes.toml", "scenarios/paxos/crashes.toml"];
-    let text = report(&[&["run"][..], &paths, &["--seeds", "0..6", "--quiet", "--out", out]].concat());
-    // The gallery leaves out the pages of runs and their paths.
-    let linked = |line: &&str| line.starts_with("<p><a href=");
-    let text = text.lines().filter(|line| !linked(line)).fold(String::new(), |text, line| text + line + "\n");
-    let unlinked = |cell: &str| cell.split_once("\">").map(|(_, rest)| rest.replacen("</a>", "", 1));
-    let mut cells = text.split("<td><a href=");
-    let text =
-        cells.next().map(str::to_owned).into_iter().chain(cells.filter_map(unlinked)).collect::<Vec<_>>().join("<td>");
-    text.replace(&mine, "mine.toml").replace(out, "shaketable-out")
-}
-
-fn placements() -> String {
-    report(&["placements", "--keys", "20000", "--nodes", "10,30,100"])
-}
-
 #[test]
 fn the_gallery_is_current() {
     let folder = format!("{ROOT}/reports/gallery");
@@ -141,18 +104,6 @@ fn the_gallery_is_current() {
         let (title, name, famous) = picture;
         writeln!(index, "| [{title}]({name}.md) | {famous} |").expect("text");
         files.push((format!("{name}.md"), page(picture)));
-    }
-    index += "\n## Example reports\n\nThe same test generates these with `shaketable run --report FILE` and `shaketable placements --report FILE`:\n\n";
-    for (name, what, text) in [
-        ("sweep.html", "a sweep over planted bugs, correct protocols, and a scenario that fails unexpectedly", sweep()),
-        (
-            "placements.html",
-            "how placement algorithms distribute keys over nodes, and how many keys move",
-            placements(),
-        ),
-    ] {
-        writeln!(index, "- [{name}]({name}): {what}").expect("text");
-        files.push((name.to_owned(), text));
     }
     files.push(("README.md".to_owned(), index));
     for (name, text) in &files {

@@ -1,22 +1,23 @@
-// The pages of sweeps and placements, as they are in the gallery: no complaint, no barrier, nothing too wide, in both themes.
+// The pages of sweeps and placements, as the program writes them: no complaint, no barrier, nothing too wide, in both themes.
 import assert from "node:assert/strict";
-import { readdirSync } from "node:fs";
+import { execFileSync } from "node:child_process";
 import { after, before, test } from "node:test";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { Browser, barriers, settle } from "./browser.mjs";
 
-const GALLERY = fileURLToPath(new URL("../../gallery/", import.meta.url));
-const PAGES = readdirSync(GALLERY).filter((name) => name.endsWith(".html"));
+const GENERATOR = fileURLToPath(new URL("../../../.ci/reports", import.meta.url));
+const PAGES = ["placements.html", "sweep.html"];
 
 /** @type {Browser} */
 let browser;
-before(async () => { browser = await Browser.launch(); });
+before(async () => {
+  browser = await Browser.launch();
+  execFileSync(GENERATOR, [browser.folder]);
+});
 after(() => browser.close());
 
 /** @param {string} name @param {object} options */
-const open = (name, options) => browser.open(pathToFileURL(GALLERY + name).href, { ready: "main", ...options });
-
-test("there are pages to look at", () => assert.ok(PAGES.length >= 2, PAGES.join()));
+const open = (name, options) => browser.open(pathToFileURL(`${browser.folder}/${name}`).href, { ready: "main", ...options });
 
 for (const name of PAGES) {
   for (const [theme, size] of [["light", { width: 1280, height: 1000 }], ["dark", { width: 1280, height: 1000 }], ["light", { width: 400, height: 850 }]]) {
