@@ -1,8 +1,8 @@
 #!/usr/bin/env -S python3 -B
 """Measures how much CPU time `shaketable hunt` needs to find each defect from a minimal scenario.
 
-The defects are the planted bugs, or the mutants in a build made by mutants.py. Each hunt is a
-separate process with one thread. A failure counts only if its saved case passes without the defect.
+The defects are the planted bugs. Each hunt is a separate process with one thread. A failure counts
+only if its saved case passes without the defect.
 """
 
 import argparse
@@ -29,8 +29,6 @@ class Defect:
     name: str
     protocol: str
     """The value of `protocol` in the scenario."""
-    mutant: str = ""
-    """The value of SHAKETABLE_MUTANT that enables it, if it is a mutant."""
 
 
 @dataclass(frozen=True)
@@ -45,10 +43,6 @@ class Result:
 def planted_bugs() -> list[Defect]:
     schema = json.loads(run(binary(), "schema"))
     return [Defect(name, name) for name in schema["properties"]["protocol"]["enum"] if "/" in name]
-
-
-def mutants(listing: Path) -> list[Defect]:
-    return [Defect(row["name"], row["protocol"], str(row["id"])) for row in json.loads(listing.read_text())]
 
 
 def scenario(defect: Defect, args: argparse.Namespace) -> str:
@@ -82,10 +76,9 @@ def hunt(defect: Defect, budget: float, args: argparse.Namespace) -> Result:
         folder = Path(name)
         (folder / "minimal.toml").write_text(scenario(defect, args))
         command = [*hunt_command("minimal.toml", "found", args.first_seed, args.strategy), "--for", "10h"]
-        environment = {**os.environ, "SHAKETABLE_MUTANT": defect.mutant}
         seen: set[Path] = set()
         seconds = 0.0
-        with Process(command, cwd=folder, env=environment, stdout=subprocess.DEVNULL, own_group=True) as process:
+        with Process(command, cwd=folder, stdout=subprocess.DEVNULL, own_group=True) as process:
             while process.is_running() and (seconds := process.cpu_seconds()) < budget:
                 for path in sorted(set(folder.glob("found/*.toml")) - seen):
                     try:
@@ -157,7 +150,6 @@ def main() -> None:
     parser.add_argument("--for", dest="budget", type=float, default=60, help="CPU seconds for each defect")
     parser.add_argument("--from", dest="first_seed", type=int, default=0, help="the first seed of each hunt")
     parser.add_argument("--only", default="", help="a regular expression that selects defects by name")
-    parser.add_argument("--mutants", type=Path, help="measure the mutants in this listing from mutants.py")
     parser.add_argument("--strategy", help="use this strategy instead of the default")
     parser.add_argument("--without", help="mechanisms to disable, separated by commas")
     parser.add_argument("--complete", action="store_true", help="add the keys that older releases require")
@@ -165,8 +157,7 @@ def main() -> None:
     parser.add_argument("--json", type=Path, help="also write the results to this file")
     parser.add_argument("--compare", type=Path, help="compare with the hardest quarter of these --json results")
     args = parser.parse_args()
-    defects = mutants(args.mutants) if args.mutants else planted_bugs()
-    defects = [defect for defect in defects if re.search(args.only, defect.name)]
+    defects = [defect for defect in planted_bugs() if re.search(args.only, defect.name)]
     if not defects:
         sys.exit("error: no defect is selected")
     if args.compare:

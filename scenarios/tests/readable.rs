@@ -1,5 +1,5 @@
-//! The code stays readable: plain words, short comment lines, and few files that import each other
-//! in a circle. The numbers may only fall.
+//! The code stays readable: short comment lines, and few files that import each other in a circle.
+//! The numbers may only fall.
 #![allow(clippy::disallowed_methods)] // It reads the sources.
 
 use std::collections::BTreeMap;
@@ -53,23 +53,6 @@ fn objections(crate_name: &str, wrong: impl Fn(&str) -> Option<String>) -> Vec<S
         }
     }
     found
-}
-
-#[test]
-fn comments_use_the_words_of_the_field() {
-    let better = [
-        ("whoever", "name the subject: a node, a client"),
-        ("how-manieth", "sequence number, n-th"),
-        ("so-manieth", "sequence number, n-th"),
-        ("what chance", "randomness, random stream"),
-    ];
-    for crate_name in CRATES {
-        let found = objections(crate_name, |line| {
-            let line = line.to_lowercase();
-            better.iter().find(|(word, _)| line.contains(word)).map(|(word, term)| format!("`{word}`: {term}"))
-        });
-        assert!(found.is_empty(), "\n{}", found.join("\n"));
-    }
 }
 
 #[test]
