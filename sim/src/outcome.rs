@@ -52,6 +52,8 @@ pub struct Diagnosis {
     pub clock_suspect: Option<Box<ClockSuspect>>,
     /// How often the simulator has repeated the run because a fault may exceed the fault model.
     pub repetitions: u64,
+    /// The estimated cost of a run of programs and of its control runs, in events.
+    pub cost: u64,
     /// The machines of programs on which a property has held, each with the last such time.
     pub evaluations: Vec<(NodeId, Instant)>,
     /// After a pass: the machines to which others have connected.

@@ -124,7 +124,7 @@ impl Hunted {
     /// Pairs each finding with its details, if it has any.
     pub(crate) fn findings<'a>(&'a self, details: &'a [FindingDetails]) -> impl Iterator<Item = Finding<'a>> {
         static NONE: FindingDetails =
-            FindingDetails { cause: String::new(), summary: None, faults: None, blame: String::new() };
+            FindingDetails { cause: String::new(), summary: None, faults: None, trial: None, blame: String::new() };
         self.prey.iter().zip(details.iter().chain(std::iter::repeat(&NONE)))
     }
 
@@ -172,6 +172,7 @@ impl Hunted {
                     json["facts"] = lines.collect();
                 }
             }
+            details.trial.iter().for_each(|trial| json["trial"] = trial.as_str().into());
             json
         };
         let merge = |group: &[Finding<'_>]| {
@@ -183,7 +184,7 @@ impl Hunted {
                 ..shortest.clone()
             };
             let mut json = with_faults((&merged, details));
-            if group.iter().any(|(_, details)| !details.cause.is_empty()) {
+            if group.len() > 1 || group.iter().any(|(_, details)| !details.cause.is_empty()) {
                 json["causes"] = group.iter().copied().map(with_faults).collect();
                 for (index, (_, FindingDetails { cause, .. })) in group.iter().enumerate() {
                     json["causes"][index]["cause"] = (!cause.is_empty()).then_some(cause.as_str()).into();

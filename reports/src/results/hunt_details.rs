@@ -34,6 +34,8 @@ pub struct FindingDetails {
     pub summary: Option<String>,
     /// `None` unless programs have failed.
     pub faults: Option<NeededFaults>,
+    /// The patterns or the crash site of the run that its case derives from, if it had any.
+    pub trial: Option<String>,
     /// The command that removes the unneeded faults.
     pub blame: String,
 }
@@ -58,6 +60,8 @@ pub struct PatternResult {
     pub target: String,
     /// The result, in the terms of crash sites.
     pub result: &'static str,
+    /// The estimated cost of its runs so far, in events.
+    pub cost: u64,
 }
 
 /// What the runs of one scenario never exercised.
@@ -85,8 +89,8 @@ pub struct MechanismTotals {
 
 /// The executions of programs, since this start of a hunt.
 pub struct Executions {
-    /// Their number for each purpose.
-    pub by_purpose: Vec<(&'static str, u64)>,
+    /// Their number and their estimated cost for each purpose.
+    pub by_purpose: Vec<(&'static str, u64, u64)>,
     /// The runs that the removal of faults has been charged, including those of earlier starts.
     pub removal_runs: u64,
     /// The time that the removal of faults has taken.
@@ -98,8 +102,9 @@ impl HuntDetails {
     pub(super) fn speed_json(&self) -> Vec<(&'static str, Value)> {
         let mut keys = Vec::new();
         if let Some(Executions { by_purpose, removal_runs, removal_time }) = &self.executions {
-            keys.push(("executions", by_purpose.iter().map(|(_, count)| count).sum::<u64>().into()));
-            keys.push(("executions-by-purpose", by_purpose.iter().copied().collect()));
+            keys.push(("executions", by_purpose.iter().map(|(_, count, _)| count).sum::<u64>().into()));
+            keys.push(("executions-by-purpose", by_purpose.iter().map(|&(name, count, _)| (name, count)).collect()));
+            keys.push(("cost-by-purpose", by_purpose.iter().map(|&(name, _, cost)| (name, cost)).collect()));
             keys.push(("removal-ms", (removal_time.as_nanos() / 1_000_000).into()));
             keys.push(("removal-runs", (*removal_runs).into()));
         }
@@ -119,7 +124,7 @@ impl CrashSiteResults {
 
 impl PatternResult {
     pub(super) fn json(&self) -> Value {
-        json!({ "name": self.name, "target": self.target, "result": self.result })
+        json!({ "name": self.name, "target": self.target, "result": self.result, "cost": self.cost })
     }
 }
 

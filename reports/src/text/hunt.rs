@@ -111,8 +111,12 @@ fn unreached(Unreached { scenario, runs, milestones, pairs }: &Unreached) -> Opt
 /// Announces a failure that a running hunt has just saved.
 pub fn new_finding_text(finding: &HuntFinding, details: &FindingDetails, style: Style) -> String {
     let mut block = finding_heading((finding, details), style);
-    let faults = details.faults.as_ref().filter(|faults| faults.remaining.len() <= MAX_UNTESTED);
-    faults.into_iter().for_each(|faults| block.faults(&faults.remaining));
+    if let Some(faults) = &details.faults {
+        let (earlier, last) = faults.remaining.split_at(faults.remaining.len().saturating_sub(MAX_UNTESTED));
+        let omitted =
+            (!earlier.is_empty()).then(|| format!("{}, and then:", counted(earlier.len() as u64, "earlier fault")));
+        block.faults(&Vec::from_iter(omitted.into_iter().chain(last.iter().cloned())));
+    }
     block.reproduce(&finding.reproduce);
     block.text()
 }
@@ -135,16 +139,21 @@ fn finding_heading((finding, details): Finding<'_>, style: Style) -> Block {
     let (tint, title) = finding_title(finding);
     let of = if finding.protocol == "program" { String::new() } else { format!(" of {}", finding.protocol) };
     block.title(tint, title, &format!("{}{of}", finding.signature));
-    if !details.cause.is_empty() {
-        block.line("cause", &details.cause);
-    }
-    // The cause of an exit is a log line, which does not name the node.
-    let needs_summary = details.cause.is_empty() || finding.signature == "invariant/no-unplanned-exit";
-    if let Some(summary) = details.summary.as_ref().filter(|_| needs_summary) {
-        block.line("violation", summary.lines().next().unwrap_or_default());
+    // A cause lacks the numbers and the names that vary between runs.
+    match details.summary.as_ref().and_then(|summary| summary.lines().next()) {
+        Some(message) if !details.cause.is_empty() && message.starts_with(&details.cause) => {
+            block.line("cause", message)
+        }
+        message => {
+            if !details.cause.is_empty() {
+                block.line("cause", &details.cause);
+            }
+            message.into_iter().for_each(|message| block.line("violation", message));
+        }
     }
     let evidence = details.summary.iter().flat_map(|summary| summary.lines().skip(1));
     block.lines_below(&evidence.map(str::to_owned).collect::<Vec<_>>());
+    details.trial.iter().for_each(|trial| block.line("found by", trial));
     block
 }
 

@@ -45,6 +45,7 @@ fn main() -> Result<ExitCode, Box<dyn error::Error>> {
         overcommits: true,
         has_io_uring: true,
         demangles_rust: true,
+        has_short_writes: true,
         observe: Observe { calls: setting("CALLS", 0)? == 1, ..Observe::default() },
         enosys: Vec::new(),
         limits: Limits {

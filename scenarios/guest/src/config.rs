@@ -57,6 +57,8 @@ pub struct Config {
     /// Whether a preemption knows Rust's functions by their demangled names. The names select its
     /// code and appear in its outputs, so they are part of a run.
     pub demangles_rust: bool,
+    /// Whether a full disk writes the bytes that fit. Otherwise it refuses the whole write.
+    pub has_short_writes: bool,
     /// The optional outputs.
     pub observe: Observe,
     /// Unsupported system calls that fail with `ENOSYS` instead of stopping the machine.

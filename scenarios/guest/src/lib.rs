@@ -150,6 +150,8 @@ pub enum Output {
     Point(Point),
     /// A thread has reached a crash site. Nothing has run since.
     Site(CrashSite),
+    /// A thread of the program has just read the wall clock, and is about to read it again.
+    BetweenReadings,
     /// Threads have entered new functions in this slice. This is the least of their digests.
     Entered(u64),
     /// A system call has failed.

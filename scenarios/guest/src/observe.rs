@@ -30,6 +30,9 @@ pub struct Tracking {
     pub sites: bool,
     /// [`Output::Entered`](crate::Output::Entered). It does not change a run.
     pub functions: bool,
+    /// [`Output::BetweenReadings`](crate::Output::BetweenReadings). Each reading of a clock then
+    /// takes as long as a system call, which changes a run.
+    pub readings: bool,
 }
 
 /// Identifies a crash across the repetitions of its run.

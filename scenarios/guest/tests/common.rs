@@ -48,6 +48,7 @@ pub(crate) fn config(directory: &Path) -> Config {
         overcommits: true,
         has_io_uring: true,
         demangles_rust: true,
+        has_short_writes: true,
         observe: Observe::default(),
         enosys: Vec::new(),
         limits: Limits {

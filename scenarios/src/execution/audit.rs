@@ -24,6 +24,7 @@ pub(crate) struct Audit {
     lanes: Map<usize, Lane>,
     /// A scenario that had snapshots at the beginning. Only a mismatch disables them, for all.
     watched: Option<Scenario>,
+    skips_first: bool,
 }
 
 #[derive(Default)]
@@ -36,7 +37,16 @@ struct Lane {
 
 impl Audit {
     pub(crate) fn new<'a>(mut scenarios: impl Iterator<Item = &'a Scenario>) -> Audit {
-        Audit { lanes: Map::new(), watched: scenarios.find(|scenario| scenario.runtime.has_snapshots()).cloned() }
+        Audit {
+            lanes: Map::new(),
+            watched: scenarios.find(|scenario| scenario.runtime.has_snapshots()).cloned(),
+            skips_first: false,
+        }
+    }
+
+    /// Leaves the first check to the periodic repetitions, so that it delays no early failure.
+    pub(crate) fn without_first_check(self) -> Audit {
+        Audit { skips_first: true, ..self }
     }
 
     /// Takes a run of the scenario with this index, before it is counted. A check may replace it.
@@ -49,7 +59,8 @@ impl Audit {
     ) -> Result<(), Cancelled> {
         // A suite's preparation can cost as much as ten trials, and it has few. Its last check also
         // finds what the first would, only later.
-        if attempt.restore == Restore::Unchecked && !scenario.has_suite() && !self.lanes.contains_key(&index) {
+        let checks_first = !self.skips_first && !scenario.has_suite();
+        if attempt.restore == Restore::Unchecked && checks_first && !self.lanes.contains_key(&index) {
             *attempt = runner.repeat(Subject::own(scenario), attempt.clone(), Outputs::NONE)?;
             self.lanes.insert(index, Lane::default());
         }

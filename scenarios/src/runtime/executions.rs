@@ -1,6 +1,24 @@
-//! Counts the executions of programs by their purpose.
+//! Counts the executions of programs and their cost by their purpose.
 
 use std::sync::atomic::{AtomicU64, Ordering};
+
+use shaketable_sim::protocol::groups::ends_processes;
+use shaketable_sim::run::Run;
+
+use crate::registry::AnyService;
+
+/// The start of a server, or of a run, takes about as much CPU time as this many events.
+const START_COST: u64 = 2_000;
+
+/// Estimates the cost of an execution, in events. Unlike its CPU time, that is deterministic.
+pub(crate) fn cost(events: u64, restarts: u64) -> u64 {
+    events + (restarts + 1) * START_COST
+}
+
+pub(crate) fn cost_of(run: &Run<AnyService>) -> u64 {
+    let stops = run.applied.iter().filter(|fault| ends_processes(fault.kind));
+    cost(run.coverage.events, stops.map(|stop| stop.acted).sum())
+}
 
 /// Why a run is executed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -43,26 +61,34 @@ const NAMES: [&str; 11] = [
     "report",
 ];
 
-static COUNTS: [AtomicU64; NAMES.len()] = [const { AtomicU64::new(0) }; NAMES.len()];
+/// The number and the cost of the executions for each purpose.
+static COUNTS: [[AtomicU64; 2]; NAMES.len()] = [const { [const { AtomicU64::new(0) }; 2] }; NAMES.len()];
 
 impl Purpose {
+    /// Counts executions whose events are unknown.
     pub(crate) fn count(self, executions: u64) {
-        COUNTS[self as usize].fetch_add(executions, Ordering::Relaxed);
+        self.charge(executions, START_COST);
+    }
+
+    pub(crate) fn charge(self, executions: u64, cost_of_each: u64) {
+        let [count, cost] = &COUNTS[self as usize];
+        count.fetch_add(executions, Ordering::Relaxed);
+        cost.fetch_add(executions * cost_of_each, Ordering::Relaxed);
     }
 }
 
 /// The executions of this process up to some time.
 #[derive(Clone, Copy)]
-pub(crate) struct ExecutionCounts([u64; NAMES.len()]);
+pub(crate) struct ExecutionCounts([[u64; 2]; NAMES.len()]);
 
 impl ExecutionCounts {
     pub(crate) fn now() -> ExecutionCounts {
-        ExecutionCounts(COUNTS.each_ref().map(|count| count.load(Ordering::Relaxed)))
+        ExecutionCounts(COUNTS.each_ref().map(|both| both.each_ref().map(|count| count.load(Ordering::Relaxed))))
     }
 
-    /// Returns each purpose with its number of executions since then.
-    pub(crate) fn since_then(self) -> Vec<(&'static str, u64)> {
-        let added = ExecutionCounts::now().0.into_iter().zip(self.0).map(|(now, then)| now - then);
-        NAMES.into_iter().zip(added).collect()
+    /// Returns each purpose with the number and the cost of its executions since then.
+    pub(crate) fn since_then(self) -> Vec<(&'static str, u64, u64)> {
+        let counts = ExecutionCounts::now().0.into_iter().zip(self.0);
+        NAMES.into_iter().zip(counts).map(|(name, (now, then))| (name, now[0] - then[0], now[1] - then[1])).collect()
     }
 }

@@ -1,6 +1,7 @@
 //! The interface between scenarios and nodes that depend on the host, such as programs.
 
 pub(crate) mod executions;
+pub(crate) mod fault_classes;
 pub(crate) mod identity;
 pub(crate) mod provenance;
 pub(crate) mod requests;

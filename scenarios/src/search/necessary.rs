@@ -3,6 +3,8 @@
 //! Unlike shrinking, this changes nothing but the list of faults and their targets, and so takes
 //! about twenty runs.
 
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
 use shaketable_reports::{FaultComparison, NeededFaults};
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::faults::target::Target;
@@ -13,10 +15,10 @@ use shaketable_verdicts::necessity::{Batch, Conclusion, Experiment, Fault, Neces
 use super::shrink::{Failing, aims, retry_seed};
 use crate::execution::failure::FailureKey;
 use crate::execution::run_once::Subject;
-use crate::execution::runner::Runner;
+use crate::execution::runner::{Budget, Runner};
 use crate::registry::AnyService;
 use crate::runtime::Cancelled;
-use crate::runtime::executions::Purpose;
+use crate::runtime::executions::{Purpose, cost_of};
 use crate::runtime::provenance::Provenance;
 use crate::scenario::Scenario;
 use crate::trace::active_faults::told_briefly;
@@ -29,8 +31,6 @@ pub(crate) struct Reduced {
     pub(crate) is_smaller: bool,
     /// Whether the budget has ended the search.
     pub(crate) is_cut_short: bool,
-    /// The number of experiments.
-    pub(crate) runs: u64,
 }
 
 /// Describes the faults of a run, none of which has been removed.
@@ -47,31 +47,89 @@ pub(crate) fn reduce(
     (run, failure): (&Run<AnyService>, FailureKey),
     rigor: Rigor,
 ) -> Reduced {
-    let mut current = Failing::new(scenario, run.clone());
-    // Nothing learns from these runs, and recording states is expensive.
-    current.scenario.plan.states = false;
-    let provenance = if runner.is_spent(0) { None } else { aims(runner, scenario, run) }.unwrap_or_default();
-    let mut search = Search { original: current.scenario.plan.faults.clone(), current, failure, provenance, runner };
-    let (mut necessity, mut runs) = (Necessity::new(search.faults(), rigor), 0);
-    while let Some(Batch { experiments, is_reduction }) = necessity.next() {
-        let allowed = runner.budget.runs.saturating_sub(runs).min(experiments.len() as u64);
-        let (taken, found) = runner.first(allowed as usize, |index| search.run(&experiments[index]));
-        runs += taken as u64;
-        let has_failed = found.is_some();
-        match found {
-            Some(failing) if is_reduction => search.current = failing,
-            None if taken < experiments.len() => break,
-            _ => {}
-        }
-        necessity.record(has_failed.then(|| Reproduced { index: taken - 1, faults: search.faults() }));
+    let mut removal = Removal::new(runner, scenario, (run, failure), rigor);
+    while !removal.has_ended() && !runner.is_spent(removal.runs) {
+        removal.advance(Runner::new(Budget { runs: runner.budget.runs - removal.runs, ..runner.budget }));
+    }
+    removal.result()
+}
+
+/// A search for the necessary faults that can pause after any experiment.
+pub(crate) struct Removal {
+    search: Search,
+    necessity: Necessity,
+    /// The number of experiments of the next batch that have run.
+    done: usize,
+    runs: u64,
+    cost: u64,
+}
+
+impl Removal {
+    pub(crate) fn new(
+        runner: Runner<'_>,
+        scenario: &Scenario,
+        (run, failure): (&Run<AnyService>, FailureKey),
+        rigor: Rigor,
+    ) -> Removal {
+        let mut current = Failing::new(scenario, run.clone());
+        // Nothing learns from these runs, and recording states is expensive.
+        current.scenario.plan.states = false;
+        let provenance = if runner.is_spent(0) { None } else { aims(runner, scenario, run) }.unwrap_or_default();
+        let search = Search { original: current.scenario.plan.faults.clone(), current, failure, provenance };
+        Removal { necessity: Necessity::new(search.faults(), rigor), search, done: 0, runs: 0, cost: 0 }
     }
 
-    let Conclusion { is_minimal, seeds, failures, has_narrowed, is_cut_short } = necessity.conclusion();
-    let failing = search.current;
-    let removed = run.applied.len().saturating_sub(failing.run.applied.len()) as u64;
-    let comparison = (seeds > 0).then_some(FaultComparison { seeds, failures });
-    let faults = NeededFaults { removed, is_minimal, comparison, ..untested(&failing.scenario, &failing.run) };
-    Reduced { failing, faults, is_smaller: removed > 0 || has_narrowed, is_cut_short, runs }
+    pub(crate) fn runs(&self) -> u64 {
+        self.runs
+    }
+
+    pub(crate) fn cost(&self) -> u64 {
+        self.cost
+    }
+
+    /// Estimates the cost of the next experiment. One that passes runs for longer than the failure.
+    pub(crate) fn cost_of_run(&self) -> u64 {
+        cost_of(&self.search.current.run).max(self.cost / self.runs.max(1))
+    }
+
+    pub(crate) fn has_ended(&self) -> bool {
+        self.necessity.next().is_none()
+    }
+
+    /// Returns whether no single fault can be removed in the present seed.
+    pub(crate) fn is_comparing(&self) -> bool {
+        let compares = |next: &Experiment| next.attempt > 0 || next.narrowed.is_some();
+        self.necessity.next().is_none_or(|batch| batch.experiments.iter().all(compares))
+    }
+
+    /// Runs as much of the next batch as the budget allows.
+    pub(crate) fn advance(&mut self, runner: Runner<'_>) {
+        let Some(Batch { experiments, is_reduction }) = self.necessity.next() else { return };
+        let rest = &experiments[self.done..];
+        let costs = Vec::from_iter((0..runner.budget.runs.min(rest.len() as u64)).map(|_| AtomicU64::new(0)));
+        let (taken, found) = runner.first(costs.len(), |index| self.search.run(runner, &rest[index], &costs[index]));
+        self.done += taken;
+        self.runs += taken as u64;
+        self.cost += costs[..taken].iter().map(|cost| cost.load(Relaxed)).sum::<u64>();
+        let has_failed = found.is_some();
+        match found {
+            Some(failing) if is_reduction => self.search.current = failing,
+            None if taken < rest.len() => return,
+            _ => {}
+        }
+        let index = std::mem::take(&mut self.done) - 1;
+        self.necessity.record(has_failed.then(|| Reproduced { index, faults: self.search.faults() }));
+    }
+
+    pub(crate) fn result(&self) -> Reduced {
+        let Conclusion { is_minimal, seeds, failures, has_narrowed, is_cut_short } = self.necessity.conclusion();
+        let Failing { scenario, run } = &self.search.current;
+        let removed = self.search.original.len().saturating_sub(run.applied.len()) as u64;
+        let comparison = (seeds > 0).then_some(FaultComparison { seeds, failures });
+        let faults = NeededFaults { removed, is_minimal, comparison, ..untested(scenario, run) };
+        let failing = Failing { scenario: scenario.clone(), run: run.clone() };
+        Reduced { failing, faults, is_smaller: removed > 0 || has_narrowed, is_cut_short }
+    }
 }
 
 /// Returns a fault with fewer of its targets: each half of them, and then all but one.
@@ -97,16 +155,15 @@ fn narrower(fault: &PlannedFault) -> Vec<Args> {
     all
 }
 
-struct Search<'a> {
+struct Search {
     current: Failing,
     failure: FailureKey,
     /// The original faults, to which the aims of the provenance refer.
     original: Vec<PlannedFault>,
     provenance: Provenance,
-    runner: Runner<'a>,
 }
 
-impl Search<'_> {
+impl Search {
     fn faults(&self) -> Vec<Fault> {
         let both = self.current.scenario.plan.faults.iter().zip(&self.current.run.applied);
         let faults = both.map(|(planned, injected)| Fault {
@@ -135,15 +192,16 @@ impl Search<'_> {
         scenario
     }
 
-    /// Runs an experiment. Returns it if it has the same failure.
-    fn run(&self, experiment: &Experiment) -> Result<Option<Failing>, Cancelled> {
+    /// Runs an experiment, and notes its cost. Returns it if it has the same failure.
+    fn run(&self, runner: Runner<'_>, experiment: &Experiment, cost: &AtomicU64) -> Result<Option<Failing>, Cancelled> {
         let scenario = self.scenario_of(experiment);
         if !scenario.misfits(&scenario.config, &scenario.plan).is_empty() {
             return Ok(None);
         }
         let seeds_per_startup = scenario.runtime.seeds_per_startup(&scenario.config);
         let seed = retry_seed(self.current.run.seed, experiment.attempt, seeds_per_startup);
-        let outcome = self.runner.outcome(Subject::own(&scenario), seed, Purpose::Removal)?;
+        let outcome = runner.outcome(Subject::own(&scenario), seed, Purpose::Removal)?;
+        cost.store(outcome.diagnosis.cost, Relaxed);
         Ok(self.failure.matches(&outcome).then(|| Failing::new(&scenario, outcome.run)))
     }
 }

@@ -37,7 +37,7 @@ pub(crate) type Render = fn(&Scenario, &Run<AnyService>, Observed) -> String;
 pub(crate) struct Cases {
     pub(crate) folder: PathBuf,
     pub(crate) render: Render,
-    tables: Tables,
+    pub(crate) tables: Tables,
     /// Files written before the last [`settle`](Cases::settle), which later runs do not replace.
     earlier: Vec<PathBuf>,
     /// The strategy with which each violation was found, by scenario, side and signature.

@@ -7,12 +7,14 @@
 //! |---|---|
 //! | [`controls`] | Does the verdict of a run of programs stand? |
 //! | [`necessity`], [`delta`] | Which faults does a failure need? |
+//! | [`classes`] | Are two failures with one symptom different defects? |
 //! | [`fix`] | Is the bug of a saved case still there? |
 //! | [`suite`] | Does a failed test of an ordinary suite show a bug? |
 //! | [`trials`] | Which faults on a hunt's list does the system tolerate? |
 //!
 //! The default is *undecided*. A favourable verdict needs a [`Pass`].
 
+pub mod classes;
 pub mod controls;
 pub mod delta;
 pub mod fix;

@@ -31,6 +31,8 @@ pub struct CrashSite {
     pub name: String,
     /// Whether it writes data, which is the only operation that a power loss can tear.
     pub can_tear: bool,
+    /// Whether it is a write of which a full disk can take a part.
+    pub can_be_short: bool,
     /// An upper bound on the number of unsynced operations on the disk.
     pub unsynced: u32,
     /// The disk fault that would have failed the operation.

@@ -43,6 +43,8 @@ pub(super) struct DataDirectory {
     pub(super) counts: DiskCounts,
     /// Whether an injected fault has failed a call since the last reboot.
     pub(super) has_failed: bool,
+    /// Whether the present `full-disk` has no free block left.
+    pub(super) is_exhausted: bool,
     /// The files with a shared mapping.
     pub(super) mapped: BTreeMap<Id, Mapped>,
     /// The kernel AIO contexts, by process and by the address of their ring.
@@ -64,7 +66,7 @@ pub(super) struct DataDirectory {
 }
 
 duplicate! {
-    DataDirectory: deep [contexts] clone [disk, device, faults, counts, has_failed, has_direct_files,
+    DataDirectory: deep [contexts] clone [disk, device, faults, counts, has_failed, is_exhausted, has_direct_files,
         has_closed_files, last_scan, volumes, mounts, mounted_inodes, is_accessible, empty, adoption] reset [mapped]
 }
 
@@ -254,6 +256,7 @@ impl DataDirectory {
             faults,
             counts,
             has_failed: false,
+            is_exhausted: false,
             mapped,
             contexts,
             has_direct_files: false,

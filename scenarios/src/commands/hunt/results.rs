@@ -146,7 +146,7 @@ fn command_for(name: &str, find: &hunt::Find, folder: &Path, strategy: Strategy)
 pub(super) fn details(find: &hunt::Find, folder: &Path, strategy: Strategy) -> FindingDetails {
     let blame = command_for("blame", find, folder, strategy);
     let (summary, faults) = (find.kept.summary.clone(), find.kept.faults.clone());
-    FindingDetails { cause: find.cause.clone(), summary, faults, blame }
+    FindingDetails { cause: find.cause.clone(), summary, faults, trial: find.kept.trial.clone(), blame }
 }
 
 pub(super) fn prey(find: &hunt::Find, folder: &Path, strategy: Strategy, page: Option<String>) -> HuntFinding {

@@ -17,7 +17,7 @@ use shaketable_sim::trace::{Sink, TextSink, json};
 use super::evidence;
 use super::run_once::Subject;
 use crate::registry::{AnyService, Outcome};
-use crate::runtime::executions::Purpose;
+use crate::runtime::executions::{Purpose, cost_of};
 use crate::runtime::provenance::Provenance;
 use crate::runtime::requests::selects_request;
 use crate::runtime::{Cancelled, ControlRun, RunControl, RunCost, workers};
@@ -213,6 +213,7 @@ impl Runner<'_> {
     ) -> Result<(), Cancelled> {
         let scenario = subject.scenario;
         let mut is_restored = outcome.diagnosis.is_restored;
+        let mut cost = if scenario.runtime.cost() == RunCost::Seconds { cost_of(&outcome.run) } else { 0 };
         let execute = &mut |ControlRun { plan, args, seed, decides_verdict }| {
             let scenario = Scenario { plan, config: args, ..scenario.clone() };
             let subject = Subject { scenario: &scenario, ..subject };
@@ -221,11 +222,12 @@ impl Runner<'_> {
             let reuse = if decides_verdict && reuse != Reuse::All { Reuse::Unrestored } else { Reuse::All };
             let control = self.execute(experiment, reuse)?.outcome;
             is_restored |= decides_verdict && control.diagnosis.is_restored;
+            cost += cost_of(&control.run);
             Ok(control)
         };
         let run_control = RunControl { execute, is_saved_case: scenario.recorded.is_some() };
         scenario.runtime.conclude(&scenario.setting(subject.bug(), seed), outcome, run_control)?;
-        outcome.diagnosis.is_restored = is_restored;
+        (outcome.diagnosis.is_restored, outcome.diagnosis.cost) = (is_restored, cost);
         evidence::record(scenario, &mut outcome.run);
         Ok(())
     }
@@ -237,8 +239,8 @@ pub(crate) fn unlimited<T>(result: Result<T, Cancelled>) -> T {
 }
 
 fn count(purpose: Purpose, outcome: &Outcome<AnyService>) {
-    purpose.count(1);
-    Purpose::Control.count(outcome.diagnosis.repetitions);
+    purpose.charge(1, cost_of(&outcome.run));
+    Purpose::Control.charge(outcome.diagnosis.repetitions, cost_of(&outcome.run));
 }
 
 /// Executes a drawn scenario on the calling thread, and collects its outputs.

@@ -31,6 +31,7 @@ const SHADOWED_BY_LISTS: &[&str] = &[
     "test",
     "execution-model",
     "crash-sites",
+    "clock-readings",
     "reseed",
     "command-window",
     "expendable",

@@ -18,7 +18,7 @@ pub(crate) use workloads::{VALID_RESULTS, WorkloadEntry};
 
 use operations::{OPERATIONS, SETTINGS};
 use params::{OPEN, required};
-use search::{COMMAND_WINDOW, CRASH_SITES, RESEED};
+use search::{CLOCK_READINGS, COMMAND_WINDOW, CRASH_SITES, RESEED};
 
 #[cfg(feature = "programs")]
 pub(super) use lists::is_list;
@@ -205,6 +205,7 @@ pub(crate) static PARAMS: &[Param] = &[
         "the behaviour of the services, which a run without faults discovers",
     ),
     CRASH_SITES,
+    CLOCK_READINGS,
     RESEED,
     COMMAND_WINDOW,
     optional("enosys", Shape::Names, "unsupported system calls that fail with ENOSYS instead of ending the run"),

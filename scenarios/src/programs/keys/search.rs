@@ -8,6 +8,17 @@ use super::params::optional;
 pub(crate) const CRASH_SITES: Param =
     optional("crash-sites", Shape::Flag, "make each file operation a milestone, at which a fault can be injected");
 
+pub(crate) const CLOCK_READINGS: Param =
+    optional("clock-readings", Shape::Names, "the groups that have the milestone `between-clock-readings`");
+
+/// The milestone between two adjacent readings of the wall clock.
+pub(crate) const BETWEEN_READINGS: &str = "between-clock-readings";
+
+/// Returns the names of the groups that have that milestone.
+pub(crate) fn clock_readers(args: &Args) -> &[String] {
+    if let Some(Value::Names(names)) = args.get(CLOCK_READINGS.name) { names } else { &[] }
+}
+
 pub(crate) const RESEED: Param =
     optional("reseed", Shape::Names, "the times from which a run makes new random choices: \"TIME with NUMBER\"");
 

@@ -25,6 +25,7 @@ use shaketable_sim::protocol::Duty;
 use shaketable_sim::protocol::internal::CrashPoint;
 use shaketable_sim::run::Coverage;
 
+use super::keys::search::CLOCK_READINGS;
 use super::keys::{EXPENDABLE, LIMITS, MAELSTROM, is_list};
 use super::spec::addresses::mentions_address;
 use super::spec::execution_model::{self, ExecutionModel, Feature};
@@ -103,7 +104,7 @@ pub(super) fn load<'a>(
     reader.program.mentions_address = mentions_address(raw) || root.get("clients").is_some_and(mentions_address);
     reader.names(&args, raw);
     reader.groups(&args, raw, root);
-    reader.check_expendable(&args, raw);
+    reader.check_group_names(&args, raw);
     reader.containers(raw);
     reader.binds(raw);
     reader.processes(&args, raw);
@@ -308,11 +309,13 @@ impl Reader {
         }
     }
 
-    fn check_expendable(&mut self, args: &Args, raw: &Raw) {
-        let (Some(Value::Names(names)), Some(place)) = (args.get(EXPENDABLE), raw.get(EXPENDABLE)) else { return };
+    fn check_group_names(&mut self, args: &Args, raw: &Raw) {
         let groups = || self.program.groups.iter().map(|group| group.name);
-        for name in names.iter().filter(|name| groups().all(|group| group != *name)) {
-            self.errors.push(place.error(format!("unknown group `{name}`")).help(suggest(name, groups())));
+        for key in [EXPENDABLE, CLOCK_READINGS.name] {
+            let (Some(Value::Names(names)), Some(place)) = (args.get(key), raw.get(key)) else { continue };
+            for name in names.iter().filter(|name| groups().all(|group| group != *name)) {
+                self.errors.push(place.error(format!("unknown group `{name}`")).help(suggest(name, groups())));
+            }
         }
     }
 

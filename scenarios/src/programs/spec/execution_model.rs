@@ -84,6 +84,8 @@ pub(in crate::programs) enum Feature {
     ProjectAsOnHost,
     /// Tests wait for late ports, and reach the services on the host's network.
     HostPorts,
+    /// A full disk writes the bytes that fit.
+    ShortWrites,
 }
 
 impl Feature {
@@ -98,7 +100,7 @@ impl Feature {
             HiddenOutput | LookupsInProvenance | Overcommit | JoinedMappings | IoUring => 3,
             BaselineProbes | StrictResponses | AwaitedConvergence | ClockStalls | StartupControl | RustNames => 4,
             FreshContainers | DockerHealthChecks | LanLatency | FreeIdleTime | LocalTests | RunnerMessages => 4,
-            AllRequests | ProjectAsOnHost | HostPorts => 5,
+            AllRequests | ProjectAsOnHost | HostPorts | ShortWrites => 5,
         }
     }
 }

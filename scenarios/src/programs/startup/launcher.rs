@@ -4,7 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use shaketable_guest::Error;
+use shaketable_guest::{Error, Tracking};
 use shaketable_sim::id::NodeId;
 use shaketable_sim::protocol::internal::ProgramEvent;
 use shaketable_sim::rng::Seed;
@@ -39,8 +39,13 @@ impl Launcher {
         io: &mut Io<'_>,
     ) -> Result<Guest, Error> {
         let guest = self.take_or_boot(config, me, first_boot, io)?;
-        if config.tracking.sites && !config.is_client(me) {
-            guest.host.machine.borrow_mut().set_tracking(config.tracking);
+        if config.is_client(me) {
+            return Ok(guest);
+        }
+        let group = config.program.group_of(me.index(), config.nodes).name;
+        let tracking = Tracking { readings: config.clock_readers.iter().any(|name| name == group), ..config.tracking };
+        if tracking != Tracking::default() {
+            guest.host.machine.borrow_mut().set_tracking(tracking);
         }
         Ok(guest)
     }

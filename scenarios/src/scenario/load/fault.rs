@@ -11,7 +11,7 @@ use shaketable_sim::time::{Instant, Span};
 
 use super::sections::Sections;
 use super::{Parser, span};
-use crate::programs::keys::search::has_crash_sites;
+use crate::programs::keys::search::{BETWEEN_READINGS, clock_readers, has_crash_sites};
 use crate::runtime::requests::REQUEST_PREFIX;
 use crate::scenario::render::TARGET_KEYS;
 
@@ -247,6 +247,11 @@ impl Parser<'_> {
         if let Some((program, _)) = self.program.as_ref().filter(|_| name.starts_with(CrashSite::PREFIX)) {
             if !has_crash_sites(program) {
                 self.error(raw.error("crash sites are not enabled").help("write `crash-sites = true` in [program]"));
+            }
+        } else if let Some((program, _)) = self.program.as_ref().filter(|_| name == BETWEEN_READINGS) {
+            if clock_readers(program).is_empty() {
+                let help = "name the groups in [program], as in `clock-readings = [\"server\"]`";
+                self.error(raw.error("no group tracks its clock readings").help(help));
             }
         } else if !self.is_property(name) && protocol.milestones.iter().all(|milestone| milestone.name != *name) {
             let known = protocol.milestones.iter().map(|milestone| milestone.name);

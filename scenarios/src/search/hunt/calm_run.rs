@@ -4,6 +4,7 @@
 use std::borrow::Cow;
 
 use shaketable_reports::counted;
+use shaketable_sim::history;
 use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Verdict;
@@ -18,7 +19,7 @@ use super::prepared::PreparedRun;
 use super::requests::RequestList;
 use super::scheduling::TURN;
 use super::sites::SitePass;
-use super::sources::list_seed;
+use super::sources::{Repeat, list_seed};
 use crate::execution::runner::Runner;
 use crate::programs::keys::NO_UNPLANNED_EXIT;
 use crate::registry::{Abort, Outcome};
@@ -78,7 +79,7 @@ impl<'a> Hunt<'a> {
             is_altered: true,
             seed,
             purpose: Purpose::Setup,
-            repeat: false,
+            repeat: Repeat::Never,
             bug: None,
         })
     }
@@ -122,11 +123,16 @@ impl<'a> Hunt<'a> {
         let has_sites = hunted.site_listing().is_some();
         let writes = visits.iter().filter(|visit| visit.site.error.is_some());
         let writers = has_sites.then(|| writes.map(|visit| visit.node).collect());
-        let profile = Profile { events: run.coverage.events, duration: run.end.since(Instant::ZERO), writers };
+        let latencies = run.history.iter().filter_map(|operation| match operation.outcome {
+            history::Outcome::Ok { returned, .. } => Some(returned.at.since(operation.invoked.at)),
+            history::Outcome::Failed | history::Outcome::Unknown => None,
+        });
+        let (events, duration) = (run.coverage.events, run.end.since(Instant::ZERO));
+        let profile = Profile { events, duration, writers, latencies: latencies.collect() };
         let report = RequestReport::of(&diagnosis).cloned().unwrap_or_default();
         // A library's suite fails whenever its database does, and has no service that must recover.
         if !hunted.has_suite() || report.has_application {
-            state.patterns = PatternList::new(hunted, &profile, known.clone());
+            state.patterns = PatternList::new(hunted, &run, &profile, known.clone());
         }
         if hunted.has_suite() || hunted.has_services() {
             state.requests = RequestList::new(hunted, &report, known.clone());
@@ -156,7 +162,7 @@ impl<'a> Hunt<'a> {
             let reason = format!("a run without faults fails with {}: {summary}", violation.signature());
             let remedy = match cannot_start {
                 true => "correct its configuration, or omit the service; `inspect --boot` shows the whole start-up",
-                false => "check the set-up first, because this failure is not the effect of a fault",
+                false => "it is a mistake in the set-up, or a bug that needs no fault, such as a race",
             };
             let remark = Remark::new(RemarkClass::Setup, "fails-without-faults", &reason, remedy);
             remark.add_to(&mut self.state.lanes[lane].coverage);

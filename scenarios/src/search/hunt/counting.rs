@@ -25,6 +25,9 @@ impl<'a> Hunt<'a> {
         mut one: PreparedRun<'a>,
         mut finished: Finished,
     ) -> Result<(), Cancelled> {
+        if let Some(enabled) = self.with_new_cause_enabled(&one, &finished.attempt.run) {
+            (finished, one) = (enabled.attempt(runner)?, enabled);
+        }
         self.check(runner, &one, &mut finished.attempt)?;
         loop {
             match self.follow_failure(runner, &one, &finished) {
@@ -47,26 +50,26 @@ impl<'a> Hunt<'a> {
         one: &PreparedRun<'_>,
         attempt: &mut Attempt,
     ) -> Result<(), Cancelled> {
-        self.replace_with_reduction(runner, one, attempt)?;
         // A failure that was found in time must not be lost to the deadline.
         let runner = if attempt.failure().is_some() { runner.until_interrupt() } else { runner };
         self.confirm(runner, one, attempt)?;
         self.audit.take(runner, one.lane, &one.scenario, attempt)
     }
 
-    /// Saves the failure of a run, if it has one, and removes its unneeded faults. Returns the
-    /// run's continuation past the failure, if that can be counted instead.
+    /// Saves the failure of a run, if it has one. Returns the run's continuation past the failure,
+    /// if that can be counted instead.
     fn follow_failure(
         &mut self,
         runner: Runner<'_>,
         one: &PreparedRun<'a>,
         finished: &Finished,
     ) -> Result<Option<(PreparedRun<'a>, Finished)>, Cancelled> {
-        let Some(index) = self.save_failure(one, &finished.attempt) else { return Ok(None) };
+        if !self.save_failure(runner, one, finished) {
+            return Ok(None);
+        }
         if self.has_failed_fast() {
             return Err(Cancelled);
         }
-        self.reduce_saved_case(runner, index, one, finished)?;
         self.continue_past_failure(runner, one, finished)
     }
 
@@ -115,6 +118,7 @@ impl<'a> Hunt<'a> {
         known_failures.retain(|property| has_violated(run, property));
         let PreparedRun { place, origin, scenario, .. } = one;
         let counted = Counted { place: *place, origin, scenario, run, diagnosis, known_failures: &known_failures };
-        one.source.learn(&self.sources[one.lane], &mut self.state.lanes[one.lane], &counted);
+        self.state.search_cost += diagnosis.cost;
+        self.sources[one.lane].learn(&mut self.state.lanes[one.lane], &counted);
     }
 }

@@ -1,18 +1,22 @@
 //! The violations found. For each protocol, signature and cause, the simplest run is saved as a
-//! case: the one with the fewest events or, for programs, the fewest faults.
+//! case: the one with the fewest events or, for programs, the fewest faults. Failures of programs
+//! that need different classes of fault have separate cases.
 
 use std::path::Path;
 
 use shaketable_reports::{NeededFaults, Sought};
 use shaketable_sim::protocol::internal::TO_REVIEW;
 use shaketable_sim::run::{Run, Verdict};
+use shaketable_verdicts::classes::{Certainty, Needs};
 
-use super::prepared::PreparedRun;
+use super::prepared::{Finished, PreparedRun};
+use super::sources::Counted;
 use super::state::{Evidence, Find, First, Kept, State};
 use super::{Event, Hunt, ledger};
 use crate::execution::repetition::Attempt;
 use crate::execution::runner::Runner;
 use crate::registry::AnyService;
+use crate::runtime::fault_classes::classes_in;
 use crate::runtime::story;
 use crate::runtime::{Cancelled, RunCost};
 use crate::scenario::{Expected, Scenario};
@@ -34,13 +38,16 @@ impl Hunt<'_> {
     fn look_up(&self, one: &PreparedRun<'_>, attempt: &Attempt) -> Option<Result<usize, usize>> {
         let signature = attempt.failure().filter(|_| attempt.deterministic)?.signature;
         let cause = counted_cause(&self.state, attempt.cause.as_deref());
-        Some(self.state.find((&one.subject().protocol(), &signature, expects(&one.scenario, &signature), &cause)))
+        let needs = needs(&one.scenario, &attempt.run, one.origin.certainty());
+        Some(
+            self.state.find((&one.subject().protocol(), &signature, expects(&one.scenario, &signature), &cause), needs),
+        )
     }
 
     /// Returns the index of the finding whose case this run would replace.
-    pub(super) fn replaced_by(&self, one: &PreparedRun<'_>, attempt: &Attempt) -> Option<usize> {
+    fn replaced_by(&self, one: &PreparedRun<'_>, attempt: &Attempt) -> Option<usize> {
         let index = self.look_up(one, attempt)?.ok()?;
-        replaces(&one.scenario, &attempt.run, &self.state.finds[index].kept).then_some(index)
+        replaces(one, &attempt.run, &self.state.finds[index].kept).then_some(index)
     }
 
     /// Confirms a failure of programs, if it would be saved.
@@ -69,31 +76,57 @@ impl Hunt<'_> {
         find.runs - 1
     }
 
-    /// Saves the failure of a run if it is new, or simpler than the known case. Returns the index
-    /// of its finding; `None` if it has no failure.
-    pub(super) fn save_failure(&mut self, one: &PreparedRun<'_>, attempt: &Attempt) -> Option<usize> {
-        let (found, signature) = (self.look_up(one, attempt)?, attempt.failure()?.signature);
-        let (scenario, run) = (&*one.scenario, &attempt.run);
+    /// Saves the failure of a run if it is new, or simpler than the known case. Returns whether the
+    /// run has one.
+    pub(super) fn save_failure(&mut self, runner: Runner<'_>, one: &PreparedRun<'_>, finished: &Finished) -> bool {
+        let Finished { attempt, diagnosis, .. } = finished;
+        let (Some(found), Some(failure)) = (self.look_up(one, attempt), attempt.failure()) else { return false };
+        let (scenario, run, signature) = (&*one.scenario, &attempt.run, failure.signature);
         let first = || First { scenario: scenario.path.display().to_string(), seed: run.seed.0, run: one.place + 1 };
-        match found {
-            Ok(index) => {
-                if replaces(scenario, run, &self.state.finds[index].kept) {
-                    let kept = self.save_run(scenario, run, &signature, self.cases.render);
-                    self.replace_kept(index, kept);
-                }
-                self.state.finds[index].first.get_or_insert_with(first);
-                Some(index)
-            }
-            Err(index) => {
-                let kept = self.save_run(scenario, run, &signature, self.cases.render);
-                let expected = expects(scenario, &signature);
-                let cause = counted_cause(&self.state, attempt.cause.as_deref());
-                let is_removal_due =
-                    !expected && matches!(kept.evidence, Evidence::Case(_)) && needs_removal(scenario, run);
-                let find = Find::known(one.subject().protocol(), signature, expected, cause, kept);
-                self.state.finds.insert(index, Find { first: Some(first()), is_removal_due, ..find });
-                self.announce(index);
-                Some(index)
+        if let (Ok(index), None) = (found, self.replaced_by(one, attempt)) {
+            self.state.finds[index].first.get_or_insert_with(first);
+            return true;
+        }
+
+        let counted = Counted { place: one.place, origin: &one.origin, scenario, run, diagnosis, known_failures: &[] };
+        let trial = one.source.describe(&self.sources[one.lane], &self.state.lanes[one.lane], &counted);
+        let evidence = self.save_run(scenario, run, &signature, self.cases.render);
+        let kept = Kept { trial, ..Kept::new(scenario, run, evidence, one.origin.certainty()) };
+        let (Ok(index) | Err(index)) = found;
+        if found.is_ok() {
+            self.replace_kept(index, kept);
+        } else {
+            let (expected, cause) =
+                (expects(scenario, &signature), counted_cause(&self.state, attempt.cause.as_deref()));
+            self.state.finds.insert(index, Find::known(one.subject().protocol(), signature, expected, cause, kept));
+        }
+        // This is the cost of its confirmation.
+        self.state.search_cost += diagnosis.cost;
+        let find = &mut self.state.finds[index];
+        find.first.get_or_insert_with(first);
+        find.is_removal_due = !find.expected
+            && matches!(find.kept.evidence, Evidence::Case(_))
+            && find.kept.faults.as_ref().is_some_and(|faults| !faults.is_minimal);
+        self.removals.begin(runner, find, scenario, attempt);
+        if found.is_err() {
+            self.announce(index);
+        }
+        self.remove_superseded(index);
+        true
+    }
+
+    /// Merges the findings with the symptom of this one that its case now explains too.
+    pub(super) fn remove_superseded(&mut self, index: usize) {
+        let own = self.state.finds[index].clone();
+        let is_own = |find: &Find| find.key() == own.key() && find.kept.evidence == own.kept.evidence;
+        let is_superseded =
+            |find: &mut Find| find.key() == own.key() && !is_own(find) && own.kept.needs.supersedes(find.kept.needs);
+        for other in Vec::from_iter(self.state.finds.extract_if(.., is_superseded)) {
+            let find = self.state.finds.iter_mut().find(|find| is_own(find)).expect("it does not supersede itself");
+            find.runs += other.runs;
+            find.first = find.first.take().into_iter().chain(other.first).min_by_key(|first| first.run);
+            if !self.announced.contains(&other.kept.evidence) {
+                remove_case(&self.store.folder, &other.kept.evidence);
             }
         }
     }
@@ -112,7 +145,6 @@ impl Hunt<'_> {
     pub(super) fn replace_kept(&mut self, index: usize, kept: Kept) {
         let find = &mut self.state.finds[index];
         let old = std::mem::replace(&mut find.kept, kept).evidence;
-        find.is_removal_due = false;
         if old != find.kept.evidence && !self.announced.contains(&old) {
             remove_case(&self.store.folder, &old);
         }
@@ -133,16 +165,15 @@ impl Hunt<'_> {
         run: &Run<AnyService>,
         signature: &str,
         render: Render,
-    ) -> Kept {
+    ) -> Evidence {
         let claim = |name: &str, text: &str| ledger::claim(&self.store.folder, name, text);
-        let evidence = match self.cases.save_with(render, scenario, run, signature, &claim) {
+        match self.cases.save_with(render, scenario, run, signature, &claim) {
             Ok(path) => Evidence::Case(file_name(&path)),
             Err(trouble) => {
                 self.troubles.push(trouble);
                 Evidence::Seed(scenario.path.display().to_string())
             }
-        };
-        Kept::new(scenario, run, evidence)
+        }
     }
 }
 
@@ -155,9 +186,17 @@ fn faults(scenario: &Scenario, run: &Run<AnyService>) -> Option<NeededFaults> {
     })
 }
 
-/// Returns whether a failing run may have unneeded faults that the hunt removes.
-pub(super) fn needs_removal(scenario: &Scenario, run: &Run<AnyService>) -> bool {
-    faults(scenario, run).is_some_and(|faults| !faults.is_minimal)
+/// Returns the classes of fault that distinguish an unexpected failure of programs.
+fn needs(scenario: &Scenario, run: &Run<AnyService>, certainty: Certainty) -> Needs {
+    match &run.verdict {
+        Verdict::Violation(violation)
+            if scenario.runtime.cost() == RunCost::Seconds && !expects(scenario, &violation.signature()) =>
+        {
+            let certainty = if scenario.has_minimal_faults(run) { Certainty::Necessary } else { certainty };
+            Needs { classes: classes_in(run), certainty }
+        }
+        _ => Needs::default(),
+    }
 }
 
 /// Removes a case, if a hunt wrote it.
@@ -172,24 +211,30 @@ impl Kept {
         (self.seed, self.events) == (run.seed.0, run.coverage.events)
     }
 
-    pub(super) fn new(scenario: &Scenario, run: &Run<AnyService>, evidence: Evidence) -> Kept {
+    pub(super) fn new(scenario: &Scenario, run: &Run<AnyService>, evidence: Evidence, certainty: Certainty) -> Kept {
         let faults = faults(scenario, run);
         let summary = match &run.verdict {
             Verdict::Violation(violation) if faults.is_some() => Some(story::beginning(&violation.story).join("\n")),
             _ => None,
         };
-        Kept { events: run.coverage.events, seed: run.seed.0, evidence, faults, summary }
+        let needs = needs(scenario, run, certainty);
+        Kept { events: run.coverage.events, seed: run.seed.0, evidence, faults, summary, needs, trial: None }
     }
 }
 
 /// Returns whether a run is simple enough to replace the saved one, which costs another run.
-fn replaces(scenario: &Scenario, run: &Run<AnyService>, kept: &Kept) -> bool {
-    if scenario.runtime.cost() == RunCost::Milliseconds {
+fn replaces(one: &PreparedRun<'_>, run: &Run<AnyService>, kept: &Kept) -> bool {
+    if one.scenario.runtime.cost() == RunCost::Milliseconds {
         return (run.coverage.events, run.seed.0) < (kept.events, kept.seed);
     }
     let is_shorter = run.coverage.events < kept.events / 2;
     let Some(faults) = &kept.faults else { return is_shorter };
     let (own, known) = (run.coverage.faults_acted, faults.remaining.len() as u64);
+    let needs = needs(&one.scenario, run, one.origin.certainty());
+    if needs.classes != kept.needs.classes && needs.certainty.max(kept.needs.certainty) > Certainty::Unknown {
+        // With a further class, it may show another defect, and this one would be lost.
+        return needs.supersedes(kept.needs) && (needs.certainty > kept.needs.certainty || own <= known);
+    }
     // Halving bounds the number of replacements. A minimal case is replaced by any smaller one.
     let has_fewer_faults = own < known && (faults.is_minimal || 2 * own <= known);
     has_fewer_faults || (own <= known && is_shorter && !faults.is_minimal)

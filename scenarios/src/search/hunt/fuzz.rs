@@ -70,7 +70,10 @@ fn states_sampled() {
             };
             let state = &record.state;
             assert!(state.lanes.len() == scenarios.len() && state.rest.iter().all(|due| due.lane < scenarios.len()));
-            assert!(state.finds.iter().all(|find| state.find(find.key()).is_ok()), "what was found is found again");
+            assert!(
+                state.finds.iter().all(|find| state.find(find.key(), find.kept.needs).is_ok()),
+                "what was found is found again"
+            );
             assert!(scheduling::next(&state.lanes, &|_| true).iter().all(|lane| *lane < scenarios.len()));
             assert!(state.runs() <= u64::MAX / 2, "there is room for more");
             let again = read(&write(&record), &identity).expect("it has been written");

@@ -8,15 +8,18 @@
 use shaketable_sim::protocol::internal::{EvidenceCounter, split_property};
 use shaketable_sim::run::{Run, Verdict, Violation};
 use shaketable_sim::sort::CompactSort;
+use shaketable_verdicts::classes::{Certainty, Needs};
 
 use super::Hunt;
 use super::prepared::{Finished, PreparedRun};
+use super::sources::Repeat;
 use super::state::{Evidence, Find};
 use crate::execution::repetition::Attempt;
 use crate::execution::runner::Runner;
 use crate::registry::AnyService;
 use crate::runtime::Cancelled;
 use crate::runtime::executions::Purpose;
+use crate::runtime::fault_classes::classes_in;
 use crate::scenario::Scenario;
 
 /// Bounds the size of cases if programs put values into the ids of their assertions.
@@ -51,9 +54,40 @@ impl<'a> Hunt<'a> {
         let violated = &self.state.lanes[lane].first_runs.violated;
         let finds = self.state.finds.iter().filter(is_known);
         let mut known: Vec<_> = finds.filter_map(|find| violated.get_key_value(&find.signature)).collect();
+        known.dedup();
         known.retain(|(_, first)| **first <= place);
         known.compact_sort_by_key(|(_, first)| **first);
         known.into_iter().take(MAX_KNOWN).map(|(name, _)| name.clone()).collect()
+    }
+
+    /// Returns a single trial with a known failure enabled again, if it has that failure without the
+    /// classes of fault that the saved cases need. It may then show another defect.
+    pub(super) fn with_new_cause_enabled(
+        &self,
+        one: &PreparedRun<'a>,
+        run: &Run<AnyService>,
+    ) -> Option<PreparedRun<'a>> {
+        if !one.is_altered || one.origin.certainty() < Certainty::Likely {
+            return None;
+        }
+        let mut known = self.known_failures(one.lane, one.place);
+        known.remove(known.iter().position(|name| has_violated(run, name) && self.case_of(name, one, run).is_none())?);
+        let (scenario, _) =
+            one.source.make(&self.sources[one.lane], &self.state.lanes[one.lane], one.place, &one.origin);
+        Some(
+            PreparedRun { scenario, purpose: Purpose::Continuation, repeat: Repeat::Never, ..one.clone() }
+                .disabling(&known),
+        )
+    }
+
+    /// Returns the index of the finding that stands for a disabled failure in a run.
+    fn case_of(&self, signature: &str, one: &PreparedRun<'_>, run: &Run<AnyService>) -> Option<usize> {
+        let finds =
+            self.state.finds.iter().enumerate().filter(|(_, find)| find.signature == signature && !find.expected);
+        let (indexes, cases): (Vec<usize>, Vec<Needs>) = finds.map(|(index, find)| (index, find.kept.needs)).unzip();
+        Needs { classes: classes_in(run), certainty: one.origin.certainty() }
+            .case_among(&cases)
+            .map(|case| indexes[case])
     }
 
     /// Repeats a run past its saved failure. Returns that repetition if it has a verdict, and so
@@ -71,16 +105,13 @@ impl<'a> Hunt<'a> {
             return Ok(None);
         }
 
-        let next = PreparedRun { purpose: Purpose::Continuation, repeat: false, ..one.clone() };
+        let next = PreparedRun { purpose: Purpose::Continuation, repeat: Repeat::Never, ..one.clone() };
         let next = next.disabling(std::slice::from_ref(&signature));
         let mut finished = next.attempt(runner)?;
         self.check(runner, &next, &mut finished.attempt)?;
         finished.busy += failed.busy;
+        finished.diagnosis.cost += failed.diagnosis.cost;
         Ok(has_violated(&finished.attempt.run, &signature).then_some((next, finished)))
-    }
-
-    fn find_of(&mut self, signature: &str) -> Option<&mut Find> {
-        self.state.finds.iter_mut().find(|find| find.signature == signature && !find.expected)
     }
 
     /// Counts the known failures in a run. Returns the run as the statistics must see it, if it has
@@ -96,8 +127,9 @@ impl<'a> Hunt<'a> {
         for name in known {
             counted.coverage.enable_property(name);
             let Some((check, id)) = split_property(name).filter(|_| has_violated(run, name)) else { continue };
-            if let Some(find) = self.find_of(name) {
-                find.runs += 1;
+            let first = || self.state.finds.iter().position(|find| find.signature == *name && !find.expected);
+            if let Some(index) = self.case_of(name, one, run).or_else(first) {
+                self.state.finds[index].runs += 1;
             }
             if counted.verdict == Verdict::Pass {
                 self.state.lanes[one.lane].finding += 1;

@@ -143,6 +143,8 @@ impl Merged {
             own.merge(other, shard);
         }
         self.state.removal_runs += record.state.removal_runs;
+        self.state.removal_cost += record.state.removal_cost;
+        self.state.search_cost += record.state.search_cost;
         for find in record.state.finds {
             self.add_find(find, &folder);
         }
@@ -158,12 +160,13 @@ impl Merged {
     }
 
     fn add_find(&mut self, find: Find, folder: &Path) {
-        match self.state.find(find.key()) {
+        match self.state.find(find.key(), find.kept.needs) {
             Ok(index) => {
                 let known = &mut self.state.finds[index];
                 known.runs += find.runs;
                 known.first = known.first.take().into_iter().chain(find.first).min_by_key(|first| first.run);
                 if find.kept.cost() < known.kept.cost() {
+                    known.is_removal_due = find.is_removal_due;
                     (known.kept, self.folders[index]) = (find.kept, folder.to_owned());
                 }
             }
@@ -247,6 +250,7 @@ impl Lane {
         let convert = self.trail.merge(other.trail);
         self.branches.extend(other.branches.into_iter().map(|(place, made)| (place, convert(made))));
         self.archive.merge(other.archive, self.runs);
+        self.classes.merge(other.classes);
         self.sites.merge(other.sites);
         self.patterns.merge(other.patterns);
         self.requests.merge(other.requests);

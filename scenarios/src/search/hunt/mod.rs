@@ -10,9 +10,10 @@
 //!
 //! The modules:
 //!
-//! - `scheduling` divides the budget among scenarios, and `sources` makes the runs of each. For
-//!   programs, `patterns`, `sites` and `requests` are the list that comes first, `progress` says
-//!   how far it is, and an `archive` keeps moments to branch at.
+//! - `scheduling` divides the budget among scenarios, and `sources` makes the runs of each.
+//!   `shares` divides it among those.
+//! - For programs, `patterns`, `sites` and `requests` are the list that comes first, `progress`
+//!   says how far it is, and an `archive` keeps moments to branch at.
 //! - `counting` takes the results. `finds` keeps the cheapest case of each failure, `reduction`
 //!   removes its unneeded faults, and `known_failures` lets later runs continue past it.
 //! - `canary` plants bugs into some of the runs: a hunt that finds none of them would find nothing
@@ -42,6 +43,7 @@ mod reduction;
 mod requests;
 mod restart;
 mod scheduling;
+mod shares;
 mod sites;
 mod sources;
 mod state;
@@ -54,7 +56,6 @@ use std::collections::VecDeque;
 use std::num::NonZeroUsize;
 use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, RwLock};
 use std::time::{Duration, Instant};
 
 use shaketable_reports::HuntDetails;
@@ -72,9 +73,9 @@ use crate::sweep::confirmation::deferred_signature;
 use known_failures::continuable_failure;
 use origin::RunOrigin;
 use prepared::{Finished, PreparedRun};
-use reduction::RemovalTime;
+use reduction::Removals;
 use scheduling::TURN;
-use sources::Sources;
+use sources::{Repeat, Sources};
 use state::DueRun;
 use yields::Yields;
 
@@ -126,9 +127,7 @@ pub(crate) struct Hunt<'a> {
     /// Set when a run has run away unexpectedly.
     ran_away: bool,
     yields: Yields,
-    removal_time: RemovalTime,
-    /// Each run of the search holds this for reading, and the removal of faults for writing.
-    pause: Arc<RwLock<()>>,
+    removals: Removals,
     troubles: Vec<String>,
 }
 
@@ -185,11 +184,10 @@ impl<'a> Hunt<'a> {
             uncounted: None,
             announced: Vec::new(),
             clocks: vec![Clock::default(); scenarios.len()],
-            audit: Audit::new(scenarios.iter()),
+            audit: Audit::new(scenarios.iter()).without_first_check(),
             ran_away: false,
             yields: Yields::new(),
-            removal_time: RemovalTime::default(),
-            pause: Arc::default(),
+            removals: Removals::default(),
             troubles: Vec::new(),
         }
     }
@@ -200,7 +198,7 @@ impl<'a> Hunt<'a> {
             self.count(&one, finished);
         }
         let branches = self.branches();
-        let Hunt { scenarios, sources, state, clocks, yields, removal_time, troubles, .. } = self;
+        let Hunt { scenarios, sources, state, clocks, yields, removals, troubles, .. } = self;
         let details = HuntDetails {
             crash_sites: state.lanes.iter().map(|lane| lane.sites.summary()).collect(),
             patterns: scenarios
@@ -212,13 +210,14 @@ impl<'a> Hunt<'a> {
             mechanisms: yields.0,
             ..HuntDetails::default()
         };
-        Summary { state, clocks, branches, details, removal_time: removal_time.elapsed, troubles }
+        Summary { state, clocks, branches, details, removal_time: removals.elapsed, troubles }
     }
 
     /// Hunts until the budget is spent, the audit has failed or no run is left.
     fn run_rounds(&mut self, runner: Runner<'_>) -> std::io::Result<()> {
         self.state.is_unfinished = true;
         self.save_state()?;
+        self.resume_removals(runner);
         let is_ready = self.run_without_faults(runner).is_ok();
         while is_ready && !runner.is_spent(self.state.runs()) && !self.must_stop() && !self.has_failed_fast() {
             if self.scenarios.iter().any(|scenario| runner.prepare(scenario) == Err(Cancelled)) {
@@ -233,10 +232,15 @@ impl<'a> Hunt<'a> {
             let known = self.state.finds.clone();
             let due = first_runs(&self.state.rest, runner.budget.runs - self.state.runs());
             self.run_all(runner, &due, &|state| drop(state.rest.pop_front()));
+            let is_pause = self.state.rest.is_empty() || runner.is_spent(self.state.runs());
+            if is_pause && !self.must_stop() && !self.has_failed_fast() {
+                self.remove_faults(runner);
+            }
             if known != self.state.finds || self.saved_at.elapsed() >= SAVE_INTERVAL {
                 self.save_state()?;
             }
         }
+        self.end_removals(runner);
         self.run_remaining_canaries(runner);
         self.state.is_unfinished = runner.is_interrupted();
         self.save_state()
@@ -274,10 +278,9 @@ impl<'a> Hunt<'a> {
     /// many were taken. It may end early, and the cache then has the runs that were made ahead.
     fn run_all(&mut self, runner: Runner<'_>, due: &[DueRun], advance: &dyn Fn(&mut State)) -> usize {
         let runs: Vec<PreparedRun<'a>> = due.iter().map(|due| self.prepare(due)).collect();
-        let (halt, abandoned, pause) = (AtomicBool::new(false), AtomicBool::new(false), Arc::clone(&self.pause));
+        let (halt, abandoned) = (AtomicBool::new(false), AtomicBool::new(false));
         let ahead = runner.until(&abandoned);
         let work = |item: WorkItem| {
-            let _running = pause.read();
             let one = &runs[item.place as usize];
             let finished = one.attempt(ahead)?;
             halt.fetch_or(should_wait_for(one, &finished, runner.budget.threads), Ordering::Relaxed);
@@ -287,6 +290,7 @@ impl<'a> Hunt<'a> {
         ahead.in_order(&[runs.len() as u64], &halt, work, |item, finished| {
             let one = &runs[item.place as usize];
             let known = self.known_failures(one.lane, one.place);
+            let plan = self.state.lanes[one.lane].premises();
             let result = match one.bug {
                 Some(bug) => {
                     self.take_canary(one, bug, &finished.attempt);
@@ -294,9 +298,13 @@ impl<'a> Hunt<'a> {
                 }
                 None => self.take(runner, one.clone(), finished),
             };
+            let is_replanned = plan != self.state.lanes[one.lane].premises();
             if result.is_ok() {
                 taken += 1;
                 advance(&mut self.state);
+                if is_replanned {
+                    self.state.rest.retain(|due| due.lane != one.lane);
+                }
                 if self.saved_at.elapsed() >= SAVE_INTERVAL {
                     self.save_state_early();
                 }
@@ -306,7 +314,7 @@ impl<'a> Hunt<'a> {
             let is_over = result.is_err() || self.must_stop();
             abandoned.store(is_over, Ordering::Relaxed);
             // The remaining runs were prepared without a failure that has just become known.
-            let is_outdated = known != self.known_failures(one.lane, one.place);
+            let is_outdated = is_replanned || known != self.known_failures(one.lane, one.place);
             if is_over || is_outdated { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         });
         taken
@@ -333,7 +341,12 @@ impl<'a> Hunt<'a> {
         let source = self.sources[lane].of(&origin);
         let (scenario, seed) = source.make(&self.sources[lane], &self.state.lanes[lane], place, &origin);
         let bug = canary::planted_bug(&self.scenarios[lane], due);
-        let repeat = bug.is_none() && is_repeated(&self.scenarios[lane], self.store.part().position(place, TURN));
+        let position = self.store.part().position(place, TURN);
+        let repeat = match bug.is_none() && is_repeated(&self.scenarios[lane], position) {
+            true if position == 0 => Repeat::UnlessRestored,
+            true => Repeat::Always,
+            false => Repeat::Never,
+        };
         let purpose = Purpose::Run;
         let run = PreparedRun { lane, place, origin, source, scenario, is_altered: false, seed, purpose, repeat, bug };
         run.disabling(&self.known_failures(lane, place))

@@ -1,6 +1,7 @@
 //! The origin of a run, from which a resumed hunt makes it again.
 
 use serde::{Deserialize, Serialize};
+use shaketable_verdicts::classes::{Certainty, Classes};
 
 use super::archive::Lineage;
 use crate::runtime::requests::RequestSite;
@@ -18,8 +19,33 @@ pub(crate) enum RunOrigin {
     /// As the trial of crash sites with this index. Only stored hunts have it.
     Trial(usize),
     Sites(SiteRun),
+    /// As one pattern. Only stored hunts have it.
     Pattern(PatternTrial),
+    Patterns(Vec<PatternTrial>),
     Requests(RequestRun),
+    /// Drawn from the seed of its index, but without these classes of fault.
+    Without(Vec<Classes>),
+}
+
+impl RunOrigin {
+    pub(super) fn patterns(&self) -> &[PatternTrial] {
+        match self {
+            RunOrigin::Pattern(trial) => std::slice::from_ref(trial),
+            RunOrigin::Patterns(trials) => trials,
+            _ => &[],
+        }
+    }
+
+    /// Returns how likely it is that a failure of such a run needs all of its classes of fault.
+    pub(super) fn certainty(&self) -> Certainty {
+        let trials = match self {
+            RunOrigin::Trial(_) => 1,
+            RunOrigin::Sites(run) => run.trials().len(),
+            RunOrigin::Requests(run) => run.sites().len(),
+            _ => self.patterns().len(),
+        };
+        if trials == 1 { Certainty::Likely } else { Certainty::Unknown }
+    }
 }
 
 /// A run that loses the responses to some writes.

@@ -1,63 +1,189 @@
 //! The progress of a hunt through the patterns of a scenario.
 
+use std::ops::Range;
+
 use serde::{Deserialize, Serialize};
 use shaketable_reports::PatternResult;
-use shaketable_sim::time::Span;
+use shaketable_sim::history::Outcome;
+use shaketable_sim::run::{Run, Verdict};
+use shaketable_sim::spec::Spec;
+use shaketable_sim::time::{Instant, Span};
+use shaketable_verdicts::classes::Classes;
 use shaketable_verdicts::trials::{List, Observation, State};
 
-use super::trial_result::{self, TrialRun, observe};
+use super::trial_result::{self, TrialRun, is_postponed, observe};
+use crate::registry::AnyService;
+use crate::runtime::Driver;
 use crate::scenario::Scenario;
 use crate::scenario::auto::{OPERATOR_COMMAND, PatternTrial, Profile};
 use crate::sweep::shards::Shard;
 
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct PatternList {
-    /// In the order of their runs.
+    /// In the order of their first runs.
     trials: List<PatternTrial>,
     /// The properties that fail even without faults, and so say nothing about a pattern.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     ignored: Vec<String>,
+    /// The cost of each trial so far. Those of a pack share its cost equally.
+    #[serde(default)]
+    costs: Vec<u64>,
+    /// When `during` ends without faults.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    end_of_load: Option<Instant>,
+}
+
+/// The order of the open trials.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Urgency {
+    /// Until the cause of a failed pack is known, it may fail the next one too.
+    Suspect,
+    FirstPass,
+    Untried,
+    /// A pack has injected it, but has not decided it.
+    Repetition,
+    /// It would probably repeat a known failure.
+    Postponed,
+}
+
+/// Names a trial in reports.
+pub(super) fn label(scenario: &Scenario, PatternTrial { pattern, target, .. }: &PatternTrial) -> String {
+    if target == "all" { pattern.clone() } else { format!("{}: {pattern}", scenario.protocol.node_names.apply(target)) }
+}
+
+/// Returns when `during` has ended. Later faults meet an idle system.
+fn end_of_load(scenario: &Scenario, run: &Run<AnyService>) -> Option<Instant> {
+    let Outcome::Ok { returned, .. } = run.history.first()?.outcome else { return None };
+    scenario.has_deadlines().then_some(returned.at)
+}
+
+/// Returns whether the clients have read something within a period.
+fn has_check_in(period: &Range<Instant>, ran: TrialRun<'_>) -> bool {
+    let has_reads = ran.run.history.iter().any(|operation| AnyService::is_read(&operation.op));
+    let mut checks = ran.run.history.iter().filter(|operation| !has_reads || AnyService::is_read(&operation.op));
+    ran.scenario.runtime.driver() == Driver::Clients
+        && checks.any(|check| {
+            check.invoked.at >= period.start
+                && matches!(check.outcome, Outcome::Ok { returned, .. } if returned.at <= period.end)
+        })
 }
 
 impl PatternList {
-    pub(super) fn new(scenario: &Scenario, profile: &Profile, ignored: Vec<String>) -> PatternList {
+    /// Takes the run without faults, and the properties that it has violated.
+    pub(super) fn new(
+        scenario: &Scenario,
+        run: &Run<AnyService>,
+        profile: &Profile,
+        ignored: Vec<String>,
+    ) -> PatternList {
         let trials = scenario.pattern_list(profile).into_iter().collect();
-        PatternList { trials, ignored }
+        PatternList { trials, ignored, costs: Vec::new(), end_of_load: end_of_load(scenario, run) }
     }
 
     pub(super) fn is_empty(&self) -> bool {
         self.trials.all().is_empty()
     }
 
-    /// Returns the patterns that a shard has yet to run, in their order.
-    pub(super) fn pending(&self, shard: Shard) -> impl Iterator<Item = &PatternTrial> {
-        let own = self.trials.all().iter().enumerate().filter(move |(index, _)| shard.owns(*index));
-        own.filter(|(_, (_, result))| *result == State::Pending).map(|(_, (trial, _))| trial)
+    pub(super) fn end_of_load(&self) -> Instant {
+        self.end_of_load.unwrap_or(Instant::MAX)
     }
 
-    /// Records the result of a run. Each pattern has its own.
-    pub(super) fn record(&mut self, trial: &PatternTrial, ran: TrialRun<'_>) {
+    /// Returns the patterns that a shard has yet to decide.
+    pub(super) fn pending(&self, shard: Shard) -> impl Iterator<Item = &(PatternTrial, State)> {
+        let own = self.trials.all().iter().enumerate().filter(move |(index, _)| shard.owns(*index));
+        own.map(|(_, entry)| entry).filter(|(_, state)| state.is_open())
+    }
+
+    fn urgency((trial, state): &(PatternTrial, State), failing: &[Classes]) -> Urgency {
+        match state {
+            _ if is_postponed(trial.classes, failing) => Urgency::Postponed,
+            State::Suspected => Urgency::Suspect,
+            State::Isolated => Urgency::Repetition,
+            _ if trial.is_first => Urgency::FirstPass,
+            _ => Urgency::Untried,
+        }
+    }
+
+    pub(super) fn is_first_pass(&self, shard: Shard, failing: &[Classes]) -> bool {
+        self.pending(shard).any(|entry| entry.0.is_first && Self::urgency(entry, failing) <= Urgency::FirstPass)
+    }
+
+    /// Returns the next trial after the `planned` ones, and those that may share its run.
+    pub(super) fn candidates(
+        &self,
+        shard: Shard,
+        planned: &[&PatternTrial],
+        failing: &[Classes],
+    ) -> Vec<&PatternTrial> {
+        let urgency = |entry: &&(PatternTrial, State)| Self::urgency(entry, failing);
+        let last = if self.is_first_pass(shard, failing) { Urgency::FirstPass } else { Urgency::Postponed };
+        let open = || self.pending(shard).filter(|entry| !planned.contains(&&entry.0) && urgency(entry) <= last);
+        let first = open().map(|entry| urgency(&entry)).min();
+        let most = if matches!(first, Some(Urgency::FirstPass | Urgency::Untried)) { usize::MAX } else { 1 };
+        open().filter(|entry| Some(urgency(entry)) == first).map(|(trial, _)| trial).take(most).collect()
+    }
+
+    /// Records the results of a run. Without `periods`, it has had other faults than its patterns.
+    pub(super) fn record(&mut self, trials: &[PatternTrial], periods: &[Range<Instant>], ran: TrialRun<'_>) {
+        let observe = |index: usize| match periods {
+            [] => Observation::Undecided,
+            [_] => self.observe_alone(ran),
+            _ => self.observe_in_pack(&trials[index..], &periods[index..], ran),
+        };
+        let results = Vec::from_iter(trials.iter().zip((0..trials.len()).map(observe)));
+        self.trials.record(&results, trials.len() == 1);
+        let share = |(trial, _): &(PatternTrial, State)| match trials.contains(trial) {
+            true => ran.diagnosis.cost / trials.len() as u64,
+            false => 0,
+        };
+        self.add_costs(self.trials.all().iter().map(share).collect());
+    }
+
+    fn add_costs(&mut self, costs: Vec<u64>) {
+        self.costs.resize(self.trials.all().len(), 0);
+        self.costs.iter_mut().zip(costs).for_each(|(own, more)| *own = own.saturating_add(more));
+    }
+
+    fn observe_alone(&self, ran: TrialRun<'_>) -> Observation {
         let mut injected = ran.run.applied.iter().filter(|fault| fault.kind != OPERATOR_COMMAND).peekable();
         let failure = ran.failure(&self.ignored).or(injected.peek().is_none().then_some(Observation::Undecided));
-        let observation = observe(failure, injected.any(|fault| fault.acted > 0), ran.has_later_check());
-        self.trials.record(&[(trial, observation)], true);
+        observe(failure, injected.any(|fault| fault.acted > 0), ran.has_later_check())
+    }
+
+    /// Judges the first of these patterns. A pack can only clear it, or make it a suspect.
+    fn observe_in_pack(&self, trials: &[PatternTrial], periods: &[Range<Instant>], ran: TrialRun<'_>) -> Observation {
+        let (own, next) = (&periods[0], periods.get(1).map_or(Instant::MAX, |next| next.start));
+        match (&ran.run.verdict, ran.failure(&self.ignored)) {
+            (Verdict::Violation(_), _) if ran.end() < own.start => return Observation::Unreached,
+            (Verdict::Violation(_), _) => return Observation::Failed,
+            // Runs continue past a known failure, so its suspects can wait.
+            (_, Some(_)) => return Observation::Undecided,
+            (_, None) => {}
+        }
+        let mut injected = ran.run.applied.iter().filter(|fault| (own.start..next).contains(&fault.at));
+        let has_acted = injected.any(|fault| fault.acted > 0 && fault.kind != OPERATOR_COMMAND)
+            && end_of_load(ran.scenario, ran.run).is_none_or(|end| own.start < end);
+        // A later restart may have repaired the damage before the final checks.
+        let is_checked = has_check_in(&(own.end..next), ran)
+            || (ran.has_later_check() && !trials[1..].iter().any(PatternTrial::restarts));
+        match observe(None, has_acted, is_checked) {
+            tolerated @ Observation::Tolerated(_) => tolerated,
+            _ => Observation::Undecided,
+        }
     }
 
     /// Adds the results of another shard. It has the same list, if it has begun.
     pub(super) fn merge(&mut self, other: PatternList) {
         if self.is_empty() {
-            self.ignored = other.ignored;
+            (self.ignored, self.end_of_load) = (other.ignored, other.end_of_load);
         }
         self.trials.merge(other.trials);
+        self.add_costs(other.costs);
     }
 
-    /// Returns the name, the target and the result of each pattern.
-    pub(super) fn results(&self, scenario: &Scenario) -> impl Iterator<Item = (&str, String, State)> {
-        let names = scenario.protocol.node_names;
-        self.trials
-            .all()
-            .iter()
-            .map(move |(trial, result)| (trial.pattern.as_str(), names.apply(&trial.target), *result))
+    /// Returns the label and the result of each pattern.
+    pub(super) fn results(&self, scenario: &Scenario) -> impl Iterator<Item = (String, State)> {
+        self.trials.all().iter().map(|(trial, result)| (label(scenario, trial), *result))
     }
 
     /// Returns the length to which the cost of this system's runs limits its outages.
@@ -66,11 +192,12 @@ impl PatternList {
     }
 
     pub(super) fn summary(&self, scenario: &Scenario) -> Vec<PatternResult> {
-        let convert = |(name, target, result): (&str, String, State)| PatternResult {
-            name: name.to_owned(),
-            target,
-            result: trial_result::name(result),
+        let convert = |(index, (trial, result)): (usize, &(PatternTrial, State))| PatternResult {
+            name: trial.pattern.clone(),
+            target: scenario.protocol.node_names.apply(&trial.target),
+            result: trial_result::name(*result),
+            cost: self.costs.get(index).copied().unwrap_or(0),
         };
-        self.results(scenario).map(convert).collect()
+        self.trials.all().iter().enumerate().map(convert).collect()
     }
 }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use shaketable_sim::rng::Seed;
 
 use super::origin::RunOrigin;
-use super::sources::{Request, Source};
+use super::sources::{Repeat, Request, Source};
 use crate::execution::repetition::Attempt;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::Runner;
@@ -31,8 +31,7 @@ pub(super) struct PreparedRun<'a> {
     /// The seed.
     pub(super) seed: Seed,
     pub(super) purpose: Purpose,
-    /// Whether it is repeated even if it passes.
-    pub(super) repeat: bool,
+    pub(super) repeat: Repeat,
     /// The bug to plant, if this is a canary run.
     pub(super) bug: Option<&'static Bug>,
 }
@@ -74,7 +73,7 @@ impl<'a> PreparedRun<'a> {
         let began = Instant::now();
         let planted = self.bug.map(|bug| with_bug(&self.scenario, bug));
         let subject = Subject::own(planted.as_ref().unwrap_or(&self.scenario));
-        let repeat = self.repeat || (self.scenario.twice && self.bug.is_none());
+        let repeat = if self.scenario.twice && self.bug.is_none() { Repeat::Always } else { self.repeat };
         let finished =
             self.source.execute(runner, Request { subject, seed: self.seed, purpose: self.purpose, repeat })?;
         Ok(Finished { busy: began.elapsed(), ..finished })

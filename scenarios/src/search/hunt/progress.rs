@@ -92,11 +92,7 @@ impl Lane {
     }
 
     fn pattern_progress(&self, scenario: &Scenario) -> String {
-        let named = |(name, target, result): (&str, String, State)| match target.as_str() {
-            "all" => (name.to_owned(), result),
-            _ => (format!("{target}: {name}"), result),
-        };
-        let results: Vec<_> = self.patterns.results(scenario).map(named).collect();
+        let results: Vec<_> = self.patterns.results(scenario).collect();
         let left = self.patterns.pending(Shard::WHOLE).count();
         let all = counted(results.len() as u64, "fault pattern");
         let mut text = format!("{} of {all} tried, {}", results.len() - left, outcomes(&results));

@@ -7,6 +7,7 @@ use shaketable_reports::Judgement;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::sorted::Set;
+use shaketable_verdicts::classes::Certainty;
 
 use super::finds::{counted_cause, expects, file_name, remove_case};
 use super::state::{Evidence, Find, Kept, State};
@@ -61,7 +62,7 @@ pub(crate) fn recall(state: &mut State, scenarios: &[Scenario], store: &Store, t
                 let listed = state.finds.iter().find(|find| find.kept.evidence == evidence);
                 let cause =
                     listed.map_or_else(|| counted_cause(state, diagnosis.cause.as_deref()), |find| find.cause.clone());
-                let kept = Kept::new(&case, &run, evidence);
+                let kept = Kept::new(&case, &run, evidence, Certainty::Likely);
                 valid.insert(file_name(&path));
                 let protocol = Subject::own(&case).protocol();
                 add_known(state, &store.folder, Find::known(protocol, recorded.signature, expected, cause, kept));
@@ -144,7 +145,8 @@ fn replay_case(
 
 /// Adds a violation that is known from a case, unless a simpler run is known.
 fn add_known(state: &mut State, folder: &Path, find: Find) {
-    match state.find(find.key()) {
+    let is_listed = |known: &Find| known.key() == find.key() && known.kept.evidence == find.kept.evidence;
+    match state.finds.iter().position(is_listed).map_or_else(|| state.find(find.key(), find.kept.needs), Ok) {
         Err(place) => state.finds.insert(place, find),
         Ok(place) => {
             let known = &mut state.finds[place].kept;

@@ -1,123 +1,125 @@
-//! Removes the unneeded faults from each new case of programs, within a quarter of the budget.
+//! Removes the unneeded faults from the cases of programs, with a quarter of the work so far.
+//!
+//! The removals advance between two rounds. Their progress is not stored, so a resumed hunt starts
+//! each again from its saved case.
 
-use shaketable_verdicts::necessity::Rigor;
-
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::finds::needs_removal;
-use super::prepared::{Finished, PreparedRun};
-use super::state::{Evidence, Kept};
+use shaketable_sim::rng::Seed;
+use shaketable_verdicts::classes::Certainty;
+use shaketable_verdicts::necessity::Rigor;
+
+use super::state::{Evidence, Find, Kept};
 use super::{Hunt, ledger};
 use crate::cases::case_format::{render, render_minimal};
 use crate::execution::repetition::{Attempt, Restore};
+use crate::execution::run_once::Subject;
 use crate::execution::runner::{Budget, Runner};
 use crate::runtime::Cancelled;
-use crate::search::necessary::{Reduced, reduce};
+use crate::runtime::executions::Purpose;
+use crate::scenario::Scenario;
+use crate::scenario::files::read;
+use crate::search::necessary::{Reduced, Removal};
 use crate::search::shrink::Failing;
 
-/// The search makes at least this many runs, or takes this many times as long, for each removal.
-const SEARCH_SHARE: u32 = 3;
+/// All other work costs at least this many times as much as the removals.
+const SEARCH_SHARE: u64 = 3;
 
 /// Leaves budget for other failures if one needs many faults.
 const MAX_RUNS_PER_CASE: u64 = 40;
 
 const RIGOR: Rigor = Rigor { failures: 4, seeds: 12 };
 
-/// The time for removals in this start of the hunt.
+/// The removals of this start of the hunt.
 #[derive(Default)]
-pub(super) struct RemovalTime {
-    /// `None` if the hunt has no time limit.
-    limit: Option<Duration>,
+pub(super) struct Removals {
+    /// Each with the present case of its finding.
+    active: Vec<(Evidence, Removal)>,
     pub(super) elapsed: Duration,
 }
 
-impl RemovalTime {
-    pub(super) fn until(deadline: Option<Instant>) -> RemovalTime {
-        let lasting = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
-        RemovalTime { limit: lasting.map(|lasting| lasting / (SEARCH_SHARE + 1)), elapsed: Duration::ZERO }
+impl Removals {
+    pub(super) fn begin(&mut self, runner: Runner<'_>, find: &Find, scenario: &Scenario, attempt: &Attempt) {
+        self.active.retain(|(case, _)| *case != find.kept.evidence);
+        if let Some(failure) = attempt.failure().filter(|_| find.is_removal_due) {
+            let removal = Removal::new(runner, scenario, (&attempt.run, failure), RIGOR);
+            self.active.push((find.kept.evidence.clone(), removal));
+        }
     }
 }
 
 impl Hunt<'_> {
-    /// Reduces the case of a finding, if that was saved from this run and is still due.
-    pub(super) fn reduce_saved_case(
-        &mut self,
-        runner: Runner<'_>,
-        index: usize,
-        one: &PreparedRun<'_>,
-        finished: &Finished,
-    ) -> Result<(), Cancelled> {
-        let (find, run) = (&self.state.finds[index], &finished.attempt.run);
-        if find.is_removal_due && find.kept.is_of(run) {
-            self.reduce(runner, index, one, &finished.attempt, finished.busy)?;
-            self.state.finds[index].is_removal_due = false;
-            self.save_state_early();
-        }
-        Ok(())
-    }
-
-    /// Reduces a run that is simpler than the case of its failure. The failure is safe already, so
-    /// only the result needs a confirmation.
-    pub(super) fn replace_with_reduction(
-        &mut self,
-        runner: Runner<'_>,
-        one: &PreparedRun<'_>,
-        attempt: &Attempt,
-    ) -> Result<(), Cancelled> {
-        match self.replaced_by(one, attempt) {
-            Some(index) if !self.state.finds[index].expected && needs_removal(&one.scenario, &attempt.run) => {
-                self.reduce(runner, index, one, attempt, self.clocks[one.lane].mean())
+    /// Begins the removals that an earlier start has left. The cache has the runs of their cases.
+    pub(super) fn resume_removals(&mut self, runner: Runner<'_>) {
+        for find in self.state.finds.iter().filter(|find| find.is_removal_due) {
+            if let Evidence::Case(name) = &find.kept.evidence
+                && let Ok(case) = read(&self.store.folder.join(name), &self.cases.tables, false)
+                && let Ok(outcome) = runner.outcome(Subject::own(&case), Seed(find.kept.seed), Purpose::Report)
+            {
+                self.removals.begin(runner, find, &case, &outcome.into());
             }
-            _ => Ok(()),
         }
     }
 
-    /// Removes faults from a run, and makes the result the case of a finding. An interrupt leaves
-    /// the state unchanged. `run_time` is reserved for the confirmation.
-    fn reduce(
-        &mut self,
-        runner: Runner<'_>,
-        index: usize,
-        one: &PreparedRun<'_>,
-        attempt: &Attempt,
-        run_time: Duration,
-    ) -> Result<(), Cancelled> {
-        let Some(failure) = attempt.failure() else { return Ok(()) };
-        // The search pauses, so that the removal can use its threads and snapshots.
-        let pause = Arc::clone(&self.pause);
-        let _paused = pause.write();
+    fn finding_of(&self, case: &Evidence) -> Option<usize> {
+        self.state.finds.iter().position(|find| find.is_removal_due && find.kept.evidence == *case)
+    }
+
+    /// Spends the share of the removals. Those that can still shorten their cases come first.
+    pub(super) fn remove_faults(&mut self, runner: Runner<'_>) {
         let began = Instant::now();
-        // One more run confirms the result.
-        let allowed = (runner.budget.runs / u64::from(SEARCH_SHARE)).saturating_sub(self.state.removal_runs + 1);
-        let reserved = self.removal_time.elapsed + run_time;
-        let own_deadline = self.removal_time.limit.map(|limit| began + limit.saturating_sub(reserved));
-        let deadline = own_deadline.into_iter().chain(runner.budget.deadline).min();
+        while !runner.is_over() {
+            let active = &mut self.removals.active;
+            let rank = |&index: &usize| (active[index].1.is_comparing(), active[index].1.cost());
+            let Some(next) = (0..active.len()).min_by_key(rank) else { break };
+            let (case, mut removal) = active.remove(next);
+            let Some(index) = self.finding_of(&case) else { continue };
 
-        let share = Runner::new(Budget { runs: allowed.min(MAX_RUNS_PER_CASE), deadline, ..runner.budget });
-        let reduced = reduce(share, &one.scenario, (&attempt.run, failure), RIGOR);
-        let is_better = reduced.faults.is_minimal || reduced.is_smaller;
-        let runs = reduced.runs + u64::from(is_better);
-        let result = match is_better {
-            _ if runner.is_interrupted() => Err(Cancelled),
-            true => self.replace_case(runner.until_interrupt(), index, reduced),
-            false => {
-                let kept = &mut self.state.finds[index].kept;
-                if kept.is_of(&attempt.run) {
-                    kept.faults = Some(reduced.faults);
-                }
-                Ok(())
+            let share = (self.state.search_cost / SEARCH_SHARE).saturating_sub(self.state.removal_cost);
+            let (runs, cost, was_comparing) = (removal.runs(), removal.cost(), removal.is_comparing());
+            let affordable = (share / removal.cost_of_run()).min(MAX_RUNS_PER_CASE - runs);
+            removal.advance(Runner::new(Budget { runs: affordable, ..runner.budget }));
+            self.state.removal_runs += removal.runs() - runs;
+            self.state.removal_cost += removal.cost() - cost;
+
+            let has_ended = removal.has_ended() || removal.runs() == MAX_RUNS_PER_CASE;
+            let needs_saving = has_ended || (removal.is_comparing() && !was_comparing);
+            if needs_saving && self.save_reduction(runner, index, &removal).is_ok() {
+                self.state.finds[index].is_removal_due = !has_ended;
             }
-        };
-        self.removal_time.elapsed += began.elapsed();
-        result.map(|()| self.state.removal_runs += runs)
+            if !has_ended {
+                self.removals.active.insert(next, (self.state.finds[index].kept.evidence.clone(), removal));
+            }
+            self.remove_superseded(index);
+            if affordable == 0 {
+                break;
+            }
+        }
+        self.removals.elapsed += began.elapsed();
+    }
+
+    /// Saves what the unfinished removals have achieved.
+    pub(super) fn end_removals(&mut self, runner: Runner<'_>) {
+        for (case, removal) in std::mem::take(&mut self.removals.active) {
+            if let Some(index) = self.finding_of(&case).filter(|_| removal.runs() > 0)
+                && self.save_reduction(runner, index, &removal).is_ok()
+            {
+                self.remove_superseded(index);
+            }
+        }
     }
 
     /// Saves a reduced run in place of a finding's case. If that fails, the case stays.
-    fn replace_case(&mut self, runner: Runner<'_>, index: usize, reduced: Reduced) -> Result<(), Cancelled> {
-        let Reduced { failing: Failing { scenario, run }, faults, .. } = reduced;
-        let signature = self.state.finds[index].signature.clone();
-        let digest = run.digest;
+    fn save_reduction(&mut self, runner: Runner<'_>, index: usize, removal: &Removal) -> Result<(), Cancelled> {
+        let Reduced { failing: Failing { scenario, run }, faults, .. } = removal.result();
+        let Find { kept: original, signature, .. } = &mut self.state.finds[index];
+        let certainty =
+            original.needs.certainty.max(if removal.is_comparing() { Certainty::Likely } else { Certainty::Unknown });
+        if original.is_of(&run) && !faults.is_minimal {
+            (original.faults, original.needs.certainty) = (Some(faults), certainty);
+            return Ok(());
+        }
+        let (original, signature, digest) = (original.clone(), signature.clone(), run.digest);
         let mut attempt = Attempt {
             run,
             deterministic: true,
@@ -126,23 +128,29 @@ impl Hunt<'_> {
             cause: None,
             restore: Restore::Unchecked,
         };
-        self.cases.confirm(runner, &scenario, &mut attempt)?;
+        self.cases.confirm(runner.until_interrupt(), &scenario, &mut attempt)?;
         if !attempt.deterministic || attempt.run.digest != digest {
             return Ok(());
         }
 
         let render = if faults.is_minimal { render_minimal } else { render };
-        let mut kept = Kept { faults: Some(faults), ..self.save_run(&scenario, &attempt.run, &signature, render) };
+        let certainty = if faults.is_minimal { Certainty::Necessary } else { certainty };
+        let evidence = self.save_run(&scenario, &attempt.run, &signature, render);
+        let mut kept = Kept {
+            faults: Some(faults),
+            trial: original.trial,
+            ..Kept::new(&scenario, &attempt.run, evidence, certainty)
+        };
         let Evidence::Case(saved) = &kept.evidence else { return Ok(()) };
-        let original = &self.state.finds[index].kept;
         // The name of a case contains its seed.
         if let Evidence::Case(name) = &original.evidence
             && kept.seed == original.seed
             && ledger::replace(&self.store.folder, name, saved)
         {
-            kept.evidence = original.evidence.clone();
+            kept.evidence = original.evidence;
         }
         self.replace_kept(index, kept);
+        self.save_state_early();
         Ok(())
     }
 }

@@ -1,6 +1,5 @@
 //! Repeats the runs of a hunt after a snapshot has changed one of them.
 
-use super::reduction::RemovalTime;
 use super::yields::Yields;
 use super::{Clock, Hunt, State};
 use crate::execution::runner::{Budget, Runner};
@@ -13,7 +12,6 @@ impl Hunt<'_> {
     pub(crate) fn run(&mut self, runner: Runner<'_>) -> std::io::Result<()> {
         // Earlier starts have had their own audits.
         let audited = self.state.clone();
-        self.removal_time = RemovalTime::until(runner.budget.deadline);
         self.run_rounds(runner)?;
         if std::mem::take(&mut self.audit).finish(runner.until_interrupt()) {
             return Ok(());
@@ -30,7 +28,7 @@ impl Hunt<'_> {
     fn rewind(&mut self, earlier: State) {
         let mut finds = std::mem::take(&mut self.state.finds);
         for find in &mut finds {
-            let known = earlier.find(find.key()).ok().map(|place| &earlier.finds[place]);
+            let known = earlier.find(find.key(), find.kept.needs).ok().map(|place| &earlier.finds[place]);
             find.runs = known.map_or(0, |known| known.runs);
             find.first = known.and_then(|known| known.first.clone());
         }

@@ -6,11 +6,13 @@ use std::collections::VecDeque;
 use serde::{Deserialize, Serialize};
 use shaketable_reports as reports;
 use shaketable_sim::run::Coverage;
+use shaketable_verdicts::classes::{Needs, Tally};
 
 use super::archive::Archive;
 use super::origin::RunOrigin;
 use super::patterns::PatternList;
 use super::requests::RequestList;
+use super::shares::Shares;
 use super::sites::SitePass;
 use super::trail::SavedCorpus;
 use crate::runtime::identity::SystemIdentity;
@@ -39,6 +41,11 @@ pub(crate) struct State {
     /// The number of runs that have tested which faults a failure needs.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub(crate) removal_runs: u64,
+    /// The estimated cost of those runs, and that of the search for failures of programs.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub(super) removal_cost: u64,
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub(super) search_cost: u64,
     /// Whether the last start is running, or was stopped before the end of its budget.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_unfinished: bool,
@@ -92,6 +99,11 @@ pub(crate) struct Lane {
     pub(super) patterns: PatternList,
     #[serde(default, skip_serializing_if = "RequestList::is_empty")]
     pub(crate) requests: RequestList,
+    #[serde(default, skip_serializing_if = "Shares::is_empty")]
+    pub(super) shares: Shares,
+    /// The failures of a guided hunt of programs, by their classes of fault.
+    #[serde(default, skip_serializing_if = "Tally::is_empty")]
+    pub(super) classes: Tally,
     /// The milestones that triggered a generated fault, each with the fault's type, sorted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) pairs: Vec<(String, String)>,
@@ -107,6 +119,10 @@ pub(crate) struct Lane {
 
 fn is_zero(count: &u64) -> bool {
     *count == 0
+}
+
+fn has_no_needs(needs: &Needs) -> bool {
+    *needs == Needs::default()
 }
 
 impl Lane {
@@ -126,8 +142,8 @@ impl Lane {
     /// Returns whether everything that an origin refers to exists.
     fn can_make(&self, made: &RunOrigin) -> bool {
         match *made {
-            RunOrigin::Anew | RunOrigin::Branch(..) => true,
-            RunOrigin::Sites(_) | RunOrigin::Pattern(_) | RunOrigin::Requests(_) => true,
+            RunOrigin::Anew | RunOrigin::Without(_) | RunOrigin::Branch(..) => true,
+            RunOrigin::Sites(_) | RunOrigin::Pattern(_) | RunOrigin::Patterns(_) | RunOrigin::Requests(_) => true,
             RunOrigin::From(one, other) => one.max(other) < self.trail.len(),
             RunOrigin::Trial(index) => self.sites.stored_run(index).is_some(),
         }
@@ -165,7 +181,8 @@ pub(crate) enum Split {
     Hidden(u64),
 }
 
-/// All violations of one protocol with one signature and one cause.
+/// All violations of one protocol with one signature and one cause. Those of programs must also
+/// need the same classes of fault.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct Find {
     /// The protocol.
@@ -214,6 +231,12 @@ pub(crate) struct Kept {
     /// The first line and the lead of its violation, if it is a run of programs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) summary: Option<String>,
+    /// The classes of its faults, if those distinguish it from others with its symptom.
+    #[serde(default, skip_serializing_if = "has_no_needs")]
+    pub(super) needs: Needs,
+    /// The patterns or the crash site of the run that it derives from.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) trial: Option<String>,
 }
 
 /// How to reproduce a run.
@@ -287,6 +310,8 @@ impl State {
             rest: VecDeque::new(),
             merged_runs: 0,
             removal_runs: 0,
+            removal_cost: 0,
+            search_cost: 0,
             is_unfinished: false,
         }
     }
@@ -317,9 +342,11 @@ impl State {
             && self.lanes.iter().all(|lane| counted(lane) && lane.trail.is_sound())
             && self.lanes.iter().all(|lane| lane.branches.iter().all(|(at, made)| *at < MOST && lane.can_make(made)))
             && self.rest.iter().all(|due| due.place < MOST && can_be_made(due))
-            && self.finds.is_sorted_by(|one, next| one.key() < next.key())
+            && self.finds.is_sorted_by(|one, next| {
+                one.key() < next.key() || (one.key() == next.key() && one.kept.evidence != next.kept.evidence)
+            })
             && self.finds.iter().all(|find| find.runs < MOST)
-            && self.removal_runs < MOST
+            && self.removal_runs.max(self.removal_cost).max(self.search_cost) < MOST
             && self.canaries.iter().all(|canary| canary.runs < MOST)
     }
 
@@ -334,9 +361,12 @@ impl State {
         self.lanes.iter().map(|lane| lane.runs).sum()
     }
 
-    /// Returns the index of the violation with this key, or `Err` with the index at which to insert
-    /// it.
-    pub(crate) fn find(&self, key: (&str, &str, bool, &str)) -> Result<usize, usize> {
-        self.finds.binary_search_by(|find| find.key().cmp(&key))
+    /// Returns the index of the violation with this key that stands for a failure with these needs,
+    /// or `Err` with the index at which to insert it.
+    pub(crate) fn find(&self, key: (&str, &str, bool, &str), needs: Needs) -> Result<usize, usize> {
+        let first = self.finds.partition_point(|find| find.key() < key);
+        let with_key = self.finds[first..].iter().take_while(|find| find.key() == key);
+        let cases = Vec::from_iter(with_key.map(|find| find.kept.needs));
+        needs.case_among(&cases).map(|index| first + index).ok_or(first + cases.len())
     }
 }

@@ -5,6 +5,7 @@ use shaketable_sim::protocol::internal::{EvidenceCounter, TO_REVIEW};
 use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::time::Instant;
 use shaketable_verdicts::Evidence;
+use shaketable_verdicts::classes::Classes;
 use shaketable_verdicts::trials::{Observation, State};
 
 use crate::registry::{AnyService, Diagnosis};
@@ -23,7 +24,17 @@ pub(super) struct TrialRun<'a> {
     pub(super) known_failures: &'a [String],
 }
 
+/// Returns whether faults of these classes would probably repeat a known failure.
+pub(super) fn is_postponed(classes: Classes, failing: &[Classes]) -> bool {
+    failing.iter().any(|known| classes.suffices_for(*known))
+}
+
 impl TrialRun<'_> {
+    /// Returns the time of its violation, or else of its end.
+    pub(super) fn end(self) -> Instant {
+        if let Verdict::Violation(violation) = &self.run.verdict { violation.at } else { self.run.end }
+    }
+
     /// Returns the observation for a run that has not passed all of its checks. The `ignored`
     /// properties fail even without faults.
     pub(super) fn failure(self, ignored: &[String]) -> Option<Observation> {

@@ -13,6 +13,7 @@ pub(super) struct Step {
     kind: SiteKind,
     error: Option<DiskTrouble>,
     can_tear: bool,
+    can_be_short: bool,
 }
 
 impl Step {
@@ -21,19 +22,20 @@ impl Step {
     pub(super) const GROWTH: Step = Step { error: Some(DiskTrouble::Full), ..Step::CHANGE };
     pub(super) const OVERWRITE: Step = Step { can_tear: true, ..Step::CHANGE };
     pub(super) const APPEND: Step = Step { can_tear: true, ..Step::GROWTH };
+    pub(super) const LONG_APPEND: Step = Step { can_be_short: true, ..Step::APPEND };
     pub(super) const RENAME: Step = Step::of(SiteKind::Commit);
     pub(super) const SYNC: Step = Step { error: Some(DiskTrouble::FailSync), ..Step::RENAME };
 
     const fn of(kind: SiteKind) -> Step {
-        Step { kind, error: None, can_tear: false }
+        Step { kind, error: None, can_tear: false, can_be_short: false }
     }
 }
 
 impl Kernel {
     /// Ends the slice, so that a fault can take effect before the next system call.
-    fn reach_site(&mut self, Step { kind, error, can_tear }: Step, name: String) {
+    fn reach_site(&mut self, Step { kind, error, can_tear, can_be_short }: Step, name: String) {
         let unsynced = self.data.disk.unsynced_operations();
-        self.outputs.push(Output::Site(CrashSite { kind, name, can_tear, unsynced, error }));
+        self.outputs.push(Output::Site(CrashSite { kind, name, can_tear, can_be_short, unsynced, error }));
         self.ends_slice = true;
     }
 

@@ -3,6 +3,7 @@
 
 mod aio;
 mod direct;
+mod space;
 mod sync;
 
 use std::collections::BTreeMap;
@@ -13,7 +14,6 @@ use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::PathBuf;
 
 use nix::libc;
-use shaketable_sim::faults::DiskTrouble;
 use shaketable_sim::protocol::internal::CrashSite;
 use syscalls::Sysno;
 
@@ -24,7 +24,7 @@ use crate::linux::state::call::{Call, Failure, Fd, OK, Outcome, Pointer, Reply, 
 use crate::linux::tracing::identity::Identity;
 use crate::linux::tracing::memory::Data;
 use crate::linux::tracing::status::position_and_flags;
-use crate::model::abi::{EBADF, EFBIG, EINVAL, ENODEV, ENOSPC, EOPNOTSUPP, Errno};
+use crate::model::abi::{EBADF, EFBIG, EINVAL, ENODEV, EOPNOTSUPP, Errno};
 use crate::model::disk::{Id, SECTOR, Target, WHOLE_FILE};
 
 /// The flags with which `open` must go through [`Kernel::open_to_write`].
@@ -64,16 +64,6 @@ impl Kernel {
         self.reach_file_site(Step::CHANGE, "truncate", Some(id));
     }
 
-    /// Fails with `ENOSPC` while the disk is full.
-    pub(super) fn allocate(&mut self) -> Result<(), Failure> {
-        if !self.data.faults.contains(&DiskTrouble::Full) {
-            return Ok(());
-        }
-        self.data.counts.refused += 1;
-        self.data.has_failed = true;
-        Err(ENOSPC.into())
-    }
-
     /// Writes to a file that is not simulated, at `offset` or else at its position.
     pub(super) fn write_file_call(&mut self, call: &mut Call, fd: Fd, data: Data, offset: Option<u64>) -> Reply {
         self.write_file_with(call, fd, data, offset, 0)
@@ -95,7 +85,13 @@ impl Kernel {
             return self.check_direct_write(call, fd, data, offset).and(Ok(Outcome::Pass));
         };
         let (position, flags) = position_and_flags(call.memory.0, fd)?;
-        match self.write_data(call, &file, data, offset.unwrap_or(position), flags | implied_flags(options))? {
+        match self.write_data(
+            call,
+            &file,
+            data,
+            (offset.unwrap_or(position), offset.is_none()),
+            flags | implied_flags(options),
+        )? {
             (written, Some(target)) => self.wait_for_sync(call, vec![target], written),
             (written, None) => Ok(Outcome::Return(written)),
         }
@@ -107,7 +103,7 @@ impl Kernel {
         call: &Call,
         file: &Metadata,
         data: Data,
-        offset: u64,
+        (offset, moves_position): (u64, bool),
         flags: i32,
     ) -> Result<(i64, Option<Target>), Failure> {
         let (buffers, is_direct) = (call.memory.buffers(data)?, flags & direct::MARKER != 0);
@@ -119,18 +115,24 @@ impl Kernel {
         } else if offset >= MAX_FILE_SIZE {
             return Err(EFBIG.into());
         }
-        // Holes count as allocated, because `fallocate` leaves them.
-        if offset + buffers.len() as u64 > file.len() {
-            self.allocate()?;
-        }
-        let written = self.forward(call)?;
+        let fitting = self.fitting_bytes(file, offset..offset + buffers.len() as u64, is_direct)?;
+        let written = if fitting == buffers.len() {
+            self.forward(call)?
+        } else {
+            let part = call.memory.gather(&buffers, fitting)?;
+            self.write_for_guest(call, (call.args[0] as Fd, file), &part, (offset, moves_position))? as i64
+        };
         self.record_write(file, offset, call.memory.gather(&buffers, written as usize)?, flags);
         Ok((written, implied_sync(self.data.id(file), flags, offset..offset + written as u64)))
     }
 
     fn record_write(&mut self, file: &Metadata, offset: u64, bytes: Vec<u8>, flags: i32) {
         let id = self.data.id(file);
-        let step = if offset + bytes.len() as u64 > file.len() { Step::APPEND } else { Step::OVERWRITE };
+        let step = match offset..offset + bytes.len() as u64 {
+            write if write.end <= file.len() => Step::OVERWRITE,
+            write if space::possible_ends(file, &write).is_empty() => Step::APPEND,
+            _ => Step::LONG_APPEND,
+        };
         if flags & (direct::MARKER | libc::O_DSYNC) == direct::MARKER {
             self.data.disk.write_direct(id, offset, bytes);
         } else {
@@ -160,16 +162,29 @@ impl Kernel {
             return Err(EINVAL.into());
         } else if start >= MAX_FILE_SIZE {
             return Err(EFBIG.into());
-        } else if is_data && start + len > file.len() {
-            self.allocate()?;
         }
+        let is_direct = flags & direct::MARKER != 0;
+        let fitting = if is_data { self.fitting_bytes(&file, start..start + len, is_direct)? } else { bytes.len() };
         self.data.before_change(&path, &file)?;
-        let written = open_for_writing(&path, &file).and_then(|target| target.write_at(bytes, start));
-        let written = written.map_err(|error| Errno(error.raw_os_error().unwrap_or(libc::EIO)))?;
+        let written = self.write_for_guest(call, (fd, &file), &bytes[..fitting], (start, offset.is_none()))?;
         if is_data {
             self.record_write(&file, start, bytes[..written].to_vec(), flags);
         }
-        if offset.is_none() {
+        Ok(written)
+    }
+
+    /// Writes to the real file of a descriptor, in place of the guest's own call.
+    fn write_for_guest(
+        &mut self,
+        call: &Call,
+        (fd, file): (Fd, &Metadata),
+        bytes: &[u8],
+        (start, moves_position): (u64, bool),
+    ) -> Result<usize, Failure> {
+        let path = PathBuf::from(descriptor_path(call, fd));
+        let written = open_for_writing(&path, file).and_then(|target| target.write_at(bytes, start));
+        let written = written.map_err(|error| Errno(error.raw_os_error().unwrap_or(libc::EIO)))?;
+        if moves_position {
             self.execute(call, Sysno::lseek, &[fd as u64, start + written as u64, libc::SEEK_SET as u64])?;
         }
         Ok(written)

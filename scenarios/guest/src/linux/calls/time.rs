@@ -5,10 +5,12 @@ pub(in crate::linux) mod usage;
 
 use nix::libc;
 
+use crate::Output;
 use crate::linux::kernel::Kernel;
 use crate::linux::state::call::{Call, Fd, OK, OnSignal, Outcome, Pointer, Reply, fail};
 use crate::linux::state::usage::{Source, TICK};
 use crate::linux::tracing::memory::{time_bytes, to_bytes};
+use crate::linux::x86_64::vdso;
 use crate::model::abi::{EINVAL, EOPNOTSUPP, EPERM, Errno, MICROSECOND, Nanos, SECOND};
 use crate::model::clock::{Clock, Deadline, Time};
 use crate::model::counters::Timer;
@@ -20,6 +22,9 @@ const TIMER_VALUE: u64 = 16;
 
 /// The bound on the error of the wall clock that `adjtimex` reports, in microseconds.
 const CLOCK_ERROR: u64 = 1000;
+
+/// Two readings of the clock within this time belong to one computation.
+const ADJACENT: Nanos = 100 * MICROSECOND;
 
 /// Encodes the interval of a timer and the time until it expires.
 fn setting(timer: &Timer, time: Time, unit: Nanos) -> Vec<u8> {
@@ -112,11 +117,26 @@ impl Kernel {
     }
 
     pub(super) fn sched_yield(&mut self, call: &Call) -> Reply {
-        if !self.scheduler.yield_now(call.tid, &mut self.rng) {
+        if self.tracking.readings && vdso::contains(self.threads[&call.tid].tracee.position()) {
+            self.before_reading(call);
+        } else if !self.scheduler.yield_now(call.tid, &mut self.rng) {
             // Only time can change what the thread waits for.
             self.time.now += SLICE / 10;
         }
         OK
+    }
+
+    /// The vDSO has yielded with the id of its clock, and will read the offset of that afterwards.
+    fn before_reading(&mut self, call: &Call) {
+        if !matches!(call.args[0] as i32, libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE) {
+            return;
+        }
+        let now = self.time.now;
+        let previous = self.thread(call.tid).execution.last_reading.replace(now);
+        if previous.is_some_and(|at| now - at <= ADJACENT) && self.processes[&call.process].job.is_none() {
+            self.outputs.push(Output::BetweenReadings);
+            self.ends_slice = true;
+        }
     }
 
     pub(super) fn timerfd_settime(&mut self, call: &Call, fd: Fd, flags: i32, new: Pointer, old: Pointer) -> Reply {

@@ -39,6 +39,7 @@ impl Machine for Kernel {
 
     fn set_disk_faults(&mut self, faults: &[DiskTrouble]) {
         self.data.faults = faults.to_vec();
+        self.data.is_exhausted &= faults.contains(&DiskTrouble::Full);
     }
 
     fn set_preemption(&mut self, how: Option<&Preemption>) {

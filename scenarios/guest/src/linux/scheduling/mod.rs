@@ -47,7 +47,7 @@ impl Kernel {
     }
 
     pub(in crate::linux) fn run_slice(&mut self) -> Result<(), Error> {
-        self.root.clock.start_slice(self.time, self.slice_end() + SLICE);
+        self.root.clock.start_slice(self.time, if self.tracking.readings { 0 } else { self.slice_end() + SLICE });
         if self.data.advance(self.time.now)? {
             self.forget_unmapped_files()?;
         }

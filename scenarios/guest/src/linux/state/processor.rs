@@ -25,6 +25,8 @@ pub(in crate::linux) struct Execution {
     pub(in crate::linux) parked: Option<Loop>,
     /// The hits of loop sites in its present turn.
     pub(in crate::linux) site_hits: u64,
+    /// The monotonic time of its last reading of the wall clock, if the machine tracks those.
+    pub(in crate::linux) last_reading: Option<u64>,
 }
 
 /// An instruction of an endless loop, with a breakpoint.

@@ -41,6 +41,11 @@ const COST: usize = 2;
 const OFFSETS: usize = 3;
 const CLOCK_IDS: i32 = 10;
 
+/// Returns whether an instruction is in the library.
+pub(in crate::linux) fn contains(address: u64) -> bool {
+    (LIBRARY_ADDRESS..CLOCK_ADDRESS).contains(&address)
+}
+
 pub(in crate::linux) struct ClockPage(SharedPage);
 
 impl ClockPage {

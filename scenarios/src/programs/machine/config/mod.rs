@@ -21,6 +21,7 @@ use shaketable_sim::time::{Instant, Span};
 use super::history::{self, RecordedHistory};
 use super::io::Action;
 use super::{inputs, observer};
+use crate::programs::keys::search::clock_readers;
 use crate::programs::keys::search::{COMMAND_WINDOW, Reseed, SUSPECT, TEMPLATE_ERROR, has_crash_sites, reseeds};
 use crate::programs::keys::{FILE_SYSTEM, NO_UNPLANNED_EXIT, READY_AFTER_HEAL, SYNC_STARTUP};
 use crate::programs::spec::execution_model::Feature;
@@ -65,6 +66,8 @@ pub(in crate::programs) struct Config {
     /// The kinds of messages that stand for requests, and for which a fault waits.
     pub(in crate::programs) request_triggers: Rc<[&'static str]>,
     pub(in crate::programs) tracking: Tracking,
+    /// The groups that also track their readings of the clock.
+    pub(in crate::programs) clock_readers: Vec<String>,
     /// Whether nodes run their `upgrade` command.
     pub(in crate::programs) upgraded: bool,
     pub(in crate::programs) history: Rc<RefCell<RecordedHistory>>,
@@ -114,8 +117,13 @@ impl Config {
             },
             reseeds: reseeds(args).into(),
             request_triggers: plan.faults.iter().filter_map(request_trigger).collect(),
+            clock_readers: clock_readers(args).to_vec(),
             // Breakpoints are expensive, so only the runs with the most detail have them.
-            tracking: Tracking { sites: has_crash_sites(args), functions: has_crash_sites(args) && plan.states },
+            tracking: Tracking {
+                sites: has_crash_sites(args),
+                functions: has_crash_sites(args) && plan.states,
+                readings: false,
+            },
             workload: plan.clients.workload,
             client_timeout: plan.clients.timeout,
             client_give_up: plan.clients.give_up,
@@ -219,6 +227,7 @@ impl Config {
             joins_mappings: program.model.has(Feature::JoinedMappings),
             overcommits: program.model.has(Feature::Overcommit),
             has_io_uring: program.model.has(Feature::IoUring),
+            has_short_writes: program.model.has(Feature::ShortWrites),
             demangles_rust: program.model.has(Feature::RustNames),
             observe,
             mounts: program.mounts.clone(),

@@ -56,6 +56,26 @@ struct View<'a> {
     end: End<'a>,
 }
 
+/// Returns whether a process only waits for work or for a timer. The other threads of its runtime
+/// then wait on futexes, which shows no deadlock.
+fn is_idle(process: &WaitingProcess) -> bool {
+    const AWAITING_WORK: [&str; 10] = [
+        "accept",
+        "accept4",
+        "epoll_pwait",
+        "epoll_pwait2",
+        "epoll_wait",
+        "io_uring_enter",
+        "poll",
+        "ppoll",
+        "pselect6",
+        "select",
+    ];
+    let awaits_work = |call: &BlockedCall| call.has_timeout || AWAITING_WORK.contains(&&*call.name);
+    let is_serving = |call: &BlockedCall| !awaits_work(call) && !call.connections.is_empty();
+    process.calls.iter().any(awaits_work) && !process.calls.iter().any(is_serving)
+}
+
 /// Returns the lines of a report. The processes of a command that has `timed_out` come first.
 pub(super) fn describe(all: &[Observed], timed_out: Option<(NodeId, Job)>, end: End<'_>) -> Vec<String> {
     let mut entries = Vec::new();
@@ -65,7 +85,9 @@ pub(super) fn describe(all: &[Observed], timed_out: Option<(NodeId, Job)>, end: 
         for process in &waits.processes {
             let is_late = timed_out.is_some_and(|(on, job)| on == *machine && process.job == Some(job));
             let rank = process.calls.iter().map(|call| view.rank_call(call)).min().unwrap_or(UNSUSPICIOUS);
-            entries.push(((!is_late, rank), view.describe_process(process)));
+            if is_late || rank != UNSUSPICIOUS || !is_idle(process) {
+                entries.push(((!is_late, rank), view.describe_process(process)));
+            }
         }
     }
     entries.compact_sort_by_key(|(rank, _)| *rank);

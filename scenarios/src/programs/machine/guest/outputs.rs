@@ -5,6 +5,7 @@ use shaketable_sim::node::Milestone;
 use shaketable_sim::protocol::internal::ProgramEvent;
 
 use super::Guest;
+use crate::programs::keys::search::BETWEEN_READINGS;
 use crate::programs::machine::io::{Action, Io};
 use crate::programs::machine::properties::is_sdk_banner;
 use crate::programs::machine::{inputs, observer, refusals};
@@ -45,6 +46,9 @@ impl Guest {
                     io.actions.push(Action::Reached(point.milestone()));
                 }
                 Output::Site(site) if self.is_set_up() => io.actions.push(Action::Program(ProgramEvent::Site(site))),
+                Output::BetweenReadings => {
+                    io.actions.push(Action::Reached(Milestone { name: BETWEEN_READINGS, doc: "" }))
+                }
                 Output::Entered(function) => io.actions.push(Action::Program(ProgramEvent::Entered(function))),
                 Output::JobLine(job, _) | Output::JobExit(job, _) if self.tests.owns(job) => {
                     if self.host.machine.borrow().has_disk_error() {

@@ -54,6 +54,10 @@ pub(super) struct Builder<'a> {
     pub(super) audits: u64,
     /// The longest outage of a pattern.
     pub(super) longest_outage: Span,
+    /// How long the clients need for a burst of writes, if the run has one.
+    pub(super) burst: Option<Span>,
+    /// A node whose group must track its readings of the clock.
+    pub(super) clock_reader: Option<String>,
     pub(super) faults: Vec<PlannedFault>,
     pub(super) rng: &'a mut Stream,
 }
@@ -95,6 +99,8 @@ impl<'a> Builder<'a> {
             omitted,
             audits: if has_audits { MAX_AUDITS } else { 0 },
             longest_outage: window,
+            burst: None,
+            clock_reader: None,
             faults: Vec::new(),
             rng,
         }

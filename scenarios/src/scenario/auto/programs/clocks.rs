@@ -5,6 +5,7 @@ use shaketable_sim::time::{Instant, Span};
 
 use super::builder::{Builder, STOPS, is_restart, planned};
 use super::earliest;
+use crate::programs::keys::search::{self, CLOCK_READINGS, clock_readers};
 use crate::scenario::Scenario;
 use crate::scenario::auto::sample::{log_uniform, percent, scale};
 
@@ -39,6 +40,15 @@ pub(super) enum Direction {
 }
 
 impl Scenario {
+    /// Makes the group of a node track its readings of the clock.
+    pub(super) fn track_clock_readings(&mut self, node: &str) {
+        let groups = self.protocol.node_kinds(&self.config, self.plan.nodes);
+        let group = groups.iter().find(|(_, nodes)| nodes.iter().any(|member| member.to_string() == node));
+        let mut names = clock_readers(&self.config).to_vec();
+        names.push(group.map_or("server", |(name, _)| name).to_owned());
+        search::set(&mut self.config, &CLOCK_READINGS, Value::Names(names));
+    }
+
     /// Maelstrom nodes get no steps either.
     pub(super) fn may_step_clocks(&self) -> bool {
         self.config.get("relies-on-clock") != Some(&Value::Flag(true)) && self.uses_sockets()

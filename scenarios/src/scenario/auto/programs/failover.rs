@@ -15,7 +15,7 @@ use super::builder::{after, planned};
 use crate::guard;
 use crate::registry::AnyService;
 use crate::runtime::Driver;
-use crate::runtime::executions::Purpose;
+use crate::runtime::executions::{Purpose, cost_of};
 use crate::scenario::Scenario;
 
 /// A shorter interruption is the latency of a request, and no timeout.
@@ -123,7 +123,8 @@ impl Scenario {
             (self.plan.heal, self.plan.duration) = (None, end);
         }
         self.plan.states = false;
-        Purpose::Setup.count(1);
-        self.runtime.execute(self.protocol, &self.setting(None, Seed(0)), None, None).run
+        let run = self.runtime.execute(self.protocol, &self.setting(None, Seed(0)), None, None).run;
+        Purpose::Setup.charge(1, cost_of(&run));
+        run
     }
 }

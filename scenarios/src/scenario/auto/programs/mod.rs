@@ -116,6 +116,7 @@ impl Scenario {
         }
         let mut builder = Builder::new(self, &run.config, rng);
         builder.fill(seed);
+        builder.clock_reader.iter().for_each(|node| run.track_clock_readings(node));
         let (window, faults) = builder.finish();
         run.move_heal(window);
         run.append(faults);
@@ -168,7 +169,7 @@ impl Scenario {
 
     /// Returns whether there is a `during` command. Its deadlines are chosen to outlast the faults
     /// before the file's heal, and no more.
-    fn has_deadlines(&self) -> bool {
+    pub(crate) fn has_deadlines(&self) -> bool {
         matches!(self.config.get("test"), Some(Value::Table(test)) if test.get("during").is_some())
     }
 

@@ -58,6 +58,9 @@ pub(crate) struct Pack {
     pub(crate) slots: Vec<Slot>,
     /// The time that they need.
     end: Span,
+    /// Whether it omits its final power loss, because that is known to fail.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) skips_audit: bool,
 }
 
 fn at_site(site: &str, since: Span, fault: PlannedFault) -> PlannedFault {
@@ -123,7 +126,7 @@ impl Scenario {
         }
         // A rare site may be reached only at the end of a whole window.
         let rare_end = if rare_trials == 0 { Span::ZERO } else { self.fault_window() + rare_time };
-        Pack { slots, end: next_turn.max(rare_end) }
+        Pack { slots, end: next_turn.max(rare_end), skips_audit: false }
     }
 
     /// Returns the run of a pack. In a cluster, it ends with an audit.
@@ -139,7 +142,7 @@ impl Scenario {
         }
         let mut end = pack.end;
         let is_cluster = !self.has_services();
-        let blackout = self.site_fault(SiteFault::Blackout, NodeId::at(0)).filter(|_| is_cluster);
+        let blackout = self.site_fault(SiteFault::Blackout, NodeId::at(0)).filter(|_| is_cluster && !pack.skips_audit);
         if let Some(audit) = blackout.map(|stop| self.audit(stop, self.recovery_unit())) {
             end = end + audit.length;
             faults.extend(audit.starting(pack.end));

@@ -6,6 +6,7 @@ use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::param::Value;
 use shaketable_sim::time::{Instant, Ppm, Span};
+use shaketable_verdicts::classes::Classes;
 
 use super::audits::Audit;
 use super::builder::planned;
@@ -53,6 +54,16 @@ pub(crate) enum SiteFault {
 }
 
 impl SiteFault {
+    pub(crate) fn classes(self) -> Classes {
+        use SiteFault::*;
+        match self {
+            Kill | KillEach | None => Classes::RESTART,
+            PowerLoss(_) | Torn | Blackout | UnsyncedStartup => Classes::POWER_LOSS,
+            FailedSync => Classes::from_iter([Classes::DISK, Classes::POWER_LOSS]),
+            FullDisk => Classes::from_iter([Classes::DISK, Classes::RESTART]),
+        }
+    }
+
     pub(crate) fn is_disk_error(self) -> bool {
         matches!(self, SiteFault::FailedSync | SiteFault::FullDisk)
     }
@@ -156,8 +167,13 @@ impl Scenario {
             }
             SiteFault::None => return None,
         };
-        // A machine runs up to its next site within one instant, so that is all an error needs.
-        let lasting = if fault.is_disk_error() { AT_ONCE } else { DOWNTIME };
+        let lasting = match fault {
+            // A machine runs up to its next site within one instant, so that is all an error needs.
+            SiteFault::FailedSync => AT_ONCE,
+            // After a short write, the error comes only with the next call.
+            SiteFault::FullDisk => MESSAGE_TIME,
+            _ => DOWNTIME,
+        };
         self.may_generate(&planned).then(|| planned.lasting(lasting, lasting))
     }
 

@@ -21,10 +21,11 @@ use shaketable_reports::CrashSiteResults;
 use shaketable_sim::id::NodeId;
 use shaketable_sim::protocol::internal::SiteVisit;
 use shaketable_sim::sort::CompactSort;
+use shaketable_verdicts::classes::Classes;
 use shaketable_verdicts::trials::{List, State};
 
 use super::origin::SiteRun;
-use super::trial_result;
+use super::trial_result::{self, is_postponed};
 use crate::scenario::Scenario;
 use crate::scenario::auto::{SiteAim, SiteFault, SiteTrial};
 use crate::sweep::shards::Shard;
@@ -180,15 +181,20 @@ impl SitePass {
     }
 
     /// Returns the next run of a shard, apart from the trials that are `taken` by earlier ones.
+    /// Those with a `failing` class of fault come last.
     pub(super) fn next_run(
         &self,
         scenario: &Scenario,
         shard: Shard,
         taken: &[SiteTrial],
         preference: Preference,
+        failing: &[Classes],
     ) -> Option<SiteRun> {
         let mut pending = self.pending(shard);
         pending.retain(|(trial, _)| !taken.contains(&trial.run));
+        let is_due = |(trial, _): &&(Trial, State)| !is_postponed(trial.run.fault.classes(), failing);
+        let postpones = pending.iter().any(is_due);
+        pending.retain(|entry| !postpones || is_due(entry));
         let (first, state) = *match preference {
             Preference::Urgent => pending.first().filter(|(trial, _)| trial.stage == Stage::Urgent),
             Preference::First => pending.first(),
@@ -201,7 +207,10 @@ impl SitePass {
             Some(aim) if first.needs_trigger() => vec![(first.run, aim)],
             _ => return Some(SiteRun::Alone(first.run)),
         };
-        Some(SiteRun::Packed(scenario.pack(&candidates)))
+        let mut pack = scenario.pack(&candidates);
+        pack.skips_audit =
+            postpones && is_postponed(Classes::from_iter([Classes::NETWORK, Classes::POWER_LOSS]), failing);
+        Some(SiteRun::Packed(pack))
     }
 
     /// Estimates the number of runs for a shard's pending trials.

@@ -261,9 +261,16 @@ impl<'a> Listing<'a> {
     }
 
     /// Returns the trial in which the operation itself fails, with data before it and time after
-    /// it.
+    /// it. A write that can be short leaves a part of its data, and so is preferred.
     fn disk_error(&self, visits: &[usize]) -> Option<Candidate> {
-        let failable = || visits.iter().copied().filter(|index| self.visits[*index].site.error.is_some());
+        let site = |index: &usize| &self.visits[*index].site;
+        let can_be_short = visits.iter().any(|index| site(index).can_be_short);
+        let failable = || {
+            visits
+                .iter()
+                .copied()
+                .filter(|index| site(index).error.is_some() && site(index).can_be_short == can_be_short)
+        };
         let index = failable().rfind(|index| self.visits[*index].at < self.middle).or_else(|| failable().next())?;
         let stage = if self.after_restart { Stage::Remaining } else { Stage::DiskErrors };
         Some(match ends_sync(self.visits[index]) {

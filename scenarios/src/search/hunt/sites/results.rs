@@ -98,6 +98,30 @@ impl SitePass {
         }
     }
 
+    /// Names the site of the last trial before a failure.
+    pub(in crate::search::hunt) fn describe(
+        &self,
+        scenario: &Scenario,
+        planned: &SiteRun,
+        ran: TrialRun<'_>,
+    ) -> Option<String> {
+        let observed = Observed { scenario, run: ran.run, visits: &ran.diagnosis.site_visits, failure: None };
+        let injected: Vec<(Instant, SiteTrial)> = match planned {
+            SiteRun::Alone(trial) => vec![(trial.at, *trial)],
+            SiteRun::Packed(pack) => {
+                pack.slots.iter().filter_map(|slot| Some((observed.trigger_of(slot)?.at, slot.trial))).collect()
+            }
+        };
+        let earlier = || injected.iter().filter(|(at, _)| *at <= ran.end());
+        let (_, last) = earlier().max()?;
+        let (trial, _) = self.trials.all().iter().find(|(trial, _)| trial.run == *last)?;
+        let name = self.names.get(*trial.sites.first()?)?;
+        Some(match earlier().count() {
+            1 => format!("the crash site `{name}`"),
+            count => format!("{count} faults at crash sites, the last at `{name}`"),
+        })
+    }
+
     fn trial_mut(&mut self, run: SiteTrial) -> Option<&mut Trial> {
         self.trials.trials_mut().find(|trial| trial.run == run)
     }

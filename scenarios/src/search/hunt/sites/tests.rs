@@ -22,6 +22,7 @@ fn pass(scenario: &Scenario, site: &str, nodes: usize) -> SitePass {
         kind: SiteKind::Change,
         name: site.to_owned(),
         can_tear: site == "write log",
+        can_be_short: false,
         unsynced: 1,
         error: None,
     };
@@ -44,7 +45,7 @@ fn a_kill_of_every_replica_keeps_its_trigger_when_it_runs_alone() {
         let mut pass = pass(&scenario, "write log", 3);
         let trial = pass.trials.trials_mut().find(|trial| trial.run.fault == fault).expect("a trial").clone();
         pass.trials = vec![(trial, State::Isolated)].into();
-        pass.next_run(&scenario, Shard::WHOLE, &[], Preference::First)
+        pass.next_run(&scenario, Shard::WHOLE, &[], Preference::First, &[])
     };
     assert!(matches!(alone(SiteFault::Kill), Some(SiteRun::Alone(_))));
     assert!(matches!(alone(SiteFault::KillEach), Some(SiteRun::Packed(pack)) if pack.slots.len() == 1));
@@ -73,6 +74,6 @@ fn a_pack_can_overtake_the_trials_that_run_alone() {
     let scenario = cluster("sites-overtake", "");
     let pass = pass(&scenario, "write log", 3);
     let next = |preference| pass.next_run(&scenario, Shard::WHOLE, &[], preference);
-    assert!(matches!(next(Preference::First), Some(SiteRun::Alone(_))));
-    assert!(matches!(next(Preference::Packable), Some(SiteRun::Packed(pack)) if pack.slots.len() > 1));
+    assert!(matches!(next(Preference::First, &[]), Some(SiteRun::Alone(_))));
+    assert!(matches!(next(Preference::Packable, &[]), Some(SiteRun::Packed(pack)) if pack.slots.len() > 1));
 }

@@ -8,7 +8,7 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Verdict;
 
 use super::fresh::Fresh;
-use super::{Counted, Request, Source, Sources};
+use super::{Counted, Repeat, Request, Source, Sources};
 use crate::execution::repetition::Attempt;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::Runner;
@@ -39,6 +39,7 @@ impl Source for Generated {
 
     fn execute(&self, runner: Runner<'_>, request: Request<'_>) -> Result<Finished, Cancelled> {
         let Request { subject, seed, repeat, .. } = request;
+        let repeat = repeat != Repeat::Never;
         let generated = subject.scenario.drawn(seed);
         let passes = |copy: Scenario| {
             let outcome = Subject::own(&copy).execute(seed);

@@ -1,4 +1,4 @@
-//! The sources of a hunt's runs, and the share of each in a scenario's turn.
+//! The sources of a hunt's runs. `turns` has the share of each.
 
 mod branch;
 mod fresh;
@@ -6,24 +6,26 @@ mod generated;
 mod pattern;
 mod request;
 mod trial;
+mod turns;
 
 use std::borrow::Cow;
 
 use shaketable_reports::Unreached;
 use shaketable_sim::rng::Seed;
-use shaketable_sim::run::Run;
+use shaketable_sim::run::{Run, Verdict};
 
-use super::archive::SIBLINGS;
 use super::origin::RunOrigin;
 use super::prepared::Finished;
 use super::scheduling::TURN;
+use super::shares::Shares;
 use super::state::Lane;
 use super::trial_result::TrialRun;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::Runner;
 use crate::registry::{AnyService, Diagnosis};
+use crate::runtime::Cancelled;
 use crate::runtime::executions::Purpose;
-use crate::runtime::{Cancelled, Driver};
+use crate::runtime::fault_classes::classes_in;
 use crate::scenario::Scenario;
 use crate::sweep::confirmation::repeat_or_defer;
 use crate::sweep::shards::Shard;
@@ -33,6 +35,8 @@ use generated::Generated;
 use pattern::Patterns;
 use request::Requests;
 use trial::Trials;
+
+pub(super) use turns::list_runs;
 
 /// Runs of one kind come in blocks, because several defaults depend on the seed modulo 4.
 const BLOCK: usize = 4;
@@ -51,11 +55,17 @@ pub(super) trait Source: Sync {
         let Request { subject, seed, purpose, repeat } = request;
         let outcome = runner.outcome(subject, seed, purpose)?;
         let diagnosis = outcome.diagnosis.clone();
+        let repeat = repeat == Repeat::Always || (repeat == Repeat::UnlessRestored && !diagnosis.is_restored);
         Ok(Finished::new(repeat_or_defer(runner, subject, outcome, repeat)?, diagnosis))
     }
 
     /// Updates the progress with a run that is being counted.
     fn learn(&self, sources: &Sources<'_>, lane: &mut Lane, counted: &Counted<'_>);
+
+    /// Names the trials of a failing run.
+    fn describe(&self, _: &Sources<'_>, _: &Lane, _: &Counted<'_>) -> Option<String> {
+        None
+    }
 
     /// Lists what these runs could have exercised, and have not.
     fn unreached(&self, _: &Scenario, _: &Lane) -> Option<Unreached> {
@@ -69,8 +79,16 @@ pub(super) struct Request<'a> {
     pub(super) subject: Subject<'a>,
     pub(super) seed: Seed,
     pub(super) purpose: Purpose,
-    /// Whether it is repeated even if it passes.
-    pub(super) repeat: bool,
+    pub(super) repeat: Repeat,
+}
+
+/// Whether a run is repeated even if it passes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Repeat {
+    Never,
+    /// The audit repeats a later restored run, which does not delay the first failure.
+    UnlessRestored,
+    Always,
 }
 
 /// A run with its result.
@@ -91,9 +109,6 @@ impl<'a> Counted<'a> {
     }
 }
 
-/// The sources of a turn in their order, each with its most runs.
-type Turn = Vec<(&'static dyn Source, usize)>;
-
 /// Returns the seed of the run without faults, and of the trials that repeat it. It is one whose
 /// clients read all data back right after a fault.
 pub(crate) fn list_seed(base: u64) -> Seed {
@@ -105,75 +120,6 @@ pub(crate) fn list_seed(base: u64) -> Seed {
 fn varied_seed(base: u64, place: u64) -> Seed {
     const SEEDS_PER_STARTUP: u64 = 32;
     Seed(list_seed(base).0 ^ (place.wrapping_mul(BLOCK as u64) % SEEDS_PER_STARTUP))
-}
-
-/// The runs of the list between two blocks of fresh runs.
-const LIST_RUNS: usize = 2 * BLOCK;
-
-/// The most runs with urgent trials at the start of a turn.
-const URGENT_RUNS: usize = 3;
-
-/// The number of such sequences in a turn, and the branches at its end.
-const SEQUENCES: usize = 3;
-const EARLY_BRANCHES: usize = BLOCK;
-
-/// Returns the length of the turns that have this many runs of the list.
-pub(super) fn list_runs(list: u64) -> u64 {
-    let turn = SEQUENCES * (LIST_RUNS + BLOCK) + EARLY_BRANCHES;
-    list.saturating_mul(turn as u64).div_ceil((SEQUENCES * LIST_RUNS) as u64)
-}
-
-/// Returns the turn of a guided hunt of programs, until it has finished its list.
-fn list_turn(scenario: &Scenario, lane: &Lane, shard: Shard) -> Turn {
-    let patterns = match (lane.patterns.pending(shard).next(), lane.sites.has_pending(shard)) {
-        (None, _) => 0,
-        (Some(_), false) => LIST_RUNS,
-        // Most of their sites are in a database, instead of in the application.
-        (Some(_), true) if scenario.has_services() => LIST_RUNS - 2,
-        (Some(_), true) => LIST_RUNS / 2,
-    };
-    let trials = LIST_RUNS - patterns;
-    let mut turn: Turn = vec![(&Trials::Urgent, if scenario.has_services() { 0 } else { URGENT_RUNS })];
-    turn.push((&Requests, lane.requests.unconfirmed()));
-    for _ in 0..SEQUENCES {
-        for _ in 0..2 {
-            turn.push((&Patterns, patterns / 2));
-            turn.push((&Trials::All, trials / 2));
-        }
-        turn.push((&Requests, 1));
-        turn.push((&Fresh, BLOCK));
-    }
-    turn.push((&Branches, EARLY_BRANCHES));
-    // A hunt must soon find what a sweep of the file finds.
-    if scenario.states_faults() {
-        turn.insert(0, (&Fresh, BLOCK));
-    }
-    turn
-}
-
-/// Returns the turn after the list. Branches get a larger share where they are cheap.
-fn random_turn(scenario: &Scenario) -> Turn {
-    let blocks = match scenario.runtime.driver() {
-        _ if scenario.has_services() => 8,
-        // Every run must wait for the end of the commands, however early its last fault is.
-        Driver::Commands(_) => 6,
-        Driver::Clients | Driver::Programs => 3,
-    };
-    vec![(&Fresh, blocks * BLOCK), (&Branches, SIBLINGS as usize)]
-}
-
-/// Returns the turn of a suite. Its runs cannot branch, and it has no crash sites. If it tests no
-/// application, its hunt ends with its requests.
-fn suite_turn(scenario: &Scenario, lane: &Lane, shard: Shard) -> Turn {
-    if lane.requests.has_pending(shard) {
-        // The requests end the turn, so that their suspects are confirmed before any pattern runs.
-        let may_wait = lane.requests.has_begun() && lane.requests.unconfirmed() == 0;
-        return vec![(&Patterns, if may_wait { BLOCK } else { 0 }), (&Requests, BLOCK)];
-    }
-    let has_patterns = lane.patterns.pending(shard).next().is_some();
-    let is_endless = !lane.patterns.is_empty() || scenario.states_faults();
-    let fresh = if is_endless { BLOCK } else { 0 };
-    vec![(&Patterns, LIST_RUNS), (&Fresh, if has_patterns { fresh } else { 4 * fresh })]
 }
 
 /// The sources of one scenario.
@@ -197,20 +143,31 @@ impl<'a> Sources<'a> {
 
     /// Returns the runs of the scenario's next turn, each with its index.
     pub(super) fn turn(&self, lane: &Lane) -> impl Iterator<Item = (u64, RunOrigin)> {
-        let has_list = lane.patterns.pending(self.shard).next().is_some()
-            || lane.sites.has_pending(self.shard)
-            || lane.requests.has_pending(self.shard);
-        let shares = match self.recording {
-            None => vec![(self.fresh, TURN as usize)],
-            Some(_) if self.hunted.has_suite() => suite_turn(self.hunted, lane, self.shard),
-            Some(_) if has_list => list_turn(self.hunted, lane, self.shard),
-            Some(_) => random_turn(self.hunted),
-        };
         let mut turn = Vec::new();
-        for (source, count) in shares {
-            source.extend(self, lane, &mut turn, count);
+        match self.recording {
+            None => self.fresh.extend(self, lane, &mut turn, TURN as usize),
+            Some(_) => self.plan_guided(lane, &mut turn),
         }
         (0..).map(|ahead| self.place(lane, ahead)).zip(turn)
+    }
+
+    /// Updates the progress of a scenario with a run that is being counted.
+    pub(super) fn learn(&self, lane: &mut Lane, counted: &Counted<'_>) {
+        let Counted { origin, run, diagnosis, .. } = *counted;
+        if self.recording.is_none() {
+            return self.of(origin).learn(self, lane, counted);
+        }
+        let was_first_pass = self.is_first_pass(lane);
+        self.of(origin).learn(self, lane, counted);
+        // The failure of one request says little about other faults of the network.
+        if !matches!(origin, RunOrigin::Requests(_)) {
+            lane.classes.record(classes_in(run), matches!(run.verdict, Verdict::Violation(_)));
+        }
+        lane.shares.add(origin, diagnosis.cost);
+        if was_first_pass != self.is_first_pass(lane) {
+            // A source must not make up for a phase in which it had no share.
+            lane.shares = Shares::default();
+        }
     }
 
     /// Returns whether the scenario has no further runs.
@@ -220,10 +177,10 @@ impl<'a> Sources<'a> {
 
     pub(super) fn of(&self, origin: &RunOrigin) -> &'static dyn Source {
         match origin {
-            RunOrigin::Anew | RunOrigin::From(..) => self.fresh,
+            RunOrigin::Anew | RunOrigin::From(..) | RunOrigin::Without(_) => self.fresh,
             RunOrigin::Branch(..) => &Branches,
             RunOrigin::Trial(_) | RunOrigin::Sites(_) => &Trials::All,
-            RunOrigin::Pattern(_) => &Patterns,
+            RunOrigin::Pattern(_) | RunOrigin::Patterns(_) => &Patterns,
             RunOrigin::Requests(_) => &Requests,
         }
     }

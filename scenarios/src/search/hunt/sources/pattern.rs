@@ -1,4 +1,5 @@
-//! Runs with one of the known patterns of faults, in the order of the scenario's list.
+//! Runs with the known patterns of faults. The [`PatternList`](crate::search::hunt::patterns)
+//! plans them.
 
 use std::borrow::Cow;
 
@@ -8,15 +9,20 @@ use super::fresh::Fresh;
 use super::{Counted, Source, Sources, varied_seed};
 use crate::scenario::Scenario;
 use crate::search::hunt::origin::RunOrigin;
+use crate::search::hunt::patterns::label;
 use crate::search::hunt::state::Lane;
 
 pub(super) struct Patterns;
 
 impl Source for Patterns {
     fn extend(&self, sources: &Sources<'_>, lane: &Lane, turn: &mut Vec<RunOrigin>, count: usize) {
-        let planned = turn.iter().filter(|origin| matches!(origin, RunOrigin::Pattern(_))).count();
-        let next = lane.patterns.pending(sources.shard).skip(planned).take(count);
-        turn.extend(next.cloned().map(RunOrigin::Pattern));
+        for _ in 0..count {
+            let planned = Vec::from_iter(turn.iter().flat_map(RunOrigin::patterns));
+            let candidates = lane.patterns.candidates(sources.shard, &planned, &lane.classes.failing());
+            let seed = varied_seed(sources.base, sources.place(lane, turn.len()));
+            let pack = sources.hunted.pattern_pack(&candidates, lane.patterns.end_of_load(), seed);
+            turn.extend((!pack.is_empty()).then_some(RunOrigin::Patterns(pack)));
+        }
     }
 
     fn make<'a>(
@@ -26,16 +32,24 @@ impl Source for Patterns {
         place: u64,
         origin: &RunOrigin,
     ) -> (Cow<'a, Scenario>, Seed) {
-        let RunOrigin::Pattern(trial) = origin else { unreachable!("the origin selects the source") };
         let seed = varied_seed(sources.base, place);
-        match sources.hunted.pattern_run(trial, seed) {
-            Some(scenario) => (Cow::Owned(scenario), seed),
+        match sources.hunted.pattern_run(origin.patterns(), seed) {
+            Some(run) => (Cow::Owned(run.scenario), seed),
             None => Fresh.make(sources, lane, place, origin),
         }
     }
 
-    fn learn(&self, _: &Sources<'_>, lane: &mut Lane, counted: &Counted<'_>) {
-        let RunOrigin::Pattern(trial) = counted.origin else { unreachable!("the origin selects the source") };
-        lane.patterns.record(trial, counted.trial_run());
+    fn learn(&self, sources: &Sources<'_>, lane: &mut Lane, counted: &Counted<'_>) {
+        let trials = counted.origin.patterns();
+        let run = sources.hunted.pattern_run(trials, varied_seed(sources.base, counted.place));
+        lane.patterns.record(trials, &run.map_or_else(Vec::new, |run| run.periods), counted.trial_run());
+    }
+
+    fn describe(&self, sources: &Sources<'_>, _: &Lane, counted: &Counted<'_>) -> Option<String> {
+        let trials = counted.origin.patterns();
+        let periods = sources.hunted.pattern_run(trials, varied_seed(sources.base, counted.place))?.periods;
+        let begun = periods.iter().filter(|period| period.start <= counted.trial_run().end()).count();
+        let labels = Vec::from_iter(trials[..begun].iter().map(|trial| format!("`{}`", label(sources.hunted, trial))));
+        (begun > 0).then(|| format!("the pattern{} {}", if begun > 1 { "s" } else { "" }, labels.join(", ")))
     }
 }

@@ -41,7 +41,7 @@ impl Source for Trials {
                 Trials::All if series >= LONGEST_SERIES => Preference::Packable,
                 Trials::All => Preference::First,
             };
-            let next = lane.sites.next_run(sources.hunted, sources.shard, &taken, preference);
+            let next = lane.sites.next_run(sources.hunted, sources.shard, &taken, preference, &lane.classes.failing());
             let Some(next) = next else { return };
             turn.push(RunOrigin::Sites(next));
         }
@@ -62,6 +62,10 @@ impl Source for Trials {
             Some((scenario, seed)) => (Cow::Owned(scenario), seed),
             None => Fresh.make(sources, lane, place, origin),
         }
+    }
+
+    fn describe(&self, sources: &Sources<'_>, lane: &Lane, counted: &Counted<'_>) -> Option<String> {
+        lane.sites.describe(sources.hunted, &*site_run(lane, counted.origin)?, counted.trial_run())
     }
 
     fn learn(&self, sources: &Sources<'_>, lane: &mut Lane, counted: &Counted<'_>) {

@@ -194,7 +194,7 @@ impl Kernel {
         } else if flags & libc::RWF_NOWAIT != 0 && extends {
             Err(EAGAIN.into())
         } else if self.file_to_change(call, fd)?.is_some() {
-            self.write_data(call, &file, data, offset, status)
+            self.write_data(call, &file, data, (offset, false), status)
         } else {
             self.check_direct_write(call, fd, data, Some(offset)).and_then(|()| Ok((self.forward(call)?, None)))
         };

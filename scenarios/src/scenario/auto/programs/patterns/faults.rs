@@ -1,4 +1,4 @@
-//! The faults of each pattern. A function adds none if the scenario rules out the essential one.
+//! The faults of the longer patterns. A function adds none if the essential one is ruled out.
 
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::id::NodeId;
@@ -14,8 +14,8 @@ use crate::scenario::auto::programs::builder::{Builder, Choice, after, with_dela
 use crate::scenario::auto::programs::clocks::Direction;
 use crate::scenario::auto::sample::scale;
 
-const KILL: &[Choice] = &[(1, "kill", &[])];
-const PAUSE: &[Choice] = &[(1, "pause", &[])];
+pub(super) const KILL: &[Choice] = &[(1, "kill", &[])];
+pub(super) const PAUSE: &[Choice] = &[(1, "pause", &[])];
 const FULL_DISK: &[Choice] = &[(1, "full-disk", &[])];
 const FAILED_SYNC: &[Choice] = &[(1, "fail-sync", &[])];
 
@@ -23,27 +23,27 @@ const FAILED_SYNC: &[Choice] = &[(1, "fail-sync", &[])];
 pub(super) const IDLE_PERIOD: Span = Span::secs(48 * 3600);
 
 /// The work between a disk error and the restart. A log crosses several blocks in this time.
-const WORK: Span = Span::secs(6);
+const WORK: Span = Span::secs(4);
 
 /// The timeouts of clients do not depend on the length of a run, so neither do these stalls.
-const STALLS: [Span; 3] = [Span::millis(600), Span::millis(1_800), Span::secs(4)];
+pub(super) const STALLS: [Span; 3] = [Span::millis(600), Span::millis(1_800), Span::secs(4)];
 
 impl Builder<'_> {
     /// Postpones the heal, unless the scenario rules out long faults.
-    fn make_room(&mut self, until: Span) {
+    pub(super) fn make_room(&mut self, until: Span) {
         if self.enables(OUTAGES) {
             self.extend_window(until);
         }
     }
 
     /// Adds a fault, and postpones the heal for it if possible. Returns when it ends.
-    fn inject(&mut self, choices: &[Choice], node: &str, start: Span, lasting: Span) -> Span {
+    pub(super) fn inject(&mut self, choices: &[Choice], node: &str, start: Span, lasting: Span) -> Span {
         self.make_room(start + lasting + self.unit);
         start + self.timed(choices, node, start, lasting)
     }
 
     /// The same for a fault of links.
-    fn inject_link(&mut self, link: PlannedFault, start: Span, lasting: Span) -> Span {
+    pub(super) fn inject_link(&mut self, link: PlannedFault, start: Span, lasting: Span) -> Span {
         self.make_room(start + lasting + self.unit);
         self.add([link.lasting(lasting, lasting).at(start)]);
         start + lasting
@@ -59,7 +59,7 @@ impl Builder<'_> {
     }
 
     /// Returns the other ends of a node's links: its peers, or else its clients.
-    fn neighbors(&self) -> &'static str {
+    pub(super) fn neighbors(&self) -> &'static str {
         if self.scenario.plan.nodes > 1 { "all" } else { "clients" }
     }
 }
@@ -128,6 +128,11 @@ fn first_outage(run: &Builder<'_>) -> Span {
     scale(run.longest_outage, 20).max(OUTAGE).min(run.longest_outage)
 }
 
+/// Many clients give up after ten seconds.
+pub(super) fn short_outage(run: &mut Builder<'_>, node: &str, start: Span) {
+    run.inject(KILL, node, start, Span::secs(15));
+}
+
 pub(super) fn outage(run: &mut Builder<'_>, node: &str, start: Span) {
     run.inject(KILL, node, start, first_outage(run));
 }
@@ -148,8 +153,11 @@ pub(super) fn preemption(run: &mut Builder<'_>, all: &str, _: Span) {
     run.varied_preemption(all);
 }
 
-pub(super) fn isolation(run: &mut Builder<'_>, node: &str, start: Span) {
-    run.inject(&[(1, "isolate", &[])], node, start, OUTAGE.min(run.longest_outage));
+/// Leases, locks and sessions expire meanwhile, and their holder continues without noticing.
+pub(super) fn long_pause(run: &mut Builder<'_>, node: &str, start: Span) {
+    if run.scenario.has_peers() {
+        run.inject(PAUSE, node, start, OUTAGE.min(run.longest_outage));
+    }
 }
 
 /// A pause of all nodes expires the same timeouts as an idle period, and costs no events. Clients,
@@ -191,18 +199,6 @@ pub(super) fn failed_lookups(run: &mut Builder<'_>, node: &str, mut start: Span)
     }
 }
 
-/// The nodes of other scenarios than services may be scripts that restart no child.
-pub(super) fn killed_child(run: &mut Builder<'_>, node: &str, start: Span) {
-    if run.scenario.has_services() {
-        run.spread(&[(1, "kill-child", &[])], node, start, 2);
-    }
-}
-
-pub(super) fn rolling_restart(run: &mut Builder<'_>, all: &str, start: Span) {
-    let lasting = run.unit.times(run.scenario.plan.nodes as u64);
-    run.inject(&[(1, "rolling-restart", &[])], all, start, lasting);
-}
-
 /// A kill keeps what the program has written after the error.
 pub(super) fn full_disk(run: &mut Builder<'_>, node: &str, start: Span) {
     work_after_disk_error(run, FULL_DISK, KILL, node, start);
@@ -215,12 +211,12 @@ pub(super) fn failed_syncs(run: &mut Builder<'_>, node: &str, start: Span) {
 
 fn work_after_disk_error(run: &mut Builder<'_>, error: &[Choice], stop: &[Choice], node: &str, start: Span) {
     const DOWNTIME: Span = Span::millis(200);
-    let end = run.timed(error, node, start, Span::millis(500));
+    let end = run.inject(error, node, start, Span::millis(500));
     if run.faults.is_empty() {
         return;
     }
-    run.make_room(end + WORK + DOWNTIME);
-    let restart = (end + WORK).min(scale(run.window, 92));
+    run.make_room(end + WORK + run.unit);
+    let restart = (end + WORK).min(scale(run.window, 92)).max(end);
     // Replicas would hide the damage of one node.
     let is_replica = run.scenario.has_peers() && !run.scenario.has_services();
     if !is_replica || run.audit(stop, restart) == Span::ZERO {
@@ -257,17 +253,6 @@ pub(super) fn audited_disk_errors(run: &mut Builder<'_>, all: &str, mut start: S
     }
 }
 
-/// A node returns from an absence, and another leaves, so that the first must complete the quorum.
-pub(super) fn audited_catch_up(run: &mut Builder<'_>, _: &str, mut start: Span) {
-    let nodes = run.scenario.exposed_nodes("kill");
-    for (returning, leaving) in nodes.iter().zip(nodes.iter().cycle().skip(1)).take(3) {
-        let (absence, overlap) = (run.units(200, 600), run.units(60, 150));
-        let back = run.inject(KILL, &returning.to_string(), start, absence);
-        let end = run.inject(KILL, &leaving.to_string(), back, overlap);
-        start = end + run.audit(POWER_LOSS, back + scale(overlap, 90));
-    }
-}
-
 /// Clients leave a node when it fails, and would never test its state after the restart.
 pub(super) fn returning_clients(run: &mut Builder<'_>, _: &str, start: Span) {
     const RESTARTS: u64 = 5;
@@ -300,15 +285,6 @@ pub(super) fn restarts_during_elections(run: &mut Builder<'_>, _: &str, mut star
     }
 }
 
-pub(super) fn earlier_clock(run: &mut Builder<'_>, all: &str, _: Span) {
-    // A step affects a running program only once it has started its periodic work.
-    run.step_clocks(all, Direction::Back, scale(run.window, 65));
-}
-
-pub(super) fn later_clock(run: &mut Builder<'_>, all: &str, _: Span) {
-    run.step_clocks(all, Direction::Forward, scale(run.window, 65));
-}
-
 pub(super) fn restart_with_earlier_clock(run: &mut Builder<'_>, node: &str, start: Span) {
     restart_after_step(run, node, Direction::Back, start);
 }
@@ -320,6 +296,7 @@ pub(super) fn restart_with_later_clock(run: &mut Builder<'_>, node: &str, start:
 /// The others stall, so that the node restarts with unfinished work whose times it has stored.
 fn restart_after_step(run: &mut Builder<'_>, node: &str, direction: Direction, start: Span) {
     let stall = scale(run.window, 50).min(Span::secs(2));
+    run.make_room(start + stall);
     if run.step_clocks("all", direction, start + scale(stall, 50)) {
         run.inject(PAUSE, &format!("not({node})"), start, stall);
         run.inject(KILL, node, start + scale(stall, 75), scale(stall, 10));

@@ -1,37 +1,40 @@
 //! Patterns: the known ways in which systems fail, each as a short sequence of faults.
 //!
-//! A guided hunt tries each row of [`PATTERNS`] once on each of its targets, and random runs sample
-//! the same table. To add a pattern, add a row, and a function in `faults` if none fits.
+//! A pattern is an action on a target, perhaps under a condition. `table` names them, and `short`,
+//! `faults` and `conditions` have their faults. A guided hunt works through a `list` of them, and
+//! random runs sample the same table.
 
+mod conditions;
 mod faults;
+mod list;
+mod short;
+mod table;
 mod targets;
 
-use serde::{Deserialize, Serialize};
-use shaketable_sim::faults::Start;
+use std::mem::{replace, take};
+use std::ops::Range;
+
 use shaketable_sim::faults::trigger::{State, Trigger};
-use shaketable_sim::id::NodeId;
-use shaketable_sim::rng::Seed;
-use shaketable_sim::sort::CompactSort;
+use shaketable_sim::faults::{PlannedFault, Start};
+use shaketable_sim::param::Value;
+use shaketable_sim::rng::{Delay, Seed};
 use shaketable_sim::time::{Instant, Span};
+use shaketable_verdicts::classes::Classes;
 
 use super::builder::Builder;
 use super::{OUTAGES, earliest};
+use crate::runtime::Driver;
 use crate::scenario::Scenario;
 use crate::scenario::auto::sample::{log_uniform, scale};
-use targets::FOLLOWER;
-use targets::Targets::{self, Cluster, Dependencies, Expendable, Groups, System, Writers};
+use table::{Class, Family, Pattern};
+
+pub(crate) use list::{PatternTrial, Profile};
 
 /// The name in `[swarm] without` that turns the list of patterns off.
 pub(super) const PATTERN_LIST: &str = "patterns";
 
-/// Libraries give up on a dependency within this time.
-const LONGEST_OUTAGE: Span = Span::secs(30 * 60);
-
 /// Just beyond the common timeout of a minute.
 const OUTAGE: Span = Span::secs(65);
-
-/// The number of events that an outage may cost, at the rate of the run without faults.
-const OUTAGE_EVENTS: u64 = 200_000;
 
 /// The range of an outage in a random run, in milliseconds.
 const RANDOM_OUTAGE_MILLIS: (u64, u64) = (5_000, 60_000);
@@ -39,115 +42,27 @@ const RANDOM_OUTAGE_MILLIS: (u64, u64) = (5_000, 60_000);
 /// The latest start of a pattern. The system has formed and stored some data by then.
 const LATEST_START: Span = Span::secs(2);
 
-struct Pattern {
-    name: &'static str,
-    targets: Targets,
-    class: Class,
-    /// Adds the faults for a target, from a time on.
-    add: fn(&mut Builder<'_>, &str, Span),
+/// The most patterns in a run. If it fails, each is repeated alone.
+const MAX_PACKED: usize = 4;
+
+/// A run with one or more patterns.
+pub(crate) struct PatternRun {
+    pub(crate) scenario: Scenario,
+    /// For each pattern, the time from its turn to the end of its last fault.
+    pub(crate) periods: Vec<Range<Instant>>,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Class {
-    /// It fits beside a test, and this name in `[swarm] without` disables it.
-    Short(&'static str),
-    /// It would outlast the deadlines of a test.
-    Long,
-    /// It begins beside a test that has deadlines, and outlasts them. If the test fails after its
-    /// own period of faults, the run checks nothing.
-    BesideTest,
-    /// Services get these last, because few of them depend on the wall clock for their safety.
-    Clock,
-}
+impl PatternTrial {
+    pub(crate) fn restarts(&self) -> bool {
+        self.classes.suffices_for(Classes::RESTART)
+    }
 
-const PERIODIC: Class = Class::Short("periodic");
-const AUDITED: Class = Class::Short("blackouts");
-
-const fn row(name: &'static str, targets: Targets, class: Class, add: fn(&mut Builder<'_>, &str, Span)) -> Pattern {
-    Pattern { name, targets, class, add }
-}
-
-/// The cheapest and most fruitful patterns come first.
-const PATTERNS: &[Pattern] = &[
-    row("restarts", Dependencies, PERIODIC, faults::restarts),
-    row("restart with an earlier clock", Groups, Class::Clock, faults::restart_with_earlier_clock),
-    row("audits", System, AUDITED, faults::audits),
-    row("permanent loss", Expendable, Class::Short("failovers"), faults::permanent_loss),
-    row("power losses", Groups, PERIODIC, faults::power_losses),
-    row("full disk", Writers, PERIODIC, faults::full_disk),
-    row("audited disk errors", Cluster, AUDITED, faults::audited_disk_errors),
-    row("returning clients", Cluster, PERIODIC, faults::returning_clients),
-    row("new address", Dependencies, PERIODIC, faults::new_address),
-    row("outage", Dependencies, Class::Long, faults::outage),
-    row("outage under load", Dependencies, Class::BesideTest, faults::outage_under_load),
-    row("pauses", Dependencies, PERIODIC, faults::pauses),
-    row("slow links", Dependencies, PERIODIC, faults::slow_links),
-    row("spaced restarts", Dependencies, Class::Long, faults::spaced_restarts),
-    row("held links", Dependencies, PERIODIC, faults::held_links),
-    row("audited catch-up", Cluster, AUDITED, faults::audited_catch_up),
-    row("lost responses", Groups, PERIODIC, faults::lost_responses),
-    row("half-open connections", Dependencies, PERIODIC, faults::half_open_connections),
-    row("failed syncs", Writers, PERIODIC, faults::failed_syncs),
-    row("restarts during elections", Cluster, Class::Short("failovers"), faults::restarts_during_elections),
-    row("preemption", System, PERIODIC, faults::preemption),
-    row("long outage", Dependencies, Class::Long, faults::long_outage),
-    row("earlier clock", System, Class::Clock, faults::earlier_clock),
-    row("idle period", System, Class::Long, faults::idle_period),
-    row("failed lookups", Dependencies, PERIODIC, faults::failed_lookups),
-    row("killed child", Groups, PERIODIC, faults::killed_child),
-    row("rolling restart", System, PERIODIC, faults::rolling_restart),
-    row("isolation", Dependencies, Class::Long, faults::isolation),
-    row("later clock", System, Class::Clock, faults::later_clock),
-    row("restart with a later clock", Groups, Class::Clock, faults::restart_with_later_clock),
-];
-
-/// One pattern on one target.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) struct PatternTrial {
-    pub(crate) pattern: String,
-    /// A node, a role or `all`, as in a fault.
-    pub(crate) target: String,
-    /// The longest outage that is cheap enough for this system.
-    pub(crate) longest_outage: Span,
-}
-
-/// What the run without faults shows about a system.
-pub(crate) struct Profile {
-    pub(crate) events: u64,
-    pub(crate) duration: Span,
-    /// The nodes that write to their disks; `None` if that is unknown.
-    pub(crate) writers: Option<Vec<NodeId>>,
-}
-
-impl Profile {
-    fn longest_outage(&self) -> Span {
-        let millis = self.duration.as_nanos() / 1_000_000;
-        let seconds = millis.saturating_mul(OUTAGE_EVENTS) / self.events.max(1) / 1_000;
-        let rounded = if seconds < 120 { seconds } else { seconds - seconds % 60 };
-        Span::secs(rounded.min(LONGEST_OUTAGE.as_nanos() / 1_000_000_000)).max(Span::secs(10))
+    fn is_packable(&self) -> bool {
+        Pattern::named(&self.pattern).is_some_and(|pattern| pattern.family == Family::Short)
     }
 }
 
 impl Scenario {
-    /// Returns the patterns that this scenario allows, in the order of a hunt.
-    pub(crate) fn pattern_list(&self, profile: &Profile) -> Vec<PatternTrial> {
-        if !self.freedom.enables(PATTERN_LIST) {
-            return Vec::new();
-        }
-        let longest_outage = profile.longest_outage();
-        let mut list = Vec::new();
-        for pattern in PATTERNS {
-            for target in self.targets(pattern.targets, profile.writers.as_deref()) {
-                // A fault of the leader affects the followers too, so their own can wait.
-                let is_late = (pattern.class == Class::Clock && self.has_services()) || target == FOLLOWER;
-                list.push((is_late, PatternTrial { pattern: pattern.name.to_owned(), target, longest_outage }));
-            }
-        }
-        list.retain(|(_, trial)| self.pattern_run(trial, Seed(0)).is_some());
-        list.compact_sort_by_key(|(is_late, _)| *is_late);
-        list.into_iter().map(|(_, trial)| trial).collect()
-    }
-
     /// Returns the longest outage among the patterns, if their cost limits them to `affordable`.
     pub(crate) fn longest_outage(&self, affordable: Span) -> Span {
         if self.allows_long_patterns() { affordable } else { self.fault_window() }
@@ -158,36 +73,80 @@ impl Scenario {
         self.freedom.enables(OUTAGES) && (self.can_await_test() || self.nearest_window(OUTAGE) >= OUTAGE)
     }
 
-    /// Returns the run of a pattern, unless the scenario rules out its faults.
-    pub(crate) fn pattern_run(&self, trial: &PatternTrial, seed: Seed) -> Option<Scenario> {
-        let pattern = PATTERNS.iter().find(|pattern| pattern.name == trial.pattern)?;
-        let mut run = self.without_faults();
-        let rng = &mut seed.stream(format_args!("{} of {}", trial.pattern, trial.target));
-        let mut builder = Builder::new(self, &run.config, rng);
-        builder.longest_outage = trial.longest_outage;
-        builder.scale_to_failover();
-        let start = scale(builder.window, 20).min(LATEST_START);
-        builder.add_pattern(pattern, &trial.target, start);
+    /// Packs the first candidate, and as many of the others as begin before `limit` and fit.
+    ///
+    /// Clients check the system between two patterns. A test gives its verdict only at the end, and
+    /// a restart may repair the damage of an earlier pattern, so only the first one may have any.
+    pub(crate) fn pattern_pack(&self, candidates: &[&PatternTrial], limit: Instant, seed: Seed) -> Vec<PatternTrial> {
+        let checks_between = self.runtime.driver() == Driver::Clients;
+        let is_final = |trial: &PatternTrial| trial.classes.suffices_for(Classes::CLOCK);
+        let mut pack = Vec::from_iter(candidates.first().copied().cloned());
+        for &next in candidates.iter().skip(1).filter(|next| next.is_packable() && candidates[0].is_packable()) {
+            let mut larger = pack.clone();
+            let before_clock = pack.iter().position(is_final).unwrap_or(pack.len());
+            larger.insert(if next.restarts() && !checks_between { 0 } else { before_clock }, next.clone());
+            let fits = |run: PatternRun| {
+                let heal = Instant::ZERO + run.scenario.fault_window();
+                run.periods.last().is_some_and(|last| last.start < limit && last.end < heal)
+            };
+            if pack.len() < MAX_PACKED
+                && !larger[..pack.len()].iter().any(is_final)
+                && (checks_between || !larger[1..].iter().any(PatternTrial::restarts))
+                && self.pattern_run(&larger, seed).is_some_and(fits)
+            {
+                pack = larger;
+            }
+        }
+        pack
+    }
 
-        let (window, faults) = builder.finish();
+    /// Returns the run of consecutive patterns, unless the scenario rules out the faults of one.
+    pub(crate) fn pattern_run(&self, trials: &[PatternTrial], seed: Seed) -> Option<PatternRun> {
+        let (first, mut run) = (trials.first()?, self.without_faults());
+        let rng = &mut seed.stream(format_args!("{} of {}", first.pattern, first.target));
+        let mut builder = Builder::new(self, &run.config, rng);
+        (builder.longest_outage, builder.burst) = (first.longest_outage, first.burst.map(|burst| burst.lasting));
+        builder.scale_to_failover();
+        let mut start = scale(builder.window, if trials.len() > 1 { 10 } else { 20 }).min(LATEST_START);
+        let (mut faults, mut periods) = (Vec::new(), Vec::new());
+        for trial in trials {
+            builder.add_pattern(&Pattern::named(&trial.pattern)?, &trial.target, start);
+            let end = (!builder.faults.is_empty()).then(|| builder.end_of_faults())?;
+            periods.push(Instant::ZERO + start..Instant::ZERO + end);
+            faults.append(&mut builder.faults);
+            start = end + builder.recovery_time(trial);
+        }
+
+        builder.clock_reader.iter().for_each(|node| run.track_clock_readings(node));
         let stated = run.plan.faults.len();
-        run.move_heal(window);
+        // Short patterns need none of the window after their recovery.
+        let needed = self.nearest_window(start + builder.unit);
+        run.move_heal(if first.is_packable() { builder.window.min(needed) } else { builder.window });
         run.append(faults);
         run.shorten_heal();
-        (run.plan.faults.len() > stated).then_some(run)
+        if let Some(burst) = first.burst {
+            let clients = &mut run.plan.clients;
+            clients.pause = Delay::Fixed(burst.pause);
+            if let Some(&Value::Count(weight)) = clients.mix.get("reads") {
+                clients.mix.set("reads", Value::Count(weight.div_ceil(10)));
+            }
+        }
+        (run.plan.faults.len() > stated).then_some(PatternRun { scenario: run, periods })
     }
 }
 
 impl Builder<'_> {
-    /// Adds one pattern to a random run. `percentile` selects it among the rows.
+    /// Adds one pattern to a random run. `percentile` selects it.
     pub(super) fn sample_pattern(&mut self, percentile: u64) {
         let (shortest, longest) = RANDOM_OUTAGE_MILLIS;
         self.longest_outage = Span::millis(log_uniform(self.rng, shortest, longest));
         let start = self.rng.span((scale(self.window, 5), scale(self.window, 30))).min(Span::secs(5));
-        let first = percentile as usize * PATTERNS.len() / 100;
-        for pattern in PATTERNS[first..].iter().chain(&PATTERNS[..first]) {
-            let targets = self.scenario.targets(pattern.targets, None);
-            let Some(target) = self.rng.pick(&targets) else { continue };
+        let (scenario, row) = (self.scenario, self.rng.below(64) as usize);
+        let with_targets = Pattern::all().map(|pattern| (pattern, scenario.targets(pattern.targets(), None, row)));
+        let patterns: Vec<_> = with_targets.filter(|(_, targets)| !targets.is_empty()).collect();
+        let first = percentile as usize * patterns.len() / 100;
+        for (pattern, targets) in patterns[first..].iter().chain(&patterns[..first]) {
+            let target = self.rng.pick(targets).expect("it has targets");
             self.add_pattern(pattern, target, start);
             if !self.faults.is_empty() {
                 return;
@@ -195,17 +154,56 @@ impl Builder<'_> {
         }
     }
 
-    fn add_pattern(&mut self, pattern: &Pattern, target: &str, start: Span) {
-        let window = self.window;
-        match pattern.class {
-            Class::Short(mechanism) if !self.enables(mechanism) => {}
-            Class::Clock if !self.scenario.may_step_clocks() => {}
-            Class::Short(_) | Class::Clock => (pattern.add)(self, target, start),
-            Class::BesideTest if !self.enables(OUTAGES) || !self.scenario.can_await_test() => {}
-            Class::BesideTest => (pattern.add)(self, target, start),
-            Class::Long if !self.scenario.allows_long_patterns() => {}
-            Class::Long if self.scenario.can_await_test() => self.add_after_test(pattern, target),
-            Class::Long => (pattern.add)(self, target, start),
+    /// Returns when the effects of the last fault end.
+    fn end_of_faults(&self) -> Span {
+        let end = |fault: &PlannedFault| {
+            let delay = if let Some(Value::Delay(by)) = fault.args.get("by") { by.longest() } else { Span::ZERO };
+            earliest(fault).since(Instant::ZERO) + fault.lasting.map_or(Span::ZERO, |(_, longest)| longest) + delay
+        };
+        self.faults.iter().map(end).max().unwrap_or(Span::ZERO)
+    }
+
+    /// Returns the time without faults after a pattern of a pack.
+    fn recovery_time(&self, trial: &PatternTrial) -> Span {
+        let percent = match (self.scenario.has_deadlines(), trial.restarts()) {
+            (true, true) => 120,
+            (true, false) => 30,
+            (false, true) => 250,
+            (false, false) => 120,
+        };
+        scale(self.unit.max(Span::millis(700)), percent)
+    }
+
+    fn allows(&self, class: Class) -> bool {
+        match class {
+            Class::Timed(mechanism) => self.enables(mechanism),
+            Class::Clock => self.scenario.may_step_clocks(),
+            Class::BesideTest => self.enables(OUTAGES) && self.scenario.can_await_test(),
+            Class::Long => self.scenario.allows_long_patterns(),
+        }
+    }
+
+    fn add_pattern(&mut self, &Pattern { condition, action, .. }: &Pattern, target: &str, start: Span) {
+        let (window, class) = (self.window, condition.map_or(action.class, |condition| condition.class));
+        if !self.allows(class) || !self.allows(action.class) {
+            return;
+        }
+        if condition.is_some() {
+            // A condition alone must not count as a trial of its action.
+            (action.add)(self, target, start);
+            self.window = window;
+            if take(&mut self.faults).is_empty() {
+                return;
+            }
+        }
+        let add = |run: &mut Builder<'_>, start| match condition {
+            Some(condition) => (condition.add)(run, target, start, action.add),
+            None => (action.add)(run, target, start),
+        };
+        if class == Class::Long && self.scenario.can_await_test() {
+            self.add_after_test(&add);
+        } else {
+            add(self, start);
         }
         if self.faults.is_empty() {
             self.window = window;
@@ -213,9 +211,9 @@ impl Builder<'_> {
     }
 
     /// Adds a pattern that would outlast the deadlines of `during`, and makes it wait for its end.
-    fn add_after_test(&mut self, pattern: &Pattern, target: &str) {
-        let stated_window = std::mem::replace(&mut self.window, faults::IDLE_PERIOD.times(2));
-        (pattern.add)(self, target, self.unit);
+    fn add_after_test(&mut self, add: &dyn Fn(&mut Builder<'_>, Span)) {
+        let stated_window = replace(&mut self.window, faults::IDLE_PERIOD.times(2));
+        add(self, self.unit);
         self.window = stated_window;
         let state = State { completed: Some(1), ..State::default() };
         for fault in &mut self.faults {

@@ -8,13 +8,23 @@ use crate::programs::keys::EXPENDABLE;
 use crate::runtime::Driver;
 use crate::scenario::Scenario;
 
-pub(super) const FOLLOWER: &str = "follower";
+/// The most nodes of one group that are targets in turn.
+const MAX_REPLICAS: usize = 3;
 
 #[derive(Clone, Copy)]
 pub(super) enum Targets {
     /// Each service that others depend on, and each role of a cluster. Their callers are spared,
     /// because a restart would repair one that is stuck.
     Dependencies,
+    FirstDependency,
+    /// The dependencies, and then one node of each of their callers.
+    Roles,
+    /// Each replica of the callers, because any one may hold a lease, and then the dependencies.
+    Holders,
+    /// Each replica of each group.
+    Nodes,
+    /// The same for groups of at least three nodes that are no services.
+    Replicas,
     /// One node of each group.
     Groups,
     /// One node of each group that writes to its disk.
@@ -34,15 +44,32 @@ struct Group {
 }
 
 impl Scenario {
-    /// Returns the targets as a fault names them. `writers` is `None` if any node may write.
-    pub(super) fn targets(&self, targets: Targets, writers: Option<&[NodeId]>) -> Vec<String> {
+    /// Returns the targets as a fault names them. `writers` is `None` if any node may write. `row`
+    /// varies the replica that stands for a group.
+    pub(super) fn targets(&self, targets: Targets, writers: Option<&[NodeId]>, row: usize) -> Vec<String> {
         let groups = self.exposed_groups();
-        let first_node = |group: &Group| group.nodes[0].to_string();
+        let one_node = |group: &Group| group.replica(row).to_string();
+        let replicas = |group: &Group| Vec::from_iter(group.nodes.iter().take(MAX_REPLICAS).map(NodeId::to_string));
+        let declared = self.runtime.dependencies(self.plan.nodes);
+        let is_caller =
+            |group: &&Group| group.is_service && !declared.is_empty() && !declared.contains(&group.nodes[0]);
+        let (callers, servers): (Vec<&Group>, Vec<&Group>) = groups.iter().partition(is_caller);
+        let dependencies = self.dependency_targets(&servers, row);
         let writes = |group: &&Group| writers.is_none_or(|all| group.nodes.iter().any(|node| all.contains(node)));
         match targets {
-            Targets::Dependencies => self.dependency_targets(&groups),
-            Targets::Groups => groups.iter().map(first_node).collect(),
-            Targets::Writers => groups.iter().filter(writes).map(first_node).collect(),
+            Targets::Dependencies => dependencies,
+            Targets::FirstDependency => dependencies.into_iter().take(1).collect(),
+            Targets::Roles => dependencies.into_iter().chain(callers.into_iter().map(one_node)).collect(),
+            Targets::Holders => {
+                let services = servers.into_iter().filter(|group| group.is_service);
+                let mut holders = Vec::from_iter(callers.into_iter().chain(services).flat_map(replicas));
+                holders.extend(Vec::from_iter(dependencies.into_iter().filter(|role| !holders.contains(role))));
+                holders
+            }
+            Targets::Nodes => groups.iter().flat_map(replicas).collect(),
+            Targets::Replicas => groups.iter().filter(|group| group.is_cluster()).flat_map(replicas).collect(),
+            Targets::Groups => groups.iter().map(one_node).collect(),
+            Targets::Writers => groups.iter().filter(writes).map(one_node).collect(),
             Targets::Expendable => self.expendable_targets(&groups),
             Targets::Cluster if !groups.iter().any(Group::is_cluster) => Vec::new(),
             Targets::System | Targets::Cluster => vec!["all".to_owned()],
@@ -66,16 +93,14 @@ impl Scenario {
         groups
     }
 
-    fn dependency_targets(&self, groups: &[Group]) -> Vec<String> {
-        let dependencies = self.runtime.dependencies(self.plan.nodes);
+    fn dependency_targets(&self, groups: &[&Group], row: usize) -> Vec<String> {
         let has_leader = self.fault_model().leaders;
         let mut targets = Vec::new();
-        for Group { nodes, is_service, .. } in groups {
+        for group @ Group { nodes, is_service, .. } in groups {
             let (first, last) = (nodes[0], nodes[nodes.len() - 1]);
             let own = match (is_service, first == last) {
-                (true, _) if !dependencies.is_empty() && !dependencies.contains(&first) => Vec::new(),
-                (true, _) | (false, true) => vec![first.to_string()],
-                (false, false) if has_leader => vec!["leader".to_owned(), FOLLOWER.to_owned()],
+                (true, _) | (false, true) => vec![group.replica(row).to_string()],
+                (false, false) if has_leader => vec!["leader".to_owned(), "follower".to_owned()],
                 // Without a known leader, the first node is often the primary.
                 (false, false) => vec![first.to_string(), last.to_string()],
             };
@@ -104,6 +129,11 @@ impl Scenario {
 }
 
 impl Group {
+    /// The replicas of a service are alike. In another group, the first node is often the primary.
+    fn replica(&self, row: usize) -> NodeId {
+        self.nodes[if self.is_service { row % self.nodes.len() } else { 0 }]
+    }
+
     fn is_cluster(&self) -> bool {
         !self.is_service && self.nodes.len() >= 3
     }
