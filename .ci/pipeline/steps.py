@@ -21,6 +21,7 @@ PARTITIONS = " ".join(f"scenarios/{protocol}/partitions.toml" for protocol in ("
 SHARED_BUILD = "python3 -B .ci/pipeline/shared_build.py"
 RELEASE = "build --release -p shaketable"
 ACCEPTANCE = "test --release --workspace --test acceptance*"
+POSTGRESQL = "ls /usr/lib/postgresql/*/bin/initdb /usr/bin/curl >&2 || .ci/install postgresql curl"
 
 STEPS = [
     Step("release", f"cargo {RELEASE}; install -D target/release/shaketable {BINARY}"),
@@ -28,7 +29,7 @@ STEPS = [
     Step("tier-2-build", f"{SHARED_BUILD} '{RELEASE}' '{ACCEPTANCE} --no-run'", after=("release",)),
     Step("test-build", f"{SHARED_BUILD} build 'test --workspace --no-run'", after=("first-run",), as_user=True),
     Step("tests", "cargo test --workspace", after=("test-build",), has_timeouts=True, as_user=True),
-    Step("acceptance", "make acceptance", after=("tier-2-build",), has_timeouts=True),
+    Step("acceptance", f"{POSTGRESQL}; make acceptance", after=("tier-2-build",), has_timeouts=True),
     # The second tier compares the release binary with the same file.
     Step(
         "debug-digests",

@@ -18,6 +18,17 @@ function explainedRun(app) {
   return [app.active, ...app.runs].find((run) => app.traces[run].run.cause) ?? -1;
 }
 
+/** An empty line ends the decisive facts, of which there are at most 12. @param {string[]} story */
+function splitStory(story) {
+  const gap = story.slice(0, 13).indexOf("");
+  return { lead: story.slice(0, Math.max(gap, 0)), details: story.slice(gap + 1) };
+}
+
+/** @param {Violation} violation */
+function isRace({ property }) {
+  return property.startsWith("race/");
+}
+
 class CauseView extends Pane {
   drawn = NaN;
 
@@ -44,7 +55,9 @@ function drawSequence(app, run) {
     type: "button", class: `event${of.step === null ? "" : " decisive"}${of.event === header.violation?.event ? " violating" : ""}`,
     "data-event": of.event, "data-mark": of.mark, title: [of.text, ...of.effects].join("\n"), onclick: () => app.select([run, of.event]),
   }, h("span", { class: "slot" }, of.step === null ? null : h("span", { class: "badge" }, String(of.step))), h("span", { class: "when" }, of.time), drawActors(of, lanes), drawWords(of)));
-  return [h("div", { class: "sequence", style: `--min-lane:${LANE_WIDTHS[0]}px;--max-lane:${width}px;--lanes:${lanes.length};--rows:${rows.length}` },
+  // The statements of a race are side by side, which needs more width than the summary has.
+  const race = header.violation && isRace(header.violation) ? [h("pre", { class: "race" }, splitStory(header.violation.story).details.join("\n"))] : [];
+  return [...race, h("div", { class: "sequence", style: `--min-lane:${LANE_WIDTHS[0]}px;--max-lane:${width}px;--lanes:${lanes.length};--rows:${rows.length}` },
     h("div", { class: "actors" }, h("span"), h("span"), h("span", { class: "names-row" }, ...lanes.map(head)),
       h("span", { class: "key" }, "Time runs down. Numbered events are decisive; ⇒ lists the effects on the receiver. Lifeline: thick = leader, dotted = paused, gap = crashed. Point at a row to read all of it.")),
     h("ol", { "aria-label": "Events that led to the violation" }, ...rows.map(row)))];
@@ -80,9 +93,7 @@ function drawCause(app, cause, violation) {
   const { run, isProgram } = app.traces[app.active];
   const broken = run.properties.find((property) => property.broken !== null);
   const others = otherFaults > 0 ? ` (and ${grouped(otherFaults)} more)` : "";
-  const story = isProgram ? violation.story : [];
-  // An empty line ends the decisive facts, of which there are at most 12.
-  const gap = story.slice(0, 13).indexOf("");
+  const { lead, details } = splitStory(isProgram ? violation.story : []);
   const step = (/** @type {CauseRow} */ { event, step: number, why }) => h("li", { class: event === violation.event ? "violating" : null },
     h("span", { class: "badge" }, String(number)), eventLink(app, [app.active, event], `step-${number}`, why ?? ""));
   return [
@@ -90,7 +101,7 @@ function drawCause(app, cause, violation) {
       expected !== null && actual !== null
         ? h("p", { class: "message" }, "Expected ", h("b", {}, expected), ", got ", h("b", {}, actual), ".")
         : h("p", { class: "message" }, violation.message),
-      gap > 0 ? h("pre", { class: "detail" }, story.slice(0, gap).join("\n")) : null,
+      lead.length > 0 ? h("pre", { class: "detail" }, lead.join("\n")) : null,
       operations.length > 0 ? operationTable(operations) : null,
       h("dl", { class: "brief" },
         actual === null && broken?.doc ? h("div", { class: "property" }, h("dt", {}, "Property"), h("dd", {}, broken.doc)) : null,
@@ -98,7 +109,7 @@ function drawCause(app, cause, violation) {
         cause.advice ? fact("Advice", cause.advice) : null,
         notation.length > 0 ? fact("Notation", ...notation.flatMap(([example, meaning], i) => [i > 0 ? "; " : "", h("code", {}, example), ` ${meaning}`])) : null)),
     drawSuspects(app, cause.requests ?? []),
-    drawDetails(story.slice(gap + 1)),
+    drawDetails(isRace(violation) ? [] : details),
     section("Decisive events", h("ol", { class: "decisive-list" }, ...rows.filter((row) => row.step !== null).map(step))),
   ];
 }

@@ -88,6 +88,7 @@ fn anomaly(failure: &Failure<'_>, culprit: Option<&Operation>, expected: &[Strin
         ("assertion", _) => format!("Assertion failed: {property}"),
         ("log", _) => format!("Forbidden log line: {property}"),
         ("command", _) => format!("Test command failed: {property}"),
+        ("race", _) => "Race of two requests".to_owned(),
         ("history", _) => format!("Invalid history: {property}"),
         ("lease", _) => "Overlapping leases".to_owned(),
         ("panic", _) => "Panic".to_owned(),

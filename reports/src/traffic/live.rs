@@ -62,3 +62,8 @@ impl LiveDecoder {
         progress
     }
 }
+
+/// Returns whether the name of a column is that of a credential.
+pub fn names_credential(name: &str) -> bool {
+    super::secrets::mentions_credential(name.as_bytes())
+}

@@ -11,6 +11,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use shaketable_sim::id::ClientId;
 use shaketable_sim::protocol::groups::ends_processes;
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::{Instant, Span};
@@ -116,6 +117,9 @@ pub(crate) fn find<'a>(recording: &'a Recording, traffic: &'a Traffic, shown: Pl
     let now = recording.event(shown).at;
     let mut search =
         Search { recording, traffic, shown, now, requests, habits: BTreeMap::new(), usual_errors: BTreeSet::new() };
+    if recording.violation().is_some_and(|violation| violation.signature.starts_with("race/")) {
+        return search.racing_pair();
+    }
     search.learn_habits();
     let mut last = search.last_requests();
     let related = last.first().filter(|_| last.len() > 1).map(|first| first.exchange);
@@ -148,6 +152,19 @@ impl<'a> Search<'a> {
     fn kind(&self, exchange: &'a Exchange) -> Kind<'a> {
         let ends = self.traffic.endpoints(exchange);
         (&ends.client.node, &ends.server.node, exchange.verb())
+    }
+
+    /// A race ends its suite, so its requests are the last two of the test machine.
+    fn racing_pair(&self) -> Vec<Suspect<'a>> {
+        let machine = ClientId::at(0).to_string();
+        let own = Vec::from_iter(self.requests.iter().filter(|(_, exchange)| self.kind(exchange).0 == machine));
+        let suspect = |&&(index, exchange): &&(usize, &'a Exchange)| Suspect {
+            index,
+            exchange,
+            title: "concurrent request",
+            why: self.fate(exchange),
+        };
+        own[own.len().saturating_sub(2)..].iter().map(suspect).collect()
     }
 
     fn learn_habits(&mut self) {

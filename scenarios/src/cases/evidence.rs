@@ -100,6 +100,9 @@ impl Variations<'_> {
             Some(failure) => return failure,
             None => {}
         }
+        if self.case.race().is_some() {
+            return super::races::observe(&run.verdict, report);
+        }
         // After an edit of the suite, the recorded fault may hit another test.
         let is_on_target = !self.case.is_request_trial() || variation.visits_sites();
         if is_on_target && report.is_some_and(|report| report.observations.contains(&trials::Observation::Unclear)) {

@@ -4,6 +4,7 @@ pub(crate) mod case_format;
 mod evidence;
 pub(crate) mod matching;
 pub(crate) mod measure;
+mod races;
 pub(crate) mod regress;
 pub(crate) mod replay;
 mod search;

@@ -22,7 +22,7 @@ use super::timing::{
     DELAY_STEP, MILLION, REACH, extend_fault, fraction, last_end, move_separately, move_together, period,
     postpone_heal, scale, speed_up_network, warp,
 };
-use super::unshrunk;
+use super::{races, unshrunk};
 use crate::execution::audit::Audit;
 use crate::execution::parallel::WorkItem;
 use crate::execution::repetition::Attempt;
@@ -30,6 +30,7 @@ use crate::execution::run_once::Subject;
 use crate::execution::runner::{Runner, unlimited};
 use crate::runtime::executions::Purpose;
 use crate::runtime::provenance::{Aim, SEARCH_SEEDS, targets};
+use crate::runtime::races::RaceTrial;
 use crate::runtime::requests::{RequestReport, RequestSite, SUITE, SuiteCause, selects_request};
 use crate::runtime::{Cancelled, RunCost};
 use crate::scenario::case_record::CaseRecord;
@@ -85,7 +86,8 @@ impl<'a> Variations<'a> {
         let variations: Vec<Variation> = all.filter(|variation| self.applies(*variation)).collect();
         let at_writes = variations.iter().filter(|variation| self.case.is_request_trial() && variation.visits_sites());
         let writes = at_writes.map(|&variation| unlimited(self.writes(variation, self.seed(0), Runner::UNLIMITED)));
-        let sites = writes.map(|writes| writes.len() as u64).max().unwrap_or(0);
+        let holds = unlimited(self.race_trials(self.seed(0), Runner::UNLIMITED)).len();
+        let sites = writes.map(|writes| writes.len()).fold(holds, usize::max) as u64;
         fix::Case {
             fragile: variations.iter().copied().filter(|variation| self.depends_on_site(*variation)).collect(),
             variations,
@@ -106,6 +108,7 @@ impl<'a> Variations<'a> {
     fn applies(self, variation: Variation) -> bool {
         match variation {
             _ if self.is_alone => variation.visits_sites(),
+            _ if self.case.race().is_some() => variation == Variation::Sites,
             Variation::Recorded => true,
             // A fix often replaces the request, so only its successors can confirm that.
             _ if self.case.is_request_trial() => variation == Variation::Sites,
@@ -156,7 +159,7 @@ impl<'a> Variations<'a> {
         runner: Runner<'_>,
         watch: &mut dyn FnMut(Scenario, Attempt, Observation),
     ) -> bool {
-        let mut audit = Audit::new([self.case].into_iter().filter(|case| case.is_request_trial()));
+        let mut audit = Audit::new([self.case].into_iter().filter(|_| self.shares_startup()));
         while let Some(Batch { variation, rounds }) = sampler.next().filter(|_| !runner.is_over()) {
             let work = |item: WorkItem| {
                 let round = rounds.start + item.place;
@@ -164,6 +167,7 @@ impl<'a> Variations<'a> {
                     Variation::Sites | Variation::Alone if self.case.is_request_trial() => {
                         self.at_request(variation, round, runner)?
                     }
+                    Variation::Sites if self.case.race().is_some() => self.at_hold(round, runner)?,
                     Variation::Sites => self.at_site(round, runner)?,
                     // Longer faults would exceed the bound in a correct build too.
                     _ if self.exceeds_bound() => (self.unshrunk(variation), self.seed(round + 1)),
@@ -188,9 +192,28 @@ impl<'a> Variations<'a> {
         audit.finish(runner.until_interrupt())
     }
 
+    fn shares_startup(self) -> bool {
+        self.case.is_request_trial() || self.case.race().is_some()
+    }
+
+    fn race_trials(self, seed: Seed, runner: Runner<'_>) -> Result<Vec<RaceTrial>, Cancelled> {
+        let trials =
+            |race: RaceTrial| races::present_trials(&self.unshrunk(Variation::Sites), &race.pair, seed, runner);
+        self.case.race().map_or(Ok(Vec::new()), trials)
+    }
+
+    /// Returns a round of [`Variation::Sites`] for a race. Each seed has all trials of the pair.
+    fn at_hold(self, round: u64, runner: Runner<'_>) -> Result<(Scenario, Seed), Cancelled> {
+        let count = self.race_trials(self.seed(0), runner)?.len().max(1) as u64;
+        let seed = self.seed(round / count);
+        // Without a trial, the run confirms nothing.
+        let trials = self.race_trials(seed, runner)?;
+        Ok((self.unshrunk(Variation::Sites).with_race(trials.get((round % count) as usize)), seed))
+    }
+
     fn seed(self, round: u64) -> Seed {
         // Seeds that differ only in their low bits share their start-up, and so its snapshot.
-        if self.case.is_request_trial() {
+        if self.shares_startup() {
             return Seed(self.recorded.seed ^ round);
         }
         // Faults name their nodes, so the search needs start-ups that elect different leaders.

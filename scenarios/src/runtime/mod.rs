@@ -4,6 +4,7 @@ pub(crate) mod executions;
 pub(crate) mod fault_classes;
 pub(crate) mod identity;
 pub(crate) mod provenance;
+pub(crate) mod races;
 pub(crate) mod requests;
 pub(crate) mod story;
 pub(crate) mod workers;

@@ -8,6 +8,7 @@ use shaketable_sim::protocol::internal::RequestSelector;
 use shaketable_verdicts::suite::{Start, Test};
 use shaketable_verdicts::trials::Observation;
 
+use super::races::{RaceReport, Writer};
 use crate::registry::Diagnosis;
 
 /// The start of the message kinds by which triggers know requests.
@@ -120,6 +121,10 @@ pub(crate) struct RequestReport {
     pub(crate) baseline: Option<Start>,
     /// Whether some nodes are an application, and not only the dependencies of a suite.
     pub(crate) has_application: bool,
+    /// For a suite without faults: its HTTP requests that write to PostgreSQL.
+    pub(crate) writers: Vec<Writer>,
+    /// For a run that sends two of those at once: its result.
+    pub(crate) race: Option<RaceReport>,
 }
 
 impl RequestReport {

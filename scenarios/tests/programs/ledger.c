@@ -37,6 +37,7 @@ static long recover(int log) {
     struct stat status;
     long count = 0;
     fstat(log, &status);
+    if (is("keeps-lock") && mkdir("/data/lock", 0700) != 0) abort();
     if (is("refuses-future-file") && status.st_mtime > time(NULL) + 10) abort();
     if (is("drops-old-file") && status.st_mtime < time(NULL) - RETENTION && ftruncate(log, 0) != 0) exit(1);
     while (pread(log, record, 1, count * RECORD) == 1 && record[0] == 'x') count++;
@@ -60,6 +61,7 @@ static void serve(int listener) {
             if (is("needs-monotonic-clock") && time(NULL) < written - 10) abort();
             if (is("expires-by-clock") && time(NULL) > written + RETENTION) count = 0;
             written = time(NULL);
+            if (is("reads-clock-twice") && time(NULL) > written + 1) abort();
             if (id != QUERY && (id > count || is("not-idempotent"))) append(log, count++);
             /* The request has been acknowledged by TCP while the client waits. */
             if (id != QUERY) usleep(200000);
@@ -116,6 +118,7 @@ static int work(void) {
     for (;; usleep(uptime() - served > 10 ? 5000000 : 100000)) {
         long idle = uptime() - served, opened = uptime();
         if ((is("gives-up") && idle > 50) || (is("gives-up-late") && idle > 1200)) pause();
+        if ((is("gives-up-early") && idle > 10) || (is("never-reconnects") && connections == 1)) pause();
         if ((is("few-reconnects") && connections == 4) || (is("leaks-sessions") && sessions == 3)) pause();
         int fd = dial("db");
         if (fd < 0) continue;
@@ -124,6 +127,7 @@ static int work(void) {
         for (long id = acknowledged == 0 || !is("not-idempotent") ? QUERY : acknowledged + 1;; id = acknowledged + 1) {
             while (is("needs-cache") && close(dial("cache")) != 0) sleep(1);
             if (!call(fd, id, &count) && !(is("reuses-connection") && call(fd, id, &count))) break;
+            if (is("outlives-lease") && id != QUERY && uptime() - served > 30) puts("BUG: the lease has expired");
             if (is("never-renews") && uptime() - logged_in > SESSION) pause();
             if (id == QUERY ? count < acknowledged : count != id) puts("BUG: wrong count");
             acknowledged = count;

@@ -9,7 +9,22 @@ use super::project::{Project, assert_has};
 use crate::common::{file, folder};
 
 /// A pattern, its target, and a mistake in `ledger.c`.
-const SERVICE_CASES: [(&str, &str, &str); 24] = [
+const SERVICE_CASES: [(&str, &str, &str); 39] = [
+    ("restart", "db", "keeps-lock"),
+    ("pause", "db", "reuses-connection"),
+    ("power loss", "all", "no-sync"),
+    ("partition", "db", "never-reconnects"),
+    ("lost response", "db", "not-idempotent"),
+    ("held link", "db", "never-reconnects"),
+    ("slow link", "db", "never-reconnects"),
+    ("slow disk", "db", "never-reconnects"),
+    ("dropped connections", "db", "never-reconnects"),
+    ("failed lookup", "db", "stops-after-lookup"),
+    ("steps between clock readings", "db", "reads-clock-twice"),
+    ("short outage", "db", "gives-up-early"),
+    ("long pause", "worker", "outlives-lease"),
+    ("staggered restart", "db", "keeps-lock"),
+    ("restart of all", "all", "keeps-lock"),
     ("restarts", "db", "few-reconnects"),
     ("spaced restarts", "db", "leaks-sessions"),
     ("rolling restart", "all", "bad-shutdown"),
@@ -37,9 +52,13 @@ const SERVICE_CASES: [(&str, &str, &str); 24] = [
 ];
 
 /// The same for `quorum.c`.
-const CLUSTER_CASES: [(&str, &str, &str); 5] = [
+const CLUSTER_CASES: [(&str, &str, &str); 9] = [
     ("audited disk errors", "all", "ignores-failed-sync"),
-    ("audited catch-up", "all", "bulk-mode"),
+    ("power loss in a catch-up", "n1", "bulk-mode"),
+    ("restart after a burst of writes", "n1", "no-snapshots"),
+    ("restart of all after failovers", "n3", "small-term"),
+    ("restart of the others in an isolation", "n1", "empty-after-restart"),
+    ("restart of the others", "leader", "empty-after-restart"),
     ("returning clients", "all", "empty-after-restart"),
     ("restarts during elections", "all", "volatile-term"),
     ("permanent loss", "leader", "needs-all"),
@@ -67,7 +86,7 @@ log = {{ ready = 'ready', never.bug = 'BUG', leader = 'leader in term (?<epoch>\
 
 /// A program with its scenario.
 pub(crate) struct System {
-    project: Project,
+    pub(super) project: Project,
     scenario: fn(&str) -> String,
     /// The name and the target of each pattern.
     list: Vec<(String, String)>,
@@ -179,15 +198,24 @@ fn a_test_may_fail_after_the_period_of_faults_that_it_was_written_for() {
 }
 
 #[test]
-fn every_pattern_has_a_case_and_services_get_the_clock_steps_last() {
+fn every_action_has_a_case_and_each_short_fault_precedes_the_long_ones() {
+    const CONDITIONS: [&str; 4] =
+        [" after failovers", " in an isolation", " in a catch-up", " after a burst of writes"];
     let (services, cluster) = (System::services("list"), System::cluster("list"));
-    let listed: BTreeSet<&str> = services.list.iter().chain(&cluster.list).map(|(name, _)| name.as_str()).collect();
+    let action =
+        |name: &str| CONDITIONS.iter().fold(name, |name, condition| name.trim_end_matches(condition)).to_owned();
+    let listed: BTreeSet<String> = services.list.iter().chain(&cluster.list).map(|(name, _)| action(name)).collect();
     let cases = SERVICE_CASES.iter().chain(&CLUSTER_CASES).map(|case| case.0);
-    assert_eq!(listed, cases.chain(["preemption"]).collect());
-    let first_step =
-        |system: &System| system.list.iter().position(|(name, _)| name.ends_with("clock")).expect("a step");
-    assert!(services.list[first_step(&services)..].iter().all(|(name, _)| name.ends_with("clock")));
-    assert!(first_step(&cluster) < 4);
+    assert_eq!(listed, cases.chain(["preemption"]).map(action).collect());
+
+    let first_pass = BTreeSet::from_iter(services.list[..21].iter().map(|(name, _)| name.as_str()));
+    assert!(first_pass.len() == 21 && first_pass.contains("later clock"), "{first_pass:?}");
+    assert!(first_pass.iter().all(|name| !name.contains("outage") && !name.contains("isolation")), "{first_pass:?}");
+    for condition in CONDITIONS {
+        let (actions, targets): (BTreeSet<_>, BTreeSet<_>) =
+            cluster.list.iter().filter(|(name, _)| name.ends_with(condition)).cloned().unzip();
+        assert_eq!((actions.len(), targets.len()), (6, 3), "{condition}");
+    }
 }
 
 #[test]
@@ -217,14 +245,15 @@ fn a_scenario_limits_the_list() {
 fn a_hunt_says_how_far_it_got_and_merged_shards_add_up() {
     let system = System::services("progress");
     let (project, all) = (&system.project, system.list.len());
-    file(&project.0, "s.toml", &services("few-reconnects"));
+    file(&project.0, "s.toml", &services("keeps-lock"));
     let text = project.expect(&["hunt", "s.toml", "--from=0", "--runs=2"], 1);
-    let progress = format!("2 of {all} fault patterns tried, 1 failed (db: restarts), {} remain", all - 2);
+    let progress = format!("1 of {all} fault patterns tried, 1 failed (db: restart), {} remain", all - 1);
     assert_has(&text, &[&progress, "resume the hunt for about", "outages longer than 30min"]);
-    for shard in ["1/2", "2/2"] {
-        project.json(&format!("hunt s.toml --from=0 --runs=4 --shard={shard} --out=shards"), 0);
-    }
-    let merged = project.json("merge shards --out=merged", 1);
-    let is_tried = |index: &usize| patterns(&merged)[*index]["result"] != "pending";
-    assert_eq!((0..all).filter(is_tried).collect::<Vec<_>>(), [0, 1, 2, 3]);
+
+    file(&project.0, "s.toml", &services(""));
+    let tried = |hunted: Value| BTreeSet::from_iter((0..all).filter(|index| patterns(&hunted)[*index]["cost"] != 0));
+    let [one, other] = ["1/2", "2/2"]
+        .map(|shard| tried(project.json(&format!("hunt s.toml --from=0 --runs=4 --shard={shard} --out=shards"), 0)));
+    assert!(one.len() > 2 && other.len() > 2 && one.is_disjoint(&other), "{one:?} {other:?}");
+    assert_eq!(tried(project.json("merge shards --out=merged", 0)), &one | &other);
 }

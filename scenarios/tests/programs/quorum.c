@@ -52,6 +52,7 @@ static int replica(long me) {
     /* The state may be visible and not durable. */
     save(data_file, &data, 1);
     save(term_file, &election, 1);
+    if (is("small-term") && election.term > 3) puts("BUG: the stored term is too large");
     if (is("empty-after-restart")) data.version = data.value = 0;
     if (bind(fd, (struct sockaddr *)&from, sizeof from) != 0) return 1;
     puts("ready");
@@ -68,6 +69,7 @@ static int replica(long me) {
             beat = now() + 200;
         } else if (message.from == CLIENT) {
             is_catching_up |= is("bulk-mode") && message.version > data.version + 3;
+            if (is("no-snapshots") && message.version > data.version + 5000) puts("BUG: the log is compacted");
             if (message.version > data.version) save(data_file, &message, !is_catching_up), data = message;
             data.from = me, data.request = message.request;
             sendto(fd, &data, sizeof data, 0, (struct sockaddr *)&from, sizeof from);

@@ -9,6 +9,7 @@
 //! | [`necessity`], [`delta`] | Which faults does a failure need? |
 //! | [`classes`] | Are two failures with one symptom different defects? |
 //! | [`fix`] | Is the bug of a saved case still there? |
+//! | [`races`] | Do two concurrent requests leave the state of one of their orders? |
 //! | [`suite`] | Does a failed test of an ordinary suite show a bug? |
 //! | [`trials`] | Which faults on a hunt's list does the system tolerate? |
 //!
@@ -19,6 +20,7 @@ pub mod controls;
 pub mod delta;
 pub mod fix;
 pub mod necessity;
+pub mod races;
 pub mod suite;
 pub mod trials;
 

@@ -161,6 +161,12 @@ fn progress_line(state: &State, before: u64, elapsed: Duration, lasting: Option<
         None => String::new(),
     };
     if let [lane] = &state.lanes[..]
+        && let (tried, all @ 1..) = lane.races.counts()
+    {
+        let (runs, failures) = (counted(state.runs(), "run"), counted(found, "failure"));
+        return format!("{runs}, {tried} of {all} pairs of requests, {failures} found{left}");
+    }
+    if let [lane] = &state.lanes[..]
         && let ((tried, all), runs @ 1..) = (lane.requests.counts(), lane.requests.remaining_runs())
     {
         // The elapsed time includes the control runs and the confirmations.

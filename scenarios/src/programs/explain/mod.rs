@@ -16,6 +16,7 @@ pub(super) mod evidence;
 #[cfg(unix)]
 pub(super) mod host_causes;
 pub(super) mod provenance;
+mod races;
 pub(super) mod remarks;
 pub(super) mod requests;
 mod suite;

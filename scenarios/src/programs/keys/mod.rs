@@ -261,6 +261,12 @@ pub(crate) static TEST: &[Param] = &[
     optional("level", Shape::Text, "the consistency level of that history, as in `check --level`"),
     search::REVIEW,
     search::ONLY,
+    optional(
+        "ignore-races",
+        Shape::Names,
+        "the tables, columns and routes that the check of concurrent requests omits",
+    ),
+    optional("race", Shape::Table(search::RACE), "two requests of the suite that are sent at once, as in a saved case"),
 ];
 
 /// The key of a group that holds the secrets and configs of a Compose service.

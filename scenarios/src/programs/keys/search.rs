@@ -3,7 +3,7 @@
 use shaketable_sim::param::{Args, Param, Shape, Value};
 use shaketable_sim::time::{Instant, Span};
 
-use super::params::optional;
+use super::params::{optional, required};
 
 pub(crate) const CRASH_SITES: Param =
     optional("crash-sites", Shape::Flag, "make each file operation a milestone, at which a fault can be injected");
@@ -38,6 +38,22 @@ pub(crate) const REVIEW: Param = optional(
 /// A key of `[program.test]`.
 pub(crate) const ONLY: Param =
     optional("only", Shape::Text, "the test of the suite that runs alone, by the name that its runner prints");
+
+/// The keys of `[program.test.race]`.
+pub(super) static RACE: &[Param] = &[
+    optional("after-test", Shape::Text, "the test after whose result the suite sends both requests; by default, none"),
+    required("first", Shape::Text, "the kind of the first request, such as \"POST /orders/*/pay\""),
+    optional("first-nth", Shape::Count(1, u64::MAX), "its number among the requests of its kind; 1 by default"),
+    required("second", Shape::Text, "the kind of the second request, which may be the same one"),
+    optional("second-nth", Shape::Count(1, u64::MAX), "its number among the requests of its kind; 1 by default"),
+    optional(
+        "hold",
+        Shape::Text,
+        "the kind of the statement that waits for the other request, such as \"UPDATE orders\"",
+    ),
+    optional("hold-nth", Shape::Count(1, u64::MAX), "its number among the statements of its kind; 1 by default"),
+    optional("hold-second", Shape::Flag, "whether that statement belongs to the second request"),
+];
 
 /// Returns a value of `[program.test]`.
 pub(crate) fn test_key<'a>(args: &'a Args, key: &str) -> Option<&'a Value> {
@@ -108,3 +124,11 @@ pub(in crate::programs) const SUITE_AS_LOAD: &str = "suite as load";
 /// Makes a control run start `during` again at its heal. No scenario can have this key.
 #[cfg(feature = "programs")]
 pub(in crate::programs) const RETEST: &str = "second start of during";
+
+/// The control run of a race, as JSON. No scenario can have this key.
+#[cfg(feature = "programs")]
+pub(in crate::programs) const RACE_CONTROL: &str = "control of a race";
+
+/// The requests and the steps of a race, as JSON. No scenario can have this key.
+#[cfg(feature = "programs")]
+pub(in crate::programs) const RACE_SCRIPT: &str = "script of a race";

@@ -4,7 +4,7 @@
 //!   describes both, and `io` carries their effects to the simulator.
 //! - `log`, `properties`, `history` and `test_jobs` evaluate what programs write. `probes`, `peers`
 //!   and `overtime` decide whether they have recovered.
-//! - `suite` reads the results of a suite's tests.
+//! - `suite` reads the results of a suite's tests, and `races` sends two of its requests at once.
 //! - `faults` has the state of the faults on connections, names and child processes, and `traffic`
 //!   decodes the requests that they wait for.
 //! - `requests` is the built-in client, which performs operations from templates.
@@ -30,6 +30,7 @@ pub(crate) mod payloads;
 mod peers;
 pub(super) mod probes;
 mod properties;
+pub(super) mod races;
 pub(super) mod redaction;
 pub(super) mod refusals;
 mod requests;

@@ -21,7 +21,7 @@ const MIN_LENGTH: usize = 6;
 pub(in crate::programs) struct Redaction(Vec<String>);
 
 /// Masks a text from which a saved case may take the name of a test or of a request.
-pub(super) fn mask_name(program: &Program, text: &mut String) {
+pub(in crate::programs) fn mask_name(program: &Program, text: &mut String) {
     if let Some(secrets) = program.tests.as_ref().and_then(|tests| tests.secrets.get()) {
         Redaction::new(secrets).mask(text);
     }

@@ -1,6 +1,7 @@
 //! The runtime of programs.
 
 mod cache_key;
+mod recordings;
 
 use std::borrow::Cow;
 use std::path::Path;
@@ -22,7 +23,7 @@ use shaketable_verdicts::suite::Test;
 
 use super::explain::{cause, controls, evidence, provenance, remarks, requests, trace_names, versions};
 use super::keys::SYNC_STARTUP;
-use super::keys::search::TEMPLATE_ERROR;
+use super::keys::search::{RACE_SCRIPT, TEMPLATE_ERROR};
 use super::machine::inputs::{self, Tracker};
 use super::machine::redaction::Redaction;
 use super::machine::{observer, payloads, refusals, snapshots};
@@ -146,6 +147,9 @@ impl Runtime for Supervised {
         if let Some(error) = self.inputs.track(|| self.template_error(setting)) {
             args.to_mut().set(TEMPLATE_ERROR, Value::Text(error));
         }
+        if let Some(script) = self.race_script(protocol, setting, trace.is_some() || watch.is_some()) {
+            args.to_mut().set(RACE_SCRIPT, script);
+        }
         let setting = &Setting { args: &args, ..*setting };
         let usage = snapshots::Usage::begin();
         let run = || match trace {
@@ -164,12 +168,15 @@ impl Runtime for Supervised {
         let mut outcome = self.inputs.track(run);
         refusals::apply(&mut outcome.run.verdict, &mut outcome.diagnosis);
         outcome.diagnosis.is_restored = usage.end();
+        self.keep_recording(setting, &outcome.diagnosis);
         outcome
     }
 
     /// Its machines must be tracked like those of other runs, or they share no snapshot with them.
     fn checkpoint(&self, protocol: &ProtocolType, setting: &Setting<'_>, events: u64) -> Checkpoint {
-        self.inputs.track(|| InProcess.checkpoint(protocol, setting, events))
+        let mut args = setting.args.clone();
+        self.race_script(protocol, setting, false).into_iter().for_each(|script| args.set(RACE_SCRIPT, script));
+        self.inputs.track(|| InProcess.checkpoint(protocol, &Setting { args: &args, ..*setting }, events))
     }
 
     fn conclude(

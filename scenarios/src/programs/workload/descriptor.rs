@@ -25,6 +25,7 @@ use super::node::{Codec, NO_UNPLANNED_EXIT, NewAgent, NodeConfig, ProgramNode, R
 use super::operations::{self, ReadEveryKey};
 use crate::programs::keys;
 use crate::programs::keys::operations::OPERATIONS;
+use crate::programs::keys::search::BETWEEN_READINGS;
 use crate::programs::machine::config::Config;
 use crate::programs::spec::addresses::why_fixed;
 use crate::programs::spec::execution_model::Feature;
@@ -112,6 +113,9 @@ fn complete(mut protocol: ProtocolType, program: &Program, properties: &[Propert
     protocol.node_names = node_names(program);
     protocol.lists_all_messages = program.maelstrom.is_none();
     let (leaders, messages, milestones) = (has_pattern(program, "leader"), protocol.messages, protocol.milestones);
+    // Random faults must not wait for a milestone that their run does not track.
+    let milestones = &milestones
+        [..milestones.len() - usize::from(milestones.last().is_some_and(|last| last.name == BETWEEN_READINGS))];
     protocol.fault_model(FAULT_MODEL, move |args, plan| FaultModel {
         leaders,
         messages,
@@ -205,6 +209,8 @@ fn hosting(program: &Program) -> Hosting {
     let succeeded =
         |&(name, _): &(&'static str, _)| Milestone { name, doc: "the command with this name has succeeded" };
     milestones.extend(program.commands.iter().map(succeeded));
+    let doc = "a thread is about to read the wall clock again; it needs `clock-readings` in [program]";
+    milestones.push(Milestone { name: BETWEEN_READINGS, doc });
     let ready = milestones.iter().any(|known| known.name == READY.name).then_some(READY.name);
     Hosting {
         node_names: node_names(program),

@@ -22,6 +22,7 @@ const PROGRAM_CHECKS: &[(&str, &str)] = &[
     ("assertion", "programs: the assertions that they report hold (`assertion/ID`)"),
     ("log", "programs: their logs satisfy `never` and `sometimes` (`log/NAME`)"),
     ("command", "programs: every test command and suite passes (`command/NAME`)"),
+    ("race", "programs: two concurrent requests of a suite act as in one of their orders (`race/state`, `race/error`)"),
     ("history", "programs: the history that tests record is valid (`history/MODEL`)"),
 ];
 

@@ -228,6 +228,7 @@ impl Parser<'_> {
         let known = match (check, property) {
             _ if self.is_property(signature) => true,
             (_, None) if self.runs_programs() && PROPERTY_CHECKS.contains(&check) => true,
+            ("race", None | Some("state" | "error")) => self.runs_programs(),
             ("invariant", Some(name)) => properties().any(|known| known == name),
             (check, property) => CHECKS.iter().any(|(name, _)| *name == check) && property != Some(""),
         };

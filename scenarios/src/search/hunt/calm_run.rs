@@ -16,6 +16,7 @@ use super::counting::count_doubt;
 use super::origin::{RequestRun, RunOrigin};
 use super::patterns::PatternList;
 use super::prepared::PreparedRun;
+use super::races::RaceList;
 use super::requests::RequestList;
 use super::scheduling::TURN;
 use super::sites::SitePass;
@@ -136,6 +137,12 @@ impl<'a> Hunt<'a> {
         }
         if hunted.has_suite() || hunted.has_services() {
             state.requests = RequestList::new(hunted, &report, known.clone());
+        }
+        if hunted.may_race() {
+            state.races = RaceList::new(&report.writers);
+        }
+        if let (_, pairs @ 1..) = state.races.counts() {
+            (self.watch)(Event::Phase(&format!("sending {} of requests at once", counted(pairs as u64, "pair"))));
         }
         if let (true, (_, sites @ 1..)) = (hunted.has_suite(), state.requests.counts()) {
             let (sites, runs) = (counted(sites as u64, "response"), counted(state.requests.remaining_runs(), "run"));

@@ -253,6 +253,7 @@ impl Lane {
         self.classes.merge(other.classes);
         self.sites.merge(other.sites);
         self.patterns.merge(other.patterns);
+        self.races.merge(other.races);
         self.requests.merge(other.requests);
         self.add_pairs(other.pairs);
         self.first_runs.append(other.first_runs);

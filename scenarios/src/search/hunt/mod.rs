@@ -12,8 +12,8 @@
 //!
 //! - `scheduling` divides the budget among scenarios, and `sources` makes the runs of each.
 //!   `shares` divides it among those.
-//! - For programs, `patterns`, `sites` and `requests` are the list that comes first, `progress`
-//!   says how far it is, and an `archive` keeps moments to branch at.
+//! - For programs, `patterns`, `sites`, `requests` and `races` are the list that comes first,
+//!   `progress` says how far it is, and an `archive` keeps moments to branch at.
 //! - `counting` takes the results. `finds` keeps the cheapest case of each failure, `reduction`
 //!   removes its unneeded faults, and `known_failures` lets later runs continue past it.
 //! - `canary` plants bugs into some of the runs: a hunt that finds none of them would find nothing
@@ -38,6 +38,7 @@ mod origin;
 mod patterns;
 mod prepared;
 mod progress;
+mod races;
 mod recall;
 mod reduction;
 mod requests;

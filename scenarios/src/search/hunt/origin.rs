@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use shaketable_verdicts::classes::{Certainty, Classes};
 
 use super::archive::Lineage;
+use crate::runtime::races::RaceTrial;
 use crate::runtime::requests::RequestSite;
 use crate::scenario::auto::{Pack, PatternTrial, SiteTrial};
 
@@ -23,6 +24,7 @@ pub(crate) enum RunOrigin {
     Pattern(PatternTrial),
     Patterns(Vec<PatternTrial>),
     Requests(RequestRun),
+    Race(RaceTrial),
     /// Drawn from the seed of its index, but without these classes of fault.
     Without(Vec<Classes>),
 }
@@ -39,7 +41,7 @@ impl RunOrigin {
     /// Returns how likely it is that a failure of such a run needs all of its classes of fault.
     pub(super) fn certainty(&self) -> Certainty {
         let trials = match self {
-            RunOrigin::Trial(_) => 1,
+            RunOrigin::Trial(_) | RunOrigin::Race(_) => 1,
             RunOrigin::Sites(run) => run.trials().len(),
             RunOrigin::Requests(run) => run.sites().len(),
             _ => self.patterns().len(),

@@ -9,6 +9,7 @@ use shaketable_verdicts::trials::State;
 
 use super::sources::list_runs;
 use super::state::Lane;
+use crate::runtime::races;
 use crate::scenario::Scenario;
 use crate::sweep::shards::Shard;
 
@@ -59,7 +60,15 @@ impl Lane {
         if !self.requests.is_empty() {
             add(RemarkClass::Checked, "requests", &self.requests.progress(), "");
         }
-        let runs = list_runs(list) + self.requests.remaining_runs();
+        if !self.races.is_empty() {
+            add(RemarkClass::Checked, "races", &self.races.progress(), "");
+        }
+        let (routes, columns) = races::ignored(&scenario.config);
+        for (what, names) in self.races.masked([routes, columns].concat()) {
+            add(RemarkClass::Gap, "masked-data", &format!("races in {what}"), &format!("these are {names}"));
+        }
+        let races = self.races.pending(Shard::WHOLE).count() as u64;
+        let runs = list_runs(list) + self.requests.remaining_runs() + races;
         if runs > 0 {
             let time = run_time.map(|each| each.saturating_mul(u32::try_from(runs).unwrap_or(u32::MAX)));
             let time =
@@ -68,7 +77,11 @@ impl Lane {
             add(
                 RemarkClass::Gap,
                 "unfinished-list",
-                if list > 0 { "the remaining patterns and crash sites" } else { "the remaining lost responses" },
+                match (races, list) {
+                    (1.., _) => "the remaining races and faults",
+                    (0, 1..) => "the remaining patterns and crash sites",
+                    (0, 0) => "the remaining lost responses",
+                },
                 &remedy,
             );
         }

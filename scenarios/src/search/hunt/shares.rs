@@ -23,7 +23,7 @@ impl Shares {
         let source = match origin {
             RunOrigin::Pattern(_) | RunOrigin::Patterns(_) => 0,
             RunOrigin::Trial(_) | RunOrigin::Sites(_) => 1,
-            RunOrigin::Requests(_) => 2,
+            RunOrigin::Requests(_) | RunOrigin::Race(_) => 2,
             RunOrigin::Anew | RunOrigin::From(..) | RunOrigin::Without(_) => 3,
             RunOrigin::Branch(..) => 4,
         };

@@ -11,6 +11,7 @@ use shaketable_verdicts::classes::{Needs, Tally};
 use super::archive::Archive;
 use super::origin::RunOrigin;
 use super::patterns::PatternList;
+use super::races::RaceList;
 use super::requests::RequestList;
 use super::shares::Shares;
 use super::sites::SitePass;
@@ -99,6 +100,8 @@ pub(crate) struct Lane {
     pub(super) patterns: PatternList,
     #[serde(default, skip_serializing_if = "RequestList::is_empty")]
     pub(crate) requests: RequestList,
+    #[serde(default, skip_serializing_if = "RaceList::is_empty")]
+    pub(crate) races: RaceList,
     #[serde(default, skip_serializing_if = "Shares::is_empty")]
     pub(super) shares: Shares,
     /// The failures of a guided hunt of programs, by their classes of fault.
@@ -142,7 +145,7 @@ impl Lane {
     /// Returns whether everything that an origin refers to exists.
     fn can_make(&self, made: &RunOrigin) -> bool {
         match *made {
-            RunOrigin::Anew | RunOrigin::Without(_) | RunOrigin::Branch(..) => true,
+            RunOrigin::Anew | RunOrigin::Without(_) | RunOrigin::Branch(..) | RunOrigin::Race(_) => true,
             RunOrigin::Sites(_) | RunOrigin::Pattern(_) | RunOrigin::Patterns(_) | RunOrigin::Requests(_) => true,
             RunOrigin::From(one, other) => one.max(other) < self.trail.len(),
             RunOrigin::Trial(index) => self.sites.stored_run(index).is_some(),

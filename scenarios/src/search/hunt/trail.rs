@@ -67,8 +67,7 @@ impl SavedCorpus {
         let earlier = |place: usize, step: &CorpusEntry| match step.made {
             RunOrigin::Anew => true,
             RunOrigin::From(one, other) => one.max(other) < place,
-            RunOrigin::Branch(..) | RunOrigin::Trial(_) | RunOrigin::Sites(_) => false,
-            RunOrigin::Pattern(_) | RunOrigin::Patterns(_) | RunOrigin::Without(_) | RunOrigin::Requests(_) => false,
+            _ => false,
         };
         let counted = self.met.values().all(|runs| (1..u64::MAX / 2).contains(runs));
         counted && self.steps.iter().enumerate().all(|(place, step)| earlier(place, step))

@@ -15,6 +15,7 @@ use syscalls::Sysno;
 
 use super::files::Target;
 use crate::Error;
+use crate::linux::kernel::signals::ERESTARTNOINTR;
 use crate::linux::kernel::{INIT, Kernel};
 use crate::linux::state::call::{Call, Failure, Fd, Outcome, Pointer, Reply, fail};
 use crate::linux::state::task::{Process, Thread};
@@ -105,7 +106,10 @@ impl Kernel {
         match parent.wait()? {
             Stop::Cloned => Ok(Pid::from_raw(ptrace::getevent(parent.tid)? as i32)),
             // The cause may be the chosen id, so only a run without snapshots has the true result.
-            Stop::Syscall if id.is_some() => Err(self.expose("a `clone` that fails")),
+            // A pending signal, as in a shell's pipeline, restarts the call before it takes an id.
+            Stop::Syscall if id.is_some() && parent.result()? != ERESTARTNOINTR => {
+                Err(self.expose("a `clone` that fails"))
+            }
             Stop::Syscall => {
                 // The guest's own limits have been checked, so these errors depend on the host.
                 let errno = -parent.result()? as i32;

@@ -25,7 +25,7 @@ use crate::{Error, ExitStatus};
 const ERESTARTSYS: i64 = -512;
 
 /// The kernel's result for a call that is always restarted.
-const ERESTARTNOINTR: i64 = -513;
+pub(in crate::linux) const ERESTARTNOINTR: i64 = -513;
 
 const IGNORED_BY_DEFAULT: u64 = bit(libc::SIGCHLD) | bit(libc::SIGURG) | bit(libc::SIGWINCH) | bit(libc::SIGCONT);
 const STOPPING: u64 = bit(libc::SIGSTOP) | bit(libc::SIGTSTP) | bit(libc::SIGTTIN) | bit(libc::SIGTTOU);

@@ -44,6 +44,10 @@ pub(crate) struct TestArgs {
     #[arg(long, value_name = "SERVICE")]
     service: Option<String>,
 
+    /// Omit a table, `TABLE.COLUMN` or route from the check of concurrent requests; repeat for each
+    #[arg(long, value_name = "NAME")]
+    ignore_races: Vec<String>,
+
     /// Print the scenario instead of hunting
     #[arg(long)]
     print_scenario: bool,
@@ -213,6 +217,10 @@ impl TestArgs {
         lines.extend(self.service.iter().map(|service| format!("service = {}", string(service))));
         let setup = self.setup.as_ref().map(|script| escape(&format!("sh -c {}", quoted_word(script))));
         lines.extend(setup.map(|command| format!("setup = {}", string(&command))));
+        if !self.ignore_races.is_empty() {
+            let names = Vec::from_iter(self.ignore_races.iter().map(|name| string(name)));
+            lines.push(format!("ignore-races = [{}]", names.join(", ")));
+        }
         if let depth @ 1.. = depth_in_repository() {
             lines.push(format!("root = {}", string(&parent(depth))));
         }

@@ -24,7 +24,7 @@ pub(super) struct Examination<'a> {
     pub(super) outcome: &'a mut Outcome<AnyService>,
     pub(super) run_control: RunControl<'a>,
     /// Whether the control in progress can change the verdict, or only explains it.
-    decides_verdict: bool,
+    pub(super) decides_verdict: bool,
 }
 
 /// Applies all controls to a run. Returns the kind of fault that its violation needs, if a system

@@ -7,6 +7,7 @@ use shaketable_sim::protocol::internal::{Abort, Remark, RemarkClass};
 use shaketable_verdicts::suite::{Baseline, Message, Start, Status, Test};
 
 use crate::programs::explain::controls::Examination;
+use crate::programs::explain::races;
 use crate::programs::explain::requests::{applications, only_rolls_back, sites};
 use crate::programs::keys::search::{ONLY, test_key};
 use crate::programs::machine::suite::{Attempt, Observed};
@@ -122,6 +123,8 @@ pub(super) fn judge(run: &mut Examination<'_>, observed: &Observed) -> RequestRe
         observations: Vec::new(),
         cleared: start.passing(),
         baseline: Some(start),
+        writers: races::writers(run, observed),
+        race: None,
         has_application: !applications(&observed.requests, run.setting.plan.nodes).is_empty(),
     }
 }
@@ -142,7 +145,7 @@ fn describe_tests(run: &mut Examination<'_>, attempt: &Attempt, start: &Start) {
         run.remark(RemarkClass::Gap, "unfinished-suite", &reason, "`replay` shows the output of the suite");
     }
     if attempt.results.is_empty() {
-        let remedy = "its writes take a run each; `-v` or a TAP reporter may make its runner report each test";
+        let remedy = "its writes take a run each; if it has a runner, `-v` or a TAP reporter may name each test";
         return run.remark(RemarkClass::Advice, "unknown-runner", "the whole suite counts as one test", remedy);
     }
     let [passed, skipped, mut failed] =

@@ -18,10 +18,12 @@ use shaketable_sim::run::{Verdict, Violation};
 use shaketable_sim::time::Span;
 
 use super::controls::Examination;
+use super::races;
 use crate::programs::machine::suite::Observed;
 use crate::programs::workload::test_commands::is_load;
 use crate::runtime::Cancelled;
-use crate::runtime::requests::{SUITE, SuiteCause, selects_request};
+use crate::runtime::races::RaceTrial;
+use crate::runtime::requests::{RequestReport, SUITE, SuiteCause, selects_request};
 
 /// A failure to report.
 struct Finding {
@@ -39,7 +41,9 @@ pub(super) fn judge(run: &mut Examination<'_>) -> Result<(), Cancelled> {
     let Some(observed) = recorded.as_ref().and_then(|recorded| recorded.downcast_ref::<Observed>()) else {
         return Ok(());
     };
-    let report = if is_load(&run.setting) {
+    let report = if let Some(trial) = RaceTrial::of(run.setting.args) {
+        RequestReport { race: Some(races::judge(run, &trial, observed)?), ..RequestReport::default() }
+    } else if is_load(&run.setting) {
         recovery::judge(run, observed)?
     } else if run.setting.plan.faults.iter().any(selects_request) {
         comparison::judge(run, observed)?

@@ -15,6 +15,7 @@ use crate::programs::spec::program::{Group, Program, Software};
 use crate::programs::spec::service::Service;
 use crate::programs::spec::test_commands::selection;
 use crate::programs::spec::test_commands::{Kind, Start, TestCommand, Tests};
+use crate::runtime::races::{IGNORE_RACES, RACE};
 
 const CONCURRENCY: u64 = 4;
 
@@ -39,6 +40,7 @@ impl Reader {
         }
         let (no_args, empty) = (Args::default(), Raw { at: raw.at.clone(), kind: RawKind::Table(Vec::new()) });
         let mut tests = self.read_tests(table.map_or(&no_args, |_| args.table("test")), table.unwrap_or(&empty));
+        table.and_then(|table| table.get(RACE)).into_iter().for_each(|race| self.check_race(race, root));
         // Disabling the name of a file disables it in all templates.
         let disabled = super::properties::items(root.get("check").and_then(|check| check.get("disable")));
         for command in &mut tests.commands {
@@ -96,7 +98,9 @@ impl Reader {
             self.check_suite(raw);
         } else {
             self.test_templates(&mut tests, raw, machine);
-            self.errors.extend(raw.get(REVIEW.name).map(|place| place.error("`review` applies only to a `suite`")));
+            for key in [REVIEW.name, RACE, IGNORE_RACES] {
+                self.errors.extend(raw.get(key).map(|place| place.error(format!("`{key}` applies only to a `suite`"))));
+            }
         }
         if !tests.templates().is_empty() {
             tests.concurrency = raw.get("concurrency").map_or(CONCURRENCY, |_| args.count("concurrency")) as usize;
@@ -120,6 +124,16 @@ impl Reader {
             self.program.paths.mention(&format!("{root}/"));
         } else {
             self.errors.push(place.error("`root` must be a parent directory").help("write `..` or `../..`"));
+        }
+    }
+
+    fn check_race(&mut self, race: &Raw, root: &Raw) {
+        if super::properties::items(root.get("fault")).iter().any(|fault| fault.get("exec").is_none()) {
+            self.errors
+                .push(race.error("a `race` cannot be combined with faults").help("use a separate scenario for each"));
+        }
+        for key in ["hold-nth", "hold-second"].into_iter().filter(|_| race.get("hold").is_none()) {
+            self.errors.extend(race.get(key).map(|place| place.error(format!("`{key}` needs `hold`"))));
         }
     }
 

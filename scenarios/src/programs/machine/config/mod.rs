@@ -20,15 +20,18 @@ use shaketable_sim::time::{Instant, Span};
 
 use super::history::{self, RecordedHistory};
 use super::io::Action;
+use super::races::Script;
 use super::{inputs, observer};
-use crate::programs::keys::search::clock_readers;
-use crate::programs::keys::search::{COMMAND_WINDOW, Reseed, SUSPECT, TEMPLATE_ERROR, has_crash_sites, reseeds};
+use crate::programs::keys::search::{
+    COMMAND_WINDOW, RACE_SCRIPT, Reseed, SUSPECT, TEMPLATE_ERROR, clock_readers, has_crash_sites, reseeds, test_key,
+};
 use crate::programs::keys::{FILE_SYSTEM, NO_UNPLANNED_EXIT, READY_AFTER_HEAL, SYNC_STARTUP};
 use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::{Program, Software, intern};
 use crate::programs::spec::service::Condition;
 use crate::programs::spec::template::{CommandLine, expand};
 use crate::programs::spec::test_commands::{Tests, selection, stated_template};
+use crate::runtime::races::RACE;
 use crate::runtime::requests::REQUEST_PREFIX;
 
 const DEFAULT_USER: u32 = 1000;
@@ -60,6 +63,9 @@ pub(in crate::programs) struct Config {
     pub(in crate::programs) suspect: Option<NodeId>,
     /// The error with which the first operation ends the run, if a template does not work.
     pub(in crate::programs) template_error: Option<String>,
+    pub(super) race: Option<Rc<Script>>,
+    /// Whether it is the run of a suite whose requests a race may need.
+    pub(super) records_requests: bool,
     pub(super) checks_restart_loops: bool,
     pub(in crate::programs) syncs_startup: bool,
     pub(in crate::programs) reseeds: Rc<[Reseed]>,
@@ -105,6 +111,9 @@ impl Config {
             },
             suspect: args.get(SUSPECT).map(|_| NodeId::at(args.count(SUSPECT) as usize)),
             template_error: args.get(TEMPLATE_ERROR).map(|_| args.text(TEMPLATE_ERROR).to_owned()),
+            race: args.get(RACE_SCRIPT).and_then(|_| serde_json::from_str(args.text(RACE_SCRIPT)).ok()).map(Rc::new),
+            records_requests: test_key(args, RACE).is_none()
+                && plan.faults.iter().all(|fault| fault.kind.name == "exec"),
             checks_restart_loops: program.checks_life_cycle()
                 && plan.heal.is_some()
                 && plan.check.enables(READY_AFTER_HEAL.0),

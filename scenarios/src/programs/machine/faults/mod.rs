@@ -16,6 +16,7 @@ use shaketable_sim::id::NodeId;
 use shaketable_sim::protocol::internal::{ApplicationFault, Disturbance, DnsError, ProgramEvent};
 
 use super::config::Config;
+use super::races::Races;
 use super::traffic::{RequestKey, RequestLog};
 use addresses::Addresses;
 use connections::Connections;
@@ -71,6 +72,7 @@ pub(in crate::programs) struct Faults {
     /// Whether a fault has changed the addressing of any machine.
     has_readdressed: bool,
     pub(in crate::programs) requests: RequestLog,
+    pub(super) races: Races,
     /// The events for triggers that no machine has reported yet.
     pub(super) events: Vec<ProgramEvent>,
 }

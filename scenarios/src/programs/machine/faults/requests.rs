@@ -7,6 +7,7 @@ use shaketable_sim::protocol::internal::{Disturbance, ProgramEvent, RequestSelec
 use super::connections::Found;
 use super::{Active, Fate, Faults};
 use crate::programs::machine::config::Config;
+use crate::programs::machine::races::Segment;
 use crate::programs::machine::redaction::mask_name;
 use crate::programs::machine::traffic::{Messages, Route};
 use crate::runtime::requests::REQUEST_PREFIX;
@@ -36,6 +37,13 @@ impl Faults {
         for (_, class) in messages.requests.iter_mut().chain(&mut messages.responses) {
             mask_name(&config.program, &mut class.kind);
             mask_name(&config.program, &mut class.detail);
+        }
+        let data = &data[data.len() - messages.length..];
+        let segment = Segment { connection, serial, flow, is_from_server, data, conversation, messages: &messages };
+        if self.races.observe(&segment, self.requests.after_test(), config) {
+            // The suite ends here, and its connections would occupy workers and hold locks.
+            self.connections.remove_all(connection.client).into_iter().for_each(|open| self.reset(open));
+            return Some(Fate::Dropped);
         }
         let route = (connection.client, connection.server);
         for (_, class) in &messages.requests {

@@ -14,7 +14,7 @@ use shaketable_sim::time::Instant;
 
 use super::life_cycle::MIN_BACKOFF;
 use super::{Cluster, Guest};
-use crate::programs::machine::faults::{Connection, Fate, Task};
+use crate::programs::machine::faults::{Connection, Fate, Faults, Task};
 use crate::programs::machine::io::{Action, Io};
 use crate::programs::machine::suite::Observed;
 use crate::programs::spec::text::printable;
@@ -41,8 +41,11 @@ impl FaultHandler for Cluster {
             diagnosis.servers.extend(self.peers.borrow().has_clients(host.node).then_some(host.node));
             diagnosis.unflushed.extend(host.machine.borrow().has_unflushed_records().then_some(host.node));
         }
-        let requests = self.faults.borrow().requests.clone();
-        diagnosis.requests = Some(Arc::new(Observed { requests, attempts: self.suite.borrow().attempts.clone() }));
+        let Faults { requests, races, .. } = &*self.faults.borrow();
+        let (requests, recording) = (requests.clone(), Arc::new(races.recording.clone()));
+        let race = races.driver.as_ref().and_then(|driver| driver.result.clone());
+        diagnosis.requests =
+            Some(Arc::new(Observed { requests, attempts: self.suite.borrow().attempts.clone(), recording, race }));
     }
 }
 

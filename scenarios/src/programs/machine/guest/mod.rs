@@ -10,6 +10,7 @@ mod neighbors;
 mod operations;
 mod outputs;
 mod packets;
+mod races;
 mod records;
 mod stopping;
 mod suite;

@@ -15,6 +15,9 @@ impl Guest {
     /// Runs the machine. Returns the lines of standard output, if they are messages and not a log.
     pub(in crate::programs) fn run(&mut self, io: &mut Io<'_>) -> Vec<String> {
         self.set_time(io);
+        if self.drive_race(io) {
+            return Vec::new();
+        }
         self.update_stopped_peers();
         let prepared = self
             .perform_fault_tasks(io)
@@ -57,6 +60,7 @@ impl Guest {
                     self.follow_suite(&output);
                     self.tests.on_output(output, io);
                 }
+                Output::JobLine(job, _) | Output::JobExit(job, _) if self.is_dump(job) => self.on_dump_output(output),
                 Output::JobLine(job, line) if self.commands.owns(job) => {
                     self.commands.on_line(job, &line, &mut self.cluster.ledger.borrow_mut().orders)
                 }
@@ -99,11 +103,12 @@ impl Guest {
         }
         let probe = self.advance_probes(io);
         let client = self.advance_client(io);
+        let held = self.release_statements(io);
         let retry = self.tests.retry_postponed(&self.host, &self.config, self.now, io);
         self.wake_neighbors(io);
         let task = self.cluster.faults.borrow().has_tasks(self.me).then_some(self.now);
         let wakeups = [self.host.machine.borrow().next_wakeup(), self.starts.restart_at, self.next_check(), retry];
-        let others = [self.next_admission(), self.kill_at, self.suite_deadline(), probe, client, task];
+        let others = [self.next_admission(), self.kill_at, self.suite_deadline(), probe, client, held, task];
         let wakeup = wakeups.into_iter().chain(others).flatten().min();
         io.actions.extend(wakeup.map(|at| Action::WakeAfter(at.max(self.now).since(self.now))));
         lines

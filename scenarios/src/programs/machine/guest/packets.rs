@@ -23,6 +23,9 @@ impl Guest {
         if !self.config.request_triggers.is_empty() {
             self.cluster.faults.borrow_mut().on_delivery(&packet);
         }
+        if self.receive_for_race(&packet) {
+            return;
+        }
         match self.client.as_mut().filter(|_| TcpClient::is_receiver(&packet)) {
             Some(client) => client.receive(&packet, self.now),
             None => self.host.machine.borrow_mut().receive(packet),
@@ -40,7 +43,7 @@ impl Guest {
             self.cluster.peers.borrow_mut().on_send(self.me, to, &packet);
         }
         if self.admit_packet(to, &packet, io) {
-            io.actions.push(Action::Send(to, Wire::Packet { kind, packet }));
+            self.send_or_hold(packet, |packet| Action::Send(to, Wire::Packet { kind, packet }), io);
         } else {
             crate::programs::machine::payloads::note_discarded(|| self.config.name(to), kind, &packet);
         }

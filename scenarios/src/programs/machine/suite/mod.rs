@@ -2,8 +2,11 @@
 
 mod runners;
 
+use std::sync::Arc;
+
 use shaketable_sim::time::{Instant, Span};
 
+use super::races::{Obstacle, Recording, Trial};
 use super::traffic::RequestLog;
 use crate::programs::spec::test_commands::{DEFAULT_WITHIN, LONG_WITHIN};
 use crate::registry::Diagnosis;
@@ -16,6 +19,9 @@ pub(in crate::programs) struct Observed {
     pub(in crate::programs) requests: RequestLog,
     /// The starts of the suite that have ended, in order.
     pub(in crate::programs) attempts: Vec<Attempt>,
+    pub(in crate::programs) recording: Arc<Recording>,
+    /// `None` unless the run has reached the first request of its race.
+    pub(in crate::programs) race: Option<Result<Trial, Obstacle>>,
 }
 
 impl Observed {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use serde::{Deserialize, Serialize};
 use shaketable_reports::traffic::live::{Decoded, LiveDecoder};
 
 use super::kinds::{self, Class, Classifier};
@@ -22,12 +23,32 @@ pub(in crate::programs) struct Messages {
     pub(in crate::programs) responses: Vec<(Decoded, Class)>,
     /// The ids of the responses that have any part in it.
     pub(in crate::programs) answers: Vec<u64>,
+    /// The number of new bytes, which are the last ones of the segment.
+    pub(in crate::programs) length: usize,
+}
+
+/// The account of a connection to PostgreSQL.
+#[derive(Clone, Serialize, Deserialize)]
+pub(in crate::programs) struct Login {
+    pub(in crate::programs) user: String,
+    pub(in crate::programs) database: String,
+}
+
+impl Login {
+    /// Reads a `StartupMessage` of version 3.
+    fn of(data: &[u8]) -> Option<Login> {
+        let [0, 0, _, _, 0, 3, 0, _, parameters @ ..] = data else { return None };
+        let words = Vec::from_iter(parameters.split(|byte| *byte == 0).map(String::from_utf8_lossy));
+        let value = |name: &str| words.chunks_exact(2).find(|pair| pair[0] == name).map(|pair| pair[1].to_string());
+        Some(Login { user: value("user")?, database: value("database").or(value("user"))? })
+    }
 }
 
 #[derive(Default)]
 pub(in crate::programs) struct Conversation {
     decoder: LiveDecoder,
     classifier: Classifier,
+    pub(in crate::programs) login: Option<Login>,
     unanswered: BTreeMap<u64, Class>,
     /// Whether its beginning was of no known protocol. A later `PING` does not make it Redis.
     is_unknown: bool,
@@ -82,10 +103,10 @@ impl Conversation {
             false => self.requests(position, data, sees_all),
         };
         if was_decoded || self.is_decoded() || !sees_all {
-            return Some(messages);
+            return Some(Messages { length: data.len(), ..messages });
         }
         self.is_unknown |= is_from_server && position == 0;
-        Some(self.exchange(is_from_server, position, data))
+        Some(Messages { length: data.len(), ..self.exchange(is_from_server, position, data) })
     }
 
     fn is_decoded(&self) -> bool {
@@ -93,6 +114,7 @@ impl Conversation {
     }
 
     fn requests(&mut self, position: u64, data: &[u8], reads_statements: bool) -> Messages {
+        self.login = self.login.take().or_else(|| Login::of(data));
         let mut messages = Messages::default();
         for request in self.decoder.requests(position, data).completed {
             let class = self.classifier.on_request(self.protocol().unwrap_or_default(), &request, reads_statements);

@@ -8,11 +8,13 @@ mod effect;
 mod kinds;
 mod log;
 mod sql;
+mod statement;
 #[cfg(test)]
 mod tests;
 
-pub(super) use conversation::{Conversation, Messages};
+pub(super) use conversation::{Conversation, Login, Messages};
 pub(in crate::programs) use effect::Effect;
 pub(in crate::programs) use kinds::EXCHANGE;
 pub(in crate::programs) use log::{Hit, RequestLog};
 pub(super) use log::{RequestKey, Route};
+pub(super) use statement::statement;

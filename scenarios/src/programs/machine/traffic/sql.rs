@@ -49,7 +49,7 @@ pub(super) fn has_value(part: &str) -> bool {
     !is_version && part.contains(|letter: char| letter.is_ascii_digit())
 }
 
-fn words(text: &str) -> Vec<&str> {
+pub(super) fn words(text: &str) -> Vec<&str> {
     text.split(|letter| !is_in_name(letter)).filter(|word| !word.is_empty()).collect()
 }
 

@@ -54,8 +54,8 @@ const CRASH_SITES: &str = "crash-sites";
 pub(crate) const BRANCHES: &str = "branches";
 
 /// The names in `[swarm] without` that apply only to programs.
-pub(crate) const PROGRAM_MECHANISMS: [&str; 5] =
-    [OUTAGES, patterns::PATTERN_LIST, CRASH_SITES, BRANCHES, requests::REQUESTS];
+pub(crate) const PROGRAM_MECHANISMS: [&str; 6] =
+    [OUTAGES, patterns::PATTERN_LIST, CRASH_SITES, BRANCHES, requests::REQUESTS, requests::RACES];
 
 /// One in this many runs has crash sites. In a guided hunt, they also track function entries.
 const DETAILED_INTERVAL: u64 = 3;
@@ -107,7 +107,7 @@ impl Scenario {
     pub(in crate::scenario) fn with_dense_faults(&self, seed: Seed) -> Scenario {
         let rng = &mut seed.stream("dense faults");
         let mut run = Scenario { strategy: Strategy::File, swarm: None, ..self.clone() };
-        if self.states_faults() && seed.0 % STATED_INTERVAL == 2 {
+        if (self.states_faults() && seed.0 % STATED_INTERVAL == 2) || self.race().is_some() {
             return run;
         }
         run.plan.faults.retain(|_| percent(rng, 50));

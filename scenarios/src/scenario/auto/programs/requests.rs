@@ -1,4 +1,4 @@
-//! The runs that lose the responses to writes.
+//! The runs that lose the responses to writes, or that send two requests at once.
 
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::id::{ClientId, NodeId};
@@ -6,11 +6,13 @@ use shaketable_sim::param::Value;
 
 use super::builder::planned;
 use crate::programs::keys::search::{enable_review, test_key};
+use crate::runtime::races::RaceTrial;
 use crate::runtime::requests::{LOSE_RESPONSE, RequestSite, SUITE, selects_request};
 use crate::scenario::Scenario;
 
-/// The name in `[swarm] without` that turns these runs off.
+/// The names in `[swarm] without` that turn these runs off.
 pub(super) const REQUESTS: &str = "requests";
+pub(super) const RACES: &str = "races";
 
 impl Scenario {
     pub(crate) fn has_suite(&self) -> bool {
@@ -21,6 +23,18 @@ impl Scenario {
     /// then show that the fault is necessary.
     pub(crate) fn is_request_trial(&self) -> bool {
         self.has_suite() && matches!(&self.plan.faults[..], [only] if selects_request(only))
+    }
+
+    pub(crate) fn race(&self) -> Option<RaceTrial> {
+        self.has_suite().then(|| RaceTrial::of(&self.config)).flatten()
+    }
+
+    pub(crate) fn may_race(&self) -> bool {
+        self.has_suite() && self.freedom.enables(RACES)
+    }
+
+    pub(crate) fn with_race(self, trial: Option<&RaceTrial>) -> Scenario {
+        if self.has_suite() { Scenario { config: RaceTrial::set(trial, &self.config), ..self } } else { self }
     }
 
     pub(crate) fn may_lose_response(&self, site: &RequestSite) -> bool {

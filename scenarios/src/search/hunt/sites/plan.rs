@@ -1,5 +1,7 @@
 //! Groups the visits of a listing by site, and selects the faults for each.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use shaketable_sim::faults::DiskTrouble;
 use shaketable_sim::id::NodeId;
@@ -11,11 +13,26 @@ use crate::scenario::auto::{SiteAim, SiteFault, SiteTrial};
 
 /// The most visits of a sync or a rename that are tried for their context, and the number of those
 /// that are tried early.
-const MAX_CONTEXTS: usize = 6;
+const MAX_CONTEXTS: usize = 8;
 const EARLY_CONTEXTS: usize = 3;
 
 /// The number of preceding syncs and renames that distinguish the visits of a site.
 const CONTEXT: usize = 4;
+
+/// The most visits of a site whose contexts are compared.
+const MAX_EXAMINED: usize = 400;
+
+/// Work that begins later than this after a send belongs to the next request.
+const PAUSE: Span = Span::millis(10);
+
+/// Work that continues right after a response comes first, because it is acknowledged already.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Context {
+    follows_pause: bool,
+    /// The number of syncs and renames since the last send, and the sites of the last ones.
+    since_send: usize,
+    sites: Vec<usize>,
+}
 
 /// With more unsynced operations than this, the prefixes are evenly spaced.
 const MAX_PREFIXES: u32 = 8;
@@ -280,23 +297,35 @@ impl<'a> Listing<'a> {
         })
     }
 
-    /// Returns kills at the first visits that follow other syncs than the site's first. One file
-    /// often serves several kinds of update. A pack would miss most of them, because its triggers
-    /// fire at the first visit after a pause.
-    fn contexts(&self, visits: &[usize]) -> Vec<Candidate> {
+    /// Returns the place of a sync or a rename within its update, unless it precedes the node's first
+    /// send. Such work remains from the start-up, and no client depends on it.
+    fn context(&self, index: usize, has_sends: bool) -> Option<Context> {
         let is_commit = |index: &usize| self.visits[*index].site.kind == SiteKind::Commit;
-        let mut known: Vec<Vec<usize>> = Vec::new();
-        let mut candidates = Vec::new();
-        for &index in visits.iter().take_while(|index| is_commit(index) && visits.len() >= FREQUENT_VISITS) {
-            let commits = self.predecessors(index).filter(is_commit).take(CONTEXT);
-            let context: Vec<usize> = commits.map(|commit| self.site_of[commit]).collect();
-            if !known.contains(&context) && known.len() <= MAX_CONTEXTS {
-                let stage = if known.len() <= EARLY_CONTEXTS { Stage::Likely } else { Stage::Remaining };
-                candidates.extend((!known.is_empty()).then(|| self.exact(index, (stage, SiteFault::Kill))));
-                known.push(context);
-            }
+        let send = self.predecessors(index).find(|earlier| is_send(self.visits[*earlier]));
+        let commits = Vec::from_iter(self.predecessors(index).filter(is_commit).take(CONTEXT));
+        let since_send = commits.iter().take_while(|commit| Some(**commit) > send).count();
+        let resumed = commits[..since_send].last().map_or(self.visits[index].at, |first| self.visits[*first].at);
+        let follows_pause = send.is_none_or(|send| resumed.since(self.visits[send].at) > PAUSE);
+        let sites = commits.iter().take(CONTEXT / 2).map(|commit| self.site_of[*commit]).collect();
+        (send.is_some() || !has_sends).then_some(Context { follows_pause, since_send, sites })
+    }
+
+    /// Returns a kill at the first visit of each context. One file often serves several kinds of
+    /// update. A pack would miss most of them, because its triggers fire at the first visit after a
+    /// pause.
+    fn contexts(&self, visits: &[usize]) -> Vec<Candidate> {
+        let first = self.visits[visits[0]];
+        if first.site.kind != SiteKind::Commit || visits.len() < FREQUENT_VISITS {
+            return Vec::new();
         }
-        candidates
+        let has_sends = self.visits.iter().any(|visit| visit.node == first.node && is_send(visit));
+        let mut contexts = BTreeMap::new();
+        for &index in visits.iter().take(MAX_EXAMINED) {
+            self.context(index, has_sends).into_iter().for_each(|context| _ = contexts.entry(context).or_insert(index));
+        }
+        let stage = |rank| if rank < EARLY_CONTEXTS { Stage::Likely } else { Stage::Remaining };
+        let selected = contexts.into_values().take(MAX_CONTEXTS).enumerate();
+        selected.map(|(rank, index)| self.exact(index, (stage(rank), SiteFault::Kill))).collect()
     }
 
     /// Orders the sites of one stage: the promising kinds first, and of those the rare sites, whose

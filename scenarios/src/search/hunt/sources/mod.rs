@@ -4,6 +4,7 @@ mod branch;
 mod fresh;
 mod generated;
 mod pattern;
+mod race;
 mod request;
 mod trial;
 mod turns;
@@ -33,6 +34,7 @@ use branch::Branches;
 use fresh::Fresh;
 use generated::Generated;
 use pattern::Patterns;
+use race::Races;
 use request::Requests;
 use trial::Trials;
 
@@ -56,7 +58,13 @@ pub(super) trait Source: Sync {
         let outcome = runner.outcome(subject, seed, purpose)?;
         let diagnosis = outcome.diagnosis.clone();
         let repeat = repeat == Repeat::Always || (repeat == Repeat::UnlessRestored && !diagnosis.is_restored);
-        Ok(Finished::new(repeat_or_defer(runner, subject, outcome, repeat)?, diagnosis))
+        // The attempt of a pass has no history, but the trials of programs are judged by it.
+        let history = if subject.scenario.has_dense_faults() { outcome.run.history.clone() } else { Vec::new() };
+        let mut attempt = repeat_or_defer(runner, subject, outcome, repeat)?;
+        if attempt.run.history.is_empty() {
+            attempt.run.history = history;
+        }
+        Ok(Finished::new(attempt, diagnosis))
     }
 
     /// Updates the progress with a run that is being counted.
@@ -160,7 +168,7 @@ impl<'a> Sources<'a> {
         let was_first_pass = self.is_first_pass(lane);
         self.of(origin).learn(self, lane, counted);
         // The failure of one request says little about other faults of the network.
-        if !matches!(origin, RunOrigin::Requests(_)) {
+        if !matches!(origin, RunOrigin::Requests(_) | RunOrigin::Race(_)) {
             lane.classes.record(classes_in(run), matches!(run.verdict, Verdict::Violation(_)));
         }
         lane.shares.add(origin, diagnosis.cost);
@@ -182,6 +190,7 @@ impl<'a> Sources<'a> {
             RunOrigin::Trial(_) | RunOrigin::Sites(_) => &Trials::All,
             RunOrigin::Pattern(_) | RunOrigin::Patterns(_) => &Patterns,
             RunOrigin::Requests(_) => &Requests,
+            RunOrigin::Race(_) => &Races,
         }
     }
 

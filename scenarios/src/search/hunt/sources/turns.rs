@@ -1,6 +1,6 @@
 //! The order of the sources in the turns of a guided hunt of programs.
 
-use super::{BLOCK, Branches, Fresh, Patterns, Requests, Source, Sources, Trials};
+use super::{BLOCK, Branches, Fresh, Patterns, Races, Requests, Source, Sources, Trials};
 use crate::runtime::Driver;
 use crate::scenario::Scenario;
 use crate::search::hunt::archive::SIBLINGS;
@@ -93,6 +93,14 @@ impl Sources<'_> {
     /// The runs of a suite cannot branch, and it has no crash sites. If it tests no application, its
     /// hunt ends with its requests.
     fn plan_suite(&self, lane: &Lane, turn: &mut Vec<RunOrigin>) {
+        if lane.races.pending(self.shard).next().is_some() {
+            // Most applications never retry, so they have more races than bugs with lost responses.
+            Races.extend(self, lane, turn, if lane.requests.unconfirmed() == 0 { 4 * BLOCK } else { 0 });
+            let others = turn.len().div_ceil(2 * BLOCK).max(1);
+            let has_tried_pairs = lane.races.pending(self.shard).next().is_some_and(|next| next.hold.is_some());
+            Patterns.extend(self, lane, turn, usize::from(has_tried_pairs && turn.len() >= BLOCK));
+            return Requests.extend(self, lane, turn, others);
+        }
         if lane.requests.has_pending(self.shard) {
             // The requests end the turn, so that their suspects are confirmed before any pattern.
             let may_wait = lane.requests.has_begun() && lane.requests.unconfirmed() == 0;

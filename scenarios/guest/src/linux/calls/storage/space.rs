@@ -7,7 +7,6 @@ use std::ops::Range;
 
 use shaketable_sim::faults::DiskTrouble;
 
-use crate::FileSystem;
 use crate::linux::kernel::Kernel;
 use crate::linux::state::call::Failure;
 use crate::model::abi::ENOSPC;
@@ -50,8 +49,7 @@ impl Kernel {
         let allocated = file.len().next_multiple_of(BLOCK);
         let end = match ends.is_empty() {
             _ if !self.config.has_short_writes || is_direct => None,
-            // A file system that copies on write needs a new block even for this.
-            true if write.end <= allocated && self.config.file_system == FileSystem::Ext4 => return Ok(whole),
+            // It stands for the record that begins a block, which a short run may never write.
             true => None,
             false if self.data.is_exhausted => Some(allocated).filter(|end| *end > write.start),
             false => Some(self.rng.between(ends.start, ends.end - 1) * BLOCK),

@@ -13,7 +13,7 @@ pub(super) const SOCKETS: &[Entry] = &[
     call!(socket(family: i32, kind: i32, protocol: i32) => socket(family, kind, protocol)).trace("nnn")
         .partial("Supports TCP and UDP over IPv4 and IPv6, Unix sockets and `NETLINK_ROUTE`. Other families fail \
                   with `EAFNOSUPPORT`, other protocols with `EPROTONOSUPPORT`, and raw IP sockets with `EPERM`. \
-                  `NETLINK_SOCK_DIAG` requests fail with `ENOENT`."),
+                  ICMP sockets are an exception. `NETLINK_SOCK_DIAG` requests fail with `ENOENT`."),
     call!(socketpair(family: i32, kind: i32, protocol: i32, fds: Pointer) => socketpair(family, kind, protocol, fds)),
     call!(bind(fd: Fd, address: Pointer, len: u64) => bind(fd, address, len)).trace("nxn"),
     call!(listen(fd: Fd, backlog: u32) => listen(fd, backlog)).trace("nn"),

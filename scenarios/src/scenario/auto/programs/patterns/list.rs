@@ -105,7 +105,7 @@ impl Family {
     fn weight(self, scenario: &Scenario) -> u64 {
         match self {
             Family::Short => 6,
-            Family::Outage if scenario.has_services() => 24,
+            Family::Outage if scenario.has_services() => 32,
             Family::Whole | Family::Repeated | Family::Outage => 4,
             Family::Conditional(_) => 2,
         }
@@ -127,9 +127,13 @@ impl Scenario {
             let (family, mut spent) = (rows[0].family, 0);
             for (position, (round, (mut trial, cost))) in trials.into_iter().enumerate() {
                 trial.is_first = round == 0 && matches!(family, Family::Short | Family::Whole);
-                spent += if trial.is_first { 0 } else { cost / family.weight(self) };
+                let share = if trial.is_first { 0 } else { cost / family.weight(self) };
+                spent += share;
                 // Packs take several short patterns at a time.
-                list.push(((spent, if family == Family::Whole { 2 + 3 * position } else { position }), trial));
+                list.push((
+                    (spent - share / 2, if family == Family::Whole { 2 + 3 * position } else { position }),
+                    trial,
+                ));
             }
         }
         list.compact_sort_by_key(|(rank, _)| *rank);

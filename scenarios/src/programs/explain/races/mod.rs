@@ -1,0 +1,171 @@
+//! Executes the control runs of a race, and reports what [`shaketable_verdicts::races`] concludes.
+
+mod story;
+
+use shaketable_reports::counted;
+use shaketable_sim::history::Outcome;
+use shaketable_sim::param::Value;
+use shaketable_sim::protocol::internal::{EvidenceCounter, RemarkClass};
+use shaketable_sim::rng::Seed;
+use shaketable_sim::run::{self, Violation};
+use shaketable_verdicts::Step;
+use shaketable_verdicts::races::{Control, Execution, Masks, Race, Variant, Verdict, is_within};
+use shaketable_verdicts::trials::Observation;
+
+use super::controls::Examination;
+use crate::programs::keys::search::RACE_CONTROL;
+use crate::programs::machine::races::Obstacle;
+use crate::programs::machine::redaction::mask_name;
+use crate::programs::machine::suite::Observed;
+use crate::programs::spec::text::printable;
+use crate::runtime::Cancelled;
+use crate::runtime::races::{IGNORE_RACES, RaceReport, RaceTrial, Writer, ignored, is_on_route};
+
+const UNTESTED: &str = "untested-races";
+
+/// Returns the requests of the run without faults that may be paired, or says why there are none.
+pub(super) fn writers(run: &mut Examination<'_>, observed: &Observed) -> Vec<Writer> {
+    let nodes = run.setting.plan.nodes;
+    let speaks = |is_suite: bool, protocol: &str| {
+        let mut routes =
+            observed.requests.routes.iter().filter(|((caller, _), _)| (caller.index() >= nodes) == is_suite);
+        routes.any(|(_, protocols)| protocols.contains(protocol))
+    };
+    let all = || observed.recording.writers();
+    let obstacle = match (speaks(true, "HTTP/1"), speaks(false, "PostgreSQL")) {
+        _ if all().next().is_some() => None,
+        (true, true) => Some((
+            "no HTTP request of the suite writes to PostgreSQL before its response",
+            "select tests that change data",
+        )),
+        (true, false) => {
+            Some(("no service was seen to use PostgreSQL", "it must be another service, reached by TCP without TLS"))
+        }
+        (false, is_used) if is_used || speaks(true, "PostgreSQL") => Some((
+            "the suite calls no service with HTTP/1 and without TLS",
+            "for a web application, a script of `curl` calls is enough",
+        )),
+        (false, _) => None,
+    };
+    if let Some((reason, remedy)) = obstacle {
+        run.remark(RemarkClass::Gap, UNTESTED, &format!("concurrent requests, because {reason}"), remedy);
+    }
+    if let omitted @ 1.. = observed.recording.omitted {
+        let reason = format!("the races of {}", counted(omitted, "request"));
+        run.remark(
+            RemarkClass::Gap,
+            UNTESTED,
+            &reason,
+            "only 1,000 requests of up to 256 KiB are paired, and no pipelined ones",
+        );
+    }
+    let (routes, _) = ignored(run.setting.args);
+    for route in routes.iter().filter(|route| !all().any(|writer| is_on_route(&writer.name.kind, route))) {
+        run.note_unused(route, "request that writes");
+    }
+    all().filter(|writer| !routes.iter().any(|route| is_on_route(&writer.name.kind, route))).cloned().collect()
+}
+
+/// Judges the run of a trial.
+pub(super) fn judge(
+    run: &mut Examination<'_>,
+    trial: &RaceTrial,
+    observed: &Observed,
+) -> Result<RaceReport, Cancelled> {
+    let own = match &observed.race {
+        Some(Ok(own)) => own,
+        Some(Err(obstacle)) => return Ok(run.give_up(trial, obstacle)),
+        None => {
+            let reason = "the suite does not send these requests, or they do not write".to_owned();
+            return Ok(run.give_up(trial, &Obstacle { reason, is_general: false }));
+        }
+    };
+    let (_, ignored) = ignored(run.setting.args);
+    let exists = |name: &&String| own.columns.iter().any(|column| is_within(column, name) || is_within(name, column));
+    ignored.iter().filter(|name| !exists(name)).for_each(|name| run.note_unused(name, "table or column"));
+    let state = own.execution.states.last().cloned().expect("a script ends with a dump");
+    let has_overlapped = own.has_held == trial.hold.is_some();
+    let race = Race { is_symmetric: trial.pair.is_symmetric(), has_overlapped, state, ignored };
+
+    let mut results = Vec::new();
+    let (verdict, masks) = loop {
+        match race.step(&results) {
+            Step::Run(control) => results.push((control, run.race_control(trial, control)?)),
+            Step::Done(conclusion) => break conclusion,
+        }
+    };
+    let statuses = story::statuses(&race.state, &results);
+    let observation = match &verdict {
+        Verdict::Serializable(pass) => Observation::Tolerated(*pass),
+        Verdict::Missed | Verdict::Dependent => Observation::Inapplicable,
+        Verdict::ToReview => {
+            let remedy = "the tables are valid, so check only that clients expect this";
+            run.remark(RemarkClass::Advice, "race-to-review", &format!("{}: {statuses}", trial.pair), remedy);
+            Observation::Saved
+        }
+        Verdict::Undecided => {
+            let reason = "their serial orders do not repeat".to_owned();
+            return Ok(run.give_up(trial, &Obstacle { reason, is_general: false }));
+        }
+        Verdict::WrongState(_) | Verdict::NewError => {
+            let difference = if let Verdict::WrongState(changes) = &verdict { Some(changes) } else { None };
+            let mask = &|text: &mut String| mask_name(run.program, text);
+            let story = story::Story { trial, own, difference, statuses, masks: &masks, mask }.lines();
+            let (property, outcome) = (if difference.is_some() { "state" } else { "error" }, &mut *run.outcome);
+            // The suite ends with the last dump.
+            let at = match outcome.run.history.last().map(|suite| &suite.outcome) {
+                Some(Outcome::Ok { returned, .. }) => returned.at,
+                _ => outcome.run.end,
+            };
+            outcome.run.verdict = run::Verdict::Violation(Violation::new("race", property, at, story));
+            outcome.diagnosis.cause = Some(printable(&trial.pair.to_string()));
+            Observation::Failed
+        }
+    };
+    // The overlap takes the place of a fault.
+    let is_judged = matches!(verdict, Verdict::Serializable(_) | Verdict::ToReview);
+    EvidenceCounter::FaultActed
+        .count_if(is_judged && run.outcome.run.coverage.faults_acted == 0, &mut run.outcome.run.coverage);
+    Ok(RaceReport { observation, masks, is_hopeless: false })
+}
+
+impl Examination<'_> {
+    fn note_unused(&mut self, name: &str, what: &str) {
+        let reason = printable(&format!("`{name}` in `{IGNORE_RACES}` matches no {what}"));
+        self.remark(RemarkClass::Advice, "unused-ignore", &reason, "write it as the report does");
+    }
+
+    fn give_up(&mut self, trial: &RaceTrial, Obstacle { reason, is_general }: &Obstacle) -> RaceReport {
+        let subject = if *is_general { "concurrent requests".to_owned() } else { trial.pair.to_string() };
+        let mut reason = printable(&format!("{subject}, because {reason}"));
+        mask_name(self.program, &mut reason);
+        let remedy = match is_general {
+            true => {
+                "the application's user must be able to run `psql -h 127.0.0.1` on that machine, if need be with its `PGPASSWORD`"
+            }
+            false => "a suite without random requests avoids this",
+        };
+        self.remark(RemarkClass::Gap, UNTESTED, &reason, remedy);
+        RaceReport { observation: Observation::Undecided, masks: Masks::default(), is_hopeless: *is_general }
+    }
+
+    fn race_control(&mut self, trial: &RaceTrial, control: Control) -> Result<Option<Execution>, Cancelled> {
+        // The trials of a pair share their serial orders through the cache.
+        let hold = trial.hold.clone().filter(|_| control == Control::Patient);
+        let mut args = RaceTrial::set(Some(&RaceTrial { pair: trial.pair.clone(), hold }), self.setting.args);
+        args.set(RACE_CONTROL, Value::Text(serde_json::to_string(&control).expect("a control is plain data")));
+        let Seed(seed) = self.setting.seed;
+        let seed = match control {
+            Control::Serial(_, Variant::OtherStartup) => {
+                seed.wrapping_add(self.program.seeds_per_startup(&args)) % u64::MAX
+            }
+            _ => seed,
+        };
+        // The other controls can only withdraw a violation, so they may come from a snapshot.
+        self.decides_verdict = matches!(control, Control::Serial(_, Variant::Same));
+        let outcome = self.execute_seed(self.setting.plan.clone(), args, Seed(seed))?;
+        self.decides_verdict = true;
+        Ok(Observed::of(&outcome.diagnosis)
+            .and_then(|observed| Some(observed.race.as_ref()?.as_ref().ok()?.execution.clone())))
+    }
+}

@@ -1,0 +1,293 @@
+//! Follows a script on the test machine: sends its requests, and orders its dumps.
+
+use std::collections::BTreeSet;
+use std::mem::take;
+use std::net::SocketAddrV4;
+use std::rc::{Rc, Weak};
+
+use shaketable_guest::{ExitStatus, Job, Packet, TcpClient};
+use shaketable_sim::id::NodeId;
+use shaketable_sim::protocol::internal::ProgramEvent;
+use shaketable_sim::rng::Seed;
+use shaketable_sim::time::{Instant, Span};
+use shaketable_verdicts::races::{Execution, State, Status};
+
+use super::dump::{self, Dump};
+use super::gate::{Gate, Logged, Phase};
+use super::script::{Script, Step};
+use crate::programs::machine::config::Config;
+use crate::programs::machine::host::{Host, Hosts};
+use crate::programs::machine::io::{Action, Io};
+use crate::programs::machine::requests::http::{Extent, Response};
+
+/// Background work has ended after this time without a write. Queues are often polled every 2 s.
+const QUIET: Span = Span::millis(2_200);
+
+/// A request is blocked after this time without a message to or from the database.
+const BLOCKED: Span = Span::millis(400);
+
+/// Neither wait lasts longer than this many of its periods, because a job may never be quiet.
+const MAX_PERIODS: u64 = 3;
+
+/// The time for a response or a dump.
+const TIMEOUT: Span = Span::secs(60);
+
+/// The interval at which the driver looks at the other machines.
+const POLL: Span = Span::millis(25);
+
+/// What a complete script has observed.
+#[derive(Clone)]
+pub(in crate::programs) struct Trial {
+    pub(in crate::programs) execution: Execution,
+    pub(in crate::programs) statements: Vec<Logged>,
+    pub(in crate::programs) has_held: bool,
+    /// Whether the other request has ended while the statement was held.
+    pub(in crate::programs) has_overtaken: bool,
+    /// Each `TABLE.COLUMN` of the database.
+    pub(in crate::programs) columns: BTreeSet<String>,
+}
+
+/// Why a script has not completed.
+#[derive(Clone)]
+pub(in crate::programs) struct Obstacle {
+    pub(in crate::programs) reason: String,
+    /// Whether it precedes the requests, so that every trial will meet it.
+    pub(in crate::programs) is_general: bool,
+}
+
+struct Client {
+    index: usize,
+    tcp: TcpClient,
+    received: Vec<u8>,
+    is_open: bool,
+}
+
+/// A command on the machine of the database.
+enum Query {
+    Due(String),
+    Running(Job, Dump),
+    Ended(Result<Dump, String>),
+}
+
+pub(in crate::programs) struct Driver {
+    script: Rc<Script>,
+    /// The index of the present step, and when it has begun.
+    step: usize,
+    since: Option<Instant>,
+    /// The last value of the counter that the step watches, and when it has changed.
+    activity: Option<(u64, Instant)>,
+    pub(in crate::programs) gate: Gate,
+    clients: Vec<Client>,
+    statuses: [Status; 2],
+    has_overtaken: bool,
+    query: Option<Query>,
+    base: Option<Dump>,
+    states: Vec<State>,
+    pub(in crate::programs) result: Option<Result<Trial, Obstacle>>,
+}
+
+fn wake(machine: NodeId) -> Action {
+    Action::Program(ProgramEvent::Wake(machine))
+}
+
+impl Driver {
+    /// `withheld` is the data that the suite was about to send.
+    pub(super) fn new(script: &Rc<Script>, withheld: &[u8]) -> Driver {
+        let is_recorded = script.requests.iter().any(|request| request.bytes.starts_with(withheld));
+        let reason = "the suite has not repeated its requests".to_owned();
+        Driver {
+            script: Rc::clone(script),
+            step: 0,
+            since: None,
+            activity: None,
+            gate: Gate::default(),
+            clients: Vec::new(),
+            statuses: Default::default(),
+            has_overtaken: false,
+            query: None,
+            base: None,
+            states: Vec::new(),
+            result: (!is_recorded).then_some(Err(Obstacle { reason, is_general: false })),
+        }
+    }
+
+    fn database(&self) -> NodeId {
+        NodeId::at(self.script.database.server.0)
+    }
+
+    pub(in crate::programs) fn receive(&mut self, packet: &Packet, now: Instant) {
+        self.clients.iter_mut().for_each(|client| _ = client.tcp.receive(packet, now));
+    }
+
+    /// Starts the command that is due on a machine.
+    pub(in crate::programs) fn start_query(&mut self, host: &Host) {
+        if let Some(Query::Due(sql)) = self.query.as_ref().filter(|_| host.node == self.database()) {
+            let job = host.machine.borrow_mut().spawn_job(&dump::command(&self.script.database, sql, &host.config));
+            self.query =
+                Some(job.map_or_else(
+                    |error| Query::Ended(Err(error.to_string())),
+                    |job| Query::Running(job, Dump::default()),
+                ));
+        }
+    }
+
+    pub(in crate::programs) fn owns(&self, machine: NodeId, job: Job) -> bool {
+        machine == self.database() && matches!(self.query, Some(Query::Running(own, _)) if own == job)
+    }
+
+    pub(in crate::programs) fn on_line(&mut self, line: String) {
+        if let Some(Query::Running(_, dump)) = &mut self.query {
+            dump.add(line);
+        }
+    }
+
+    pub(in crate::programs) fn on_exit(&mut self, status: ExitStatus) {
+        if let Some(Query::Running(_, dump)) = self.query.take() {
+            self.query = Some(Query::Ended(dump.finish(status)));
+        }
+    }
+
+    /// Takes all steps that are possible now. Returns the packets to send, and its next time.
+    pub(in crate::programs) fn advance(
+        &mut self,
+        now: Instant,
+        (config, hosts): (&Config, &Hosts),
+        io: &mut Io<'_>,
+    ) -> (Vec<Packet>, Instant) {
+        self.read_responses(now, io);
+        let script = Rc::clone(&self.script);
+        while self.result.is_none() {
+            let Some(step) = script.steps.get(self.step) else {
+                self.result = Some(Ok(self.trial()));
+                break;
+            };
+            match self.perform(step, now, (config, hosts), io) {
+                Ok(true) => (self.step, self.since, self.activity) = (self.step + 1, None, None),
+                Ok(false) => break,
+                Err(why) => {
+                    let reason = format!("the tables of {} cannot be read: {why}", config.name(self.database()));
+                    self.result = Some(Err(Obstacle { reason, is_general: self.base.is_none() }));
+                }
+            }
+        }
+        let mut packets = Vec::new();
+        self.clients.iter_mut().for_each(|client| client.tcp.transmit(now, &mut packets));
+        let is_waiting = matches!(script.steps.get(self.step), Some(Step::Wait(_) | Step::Settle));
+        let poll = now + if is_waiting { POLL.times(8) } else { POLL };
+        (packets, self.clients.iter().filter_map(|client| client.tcp.deadline()).fold(poll, Instant::min))
+    }
+
+    fn read_responses(&mut self, now: Instant, io: &mut Io<'_>) {
+        for client in self.clients.iter_mut().filter(|client| client.is_open) {
+            let has_ended = client.tcp.read(&mut client.received).is_some();
+            let method = if self.script.requests[client.index].bytes.starts_with(b"HEAD ") { "HEAD" } else { "GET" };
+            let is_partial = |response: Option<Response>| response.is_none_or(|it| it.extent != Extent::Complete);
+            if let Ok(Some(Response { status, .. })) = Response::parse(&client.received, "HEAD") {
+                self.statuses[client.index] = Status::Code(status);
+            }
+            if has_ended || !Response::parse(&client.received, method).is_ok_and(is_partial) {
+                client.is_open = false;
+                client.tcp.close(now);
+                io.actions.push(Action::Log(format!("(request {} of the pair has ended)", client.index + 1)));
+            }
+        }
+    }
+
+    fn is_open(&self, index: usize) -> bool {
+        self.clients.iter().any(|client| client.index == index && client.is_open)
+    }
+
+    /// Returns whether a counter has kept its value for a period.
+    fn is_quiet(&mut self, counter: u64, period: Span, now: Instant) -> bool {
+        let (_, changed) =
+            *self.activity.insert(self.activity.filter(|(last, _)| *last == counter).unwrap_or((counter, now)));
+        now.since(changed) >= period || self.since.is_some_and(|since| now.since(since) >= period.times(MAX_PERIODS))
+    }
+
+    /// Returns whether the step is complete.
+    fn perform(
+        &mut self,
+        step: &Step,
+        now: Instant,
+        (config, hosts): (&Config, &Hosts),
+        io: &mut Io<'_>,
+    ) -> Result<bool, String> {
+        let elapsed = now.since(*self.since.get_or_insert(now));
+        let servers = || {
+            Vec::from_iter(
+                hosts.borrow().values().filter_map(Weak::upgrade).filter(|host| !config.is_client(host.node)),
+            )
+        };
+        match *step {
+            Step::Settle => return Ok(self.is_quiet(self.gate.writes, QUIET, now)),
+            Step::Wait(span) => return Ok(elapsed >= span),
+            Step::Snapshot => servers().iter().for_each(|host| host.machine.borrow_mut().mark_prepared()),
+            Step::Reseed => {
+                servers().iter().for_each(|host| host.machine.borrow_mut().branch(Seed(io.rng.next()).stream("race")))
+            }
+            Step::AdvanceSequences => return Ok(self.run_query(dump::ADVANCE_SEQUENCES, elapsed, io)?.is_some()),
+            Step::Dump => match (self.run_query(&dump::query(self.base.is_none()), elapsed, io)?, &self.base) {
+                (None, _) => return Ok(false),
+                (Some(dump), None) => self.base = Some(dump),
+                (Some(dump), Some(base)) => {
+                    self.states.push(State { statuses: self.statuses, changes: dump.since(base)? })
+                }
+            },
+            Step::DelayStatements(delay) => self.gate.delay = Some(delay),
+            Step::Hold(ref statement) => self.gate.wanted = Some(statement.clone()),
+            Step::Send(index) => self.send(index, config, io),
+            Step::AwaitHold(index) if self.gate.wanted.is_some() && self.is_open(index) && elapsed < TIMEOUT => {
+                return Ok(false);
+            }
+            Step::AwaitHold(_) => self.gate.wanted = None,
+            Step::ReleaseAfter(index) => {
+                self.has_overtaken = !self.is_open(index);
+                if !self.has_overtaken && !self.is_quiet(self.gate.messages, BLOCKED, now) {
+                    return Ok(false);
+                }
+                if let Some(sender) = self.gate.release() {
+                    io.actions.extend([Action::Log("(the held statement is released)".to_owned()), wake(sender)]);
+                }
+            }
+            Step::AwaitResponses if (self.is_open(0) || self.is_open(1)) && elapsed < TIMEOUT => return Ok(false),
+            Step::AwaitResponses => self.gate.is_logging = false,
+        }
+        Ok(true)
+    }
+
+    fn send(&mut self, index: usize, config: &Config, io: &mut Io<'_>) {
+        let (request, address) =
+            (&self.script.requests[index], |machine| config.program.address(machine, config.nodes));
+        let server = SocketAddrV4::new(address(request.server.0), request.server.1);
+        let mut tcp = TcpClient::new(address(config.nodes), index as u32, server);
+        tcp.write(&request.bytes);
+        self.clients.push(Client { index, tcp, received: Vec::new(), is_open: true });
+        (self.statuses[index], self.gate.is_logging, self.gate.delayed) = (Status::Unanswered, true, 0);
+        io.actions.push(Action::Log(format!("(request {} of the pair is sent)", index + 1)));
+    }
+
+    /// Returns the output of some SQL, once it has ended.
+    fn run_query(&mut self, sql: &str, elapsed: Span, io: &mut Io<'_>) -> Result<Option<Dump>, String> {
+        self.query = match self.query.take() {
+            Some(Query::Ended(result)) => return result.map(Some),
+            Some(_) if elapsed >= TIMEOUT => return Err(format!("`psql` has not ended within {TIMEOUT}")),
+            Some(query) => Some(query),
+            None => {
+                io.actions.push(wake(self.database()));
+                Some(Query::Due(sql.to_owned()))
+            }
+        };
+        Ok(None)
+    }
+
+    fn trial(&mut self) -> Trial {
+        let inputs = self.script.requests.iter().map(|request| String::from_utf8_lossy(&request.bytes)).collect();
+        Trial {
+            execution: Execution { states: take(&mut self.states), inputs },
+            statements: take(&mut self.gate.log),
+            has_held: self.gate.phase != Phase::Before,
+            has_overtaken: self.has_overtaken,
+            columns: self.base.take().unwrap_or_default().columns,
+        }
+    }
+}

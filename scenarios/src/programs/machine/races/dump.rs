@@ -1,0 +1,139 @@
+//! Reads all tables with the `psql` of the database's own machine.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+use shaketable_guest::{Command, ExitStatus};
+use shaketable_sim::id::NodeId;
+use shaketable_verdicts::races::{Changes, Row};
+
+use super::recording::Database;
+use crate::programs::machine::config::Config;
+use crate::programs::spec::template::CommandLine;
+
+/// A run has three dumps, which must fit into the default limit on a machine's output.
+const MAX_MIB: usize = 16;
+
+/// The arguments are the server's executable and the SQL. On Debian, the `psql` in `PATH` is a slow
+/// wrapper. The variables are those of the official image, and of Bitnami's.
+const SCRIPT: &str = r#"for psql in "${1%/*}/psql" /usr/lib/postgresql/*/bin/psql psql; do [ -x "$psql" ] && break; done
+export PGPASSWORD="${PGPASSWORD:-${POSTGRES_PASSWORD:-$POSTGRESQL_PASSWORD}}"
+printf '%s\n' "$2" | "$psql" -XAtqw -v ON_ERROR_STOP=1"#;
+
+const TABLES: &str = "relkind = 'r' AND relpersistence <> 't' AND c.oid >= 16384 \
+    AND has_schema_privilege(relnamespace, 'USAGE') AND has_table_privilege(c.oid, 'SELECT')";
+
+pub(super) const ADVANCE_SEQUENCES: &str = "SELECT count(nextval(seqrelid)) FROM pg_sequence, generate_series(1, 101) \
+    WHERE has_sequence_privilege(seqrelid, 'USAGE, UPDATE') AND (seqmax > 9999 OR seqcycle) \
+    AND NOT pg_is_other_temp_schema((SELECT relnamespace FROM pg_class WHERE oid = seqrelid))";
+
+/// Returns the SQL that prints each row as JSON, all from one snapshot. A file without pages has
+/// no rows, and most tables of a test are such. The first dump also lists all columns.
+pub(super) fn query(lists_columns: bool) -> String {
+    let name = "replace(c.oid::regclass::text, '\"', '')";
+    let columns = format!(
+        "SELECT to_json({name} || '.' || attname) FROM pg_class c JOIN pg_attribute ON attrelid = c.oid \
+         WHERE {TABLES} AND attnum > 0;\n"
+    );
+    let select = format!("format('SELECT jsonb_build_array(%L::text, r.*) FROM ONLY %s r', {name}, c.oid::regclass)");
+    let columns = if lists_columns { columns.as_str() } else { "" };
+    format!(
+        "{columns}SELECT string_agg({select}, ' UNION ALL ') FROM pg_class c WHERE {TABLES} AND pg_relation_size(c.oid) > 0 \\gexec"
+    )
+}
+
+pub(super) fn command(Database { server: (node, port), login }: &Database, sql: &str, config: &Config) -> Command {
+    let node = NodeId::at(*node);
+    let words = ["/bin/sh", "-c", SCRIPT, "psql", &config.software(node).command.executable, sql];
+    let mut command = config.command(&CommandLine::literal(&words.map(str::to_owned)), node);
+    for (name, value) in [
+        ("PGHOST", "127.0.0.1"),
+        ("PGPORT", &port.to_string()),
+        ("PGUSER", &login.user),
+        ("PGDATABASE", &login.database),
+        ("PGCLIENTENCODING", "UTF8"),
+        ("PGGSSENCMODE", "disable"),
+        ("PGSSLMODE", "allow"),
+        // A policy would hide rows silently, and with this it is an error.
+        ("PGOPTIONS", "-c row_security=off -c jit=off -c lock_timeout=10s"),
+    ] {
+        command.env.retain(|variable| variable.split('=').next() != Some(name));
+        command.env.push(format!("{name}={value}"));
+    }
+    command
+}
+
+/// The output of one command.
+#[derive(Default)]
+pub(super) struct Dump {
+    /// Most rows never change, so they stay text.
+    rows: BTreeMap<String, i64>,
+    pub(super) columns: BTreeSet<String>,
+    bytes: usize,
+    error: Option<String>,
+}
+
+/// Lists the leaves of a value. A key with digits is often an id, so it is a value too.
+fn flatten(path: String, value: Value, cells: &mut Vec<(String, String)>) {
+    match value {
+        Value::Array(items) if !items.is_empty() => {
+            items.into_iter().for_each(|item| flatten(path.clone(), item, cells))
+        }
+        Value::Object(fields) if !fields.is_empty() => {
+            for (key, field) in fields {
+                let is_id = key.contains(|letter: char| letter.is_ascii_digit());
+                flatten(format!("{path}.{}", if is_id { "*" } else { &key }), field, cells);
+                cells.extend(is_id.then(|| (path.clone(), Value::from(key).to_string())));
+            }
+        }
+        leaf => cells.push((path, leaf.to_string())),
+    }
+}
+
+fn parse(line: &str) -> Result<Row, String> {
+    let (table, columns): (String, BTreeMap<String, Value>) =
+        serde_json::from_str(line).map_err(|error| format!("a row cannot be read: {error}"))?;
+    let mut cells = Vec::new();
+    for (name, value) in columns {
+        // Many applications keep JSON in a column of text.
+        let nested = value.as_str().and_then(|text| serde_json::from_str(text).ok()).filter(Value::is_object);
+        flatten(name, nested.unwrap_or(value), &mut cells);
+    }
+    Ok(Row { table, cells })
+}
+
+impl Dump {
+    pub(super) fn add(&mut self, line: String) {
+        self.bytes += line.len();
+        match line.as_bytes().first() {
+            _ if self.bytes > MAX_MIB << 20 => {}
+            Some(b'[') => *self.rows.entry(line).or_default() += 1,
+            Some(b'"') => self.columns.extend(serde_json::from_str::<String>(&line)),
+            Some(_) => _ = self.error.get_or_insert(line),
+            None => {}
+        }
+    }
+
+    pub(super) fn finish(self, status: ExitStatus) -> Result<Dump, String> {
+        match status {
+            _ if self.bytes > MAX_MIB << 20 => Err(format!("the tables have more than {MAX_MIB} MiB as JSON")),
+            ExitStatus::Code(0) => Ok(self),
+            _ => Err(format!("`psql` {status}: {}", self.error.unwrap_or_default())),
+        }
+    }
+
+    pub(super) fn since(&self, base: &Dump) -> Result<Changes, String> {
+        let count = |dump: &Dump, line: &String| dump.rows.get(line).copied().unwrap_or(0);
+        let lines = self.rows.keys().chain(base.rows.keys().filter(|line| !self.rows.contains_key(*line)));
+        let changed =
+            lines.map(|line| (line, count(self, line) - count(base, line))).filter(|(_, change)| *change != 0);
+        changed.map(|(line, change)| Ok((parse(line)?, change))).collect()
+    }
+}
+
+#[test]
+fn json_in_a_column_becomes_paths() {
+    let row = parse(r#"["t", {"a": {"b": [1, null], "k7": {}}, "c1": "{\"d\": \"x\"}"}]"#).unwrap();
+    let cells = Vec::from_iter(row.cells.iter().map(|(path, value)| format!("{path}={value}")));
+    assert_eq!(cells, ["a.b=1", "a.b=null", "a.*={}", "a=\"k7\"", "c1.d=\"x\""]);
+}

@@ -1,0 +1,55 @@
+//! Finds the tables that an SQL statement uses. They only select trials, so one too many is harmless.
+
+use shaketable_reports::traffic::live::Decoded;
+
+use super::kinds::Class;
+use super::{Effect, sql};
+use crate::runtime::races::{ANY_TABLE, Statement};
+
+/// Returns `None` for the other messages of a client, such as those of its handshake.
+pub(in crate::programs) fn statement(request: &Decoded, class: &Class) -> Option<Statement> {
+    let code = sql::code(&request.sql.statement).to_lowercase();
+    let mut words = sql::words(&code);
+    words.retain(|word| *word != "only");
+    let verb = *words.first()?;
+    let mut statement = Statement { kind: class.kind.clone(), ..Statement::default() };
+    for (index, word) in words.iter().enumerate() {
+        let table = words.get(index + 1).and_then(|name| name.rsplit('.').next()).map(|name| name.replace('"', ""));
+        match (words[..index].last().copied().unwrap_or_default(), *word) {
+            ("for" | "key", "update" | "share") => statement.locks = true,
+            ("do" | "then", "update") => {}
+            (_, "update") | ("insert" | "merge", "into") | ("delete", "from") => statement.writes.extend(table),
+            (_, "from" | "join") => statement.reads.extend(table),
+            _ => {}
+        }
+    }
+    // In a query of a table, a function almost always computes a value.
+    let calls_function =
+        class.effect == Effect::Write && statement.reads.iter().all(|name| code.contains(&format!("{name}(")));
+    if statement.writes.is_empty() && (calls_function || ["call", "do", "execute", "copy", "truncate"].contains(&verb))
+    {
+        statement.writes.insert(ANY_TABLE.to_owned());
+    }
+    if request.sql.is_truncated {
+        statement.reads.insert(ANY_TABLE.to_owned());
+    }
+    Some(statement)
+}
+
+#[test]
+fn a_statement_has_its_tables() {
+    let tables = |text: &str| {
+        let mut request = Decoded::default();
+        request.sql.statement = text.to_owned();
+        let class = super::kinds::Classifier::default().on_request("PostgreSQL", &request, true);
+        let Statement { reads, writes, locks, .. } = statement(&request, &class).unwrap();
+        format!("{}|{}|{locks}", Vec::from_iter(reads).join(","), Vec::from_iter(writes).join(","))
+    };
+    assert_eq!(tables(r#"SELECT f(x) FROM "public"."A" JOIN b ON y = 'from c' FOR UPDATE"#), "a,b||true");
+    assert_eq!(
+        tables("WITH d AS (DELETE FROM a) INSERT INTO b SELECT 1 ON CONFLICT DO UPDATE SET x = 1"),
+        "|a,b|false"
+    );
+    assert_eq!(tables("UPDATE ONLY a SET x = 1 FROM b"), "b|a|false");
+    assert_eq!([tables("SELECT pay(3)"), tables("SELECT * FROM pay(3)")], ["|*|false", "pay|*|false"]);
+}

@@ -1,0 +1,85 @@
+//! Supplies the trial of a race with the requests of the same seed's run without it.
+//!
+//! A case names its requests, and stores none of their bytes: tokens and ids change with the build.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread;
+
+use shaketable_sim::param::Value;
+
+use super::{Supervised, cache_key};
+use crate::guard;
+use crate::programs::keys::search::RACE_CONTROL;
+use crate::programs::machine::inputs::Tracker;
+use crate::programs::machine::races::{Recording, Script};
+use crate::programs::machine::suite::Observed;
+use crate::registry::{Diagnosis, ProtocolType, Setting};
+use crate::runtime::executions::{Purpose, cost_of};
+use crate::runtime::races::RaceTrial;
+use crate::runtime::{Runtime, workers};
+
+const CAPACITY: usize = 8;
+
+struct Entry {
+    key: String,
+    inputs: Arc<Tracker>,
+    recording: Arc<Recording>,
+}
+
+/// Returns the latest recordings. A scenario and its reloaded case share them.
+fn recordings() -> MutexGuard<'static, VecDeque<Entry>> {
+    static RECORDINGS: Mutex<VecDeque<Entry>> = Mutex::new(VecDeque::new());
+    RECORDINGS.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl Supervised {
+    pub(super) fn keep_recording(&self, setting: &Setting<'_>, diagnosis: &Diagnosis) {
+        if let Some(observed) = Observed::of(diagnosis).filter(|observed| observed.recording.writers().next().is_some())
+        {
+            let (key, mut all) = (cache_key::of(&self.program, self.redaction.get(), setting), recordings());
+            all.retain(|entry| entry.key != key);
+            all.push_front(Entry { key, inputs: Arc::clone(&self.inputs), recording: Arc::clone(&observed.recording) });
+            all.truncate(CAPACITY);
+        }
+    }
+
+    /// Returns the script of a run as JSON, if it has a race and the suite sends its requests.
+    pub(super) fn race_script(
+        &self,
+        protocol: &ProtocolType,
+        setting: &Setting<'_>,
+        is_observed: bool,
+    ) -> Option<Value> {
+        let trial = RaceTrial::of(setting.args)?;
+        let mut args = RaceTrial::set(None, setting.args);
+        args.remove(RACE_CONTROL);
+        let recording = self.recording(protocol, &Setting { args: &args, ..*setting }, is_observed)?;
+        let control =
+            setting.args.get(RACE_CONTROL).and_then(|_| serde_json::from_str(setting.args.text(RACE_CONTROL)).ok());
+        Some(Value::Text(
+            serde_json::to_string(&Script::new(&trial, control, &recording)?).expect("a script is plain data"),
+        ))
+    }
+
+    fn recording(&self, protocol: &ProtocolType, setting: &Setting<'_>, is_observed: bool) -> Option<Arc<Recording>> {
+        let key = cache_key::of(&self.program, self.redaction.get(), setting);
+        if let Some(entry) = recordings().iter().find(|entry| entry.key == key && !entry.inputs.has_changes()) {
+            return Some(Arc::clone(&entry.recording));
+        }
+        let record = || {
+            let outcome = self.execute(protocol, setting, None, None);
+            Purpose::Setup.charge(1, cost_of(&outcome.run));
+            Observed::of(&outcome.diagnosis).map(|observed| Arc::clone(&observed.recording))
+        };
+        if workers::is_current() && !is_observed {
+            return record();
+        }
+        // On another thread, the observers of the caller's run do not see it.
+        thread::scope(|scope| {
+            let spawned = thread::Builder::new().stack_size(guard::STACK).spawn_scoped(scope, record);
+            let joined = spawned.unwrap_or_else(|error| guard::cannot_start_thread(&error)).join();
+            joined.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+        })
+    }
+}

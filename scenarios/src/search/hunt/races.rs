@@ -1,0 +1,118 @@
+//! The progress of a hunt through the pairs of requests that it sends at once.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use shaketable_reports::counted;
+use shaketable_verdicts::trials::{List, Observation, State};
+
+use super::trial_result::TrialRun;
+use crate::runtime::races::{Pair, RaceTrial, Writer, all_trials};
+use crate::runtime::requests::RequestReport;
+use crate::sweep::shards::Shard;
+
+/// Bounds the size of a hunt's state.
+const MAX_TRIALS: usize = 4_000;
+
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct RaceList {
+    trials: List<RaceTrial>,
+    /// The number of trials beyond the limit.
+    omitted: usize,
+    /// The masked columns, and the tables that change while idle.
+    varying: BTreeSet<String>,
+    busy: BTreeSet<String>,
+}
+
+impl RaceList {
+    pub(super) fn new(writers: &[Writer]) -> RaceList {
+        let all = all_trials(writers);
+        let omitted = all.len().saturating_sub(MAX_TRIALS);
+        RaceList { trials: all.into_iter().take(MAX_TRIALS).collect(), omitted, ..RaceList::default() }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.trials.all().is_empty()
+    }
+
+    /// Returns the trials that a shard has yet to run. A pair that has failed has its result, and so
+    /// has one whose requests cannot be sent at once.
+    pub(super) fn pending(&self, shard: Shard) -> impl Iterator<Item = &RaceTrial> {
+        let dependent = self.trials.at(&[State::Inapplicable]).filter(|trial| trial.hold.is_none());
+        let decided = BTreeSet::from_iter(self.trials.at(&[State::Failed]).chain(dependent).map(|trial| &trial.pair));
+        let own = self.trials.all().iter().enumerate().filter(move |(index, _)| shard.owns(*index));
+        own.filter_map(move |(_, (trial, state))| (state.is_open() && !decided.contains(&trial.pair)).then_some(trial))
+    }
+
+    pub(super) fn record(&mut self, trial: &RaceTrial, ran: TrialRun<'_>) {
+        let report = RequestReport::of(ran.diagnosis).and_then(|report| report.race.as_ref());
+        let observation = ran.failure(&[]).or(report.map(|report| report.observation));
+        self.trials.record(&[(trial, observation.unwrap_or(Observation::Undecided))], true);
+        let Some(report) = report else { return };
+        self.varying.extend(report.masks.varying.iter().cloned());
+        self.busy.extend(report.masks.busy.iter().cloned());
+        if report.is_hopeless {
+            for other in Vec::from_iter(self.pending(Shard::WHOLE).cloned()) {
+                self.trials.record(&[(&other, Observation::Undecided)], true);
+            }
+        }
+    }
+
+    pub(super) fn merge(&mut self, other: RaceList) {
+        self.trials.merge(other.trials);
+        self.omitted = self.omitted.max(other.omitted);
+        self.varying.extend(other.varying);
+        self.busy.extend(other.busy);
+    }
+
+    /// Returns the results of each pair's trials so far.
+    fn pairs(&self) -> BTreeMap<&Pair, Vec<State>> {
+        let mut pairs: BTreeMap<&Pair, Vec<State>> = BTreeMap::new();
+        for (trial, state) in self.trials.all() {
+            pairs.entry(&trial.pair).or_default().extend((!state.is_open()).then_some(state));
+        }
+        pairs
+    }
+
+    /// Returns the number of pairs that have had a trial, and the number of all.
+    pub(crate) fn counts(&self) -> (usize, usize) {
+        let pairs = self.pairs();
+        (pairs.values().filter(|results| !results.is_empty()).count(), pairs.len())
+    }
+
+    pub(super) fn progress(&self) -> String {
+        use State::{Failed, Inapplicable, ToReview, Tolerated, Undecided};
+        let worst = |results: &Vec<State>| {
+            [Failed, Undecided, ToReview, Tolerated, Inapplicable].into_iter().find(|state| results.contains(state))
+        };
+        let (pairs, (tried, all)) = (self.pairs(), self.counts());
+        let count = |state| pairs.values().filter(|results| worst(results) == Some(state)).count();
+        let failed = if count(Failed) == 0 { "none".to_owned() } else { count(Failed).to_string() };
+        let mut text =
+            format!("{tried} of {} of concurrent requests tried, {failed} failed", counted(all as u64, "pair"));
+        for (state, label) in
+            [(ToReview, "to review"), (Undecided, "undecided"), (Inapplicable, "where one needs the other's result")]
+        {
+            text.extend((count(state) > 0).then(|| format!(", {} {label}", count(state))));
+        }
+        for (trials, label) in [(self.pending(Shard::WHOLE).count(), "left"), (self.omitted, "beyond the limit")] {
+            text.extend((trials > 0).then(|| format!("; {} {label}", counted(trials as u64, "trial"))));
+        }
+        text
+    }
+
+    /// Returns each kind of data that some comparison has left out, with its names.
+    pub(super) fn masked(&self, ignored: Vec<String>) -> impl Iterator<Item = (&'static str, String)> {
+        let mut tables: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        for (table, column) in self.varying.iter().filter_map(|name| name.split_once('.')) {
+            tables.entry(table).or_default().push(column);
+        }
+        let varying = tables.into_iter().map(|(table, columns)| format!("{table} ({})", columns.join(", ")));
+        let all = [
+            ("columns whose values vary between serial runs", varying.collect()),
+            ("tables that change while idle", self.busy.iter().cloned().collect()),
+            ("the entries of `ignore-races`", ignored),
+        ];
+        all.into_iter().filter(|(_, names)| !names.is_empty()).map(|(what, names)| (what, names.join(", ")))
+    }
+}

@@ -1,0 +1,48 @@
+//! Each classic race of two requests is found, and no correct way to prevent one is blamed.
+
+use super::super::variable;
+use crate::common::file;
+use crate::programs::project::assert_has;
+use crate::programs::races::Application;
+
+/// The routes of a lost update, a duplicate, an orphan, write skew and a deadlock.
+const RACES: [(&[&str], &str, &str); 5] = [
+    (&["pay"], "race/state", "wallets.balance is 7"),
+    (&["register"], "race/state", "users has 1 row more"),
+    (&["comment", "delete"], "race/state", "comments has 1 row more"),
+    (&["leave-day", "leave-night"], "race/state", "doctors.on_call is false"),
+    (&["lend", "repay"], "race/error", "deadlock detected"),
+];
+
+fn seed() -> u64 {
+    variable("VERDICT_SEED").unwrap_or(100)
+}
+
+/// Checks that all races were tried and judged. Returns the report.
+fn assert_passes(application: &Application, routes: &[&str]) -> String {
+    let report = application.hunt(routes, seed(), 0).to_string();
+    assert_has(&report, &["of concurrent requests tried, none failed"]);
+    assert!(!report.contains("untested-races") && !report.contains("unfinished-list"), "{report}");
+    report
+}
+
+#[test]
+fn each_race_is_found_and_its_fix_passes() {
+    let application = Application::new("classic");
+    for (routes, signature, text) in RACES {
+        assert_has(&application.hunt(routes, seed(), 1)["found"][0].to_string(), &[signature, text]);
+    }
+    file(&application.0.0, "fixed", "");
+    assert_passes(&application, &RACES.map(|(routes, ..)| routes).concat());
+}
+
+#[test]
+fn locks_retries_tokens_and_background_writers_are_no_races() {
+    let application = Application::new("correct");
+    assert_has(
+        &assert_passes(&application, &["mutex", "optimistic", "tokens", "retried"]),
+        &["1 to review", "seeded, token)"],
+    );
+    file(&application.0.0, "worker", "");
+    assert_has(&assert_passes(&application, &["enqueue"]), &["tables that change while idle"]);
+}

@@ -1,0 +1,182 @@
+"""A threaded web application on PostgreSQL, with the standard library only.
+
+`POST /NAME` calls the route with that name. The file `fixed` beside it corrects those that race.
+"""
+
+import http.server
+import os
+import random
+import socket
+import struct
+import threading
+import time
+from collections.abc import Callable
+
+IS_FIXED = os.path.exists("fixed")
+SCHEMA = """
+    CREATE TABLE wallets (id int, balance int, version int, at timestamptz);
+    INSERT INTO wallets VALUES (1, 10, 0), (2, 10, 0);
+    CREATE TABLE payments (id serial, token text, seeded bigint, millis int, at timestamptz DEFAULT now());
+    CREATE TABLE users (name text);
+    CREATE TABLE posts (id int);
+    INSERT INTO posts VALUES (1);
+    CREATE TABLE comments (post int);
+    CREATE TABLE doctors (id int, on_call bool);
+    INSERT INTO doctors VALUES (1, true), (2, true);
+    CREATE TABLE jobs (done bool);
+    CREATE TABLE beats (id serial)"""
+MUTEX = threading.Lock()
+
+
+class DatabaseError(Exception):
+    pass
+
+
+class Database:
+    def __init__(self) -> None:
+        self.socket = socket.create_connection(("db", 5432))
+        self.file = self.socket.makefile("rb")
+        self.send(b"", "\0\3\0\0user\0app\0database\0postgres\0")
+
+    def send(self, tag: bytes, text: str) -> list[int]:
+        self.socket.sendall(tag + struct.pack("!I", len(text) + 5) + text.encode() + b"\0")
+        messages = []
+        while tag != b"Z":
+            tag, length = struct.unpack("!cI", self.file.read(5))
+            messages.append((tag, self.file.read(length - 4)))
+        if errors := [body for tag, body in messages if tag == b"E"]:
+            raise DatabaseError(errors[0])
+        return [int(body[6:]) for tag, body in messages if tag == b"D"]
+
+    def __call__(self, sql: str) -> list[int]:
+        return self.send(b"Q", sql)
+
+
+def lock() -> str:
+    return " FOR UPDATE" if IS_FIXED else ""
+
+
+def pay(db: Database, suffix: str) -> int:
+    [balance] = db("SELECT balance FROM wallets WHERE id = 1" + suffix)
+    db(f"UPDATE wallets SET balance = {balance - 3}, at = now() WHERE id = 1")
+    return 200
+
+
+def register(db: Database) -> int:
+    if IS_FIXED:
+        db("LOCK users")
+    if db("SELECT 1 FROM users WHERE name = 'a'"):
+        return 409
+    db("INSERT INTO users VALUES ('a')")
+    return 201
+
+
+def comment(db: Database) -> int:
+    if not db("SELECT id FROM posts" + lock()):
+        return 404
+    db("INSERT INTO comments VALUES (1)")
+    return 201
+
+
+def delete(db: Database) -> int:
+    db("DELETE FROM posts")
+    db("DELETE FROM comments")
+    return 204
+
+
+def leave(db: Database, doctor: int) -> int:
+    """One doctor must stay on call."""
+    count = len(db("SELECT id FROM doctors WHERE on_call ORDER BY id" + lock()))
+    db(f"UPDATE doctors SET on_call = false WHERE id = {doctor} AND {count} > 1")
+    return 200
+
+
+def transfer(db: Database, source: int, target: int) -> int:
+    changes = [(source, -1), (target, 1)]
+    for wallet, change in sorted(changes) if IS_FIXED else changes:
+        db(f"UPDATE wallets SET balance = balance + {change} WHERE id = {wallet}")
+    return 200
+
+
+def optimistic(db: Database) -> int:
+    [version] = db("SELECT version FROM wallets WHERE id = 2")
+    return 200 if db(f"UPDATE wallets SET version = {version + 1} WHERE (id, version) = (2, {version}) RETURNING 1") else 409
+
+
+def with_mutex(db: Database) -> int:
+    with MUTEX:
+        pay(db, "")
+        db("COMMIT")
+    return 200
+
+
+def retried(db: Database) -> int:
+    while True:
+        try:
+            db("ROLLBACK; BEGIN ISOLATION LEVEL SERIALIZABLE")
+            pay(db, "")
+            db("COMMIT")
+            return 200
+        except DatabaseError:
+            pass
+
+
+def with_tokens(db: Database) -> int:
+    """The value from the seeded generator depends on the interleaving."""
+    began = time.monotonic()
+    random.random()
+    db("SELECT 1 FROM payments")
+    values = f"'{os.urandom(8).hex()}', {random.getrandbits(60)}, {int((time.monotonic() - began) * 1000)}"
+    db(f"INSERT INTO payments (token, seeded, millis) VALUES ({values})")
+    return 201
+
+
+def enqueue(db: Database) -> int:
+    db("INSERT INTO jobs VALUES (false)")
+    return 202
+
+
+def work() -> None:
+    db = Database()
+    while True:
+        time.sleep(6)
+        db("UPDATE jobs SET done = true WHERE NOT done; INSERT INTO beats DEFAULT VALUES")
+
+
+ROUTES: dict[str, Callable[[Database], int]] = {
+    "pay": lambda db: pay(db, lock()),
+    "register": register,
+    "comment": comment,
+    "delete": delete,
+    "leave-day": lambda db: leave(db, 1),
+    "leave-night": lambda db: leave(db, 2),
+    "lend": lambda db: transfer(db, 1, 2),
+    "repay": lambda db: transfer(db, 2, 1),
+    "optimistic": optimistic,
+    "mutex": with_mutex,
+    "retried": retried,
+    "tokens": with_tokens,
+    "enqueue": enqueue,
+}
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_POST(self) -> None:
+        db = Database()
+        try:
+            db("BEGIN")
+            status = ROUTES[self.path[1:]](db)
+            db("COMMIT")
+        except DatabaseError:
+            status = 500
+        self.send_response(status)
+        self.end_headers()
+
+
+if not Database()("SELECT 1 FROM pg_tables WHERE tablename = 'wallets'"):
+    Database()(SCHEMA)
+if os.path.exists("worker"):
+    threading.Thread(target=work, daemon=True).start()
+server = http.server.ThreadingHTTPServer(("", 8000), Handler)
+print("ready", flush=True)
+server.serve_forever()

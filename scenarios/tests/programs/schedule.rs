@@ -1,0 +1,123 @@
+//! How a hunt divides its budget, and what its first failure may take of it.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use super::patterns::System;
+use super::project::{Project, assert_has};
+use crate::common::{file, folder};
+
+/// A restart and a pause trigger independent defects with one symptom.
+fn two_defects(name: &str, symptom: &str) -> Project {
+    let project = Project(folder(&format!("programs-schedule-{name}")));
+    let script = format!(
+        "mkdir /data/lock || {symptom}; touch /tmp/serving
+        for tick in 1 2 3 4 5 6 7 8; do
+            IFS=. read before _ </proc/uptime; sleep 1; IFS=. read now _ </proc/uptime
+            [ $((now - before)) -lt 4 ] || {symptom}
+        done; exec sleep infinity"
+    );
+    file(&project.0, "app.sh", &script);
+    let scenario = "protocol = 'program'\nnodes = 1\nduration = '10s'\nswarm.without = 'crash-sites'
+[program]\ncommand = 'sh app.sh'\nlog.never.stuck = '^stuck'";
+    file(&project.0, "s.toml", scenario);
+    project
+}
+
+const EXIT: &str = "{ echo 'error: page 17 is lost'; exit 1; }";
+
+fn cases(hunted: &Value) -> BTreeSet<String> {
+    let cases = hunted["found"][0]["causes"].as_array().unwrap_or_else(|| panic!("{hunted}")).iter();
+    let kinds =
+        |case: &Value| ["kill =", "pause ="].into_iter().filter(|kind| case.to_string().contains(kind)).collect();
+    cases.map(kinds).collect()
+}
+
+#[test]
+fn two_defects_with_one_symptom_keep_a_case_each() {
+    for (name, symptom) in [("exit", EXIT), ("log", "echo stuck")] {
+        let project = two_defects(name, symptom);
+        for runs in [60, 61] {
+            let hunted = project.json(&format!("hunt s.toml --from=0 --runs={runs}"), 1);
+            assert_eq!(cases(&hunted), ["kill =", "pause ="].map(str::to_owned).into(), "{name}: {}", hunted["found"]);
+        }
+    }
+}
+
+#[test]
+fn a_class_of_fault_that_is_known_to_fail_is_postponed() {
+    let project = two_defects("postponed", EXIT);
+    let result = |runs: u64, name: &str| {
+        let hunted = project.json(&format!("hunt s.toml --from=0 --runs={runs}"), 1);
+        let mut patterns = hunted["scenarios"][0]["patterns"].as_array().expect("a list").iter();
+        patterns.find(|pattern| pattern["name"] == name).expect("a pattern")["result"].clone()
+    };
+    assert_eq!([result(7, "power loss"), result(7, "later clock")], ["pending", "tolerated"]);
+    assert_eq!(result(40, "power loss"), "failed");
+}
+
+#[test]
+fn removals_take_a_quarter_of_the_work_under_a_long_time_limit() {
+    let hunted = two_defects("removals", EXIT).json("hunt s.toml --from=0 --runs=12 --for=1h -j1", 1);
+    let costs = hunted["speed"]["cost-by-purpose"].as_object().expect("the costs");
+    let (removal, all) = (costs["removal"].as_u64().expect("a cost"), costs.values().filter_map(Value::as_u64).sum());
+    assert!(removal > 0 && 4 * removal <= all, "{costs:?}");
+}
+
+#[test]
+fn an_announcement_has_the_pattern_the_faults_and_the_message() {
+    let announcement = two_defects("announcement", EXIT).command(&["hunt", "s.toml", "--from=0", "--runs=1"]).stderr;
+    assert_has(&announcement, &["found by the pattern `n1: restart`", "faults kill = {", "page 17 is lost"]);
+}
+
+#[test]
+fn a_few_runs_try_every_short_fault_with_checks_between_them() {
+    for (system, runs) in [(System::cluster("packs"), 8), (System::services("packs"), 11)] {
+        let hunted = system.project.json(&format!("hunt s.toml --from=0 --runs={runs}"), 0);
+        let first = &hunted["scenarios"][0]["patterns"].as_array().expect("a list")[..19];
+        assert!(first.iter().all(|pattern| pattern["cost"] != 0), "{first:?}");
+        assert!(first.iter().filter(|pattern| pattern["result"] == "tolerated").count() >= 14, "{first:?}");
+    }
+}
+
+/// A full tmpfs gives the same results, with as many blocks as it has free.
+#[test]
+fn a_full_disk_writes_the_blocks_that_fit_and_fails_the_next_call() {
+    let project = Project(folder("programs-schedule-short-write"));
+    let program = "import os, time
+fd = os.open('/data/log', os.O_RDWR | os.O_CREAT); os.write(fd, b'a' * 100); time.sleep(2)
+count = os.writev(fd, [b'b' * 5000, b'c' * 15000])
+assert count < 20000 and (100 + count) % 4096 == 0 and os.lseek(fd, 0, os.SEEK_CUR) == 100 + count
+assert os.pread(fd, 99999, 100) == (b'b' * 5000 + b'c' * 15000)[:count]
+try: os.write(fd, b'd' * 20000)
+except OSError as error: print('errno', error.errno, flush=True)
+time.sleep(99)";
+    file(&project.0, "write.py", program);
+    let scenario = |model: u64| {
+        format!(
+            "protocol = 'program'\nnodes = 1\nduration = '5s'\nseeds = '0..4'\nfault = [{{ full-disk = {{ node = 'n1', at = '1s' }} }}]
+[program]\ncommand = '/usr/bin/python3 -S write.py'\nexecution-model = {model}\nlog.never = {{ short = '^errno 28', whole = '^OSError' }}"
+        )
+    };
+    assert_has(&project.run(&scenario(5), 1), &["violated: log/short"]);
+    assert_has(&project.run(&scenario(4), 1), &["violated: log/whole"]);
+}
+
+#[test]
+fn an_idle_server_has_no_blocked_call() {
+    let scenario = "protocol = 'program'\nnodes = 1\nduration = '2s'\nseeds = '0..1'
+[program]\ncommand = '/usr/bin/python3 -S -m http.server'\ntest.after = 'false'";
+    let report = Project(folder("programs-schedule-idle")).run(scenario, 1);
+    assert!(report.contains("command/after") && !report.contains("blocked call"), "{report}");
+}
+
+/// The first command often ends before the shell has created the second.
+#[test]
+fn a_pipeline_keeps_its_snapshot() {
+    let scenario = "protocol = 'program'\nnodes = 1\nduration = '3s'\nseeds = '0..6'\n[program]\nstart = 'ready'
+log.ready = 'ready'\ncommand = \"sh -c 'echo ready; while :; do printf a | cat >/tmp/x; sleep 0.1; done'\"";
+    let project = Project(folder("programs-schedule-pipeline"));
+    let report = project.expect(&["run", &file(&project.0, "s.toml", scenario), "-j1", "--snapshot-memory=1GiB"], 0);
+    assert!(report.contains("restored 5 snapshots") && !report.contains("without a snapshot"), "{report}");
+}

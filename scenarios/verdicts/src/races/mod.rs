@@ -1,0 +1,236 @@
+//! Judges two concurrent requests by the application's own serial executions.
+//!
+//! They must leave a state that one of their two orders gives. This is linearizability with the
+//! implementation as its own specification (Burckhardt et al., "Line-Up", PLDI 2010). The control
+//! runs become more expensive in turn, and only a violation needs all of them.
+
+mod rows;
+#[cfg(test)]
+mod tests;
+
+use serde::{Deserialize, Serialize};
+
+pub use rows::{Changes, MASK, Masks, Row, is_within};
+
+use crate::{Evidence, Pass, Step};
+
+/// The result of one HTTP request.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+pub enum Status {
+    /// It has not been sent.
+    #[default]
+    Unsent,
+    /// The status of its response.
+    Code(u16),
+    /// The connection has ended without a response, or none has come in time.
+    Unanswered,
+}
+
+impl Status {
+    fn is_success(self) -> bool {
+        matches!(self, Status::Code(..400))
+    }
+
+    /// Status 503 asks the client to retry (RFC 9110 §15.6.4), so it is a clean refusal.
+    pub fn is_error(self) -> bool {
+        matches!(self, Status::Code(500..=502 | 504..) | Status::Unanswered)
+    }
+}
+
+/// The database after some of the two requests.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct State {
+    /// In the order of the suite.
+    pub statuses: [Status; 2],
+    /// The changes since the moment before both.
+    pub changes: Changes,
+}
+
+/// What one run has observed.
+#[derive(Clone, Debug, Default)]
+pub struct Execution {
+    /// A serial order may have a state after its first request, besides the final one.
+    pub states: Vec<State>,
+    /// The text of the two requests.
+    pub inputs: String,
+}
+
+/// How a serial order is executed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Variant {
+    /// From the same moment as the trial.
+    Same,
+    /// Later and more slowly, with advanced sequences and other entropy.
+    Later,
+    /// Without a pause between the requests, and with a long wait for background work.
+    Patient,
+    /// After another start-up, because a generator that a program has seeded varies only then.
+    OtherStartup,
+}
+
+/// A control run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Control {
+    /// One request after the other, beginning with the one at this index.
+    Serial(usize, Variant),
+    /// A long time without a request.
+    Idle,
+    /// The trial again, with a long wait for background work.
+    Patient,
+}
+
+/// A trial: two requests whose executions were made to overlap.
+#[derive(Clone, Debug)]
+pub struct Race {
+    /// Whether it is one request twice, which has only one order.
+    pub is_symmetric: bool,
+    /// Whether the overlap was the intended one.
+    pub has_overlapped: bool,
+    /// Its result.
+    pub state: State,
+    /// The tables and columns that the user ignores.
+    pub ignored: Vec<String>,
+}
+
+/// The result of a trial.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Verdict {
+    /// A serial order has the same successes and the same state.
+    Serializable(Pass),
+    /// The same, but the requests have not overlapped as intended.
+    Missed,
+    /// The state is valid, but no serial order has these successes. A refusal is often deliberate.
+    ToReview,
+    /// No serial order gives the state. These changes lead to it from the closest one.
+    WrongState(Changes),
+    /// A request has a server error that it has in no serial order.
+    NewError,
+    /// One request needs a value that the other generates, or one that expires, so clients cannot
+    /// send them at once.
+    Dependent,
+    /// A control run has no result.
+    Undecided,
+}
+
+/// The control runs so far. One that could not complete has `None`.
+pub type Results = [(Control, Option<Execution>)];
+
+/// The serial states that are known so far.
+struct Specification<'a> {
+    race: &'a Race,
+    results: &'a Results,
+    states: Vec<&'a State>,
+    masks: Masks,
+}
+
+impl Race {
+    /// Returns the next control run, or the verdict with the masks that it rests on.
+    pub fn step(&self, results: &Results) -> Step<Control, (Verdict, Masks)> {
+        let masks = Masks { ignored: self.ignored.iter().cloned().collect(), ..Masks::default() };
+        let nothing = State::default();
+        let mut specification = Specification { race: self, results, states: vec![&nothing], masks };
+        match specification.judge() {
+            Ok(verdict) | Err(Step::Done(verdict)) => Step::Done((verdict, specification.masks)),
+            Err(Step::Run(control)) => Step::Run(control),
+        }
+    }
+}
+
+/// Ends a judgement early.
+type Interruption = Step<Control, Verdict>;
+
+fn statuses(execution: &Execution) -> Vec<[Status; 2]> {
+    execution.states.iter().map(|state| state.statuses).collect()
+}
+
+impl<'a> Specification<'a> {
+    fn result(&self, control: Control) -> Result<&'a Execution, Interruption> {
+        let (_, result) = self.results.iter().find(|(known, _)| *known == control).ok_or(Step::Run(control))?;
+        result.as_ref().ok_or(Step::Done(Verdict::Undecided))
+    }
+
+    /// Adds a serial execution, and the columns in which it differs from the first of its order.
+    fn add(&mut self, first: usize, variant: Variant) -> Result<(), Interruption> {
+        let usual = self.result(Control::Serial(first, Variant::Same))?;
+        let varied = self.result(Control::Serial(first, variant))?;
+        match variant {
+            Variant::Later if statuses(varied) != statuses(usual) => return Err(Step::Done(Verdict::Dependent)),
+            Variant::OtherStartup if statuses(varied) != statuses(usual) => return Err(Step::Done(Verdict::Undecided)),
+            Variant::Same | Variant::Patient => {}
+            Variant::Later | Variant::OtherStartup => {
+                for (one, other) in usual.states.iter().zip(&varied.states) {
+                    self.masks.learn([(&one.changes, &usual.inputs), (&other.changes, &varied.inputs)]);
+                }
+            }
+        }
+        // The rows from before the requests are others after another start-up.
+        self.states.extend(varied.states.iter().filter(|_| variant != Variant::OtherStartup));
+        Ok(())
+    }
+
+    fn judge(&mut self) -> Result<Verdict, Interruption> {
+        let (trial, orders) = (&self.race.state, 0..if self.race.is_symmetric { 1 } else { 2 });
+        for (first, variant) in orders.clone().flat_map(|first| [(first, Variant::Same), (first, Variant::Later)]) {
+            self.add(first, variant)?;
+            if let verdict @ (Verdict::Serializable(_) | Verdict::Missed) = self.compare(trial) {
+                return Ok(verdict);
+            }
+        }
+        // Only the error remains to be excused if the state is valid, and a pause can hide that.
+        if self.compare(trial) == Verdict::NewError {
+            orders.clone().try_for_each(|first| self.add(first, Variant::Patient))?;
+        }
+        self.require_wrong_state(trial)?;
+
+        let idle = self.result(Control::Idle)?.states.iter().flat_map(|state| state.changes.rows());
+        self.masks.busy.extend(idle.map(|(row, _)| row.table.clone()));
+        self.require_wrong_state(trial)?;
+
+        let settled = self.result(Control::Patient)?.states.last().ok_or(Step::Done(Verdict::Undecided))?;
+        for variant in [Variant::Patient, Variant::OtherStartup] {
+            orders.clone().try_for_each(|first| self.add(first, variant))?;
+            self.require_wrong_state(trial)?;
+            self.require_wrong_state(settled)?;
+        }
+        Ok(self.compare(trial))
+    }
+
+    fn require_wrong_state(&self, state: &State) -> Result<(), Interruption> {
+        match self.compare(state) {
+            Verdict::WrongState(_) => Ok(()),
+            other => Err(Step::Done(other)),
+        }
+    }
+
+    /// Returns which requests have a property. The two copies of one request are interchangeable.
+    fn requests_with(&self, state: &State, has: fn(Status) -> bool) -> [bool; 2] {
+        let [one, other] = state.statuses.map(has);
+        if self.race.is_symmetric { [one || other, one && other] } else { [one, other] }
+    }
+
+    /// A request that has failed may count as not executed, but one that has succeeded may not.
+    fn compare(&self, trial: &State) -> Verdict {
+        let own = self.masks.apply(&trial.changes);
+        let is_complete = |state: &&State| !state.statuses.contains(&Status::Unsent);
+        let successes = |state: &State| self.requests_with(state, Status::is_success);
+        let serial = self.states.iter().copied();
+        let equal = Vec::from_iter(serial.clone().filter(|state| self.masks.apply(&state.changes) == own));
+        if !equal.iter().any(|state| is_complete(state) || successes(state) == successes(trial)) {
+            let distance =
+                |state: &State| (successes(state) != successes(trial), own.since(&self.masks.apply(&state.changes)));
+            let candidates = serial.filter(|state| is_complete(state) || successes(state) == successes(trial));
+            let closest = candidates.map(distance).min_by_key(|(differs, changes)| (*differs, changes.cells().len()));
+            return closest.map_or(Verdict::Undecided, |(_, changes)| Verdict::WrongState(changes));
+        }
+        let errs = |state: &State, index: usize| self.requests_with(state, Status::is_error)[index];
+        if (0..2).any(|index| errs(trial, index) && !serial.clone().any(|state| errs(state, index))) {
+            return Verdict::NewError;
+        }
+        let check_passed = equal.iter().any(|state| is_complete(state) && successes(state) == successes(trial));
+        match (Evidence { fault_acted: self.race.has_overlapped, check_followed: true, check_passed }).pass() {
+            Some(pass) => Verdict::Serializable(pass),
+            None if check_passed => Verdict::Missed,
+            None => Verdict::ToReview,
+        }
+    }
+}

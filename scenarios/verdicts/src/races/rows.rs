@@ -1,0 +1,107 @@
+//! The changes of a database, and the columns that a comparison must ignore.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The value of a masked cell.
+pub const MASK: &str = "*";
+
+/// A shorter value may occur in a request by chance.
+const MIN_INPUT: usize = 4;
+
+/// One row of a table.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Row {
+    /// The name of the table.
+    pub table: String,
+    /// Each column, or JSON path within one, with its value as JSON.
+    pub cells: Vec<(String, String)>,
+}
+
+/// How often each row was added, or removed if the number is negative. An update does both.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Changes(BTreeMap<Row, i64>);
+
+impl FromIterator<(Row, i64)> for Changes {
+    fn from_iter<I: IntoIterator<Item = (Row, i64)>>(rows: I) -> Changes {
+        let mut counts = BTreeMap::new();
+        rows.into_iter().for_each(|(row, count)| *counts.entry(row).or_default() += count);
+        counts.retain(|_, count| *count != 0);
+        Changes(counts)
+    }
+}
+
+impl Changes {
+    /// Returns the rows with their counts, sorted by table.
+    pub fn rows(&self) -> impl Iterator<Item = (&Row, i64)> + Clone {
+        self.0.iter().map(|(row, count)| (row, *count))
+    }
+
+    /// Returns the changes that lead from the `other` state to this one.
+    pub(super) fn since(&self, other: &Changes) -> Changes {
+        self.rows()
+            .chain(other.rows().map(|(row, count)| (row, -count)))
+            .map(|(row, count)| (row.clone(), count))
+            .collect()
+    }
+
+    /// Returns the net change of each value in each `TABLE.COLUMN`. The unchanged cells of an
+    /// updated row cancel out.
+    pub fn cells(&self) -> BTreeMap<(String, &str), i64> {
+        let mut counts = BTreeMap::new();
+        for (Row { table, cells }, count) in self.rows() {
+            for (column, value) in cells {
+                *counts.entry((format!("{table}.{column}"), value.as_str())).or_default() += count;
+            }
+        }
+        counts.retain(|_, count| *count != 0);
+        counts
+    }
+}
+
+/// What a comparison leaves out.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Masks {
+    /// The columns whose new values differ between two executions of one order, such as ids, times
+    /// and tokens. It still counts whether such a value is null or zero.
+    pub varying: BTreeSet<String>,
+    /// The tables that change without a request.
+    pub busy: BTreeSet<String>,
+    /// The tables and columns that the user has named.
+    pub ignored: BTreeSet<String>,
+}
+
+/// Returns whether `name` is `parent`, or a column or a JSON path within it.
+pub fn is_within(name: &str, parent: &str) -> bool {
+    name.strip_prefix(parent).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+}
+
+impl Masks {
+    /// Learns from two executions of one order, each with the text of its requests. A value from
+    /// that text is an input, even if the suite has chosen it at random.
+    pub(super) fn learn(&mut self, executions: [(&Changes, &str); 2]) {
+        let has_same_inputs = executions[0].1 == executions[1].1;
+        let [one, other] = executions.map(|(changes, inputs)| {
+            let is_input = |value: &str| !has_same_inputs && value.len() >= MIN_INPUT && inputs.contains(value);
+            let cells = changes.cells().into_iter();
+            BTreeSet::from_iter(cells.filter(|((_, value), count)| *count > 0 && !is_input(value.trim_matches('"'))))
+        });
+        self.varying.extend(one.symmetric_difference(&other).map(|((column, _), _)| column.clone()));
+    }
+
+    pub(super) fn apply(&self, changes: &Changes) -> Changes {
+        let is_ignored = |name: &str| self.ignored.iter().any(|parent| is_within(name, parent));
+        let mask = |Row { table, cells }: &Row| {
+            let cells = cells.iter().filter_map(|(column, value)| {
+                let name = format!("{table}.{column}");
+                let is_masked = self.varying.contains(&name) && !["null", "0"].contains(&value.as_str());
+                (!is_ignored(&name)).then(|| (column.clone(), if is_masked { MASK.to_owned() } else { value.clone() }))
+            });
+            // The elements of an array may be in any order.
+            let mut cells = Vec::from_iter(cells);
+            cells.sort();
+            Row { table: table.clone(), cells }
+        };
+        let compared = changes.rows().filter(|(row, _)| !self.busy.contains(&row.table) && !is_ignored(&row.table));
+        compared.map(|(row, count)| (mask(row), count)).collect()
+    }
+}

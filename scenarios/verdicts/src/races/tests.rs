@@ -1,0 +1,136 @@
+//! Judges scripted applications.
+
+use super::Control::{Idle, Serial};
+use super::Variant::{Later, OtherStartup, Patient, Same};
+use super::*;
+use crate::testing::PASS;
+
+/// Reads statuses, of which 0 is unsent, and rows such as `-w b=10; +w b=7`.
+fn state(statuses: [u16; 2], rows: &str) -> State {
+    let row = |text: &str| {
+        let (table, cells) = text[1..].split_once(' ').expect("a table and its cells");
+        let cells =
+            cells.split(' ').filter_map(|cell| cell.split_once('=')).map(|(name, value)| (name.into(), value.into()));
+        (Row { table: table.to_owned(), cells: cells.collect() }, if text.starts_with('-') { -1 } else { 1 })
+    };
+    let statuses = statuses.map(|code| if code == 0 { Status::Unsent } else { Status::Code(code) });
+    State { statuses, changes: rows.split("; ").filter(|row| !row.is_empty()).map(row).collect() }
+}
+
+fn twice(statuses: [u16; 2], rows: &str) -> Race {
+    Race { is_symmetric: true, has_overlapped: true, state: state(statuses, rows), ignored: Vec::new() }
+}
+
+/// Returns the verdict and the number of control runs. One without states cannot complete.
+fn judge(race: &Race, system: impl Fn(Control) -> Option<Vec<State>>) -> (Verdict, usize) {
+    let mut results = Vec::new();
+    loop {
+        let control = match race.step(&results) {
+            Step::Run(control) => control,
+            Step::Done((verdict, _)) => return (verdict, results.len()),
+        };
+        let usual = if control == Idle { State::default() } else { race.state.clone() };
+        let states = system(control).unwrap_or(vec![usual]);
+        let inputs = if matches!(control, Serial(_, OtherStartup)) { "name=maple" } else { "name=birch" }.to_owned();
+        results.push((control, (!states.is_empty()).then_some(Execution { states, inputs })));
+    }
+}
+
+/// A payment of 3 from a balance of 10, with the time of the update.
+fn wallet(control: Control) -> Option<Vec<State>> {
+    let Serial(_, variant) = control else { return None };
+    let after = |statuses, balance| state(statuses, &format!("-w b=10 t=1; +w b={balance} t={}", 20 + variant as u8));
+    Some(vec![after([200, 0], 7), after([200, 200], 4)])
+}
+
+fn paid(statuses: [u16; 2], balance: u8) -> Race {
+    twice(statuses, &format!("-w b=10 t=1; +w b={balance} t=9"))
+}
+
+fn is_wrong((verdict, _): (Verdict, usize)) -> bool {
+    matches!(verdict, Verdict::WrongState(_))
+}
+
+#[test]
+fn a_lost_update_needs_all_controls_and_a_pass_needs_two() {
+    let difference = state([0, 0], "-w b=4 t=*; +w b=7 t=*").changes;
+    assert_eq!(judge(&paid([200, 200], 7), wallet), (Verdict::WrongState(difference), 6));
+    assert_eq!(judge(&paid([200, 200], 4), wallet), (Verdict::Serializable(PASS), 2));
+    assert_eq!(judge(&Race { has_overlapped: false, ..paid([200, 200], 4) }, wallet).0, Verdict::Missed);
+}
+
+#[test]
+fn a_refusal_is_clean_only_with_a_valid_state() {
+    for statuses in [[200, 409], [409, 200], [503, 200]] {
+        assert_eq!(judge(&paid(statuses, 7), wallet).0, Verdict::ToReview);
+        assert!(is_wrong(judge(&paid(statuses, 6), wallet)));
+    }
+    assert_eq!(judge(&twice([409, 409], ""), wallet).0, Verdict::ToReview);
+    assert!(is_wrong(judge(&twice([200, 409], ""), wallet)));
+}
+
+#[test]
+fn a_server_error_counts_only_if_it_is_new() {
+    assert_eq!(judge(&paid([500, 200], 7), wallet).0, Verdict::NewError);
+    let always = |_| Some(vec![state([200, 500], "+u n=1")]);
+    assert_eq!(judge(&twice([500, 200], "+u n=1"), always).0, Verdict::Serializable(PASS));
+    assert!(Status::Unanswered.is_error());
+}
+
+#[test]
+fn either_order_is_valid_but_no_mixture() {
+    let last_wins = |control| match control {
+        Serial(first, _) => Some(vec![state([200, 200], ["+t x=b y=b", "+t x=a y=a"][first])]),
+        _ => None,
+    };
+    let pair = |rows| Race { is_symmetric: false, ..twice([200, 200], rows) };
+    assert_eq!(judge(&pair("+t x=b y=b"), last_wins), (Verdict::Serializable(PASS), 1));
+    assert_eq!(judge(&pair("+t x=a y=a"), last_wins), (Verdict::Serializable(PASS), 3));
+    assert!(is_wrong(judge(&pair("+t x=a y=b"), last_wins)));
+}
+
+#[test]
+fn a_mask_keeps_null_and_the_user_can_ignore_anything() {
+    assert!(is_wrong(judge(&twice([200, 200], "-w b=10 t=1; +w b=4 t=null"), wallet)));
+    for (name, is_effective) in [("w", true), ("w.b", true), ("w.t", false), ("wb", false)] {
+        let race = Race { ignored: vec![name.to_owned()], ..paid([200, 200], 7) };
+        assert_eq!(is_wrong(judge(&race, wallet)), !is_effective, "{name}");
+    }
+}
+
+#[test]
+fn background_work_is_no_violation() {
+    let beating = |control| wallet(control).or((control == Idle).then(|| vec![state([0, 0], "+beats n=1")]));
+    assert_eq!(
+        judge(&twice([200, 200], "-w b=10 t=1; +w b=4 t=9; +beats n=1"), beating).0,
+        Verdict::Serializable(PASS)
+    );
+    assert!(is_wrong(judge(&paid([200, 200], 7), beating)));
+    let late = |control| wallet(control).or((control != Idle).then(|| vec![paid([200, 200], 4).state]));
+    assert_eq!(judge(&paid([200, 200], 7), late).0, Verdict::Serializable(PASS));
+}
+
+#[test]
+fn a_seeded_generator_is_masked_but_a_random_input_is_not() {
+    let system = |control| match control {
+        Serial(_, OtherStartup) => Some(vec![state([200, 200], "+u name=maple token=3333")]),
+        Serial(..) => Some(vec![state([200, 200], "+u name=birch token=1111")]),
+        _ => None,
+    };
+    assert_eq!(judge(&twice([200, 200], "+u name=birch token=2222"), system).0, Verdict::Serializable(PASS));
+    assert!(is_wrong(judge(&twice([200, 200], "+u name=old token=2222"), system)));
+}
+
+#[test]
+fn a_missing_or_deviating_control_prevents_a_violation() {
+    let with = |odd: Control, states: &[State]| {
+        judge(&paid([200, 200], 7), |control| if control == odd { Some(states.to_vec()) } else { wallet(control) }).0
+    };
+    for control in
+        [Same, Later, Patient, OtherStartup].map(|it| Serial(0, it)).into_iter().chain([Idle, Control::Patient])
+    {
+        assert_eq!(with(control, &[]), Verdict::Undecided);
+    }
+    assert_eq!(with(Serial(0, Later), &[state([200, 404], "")]), Verdict::Dependent);
+    assert_eq!(with(Serial(0, OtherStartup), &[state([200, 404], "")]), Verdict::Undecided);
+}
