@@ -117,10 +117,10 @@ pub(crate) fn find<'a>(recording: &'a Recording, traffic: &'a Traffic, shown: Pl
     let now = recording.event(shown).at;
     let mut search =
         Search { recording, traffic, shown, now, requests, habits: BTreeMap::new(), usual_errors: BTreeSet::new() };
+    search.learn_habits();
     if recording.violation().is_some_and(|violation| violation.signature.starts_with("race/")) {
         return search.racing_pair();
     }
-    search.learn_habits();
     let mut last = search.last_requests();
     let related = last.first().filter(|_| last.len() > 1).map(|first| first.exchange);
     let mut suspects = search.abnormal(related);

@@ -26,14 +26,13 @@ pub(super) fn present_trials(
 
 /// Returns what a run without a violation shows. A clean refusal is a valid fix.
 pub(super) fn observe(verdict: &Verdict, report: Option<&RequestReport>) -> Observation {
-    match report.and_then(|report| report.race.as_ref()).map(|race| race.observation) {
-        // It may have a wrong state that its control runs could not confirm.
-        Some(trials::Observation::Undecided) => Observation::Unclear,
-        result => {
-            let is_judged = matches!(result, Some(trials::Observation::Tolerated(_) | trials::Observation::Saved));
-            let evidence =
-                Evidence { fault_acted: is_judged, check_followed: is_judged, check_passed: *verdict == Verdict::Pass };
-            evidence.pass().map_or(Observation::Ineffective, Observation::Passed)
-        }
+    let race = report.and_then(|report| report.race.as_ref());
+    if race.is_some_and(|race| race.is_unclear) {
+        return Observation::Unclear;
     }
+    let is_judged = race
+        .is_some_and(|race| matches!(race.observation, trials::Observation::Tolerated(_) | trials::Observation::Saved));
+    let evidence =
+        Evidence { fault_acted: is_judged, check_followed: is_judged, check_passed: *verdict == Verdict::Pass };
+    evidence.pass().map_or(Observation::Ineffective, Observation::Passed)
 }

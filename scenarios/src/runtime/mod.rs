@@ -219,6 +219,9 @@ pub(crate) trait Runtime: Any + Sync {
     /// Masks these secrets in the verdicts and traces of all runs.
     fn conceal(&self, _secrets: Vec<String>) {}
 
+    /// Masks those secrets in a text.
+    fn mask(&self, _: &mut String) {}
+
     /// Makes all further runs add what they read to the [`identity`](Runtime::identity).
     fn track_inputs(&self) {}
 

@@ -153,7 +153,7 @@ fn a_failure_without_faults_is_a_problem_of_the_set_up() {
     app.with(&[("api", "sleep 0.1; echo bad configuration; exit 1", "")]);
     app.hunt(3, &["set-up a run without faults fails", "bad configuration", "no verdict in 1 run"]);
     app.0.expect(&["inspect", "--boot", "compose.yaml"], 1);
-    app.with(&[("api", "sleep 9; exit 1", "")]).hunt(1, &["this failure is not the effect of a fault"]);
+    app.with(&[("api", "sleep 9; exit 1", "")]).hunt(1, &["a bug that needs no fault"]);
 }
 
 #[test]

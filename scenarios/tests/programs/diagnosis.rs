@@ -78,17 +78,12 @@ fn a_hang_shows_the_blocked_call_and_whether_the_peer_has_the_connection() {
     let waiting = ["blocked calls:", "worker: `stuck ask work` (process 2) in read since 1", "without a timeout"];
     let connection = ["to server:7000: no response since it sent data at 1"];
     let report = project.run(CLUSTER, 1);
-    assert_order(
-        &report,
-        &[&waiting[..], &connection, &["server still has the connection", "in accept since"]].concat(),
-    );
+    assert_order(&report, &[&waiting[..], &connection, &["server still has the connection"]].concat());
+    assert!(!report.contains("in accept since"), "{report}");
 
     let power_loss = format!("{CLUSTER}[[fault]]\ncrash = {{ node = \"server\", at = \"2s\", for = \"1s\" }}\n");
     let report = project.run(&power_loss, 1);
-    assert_order(
-        &report,
-        &[&waiting[..], &connection, &["server no longer has the connection", "accept since 2.99"]].concat(),
-    );
+    assert_order(&report, &[&waiting[..], &connection, &["server no longer has the connection"]].concat());
 }
 
 #[test]

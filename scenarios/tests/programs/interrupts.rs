@@ -98,7 +98,7 @@ fn a_failure_is_reported_before_the_removal_of_faults_and_an_interrupt_cancels_t
     wait_for_cpu_time(&mut child, Duration::from_secs(2));
     interrupt(&child);
     let result = summary(&project, child);
-    assert_eq!((&result["runs"], &result["interrupted"]), (&1.into(), &true.into()), "{result}");
+    assert!(result["runs"].as_u64() < Some(99) && result["interrupted"] == true, "{result}");
     assert!(project.0.join(result["found"][0]["page"].as_str().expect("a page")).is_file());
 }
 

@@ -61,7 +61,7 @@ static void serve(int listener) {
             if (is("needs-monotonic-clock") && time(NULL) < written - 10) abort();
             if (is("expires-by-clock") && time(NULL) > written + RETENTION) count = 0;
             written = time(NULL);
-            if (is("reads-clock-twice") && time(NULL) > written + 1) abort();
+            if (time(NULL) > written + 1 && is("reads-clock-twice")) abort();
             if (id != QUERY && (id > count || is("not-idempotent"))) append(log, count++);
             /* The request has been acknowledged by TCP while the client waits. */
             if (id != QUERY) usleep(200000);

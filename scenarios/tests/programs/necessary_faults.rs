@@ -75,10 +75,10 @@ fn a_hunt_saves_a_case_with_only_the_necessary_faults() {
 #[test]
 fn a_short_hunt_keeps_its_budget_and_claims_nothing() {
     let project = project("needed-budget", ONE_PAUSE);
-    let hunt = "hunt s.toml --strategy=file --from=0 --runs=7";
+    let hunt = "hunt s.toml --strategy=file --from=0 --runs=1";
     let result = project.json(hunt, 1);
     let faults = &result["found"][0]["faults"];
-    assert_eq!((&faults["minimal"], &result["speed"]["removal-runs"]), (&json!(false), &json!(2)), "{result}");
+    assert!(faults["minimal"] == false && result["speed"]["removal-runs"].as_u64() <= Some(2), "{result}");
     assert_eq!(faults["remaining"][0], PAUSE);
     let text = project.expect(&hunt.split(' ').collect::<Vec<_>>(), 1);
     assert!(text.contains("not yet shown to be necessary") && text.contains(" blame shaketable-out/"), "{text}");

@@ -11,7 +11,7 @@ use crate::common::{file, folder};
 /// A pattern, its target, and a mistake in `ledger.c`.
 const SERVICE_CASES: [(&str, &str, &str); 39] = [
     ("restart", "db", "keeps-lock"),
-    ("pause", "db", "reuses-connection"),
+    ("pause", "db", "never-reconnects"),
     ("power loss", "all", "no-sync"),
     ("partition", "db", "never-reconnects"),
     ("lost response", "db", "not-idempotent"),
@@ -57,7 +57,7 @@ const CLUSTER_CASES: [(&str, &str, &str); 9] = [
     ("power loss in a catch-up", "n1", "bulk-mode"),
     ("restart after a burst of writes", "n1", "no-snapshots"),
     ("restart of all after failovers", "n3", "small-term"),
-    ("restart of the others in an isolation", "n1", "empty-after-restart"),
+    ("restart in an isolation", "n2", "needs-peer-at-start"),
     ("restart of the others", "leader", "empty-after-restart"),
     ("returning clients", "all", "empty-after-restart"),
     ("restarts during elections", "all", "volatile-term"),
@@ -96,13 +96,16 @@ fn patterns(hunted: &Value) -> &[Value] {
     hunted["scenarios"][0]["patterns"].as_array().unwrap_or_else(|| panic!("{hunted}"))
 }
 
+fn names(hunted: &Value) -> Vec<(String, String)> {
+    let text = |value: &Value| value.as_str().expect("text").to_owned();
+    patterns(hunted).iter().map(|one| (text(&one["name"]), text(&one["target"]))).collect()
+}
+
 impl System {
     fn new(project: Project, scenario: fn(&str) -> String) -> System {
         file(&project.0, "s.toml", &scenario(""));
         let hunted = project.json("hunt s.toml --from=0 --runs=1 --out=list", 0);
-        let text = |value: &Value| value.as_str().expect("text").to_owned();
-        let list = patterns(&hunted).iter().map(|one| (text(&one["name"]), text(&one["target"]))).collect();
-        System { project, scenario, list }
+        System { project, scenario, list: names(&hunted) }
     }
 
     pub(crate) fn services(name: &str) -> System {
@@ -115,13 +118,21 @@ impl System {
 
     /// Runs one pattern, as the only run of its own shard, and returns its result.
     pub(crate) fn result(&self, (name, target): (&str, &str), mistake: &str, seed: u64) -> String {
-        let index = self.list.iter().position(|known| known.0 == name && known.1 == target);
-        let index = index.unwrap_or_else(|| panic!("{name} of {target} is not in {:?}", self.list));
-        let (shard, shards) = (index + 1, self.list.len());
         file(&self.project.0, "s.toml", &(self.scenario)(mistake));
-        let options = format!("--from={seed} --runs={shards} --shard={shard}/{shards} --out=out-{seed}-{mistake}");
-        let hunted = self.project.json(&format!("hunt s.toml {options}"), 0);
-        patterns(&hunted)[index]["result"].as_str().expect("a result").to_owned()
+        let index_in = |list: &[(String, String)]| {
+            let index = list.iter().position(|known| known.0 == name && known.1 == target);
+            (index.unwrap_or_else(|| panic!("{name} of {target} is not in {list:?}")), list.len())
+        };
+        let hunt = |(index, shards): (usize, usize)| {
+            let options =
+                format!("--from={seed} --runs={shards} --shard={}/{shards} --out=out-{seed}-{mistake}", index + 1);
+            self.project.json(&format!("hunt s.toml {options}"), 0)
+        };
+        // The order depends on the cost of the run without faults, so it may be another.
+        let hunted = hunt(index_in(&self.list));
+        let own = index_in(&names(&hunted));
+        let hunted = if own == index_in(&self.list) { hunted } else { hunt(own) };
+        patterns(&hunted)[own.0]["result"].as_str().expect("a result").to_owned()
     }
 
     fn assert_decides(&self, cases: &[(&str, &str, &str)]) {
@@ -208,8 +219,8 @@ fn every_action_has_a_case_and_each_short_fault_precedes_the_long_ones() {
     let cases = SERVICE_CASES.iter().chain(&CLUSTER_CASES).map(|case| case.0);
     assert_eq!(listed, cases.chain(["preemption"]).map(action).collect());
 
-    let first_pass = BTreeSet::from_iter(services.list[..21].iter().map(|(name, _)| name.as_str()));
-    assert!(first_pass.len() == 21 && first_pass.contains("later clock"), "{first_pass:?}");
+    let first_pass = BTreeSet::from_iter(services.list[..22].iter().map(|(name, _)| name.as_str()));
+    assert!(first_pass.len() == 22 && first_pass.contains("later clock"), "{first_pass:?}");
     assert!(first_pass.iter().all(|name| !name.contains("outage") && !name.contains("isolation")), "{first_pass:?}");
     for condition in CONDITIONS {
         let (actions, targets): (BTreeSet<_>, BTreeSet<_>) =
@@ -245,9 +256,9 @@ fn a_scenario_limits_the_list() {
 fn a_hunt_says_how_far_it_got_and_merged_shards_add_up() {
     let system = System::services("progress");
     let (project, all) = (&system.project, system.list.len());
-    file(&project.0, "s.toml", &services("keeps-lock"));
-    let text = project.expect(&["hunt", "s.toml", "--from=0", "--runs=2"], 1);
-    let progress = format!("1 of {all} fault patterns tried, 1 failed (db: restart), {} remain", all - 1);
+    file(&project.0, "s.toml", &services("few-reconnects"));
+    let text = project.expect(&["hunt", "s.toml", "--from=0", "--runs=6"], 1);
+    let progress = format!("of {all} fault patterns tried, 1 failed (db: restarts)");
     assert_has(&text, &[&progress, "resume the hunt for about", "outages longer than 30min"]);
 
     file(&project.0, "s.toml", &services(""));

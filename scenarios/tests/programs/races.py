@@ -125,7 +125,7 @@ def with_tokens(db: Database) -> int:
     """The value from the seeded generator depends on the interleaving."""
     began = time.monotonic()
     random.random()
-    db("SELECT 1 FROM payments")
+    db("INSERT INTO payments DEFAULT VALUES")
     values = f"'{os.urandom(8).hex()}', {random.getrandbits(60)}, {int((time.monotonic() - began) * 1000)}"
     db(f"INSERT INTO payments (token, seeded, millis) VALUES ({values})")
     return 201

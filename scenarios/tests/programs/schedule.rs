@@ -53,8 +53,8 @@ fn a_class_of_fault_that_is_known_to_fail_is_postponed() {
         let mut patterns = hunted["scenarios"][0]["patterns"].as_array().expect("a list").iter();
         patterns.find(|pattern| pattern["name"] == name).expect("a pattern")["result"].clone()
     };
-    assert_eq!([result(7, "power loss"), result(7, "later clock")], ["pending", "tolerated"]);
-    assert_eq!(result(40, "power loss"), "failed");
+    assert_eq!([result(8, "rolling restart"), result(8, "later clock")], ["pending", "tolerated"]);
+    assert_eq!(result(50, "rolling restart"), "failed");
 }
 
 #[test]
@@ -68,12 +68,12 @@ fn removals_take_a_quarter_of_the_work_under_a_long_time_limit() {
 #[test]
 fn an_announcement_has_the_pattern_the_faults_and_the_message() {
     let announcement = two_defects("announcement", EXIT).command(&["hunt", "s.toml", "--from=0", "--runs=1"]).stderr;
-    assert_has(&announcement, &["found by the pattern `n1: restart`", "faults kill = {", "page 17 is lost"]);
+    assert_has(&announcement, &["found by the pattern `n1: restarts`", "faults kill = {", "page 17 is lost"]);
 }
 
 #[test]
 fn a_few_runs_try_every_short_fault_with_checks_between_them() {
-    for (system, runs) in [(System::cluster("packs"), 8), (System::services("packs"), 11)] {
+    for (system, runs) in [(System::cluster("packs"), 9), (System::services("packs"), 12)] {
         let hunted = system.project.json(&format!("hunt s.toml --from=0 --runs={runs}"), 0);
         let first = &hunted["scenarios"][0]["patterns"].as_array().expect("a list")[..19];
         assert!(first.iter().all(|pattern| pattern["cost"] != 0), "{first:?}");

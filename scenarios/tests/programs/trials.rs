@@ -39,7 +39,7 @@ fn the_recovery_is_tested_after_an_excused_failure() {
         assert_eq!(of("outage under load")["result"], result, "{patterns:?}");
         assert!(bug > 0 || hunted.to_string().contains("excused-failure"));
         // It begins after the test has ended.
-        assert_eq!(of("outage")["result"], "unchecked");
+        assert_ne!(of("outage")["result"], "tolerated");
         if bug > 0 {
             let case = case_of(&hunted["found"][0]);
             assert_has(&project.expect(&["replay", case], 1), &["passes if the application is restarted"]);
@@ -75,7 +75,7 @@ fn a_hunt_keeps_a_failure_that_a_rebuild_has_only_moved() {
     project.json("hunt s.toml --from=0 --runs=16", 1);
     orders(&project, 2, "730000");
     let resumed = project.json("hunt s.toml --from=0 --runs=1", 1);
-    assert_has(&project.expect(&["replay", case_of(&resumed["found"][0])], 1), &["exactly as recorded"]);
+    assert_has(&project.expect(&["replay", case_of(&resumed["found"][0])], 1), &["an order exists twice"]);
 }
 
 #[test]

@@ -84,11 +84,14 @@ impl Needs {
     }
 
     /// Returns the index of the case that stands for this failure, among those with its symptom.
-    /// Returns `None` if it needs a case of its own.
-    pub fn case_among(self, cases: &[Needs]) -> Option<usize> {
+    /// Returns `None` if it needs a case of its own. Unless restarts are known to fail, a trial
+    /// with a power loss more likely shows a missing sync than the defect of a case with kills.
+    pub fn case_among(self, cases: &[Needs], do_restarts_fail: bool) -> Option<usize> {
         let first = |matches: &dyn Fn(Needs) -> bool| cases.iter().copied().position(matches);
+        let is_restart_enough = do_restarts_fail || self.certainty == Certainty::Unknown;
         first(&|case| case.classes == self.classes)
-            .or_else(|| first(&|case| self.classes.suffices_for(case.classes)))
+            .or_else(|| first(&|case| self.classes.contains(case.classes)))
+            .or_else(|| first(&|case| is_restart_enough && self.classes.suffices_for(case.classes)))
             .or_else(|| first(&|case| self.supersedes(case)))
             // The class that one of them lacks may be irrelevant to the other.
             .or_else(|| first(&|case| case.certainty.max(self.certainty) == Certainty::Unknown))
@@ -149,7 +152,7 @@ mod tests {
 
     fn case_of(run: (&str, Certainty), cases: &[(&str, Certainty)]) -> Option<usize> {
         let needs = |&(letters, certainty): &(&str, Certainty)| Needs { classes: classes(letters), certainty };
-        needs(&run).case_among(&Vec::from_iter(cases.iter().map(needs)))
+        needs(&run).case_among(&Vec::from_iter(cases.iter().map(needs)), true)
     }
 
     #[test]
@@ -169,6 +172,13 @@ mod tests {
         assert_eq!(case_of(("pd", Unknown), &[("nr", Unknown)]), Some(0));
         assert_eq!(case_of(("c", Likely), &[("", Unknown)]), Some(0));
         assert_eq!(case_of(("c", Likely), &["n", "p", "r", "d"].map(|class| (class, Likely))), Some(0));
+    }
+
+    #[test]
+    fn a_rare_failure_after_kills_does_not_explain_that_of_a_power_loss() {
+        let [kills, loss] = ["r", "l"].map(|letters| Needs { classes: classes(letters), certainty: Likely });
+        assert_eq!(loss.case_among(&[kills], false), None);
+        assert_eq!(Needs { certainty: Unknown, ..loss }.case_among(&[kills], false), Some(0));
     }
 
     #[test]

@@ -212,7 +212,7 @@ pub(crate) static PARAMS: &[Param] = &[
     optional("limits", Shape::Table(LIMITS), "limits on the resources of each machine"),
     optional(
         "execution-model",
-        Shape::Count(2, 4),
+        Shape::Count(2, 5),
         "the version of the execution model; by default the latest, or the one that a saved case was found with",
     ),
 ];

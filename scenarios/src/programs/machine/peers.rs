@@ -26,6 +26,9 @@ pub(in crate::programs) struct Contact {
     awaits_response: bool,
     /// Whether the client has met an outage, and has had no regular response since.
     is_disrupted: bool,
+    /// Whether the server has stopped while the client was paused. The end of their connection then
+    /// arrives after the outage.
+    has_missed_stop: bool,
     /// The first and the last regular response.
     pub(in crate::programs) responses: Option<(Instant, Instant)>,
     /// The longest time between two of them.
@@ -63,6 +66,9 @@ impl Peers {
     pub(super) fn set_outages(&mut self, outages: Outages) {
         self.phases.retain(|node, phase| *phase == Phase::Completed || !outages.stopped.contains(node));
         self.local.iter_mut().for_each(|((_, server), has_stopped)| *has_stopped |= outages.stopped.contains(server));
+        for ((client, server), contact) in &mut self.contacts {
+            contact.has_missed_stop |= outages.stalled.contains(client) && outages.stopped.contains(server);
+        }
         let had_outage = self.has_outage();
         self.outages = outages;
         self.disruptions += u64::from(had_outage || self.has_outage());
@@ -121,6 +127,7 @@ impl Peers {
         self.local.iter_mut().for_each(|((client, _), has_stopped)| *has_stopped &= *client != node);
         for (_, contact) in self.contacts.iter_mut().filter(|((client, _), _)| *client == node) {
             contact.is_disrupted = false;
+            contact.has_missed_stop = false;
             contact.awaits_response = false;
         }
     }
@@ -179,7 +186,9 @@ impl Peers {
         let contact = self.contacts.entry((client, server)).or_default();
         // Some servers close with a reset after their response.
         contact.is_disrupted |= is_unavailable || (packet.is_reset() && contact.awaits_response);
-        if !packet.payload().is_empty() {
+        if packet.payload().is_empty() {
+            contact.is_disrupted |= std::mem::take(&mut contact.has_missed_stop);
+        } else {
             let (first, last) = contact.responses.unwrap_or((now, now));
             contact.longest_gap = contact.longest_gap.max(now.since(last));
             contact.responses = Some((first, now));

@@ -330,6 +330,10 @@ impl Runtime for Supervised {
         }
     }
 
+    fn mask(&self, text: &mut String) {
+        self.redaction.get().into_iter().for_each(|redaction| _ = redaction.mask(text));
+    }
+
     fn track_inputs(&self) {
         self.inputs.start_identity();
     }

@@ -74,6 +74,8 @@ pub(crate) struct RaceReport {
     pub(crate) masks: Masks,
     /// Whether no other trial can have a result either.
     pub(crate) is_hopeless: bool,
+    /// Whether it may show a bug, although it has no violation.
+    pub(crate) is_unclear: bool,
 }
 
 impl Pair {

@@ -20,19 +20,26 @@ impl Writer {
         self.statements.iter().any(|own| overlap(claimed, &own.reads) || overlap(claimed, &own.writes))
     }
 
-    /// Returns its statements that conflict with another request, and the commits after them.
+    /// Returns its statements that conflict with another request, and the commits after them. Its
+    /// reads come last. They matter only after another read, with which they may disagree.
     fn holds(&self, other: &Writer) -> Vec<Nth> {
-        let (mut holds, mut is_dirty) = (Vec::new(), false);
+        let (mut writes, mut reads, mut is_dirty) = (Vec::new(), Vec::new(), false);
+        let last_write = self.statements.iter().rposition(|statement| !statement.writes.is_empty());
         for (index, statement) in self.statements.iter().enumerate() {
             let commits = is_dirty && ["COMMIT", "END"].contains(&statement.kind.as_str());
             let conflicts = other.conflicts_with(statement);
             is_dirty = (is_dirty || conflicts) && !commits;
+            let nth = self.statements[..=index].iter().filter(|earlier| earlier.kind == statement.kind).count();
+            let name = Nth { kind: statement.kind.clone(), nth: nth as u64 };
             if conflicts || commits {
-                let nth = self.statements[..=index].iter().filter(|earlier| earlier.kind == statement.kind).count();
-                holds.push(Nth { kind: statement.kind.clone(), nth: nth as u64 });
+                writes.push(name);
+            } else if Some(index) < last_write
+                && other.statements.iter().any(|it| overlap(&it.writes, &statement.reads))
+            {
+                reads.push(name);
             }
         }
-        holds
+        writes.into_iter().chain(reads.into_iter().skip(1)).collect()
     }
 }
 
@@ -108,6 +115,7 @@ mod tests {
     #[test]
     fn each_conflicting_write_and_its_commit_is_held() {
         assert_eq!(planned(&["a.AA.b."]), "00 00:0A1 00:0A2 00:0COMMIT2");
+        assert_eq!(planned(&["aaAa"]), "00 00:0A1 00:0a2");
     }
 
     #[test]

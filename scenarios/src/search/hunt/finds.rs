@@ -10,6 +10,7 @@ use shaketable_sim::run::{Run, Verdict};
 use shaketable_verdicts::classes::{Certainty, Needs};
 
 use super::prepared::{Finished, PreparedRun};
+use super::reduction::is_affordable;
 use super::sources::Counted;
 use super::state::{Evidence, Find, First, Kept, State};
 use super::{Event, Hunt, ledger};
@@ -89,7 +90,8 @@ impl Hunt<'_> {
         }
 
         let counted = Counted { place: one.place, origin: &one.origin, scenario, run, diagnosis, known_failures: &[] };
-        let trial = one.source.describe(&self.sources[one.lane], &self.state.lanes[one.lane], &counted);
+        let mut trial = one.source.describe(&self.sources[one.lane], &self.state.lanes[one.lane], &counted);
+        trial.iter_mut().for_each(|name| scenario.runtime.mask(name));
         let evidence = self.save_run(scenario, run, &signature, self.cases.render);
         let kept = Kept { trial, ..Kept::new(scenario, run, evidence, one.origin.certainty()) };
         let (Ok(index) | Err(index)) = found;
@@ -105,6 +107,7 @@ impl Hunt<'_> {
         let find = &mut self.state.finds[index];
         find.first.get_or_insert_with(first);
         find.is_removal_due = !find.expected
+            && is_affordable(run)
             && matches!(find.kept.evidence, Evidence::Case(_))
             && find.kept.faults.as_ref().is_some_and(|faults| !faults.is_minimal);
         self.removals.begin(runner, find, scenario, attempt);
@@ -188,15 +191,14 @@ fn faults(scenario: &Scenario, run: &Run<AnyService>) -> Option<NeededFaults> {
 
 /// Returns the classes of fault that distinguish an unexpected failure of programs.
 fn needs(scenario: &Scenario, run: &Run<AnyService>, certainty: Certainty) -> Needs {
-    match &run.verdict {
-        Verdict::Violation(violation)
-            if scenario.runtime.cost() == RunCost::Seconds && !expects(scenario, &violation.signature()) =>
-        {
-            let certainty = if scenario.has_minimal_faults(run) { Certainty::Necessary } else { certainty };
-            Needs { classes: classes_in(run), certainty }
-        }
-        _ => Needs::default(),
+    let Verdict::Violation(violation) = &run.verdict else { return Needs::default() };
+    // A saved case always expects its violation.
+    let is_expected = scenario.recorded.is_none() && expects(scenario, &violation.signature());
+    if is_expected || scenario.runtime.cost() == RunCost::Milliseconds {
+        return Needs::default();
     }
+    let certainty = if scenario.has_minimal_faults(run) { Certainty::Necessary } else { certainty };
+    Needs { classes: classes_in(run), certainty }
 }
 
 /// Removes a case, if a hunt wrote it.
@@ -207,6 +209,12 @@ pub(super) fn remove_case(folder: &Path, evidence: &Evidence) {
 }
 
 impl Kept {
+    /// Returns whether it is a simpler case of the same defect.
+    pub(super) fn improves_on(&self, known: &Kept) -> bool {
+        let may_differ = self.needs.certainty.max(known.needs.certainty) > Certainty::Unknown;
+        self.cost() < known.cost() && (self.needs.supersedes(known.needs) || !may_differ)
+    }
+
     pub(super) fn is_of(&self, run: &Run<AnyService>) -> bool {
         (self.seed, self.events) == (run.seed.0, run.coverage.events)
     }

@@ -165,7 +165,7 @@ impl Merged {
                 let known = &mut self.state.finds[index];
                 known.runs += find.runs;
                 known.first = known.first.take().into_iter().chain(find.first).min_by_key(|first| first.run);
-                if find.kept.cost() < known.kept.cost() {
+                if find.kept.improves_on(&known.kept) {
                     known.is_removal_due = find.is_removal_due;
                     (known.kept, self.folders[index]) = (find.kept, folder.to_owned());
                 }

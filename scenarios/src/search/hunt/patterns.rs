@@ -12,6 +12,7 @@ use shaketable_verdicts::classes::Classes;
 use shaketable_verdicts::trials::{List, Observation, State};
 
 use super::trial_result::{self, TrialRun, is_postponed, observe};
+use crate::programs::keys::search::clock_readers;
 use crate::registry::AnyService;
 use crate::runtime::Driver;
 use crate::scenario::Scenario;
@@ -146,7 +147,9 @@ impl PatternList {
 
     fn observe_alone(&self, ran: TrialRun<'_>) -> Observation {
         let mut injected = ran.run.applied.iter().filter(|fault| fault.kind != OPERATOR_COMMAND).peekable();
-        let failure = ran.failure(&self.ignored).or(injected.peek().is_none().then_some(Observation::Undecided));
+        // A program that never reads its clock twice in a row has no place for such a step.
+        let is_missed = injected.peek().is_none() && clock_readers(&ran.scenario.config).is_empty();
+        let failure = ran.failure(&self.ignored).or(is_missed.then_some(Observation::Undecided));
         observe(failure, injected.any(|fault| fault.acted > 0), ran.has_later_check())
     }
 

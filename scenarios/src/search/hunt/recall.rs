@@ -7,7 +7,7 @@ use shaketable_reports::Judgement;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::sorted::Set;
-use shaketable_verdicts::classes::Certainty;
+use shaketable_verdicts::classes::{Certainty, Needs};
 
 use super::finds::{counted_cause, expects, file_name, remove_case};
 use super::state::{Evidence, Find, Kept, State};
@@ -63,6 +63,7 @@ pub(crate) fn recall(state: &mut State, scenarios: &[Scenario], store: &Store, t
                 let cause =
                     listed.map_or_else(|| counted_cause(state, diagnosis.cause.as_deref()), |find| find.cause.clone());
                 let kept = Kept::new(&case, &run, evidence, Certainty::Likely);
+                let kept = if expected { Kept { needs: Needs::default(), ..kept } } else { kept };
                 valid.insert(file_name(&path));
                 let protocol = Subject::own(&case).protocol();
                 add_known(state, &store.folder, Find::known(protocol, recorded.signature, expected, cause, kept));
@@ -155,7 +156,7 @@ fn add_known(state: &mut State, folder: &Path, find: Find) {
             if known.evidence == find.kept.evidence {
                 known.summary.clone_from(&find.kept.summary);
             }
-            if gone || find.kept.cost() < known.cost() {
+            if gone || find.kept.improves_on(known) {
                 if known.evidence != find.kept.evidence {
                     remove_case(folder, &known.evidence);
                 }

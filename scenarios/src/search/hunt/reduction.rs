@@ -6,6 +6,8 @@
 use std::time::{Duration, Instant};
 
 use shaketable_sim::rng::Seed;
+use shaketable_sim::run::Run;
+use shaketable_sim::time::Span;
 use shaketable_verdicts::classes::Certainty;
 use shaketable_verdicts::necessity::Rigor;
 
@@ -15,6 +17,7 @@ use crate::cases::case_format::{render, render_minimal};
 use crate::execution::repetition::{Attempt, Restore};
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Budget, Runner};
+use crate::registry::AnyService;
 use crate::runtime::Cancelled;
 use crate::runtime::executions::Purpose;
 use crate::scenario::Scenario;
@@ -29,6 +32,12 @@ const SEARCH_SHARE: u64 = 3;
 const MAX_RUNS_PER_CASE: u64 = 40;
 
 const RIGOR: Rigor = Rigor { failures: 4, seeds: 12 };
+
+/// An idle period costs nothing, but the run without its pause would simulate all of that time.
+pub(super) fn is_affordable(run: &Run<AnyService>) -> bool {
+    const LONGEST_PAUSE: Span = Span::secs(600);
+    !run.applied.iter().any(|fault| fault.kind == "pause" && fault.lasting > Some(LONGEST_PAUSE))
+}
 
 /// The removals of this start of the hunt.
 #[derive(Default)]

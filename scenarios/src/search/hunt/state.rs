@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 use serde::{Deserialize, Serialize};
 use shaketable_reports as reports;
 use shaketable_sim::run::Coverage;
-use shaketable_verdicts::classes::{Needs, Tally};
+use shaketable_verdicts::classes::{Classes, Needs, Tally};
 
 use super::archive::Archive;
 use super::origin::RunOrigin;
@@ -364,12 +364,16 @@ impl State {
         self.lanes.iter().map(|lane| lane.runs).sum()
     }
 
+    pub(super) fn do_restarts_fail(&self) -> bool {
+        self.lanes.iter().any(|lane| lane.classes.failing().contains(&Classes::RESTART))
+    }
+
     /// Returns the index of the violation with this key that stands for a failure with these needs,
     /// or `Err` with the index at which to insert it.
     pub(crate) fn find(&self, key: (&str, &str, bool, &str), needs: Needs) -> Result<usize, usize> {
         let first = self.finds.partition_point(|find| find.key() < key);
         let with_key = self.finds[first..].iter().take_while(|find| find.key() == key);
         let cases = Vec::from_iter(with_key.map(|find| find.kept.needs));
-        needs.case_among(&cases).map(|index| first + index).ok_or(first + cases.len())
+        needs.case_among(&cases, self.do_restarts_fail()).map(|index| first + index).ok_or(first + cases.len())
     }
 }

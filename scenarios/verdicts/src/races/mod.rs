@@ -10,7 +10,7 @@ mod tests;
 
 use serde::{Deserialize, Serialize};
 
-pub use rows::{Changes, MASK, Masks, Row, is_within};
+pub use rows::{Changes, Keys, MASK, Masks, Row, is_within};
 
 use crate::{Evidence, Pass, Step};
 
@@ -27,7 +27,8 @@ pub enum Status {
 }
 
 impl Status {
-    fn is_success(self) -> bool {
+    /// Returns whether the request was answered without a refusal or an error.
+    pub fn is_success(self) -> bool {
         matches!(self, Status::Code(..400))
     }
 
@@ -90,6 +91,10 @@ pub struct Race {
     pub state: State,
     /// The tables and columns that the user ignores.
     pub ignored: Vec<String>,
+    /// The status of the first request in the suite itself.
+    pub recorded: Status,
+    /// The keys that the schema declares.
+    pub keys: Keys,
 }
 
 /// The result of a trial.
@@ -99,8 +104,11 @@ pub enum Verdict {
     Serializable(Pass),
     /// The same, but the requests have not overlapped as intended.
     Missed,
-    /// The state is valid, but no serial order has these successes. A refusal is often deliberate.
-    ToReview,
+    /// The state is valid, but a request is refused that succeeds in the serial orders.
+    Refused,
+    /// The state is valid, but only for an order that refuses one of the two successful requests.
+    /// That is harmless for two deletions, and a bug for two payments.
+    Accepted,
     /// No serial order gives the state. These changes lead to it from the closest one.
     WrongState(Changes),
     /// A request has a server error that it has in no serial order.
@@ -153,10 +161,18 @@ impl<'a> Specification<'a> {
     fn add(&mut self, first: usize, variant: Variant) -> Result<(), Interruption> {
         let usual = self.result(Control::Serial(first, Variant::Same))?;
         let varied = self.result(Control::Serial(first, variant))?;
+        let has_expired = |state: &State| state.statuses[0].is_success() != self.race.recorded.is_success();
         match variant {
+            // Requests that no longer work would pass every trial.
+            Variant::Same if first == 0 && usual.states.iter().any(has_expired) => {
+                return Err(Step::Done(Verdict::Undecided));
+            }
             Variant::Later if statuses(varied) != statuses(usual) => return Err(Step::Done(Verdict::Dependent)),
             Variant::OtherStartup if statuses(varied) != statuses(usual) => return Err(Step::Done(Verdict::Undecided)),
-            Variant::Same | Variant::Patient => {}
+            Variant::Same => {
+                usual.states.iter().for_each(|state| self.masks.add_new_keys(&state.changes, &self.race.keys))
+            }
+            Variant::Patient => {}
             Variant::Later | Variant::OtherStartup => {
                 for (one, other) in usual.states.iter().zip(&varied.states) {
                     self.masks.learn([(&one.changes, &usual.inputs), (&other.changes, &varied.inputs)]);
@@ -230,7 +246,8 @@ impl<'a> Specification<'a> {
         match (Evidence { fault_acted: self.race.has_overlapped, check_followed: true, check_passed }).pass() {
             Some(pass) => Verdict::Serializable(pass),
             None if check_passed => Verdict::Missed,
-            None => Verdict::ToReview,
+            None if successes(trial) == [true; 2] => Verdict::Accepted,
+            None => Verdict::Refused,
         }
     }
 }

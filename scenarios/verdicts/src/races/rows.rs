@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The value of a masked cell.
 pub const MASK: &str = "*";
 
+const UNSET: [&str; 2] = ["null", "0"];
+
 /// A shorter value may occur in a request by chance.
 const MIN_INPUT: usize = 4;
 
@@ -58,12 +60,25 @@ impl Changes {
     }
 }
 
+/// Columns of a schema, each as `TABLE.COLUMN`.
+#[derive(Clone, Debug, Default)]
+pub struct Keys {
+    /// Those that number their rows.
+    pub numbers: BTreeSet<String>,
+    /// Foreign keys.
+    pub references: BTreeSet<String>,
+}
+
 /// What a comparison leaves out.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Masks {
     /// The columns whose new values differ between two executions of one order, such as ids, times
     /// and tokens. It still counts whether such a value is null or zero.
     pub varying: BTreeSet<String>,
+    /// Those in which even that differs, such as a duration that may round to zero.
+    pub erratic: BTreeSet<String>,
+    /// Those that are JSON objects with generated keys.
+    pub opaque: BTreeSet<String>,
     /// The tables that change without a request.
     pub busy: BTreeSet<String>,
     /// The tables and columns that the user has named.
@@ -76,6 +91,33 @@ pub fn is_within(name: &str, parent: &str) -> bool {
 }
 
 impl Masks {
+    /// Masks the numbers of new rows, and the references to them. No control run varies a number
+    /// from a block that the application has reserved, or from a sequence that it cannot advance.
+    pub(super) fn add_new_keys(&mut self, changes: &Changes, Keys { numbers, references }: &Keys) {
+        let added = Vec::from_iter(changes.cells().into_iter().filter(|(_, count)| *count > 0).map(|(cell, _)| cell));
+        let is_new = |value: &str| added.iter().any(|(column, own)| *own == value && numbers.contains(column));
+        let keys = added
+            .iter()
+            .filter(|(column, value)| numbers.contains(column) || (references.contains(column) && is_new(value)));
+        self.varying.extend(keys.map(|(column, _)| column.clone()));
+    }
+
+    /// Finds the objects in which each execution has a key that the other lacks.
+    fn learn_keys(&mut self, executions: [&Changes; 2]) {
+        let [one, other] = executions.map(|changes| {
+            let cells = changes.rows().flat_map(|(row, _)| row.cells.iter().map(|(path, _)| (&row.table, path)));
+            let steps = cells.flat_map(|(table, path)| {
+                path.match_indices('.')
+                    .map(move |(dot, _)| (format!("{table}.{}", &path[..dot]), path[dot + 1..].split('.').next()))
+            });
+            BTreeSet::from_iter(steps)
+        });
+        let varies = |object: &&String| other.difference(&one).any(|(own, _)| own == *object);
+        self.opaque.extend(one.difference(&other).map(|(object, _)| object).filter(varies).cloned());
+        self.varying.retain(|name| !self.opaque.iter().any(|object| is_within(name, object)));
+        self.varying.extend(self.opaque.iter().cloned());
+    }
+
     /// Learns from two executions of one order, each with the text of its requests. A value from
     /// that text is an input, even if the suite has chosen it at random.
     pub(super) fn learn(&mut self, executions: [(&Changes, &str); 2]) {
@@ -85,15 +127,20 @@ impl Masks {
             let cells = changes.cells().into_iter();
             BTreeSet::from_iter(cells.filter(|((_, value), count)| *count > 0 && !is_input(value.trim_matches('"'))))
         });
-        self.varying.extend(one.symmetric_difference(&other).map(|((column, _), _)| column.clone()));
+        for ((column, value), _) in one.symmetric_difference(&other) {
+            self.varying.insert(column.clone());
+            self.erratic.extend(UNSET.contains(value).then(|| column.clone()));
+        }
+        self.learn_keys(executions.map(|(changes, _)| changes));
     }
 
     pub(super) fn apply(&self, changes: &Changes) -> Changes {
-        let is_ignored = |name: &str| self.ignored.iter().any(|parent| is_within(name, parent));
+        let is_ignored = |name: &str| self.ignored.iter().chain(&self.opaque).any(|parent| is_within(name, parent));
         let mask = |Row { table, cells }: &Row| {
             let cells = cells.iter().filter_map(|(column, value)| {
                 let name = format!("{table}.{column}");
-                let is_masked = self.varying.contains(&name) && !["null", "0"].contains(&value.as_str());
+                let is_masked =
+                    if UNSET.contains(&value.as_str()) { &self.erratic } else { &self.varying }.contains(&name);
                 (!is_ignored(&name)).then(|| (column.clone(), if is_masked { MASK.to_owned() } else { value.clone() }))
             });
             // The elements of an array may be in any order.

@@ -18,7 +18,14 @@ fn state(statuses: [u16; 2], rows: &str) -> State {
 }
 
 fn twice(statuses: [u16; 2], rows: &str) -> Race {
-    Race { is_symmetric: true, has_overlapped: true, state: state(statuses, rows), ignored: Vec::new() }
+    Race {
+        is_symmetric: true,
+        has_overlapped: true,
+        state: state(statuses, rows),
+        ignored: Vec::new(),
+        recorded: Status::Code(200),
+        keys: Keys::default(),
+    }
 }
 
 /// Returns the verdict and the number of control runs. One without states cannot complete.
@@ -62,10 +69,10 @@ fn a_lost_update_needs_all_controls_and_a_pass_needs_two() {
 #[test]
 fn a_refusal_is_clean_only_with_a_valid_state() {
     for statuses in [[200, 409], [409, 200], [503, 200]] {
-        assert_eq!(judge(&paid(statuses, 7), wallet).0, Verdict::ToReview);
+        assert_eq!(judge(&paid(statuses, 7), wallet).0, Verdict::Refused);
         assert!(is_wrong(judge(&paid(statuses, 6), wallet)));
     }
-    assert_eq!(judge(&twice([409, 409], ""), wallet).0, Verdict::ToReview);
+    assert_eq!(judge(&twice([409, 409], ""), wallet).0, Verdict::Refused);
     assert!(is_wrong(judge(&twice([200, 409], ""), wallet)));
 }
 
@@ -133,4 +140,42 @@ fn a_missing_or_deviating_control_prevents_a_violation() {
     }
     assert_eq!(with(Serial(0, Later), &[state([200, 404], "")]), Verdict::Dependent);
     assert_eq!(with(Serial(0, OtherStartup), &[state([200, 404], "")]), Verdict::Undecided);
+}
+
+#[test]
+fn a_duration_may_be_zero_for_one_request_only() {
+    let system = |control| {
+        Some(vec![state([200, 200], if control == Serial(0, Same) { "+p ms=0; +p ms=0" } else { "+p ms=7; +p ms=8" })])
+    };
+    assert_eq!(judge(&twice([200, 200], "+p ms=0; +p ms=25"), system), (Verdict::Serializable(PASS), 2));
+}
+
+/// A system whose serial orders all leave one state.
+fn always(statuses: [u16; 2], rows: &str) -> impl Fn(Control) -> Option<Vec<State>> {
+    move |control| matches!(control, Serial(..)).then(|| vec![state(statuses, rows)])
+}
+
+#[test]
+fn a_double_spend_is_no_refusal_and_an_expired_request_no_pass() {
+    assert_eq!(judge(&twice([200, 200], "+w b=3"), always([200, 402], "+w b=3")).0, Verdict::Accepted);
+    assert_eq!(judge(&twice([401, 401], ""), always([401, 401], "")).0, Verdict::Undecided);
+}
+
+#[test]
+fn new_numbers_and_their_references_are_masked_without_a_variation() {
+    let keys = Keys { numbers: ["o.id".to_owned()].into(), references: ["l.o", "l.user"].map(str::to_owned).into() };
+    let judged = |rows| {
+        judge(&Race { keys: keys.clone(), ..twice([200, 200], rows) }, always([200, 200], "+o id=3; +l o=3 user=1"))
+    };
+    assert_eq!(judged("+o id=4; +l o=4 user=1"), (Verdict::Serializable(PASS), 1));
+    assert!(is_wrong(judged("+o id=3; +l o=3 user=2")));
+}
+
+#[test]
+fn an_object_with_generated_keys_is_masked_but_not_its_siblings() {
+    let system = |control| {
+        always([200, 200], if control == Serial(0, Same) { "+t j.k.ab=1 j.n=2" } else { "+t j.k.cd=1 j.n=2" })(control)
+    };
+    assert_eq!(judge(&twice([200, 200], "+t j.k.ef=1 j.n=2"), system).0, Verdict::Serializable(PASS));
+    assert!(is_wrong(judge(&twice([200, 200], "+t j.k.ef=1 j.n=1"), system)));
 }

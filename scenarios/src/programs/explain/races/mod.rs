@@ -83,9 +83,21 @@ pub(super) fn judge(
     let (_, ignored) = ignored(run.setting.args);
     let exists = |name: &&String| own.columns.iter().any(|column| is_within(column, name) || is_within(name, column));
     ignored.iter().filter(|name| !exists(name)).for_each(|name| run.note_unused(name, "table or column"));
+    if !own.unreadable.is_empty() {
+        let names = Vec::from_iter(own.unreadable.iter().map(String::as_str)).join(", ");
+        let reason = "races in tables that the application's user may not read";
+        run.remark(RemarkClass::Gap, UNTESTED, reason, &printable(&format!("grant it `SELECT` on {names}")));
+    }
     let state = own.execution.states.last().cloned().expect("a script ends with a dump");
     let has_overlapped = own.has_held == trial.hold.is_some();
-    let race = Race { is_symmetric: trial.pair.is_symmetric(), has_overlapped, state, ignored };
+    let race = Race {
+        is_symmetric: trial.pair.is_symmetric(),
+        has_overlapped,
+        state,
+        ignored,
+        recorded: own.recorded,
+        keys: own.keys.clone(),
+    };
 
     let mut results = Vec::new();
     let (verdict, masks) = loop {
@@ -94,23 +106,27 @@ pub(super) fn judge(
             Step::Done(conclusion) => break conclusion,
         }
     };
-    let statuses = story::statuses(&race.state, &results);
+    let statuses = story::statuses(&race.state, race.is_symmetric, &results);
     let observation = match &verdict {
         Verdict::Serializable(pass) => Observation::Tolerated(*pass),
         Verdict::Missed | Verdict::Dependent => Observation::Inapplicable,
-        Verdict::ToReview => {
-            let remedy = "the tables are valid, so check only that clients expect this";
+        Verdict::Refused | Verdict::Accepted => {
+            let remedy = match verdict {
+                Verdict::Refused => "the tables are valid, so check only that clients expect this",
+                _ => "both succeed, but the tables show only one, so check whether it took effect twice",
+            };
             run.remark(RemarkClass::Advice, "race-to-review", &format!("{}: {statuses}", trial.pair), remedy);
             Observation::Saved
         }
         Verdict::Undecided => {
-            let reason = "their serial orders do not repeat".to_owned();
+            let reason = "they have other results when they are sent again".to_owned();
             return Ok(run.give_up(trial, &Obstacle { reason, is_general: false }));
         }
         Verdict::WrongState(_) | Verdict::NewError => {
             let difference = if let Verdict::WrongState(changes) = &verdict { Some(changes) } else { None };
             let mask = &|text: &mut String| mask_name(run.program, text);
-            let story = story::Story { trial, own, difference, statuses, masks: &masks, mask }.lines();
+            let reference = story::reference(&race.state, &results);
+            let story = story::Story { reference, trial, own, difference, statuses, masks: &masks, mask }.lines();
             let (property, outcome) = (if difference.is_some() { "state" } else { "error" }, &mut *run.outcome);
             // The suite ends with the last dump.
             let at = match outcome.run.history.last().map(|suite| &suite.outcome) {
@@ -123,10 +139,15 @@ pub(super) fn judge(
         }
     };
     // The overlap takes the place of a fault.
-    let is_judged = matches!(verdict, Verdict::Serializable(_) | Verdict::ToReview);
+    let is_judged = matches!(verdict, Verdict::Serializable(_) | Verdict::Refused | Verdict::Accepted);
     EvidenceCounter::FaultActed
         .count_if(is_judged && run.outcome.run.coverage.faults_acted == 0, &mut run.outcome.run.coverage);
-    Ok(RaceReport { observation, masks, is_hopeless: false })
+    // A pass shows no fix if it needed to ignore a table of these requests.
+    let is_busy = |table: &String| {
+        masks.busy.iter().filter_map(|busy| busy.rsplit('.').next()).any(|busy| busy.eq_ignore_ascii_case(table))
+    };
+    let is_unclear = verdict == Verdict::Accepted || own.statements.iter().flat_map(|one| &one.tables).any(is_busy);
+    Ok(RaceReport { observation, masks, is_hopeless: false, is_unclear })
 }
 
 impl Examination<'_> {
@@ -143,10 +164,15 @@ impl Examination<'_> {
             true => {
                 "the application's user must be able to run `psql -h 127.0.0.1` on that machine, if need be with its `PGPASSWORD`"
             }
-            false => "a suite without random requests avoids this",
+            false => "requests must not be random, or expire within seconds",
         };
         self.remark(RemarkClass::Gap, UNTESTED, &reason, remedy);
-        RaceReport { observation: Observation::Undecided, masks: Masks::default(), is_hopeless: *is_general }
+        RaceReport {
+            observation: Observation::Undecided,
+            masks: Masks::default(),
+            is_hopeless: *is_general,
+            is_unclear: true,
+        }
     }
 
     fn race_control(&mut self, trial: &RaceTrial, control: Control) -> Result<Option<Execution>, Cancelled> {

@@ -7,6 +7,7 @@ use shaketable_reports::traffic::live::names_credential;
 use shaketable_verdicts::races::{Changes, Control, MASK, Masks, Results, Row, State, Status, Variant};
 
 use crate::programs::machine::races::{Logged, Phase, Trial};
+use crate::programs::payloads;
 use crate::programs::spec::text::printable;
 use crate::runtime::races::RaceTrial;
 
@@ -22,6 +23,7 @@ pub(super) struct Story<'a> {
     pub(super) own: &'a Trial,
     /// The changes from the closest serial state, unless the state is valid.
     pub(super) difference: Option<&'a Changes>,
+    pub(super) reference: &'static str,
     pub(super) statuses: String,
     pub(super) masks: &'a Masks,
     /// Masks secrets. A text that is shortened or wrapped first would keep parts of them.
@@ -29,13 +31,23 @@ pub(super) struct Story<'a> {
 }
 
 /// Compares the statuses of a trial with those of its serial orders.
-pub(super) fn statuses(state: &State, results: &Results) -> String {
+pub(super) fn statuses(state: &State, is_symmetric: bool, results: &Results) -> String {
     let one = |status| if let Status::Code(code) = status { code.to_string() } else { "none".to_owned() };
-    let both = |state: &State| state.statuses.map(one).join(" and ");
+    let both = |&State { statuses: [first, second], .. }: &State| {
+        if is_symmetric && second < first { [second, first] } else { [first, second] }.map(one).join(" and ")
+    };
     let orders = results.iter().filter(|(control, _)| matches!(control, Control::Serial(_, Variant::Same)));
     let mut serial = Vec::from_iter(orders.filter_map(|(_, execution)| execution.as_ref()?.states.last().map(both)));
     serial.dedup();
     format!("the statuses are {}; one after the other, they are {}", both(state), serial.join(", or "))
+}
+
+/// Names the serial state that a trial is compared with.
+pub(super) fn reference(state: &State, results: &Results) -> &'static str {
+    let has_one_success = |state: &State| state.statuses[0].is_success() != state.statuses[1].is_success();
+    let orders = results.iter().filter(|(control, _)| matches!(control, Control::Serial(..)));
+    let is_usual = orders.filter_map(|(_, execution)| execution.as_ref()?.states.last()).any(has_one_success);
+    if has_one_success(state) && !is_usual { "without the failed request" } else { "one after the other" }
 }
 
 impl Story<'_> {
@@ -43,7 +55,7 @@ impl Story<'_> {
         let summary = self.difference.map_or_else(|| self.statuses.clone(), |changes| self.summary(changes));
         let mut lines = vec![format!("{}: {summary}", self.trial.pair), self.schedule()];
         lines.extend(self.difference.map(|_| self.statuses.clone()));
-        let failed = self.own.statements.iter().find(|statement| statement.is_error);
+        let failed = self.own.statements.iter().find(|statement| statement.is_error && !payloads::are_omitted());
         lines.extend(failed.map(|failed| format!("`{}` failed: {}", failed.kind, failed.response)));
         lines.push(String::new());
         lines.extend(self.difference.into_iter().flat_map(|changes| self.rows(changes)));
@@ -69,6 +81,7 @@ impl Story<'_> {
     fn value(&self, column: &str, value: &str) -> String {
         match value {
             MASK => "set".to_owned(),
+            _ if payloads::are_omitted() => "(omitted)".to_owned(),
             _ if value.starts_with('"') && names_credential(column) => "a secret".to_owned(),
             _ => self.shortened(value, MAX_VALUE),
         }
@@ -77,7 +90,7 @@ impl Story<'_> {
     fn summary(&self, changes: &Changes) -> String {
         let mut counts: BTreeMap<&str, i64> = BTreeMap::new();
         changes.rows().for_each(|(row, count)| *counts.entry(&row.table).or_default() += count);
-        let cells = changes.cells();
+        let (cells, reference) = (changes.cells(), self.reference);
         // A changed value says more than a missing line of a log.
         let is_updated =
             |column: &str| counts.iter().any(|(table, count)| *count == 0 && column.starts_with(&format!("{table}.")));
@@ -86,7 +99,7 @@ impl Story<'_> {
                 let found = cells.iter().find(|((name, _), count)| name == column && count.signum() == sign);
                 found.map_or("absent".to_owned(), |((_, value), _)| self.value(column, value))
             });
-            return format!("{column} is {own}; one after the other, it is {serial}");
+            return format!("{column} is {own}; {reference}, it is {serial}");
         }
         let describe = |(table, count): (&&str, &i64)| {
             format!(
@@ -98,11 +111,11 @@ impl Story<'_> {
         match Vec::from_iter(counts.iter().filter(|(_, count)| **count != 0).take(MAX_TABLES).map(describe)) {
             sizes if sizes.is_empty() => {
                 format!(
-                    "the values of {} are in other rows than one after the other",
+                    "the values of {} are in other rows than {reference}",
                     Vec::from_iter(counts.into_keys()).join(", ")
                 )
             }
-            sizes => format!("{} than one after the other", sizes.join(" and ")),
+            sizes => format!("{} than {reference}", sizes.join(" and ")),
         }
     }
 
@@ -198,6 +211,9 @@ impl Story<'_> {
     }
 
     fn statement(&self, Logged { kind, tables, text, response, phase, is_error, .. }: &Logged) -> Vec<String> {
+        let has_secret = text.split(|letter: char| !letter.is_alphanumeric() && letter != '_').any(names_credential);
+        let shows_response = !payloads::are_omitted() && (*is_error || !has_secret);
+        let text = if payloads::are_omitted() { kind } else { text };
         let text = Vec::from_iter(text.replace('"', "").split_whitespace()).join(" ");
         // The list of columns would take all the room.
         let is_long_query = kind == "SELECT" && text.len() > 2 * COLUMN && !tables.is_empty();
@@ -207,6 +223,6 @@ impl Story<'_> {
         let (first, rest) = text.split_at(text.char_indices().nth(COLUMN).map_or(text.len(), |(index, _)| index));
         let rest = (!rest.is_empty()).then(|| format!("  {rest}"));
         let response = (*is_error || !tables.is_empty()).then(|| self.shortened(&format!("  → {response}"), COLUMN));
-        [first.to_owned()].into_iter().chain(rest).chain(response).collect()
+        [first.to_owned()].into_iter().chain(rest).chain(response.filter(|_| shows_response)).collect()
     }
 }

@@ -147,7 +147,9 @@ impl Evidence {
 }
 
 fn explain_hang(violation: &mut Violation, observed: &[Observed], timed_out: Option<(NodeId, Job)>, end: End<'_>) {
-    violation.story.extend(waits::describe(observed, timed_out, end));
+    // A service that is not ready should not be idle.
+    let lists_idle = violation.property == READY_AFTER_HEAL.0;
+    violation.story.extend(waits::describe(observed, timed_out, lists_idle, end));
     // That property names the service itself.
     if violation.property != READY_AFTER_HEAL.0 {
         story::extend_lead(&mut violation.story, describe_restart_loop(end));
@@ -174,5 +176,5 @@ fn describe_stack(crash: &Crash) -> Vec<String> {
 
 fn describe_timeout(timeout: &Capture<(Job, Vec<Observed>)>, end: End<'_>) -> Vec<String> {
     let (job, observed) = &timeout.value;
-    waits::describe(observed, Some((timeout.machine, *job)), end)
+    waits::describe(observed, Some((timeout.machine, *job)), false, end)
 }

@@ -77,7 +77,12 @@ fn is_idle(process: &WaitingProcess) -> bool {
 }
 
 /// Returns the lines of a report. The processes of a command that has `timed_out` come first.
-pub(super) fn describe(all: &[Observed], timed_out: Option<(NodeId, Job)>, end: End<'_>) -> Vec<String> {
+pub(super) fn describe(
+    all: &[Observed],
+    timed_out: Option<(NodeId, Job)>,
+    lists_idle: bool,
+    end: End<'_>,
+) -> Vec<String> {
     let mut entries = Vec::new();
     for Observed { machine, waits } in all {
         let Some(host) = end.host(*machine) else { continue };
@@ -85,7 +90,7 @@ pub(super) fn describe(all: &[Observed], timed_out: Option<(NodeId, Job)>, end: 
         for process in &waits.processes {
             let is_late = timed_out.is_some_and(|(on, job)| on == *machine && process.job == Some(job));
             let rank = process.calls.iter().map(|call| view.rank_call(call)).min().unwrap_or(UNSUSPICIOUS);
-            if is_late || rank != UNSUSPICIOUS || !is_idle(process) {
+            if lists_idle || is_late || rank != UNSUSPICIOUS || !is_idle(process) {
                 entries.push(((!is_late, rank), view.describe_process(process)));
             }
         }

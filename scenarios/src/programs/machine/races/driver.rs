@@ -10,7 +10,7 @@ use shaketable_sim::id::NodeId;
 use shaketable_sim::protocol::internal::ProgramEvent;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::time::{Instant, Span};
-use shaketable_verdicts::races::{Execution, State, Status};
+use shaketable_verdicts::races::{Execution, Keys, State, Status};
 
 use super::dump::{self, Dump};
 use super::gate::{Gate, Logged, Phase};
@@ -45,6 +45,11 @@ pub(in crate::programs) struct Trial {
     pub(in crate::programs) has_overtaken: bool,
     /// Each `TABLE.COLUMN` of the database.
     pub(in crate::programs) columns: BTreeSet<String>,
+    /// The tables that the application's user may not read.
+    pub(in crate::programs) unreadable: BTreeSet<String>,
+    pub(in crate::programs) keys: Keys,
+    /// The status of the first request in the suite.
+    pub(in crate::programs) recorded: Status,
 }
 
 /// Why a script has not completed.
@@ -242,7 +247,10 @@ impl Driver {
             Step::AwaitHold(_) => self.gate.wanted = None,
             Step::ReleaseAfter(index) => {
                 self.has_overtaken = !self.is_open(index);
-                if !self.has_overtaken && !self.is_quiet(self.gate.messages, BLOCKED, now) {
+                // Without a statement in progress, it may only wait for another service.
+                let is_blocked = self.is_quiet(self.gate.messages, BLOCKED, now)
+                    && (self.gate.has_unanswered() || elapsed >= BLOCKED.times(MAX_PERIODS));
+                if !self.has_overtaken && !is_blocked {
                     return Ok(false);
                 }
                 if let Some(sender) = self.gate.release() {
@@ -282,12 +290,16 @@ impl Driver {
 
     fn trial(&mut self) -> Trial {
         let inputs = self.script.requests.iter().map(|request| String::from_utf8_lossy(&request.bytes)).collect();
+        let Dump { columns, unreadable, keys, .. } = self.base.take().unwrap_or_default();
         Trial {
             execution: Execution { states: take(&mut self.states), inputs },
             statements: take(&mut self.gate.log),
             has_held: self.gate.phase != Phase::Before,
             has_overtaken: self.has_overtaken,
-            columns: self.base.take().unwrap_or_default().columns,
+            columns,
+            unreadable,
+            keys,
+            recorded: Status::Code(self.script.requests[0].status),
         }
     }
 }

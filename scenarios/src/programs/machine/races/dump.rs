@@ -2,10 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use regex_lite::{Captures, Regex};
+use serde::Deserialize;
 use serde_json::Value;
 use shaketable_guest::{Command, ExitStatus};
 use shaketable_sim::id::NodeId;
-use shaketable_verdicts::races::{Changes, Row};
+use shaketable_verdicts::races::{Changes, Keys, Row};
 
 use super::recording::Database;
 use crate::programs::machine::config::Config;
@@ -20,8 +22,8 @@ const SCRIPT: &str = r#"for psql in "${1%/*}/psql" /usr/lib/postgresql/*/bin/psq
 export PGPASSWORD="${PGPASSWORD:-${POSTGRES_PASSWORD:-$POSTGRESQL_PASSWORD}}"
 printf '%s\n' "$2" | "$psql" -XAtqw -v ON_ERROR_STOP=1"#;
 
-const TABLES: &str = "relkind = 'r' AND relpersistence <> 't' AND c.oid >= 16384 \
-    AND has_schema_privilege(relnamespace, 'USAGE') AND has_table_privilege(c.oid, 'SELECT')";
+const TABLES: &str = "relkind = 'r' AND relpersistence <> 't' AND c.oid >= 16384";
+const IS_READABLE: &str = "has_schema_privilege(relnamespace, 'USAGE') AND has_table_privilege(c.oid, 'SELECT')";
 
 pub(super) const ADVANCE_SEQUENCES: &str = "SELECT count(nextval(seqrelid)) FROM pg_sequence, generate_series(1, 101) \
     WHERE has_sequence_privilege(seqrelid, 'USAGE, UPDATE') AND (seqmax > 9999 OR seqcycle) \
@@ -31,14 +33,19 @@ pub(super) const ADVANCE_SEQUENCES: &str = "SELECT count(nextval(seqrelid)) FROM
 /// no rows, and most tables of a test are such. The first dump also lists all columns.
 pub(super) fn query(lists_columns: bool) -> String {
     let name = "replace(c.oid::regclass::text, '\"', '')";
+    let constraint =
+        "EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND conkey = ARRAY[attnum] AND contype =";
     let columns = format!(
-        "SELECT to_json({name} || '.' || attname) FROM pg_class c JOIN pg_attribute ON attrelid = c.oid \
-         WHERE {TABLES} AND attnum > 0;\n"
+        "SELECT json_build_object('name', {name} || '.' || attname, 'is_reference', {constraint} 'f'), 'is_number', \
+         attidentity <> '' OR atttypid IN ('int4'::regtype, 'int8'::regtype) AND {constraint} 'p'), \
+         'unreadable_table', CASE WHEN NOT ({IS_READABLE}) THEN {name} END) \
+         FROM pg_class c JOIN pg_attribute ON attrelid = c.oid WHERE {TABLES} AND attnum > 0;\n"
     );
     let select = format!("format('SELECT jsonb_build_array(%L::text, r.*) FROM ONLY %s r', {name}, c.oid::regclass)");
     let columns = if lists_columns { columns.as_str() } else { "" };
     format!(
-        "{columns}SELECT string_agg({select}, ' UNION ALL ') FROM pg_class c WHERE {TABLES} AND pg_relation_size(c.oid) > 0 \\gexec"
+        "{columns}SELECT string_agg({select}, ' UNION ALL ') FROM pg_class c WHERE {TABLES} AND {IS_READABLE} \
+         AND pg_relation_size(c.oid) > 0 \\gexec"
     )
 }
 
@@ -69,8 +76,27 @@ pub(super) struct Dump {
     /// Most rows never change, so they stay text.
     rows: BTreeMap<String, i64>,
     pub(super) columns: BTreeSet<String>,
+    pub(super) unreadable: BTreeSet<String>,
+    pub(super) keys: Keys,
     bytes: usize,
     error: Option<String>,
+}
+
+#[derive(Deserialize)]
+struct Column {
+    name: String,
+    is_number: bool,
+    is_reference: bool,
+    unreadable_table: Option<String>,
+}
+
+/// Turns the numbers that a float would round into strings.
+fn quote_long_numbers(json: &str) -> String {
+    let tokens = Regex::new(r#""(?:[^"\\]|\\.)*"|(-?[0-9.]{16,})"#).expect("the pattern is valid");
+    let quote = |token: &Captures<'_>| {
+        token.get(1).map_or_else(|| token[0].to_owned(), |number| format!("\"{}\"", number.as_str()))
+    };
+    tokens.replace_all(json, quote).into_owned()
 }
 
 /// Lists the leaves of a value. A key with digits is often an id, so it is a value too.
@@ -92,7 +118,7 @@ fn flatten(path: String, value: Value, cells: &mut Vec<(String, String)>) {
 
 fn parse(line: &str) -> Result<Row, String> {
     let (table, columns): (String, BTreeMap<String, Value>) =
-        serde_json::from_str(line).map_err(|error| format!("a row cannot be read: {error}"))?;
+        serde_json::from_str(&quote_long_numbers(line)).map_err(|error| format!("a row cannot be read: {error}"))?;
     let mut cells = Vec::new();
     for (name, value) in columns {
         // Many applications keep JSON in a column of text.
@@ -108,7 +134,15 @@ impl Dump {
         match line.as_bytes().first() {
             _ if self.bytes > MAX_MIB << 20 => {}
             Some(b'[') => *self.rows.entry(line).or_default() += 1,
-            Some(b'"') => self.columns.extend(serde_json::from_str::<String>(&line)),
+            Some(b'{') => {
+                let Ok(Column { name, is_number, is_reference, unreadable_table }) = serde_json::from_str(&line) else {
+                    return;
+                };
+                self.keys.numbers.extend((is_number && !is_reference).then(|| name.clone()));
+                self.keys.references.extend(is_reference.then(|| name.clone()));
+                self.unreadable.extend(unreadable_table);
+                self.columns.insert(name);
+            }
             Some(_) => _ = self.error.get_or_insert(line),
             None => {}
         }
@@ -136,4 +170,12 @@ fn json_in_a_column_becomes_paths() {
     let row = parse(r#"["t", {"a": {"b": [1, null], "k7": {}}, "c1": "{\"d\": \"x\"}"}]"#).unwrap();
     let cells = Vec::from_iter(row.cells.iter().map(|(path, value)| format!("{path}={value}")));
     assert_eq!(cells, ["a.b=1", "a.b=null", "a.*={}", "a=\"k7\"", "c1.d=\"x\""]);
+}
+
+#[test]
+fn a_large_number_keeps_its_last_digit() {
+    let [one, other] = [0, 1].map(|digit| {
+        parse(&format!(r#"["t", {{"a": "\"1234567890123456", "n": 10000000000000000000{digit}}}]"#)).unwrap()
+    });
+    assert_ne!(one, other);
 }

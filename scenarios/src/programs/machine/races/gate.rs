@@ -108,6 +108,11 @@ impl Gate {
         }
     }
 
+    /// Returns whether a statement that was sent during the hold still awaits its response.
+    pub(super) fn has_unanswered(&self) -> bool {
+        self.log.iter().any(|one| one.phase == Phase::During && one.response.is_empty())
+    }
+
     fn close(&mut self, segment: &Segment<'_>, release: Release) {
         self.closed.push(Closed { sender: segment.connection.client, flow: segment.flow, release, sends: Vec::new() });
     }

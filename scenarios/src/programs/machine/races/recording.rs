@@ -21,6 +21,8 @@ pub(super) type Server = (usize, u16);
 pub(super) struct Request {
     pub(super) server: Server,
     pub(super) bytes: Vec<u8>,
+    /// The status that the suite has got.
+    pub(super) status: u16,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -75,7 +77,7 @@ impl Recording {
                 name: Nth { kind: String::new(), nth: 0 },
                 statements: Vec::new(),
             },
-            request: Request { server: segment.server(), bytes: Vec::new() },
+            request: Request { server: segment.server(), bytes: Vec::new(), status: 0 },
             position,
             database: None,
             requests: 0,
@@ -99,7 +101,8 @@ impl Recording {
         match Response::parse(&exchange.response, "HEAD") {
             Ok(None) if exchange.response.len() <= MAX_REQUEST_BYTES => _ = self.open.insert(segment.serial, exchange),
             // A request that always fails has no serial behaviour to compare with.
-            Ok(Some(Response { status: ..500, .. })) if exchange.database.is_some() => {
+            Ok(Some(Response { status: status @ ..500, .. })) if exchange.database.is_some() => {
+                exchange.request.status = status;
                 if is_whole && self.exchanges.len() < MAX_WRITERS {
                     let index = self.exchanges.partition_point(|earlier| earlier.position < exchange.position);
                     self.exchanges.insert(index, Exchange { response: Vec::new(), ..exchange });

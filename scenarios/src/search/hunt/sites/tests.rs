@@ -73,7 +73,7 @@ fn a_write_gets_more_torn_power_losses_than_other_changes() {
 fn a_pack_can_overtake_the_trials_that_run_alone() {
     let scenario = cluster("sites-overtake", "");
     let pass = pass(&scenario, "write log", 3);
-    let next = |preference| pass.next_run(&scenario, Shard::WHOLE, &[], preference);
-    assert!(matches!(next(Preference::First, &[]), Some(SiteRun::Alone(_))));
-    assert!(matches!(next(Preference::Packable, &[]), Some(SiteRun::Packed(pack)) if pack.slots.len() > 1));
+    let next = |preference| pass.next_run(&scenario, Shard::WHOLE, &[], preference, &[]);
+    assert!(matches!(next(Preference::First), Some(SiteRun::Alone(_))));
+    assert!(matches!(next(Preference::Packable), Some(SiteRun::Packed(pack)) if pack.slots.len() > 1));
 }

@@ -5,7 +5,7 @@ use shaketable_sim::id::NodeId;
 use shaketable_sim::rng::Delay;
 use shaketable_sim::time::Span;
 
-use super::OUTAGE;
+use super::{OUTAGE, SHORT_OUTAGE};
 use crate::runtime::Driver;
 use crate::scenario::auto::disruption::fault;
 use crate::scenario::auto::programs::OUTAGES;
@@ -128,9 +128,8 @@ fn first_outage(run: &Builder<'_>) -> Span {
     scale(run.longest_outage, 20).max(OUTAGE).min(run.longest_outage)
 }
 
-/// Many clients give up after ten seconds.
 pub(super) fn short_outage(run: &mut Builder<'_>, node: &str, start: Span) {
-    run.inject(KILL, node, start, Span::secs(15));
+    run.inject(KILL, node, start, SHORT_OUTAGE);
 }
 
 pub(super) fn outage(run: &mut Builder<'_>, node: &str, start: Span) {
@@ -297,7 +296,7 @@ pub(super) fn restart_with_later_clock(run: &mut Builder<'_>, node: &str, start:
 fn restart_after_step(run: &mut Builder<'_>, node: &str, direction: Direction, start: Span) {
     let stall = scale(run.window, 50).min(Span::secs(2));
     run.make_room(start + stall);
-    if run.step_clocks("all", direction, start + scale(stall, 50)) {
+    if run.fault(KILL, node, Span::ZERO).is_some() && run.step_clocks("all", direction, start + scale(stall, 50)) {
         run.inject(PAUSE, &format!("not({node})"), start, stall);
         run.inject(KILL, node, start + scale(stall, 75), scale(stall, 10));
     }

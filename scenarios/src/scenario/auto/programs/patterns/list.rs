@@ -9,9 +9,9 @@ use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::Span;
 use shaketable_verdicts::classes::Classes;
 
-use super::PATTERN_LIST;
 use super::faults::IDLE_PERIOD;
 use super::table::{Family, Pattern};
+use super::{MAX_PACKED, PATTERN_LIST};
 use crate::runtime::Driver;
 use crate::runtime::executions::cost;
 use crate::runtime::fault_classes::class_of;
@@ -129,11 +129,9 @@ impl Scenario {
                 trial.is_first = round == 0 && matches!(family, Family::Short | Family::Whole);
                 let share = if trial.is_first { 0 } else { cost / family.weight(self) };
                 spent += share;
-                // Packs take several short patterns at a time.
-                list.push((
-                    (spent - share / 2, if family == Family::Whole { 2 + 3 * position } else { position }),
-                    trial,
-                ));
+                // A pattern that needs a whole run takes turns with a pack.
+                let turn = if family == Family::Whole { MAX_PACKED * position } else { position + 1 };
+                list.push(((spent - share / 2, turn), trial));
             }
         }
         list.compact_sort_by_key(|(rank, _)| *rank);

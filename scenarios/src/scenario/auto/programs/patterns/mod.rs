@@ -36,6 +36,9 @@ pub(super) const PATTERN_LIST: &str = "patterns";
 /// Just beyond the common timeout of a minute.
 const OUTAGE: Span = Span::secs(65);
 
+/// Many clients give up after ten seconds.
+const SHORT_OUTAGE: Span = Span::secs(15);
+
 /// The range of an outage in a random run, in milliseconds.
 const RANDOM_OUTAGE_MILLIS: (u64, u64) = (5_000, 60_000);
 
@@ -65,12 +68,17 @@ impl PatternTrial {
 impl Scenario {
     /// Returns the longest outage among the patterns, if their cost limits them to `affordable`.
     pub(crate) fn longest_outage(&self, affordable: Span) -> Span {
-        if self.allows_long_patterns() { affordable } else { self.fault_window() }
+        match self.allows_long_patterns() {
+            true if self.can_await_test() => affordable,
+            true => affordable.min(self.nearest_window(affordable)),
+            false => self.fault_window(),
+        }
     }
 
-    /// In a fixed window, a long pattern would only repeat a short one.
+    /// In a short, fixed window, a long pattern would only repeat a short one.
     fn allows_long_patterns(&self) -> bool {
-        self.freedom.enables(OUTAGES) && (self.can_await_test() || self.nearest_window(OUTAGE) >= OUTAGE)
+        self.freedom.enables(OUTAGES)
+            && (self.can_await_test() || self.nearest_window(OUTAGE) >= LATEST_START + SHORT_OUTAGE)
     }
 
     /// Packs the first candidate, and as many of the others as begin before `limit` and fit.
@@ -204,6 +212,9 @@ impl Builder<'_> {
             self.add_after_test(&add);
         } else {
             add(self, start);
+        }
+        if condition.is_some() && self.faults.iter().any(|fault| earliest(fault) >= Instant::ZERO + self.window) {
+            self.faults.clear();
         }
         if self.faults.is_empty() {
             self.window = window;

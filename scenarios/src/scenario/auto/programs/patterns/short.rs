@@ -2,7 +2,7 @@
 
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::rng::Delay;
-use shaketable_sim::time::Span;
+use shaketable_sim::time::{Instant, Span};
 
 use super::faults::{KILL, PAUSE, STALLS};
 use crate::programs::keys::search::BETWEEN_READINGS;
@@ -104,9 +104,11 @@ pub(super) fn steps_between_readings(run: &mut Builder<'_>, node: &str, start: S
     }
     run.clock_reader = Some(node.to_owned());
     run.make_room(start + STALL.times(3));
-    for (by, since) in [("2s", start), ("-20ms", start + STALL)] {
+    // At the same reading, the forward step would hide the other.
+    let turn = start + STALL;
+    for (by, since, until) in [("2s", start, Instant::ZERO + turn), ("-20ms", turn, Instant::MAX)] {
         let step =
             planned("clock-jump", "it", &[("by", by)]).map(|step| after(BETWEEN_READINGS, since, Span::ZERO, step));
-        run.add(step.map(|step| PlannedFault { times: STEPS, ..step }));
+        run.add(step.map(|step| PlannedFault { times: STEPS, until, ..step }));
     }
 }

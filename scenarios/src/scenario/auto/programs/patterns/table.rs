@@ -100,12 +100,12 @@ const SHORT: &[Action] = &[
 ];
 
 const WHOLE: &[Action] = &[
+    row("restarts", Dependencies, PERIODIC, faults::restarts),
     row("permanent loss", Expendable, FAILOVERS, faults::permanent_loss),
     row("preemption", System, PERIODIC, faults::preemption),
 ];
 
 const REPEATED: &[Action] = &[
-    row("restarts", Dependencies, PERIODIC, faults::restarts),
     row("audits", System, BLACKOUTS, faults::audits),
     row("power losses", Groups, PERIODIC, faults::power_losses),
     row("audited disk errors", Cluster, BLACKOUTS, faults::audited_disk_errors),
