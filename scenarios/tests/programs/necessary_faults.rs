@@ -78,7 +78,9 @@ fn a_short_hunt_keeps_its_budget_and_claims_nothing() {
     let hunt = "hunt s.toml --strategy=file --from=0 --runs=1";
     let result = project.json(hunt, 1);
     let faults = &result["found"][0]["faults"];
-    assert!(faults["minimal"] == false && result["speed"]["removal-runs"].as_u64() <= Some(2), "{result}");
+    let costs = result["speed"]["cost-by-purpose"].as_object().expect("costs");
+    let total: u64 = costs.values().filter_map(Value::as_u64).sum();
+    assert!(faults["minimal"] == false && costs["removal"].as_u64() <= Some(total / 4), "{result}");
     assert_eq!(faults["remaining"][0], PAUSE);
     let text = project.expect(&hunt.split(' ').collect::<Vec<_>>(), 1);
     assert!(text.contains("not yet shown to be necessary") && text.contains(" blame shaketable-out/"), "{text}");

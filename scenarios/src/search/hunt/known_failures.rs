@@ -60,8 +60,8 @@ impl<'a> Hunt<'a> {
         known.into_iter().take(MAX_KNOWN).map(|(name, _)| name.clone()).collect()
     }
 
-    /// Returns a single trial with a known failure enabled again, if it has that failure without the
-    /// classes of fault that the saved cases need. It may then show another defect.
+    /// Returns a single trial with a known failure enabled again, if it has that failure without
+    /// the classes of fault that the saved cases need. It may then show another defect.
     pub(super) fn with_new_cause_enabled(
         &self,
         one: &PreparedRun<'a>,

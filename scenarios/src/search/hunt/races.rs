@@ -35,8 +35,8 @@ impl RaceList {
         self.trials.all().is_empty()
     }
 
-    /// Returns the trials that a shard has yet to run. A pair that has failed has its result, and so
-    /// has one whose requests cannot be sent at once.
+    /// Returns the trials that a shard has yet to run. A pair that has failed has its result, and
+    /// so has one whose requests cannot be sent at once.
     pub(super) fn pending(&self, shard: Shard) -> impl Iterator<Item = &RaceTrial> {
         let dependent = self.trials.at(&[State::Inapplicable]).filter(|trial| trial.hold.is_none());
         let decided = BTreeSet::from_iter(self.trials.at(&[State::Failed]).chain(dependent).map(|trial| &trial.pair));

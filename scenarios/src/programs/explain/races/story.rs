@@ -6,8 +6,8 @@ use shaketable_reports::counted;
 use shaketable_reports::traffic::live::names_credential;
 use shaketable_verdicts::races::{Changes, Control, MASK, Masks, Results, Row, State, Status, Variant};
 
+use crate::programs::machine::payloads;
 use crate::programs::machine::races::{Logged, Phase, Trial};
-use crate::programs::payloads;
 use crate::programs::spec::text::printable;
 use crate::runtime::races::RaceTrial;
 

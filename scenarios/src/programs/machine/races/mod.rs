@@ -42,8 +42,8 @@ pub(in crate::programs) struct Races {
 }
 
 impl Races {
-    /// Returns whether the segment begins the trial, and so must be withheld. `after_test` is `None`
-    /// until a suite has started.
+    /// Returns whether the segment begins the trial, and so must be withheld. `after_test` is
+    /// `None` until a suite has started.
     pub(super) fn observe(&mut self, segment: &Segment<'_>, after_test: Option<&str>, config: &Config) -> bool {
         let Some(after_test) = after_test else { return false };
         let is_of_suite = config.is_client(segment.connection.client);

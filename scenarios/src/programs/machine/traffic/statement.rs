@@ -1,4 +1,5 @@
-//! Finds the tables that an SQL statement uses. They only select trials, so one too many is harmless.
+//! Finds the tables that an SQL statement uses. They only select trials, so one too many is
+//! harmless.
 
 use shaketable_reports::traffic::live::Decoded;
 

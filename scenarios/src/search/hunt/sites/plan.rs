@@ -297,8 +297,8 @@ impl<'a> Listing<'a> {
         })
     }
 
-    /// Returns the place of a sync or a rename within its update, unless it precedes the node's first
-    /// send. Such work remains from the start-up, and no client depends on it.
+    /// Returns the place of a sync or a rename within its update, unless it precedes the node's
+    /// first send. Such work remains from the start-up, and no client depends on it.
     fn context(&self, index: usize, has_sends: bool) -> Option<Context> {
         let is_commit = |index: &usize| self.visits[*index].site.kind == SiteKind::Commit;
         let send = self.predecessors(index).find(|earlier| is_send(self.visits[*earlier]));

@@ -90,8 +90,8 @@ impl Sources<'_> {
         Branches.extend(self, lane, turn, SIBLINGS as usize);
     }
 
-    /// The runs of a suite cannot branch, and it has no crash sites. If it tests no application, its
-    /// hunt ends with its requests.
+    /// The runs of a suite cannot branch, and it has no crash sites. If it tests no application,
+    /// its hunt ends with its requests.
     fn plan_suite(&self, lane: &Lane, turn: &mut Vec<RunOrigin>) {
         if lane.races.pending(self.shard).next().is_some() {
             // Most applications never retry, so they have more races than bugs with lost responses.

@@ -33,8 +33,8 @@ impl Kernel {
         (self.data.has_failed, self.data.is_exhausted) = (true, true);
     }
 
-    /// Returns how many bytes of a write fit. The first write of a fault takes the last free blocks.
-    /// A direct write fails as a whole.
+    /// Returns how many bytes of a write fit. The first write of a fault takes the last free
+    /// blocks. A direct write fails as a whole.
     pub(super) fn fitting_bytes(
         &mut self,
         file: &Metadata,

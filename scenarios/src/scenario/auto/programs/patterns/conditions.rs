@@ -4,9 +4,11 @@ use shaketable_sim::time::Span;
 
 use super::OUTAGE;
 use super::faults::KILL;
-use super::table::AddFaults;
 use crate::scenario::auto::programs::builder::Builder;
 use crate::scenario::auto::sample::scale;
+
+/// Adds faults for a target, from a time on.
+pub(super) type AddFaults = fn(&mut Builder<'_>, &str, Span);
 
 const DOWNTIME: Span = Span::millis(100);
 

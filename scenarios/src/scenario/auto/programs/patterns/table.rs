@@ -2,12 +2,10 @@
 
 use shaketable_sim::time::Span;
 
+use super::conditions::AddFaults;
 use super::targets::Targets::{self, *};
 use super::{conditions, faults, short};
 use crate::scenario::auto::programs::builder::Builder;
-
-/// Adds faults for a target, from a time on.
-pub(super) type AddFaults = fn(&mut Builder<'_>, &str, Span);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Class {
