@@ -79,6 +79,10 @@ impl Scenario {
         let swarm = match (strategy, &self.swarm) {
             (Strategy::Auto, _) => return Cow::Owned(self.generate(seed)),
             (Strategy::File, None) => return Cow::Borrowed(self),
+            // The serial orders of a race have no faults to compare with.
+            _ if self.race().is_some() => {
+                return Cow::Owned(Scenario { strategy: Strategy::File, swarm: None, ..self.clone() });
+            }
             (Strategy::Swarm, None) => Some(Swarm::ALL),
             (_, swarm) => swarm.clone(),
         };

@@ -55,7 +55,11 @@ static int replica(long me) {
     if (is("small-term") && election.term > 3) puts("BUG: the stored term is too large");
     if (is("empty-after-restart")) data.version = data.value = 0;
     if (bind(fd, (struct sockaddr *)&from, sizeof from) != 0) return 1;
-    if (is("needs-peer-at-start") && election.term > 0 && poll(&(struct pollfd){fd, POLLIN, 0}, 1, 400) == 0) abort();
+    for (long until = now() + 250; is("needs-peer-at-start") && election.term > 0;) {
+        if (!receive(&message, &from, until)) puts("BUG: no peer answers");
+        else if (message.from == CLIENT) continue;
+        break;
+    }
     puts("ready");
     election.from = me, election.leads = 0;
     long heard = now(), beat = now(), terms[NODES + 1] = {0}, is_catching_up = 0;

@@ -87,11 +87,7 @@ fn a_lost_update_is_found_explained_and_fixed() {
 fn a_held_statement_is_named_and_the_ignore_list_applies() {
     let application = Application::new("keys");
     let race = "race = { first = 'POST /pay', second = 'POST /pay', hold = 'UPDATE wallets' }";
-    let replay = |keys: &str, code| {
-        // A stated fault replaces the generated ones. This one precedes the race.
-        let keys = format!("{keys}\n[[fault]]\npause = {{ node = 'db', at = '0s', for = '1ms' }}");
-        application.call(&["pay"], &keys).expect(&["replay", "s.toml", "--seed=0"], code)
-    };
+    let replay = |keys: &str, code| application.call(&["pay"], keys).expect(&["replay", "s.toml", "--seed=0"], code);
     assert_has(&replay(race, 1), &["the second ran before the first one's `UPDATE wallets`", "(held) UPDATE wallets"]);
     assert_has(&replay(&race.replace("hold = 'UPDATE wallets'", "hold-nth = 2"), 2), &["`hold-nth` needs `hold`"]);
 

@@ -29,18 +29,22 @@ const EXIT: &str = "{ echo 'error: page 17 is lost'; exit 1; }";
 
 fn cases(hunted: &Value) -> BTreeSet<String> {
     let cases = hunted["found"][0]["causes"].as_array().unwrap_or_else(|| panic!("{hunted}")).iter();
-    let kinds =
-        |case: &Value| ["kill =", "pause ="].into_iter().filter(|kind| case.to_string().contains(kind)).collect();
+    let kinds = |case: &Value| {
+        ["crash =", "kill =", "pause ="].into_iter().filter(|kind| case.to_string().contains(kind)).collect()
+    };
     cases.map(kinds).collect()
 }
 
 #[test]
 fn two_defects_with_one_symptom_keep_a_case_each() {
-    for (name, symptom) in [("exit", EXIT), ("log", "echo stuck")] {
+    // Runs continue past a log rule, so restarts never count as failing. A power loss is then a
+    // class of its own.
+    let all = ["kill =", "pause =", "crash ="].map(str::to_owned);
+    for (name, symptom, expected) in [("exit", EXIT, &all[..2]), ("log", "echo stuck", &all[..])] {
         let project = two_defects(name, symptom);
         for runs in [60, 61] {
             let hunted = project.json(&format!("hunt s.toml --from=0 --runs={runs}"), 1);
-            assert_eq!(cases(&hunted), ["kill =", "pause ="].map(str::to_owned).into(), "{name}: {}", hunted["found"]);
+            assert_eq!(cases(&hunted), expected.iter().cloned().collect(), "{name}: {}", hunted["found"]);
         }
     }
 }
