@@ -71,7 +71,7 @@ fn is_idle(process: &WaitingProcess) -> bool {
         "pselect6",
         "select",
     ];
-    let awaits_work = |call: &BlockedCall| call.has_timeout || AWAITING_WORK.contains(&&*call.name);
+    let awaits_work = |call: &BlockedCall| call.has_timeout || AWAITING_WORK.contains(&call.name);
     let is_serving = |call: &BlockedCall| !awaits_work(call) && !call.connections.is_empty();
     process.calls.iter().any(awaits_work) && !process.calls.iter().any(is_serving)
 }
