@@ -50,20 +50,21 @@ fn the_key_event_is_the_stale_read_even_if_the_checker_rejects_a_later_one() {
     );
 }
 
-/// Returns the first column of a table in the manual.
-fn names_in(page: &str, heading: &str) -> Vec<String> {
+/// Returns the names in a column of a table in the manual, without their links.
+fn names_in(page: &str, heading: &str, column: usize) -> Vec<String> {
     let text = fs::read_to_string(Path::new(ROOT).join("docs/reference").join(page)).expect("a file");
     let rows = text.split_once(heading).expect("the table").1.lines().skip(2).take_while(|line| line.starts_with('|'));
-    rows.flat_map(|row| row.split('|').nth(1).expect("a cell").split(','))
-        .map(|name| name.trim_matches([' ', '`']).to_owned())
+    rows.flat_map(|row| row.split('|').nth(column).expect("a cell").split(','))
+        .map(|name| name.split_once(']').map_or(name, |(text, _)| text).trim_matches([' ', '`', '[']).to_owned())
         .collect()
 }
 
 #[test]
 fn explain_knows_every_signature_gap_and_pattern() {
     let mut names = BTreeSet::from(["linearizability/read", "isolation/G2-item", "clock-stall"].map(str::to_owned));
-    names.extend(names_in("evidence.md", "| kind in JSON | gap"));
-    names.extend(names_in("program-patterns.md", "| pattern | targets"));
+    names.extend(names_in("evidence.md", "| kind in JSON | gap", 1));
+    names.extend(names_in("program-patterns.md", "| family | targets", 3));
+    names.extend(names_in("program-patterns.md", "| condition | systems", 1));
     let bugs = json_in(Path::new(ROOT), "list bugs");
     names.extend(bugs.as_array().unwrap().iter().map(|bug| bug["caught-by"].as_str().unwrap().to_owned()));
     assert!(names.len() > 100);
