@@ -186,6 +186,11 @@ impl<'a> Failure<'a> {
         let violation = recording.violation()?;
         let (shown, operations) = (violation.event?, decisive::involved(recording));
         let hosts_groups = recording.events.iter().any(|event| event.detail.contains("{\"write\":{\"group\":["));
+        let suspects = suspects::find(recording, traffic, shown);
+        // A race ends with its responses. The later end of the suite is the simulator's doing.
+        let ends: Option<Vec<Place>> = suspects.iter().map(|one| Some(one.exchange.finish()?.event)).collect();
+        let shown =
+            ends.filter(|_| violation.signature.starts_with("race/")).into_iter().flatten().max().unwrap_or(shown);
         let mut failure = Failure {
             recording,
             violation,
@@ -196,7 +201,7 @@ impl<'a> Failure<'a> {
             lacks_details: false,
             ineffective_faults,
             traffic,
-            suspects: suspects::find(recording, traffic, shown),
+            suspects,
             acknowledgement: None,
         };
         failure.acknowledgement = acknowledgement::find(&failure);

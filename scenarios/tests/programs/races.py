@@ -24,7 +24,9 @@ SCHEMA = """
     CREATE TABLE doctors (id int, on_call bool);
     INSERT INTO doctors VALUES (1, true), (2, true);
     CREATE TABLE jobs (done bool);
-    CREATE TABLE beats (id serial)"""
+    CREATE TABLE beats (id serial);
+    CREATE USER clerk;
+    GRANT ALL ON wallets TO clerk"""
 MUTEX = threading.Lock()
 
 
@@ -33,10 +35,10 @@ class DatabaseError(Exception):
 
 
 class Database:
-    def __init__(self) -> None:
+    def __init__(self, user: str = "app") -> None:
         self.socket = socket.create_connection(("db", 5432))
         self.file = self.socket.makefile("rb")
-        self.send(b"", "\0\3\0\0user\0app\0database\0postgres\0")
+        self.send(b"", f"\0\3\0\0user\0{user}\0database\0postgres\0")
 
     def send(self, tag: bytes, text: str) -> list[int]:
         self.socket.sendall(tag + struct.pack("!I", len(text) + 5) + text.encode() + b"\0")
@@ -103,6 +105,19 @@ def optimistic(db: Database) -> int:
     return 200 if db(f"UPDATE wallets SET version = {version + 1} WHERE (id, version) = (2, {version}) RETURNING 1") else 409
 
 
+def counted(db: Database) -> int:
+    """A refused attempt is counted too."""
+    db("UPDATE wallets SET version = version + 1 WHERE id = 1; COMMIT; BEGIN")
+    return optimistic(db)
+
+
+def slow(db: Database) -> int:
+    """It waits for another service before its statement."""
+    time.sleep(0.6)
+    db("UPDATE wallets SET balance = balance + 100 WHERE id = 1")
+    return 200
+
+
 def with_mutex(db: Database) -> int:
     with MUTEX:
         pay(db, "")
@@ -153,6 +168,8 @@ ROUTES: dict[str, Callable[[Database], int]] = {
     "lend": lambda db: transfer(db, 1, 2),
     "repay": lambda db: transfer(db, 2, 1),
     "optimistic": optimistic,
+    "counted": counted,
+    "slow": slow,
     "mutex": with_mutex,
     "retried": retried,
     "tokens": with_tokens,
@@ -162,7 +179,7 @@ ROUTES: dict[str, Callable[[Database], int]] = {
 
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_POST(self) -> None:
-        db = Database()
+        db = Database("clerk" if os.path.exists("restricted") else "app")
         try:
             db("BEGIN")
             status = ROUTES[self.path[1:]](db)

@@ -65,6 +65,7 @@ fn a_lost_update_is_found_explained_and_fixed() {
         "| UPDATE wallets SET",
         "masked, because they vary: wallets.at",
         "concurrent request",
+        "pair has ended). The check fails here",
     ];
     assert_has(
         &project.expect(&["replay", case], 1),
@@ -98,6 +99,20 @@ fn a_held_statement_is_named_and_the_ignore_list_applies() {
         &report,
         &["1 of 1 pair of concurrent requests tried, none failed", ignored, "`walets` in `ignore-races` matches no"],
     );
+}
+
+#[test]
+fn a_hold_outlasts_a_slow_request_and_a_refusal_may_be_counted() {
+    let application = Application::new("holds");
+    let run = |routes: &[&str], hold: &str, code| {
+        let (first, second) = (routes[0], routes[routes.len() - 1]);
+        let race = format!("race = {{ first = 'POST /{first}', second = 'POST /{second}', {hold} }}");
+        application.call(routes, &race).expect(&["run", "s.toml", "--seed=0"], code)
+    };
+    assert_has(&run(&["pay", "slow"], "hold = 'UPDATE wallets'", 1), &["is 7; one after the other, it is 107"]);
+    file(&application.0.0, "restricted", "");
+    let remarks = ["the refused request has written to wallets", "grant it `SELECT` on beats, comments"];
+    assert_has(&run(&["counted"], "hold = 'UPDATE wallets', hold-nth = 2", 0), &remarks);
 }
 
 #[test]

@@ -8,6 +8,8 @@ mod rows;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 pub use rows::{Changes, Keys, MASK, Masks, Row, is_within};
@@ -45,6 +47,12 @@ pub struct State {
     pub statuses: [Status; 2],
     /// The changes since the moment before both.
     pub changes: Changes,
+}
+
+impl State {
+    fn is_complete(&self) -> bool {
+        !self.statuses.contains(&Status::Unsent)
+    }
 }
 
 /// What one run has observed.
@@ -106,6 +114,9 @@ pub enum Verdict {
     Missed,
     /// The state is valid, but a request is refused that succeeds in the serial orders.
     Refused,
+    /// The same, but the refused request has written to these tables. No serial order shows what
+    /// such a refusal may leave: a count of attempts is harmless, and half of an order is not.
+    RefusedWithWrites(BTreeSet<String>),
     /// The state is valid, but only for an order that refuses one of the two successful requests.
     /// That is harmless for two deletions, and a bug for two payments.
     Accepted,
@@ -118,6 +129,16 @@ pub enum Verdict {
     Dependent,
     /// A control run has no result.
     Undecided,
+}
+
+impl Verdict {
+    /// Returns whether a race may remain in spite of this result, which then shows no fix. That
+    /// includes a comparison that has left out one of the `tables` of the two requests.
+    pub fn is_unclear(&self, masks: &Masks, tables: &[&str]) -> bool {
+        let mut busy = masks.busy.iter().filter_map(|name| name.rsplit('.').next());
+        matches!(self, Verdict::Accepted | Verdict::RefusedWithWrites(_) | Verdict::Undecided)
+            || busy.any(|busy| tables.iter().any(|table| busy.eq_ignore_ascii_case(table)))
+    }
 }
 
 /// The control runs so far. One that could not complete has `None`.
@@ -208,7 +229,22 @@ impl<'a> Specification<'a> {
             self.require_wrong_state(trial)?;
             self.require_wrong_state(settled)?;
         }
-        Ok(self.compare(trial))
+        Ok(self.writes_of_refusal(trial).map_or_else(|| self.compare(trial), Verdict::RefusedWithWrites))
+    }
+
+    /// Returns the tables that differ from the state without the refused requests, if a partial
+    /// execution of those explains the trial. A refusal that a serial order has too is specified.
+    fn writes_of_refusal(&self, trial: &State) -> Option<BTreeSet<String>> {
+        let successes = |state: &State| self.requests_with(state, Status::is_success);
+        let (complete, partial): (Vec<&State>, Vec<&State>) = self.states.iter().partition(|state| state.is_complete());
+        let is_specified = complete.iter().any(|state| successes(state) == successes(trial));
+        if is_specified || trial.statuses.iter().any(|status| status.is_error()) {
+            return None;
+        }
+        let since = |state: &State| self.masks.apply(&trial.changes).since(&self.masks.apply(&state.changes));
+        let mut candidates = partial.into_iter().filter(|state| successes(state) == successes(trial)).map(since);
+        let writes = candidates.find(|writes| complete.iter().any(|state| writes.is_beginning(&since(state))))?;
+        Some(writes.rows().map(|(row, _)| row.table.clone()).collect())
     }
 
     fn require_wrong_state(&self, state: &State) -> Result<(), Interruption> {
@@ -227,14 +263,13 @@ impl<'a> Specification<'a> {
     /// A request that has failed may count as not executed, but one that has succeeded may not.
     fn compare(&self, trial: &State) -> Verdict {
         let own = self.masks.apply(&trial.changes);
-        let is_complete = |state: &&State| !state.statuses.contains(&Status::Unsent);
         let successes = |state: &State| self.requests_with(state, Status::is_success);
         let serial = self.states.iter().copied();
         let equal = Vec::from_iter(serial.clone().filter(|state| self.masks.apply(&state.changes) == own));
-        if !equal.iter().any(|state| is_complete(state) || successes(state) == successes(trial)) {
+        if !equal.iter().any(|state| state.is_complete() || successes(state) == successes(trial)) {
             let distance =
                 |state: &State| (successes(state) != successes(trial), own.since(&self.masks.apply(&state.changes)));
-            let candidates = serial.filter(|state| is_complete(state) || successes(state) == successes(trial));
+            let candidates = serial.filter(|state| state.is_complete() || successes(state) == successes(trial));
             let closest = candidates.map(distance).min_by_key(|(differs, changes)| (*differs, changes.cells().len()));
             return closest.map_or(Verdict::Undecided, |(_, changes)| Verdict::WrongState(changes));
         }
@@ -242,7 +277,7 @@ impl<'a> Specification<'a> {
         if (0..2).any(|index| errs(trial, index) && !serial.clone().any(|state| errs(state, index))) {
             return Verdict::NewError;
         }
-        let check_passed = equal.iter().any(|state| is_complete(state) && successes(state) == successes(trial));
+        let check_passed = equal.iter().any(|state| state.is_complete() && successes(state) == successes(trial));
         match (Evidence { fault_acted: self.race.has_overlapped, check_followed: true, check_passed }).pass() {
             Some(pass) => Verdict::Serializable(pass),
             None if check_passed => Verdict::Missed,

@@ -46,6 +46,19 @@ impl Changes {
             .collect()
     }
 
+    /// Returns whether a request that ends early may leave these changes. It may add any row.
+    /// Other changes must leave their rows or their columns as the whole request does, from whose
+    /// state this one differs by `rest`.
+    pub(super) fn is_beginning(&self, rest: &Changes) -> bool {
+        let unfinished = BTreeSet::from_iter(rest.cells().into_keys().map(|(column, _)| column));
+        let open = BTreeSet::from_iter(self.0.keys().filter(|row| rest.0.contains_key(row)).map(|row| &row.table));
+        let rows = self.rows().filter(|(row, _)| open.contains(&row.table)).map(|(row, count)| (row.clone(), count));
+        Changes::from_iter(rows)
+            .cells()
+            .into_iter()
+            .all(|((column, _), count)| count > 0 || !unfinished.contains(&column))
+    }
+
     /// Returns the net change of each value in each `TABLE.COLUMN`. The unchanged cells of an
     /// updated row cancel out.
     pub fn cells(&self) -> BTreeMap<(String, &str), i64> {

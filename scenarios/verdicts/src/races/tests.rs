@@ -77,6 +77,35 @@ fn a_refusal_is_clean_only_with_a_valid_state() {
 }
 
 #[test]
+fn a_refusal_that_no_order_has_may_leave_a_part_of_its_writes() {
+    let counting = |last: u16| {
+        let states = vec![state([200, 0], "-w b=10 n=0; +w b=7 n=1"), state([200, last], "-w b=10 n=0; +w b=4 n=2")];
+        move |control| matches!(control, Serial(..)).then(|| states.clone())
+    };
+    let judged = |second, rows, last| judge(&twice([200, second], &format!("-w b=10 n=0; {rows}")), counting(last));
+    let with_writes = |table: &str| Verdict::RefusedWithWrites([table.to_owned()].into());
+    assert_eq!(judged(409, "+w b=7 n=2", 200).0, with_writes("w"));
+    assert_eq!(judged(503, "+w b=7 n=1; +log status=503", 200).0, with_writes("log"));
+    assert!(is_wrong(judged(409, "+w b=10 n=2", 200)), "the successful request is lost");
+    assert!(is_wrong(judged(409, "+w b=7 n=2", 409)), "an order specifies this refusal");
+    assert!(is_wrong(judged(500, "+w b=7 n=2", 200)) && is_wrong(judged(200, "+w b=7 n=2", 200)));
+
+    let rows = |tries, sales| format!("-c k=t n=0; -c k=s n=0; +c k=t n={tries}; +c k=s n={sales}");
+    let orders = vec![state([200, 0], &rows(1, 1)), state([200, 200], &rows(2, 2))];
+    let one_column = |control| matches!(control, Serial(..)).then(|| orders.clone());
+    assert_eq!(judge(&twice([200, 409], &rows(2, 1)), one_column).0, with_writes("c"));
+}
+
+#[test]
+fn a_pass_is_unclear_if_a_table_of_its_requests_is_busy() {
+    let masks = Masks { busy: ["shop.Wallets".to_owned()].into(), ..Masks::default() };
+    for pass in [Verdict::Serializable(PASS), Verdict::Refused] {
+        assert!(pass.is_unclear(&masks, &["users", "wallets"]) && !pass.is_unclear(&masks, &["users"]));
+    }
+    assert!(Verdict::Accepted.is_unclear(&masks, &[]));
+}
+
+#[test]
 fn a_server_error_counts_only_if_it_is_new() {
     assert_eq!(judge(&paid([500, 200], 7), wallet).0, Verdict::NewError);
     let always = |_| Some(vec![state([200, 500], "+u n=1")]);

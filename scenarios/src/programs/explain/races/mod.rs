@@ -110,9 +110,13 @@ pub(super) fn judge(
     let observation = match &verdict {
         Verdict::Serializable(pass) => Observation::Tolerated(*pass),
         Verdict::Missed | Verdict::Dependent => Observation::Inapplicable,
-        Verdict::Refused | Verdict::Accepted => {
-            let remedy = match verdict {
+        Verdict::Refused | Verdict::RefusedWithWrites(_) | Verdict::Accepted => {
+            let remedy = match &verdict {
                 Verdict::Refused => "the tables are valid, so check only that clients expect this",
+                Verdict::RefusedWithWrites(tables) => &printable(&format!(
+                    "the refused request has written to {}; if that is intended, add the columns or tables to `{IGNORE_RACES}`",
+                    Vec::from_iter(tables.iter().map(String::as_str)).join(", ")
+                )),
                 _ => "both succeed, but the tables show only one, so check whether it took effect twice",
             };
             run.remark(RemarkClass::Advice, "race-to-review", &format!("{}: {statuses}", trial.pair), remedy);
@@ -139,14 +143,11 @@ pub(super) fn judge(
         }
     };
     // The overlap takes the place of a fault.
-    let is_judged = matches!(verdict, Verdict::Serializable(_) | Verdict::Refused | Verdict::Accepted);
+    let is_judged = matches!(observation, Observation::Tolerated(_) | Observation::Saved);
     EvidenceCounter::FaultActed
         .count_if(is_judged && run.outcome.run.coverage.faults_acted == 0, &mut run.outcome.run.coverage);
-    // A pass shows no fix if it needed to ignore a table of these requests.
-    let is_busy = |table: &String| {
-        masks.busy.iter().filter_map(|busy| busy.rsplit('.').next()).any(|busy| busy.eq_ignore_ascii_case(table))
-    };
-    let is_unclear = verdict == Verdict::Accepted || own.statements.iter().flat_map(|one| &one.tables).any(is_busy);
+    let tables = Vec::from_iter(own.statements.iter().flat_map(|one| &one.tables).map(String::as_str));
+    let is_unclear = verdict.is_unclear(&masks, &tables);
     Ok(RaceReport { observation, masks, is_hopeless: false, is_unclear })
 }
 
