@@ -107,8 +107,11 @@ fn the_sites_of_a_recovery_are_tried() {
 #[test]
 fn ignored_disk_errors_are_found() {
     let with_errors = ONLY_SITES.replace("'crash'", "'crash', 'fail-sync', 'full-disk'");
-    let hunted = hunt(&journal("errors", &(scenario("ignores-errors") + &with_errors)), &["--runs=100"], 1);
-    assert_eq!(sites(&hunted, "failed")[..2], ["sync state.new", "write state.new"]);
+    let project = journal("errors", &(scenario("ignores-errors") + &with_errors));
+    hunt(&project, &["--runs=36"], 1);
+    // Disk errors are then known to fail, so their single trials come last.
+    let hunted = hunt(&project, &["--runs=100"], 1);
+    assert_eq!(sites(&hunted, "failed"), ["sync state.new", "write state.new", "write state.new after a restart"]);
     hunt(&journal("no-errors", &(scenario("ignores-errors") + ONLY_SITES)), &["--runs=36"], 0);
     hunt(&journal("handled-errors", &(scenario("none") + &with_errors)), &["--runs=36"], 0);
 }
@@ -170,6 +173,8 @@ fn responses_with_unsynced_data_come_first() {
     let project = Project::new("durable", "sites");
     file(&project.0, "s.toml", &(super::durability::scenario("no-sync", "ext4", &[]) + ONLY_SITES));
     assert_eq!(hunt(&project, &["--runs=1"], 1)["found"][0]["first"]["run"], 1);
+    assert_has(&project.expect(&["hunt", "s.toml", "--runs=2"], 1), &["crash sites tried, none failed alone"]);
+    // Power losses are then known to fail, so their single trials come last.
     let hunted = hunt(&project, &["--runs=100"], 1);
     assert!(sites(&hunted, "failed").iter().any(|site| site.starts_with("respond with unsynced ")), "{hunted}");
 }

@@ -96,8 +96,9 @@ fn a_proxy_cannot_start_while_its_upstream_is_stopped() {
     let report = services.write(&with_policy("restart: always"), &overlap).expect("run s.toml", 0);
     assert_has(&report, &["proxy cannot start while web is stopped"]);
     services.write(&with_policy("restart: 'on-failure:3', depends_on: [web]"), "");
+    // The first twelve runs have only single faults.
     assert_has(
-        &services.expect("hunt s.toml --runs=80 --from=1 --jobs=1 --fail-fast", 1),
+        &services.expect("hunt s.toml --runs=30 --from=1 --jobs=1 --fail-fast", 1),
         &["proxy exited with code 1 after 3 restarts"],
     );
 }

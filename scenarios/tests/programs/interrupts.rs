@@ -94,11 +94,11 @@ fn a_failure_is_reported_before_the_removal_of_faults_and_an_interrupt_cancels_t
     project.expect(&["replay", case], 1);
     assert_eq!(stored_state(&project, "out")["finds"][0]["is_removal_due"], true);
 
-    // By then it is in the run without the pause.
+    // By then it is in the run without the pause, which the first turn of the search has paid for.
     wait_for_cpu_time(&mut child, Duration::from_secs(2));
     interrupt(&child);
     let result = summary(&project, child);
-    assert!(result["runs"].as_u64() < Some(99) && result["interrupted"] == true, "{result}");
+    assert_eq!((&result["runs"], &result["interrupted"]), (&32.into(), &true.into()), "{result}");
     assert!(project.0.join(result["found"][0]["page"].as_str().expect("a page")).is_file());
 }
 

@@ -37,14 +37,11 @@ fn cases(hunted: &Value) -> BTreeSet<String> {
 
 #[test]
 fn two_defects_with_one_symptom_keep_a_case_each() {
-    // Runs continue past a log rule, so restarts never count as failing. A power loss is then a
-    // class of its own.
-    let all = ["kill =", "pause =", "crash ="].map(str::to_owned);
-    for (name, symptom, expected) in [("exit", EXIT, &all[..2]), ("log", "echo stuck", &all[..])] {
+    for (name, symptom) in [("exit", EXIT), ("log", "echo stuck")] {
         let project = two_defects(name, symptom);
         for runs in [60, 61] {
             let hunted = project.json(&format!("hunt s.toml --from=0 --runs={runs}"), 1);
-            assert_eq!(cases(&hunted), expected.iter().cloned().collect(), "{name}: {}", hunted["found"]);
+            assert_eq!(cases(&hunted), ["kill =", "pause ="].map(str::to_owned).into(), "{name}: {}", hunted["found"]);
         }
     }
 }
@@ -59,6 +56,37 @@ fn a_class_of_fault_that_is_known_to_fail_is_postponed() {
     };
     assert_eq!([result(8, "rolling restart"), result(8, "later clock")], ["pending", "tolerated"]);
     assert_eq!(result(50, "rolling restart"), "failed");
+}
+
+#[test]
+fn a_class_that_fails_on_one_service_is_still_tried_on_another() {
+    let project = Project(folder("programs-schedule-targets"));
+    let group = |name: &str| {
+        file(
+            &project.0,
+            name,
+            &format!("mkdir /data/lock || {{ echo error: {name} is locked; exit 1; }}; exec sleep infinity"),
+        );
+        format!("groups.{name} = {{ role = 'service', command = 'sh {name}' }}\n")
+    };
+    let header = "protocol = 'program'\nduration = '5s'\nswarm.without = 'crash-sites'\n[program]\n";
+    file(&project.0, "s.toml", &[header, &group("db"), &group("queue")].concat());
+    let hunted = project.json("hunt s.toml --from=0 --runs=20", 1);
+    let patterns = hunted["scenarios"][0]["patterns"].as_array().expect("a list");
+    let failed = patterns.iter().filter(|pattern| pattern["result"] == "failed");
+    let targets = BTreeSet::from_iter(failed.filter_map(|pattern| pattern["target"].as_str()));
+    assert!(targets.contains("db") && targets.contains("queue"), "{patterns:?}");
+}
+
+#[test]
+fn shards_keep_a_case_for_each_defect_and_a_finished_one_is_not_resumed() {
+    let project = two_defects("shards", EXIT);
+    for shard in ["1/2", "2/2"] {
+        let hunted = project.json(&format!("hunt s.toml --from=0 --runs=100 --shard={shard} --out=shards"), 0);
+        assert!(!hunted.to_string().contains("unfinished-list"), "{hunted}");
+    }
+    let cases = cases(&project.json("merge shards --out=merged", 1));
+    assert!(cases.contains("kill =") && cases.contains("pause ="), "{cases:?}");
 }
 
 #[test]

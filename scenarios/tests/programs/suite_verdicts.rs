@@ -178,7 +178,8 @@ fn a_suspect_is_confirmed_next_and_is_inconclusive_until_then() {
 fn a_pattern_that_needs_a_review_has_not_failed() {
     let project = project("review", &["t charges 'post /add/b'"]);
     let scenario = without("requests").replace("serve", "serve dead");
-    assert_has(&report(&project, &scenario, "4", 0), &["patterns tried, none failed, 1 to review"]);
+    // The runs have no faults, one pattern, a pack, and the first pattern of that pack.
+    assert_has(&report(&project, &scenario, "4", 4), &["patterns tried, none failed alone, 2 to review"]);
 }
 
 #[test]

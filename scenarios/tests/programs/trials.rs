@@ -38,8 +38,8 @@ fn the_recovery_is_tested_after_an_excused_failure() {
             |name: &str| patterns.iter().find(|one| one["name"] == name && one["target"] == "db").expect("a pattern");
         assert_eq!(of("outage under load")["result"], result, "{patterns:?}");
         assert!(bug > 0 || hunted.to_string().contains("excused-failure"));
-        // It begins after the test has ended.
-        assert_ne!(of("outage")["result"], "tolerated");
+        // It begins after the test has ended. A hunt that fails fast does not reach it.
+        assert_eq!(of("outage")["result"], if bug == 0 { "unchecked" } else { "pending" });
         if bug > 0 {
             let case = case_of(&hunted["found"][0]);
             assert_has(&project.expect(&["replay", case], 1), &["passes if the application is restarted"]);
@@ -73,9 +73,9 @@ fn a_hunt_keeps_a_failure_that_a_rebuild_has_only_moved() {
     let project = Project(folder("programs-trials-rebuild"));
     orders(&project, 2, "800000");
     project.json("hunt s.toml --from=0 --runs=16", 1);
-    orders(&project, 2, "730000");
+    orders(&project, 2, "700000");
     let resumed = project.json("hunt s.toml --from=0 --runs=1", 1);
-    assert_has(&project.expect(&["replay", case_of(&resumed["found"][0])], 1), &["an order exists twice"]);
+    assert_has(&project.expect(&["replay", case_of(&resumed["found"][0])], 1), &["exactly as recorded"]);
 }
 
 #[test]

@@ -124,15 +124,21 @@ impl Tally {
         }
     }
 
-    /// Returns the sets that are known to fail: at least half of the runs with their faults have.
+    /// Returns the number of runs with these faults, and of those that a failure has ended.
+    fn totals(&self, set: Classes) -> (u64, u64) {
+        let with_set = self.0.iter().filter(|(classes, ..)| classes.contains(set));
+        with_set
+            .fold((0, 0), |(all, failed), &(_, runs, failures)| (all + u64::from(runs), failed + u64::from(failures)))
+    }
+
+    /// Returns whether this many failures are at least half of the runs with these faults.
+    pub fn is_majority(&self, failures: u64, set: Classes) -> bool {
+        failures >= MIN_FAILURES && (1..=2 * failures).contains(&self.totals(set).0)
+    }
+
+    /// Returns the smallest sets that are known to end runs.
     pub fn failing(&self) -> Vec<Classes> {
-        let mostly_fails = |set: &Classes| {
-            let with_set = self.0.iter().filter(|(classes, ..)| classes.contains(*set));
-            let (runs, failures) = with_set.fold((0, 0), |(all, failed), &(_, runs, failures)| {
-                (all + u64::from(runs), failed + u64::from(failures))
-            });
-            failures >= MIN_FAILURES && 2 * failures >= runs
-        };
+        let mostly_fails = |set: &Classes| self.is_majority(self.totals(*set).1, *set);
         let failed = self.0.iter().filter(|(classes, _, failures)| *classes != Classes::NONE && *failures > 0);
         let sets: Vec<Classes> = failed.map(|(classes, ..)| *classes).filter(mostly_fails).collect();
         let is_minimal = |set: &Classes| !sets.iter().any(|other| other != set && set.contains(*other));
@@ -195,5 +201,12 @@ mod tests {
         assert_eq!(failing(&["r", "r"], &["r", "nr", "r"]), []);
         assert_eq!(failing(&["", "", "np", "nr"], &[]), []);
         assert_eq!(classes("nl").rarest(), Classes::POWER_LOSS);
+    }
+
+    #[test]
+    fn a_majority_refers_to_all_runs_with_the_class() {
+        let tally = Tally(vec![(classes("r"), 4, 0), (classes("nr"), 2, 1), (classes("p"), 9, 0)]);
+        assert_eq!([2, 3].map(|failures| tally.is_majority(failures, Classes::RESTART)), [false, true]);
+        assert!(!tally.is_majority(3, Classes::DISK));
     }
 }

@@ -54,6 +54,7 @@ pub(super) fn grounds(
     scenarios: &[Scenario],
     state: &State,
     base: u64,
+    shard: Shard,
     clocks: &[Clock],
     stopped_shards: &[Shard],
     threads: Option<NonZeroUsize>,
@@ -76,7 +77,7 @@ pub(super) fn grounds(
         // The run of a suite without faults has no controls, and so predicts too little.
         let is_timed = clock.runs > u64::from(scenario.has_suite());
         let threads = threads.and_then(|threads| u32::try_from(threads.get()).ok()).filter(|_| is_timed);
-        lane.add_progress(scenario, threads.map(|threads| clock.mean() / threads), &mut coverage);
+        lane.add_progress(scenario, shard, threads.map(|threads| clock.mean() / threads), &mut coverage);
         for shard in stopped_shards {
             let reason = format!("shard {shard} was stopped before the end of its budget");
             Remark::new(RemarkClass::Gap, Remark::UNFINISHED_SHARD, &reason, "resume it, and merge again")

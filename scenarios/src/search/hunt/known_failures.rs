@@ -86,7 +86,7 @@ impl<'a> Hunt<'a> {
             self.state.finds.iter().enumerate().filter(|(_, find)| find.signature == signature && !find.expected);
         let (indexes, cases): (Vec<usize>, Vec<Needs>) = finds.map(|(index, find)| (index, find.kept.needs)).unzip();
         Needs { classes: classes_in(run), certainty: one.origin.certainty() }
-            .case_among(&cases, self.state.do_restarts_fail())
+            .case_among(&cases, self.state.do_restarts_fail(signature))
             .map(|case| indexes[case])
     }
 

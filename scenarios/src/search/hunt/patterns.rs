@@ -11,7 +11,7 @@ use shaketable_sim::time::{Instant, Span};
 use shaketable_verdicts::classes::Classes;
 use shaketable_verdicts::trials::{List, Observation, State};
 
-use super::trial_result::{self, TrialRun, is_postponed, observe};
+use super::trial_result::{self, TrialRun, observe};
 use crate::programs::keys::search::clock_readers;
 use crate::registry::AnyService;
 use crate::runtime::Driver;
@@ -85,6 +85,10 @@ impl PatternList {
         self.trials.all().is_empty()
     }
 
+    pub(super) fn has_suspects(&self) -> bool {
+        self.trials.at(&[State::Suspected]).next().is_some()
+    }
+
     pub(super) fn end_of_load(&self) -> Instant {
         self.end_of_load.unwrap_or(Instant::MAX)
     }
@@ -95,9 +99,19 @@ impl PatternList {
         own.map(|(_, entry)| entry).filter(|(_, state)| state.is_open())
     }
 
-    fn urgency((trial, state): &(PatternTrial, State), failing: &[Classes]) -> Urgency {
+    /// Returns whether a trial would probably repeat a known failure. A class that fails on a
+    /// database may show another defect on a cache, so it must have failed on the same target.
+    fn is_redundant(&self, trial: &PatternTrial, failing: &[Classes]) -> bool {
+        let has_failed_there = |class: Classes| {
+            let mut failed = self.trials.at(&[State::Failed]);
+            trial.target == "all" || failed.any(|one| one.target == trial.target && one.classes.suffices_for(class))
+        };
+        failing.iter().any(|&class| trial.classes.suffices_for(class) && has_failed_there(class))
+    }
+
+    fn urgency(&self, (trial, state): &(PatternTrial, State), failing: &[Classes]) -> Urgency {
         match state {
-            _ if is_postponed(trial.classes, failing) => Urgency::Postponed,
+            _ if self.is_redundant(trial, failing) => Urgency::Postponed,
             State::Suspected => Urgency::Suspect,
             State::Isolated => Urgency::Repetition,
             _ if trial.is_first => Urgency::FirstPass,
@@ -106,7 +120,7 @@ impl PatternList {
     }
 
     pub(super) fn is_first_pass(&self, shard: Shard, failing: &[Classes]) -> bool {
-        self.pending(shard).any(|entry| entry.0.is_first && Self::urgency(entry, failing) <= Urgency::FirstPass)
+        self.pending(shard).any(|entry| entry.0.is_first && self.urgency(entry, failing) <= Urgency::FirstPass)
     }
 
     /// Returns the next trial after the `planned` ones, and those that may share its run.
@@ -116,7 +130,7 @@ impl PatternList {
         planned: &[&PatternTrial],
         failing: &[Classes],
     ) -> Vec<&PatternTrial> {
-        let urgency = |entry: &&(PatternTrial, State)| Self::urgency(entry, failing);
+        let urgency = |entry: &&(PatternTrial, State)| self.urgency(entry, failing);
         let last = if self.is_first_pass(shard, failing) { Urgency::FirstPass } else { Urgency::Postponed };
         let open = || self.pending(shard).filter(|entry| !planned.contains(&&entry.0) && urgency(entry) <= last);
         let first = open().map(|entry| urgency(&entry)).min();

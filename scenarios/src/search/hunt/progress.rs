@@ -17,10 +17,12 @@ use crate::sweep::shards::Shard;
 const SHOWN_FAILURES: usize = 3;
 
 /// Describes the failures among some results, and those that show nothing.
-fn outcomes(results: &[(String, State)]) -> String {
+/// `has_suspects` says whether a run with several trials has failed, and they await their own runs.
+fn outcomes(results: &[(String, State)], has_suspects: bool) -> String {
     let with = |wanted: State| results.iter().filter(move |(_, result)| *result == wanted);
     let failed: Vec<&str> = with(State::Failed).map(|(name, _)| name.as_str()).collect();
     let mut text = match failed.len() {
+        0 if has_suspects => "none failed alone".to_owned(),
         0 => "none failed".to_owned(),
         count @ ..=SHOWN_FAILURES => format!("{count} failed ({})", failed.join("; ")),
         count => format!("{count} failed ({}; …)", failed[..SHOWN_FAILURES].join("; ")),
@@ -47,7 +49,13 @@ fn shown(seconds: u64) -> String {
 
 impl Lane {
     /// Adds the remarks on the list. `run_time` is the mean wall time of a run, if it is known.
-    pub(crate) fn add_progress(&self, scenario: &Scenario, run_time: Option<Duration>, coverage: &mut Coverage) {
+    pub(crate) fn add_progress(
+        &self,
+        scenario: &Scenario,
+        shard: Shard,
+        run_time: Option<Duration>,
+        coverage: &mut Coverage,
+    ) {
         let mut add =
             |class, kind, reason: &str, remedy: &str| Remark::new(class, kind, reason, remedy).add_to(coverage);
         if !self.patterns.is_empty() {
@@ -56,7 +64,7 @@ impl Lane {
         if let Some(text) = self.site_progress() {
             add(RemarkClass::Checked, "crash-sites", &text, "");
         }
-        let list = self.patterns.pending(Shard::WHOLE).count() as u64 + self.sites.remaining_runs(Shard::WHOLE);
+        let list = self.patterns.pending(shard).count() as u64 + self.sites.remaining_runs(shard);
         if !self.requests.is_empty() {
             add(RemarkClass::Checked, "requests", &self.requests.progress(), "");
         }
@@ -67,8 +75,9 @@ impl Lane {
         for (what, names) in self.races.masked([routes, columns].concat()) {
             add(RemarkClass::Gap, "masked-data", &format!("races in {what}"), &format!("these are {names}"));
         }
-        let races = self.races.pending(Shard::WHOLE).count() as u64;
-        let runs = list_runs(list) + self.requests.remaining_runs() + races;
+        let races = self.races.pending(shard).count() as u64;
+        let requests = if self.requests.has_pending(shard) { self.requests.remaining_runs() } else { 0 };
+        let runs = list_runs(list) + requests + races;
         if runs > 0 {
             let time = run_time.map(|each| each.saturating_mul(u32::try_from(runs).unwrap_or(u32::MAX)));
             let time =
@@ -108,7 +117,8 @@ impl Lane {
         let results: Vec<_> = self.patterns.results(scenario).collect();
         let left = self.patterns.pending(Shard::WHOLE).count();
         let all = counted(results.len() as u64, "fault pattern");
-        let mut text = format!("{} of {all} tried, {}", results.len() - left, outcomes(&results));
+        let mut text =
+            format!("{} of {all} tried, {}", results.len() - left, outcomes(&results, self.patterns.has_suspects()));
         if left > 0 {
             text += &format!(", {left} {}", remain(left));
         }
@@ -119,7 +129,8 @@ impl Lane {
         let summary = self.sites.summary()?;
         let results: Vec<_> = self.sites.results().map(|(name, result)| (name.to_owned(), result)).collect();
         let all = counted(results.len().saturating_add(summary.omitted) as u64, "crash site");
-        let mut text = format!("{} of {all} tried, {}", self.sites.tried_sites(), outcomes(&results));
+        let mut text =
+            format!("{} of {all} tried, {}", self.sites.tried_sites(), outcomes(&results, self.sites.has_suspects()));
         if summary.omitted > 0 {
             text += &format!(", {} beyond the limit", summary.omitted);
         }

@@ -9,12 +9,10 @@ use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::run::Coverage;
 use shaketable_sim::sort::CompactSort;
 use shaketable_verdicts::classes::Classes;
-use shaketable_verdicts::trials::State;
 
 use super::state::{DueRun, Lane};
 use crate::execution::evidence::Requirements;
 use crate::scenario::Scenario;
-use crate::sweep::shards::Shard;
 
 /// Number of runs in a turn.
 pub(super) const TURN: u64 = 32;
@@ -76,8 +74,7 @@ pub(super) fn charge(events: u64, met_before: Option<u64>) -> u64 {
 impl Lane {
     /// Returns the facts whose change ends a turn, because its remaining runs are the wrong ones.
     pub(super) fn premises(&self) -> (Vec<Classes>, bool) {
-        let has_suspect = self.patterns.pending(Shard::WHOLE).any(|(_, state)| *state == State::Suspected);
-        (self.classes.failing(), has_suspect)
+        (self.classes.failing(), self.patterns.has_suspects())
     }
 
     /// Returns the coverage, with the evidence that a pass requires. The budget may end during a

@@ -364,8 +364,13 @@ impl State {
         self.lanes.iter().map(|lane| lane.runs).sum()
     }
 
-    pub(super) fn do_restarts_fail(&self) -> bool {
-        self.lanes.iter().any(|lane| lane.classes.failing().contains(&Classes::RESTART))
+    /// Returns whether most restarts end their run, or violate this property.
+    pub(super) fn do_restarts_fail(&self, signature: &str) -> bool {
+        let needs_restart = |find: &&Find| find.signature == signature && find.kept.needs.classes == Classes::RESTART;
+        let runs = self.finds.iter().filter(needs_restart).map(|find| find.runs).sum();
+        self.lanes.iter().any(|lane| {
+            lane.classes.failing().contains(&Classes::RESTART) || lane.classes.is_majority(runs, Classes::RESTART)
+        })
     }
 
     /// Returns the index of the violation with this key that stands for a failure with these needs,
@@ -374,6 +379,6 @@ impl State {
         let first = self.finds.partition_point(|find| find.key() < key);
         let with_key = self.finds[first..].iter().take_while(|find| find.key() == key);
         let cases = Vec::from_iter(with_key.map(|find| find.kept.needs));
-        needs.case_among(&cases, self.do_restarts_fail()).map(|index| first + index).ok_or(first + cases.len())
+        needs.case_among(&cases, self.do_restarts_fail(key.1)).map(|index| first + index).ok_or(first + cases.len())
     }
 }

@@ -259,6 +259,10 @@ impl SitePass {
         (0..self.names.len()).filter(is_tried).count()
     }
 
+    pub(super) fn has_suspects(&self) -> bool {
+        self.trials.at(&[State::Suspected]).next().is_some()
+    }
+
     pub(super) fn ignored(&self) -> &[String] {
         &self.ignored
     }
