@@ -72,6 +72,10 @@ pub(super) fn explain(doubt: Doubt, case: &Scenario) -> (&'static str, Vec<Strin
         Doubt::Refuses => {
             return ("no variation fails, but all reads or all writes fail even without faults", Vec::new());
         }
+        Doubt::Unclear if case.race().is_some() => (
+            "no variation fails, but one needs a review, has no verdict, or uses a table that changes while idle",
+            Some("a new hunt says which; if the data is harmless, name it in `ignore-races`".to_owned()),
+        ),
         Doubt::Unclear => (
             "the test still fails after a lost response, and also after a refusal, but not with a connection error",
             Some("a new hunt saves that failure for a review".to_owned()),

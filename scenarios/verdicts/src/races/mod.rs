@@ -93,6 +93,8 @@ pub enum Control {
 pub struct Race {
     /// Whether it is one request twice, which has only one order.
     pub is_symmetric: bool,
+    /// Whether it was meant to hold a statement.
+    pub has_hold: bool,
     /// Whether the overlap was the intended one.
     pub has_overlapped: bool,
     /// Its result.
@@ -210,6 +212,7 @@ impl<'a> Specification<'a> {
         for (first, variant) in orders.clone().flat_map(|first| [(first, Variant::Same), (first, Variant::Later)]) {
             self.add(first, variant)?;
             if let verdict @ (Verdict::Serializable(_) | Verdict::Missed) = self.compare(trial) {
+                self.explain_masks()?;
                 return Ok(verdict);
             }
         }
@@ -217,10 +220,13 @@ impl<'a> Specification<'a> {
         if self.compare(trial) == Verdict::NewError {
             orders.clone().try_for_each(|first| self.add(first, Variant::Patient))?;
         }
+        if self.compare(trial) == Verdict::Refused {
+            self.explain_masks()?;
+        }
         self.require_wrong_state(trial)?;
 
-        let idle = self.result(Control::Idle)?.states.iter().flat_map(|state| state.changes.rows());
-        self.masks.busy.extend(idle.map(|(row, _)| row.table.clone()));
+        let idle = self.idle_changes()?;
+        self.masks.busy.extend(idle.iter().flat_map(Changes::tables));
         self.require_wrong_state(trial)?;
 
         let settled = self.result(Control::Patient)?.states.last().ok_or(Step::Done(Verdict::Undecided))?;
@@ -232,10 +238,42 @@ impl<'a> Specification<'a> {
         Ok(self.writes_of_refusal(trial).map_or_else(|| self.compare(trial), Verdict::RefusedWithWrites))
     }
 
+    /// Returns the changes without a request, except those that the user ignores.
+    fn idle_changes(&self) -> Result<Vec<Changes>, Interruption> {
+        let masks = Masks { ignored: self.masks.ignored.clone(), ..Masks::default() };
+        Ok(self.result(Control::Idle)?.states.iter().map(|state| masks.apply(&state.changes)).collect())
+    }
+
+    /// Marks a table as busy if a frequent job has made one of its columns look generated. Only the
+    /// trials with holds pay for this: they share the control run, and every fix needs them.
+    fn explain_masks(&mut self) -> Result<(), Interruption> {
+        if self.race.has_hold && !self.masks.varying.is_empty() {
+            for idle in self.idle_changes()? {
+                let masked = &idle.columns() & &self.masks.varying;
+                let is_masked = |table: &String| masked.iter().any(|column| is_within(column, table));
+                self.masks.busy.extend(idle.tables().into_iter().filter(is_masked));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns which requests have succeeded. A form redirects after a success, and returns itself
+    /// after a conflict, so a class of status that no serial success has is a refusal too.
+    fn successes(&self, state: &State) -> [bool; 2] {
+        let is_redirect = |status: Status| matches!(status, Status::Code(300..));
+        self.unordered([0, 1].map(|index| {
+            let copies = if self.race.is_symmetric { 0..=1 } else { index..=index };
+            let serial = self.states.iter().flat_map(|serial| &serial.statuses[copies.clone()]);
+            let usual = Vec::from_iter(serial.copied().filter(|status| status.is_success()).map(is_redirect));
+            let own = state.statuses[index];
+            own.is_success() && (usual.is_empty() || usual.contains(&is_redirect(own)))
+        }))
+    }
+
     /// Returns the tables that differ from the state without the refused requests, if a partial
     /// execution of those explains the trial. A refusal that a serial order has too is specified.
     fn writes_of_refusal(&self, trial: &State) -> Option<BTreeSet<String>> {
-        let successes = |state: &State| self.requests_with(state, Status::is_success);
+        let successes = |state: &State| self.successes(state);
         let (complete, partial): (Vec<&State>, Vec<&State>) = self.states.iter().partition(|state| state.is_complete());
         let is_specified = complete.iter().any(|state| successes(state) == successes(trial));
         if is_specified || trial.statuses.iter().any(|status| status.is_error()) {
@@ -243,8 +281,9 @@ impl<'a> Specification<'a> {
         }
         let since = |state: &State| self.masks.apply(&trial.changes).since(&self.masks.apply(&state.changes));
         let mut candidates = partial.into_iter().filter(|state| successes(state) == successes(trial)).map(since);
-        let writes = candidates.find(|writes| complete.iter().any(|state| writes.is_beginning(&since(state))))?;
-        Some(writes.rows().map(|(row, _)| row.table.clone()).collect())
+        let is_partial =
+            |writes: &Changes| complete.iter().any(|whole| writes.is_beginning(&whole.changes, &since(whole)));
+        Some(candidates.find(is_partial)?.tables())
     }
 
     fn require_wrong_state(&self, state: &State) -> Result<(), Interruption> {
@@ -254,16 +293,15 @@ impl<'a> Specification<'a> {
         }
     }
 
-    /// Returns which requests have a property. The two copies of one request are interchangeable.
-    fn requests_with(&self, state: &State, has: fn(Status) -> bool) -> [bool; 2] {
-        let [one, other] = state.statuses.map(has);
+    /// The two copies of one request are interchangeable.
+    fn unordered(&self, [one, other]: [bool; 2]) -> [bool; 2] {
         if self.race.is_symmetric { [one || other, one && other] } else { [one, other] }
     }
 
     /// A request that has failed may count as not executed, but one that has succeeded may not.
     fn compare(&self, trial: &State) -> Verdict {
         let own = self.masks.apply(&trial.changes);
-        let successes = |state: &State| self.requests_with(state, Status::is_success);
+        let successes = |state: &State| self.successes(state);
         let serial = self.states.iter().copied();
         let equal = Vec::from_iter(serial.clone().filter(|state| self.masks.apply(&state.changes) == own));
         if !equal.iter().any(|state| state.is_complete() || successes(state) == successes(trial)) {
@@ -273,7 +311,7 @@ impl<'a> Specification<'a> {
             let closest = candidates.map(distance).min_by_key(|(differs, changes)| (*differs, changes.cells().len()));
             return closest.map_or(Verdict::Undecided, |(_, changes)| Verdict::WrongState(changes));
         }
-        let errs = |state: &State, index: usize| self.requests_with(state, Status::is_error)[index];
+        let errs = |state: &State, index: usize| self.unordered(state.statuses.map(Status::is_error))[index];
         if (0..2).any(|index| errs(trial, index) && !serial.clone().any(|state| errs(state, index))) {
             return Verdict::NewError;
         }
@@ -282,7 +320,8 @@ impl<'a> Specification<'a> {
             Some(pass) => Verdict::Serializable(pass),
             None if check_passed => Verdict::Missed,
             None if successes(trial) == [true; 2] => Verdict::Accepted,
-            None => Verdict::Refused,
+            None if equal.iter().any(|state| successes(state) == successes(trial)) => Verdict::Refused,
+            None => Verdict::RefusedWithWrites(self.writes_of_refusal(trial).unwrap_or_else(|| own.tables())),
         }
     }
 }

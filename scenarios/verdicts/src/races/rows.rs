@@ -47,16 +47,24 @@ impl Changes {
     }
 
     /// Returns whether a request that ends early may leave these changes. It may add any row.
-    /// Other changes must leave their rows or their columns as the whole request does, from whose
-    /// state this one differs by `rest`.
-    pub(super) fn is_beginning(&self, rest: &Changes) -> bool {
-        let unfinished = BTreeSet::from_iter(rest.cells().into_keys().map(|(column, _)| column));
+    /// Where a `whole` serial order writes too, other changes must leave their rows or their
+    /// columns as it does. Its state differs from this one by `rest`.
+    pub(super) fn is_beginning(&self, whole: &Changes, rest: &Changes) -> bool {
+        let unfinished = &rest.columns() & &whole.columns();
         let open = BTreeSet::from_iter(self.0.keys().filter(|row| rest.0.contains_key(row)).map(|row| &row.table));
         let rows = self.rows().filter(|(row, _)| open.contains(&row.table)).map(|(row, count)| (row.clone(), count));
         Changes::from_iter(rows)
             .cells()
             .into_iter()
             .all(|((column, _), count)| count > 0 || !unfinished.contains(&column))
+    }
+
+    pub(super) fn tables(&self) -> BTreeSet<String> {
+        self.0.keys().map(|row| row.table.clone()).collect()
+    }
+
+    pub(super) fn columns(&self) -> BTreeSet<String> {
+        self.cells().into_keys().map(|(column, _)| column).collect()
     }
 
     /// Returns the net change of each value in each `TABLE.COLUMN`. The unchanged cells of an
@@ -78,8 +86,19 @@ impl Changes {
 pub struct Keys {
     /// Those that number their rows.
     pub numbers: BTreeSet<String>,
-    /// Foreign keys.
-    pub references: BTreeSet<String>,
+    /// Foreign keys, each with the table that it refers to.
+    pub references: BTreeMap<String, String>,
+}
+
+impl Keys {
+    /// Returns whether a column refers to the rows that `number` numbers. Without a declaration,
+    /// `order_id` refers to `order` or `orders`.
+    fn refers_to(&self, column: &str, number: &str) -> bool {
+        let table = number.rsplit_once('.').map_or(number, |(table, _)| table);
+        let [name, unqualified] = [column, table].map(|name| name.rsplit('.').next().unwrap_or(name));
+        let plural = unqualified.strip_prefix(name.strip_suffix("_id").unwrap_or(name));
+        self.references.get(column).map_or(matches!(plural, Some("" | "s" | "es")), |target| target == table)
+    }
 }
 
 /// What a comparison leaves out.
@@ -106,13 +125,12 @@ pub fn is_within(name: &str, parent: &str) -> bool {
 impl Masks {
     /// Masks the numbers of new rows, and the references to them. No control run varies a number
     /// from a block that the application has reserved, or from a sequence that it cannot advance.
-    pub(super) fn add_new_keys(&mut self, changes: &Changes, Keys { numbers, references }: &Keys) {
+    pub(super) fn add_new_keys(&mut self, changes: &Changes, keys: &Keys) {
         let added = Vec::from_iter(changes.cells().into_iter().filter(|(_, count)| *count > 0).map(|(cell, _)| cell));
-        let is_new = |value: &str| added.iter().any(|(column, own)| *own == value && numbers.contains(column));
-        let keys = added
-            .iter()
-            .filter(|(column, value)| numbers.contains(column) || (references.contains(column) && is_new(value)));
-        self.varying.extend(keys.map(|(column, _)| column.clone()));
+        for (number, new) in added.iter().filter(|(column, _)| keys.numbers.contains(column)) {
+            let references = added.iter().filter(|(column, value)| value == new && keys.refers_to(column, number));
+            self.varying.extend(references.map(|(column, _)| column).chain([number]).cloned());
+        }
     }
 
     /// Finds the objects in which each execution has a key that the other lacks.

@@ -20,6 +20,7 @@ fn state(statuses: [u16; 2], rows: &str) -> State {
 fn twice(statuses: [u16; 2], rows: &str) -> Race {
     Race {
         is_symmetric: true,
+        has_hold: false,
         has_overlapped: true,
         state: state(statuses, rows),
         ignored: Vec::new(),
@@ -85,6 +86,8 @@ fn a_refusal_that_no_order_has_may_leave_a_part_of_its_writes() {
     let judged = |second, rows, last| judge(&twice([200, second], &format!("-w b=10 n=0; {rows}")), counting(last));
     let with_writes = |table: &str| Verdict::RefusedWithWrites([table.to_owned()].into());
     assert_eq!(judged(409, "+w b=7 n=2", 200).0, with_writes("w"));
+    assert_eq!(judged(409, "+w b=4 n=2", 200).0, with_writes("w"));
+    assert_eq!(judged(409, "+w b=7 n=1; -stats conflicts=0; +stats conflicts=1", 200).0, with_writes("stats"));
     assert_eq!(judged(503, "+w b=7 n=1; +log status=503", 200).0, with_writes("log"));
     assert!(is_wrong(judged(409, "+w b=10 n=2", 200)), "the successful request is lost");
     assert!(is_wrong(judged(409, "+w b=7 n=2", 409)), "an order specifies this refusal");
@@ -192,12 +195,41 @@ fn a_double_spend_is_no_refusal_and_an_expired_request_no_pass() {
 
 #[test]
 fn new_numbers_and_their_references_are_masked_without_a_variation() {
-    let keys = Keys { numbers: ["o.id".to_owned()].into(), references: ["l.o", "l.user"].map(str::to_owned).into() };
-    let judged = |rows| {
-        judge(&Race { keys: keys.clone(), ..twice([200, 200], rows) }, always([200, 200], "+o id=3; +l o=3 user=1"))
+    let references =
+        [("l.parent", "orders"), ("l.seat", "seats")].map(|(one, table)| (one.to_owned(), table.to_owned()));
+    let keys = Keys { numbers: ["orders.id".to_owned()].into(), references: references.into() };
+    let rows = |id, seat, count| format!("+orders id={id}; +l parent={id} order_id={id} seat={seat} count={count}");
+    let judged = |own: String| {
+        judge(&Race { keys: keys.clone(), ..twice([200, 200], &own) }, always([200, 200], &rows(3, 3, 3)))
     };
-    assert_eq!(judged("+o id=4; +l o=4 user=1"), (Verdict::Serializable(PASS), 1));
-    assert!(is_wrong(judged("+o id=3; +l o=3 user=2")));
+    assert_eq!(judged(rows(4, 3, 3)), (Verdict::Serializable(PASS), 1));
+    assert!(is_wrong(judged(rows(3, 2, 3))) && is_wrong(judged(rows(3, 3, 2))), "these only equal the id by chance");
+}
+
+#[test]
+fn a_form_that_returns_itself_instead_of_a_redirect_refuses() {
+    let form =
+        |control| matches!(control, Serial(..)).then(|| vec![state([303, 0], "+w b=7"), state([303, 303], "+w b=4")]);
+    assert_eq!(judge(&twice([200, 303], "+w b=7"), form).0, Verdict::Refused);
+    assert!(is_wrong(judge(&twice([302, 303], "+w b=7"), form)));
+}
+
+#[test]
+fn a_column_that_varies_because_of_a_job_makes_a_pass_unclear() {
+    let is_unclear = |idle: &str, ignored: &[&str]| {
+        let ignored = ignored.iter().map(|name| name.to_string()).collect();
+        let results = [Serial(0, Same), Serial(0, Later), Idle].map(|control| {
+            (
+                control,
+                Some(Execution { states: wallet(control).unwrap_or(vec![state([0, 0], idle)]), inputs: String::new() }),
+            )
+        });
+        let race = Race { has_hold: true, ignored, ..paid([200, 200], 4) };
+        let Step::Done((verdict, masks)) = race.step(&results) else { panic!("it needs no further control") };
+        verdict.is_unclear(&masks, &["w"])
+    };
+    assert!(is_unclear("-w b=1 t=1; +w b=1 t=2", &[]));
+    assert!(!is_unclear("-w b=1 t=1; +w b=1 t=2", &["w.t"]) && !is_unclear("-w b=1 t=1; +w b=2 t=1", &[]));
 }
 
 #[test]

@@ -92,6 +92,7 @@ pub(super) fn judge(
     let has_overlapped = own.has_held == trial.hold.is_some();
     let race = Race {
         is_symmetric: trial.pair.is_symmetric(),
+        has_hold: trial.hold.is_some(),
         has_overlapped,
         state,
         ignored,

@@ -33,11 +33,11 @@ pub(super) const ADVANCE_SEQUENCES: &str = "SELECT count(nextval(seqrelid)) FROM
 /// no rows, and most tables of a test are such. The first dump also lists all columns.
 pub(super) fn query(lists_columns: bool) -> String {
     let name = "replace(c.oid::regclass::text, '\"', '')";
-    let constraint =
-        "EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND conkey = ARRAY[attnum] AND contype =";
+    let constraint = "FROM pg_constraint WHERE conrelid = c.oid AND conkey = ARRAY[attnum] AND contype =";
     let columns = format!(
-        "SELECT json_build_object('name', {name} || '.' || attname, 'is_reference', {constraint} 'f'), 'is_number', \
-         attidentity <> '' OR atttypid IN ('int4'::regtype, 'int8'::regtype) AND {constraint} 'p'), \
+        "SELECT json_build_object('name', {name} || '.' || attname, 'target', \
+         (SELECT min(replace(confrelid::regclass::text, '\"', '')) {constraint} 'f'), 'is_number', \
+         attidentity <> '' OR atttypid IN ('int4'::regtype, 'int8'::regtype) AND EXISTS (SELECT {constraint} 'p'), \
          'unreadable_table', CASE WHEN NOT ({IS_READABLE}) THEN {name} END) \
          FROM pg_class c JOIN pg_attribute ON attrelid = c.oid WHERE {TABLES} AND attnum > 0;\n"
     );
@@ -86,7 +86,8 @@ pub(super) struct Dump {
 struct Column {
     name: String,
     is_number: bool,
-    is_reference: bool,
+    /// The table that it refers to.
+    target: Option<String>,
     unreadable_table: Option<String>,
 }
 
@@ -135,11 +136,11 @@ impl Dump {
             _ if self.bytes > MAX_MIB << 20 => {}
             Some(b'[') => *self.rows.entry(line).or_default() += 1,
             Some(b'{') => {
-                let Ok(Column { name, is_number, is_reference, unreadable_table }) = serde_json::from_str(&line) else {
+                let Ok(Column { name, is_number, target, unreadable_table }) = serde_json::from_str(&line) else {
                     return;
                 };
-                self.keys.numbers.extend((is_number && !is_reference).then(|| name.clone()));
-                self.keys.references.extend(is_reference.then(|| name.clone()));
+                self.keys.numbers.extend((is_number && target.is_none()).then(|| name.clone()));
+                self.keys.references.extend(target.map(|table| (name.clone(), table)));
                 self.unreadable.extend(unreadable_table);
                 self.columns.insert(name);
             }
