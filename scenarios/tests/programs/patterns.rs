@@ -9,7 +9,7 @@ use super::project::{Project, assert_has};
 use crate::common::{file, folder};
 
 /// A pattern, its target, and a mistake in `ledger.c`.
-const SERVICE_CASES: [(&str, &str, &str); 39] = [
+const SERVICE_CASES: [(&str, &str, &str); 40] = [
     ("restart", "db", "keeps-lock"),
     ("pause", "db", "never-reconnects"),
     ("power loss", "all", "no-sync"),
@@ -21,6 +21,7 @@ const SERVICE_CASES: [(&str, &str, &str); 39] = [
     ("dropped connections", "db", "never-reconnects"),
     ("failed lookup", "db", "stops-after-lookup"),
     ("steps between clock readings", "db", "reads-clock-twice"),
+    ("forward steps between clock readings", "db", "reads-clock-twice"),
     ("short outage", "db", "gives-up-early"),
     ("long pause", "worker", "outlives-lease"),
     ("staggered restart", "db", "keeps-lock"),

@@ -104,6 +104,13 @@ fn an_announcement_has_the_pattern_the_faults_and_the_message() {
 }
 
 #[test]
+fn a_hunt_without_outages_claims_none() {
+    let project = two_defects("no-outages", "true");
+    super::rebuilds::edit(&project, "s.toml", "'crash-sites'", "'outages'");
+    assert_has(&project.expect(&["hunt", "s.toml", "--from=0", "--runs=1"], 0), &["not tested long outages"]);
+}
+
+#[test]
 fn a_few_runs_try_every_short_fault_with_checks_between_them() {
     for (system, runs) in [(System::cluster("packs"), 9), (System::services("packs"), 12)] {
         let hunted = system.project.json(&format!("hunt s.toml --from=0 --runs={runs}"), 0);

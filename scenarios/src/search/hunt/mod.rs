@@ -201,7 +201,11 @@ impl<'a> Hunt<'a> {
         let branches = self.branches();
         let Hunt { scenarios, sources, state, clocks, yields, removals, troubles, .. } = self;
         let details = HuntDetails {
-            crash_sites: state.lanes.iter().map(|lane| lane.sites.summary()).collect(),
+            crash_sites: scenarios
+                .iter()
+                .zip(&state.lanes)
+                .map(|(scenario, lane)| lane.sites.summary(scenario))
+                .collect(),
             patterns: scenarios
                 .iter()
                 .zip(&state.lanes)

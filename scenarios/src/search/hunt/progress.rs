@@ -61,7 +61,7 @@ impl Lane {
         if !self.patterns.is_empty() {
             add(RemarkClass::Checked, "patterns", &self.pattern_progress(scenario), "");
         }
-        if let Some(text) = self.site_progress() {
+        if let Some(text) = self.site_progress(scenario) {
             add(RemarkClass::Checked, "crash-sites", &text, "");
         }
         let list = self.patterns.pending(shard).count() as u64 + self.sites.remaining_runs(shard);
@@ -95,15 +95,17 @@ impl Lane {
             );
         }
         if let Some(longest) = self.patterns.longest_outage() {
-            let longest = Duration::from(scenario.longest_outage(longest));
-            let reason = format!("outages longer than {}", shown(longest.as_secs().max(1)));
+            let reason = match scenario.longest_outage(longest).map(Duration::from) {
+                Some(longest) => format!("outages longer than {}", shown(longest.as_secs().max(1))),
+                None => "long outages, which `[swarm]` or the end of the faults rules out".to_owned(),
+            };
             add(RemarkClass::Gap, "longer-outages", &reason, "state one in a [[fault]] if it matters");
         }
         if self.patterns.results(scenario).any(|(.., result)| result == State::Unchecked) {
             let remedy = "add an `after` command, or a workload that continues after the faults";
             add(RemarkClass::Gap, "unchecked-patterns", "fault patterns after which no test has passed", remedy);
         }
-        if self.sites.results().any(|(_, result)| result == State::Unchecked) {
+        if self.sites.results(scenario).any(|(_, result)| result == State::Unchecked) {
             let remedy = "read the acknowledged data back after the faults";
             add(RemarkClass::Gap, "unchecked-sites", "crash sites across which no data was checked", remedy);
         }
@@ -125,9 +127,9 @@ impl Lane {
         text
     }
 
-    fn site_progress(&self) -> Option<String> {
-        let summary = self.sites.summary()?;
-        let results: Vec<_> = self.sites.results().map(|(name, result)| (name.to_owned(), result)).collect();
+    fn site_progress(&self, scenario: &Scenario) -> Option<String> {
+        let summary = self.sites.summary(scenario)?;
+        let results: Vec<_> = self.sites.results(scenario).collect();
         let all = counted(results.len().saturating_add(summary.omitted) as u64, "crash site");
         let mut text =
             format!("{} of {all} tried, {}", self.sites.tried_sites(), outcomes(&results, self.sites.has_suspects()));

@@ -249,8 +249,12 @@ impl SitePass {
     }
 
     /// Returns each site with the most severe result of its trials.
-    pub(super) fn results(&self) -> impl Iterator<Item = (&str, State)> {
-        self.names.iter().enumerate().map(|(site, name)| (name.as_str(), State::of_site(self.states_of(site))))
+    pub(super) fn results(&self, scenario: &Scenario) -> impl Iterator<Item = (String, State)> {
+        self.names.iter().cloned().enumerate().map(|(site, mut name)| {
+            // A file may be named after a secret.
+            scenario.runtime.mask(&mut name);
+            (name, State::of_site(self.states_of(site)))
+        })
     }
 
     /// Returns the number of sites at which at least one trial has ended.
@@ -278,9 +282,9 @@ impl SitePass {
     }
 
     /// Returns each site with its result; `None` if there is no pass.
-    pub(super) fn summary(&self) -> Option<CrashSiteResults> {
+    pub(super) fn summary(&self, scenario: &Scenario) -> Option<CrashSiteResults> {
         (!self.is_empty()).then(|| CrashSiteResults {
-            sites: self.results().map(|(name, result)| (name.to_owned(), trial_result::name(result))).collect(),
+            sites: self.results(scenario).map(|(name, result)| (name, trial_result::name(result))).collect(),
             omitted: self.omitted,
             trials: self.trials.all().len(),
             pending_trials: self.pending(Shard::WHOLE).len(),

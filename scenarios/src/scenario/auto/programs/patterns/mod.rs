@@ -67,12 +67,10 @@ impl PatternTrial {
 
 impl Scenario {
     /// Returns the longest outage among the patterns, if their cost limits them to `affordable`.
-    pub(crate) fn longest_outage(&self, affordable: Span) -> Span {
-        match self.allows_long_patterns() {
-            true if self.can_await_test() => affordable,
-            true => affordable.min(self.nearest_window(affordable)),
-            false => self.fault_window(),
-        }
+    /// Returns `None` if the scenario rules them out.
+    pub(crate) fn longest_outage(&self, affordable: Span) -> Option<Span> {
+        let longest = if self.can_await_test() { affordable } else { affordable.min(self.nearest_window(affordable)) };
+        self.allows_long_patterns().then_some(longest)
     }
 
     /// In a short, fixed window, a long pattern would only repeat a short one.

@@ -95,18 +95,28 @@ fn step(run: &mut Builder<'_>, all: &str, direction: Direction, start: Span) {
     run.step_clocks(all, direction, start);
 }
 
-/// Code that reads the clock twice assumes that little time has passed, and none backwards. One
-/// computation may have dozens of readings, so consecutive ones each get a step.
+/// Code that reads the clock twice assumes that little time has passed, and none backwards.
 pub(super) fn steps_between_readings(run: &mut Builder<'_>, node: &str, start: Span) {
+    // At the same reading, the forward step would hide the other.
+    let turn = start + STALL;
+    step_readings(run, node, &[("2s", start, Instant::ZERO + turn), ("-20ms", turn, Instant::MAX)]);
+}
+
+/// Rare readings miss the short period of forward steps above.
+pub(super) fn forward_steps_between_readings(run: &mut Builder<'_>, node: &str, start: Span) {
+    step_readings(run, node, &[("2s", start + STALL, Instant::MAX)]);
+}
+
+/// Adds the steps of each size within their period. One computation may have dozens of readings, so
+/// consecutive ones each get a step.
+fn step_readings(run: &mut Builder<'_>, node: &str, periods: &[(&'static str, Span, Instant)]) {
     const STEPS: u32 = 24;
     if !planned("clock-jump", node, &[("by", "0s")]).is_some_and(|step| run.scenario.may_generate(&step)) {
         return;
     }
     run.clock_reader = Some(node.to_owned());
-    run.make_room(start + STALL.times(3));
-    // At the same reading, the forward step would hide the other.
-    let turn = start + STALL;
-    for (by, since, until) in [("2s", start, Instant::ZERO + turn), ("-20ms", turn, Instant::MAX)] {
+    run.make_room(periods[0].1 + STALL.times(3));
+    for &(by, since, until) in periods {
         let step =
             planned("clock-jump", "it", &[("by", by)]).map(|step| after(BETWEEN_READINGS, since, Span::ZERO, step));
         run.add(step.map(|step| PlannedFault { times: STEPS, until, ..step }));

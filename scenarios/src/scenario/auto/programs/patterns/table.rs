@@ -119,6 +119,7 @@ const REPEATED: &[Action] = &[
     row("restart with a later clock", Groups, Class::Clock, faults::restart_with_later_clock),
     RESTART_OF_ALL,
     RESTART_OF_OTHERS,
+    row("forward steps between clock readings", Groups, Class::Clock, short::forward_steps_between_readings),
 ];
 
 const OUTAGES: &[Action] = &[
