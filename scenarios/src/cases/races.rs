@@ -2,14 +2,14 @@
 
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Verdict;
+use shaketable_verdicts::Evidence;
 use shaketable_verdicts::fix::Observation;
-use shaketable_verdicts::{Evidence, trials};
 
 use crate::execution::run_once::Subject;
 use crate::execution::runner::Runner;
 use crate::runtime::Cancelled;
 use crate::runtime::executions::Purpose;
-use crate::runtime::races::{Pair, RaceTrial, trials_of};
+use crate::runtime::races::{Pair, RaceReport, RaceTrial, trials_of};
 use crate::runtime::requests::RequestReport;
 use crate::scenario::Scenario;
 
@@ -30,8 +30,7 @@ pub(super) fn observe(verdict: &Verdict, report: Option<&RequestReport>) -> Obse
     if race.is_some_and(|race| race.is_unclear) {
         return Observation::Unclear;
     }
-    let is_judged = race
-        .is_some_and(|race| matches!(race.observation, trials::Observation::Tolerated(_) | trials::Observation::Saved));
+    let is_judged = race.is_some_and(RaceReport::has_passed);
     let evidence =
         Evidence { fault_acted: is_judged, check_followed: is_judged, check_passed: *verdict == Verdict::Pass };
     evidence.pass().map_or(Observation::Ineffective, Observation::Passed)

@@ -69,8 +69,10 @@ impl Requirements {
         let runs_programs = scenario.protocol.hosted;
         // Maelstrom's challenges partition nodes that are meant to need no communication.
         let is_maelstrom = runs_programs && scenario.config.get(MAELSTROM).is_some();
+        // The overlap of two requests takes the place of a fault.
+        let states_race = runs_programs && scenario.race().is_some();
         expect.requires_evidence.then_some(Requirements {
-            fault: (states_faults && !is_maelstrom) || generates_faults,
+            fault: (states_faults && !is_maelstrom) || generates_faults || states_race,
             every_fault: states_faults && !generates_faults && runs_programs,
             in_samples: runs_programs,
             no_veto: states_faults && !generates_faults && scenario.swarm.is_none(),

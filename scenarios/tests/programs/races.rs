@@ -111,7 +111,11 @@ fn a_hold_outlasts_a_slow_request_and_a_refusal_may_be_counted() {
     };
     assert_has(&run(&["pay", "slow"], "hold = 'UPDATE wallets'", 1), &["is 7; one after the other, it is 107"]);
     file(&application.0.0, "restricted", "");
-    let remarks = ["the refused request has written to wallets", "grant it `SELECT` on beats, comments"];
+    let remarks = [
+        "the refused request has written to wallets",
+        "grant it `SELECT` on beats, comments",
+        "1 of 1 properties evaluated",
+    ];
     assert_has(&run(&["counted"], "hold = 'UPDATE wallets', hold-nth = 2", 0), &remarks);
 }
 
@@ -123,4 +127,13 @@ fn a_hunt_says_why_it_cannot_read_the_tables() {
     file(&project.0, "s.toml", &scenario.replace("-h *", "-h {ip}"));
     let report = project.expect(&["hunt", "s.toml", "--from=0", "--runs=99", "-j1"], 4);
     assert_has(&report, &["the tables of db cannot be read: `psql` exited with code 2", "1 undecided"]);
+}
+
+#[test]
+fn a_stated_race_without_its_requests_is_no_pass() {
+    let scenario = "protocol = 'program'\nnodes = 1\nduration = '3s'\n[program]\ncommand = 'sleep 99'
+test = { suite = 'true', race = { first = 'POST /pay', second = 'POST /pay' } }";
+    let project = Project(folder("programs-races-unsent"));
+    let report = project.expect(&["run", &file(&project.0, "s.toml", scenario), "--seed=0"], 4);
+    assert_has(&report, &["the suite does not send these requests"]);
 }

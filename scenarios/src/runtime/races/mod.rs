@@ -78,6 +78,13 @@ pub(crate) struct RaceReport {
     pub(crate) is_unclear: bool,
 }
 
+impl RaceReport {
+    /// Returns whether the requests have overlapped, and were compared without a violation.
+    pub(crate) fn has_passed(&self) -> bool {
+        matches!(self.observation, Observation::Tolerated(_) | Observation::Saved)
+    }
+}
+
 impl Pair {
     pub(crate) fn is_symmetric(&self) -> bool {
         self.requests[0] == self.requests[1]

@@ -143,13 +143,13 @@ pub(super) fn judge(
             Observation::Failed
         }
     };
-    // The overlap takes the place of a fault.
-    let is_judged = matches!(observation, Observation::Tolerated(_) | Observation::Saved);
-    EvidenceCounter::FaultActed
-        .count_if(is_judged && run.outcome.run.coverage.faults_acted == 0, &mut run.outcome.run.coverage);
     let tables = Vec::from_iter(own.statements.iter().flat_map(|one| &one.tables).map(String::as_str));
     let is_unclear = verdict.is_unclear(&masks, &tables);
-    Ok(RaceReport { observation, masks, is_hopeless: false, is_unclear })
+    let report = RaceReport { observation, masks, is_hopeless: false, is_unclear };
+    // The overlap takes the place of a fault.
+    let coverage = &mut run.outcome.run.coverage;
+    EvidenceCounter::FaultActed.count_if(report.has_passed() && coverage.faults_acted == 0, coverage);
+    Ok(report)
 }
 
 impl Examination<'_> {
