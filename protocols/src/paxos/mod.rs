@@ -256,6 +256,10 @@ impl<S: Spec> Node for Paxos<S> {
         }
     }
 
+    fn has_partial_snapshot(&self) -> bool {
+        self.snapshots.is_receiving(self.replica.applied())
+    }
+
     fn observe(&self) -> Observation {
         let (role, leader) = match &self.role {
             Role::Follower(following) if !self.is_needed() => {

@@ -55,6 +55,11 @@ impl<P: Clone> Snapshots<P> {
         }
     }
 
+    /// Returns whether it has part of a snapshot that is newer than the applied state.
+    pub(super) fn is_receiving(&self, applied: Slot) -> bool {
+        self.incoming.values().any(|incoming| incoming.last > applied)
+    }
+
     /// Returns how much has arrived of an incomplete snapshot from a node, if it is newer than the
     /// applied state.
     pub(super) fn received(&self, from: NodeId, applied: Slot) -> Option<Received> {

@@ -292,6 +292,10 @@ impl<S: Spec> Node for Raft<S> {
         }
     }
 
+    fn has_partial_snapshot(&self) -> bool {
+        self.receives_snapshot()
+    }
+
     fn observe(&self) -> Observation {
         let (role, leader) = match &self.role {
             Role::Follower(following) => (self.follower_role(), following.leader),

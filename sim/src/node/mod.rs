@@ -142,6 +142,12 @@ pub trait Node: Sized + Clone + 'static {
     #[doc(hidden)]
     fn on_request_target(&mut self, _: NodeId) {}
 
+    /// Returns whether it holds part of a snapshot that is ahead of its state.
+    #[doc(hidden)]
+    fn has_partial_snapshot(&self) -> bool {
+        false
+    }
+
     /// Returns whether a hosted node has halted because it cannot be simulated, which ends the run.
     #[doc(hidden)]
     fn is_aborted(&self) -> bool {

@@ -159,7 +159,11 @@ impl Core<'_> {
             let why = format!("a quorum needs {nodes}, whose backlog takes longer to process than `within` in [heal]");
             return self.stop(Verdict::Inconclusive(why));
         }
-        self.blame(&healed, &unserved, &behind);
+        let current = core.iter().copied().filter(|node| !behind.contains(node)).collect();
+        let lag_explains_all = unserved.is_empty() || views.without_quorum(&current).is_some();
+        if !(lag_explains_all && self.wait_for_snapshots(&behind)) {
+            self.blame(&healed, &unserved, &behind);
+        }
     }
 
     /// Returns the nodes that must have recovered. Under a stable leader, a member needs only its
@@ -302,6 +306,9 @@ impl Core<'_> {
         }
         let applied = machine.observation.applied;
         match machine.observation.leader {
+            _ if self.nodes().has_partial_snapshot(node) => format!(
+                "{node} has applied {applied} of the {commit} previously committed entries; it has part of a snapshot"
+            ),
             Some(leader) => {
                 format!(
                     "{node} has applied {applied} of the {commit} previously committed entries; it is waiting for \

@@ -1,9 +1,11 @@
 //! Extends the recovery bound of a Rust protocol up to `extend-to`, while it makes progress.
 //!
 //! Under contention, a correct cluster can starve one client for a long time while it serves the
-//! others. A bound that the user did not choose must not call that a violation.
+//! others. A large snapshot takes many round trips. A bound that the user did not choose must call
+//! neither a violation.
 
 use super::extension::EXTENSIONS;
+use crate::id::NodeId;
 use crate::run::Verdict;
 use crate::time::Span;
 use crate::world::Core;
@@ -13,7 +15,7 @@ impl Core<'_> {
     #[cold]
     #[inline(never)]
     pub(in crate::world) fn wait_for_service(&mut self) -> bool {
-        if self.hosted.is_some() || self.longer_bound().is_none() {
+        if self.hosted.is_some() || self.longer_bound().is_none() || !self.serves_clients() {
             return false;
         }
         self.check_service_at_end();
@@ -25,8 +27,20 @@ impl Core<'_> {
     pub(super) fn wait_for_starved_clients(&mut self) -> bool {
         let is_starving = matches!(&self.verdict, Some(Verdict::Violation(violation))
             if (violation.check, violation.property.as_str()) == ("liveness", "service"));
-        let (Some(heal), Some(within), true) = (self.plan.heal, self.longer_bound(), is_starving) else { return false };
-        self.verdict = None;
+        let is_extended = is_starving && self.serves_clients() && self.double_bound();
+        if is_extended {
+            self.verdict = None;
+        }
+        is_extended
+    }
+
+    /// Doubles the bound if each of these nodes is receiving a snapshot. Returns whether it has.
+    pub(super) fn wait_for_snapshots(&mut self, behind: &[NodeId]) -> bool {
+        behind.iter().all(|&node| self.nodes().has_partial_snapshot(node)) && self.double_bound()
+    }
+
+    fn double_bound(&mut self) -> bool {
+        let (Some(heal), Some(within)) = (self.plan.heal, self.longer_bound()) else { return false };
         self.recovery.within = within;
         self.recovery.deadline = heal.at + within;
         self.end = self.end.max(self.recovery.deadline);
@@ -35,13 +49,17 @@ impl Core<'_> {
         true
     }
 
-    /// Returns the next bound, if time remains and a client has been served in the second half of
-    /// the present one.
+    /// Returns whether the workload continues, and a client has been served in the second half of
+    /// the present bound.
+    fn serves_clients(&self) -> bool {
+        self.now < self.clients_until
+            && self.healed.as_ref().is_some_and(|healed| self.now.since(healed.served).times(2) < self.recovery.within)
+    }
+
+    /// Returns the next bound, if time remains. A script cannot be extended.
     fn longer_bound(&self) -> Option<Span> {
         let (limit, healed) = (self.plan.extend_to()?, self.healed.as_ref()?);
         let waited = self.now.since(healed.at).max(self.recovery.within);
-        let has_workload = self.now < self.clients_until && self.plan.clients.script.is_none();
-        let makes_progress = self.now.since(healed.served).times(2) < self.recovery.within;
-        (waited < limit && has_workload && makes_progress).then(|| waited.times(2).min(limit))
+        (waited < limit && self.plan.clients.script.is_none()).then(|| waited.times(2).min(limit))
     }
 }

@@ -339,6 +339,10 @@ impl<N: Node> Nodes for Typed<'_, N> {
         N::hosted_fault_handler(self.config)
     }
 
+    fn has_partial_snapshot(&self, node: NodeId) -> bool {
+        self.processes[node.index()].state.as_ref().is_some_and(|state| state.has_partial_snapshot())
+    }
+
     fn is_aborted(&self, node: NodeId) -> bool {
         self.processes[node.index()].state.as_ref().is_some_and(|state| state.is_aborted())
     }
