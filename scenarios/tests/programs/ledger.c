@@ -28,7 +28,13 @@ static long uptime(void) {
 
 static void append(int log, long index) {
     memset(record, 'x', RECORD);
-    if (pwrite(log, record, RECORD, index * RECORD) != RECORD && !is("ignores-full-disk")) exit(1);
+    while (pwrite(log, record, RECORD, index * RECORD) != RECORD && !is("ignores-full-disk")) {
+        if (!is("few-spare-buffers")) exit(1);
+        /* Each retry leaks a buffer. They suffice for one period of a full disk. */
+        static int retries;
+        if (++retries > 1) dprintf(1, "BUG: no spare buffer\n");
+        usleep(600000);
+    }
     if (!is("no-sync") && fsync(log) != 0 && !is("ignores-failed-sync")) exit(1);
 }
 

@@ -9,7 +9,7 @@ use super::project::{Project, assert_has};
 use crate::common::{file, folder};
 
 /// A pattern, its target, and a mistake in `ledger.c`.
-const SERVICE_CASES: [(&str, &str, &str); 40] = [
+const SERVICE_CASES: [(&str, &str, &str); 41] = [
     ("restart", "db", "keeps-lock"),
     ("pause", "db", "never-reconnects"),
     ("power loss", "all", "no-sync"),
@@ -33,6 +33,7 @@ const SERVICE_CASES: [(&str, &str, &str); 40] = [
     ("power losses", "db", "no-sync"),
     ("audits", "all", "no-sync"),
     ("full disk", "db", "ignores-full-disk"),
+    ("brief full disks", "db", "few-spare-buffers"),
     ("failed syncs", "db", "ignores-failed-sync"),
     ("pauses", "db", "reuses-connection"),
     ("held links", "db", "reuses-connection"),

@@ -203,6 +203,12 @@ pub(super) fn full_disk(run: &mut Builder<'_>, node: &str, start: Span) {
     work_after_disk_error(run, FULL_DISK, KILL, node, start);
 }
 
+/// Only the first write of a fault can be short, and a program often exits at a later error. Many
+/// brief faults cut more writes, and let the program continue behind the partial data.
+pub(super) fn brief_full_disks(run: &mut Builder<'_>, node: &str, start: Span) {
+    run.spread(FULL_DISK, node, start, 24);
+}
+
 /// Only a power loss shows that the pages of a failed sync were never written.
 pub(super) fn failed_syncs(run: &mut Builder<'_>, node: &str, start: Span) {
     work_after_disk_error(run, FAILED_SYNC, POWER_LOSS, node, start);

@@ -108,18 +108,19 @@ const REPEATED: &[Action] = &[
     row("power losses", Groups, PERIODIC, faults::power_losses),
     row("audited disk errors", Cluster, BLACKOUTS, faults::audited_disk_errors),
     row("returning clients", Cluster, PERIODIC, faults::returning_clients),
+    STAGGERED_RESTART,
     row("pauses", Dependencies, PERIODIC, faults::pauses),
     row("half-open connections", Dependencies, PERIODIC, faults::half_open_connections),
     row("slow links", Dependencies, PERIODIC, faults::slow_links),
     row("held links", Dependencies, PERIODIC, faults::held_links),
     row("lost responses", Groups, PERIODIC, faults::lost_responses),
     row("restarts during elections", Cluster, FAILOVERS, faults::restarts_during_elections),
-    STAGGERED_RESTART,
     row("failed lookups", Dependencies, PERIODIC, faults::failed_lookups),
     row("restart with a later clock", Groups, Class::Clock, faults::restart_with_later_clock),
     RESTART_OF_ALL,
     RESTART_OF_OTHERS,
     row("forward steps between clock readings", Groups, Class::Clock, short::forward_steps_between_readings),
+    row("brief full disks", Writers, PERIODIC, faults::brief_full_disks),
 ];
 
 const OUTAGES: &[Action] = &[
