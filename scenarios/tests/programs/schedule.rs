@@ -46,6 +46,34 @@ fn two_defects_with_one_symptom_keep_a_case_each() {
     }
 }
 
+/// One defect needs five restarts, and the other a restart after a failed write.
+#[test]
+fn a_rare_defect_does_not_hide_one_that_needs_a_further_class_of_fault() {
+    let project = two_defects("further-class", EXIT);
+    let script = format!(
+        "cd /data; [ -e log ] || {{ touch log key 1 2 3 4 5; sync; }}
+        [ -e key ] && {{ rm 1 || rm 2 || rm 3 || rm 4 || rm 5; }} 2>&- || {EXIT}
+        while sleep 0.3; do echo entry 2>&- >>log || rm -f key; done"
+    );
+    file(&project.0, "app.sh", &script);
+    let hunted = project.json("hunt s.toml --from=0 --runs=20", 1);
+    let cases = hunted["found"][0]["causes"].as_array().expect("the cases").iter();
+    let with_full_disk = BTreeSet::from_iter(cases.map(|case| case.to_string().contains("full-disk =")));
+    assert_eq!(with_full_disk, [false, true].into(), "{}", hunted["found"]);
+}
+
+#[test]
+fn cases_that_are_reduced_to_one_run_are_merged_and_leave_room_for_another_defect() {
+    let project = Project::new("unlucky", "duplicates");
+    let scenario = "protocol = 'program'\nnodes = 1\nduration = '10s'\nswarm.without = 'crash-sites'
+[program]\ncommand = './unlucky'\nlog.never.stuck = '^stuck'";
+    file(&project.0, "s.toml", scenario);
+    let hunted = project.json("hunt s.toml --from=0 --runs=100", 1);
+    let cases = hunted["found"][0]["causes"].as_array().expect("the cases");
+    let count = |kind| cases.iter().filter(|case| case.to_string().contains(kind)).count();
+    assert_eq!(["kill =", "pause =", "full-disk ="].map(count), [1; 3], "{cases:?}");
+}
+
 #[test]
 fn a_class_of_fault_that_is_known_to_fail_is_postponed() {
     let project = two_defects("postponed", EXIT);
@@ -141,6 +169,29 @@ time.sleep(99)";
     };
     assert_has(&project.run(&scenario(5), 1), &["violated: log/short"]);
     assert_has(&project.run(&scenario(4), 1), &["violated: log/whole"]);
+}
+
+/// The log keeps a partial record, but only one in three is large enough. It starts a new file
+/// after four errors in a row.
+#[test]
+fn the_patterns_let_a_program_continue_after_a_short_write() {
+    let project = Project(folder("programs-schedule-partial-record"));
+    let program = "import itertools, os, time
+fd, length, errors = os.open('/data/log', os.O_RDWR | os.O_CREAT | os.O_TRUNC | os.O_APPEND), 0, 0
+for size in itertools.cycle([8, 8, 9000]):
+    time.sleep(0.05)
+    try: errors = 0 if os.write(fd, b'a' * size) == size else errors + 1
+    except OSError: errors += 1
+    if errors >= 4: os.ftruncate(fd, 0); length = 0
+    if errors == 0 and os.fstat(fd).st_size != (length := length + size): print('corrupt', flush=True)";
+    file(&project.0, "log.py", program);
+    let scenario = "protocol = 'program'\nnodes = 1\nduration = '10s'\nswarm.without = ['crash-sites', 'outages']
+[program]\ncommand = '/usr/bin/python3 -S log.py'\nlog.never.corrupt = '^corrupt'";
+    file(&project.0, "s.toml", scenario);
+    let hunted = project.json("hunt s.toml --from=0 --runs=50", 1);
+    let patterns = hunted["scenarios"][0]["patterns"].as_array().expect("a list").iter();
+    let failed = patterns.filter(|pattern| pattern["result"] == "failed");
+    assert_eq!(Vec::from_iter(failed.map(|pattern| &pattern["name"])), ["brief full disks"]);
 }
 
 #[test]

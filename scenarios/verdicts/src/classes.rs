@@ -76,26 +76,48 @@ pub struct Needs {
     pub certainty: Certainty,
 }
 
+/// Answers [`Tally::is_common`] for the classes of a case, and those of another failure.
+pub type IsCommon<'a> = &'a dyn Fn(Classes, Classes) -> bool;
+
 impl Needs {
-    /// Returns whether this case makes another one with its symptom redundant.
-    pub fn supersedes(self, other: Needs) -> bool {
+    /// Returns whether this case may replace another case of the same defect.
+    pub fn may_replace(self, other: Needs) -> bool {
         self.classes == other.classes
             || (other.classes.contains(self.classes) && other.certainty < Certainty::Necessary)
     }
 
+    /// Returns whether a failure with further classes probably has the defect of this case. A rare
+    /// failure explains no single trial, which keeps its case until a removal drops those classes.
+    fn explains(self, other: Needs, is_common: IsCommon<'_>) -> bool {
+        let is_enough = || self.classes == Classes::NONE || is_common(self.classes, other.classes);
+        self.classes == other.classes
+            || (other.classes.suffices_for(self.classes) && (other.certainty == Certainty::Unknown || is_enough()))
+    }
+
+    /// Returns whether this case makes another one with its symptom redundant.
+    pub fn supersedes(self, other: Needs, is_common: IsCommon<'_>) -> bool {
+        self.may_replace(other) && self.explains(other, is_common)
+    }
+
     /// Returns the index of the case that stands for this failure, among those with its symptom.
-    /// Returns `None` if it needs a case of its own. Unless restarts are known to fail, a trial
-    /// with a power loss more likely shows a missing sync than the defect of a case with kills.
-    pub fn case_among(self, cases: &[Needs], do_restarts_fail: bool) -> Option<usize> {
+    /// Returns `None` if it needs a case of its own.
+    pub fn case_among(self, cases: &[Needs], is_common: IsCommon<'_>) -> Option<usize> {
         let first = |matches: &dyn Fn(Needs) -> bool| cases.iter().copied().position(matches);
-        let is_restart_enough = do_restarts_fail || self.certainty == Certainty::Unknown;
         first(&|case| case.classes == self.classes)
-            .or_else(|| first(&|case| self.classes.contains(case.classes)))
-            .or_else(|| first(&|case| is_restart_enough && self.classes.suffices_for(case.classes)))
-            .or_else(|| first(&|case| self.supersedes(case)))
+            .or_else(|| first(&|case| self.classes.contains(case.classes) && case.explains(self, is_common)))
+            .or_else(|| first(&|case| case.explains(self, is_common)))
+            .or_else(|| first(&|case| self.supersedes(case, is_common)))
             // The class that one of them lacks may be irrelevant to the other.
             .or_else(|| first(&|case| case.certainty.max(self.certainty) == Certainty::Unknown))
-            .or((cases.len() >= MAX_CASES).then_some(0))
+            .or((self.rivals(cases) >= MAX_CASES).then_some(0))
+    }
+
+    /// Counts the cases that limit a new one. Those with all the classes of another may be
+    /// duplicates, and so must not exclude an unrelated failure.
+    fn rivals(self, cases: &[Needs]) -> usize {
+        let extends =
+            |one: Needs| cases.iter().any(|case| one.classes != case.classes && one.classes.contains(case.classes));
+        cases.iter().filter(|case| extends(self) || !extends(**case)).count()
     }
 }
 
@@ -131,19 +153,25 @@ impl Tally {
             .fold((0, 0), |(all, failed), &(_, runs, failures)| (all + u64::from(runs), failed + u64::from(failures)))
     }
 
-    /// Returns whether this many failures are at least half of the runs with these faults.
-    pub fn is_majority(&self, failures: u64, set: Classes) -> bool {
-        failures >= MIN_FAILURES && (1..=2 * failures).contains(&self.totals(set).0)
+    /// Returns whether the runs that are `counted` under a case are most of those with its classes.
+    /// It ignores the runs with the `other` classes, where a second defect may be the cause.
+    pub fn is_common(&self, case: Classes, counted: u64, other: Classes) -> bool {
+        let (all, ignored) = (self.totals(case), self.totals(Classes::from_iter([case, other])));
+        is_majority((all.0 - ignored.0, counted.saturating_sub(ignored.0)))
     }
 
     /// Returns the smallest sets that are known to end runs.
     pub fn failing(&self) -> Vec<Classes> {
-        let mostly_fails = |set: &Classes| self.is_majority(self.totals(*set).1, *set);
+        let mostly_fails = |set: &Classes| is_majority(self.totals(*set));
         let failed = self.0.iter().filter(|(classes, _, failures)| *classes != Classes::NONE && *failures > 0);
         let sets: Vec<Classes> = failed.map(|(classes, ..)| *classes).filter(mostly_fails).collect();
         let is_minimal = |set: &Classes| !sets.iter().any(|other| other != set && set.contains(*other));
         sets.iter().copied().filter(is_minimal).collect()
     }
+}
+
+fn is_majority((runs, failures): (u64, u64)) -> bool {
+    failures >= MIN_FAILURES && (1..=2 * failures).contains(&runs)
 }
 
 #[cfg(test)]
@@ -158,7 +186,7 @@ mod tests {
 
     fn case_of(run: (&str, Certainty), cases: &[(&str, Certainty)]) -> Option<usize> {
         let needs = |&(letters, certainty): &(&str, Certainty)| Needs { classes: classes(letters), certainty };
-        needs(&run).case_among(&Vec::from_iter(cases.iter().map(needs)), true)
+        needs(&run).case_among(&Vec::from_iter(cases.iter().map(needs)), &|_, _| true)
     }
 
     #[test]
@@ -183,8 +211,29 @@ mod tests {
     #[test]
     fn a_rare_failure_after_kills_does_not_explain_that_of_a_power_loss() {
         let [kills, loss] = ["r", "l"].map(|letters| Needs { classes: classes(letters), certainty: Likely });
-        assert_eq!(loss.case_among(&[kills], false), None);
-        assert_eq!(Needs { certainty: Unknown, ..loss }.case_among(&[kills], false), Some(0));
+        assert_eq!(loss.case_among(&[kills], &|_, _| false), None);
+        assert_eq!(Needs { certainty: Unknown, ..loss }.case_among(&[kills], &|_, _| false), Some(0));
+    }
+
+    #[test]
+    fn a_rare_failure_and_a_trial_with_a_further_class_keep_their_cases_in_either_order() {
+        let [rare, further] = ["r", "nr"].map(|letters| Needs { classes: classes(letters), certainty: Likely });
+        for is_merged in [false, true] {
+            let is_common = &|case, other| is_merged && (case, other) == (rare.classes, further.classes);
+            assert_eq!(further.case_among(&[rare], is_common).is_some(), is_merged);
+            assert_eq!(rare.case_among(&[further], is_common).is_some(), is_merged);
+            assert_eq!(rare.supersedes(further, is_common), is_merged);
+            assert!(rare.supersedes(rare, is_common));
+            assert!(rare.supersedes(Needs { certainty: Unknown, ..further }, is_common));
+            assert_eq!(rare.case_among(&[Needs::default()], is_common), Some(0));
+        }
+    }
+
+    #[test]
+    fn possible_duplicates_leave_room_for_an_unrelated_failure() {
+        let needs = |letters| Needs { classes: classes(letters), certainty: Likely };
+        let cases = ["r", "nr", "rc", "p"].map(needs);
+        assert_eq!(["d", "rd"].map(|run| needs(run).case_among(&cases, &|_, _| false)), [None, Some(0)]);
     }
 
     #[test]
@@ -204,9 +253,11 @@ mod tests {
     }
 
     #[test]
-    fn a_majority_refers_to_all_runs_with_the_class() {
-        let tally = Tally(vec![(classes("r"), 4, 0), (classes("nr"), 2, 1), (classes("p"), 9, 0)]);
-        assert_eq!([2, 3].map(|failures| tally.is_majority(failures, Classes::RESTART)), [false, true]);
-        assert!(!tally.is_majority(3, Classes::DISK));
+    fn the_failures_of_a_second_defect_do_not_make_the_first_common() {
+        let tally = Tally(vec![(classes("r"), 5, 1), (classes("nr"), 3, 3), (classes("p"), 9, 0)]);
+        let is_common = |counted, other| tally.is_common(Classes::RESTART, counted, classes(other));
+        assert_eq!([is_common(4, "nr"), is_common(4, "rd"), is_common(1, "rd")], [false, true, false]);
+        assert_eq!([is_common(5, "nr"), is_common(6, "nr")], [false, true]);
+        assert!(!tally.is_common(Classes::DISK, 3, classes("rd")));
     }
 }

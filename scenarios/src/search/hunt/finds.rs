@@ -119,16 +119,21 @@ impl Hunt<'_> {
     }
 
     /// Merges the findings with the symptom of this one that its case now explains too.
-    pub(super) fn remove_superseded(&mut self, index: usize) {
-        let own = self.state.finds[index].clone();
-        let is_own = |find: &Find| find.key() == own.key() && find.kept.evidence == own.kept.evidence;
-        let is_superseded =
-            |find: &mut Find| find.key() == own.key() && !is_own(find) && own.kept.needs.supersedes(find.kept.needs);
-        for other in Vec::from_iter(self.state.finds.extract_if(.., is_superseded)) {
-            let find = self.state.finds.iter_mut().find(|find| is_own(find)).expect("it does not supersede itself");
+    pub(super) fn remove_superseded(&mut self, mut index: usize) {
+        let (finds, own) = (&self.state.finds, &self.state.finds[index]);
+        let has_symptom = |find: &Find| find.key() == own.key();
+        let is_common = |case, other| self.state.is_common(&has_symptom, case, other);
+        let is_superseded = |find: &Find| has_symptom(find) && own.kept.needs.supersedes(find.kept.needs, &is_common);
+        let superseded =
+            Vec::from_iter((0..finds.len()).filter(|&other| other != index && is_superseded(&finds[other])));
+        for position in superseded.into_iter().rev() {
+            let other = self.state.finds.remove(position);
+            index -= usize::from(position < index);
+            let find = &mut self.state.finds[index];
             find.runs += other.runs;
             find.first = find.first.take().into_iter().chain(other.first).min_by_key(|first| first.run);
-            if !self.announced.contains(&other.kept.evidence) {
+            // Two removals can end with the same run, and therefore with the same file.
+            if other.kept.evidence != find.kept.evidence && !self.announced.contains(&other.kept.evidence) {
                 remove_case(&self.store.folder, &other.kept.evidence);
             }
         }
@@ -212,7 +217,7 @@ impl Kept {
     /// Returns whether it is a simpler case of the same defect.
     pub(super) fn improves_on(&self, known: &Kept) -> bool {
         let may_differ = self.needs.certainty.max(known.needs.certainty) > Certainty::Unknown;
-        self.cost() < known.cost() && (self.needs.supersedes(known.needs) || !may_differ)
+        self.cost() < known.cost() && (self.needs.may_replace(known.needs) || !may_differ)
     }
 
     pub(super) fn is_of(&self, run: &Run<AnyService>) -> bool {
@@ -241,7 +246,7 @@ fn replaces(one: &PreparedRun<'_>, run: &Run<AnyService>, kept: &Kept) -> bool {
     let needs = needs(&one.scenario, run, one.origin.certainty());
     if needs.classes != kept.needs.classes && needs.certainty.max(kept.needs.certainty) > Certainty::Unknown {
         // With a further class, it may show another defect, and this one would be lost.
-        return needs.supersedes(kept.needs) && (needs.certainty > kept.needs.certainty || own <= known);
+        return needs.may_replace(kept.needs) && (needs.certainty > kept.needs.certainty || own <= known);
     }
     // Halving bounds the number of replacements. A minimal case is replaced by any smaller one.
     let has_fewer_faults = own < known && (faults.is_minimal || 2 * own <= known);

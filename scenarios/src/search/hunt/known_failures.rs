@@ -86,7 +86,7 @@ impl<'a> Hunt<'a> {
             self.state.finds.iter().enumerate().filter(|(_, find)| find.signature == signature && !find.expected);
         let (indexes, cases): (Vec<usize>, Vec<Needs>) = finds.map(|(index, find)| (index, find.kept.needs)).unzip();
         Needs { classes: classes_in(run), certainty: one.origin.certainty() }
-            .case_among(&cases, self.state.do_restarts_fail(signature))
+            .case_among(&cases, &|case, other| self.state.is_common(&|find| find.signature == signature, case, other))
             .map(|case| indexes[case])
     }
 

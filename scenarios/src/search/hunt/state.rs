@@ -364,13 +364,12 @@ impl State {
         self.lanes.iter().map(|lane| lane.runs).sum()
     }
 
-    /// Returns whether most restarts end their run, or violate this property.
-    pub(super) fn do_restarts_fail(&self, signature: &str) -> bool {
-        let needs_restart = |find: &&Find| find.signature == signature && find.kept.needs.classes == Classes::RESTART;
-        let runs = self.finds.iter().filter(needs_restart).map(|find| find.runs).sum();
-        self.lanes.iter().any(|lane| {
-            lane.classes.failing().contains(&Classes::RESTART) || lane.classes.is_majority(runs, Classes::RESTART)
-        })
+    /// Returns whether most runs with the classes of a case have its symptom, even without the
+    /// other classes.
+    pub(super) fn is_common(&self, has_symptom: &dyn Fn(&Find) -> bool, case: Classes, other: Classes) -> bool {
+        let is_case = |find: &&Find| has_symptom(find) && find.kept.needs.classes == case;
+        let runs = self.finds.iter().filter(is_case).map(|find| find.runs).sum();
+        self.lanes.iter().any(|lane| lane.classes.is_common(case, runs, other))
     }
 
     /// Returns the index of the violation with this key that stands for a failure with these needs,
@@ -379,6 +378,7 @@ impl State {
         let first = self.finds.partition_point(|find| find.key() < key);
         let with_key = self.finds[first..].iter().take_while(|find| find.key() == key);
         let cases = Vec::from_iter(with_key.map(|find| find.kept.needs));
-        needs.case_among(&cases, self.do_restarts_fail(key.1)).map(|index| first + index).ok_or(first + cases.len())
+        let is_common = |case, other| self.is_common(&|find| find.key() == key, case, other);
+        needs.case_among(&cases, &is_common).map(|index| first + index).ok_or(first + cases.len())
     }
 }
