@@ -79,6 +79,7 @@ impl Event {
     }
 
     /// Returns the path by which this process reaches a file of a machine.
+    #[cfg_attr(not(unix), expect(dead_code, reason = "only Unix hosts have their files inspected"))]
     pub(crate) fn host_path(&self, name: &str, path: &Path) -> Result<PathBuf, String> {
         Ok(self.host(name)?.machine.borrow().host_path(path))
     }
