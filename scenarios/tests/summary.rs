@@ -49,7 +49,10 @@ fn a_bound_fails_exactly_if_the_summary_exceeds_it() {
 #[test]
 fn a_violated_bound_shrinks_within_its_cluster_and_replays() {
     let directory = failover("bound-case", "max-outage = '450ms'");
-    expect(&directory, &[("shrink s.toml --seed=0 --to=case.toml", 0, ""), ("replay case.toml", 1, "liveness/outage")]);
+    expect(
+        &directory,
+        &[("shrink s.toml --seed=0 --to=case.toml --for=1h", 0, ""), ("replay case.toml", 1, "liveness/outage")],
+    );
     assert!(std::fs::read_to_string(directory.join("case.toml")).unwrap().contains("nodes = 3"));
 }
 
