@@ -86,6 +86,16 @@ fn the_time_limit_cancels_a_run() {
 
 #[test]
 fn a_failure_is_reported_before_the_removal_of_faults_and_an_interrupt_cancels_that() {
+    // The first turn of the search pays for the run without the pause, which never ends. The CPU
+    // time of that turn depends on the host and the build.
+    const FIRST_TURN: u64 = 32;
+    let mut attempts = [1, 3, 9, 27].into_iter().map(Duration::from_secs).map(interrupt_after_failure);
+    assert_eq!(attempts.find(|&runs| runs >= FIRST_TURN), Some(FIRST_TURN));
+}
+
+/// Checks the announcement of a hunt's failure, and interrupts the hunt at this CPU time. Returns
+/// the number of completed runs.
+fn interrupt_after_failure(cpu_time: Duration) -> u64 {
     let project = project("removal", ENDLESS, PAUSE);
     let mut child = start(&project, &["--runs=99", "--out=out"]);
     let announced = wait_for_failure(&project);
@@ -94,12 +104,12 @@ fn a_failure_is_reported_before_the_removal_of_faults_and_an_interrupt_cancels_t
     project.expect(&["replay", case], 1);
     assert_eq!(stored_state(&project, "out")["finds"][0]["is_removal_due"], true);
 
-    // By then it is in the run without the pause, which the first turn of the search has paid for.
-    wait_for_cpu_time(&mut child, Duration::from_secs(2));
+    wait_for_cpu_time(&mut child, cpu_time);
     interrupt(&child);
     let result = summary(&project, child);
-    assert_eq!((&result["runs"], &result["interrupted"]), (&32.into(), &true.into()), "{result}");
+    assert_eq!(result["interrupted"], true, "{result}");
     assert!(project.0.join(result["found"][0]["page"].as_str().expect("a page")).is_file());
+    result["runs"].as_u64().expect("a count")
 }
 
 #[test]
