@@ -240,6 +240,7 @@ impl<S: Spec> Node for Paxos<S> {
             (Timer::Election, Role::Leader(_)) => self.check_quorum(ctx),
             (Timer::Election, Role::Follower(_) | Role::Candidate(_)) => self.campaign(ctx),
             (Timer::Heartbeat, Role::Leader(_)) => self.on_heartbeat_due(ctx),
+            (Timer::Heartbeat, Role::Candidate(_)) => self.retry_catch_up(ctx),
             (Timer::Heartbeat, _) | (Timer::Election, Role::Faulty) => {}
         }
     }

@@ -45,6 +45,8 @@ pub(super) struct Preparation<O> {
     pub(super) reported: Map<Slot, Vec<Vote<O>>>,
     /// The last slot that any of those nodes has dropped, since it is decided.
     dropped: Slot,
+    /// The node that has dropped that slot. Its snapshot covers all that the candidate must learn.
+    source: NodeId,
     /// Whether the candidate had to catch up with dropped slots.
     pub(super) caught_up: bool,
     /// The ballot of the leader that has handed over, if one has.
@@ -126,6 +128,7 @@ impl<S: Spec> Paxos<S> {
             promises: NodeSet::default(),
             reported: Map::new(),
             dropped: Slot::ZERO,
+            source: self.me,
             caught_up: false,
             handed_over,
         };
@@ -170,12 +173,25 @@ impl<S: Spec> Paxos<S> {
         for (slot, vote) in votes {
             phase.reported.get_or_default(slot).push(vote);
         }
-        phase.dropped = phase.dropped.max(dropped);
+        if dropped > phase.dropped {
+            (phase.dropped, phase.source) = (dropped, from);
+        }
         if !rules.knows_dropped(self.ledger.commit(), dropped) {
             phase.caught_up = true;
             self.ask_for_decisions(from, ctx);
+            ctx.set_timer(Timer::Heartbeat, self.config.heartbeat);
         }
         self.lead_if_prepared(ctx);
+    }
+
+    /// Repeats a candidate's request for dropped slots. A follower retries at each heartbeat, but a
+    /// candidate receives none, so each lost chunk would otherwise cost an election timeout.
+    pub(super) fn retry_catch_up(&self, ctx: &mut Ctx<'_, Self>) {
+        let Role::Candidate(Candidacy::Prepare(phase)) = &self.role else { return };
+        if !self.config.rules.knows_dropped(self.ledger.commit(), phase.dropped) {
+            self.ask_for_decisions(phase.source, ctx);
+            ctx.set_timer(Timer::Heartbeat, self.config.heartbeat);
+        }
     }
 
     /// Leads if phase 1 is complete: quorums have promised, and the candidate knows all slots that

@@ -351,6 +351,7 @@ pub enum Timer {
     /// A follower has heard of no leader for an election timeout, or an attempt to lead has failed.
     /// A leader checks whether a quorum still answers.
     Election,
-    /// A leader sends heartbeats, and resends proposals that were not accepted.
+    /// A leader sends heartbeats, and resends proposals that were not accepted. A candidate that is
+    /// catching up repeats its request.
     Heartbeat,
 }

@@ -1,7 +1,7 @@
 //! Truncation of the log. In §3 no node deletes anything, so the log grows forever. Live §5.5: a
 //! snapshot replaces the deleted slots.
 
-use shaketable_protocols::paxos::types::{Msg, Part, PieceOf, Received, Record, Slot};
+use shaketable_protocols::paxos::types::{Msg, Part, PieceOf, Received, Record, Slot, Timer};
 use shaketable_sim::id::Key;
 use shaketable_sim::node::Role;
 use shaketable_sim::param::Value as Setting;
@@ -76,6 +76,26 @@ fn a_candidate_that_lacks_what_its_acceptors_have_dropped_catches_up_before_it_l
     }
     assert_eq!((candidate.observe().role, candidate.observe().applied), (Role::Leader, 2));
     assert_eq!(candidate.asked(3, 1).proposals_to(1), [(3, addition(3, 1))]);
+}
+
+#[test]
+fn a_candidate_requests_lost_chunks_again_until_it_has_caught_up() {
+    let mut chunks = parts(&mut having_decided(&every(2), 2), None).into_iter();
+    let mut candidate = every(2).boot();
+    let own = candidate.prepares();
+    candidate.hears(1, promise_dropping(own, &[], 2));
+    candidate.hears(2, promise_dropping(own, &[], 1));
+    candidate.hears(1, Msg::Install(chunks.next().expect("a chunk")));
+
+    let retry = candidate.timer(Timer::Heartbeat);
+    let received = Some(Received { last: Slot::new(2), pieces: 1 });
+    assert_eq!(retry.sent_at_once(), [(1, Msg::Lacks { first: Slot::new(1), received })]);
+
+    for chunk in chunks {
+        candidate.hears(1, Msg::Install(chunk));
+    }
+    assert_eq!((candidate.observe().role, candidate.observe().applied), (Role::Candidate, 2));
+    assert_eq!(candidate.timer(Timer::Heartbeat).sent_at_once(), []);
 }
 
 #[test]
