@@ -74,9 +74,12 @@ impl<P: Clone> Snapshots<P> {
     fn outgoing(&mut self, to: NodeId, received: Option<Received>) -> (&Snapshot<P>, usize) {
         let own = self.own.as_ref().expect("decisions are dropped only where a snapshot stands for them");
         let outgoing = self.outgoing.get_or_insert_with(to, || own.clone());
+        // A request for an older snapshot results from reordering. Switching then would put more
+        // snapshots in flight, whose chunks would restart the transfer again.
+        let may_switch = received.is_none_or(|received| received.last > outgoing.last);
         let received = received.filter(|received| received.last == outgoing.last);
         let count = received.map_or(0, |received| received.pieces as usize);
-        if count == 0 && outgoing.last != own.last {
+        if may_switch && outgoing.last != own.last {
             *outgoing = own.clone(); // Nothing of the old one has arrived.
         }
         let count = count.min(outgoing.pieces.len());
