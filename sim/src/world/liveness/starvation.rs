@@ -15,7 +15,7 @@ impl Core<'_> {
     #[cold]
     #[inline(never)]
     pub(in crate::world) fn wait_for_service(&mut self) -> bool {
-        if self.hosted.is_some() || self.longer_bound().is_none() || !self.serves_clients() {
+        if self.hosted.is_some() || self.longer_bound().is_none() || !self.may_serve_later() {
             return false;
         }
         self.check_service_at_end();
@@ -27,7 +27,7 @@ impl Core<'_> {
     pub(super) fn wait_for_starved_clients(&mut self) -> bool {
         let is_starving = matches!(&self.verdict, Some(Verdict::Violation(violation))
             if (violation.check, violation.property.as_str()) == ("liveness", "service"));
-        let is_extended = is_starving && self.serves_clients() && self.double_bound();
+        let is_extended = is_starving && self.may_serve_later() && self.double_bound();
         if is_extended {
             self.verdict = None;
         }
@@ -49,11 +49,12 @@ impl Core<'_> {
         true
     }
 
-    /// Returns whether the workload continues, and a client has been served in the second half of
-    /// the present bound.
-    fn serves_clients(&self) -> bool {
-        self.now < self.clients_until
-            && self.healed.as_ref().is_some_and(|healed| self.now.since(healed.served).times(2) < self.recovery.within)
+    /// Returns whether the workload continues, and either a client has been served in the second
+    /// half of the present bound, or a node is receiving a snapshot, which the service may need.
+    fn may_serve_later(&self) -> bool {
+        let Some(healed) = self.healed.as_ref().filter(|_| self.now < self.clients_until) else { return false };
+        self.now.since(healed.served).times(2) < self.recovery.within
+            || NodeId::all(self.plan.nodes).any(|node| self.nodes().has_partial_snapshot(node))
     }
 
     /// Returns the next bound, if time remains. A script cannot be extended.
