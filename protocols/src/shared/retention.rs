@@ -7,8 +7,8 @@ use shaketable_sim::id::NodeId;
 use shaketable_sim::sorted::Map;
 use shaketable_sim::time::{Instant, Span};
 
-/// With very frequent snapshots, a follower may get all its updates from them. That does no harm
-/// while it lags by fewer entries than this.
+/// With very frequent snapshots, a follower may get all its updates from them. The log is not
+/// retained while it lags by fewer entries than this.
 const MIN_LAG: u64 = 64;
 
 /// The log grows to at most this many entries for a follower that is slower than the clients.
