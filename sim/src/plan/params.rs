@@ -185,7 +185,7 @@ pub static HEAL: &[Param] = &[
         shape: Shape::Span,
         default: DefaultValue::Absent,
         doc: "a run that has not recovered at its end continues until this long after the heal, for Rust protocols \
-             only while some clients are served; defaults to a stated `within`",
+             only while some clients are served or a replica receives a snapshot; defaults to a stated `within`",
     },
 ];
 

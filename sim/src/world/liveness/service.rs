@@ -14,6 +14,14 @@ use crate::world::clients::Client;
 /// Fewer reads or writes may all fail by chance.
 pub(in crate::world) const MIN_FAILURES: usize = 5;
 
+/// A failure of the service after the heal.
+pub(super) enum Outage {
+    /// These clients are not served.
+    Clients(Vec<ClientId>),
+    /// Most operations or all writes fail, as described.
+    Operations(String),
+}
+
 impl Core<'_> {
     /// The run is over: fails it if the cluster has recovered and serves some client no more.
     pub(in crate::world) fn check_service_at_end(&mut self) {
@@ -23,28 +31,36 @@ impl Core<'_> {
         if self.plan.heal.is_none_or(|heal| self.now < healed.at + heal.within) {
             return; // It was not checked whether the cluster has recovered.
         }
-        let health = self.observed_health();
-        let core = self.core_since(&healed, &health);
         if let Some(story) = self.unfinished_change(&healed).filter(|_| healed.changing) {
             return self.fail("liveness", "membership-change".to_owned(), vec![story]);
         }
+        match self.find_outage(&healed, self.recovery.within) {
+            Some(Outage::Clients(unserved)) => self.blame(&healed, &unserved, &[]),
+            Some(Outage::Operations(story)) => self.fail("liveness", "service".to_owned(), vec![story]),
+            None => {}
+        }
+    }
+
+    /// Returns the outage that violates the recovery bound `within`, if a quorum is available.
+    pub(super) fn find_outage(&self, healed: &Healed, within: Span) -> Option<Outage> {
+        let health = self.observed_health();
+        let core = self.core_since(healed, &health);
         let cut_off = self.cut_off_from_leaders(&health, &core);
-        let unserved = self.unserved(&healed, &core, &cut_off);
-        let in_vain = self.mostly_in_vain(&healed, &cut_off).or_else(|| self.serves_only_reads(&healed, &cut_off));
-        if (unserved.is_empty() && in_vain.is_none()) || self.membership_views().without_quorum(&core).is_some() {
-            return;
-        }
-        match in_vain {
-            Some(story) if unserved.is_empty() => self.fail("liveness", "service".to_owned(), vec![story]),
-            _ => self.blame(&healed, &unserved, &[]),
-        }
+        let unserved = self.unserved(healed, &core, &cut_off, within);
+        let outage = if unserved.is_empty() {
+            let story = self.mostly_in_vain(healed, &cut_off, within);
+            Outage::Operations(story.or_else(|| self.serves_only_reads(healed, &cut_off, within))?)
+        } else {
+            Outage::Clients(unserved)
+        };
+        self.membership_views().without_quorum(&core).is_none().then_some(outage)
     }
 
     /// Returns a description if nine tenths of the operations came to nothing, among those that
     /// clients invoked once the cluster had had half of its time to recover: a leader that resigns
     /// again and again serves every client now and then.
-    fn mostly_in_vain(&self, healed: &Healed, cut_off: &CutOff) -> Option<String> {
-        let from = healed.at + Span::nanos(self.recovery.within.as_nanos() / 2);
+    fn mostly_in_vain(&self, healed: &Healed, cut_off: &CutOff, within: Span) -> Option<String> {
+        let from = healed.at + Span::nanos(within.as_nanos() / 2);
         let pending: Set<usize> = self.clients.iter().filter_map(Client::waits_for).collect();
         let history = (0..self.operations.len()).map(|index| (index, self.operations.get(index)));
         // Final reads stop at their first success, so their share of failures means nothing.
@@ -61,12 +77,12 @@ impl Core<'_> {
 
     /// Returns a description if no write has succeeded since the heal, although clients have tried
     /// for half of the time to recover. Reads alone satisfy the other checks, and linearizability.
-    fn serves_only_reads(&self, healed: &Healed, cut_off: &CutOff) -> Option<String> {
+    fn serves_only_reads(&self, healed: &Healed, cut_off: &CutOff, within: Span) -> Option<String> {
         if self.hosted.is_some() {
             return None; // Programs get the same check after their final reads.
         }
         let (lasted, story) = self.unanswered(false, healed.at, &|client| !cut_off.has_client(client))?;
-        (lasted.times(2) >= self.recovery.within).then(|| format!("the faults ended at {}, but {story}", healed.at))
+        (lasted.times(2) >= within).then(|| format!("the faults ended at {}, but {story}", healed.at))
     }
 
     /// If all reads, or all writes, of some clients have failed since a time, returns for how long
@@ -96,11 +112,16 @@ impl Core<'_> {
     ///
     /// A client that was served since the heal may have to wait twice as long while others are
     /// served, since a cluster can be overloaded, and must have had time for ten attempts.
-    pub(super) fn unserved(&self, healed: &Healed, core: &BTreeSet<NodeId>, cut_off: &CutOff) -> Vec<ClientId> {
+    pub(super) fn unserved(
+        &self,
+        healed: &Healed,
+        core: &BTreeSet<NodeId>,
+        cut_off: &CutOff,
+        within: Span,
+    ) -> Vec<ClientId> {
         if self.has_test_commands() {
             return Vec::new(); // They have their own deadline.
         }
-        let within = self.recovery.within;
         let half = Span::nanos(within.as_nanos() / 2);
         let again = if self.now.since(healed.served) >= half { half } else { within };
         let again = again.max(self.plan.clients.timeout.times(10));

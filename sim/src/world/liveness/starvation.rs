@@ -39,6 +39,24 @@ impl Core<'_> {
         behind.iter().all(|&node| self.nodes().has_partial_snapshot(node)) && self.double_bound()
     }
 
+    /// Returns an inconclusive verdict if the workload ended during an outage, before the extended
+    /// bound. The service checks need attempts for half of the bound, so they could not have
+    /// failed, and no client was left to observe a recovery.
+    #[cold]
+    #[inline(never)]
+    pub(in crate::world) fn unobserved_recovery(&self) -> Option<Verdict> {
+        let (heal, healed, until) = (self.plan.heal?, self.healed.as_ref()?, self.clients_until);
+        if self.hosted.is_some() || self.recovery.within == heal.within || until >= self.recovery.deadline {
+            return None;
+        }
+        self.find_outage(healed, until.max(heal.at + heal.within).since(heal.at))?;
+        Some(Verdict::Inconclusive(format!(
+            "the service had not recovered when the clients stopped at {until}, and the recovery bound was extended \
+             to {}; raise or remove `until` in [clients]",
+            self.recovery.deadline
+        )))
+    }
+
     fn double_bound(&mut self) -> bool {
         let (Some(heal), Some(within)) = (self.plan.heal, self.longer_bound()) else { return false };
         self.recovery.within = within;
