@@ -5,6 +5,7 @@ use shaketable_sim::id::NodeId;
 use shaketable_sim::node::Ctx;
 use shaketable_sim::sorted::Map;
 use shaketable_sim::spec::Spec;
+use shaketable_sim::time::Span;
 
 use super::config::Elections;
 use super::types::{Ballot, Msg, Slot, Timer, Vote};
@@ -178,10 +179,17 @@ impl<S: Spec> Paxos<S> {
         }
         if !rules.knows_dropped(self.ledger.commit(), dropped) {
             phase.caught_up = true;
-            self.ask_for_decisions(from, ctx);
-            ctx.set_timer(Timer::Heartbeat, self.config.heartbeat);
+            self.request_catch_up(from, ctx);
         }
         self.lead_if_prepared(ctx);
+    }
+
+    /// Requests dropped slots, and schedules the retry. A heartbeat interval may be shorter than a
+    /// round trip, and an early retry duplicates the chunks in flight, which congests a slow link.
+    fn request_catch_up(&self, source: NodeId, ctx: &mut Ctx<'_, Self>) {
+        self.ask_for_decisions(source, ctx);
+        let round_trip = Span::nanos(self.config.election_timeout.0.as_nanos() / 3);
+        ctx.set_timer(Timer::Heartbeat, self.config.heartbeat.max(round_trip));
     }
 
     /// Repeats a candidate's request for dropped slots. A follower retries at each heartbeat, but a
@@ -189,8 +197,7 @@ impl<S: Spec> Paxos<S> {
     pub(super) fn retry_catch_up(&self, ctx: &mut Ctx<'_, Self>) {
         let Role::Candidate(Candidacy::Prepare(phase)) = &self.role else { return };
         if !self.config.rules.knows_dropped(self.ledger.commit(), phase.dropped) {
-            self.ask_for_decisions(phase.source, ctx);
-            ctx.set_timer(Timer::Heartbeat, self.config.heartbeat);
+            self.request_catch_up(phase.source, ctx);
         }
     }
 
