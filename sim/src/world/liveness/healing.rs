@@ -134,7 +134,11 @@ impl Core<'_> {
             return self.on_lost_quorum(&core, voters);
         }
         let cut_off = self.cut_off_from_leaders(&health, &core);
-        let unserved = self.unserved(&healed, &core, &cut_off, self.recovery.within);
+        let unserved = if self.bound_outlasts_workload() {
+            Vec::new()
+        } else {
+            self.unserved(&healed, &core, &cut_off, self.recovery.within)
+        };
         let members: BTreeSet<NodeId> =
             healed.members.iter().copied().filter(|&node| views.all_include(node)).collect();
         let mut required = self.required_nodes(&healed, &health, &cut_off, &members);

@@ -34,7 +34,7 @@ impl Core<'_> {
         if let Some(story) = self.unfinished_change(&healed).filter(|_| healed.changing) {
             return self.fail("liveness", "membership-change".to_owned(), vec![story]);
         }
-        match self.find_outage(&healed, self.recovery.within) {
+        match self.find_outage(&healed, self.recovery.within).filter(|_| !self.bound_outlasts_workload()) {
             Some(Outage::Clients(unserved)) => self.blame(&healed, &unserved, &[]),
             Some(Outage::Operations(story)) => self.fail("liveness", "service".to_owned(), vec![story]),
             None => {}

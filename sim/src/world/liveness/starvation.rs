@@ -39,20 +39,26 @@ impl Core<'_> {
         behind.iter().all(|&node| self.nodes().has_partial_snapshot(node)) && self.double_bound()
     }
 
+    /// Returns whether the bound was extended beyond the end of the workload. No client can then
+    /// observe a late recovery, so an outage is neither a violation nor a pass.
+    pub(super) fn bound_outlasts_workload(&self) -> bool {
+        let is_extended = self.plan.heal.is_some_and(|heal| heal.within < self.recovery.within);
+        self.hosted.is_none() && is_extended && self.clients_until < self.recovery.deadline
+    }
+
     /// Returns an inconclusive verdict if the workload ended during an outage, before the extended
-    /// bound. The service checks need attempts for half of the bound, so they could not have
-    /// failed, and no client was left to observe a recovery.
+    /// bound.
     #[cold]
     #[inline(never)]
     pub(in crate::world) fn unobserved_recovery(&self) -> Option<Verdict> {
-        let (heal, healed, until) = (self.plan.heal?, self.healed.as_ref()?, self.clients_until);
-        if self.hosted.is_some() || self.recovery.within == heal.within || until >= self.recovery.deadline {
-            return None;
-        }
-        self.find_outage(healed, until.max(heal.at + heal.within).since(heal.at))?;
+        let (heal, until) = (self.plan.heal?, self.clients_until);
+        let healed = self.healed.as_ref().filter(|_| self.bound_outlasts_workload())?;
+        // A longer bound tolerates a longer outage, but ignores more of the early successes.
+        let under_load = until.max(heal.at + heal.within).since(heal.at);
+        self.find_outage(healed, heal.within).or_else(|| self.find_outage(healed, under_load))?;
         Some(Verdict::Inconclusive(format!(
-            "the service had not recovered when the clients stopped at {until}, and the recovery bound was extended \
-             to {}; raise or remove `until` in [clients]",
+            "the clients stopped at {until}, too early to confirm a recovery within the extended bound, which ends \
+             at {}; raise or remove `until` in [clients]",
             self.recovery.deadline
         )))
     }
