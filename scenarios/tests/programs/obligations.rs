@@ -75,6 +75,25 @@ awk '{ all[$1] -= $3; all[$2] += $3 } END { printf "{"; for (n = 1; n <= 4; n++)
 }
 
 #[test]
+fn a_store_that_becomes_read_only_after_the_heal_has_not_recovered() {
+    let project = Project(folder("programs-obligations-read-only"));
+    let set = r#"cd "$1"; touch log
+[ $# -eq 1 ] && echo "[$(paste -sd, log)]" && exit
+[ "$(wc -l <log)" -lt "$3" ] && echo "$2" >>log"#;
+    file(&project.0, "s.sh", set);
+    let scenario = |capacity: u32| {
+        format!(
+            "protocol = 'program'\nnodes = 1\nduration = '6s'\nseeds = '0..1'\n[program]\ncommand = 'sleep 999'\n\
+             [program.operations]\nadd = {{ exec = 'sh s.sh {{data}} {{value}} {capacity}' }}\n\
+             read = {{ exec = 'sh s.sh {{data}}' }}\n[clients]\ncount = 1\npause = '200ms'\ntimeout = '100ms'\n\
+             reads = 30\ngive-up = '200ms'\n[heal]\nat = '500ms'\nwithin = '4s'"
+        )
+    };
+    assert_has(&project.run(&scenario(4), 1), &["liveness/service", "writes since"]);
+    project.run(&scenario(999), 0);
+}
+
+#[test]
 fn an_acknowledged_response_with_an_invalid_value_is_reported() {
     let project = Project::new("api", "invalid-result");
     let scenario = store("negative", &format!("{ADD}\n{READ}"));

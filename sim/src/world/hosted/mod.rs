@@ -267,7 +267,10 @@ impl Core<'_> {
 
     /// A cluster that serves only reads has not passed: any history of it is linearizable.
     pub(super) fn check_writes(&self) -> Option<Verdict> {
-        self.check_any_succeeds(false)
+        self.check_any_succeeds(false).or_else(|| {
+            let stopped = self.writes_stopped(self.recovery.within, &|_| true).filter(|_| !self.has_test_commands());
+            stopped.map(|(lasted, story)| self.outage(lasted, story))
+        })
     }
 
     /// Returns a verdict if all reads, or all writes, have failed since the heal.

@@ -1,5 +1,5 @@
 //! Service after the heal: every client must be served until the run ends, most operations must
-//! succeed, and so must some write.
+//! succeed, and writes must not stop.
 
 use std::collections::BTreeSet;
 
@@ -75,14 +75,31 @@ impl Core<'_> {
             .then(|| format!("of {all} operations invoked since {from}, {} did not succeed", all - served))
     }
 
-    /// Returns a description if no write has succeeded since the heal, although clients have tried
-    /// for half of the time to recover. Reads alone satisfy the other checks, and linearizability.
+    /// Returns a description if writes do not succeed, although clients have tried for half of the
+    /// time to recover. Reads alone satisfy the other checks, and linearizability.
     fn serves_only_reads(&self, healed: &Healed, cut_off: &CutOff, within: Span) -> Option<String> {
         if self.hosted.is_some() {
             return None; // Programs get the same check after their final reads.
         }
-        let (lasted, story) = self.unanswered(false, healed.at, &|client| !cut_off.has_client(client))?;
+        let counts = |client| !cut_off.has_client(client);
+        let (lasted, story) =
+            self.unanswered(false, healed.at, &counts).or_else(|| self.writes_stopped(within, &counts))?;
         (lasted.times(2) >= within).then(|| format!("the faults ended at {}, but {story}", healed.at))
+    }
+
+    /// If writes succeeded after the heal and then stopped for half of `within`, returns for how
+    /// long they have failed, and a description. As in [`unserved`](Self::unserved), a cluster that
+    /// has recovered once may be overloaded, so it also gets the time for ten attempts.
+    pub(in crate::world) fn writes_stopped(
+        &self,
+        within: Span,
+        counts: &dyn Fn(ClientId) -> bool,
+    ) -> Option<(Span, String)> {
+        let healed = self.healed.as_ref().filter(|_| self.checks_liveness())?;
+        let history = (0..self.operations.len()).rev().map(|index| self.operations.get(index));
+        let last = history.take_while(|one| one.invoked >= healed.at).find(|one| !one.is_read && one.returned)?;
+        let (lasted, story) = self.unanswered(false, last.invoked + Span::nanos(1), counts)?;
+        (lasted.times(2) >= within && lasted >= self.plan.clients.timeout.times(10)).then_some((lasted, story))
     }
 
     /// If all reads, or all writes, of some clients have failed since a time, returns for how long
