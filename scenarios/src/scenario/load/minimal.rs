@@ -49,11 +49,10 @@ impl Parser<'_> {
         matches!(signature.split('/').next(), Some("linearizability" | "isolation"))
     }
 
-    /// Fills in `nodes` and `duration` if the file omits them. Disables the check of
+    /// Fills in `duration` if the file omits it. Disables the check of
     /// linearizability if neither the protocol nor the file claims it.
     pub(super) fn complete(&mut self, sections: &mut Sections) {
         let omits = |key| self.root.get(key).is_none();
-        let (omits_nodes, omits_duration) = (omits("nodes"), omits("duration"));
         if self.runs_programs() || !omits("recorded") {
             for (key, example) in [("duration", "\"30s\""), ("nodes", "3")] {
                 if self.root.get(key).is_none() {
@@ -70,11 +69,15 @@ impl Parser<'_> {
         {
             sections.check.set("linearizable", Value::Flag(false));
         }
-        if omits_duration {
+        if omits("duration") {
             let deadline = sections.heal.as_ref().and_then(|heal| Some(span(heal, "at")? + span(heal, "within")?));
             sections.top.set("duration", Value::Span(deadline.map_or(DURATION, |deadline| deadline.max(DURATION))));
         }
-        if omits_nodes
+    }
+
+    /// Fills in `nodes` if the file omits it. This builds a plan, so it needs the other defaults.
+    pub(super) fn complete_nodes(&self, sections: &mut Sections) {
+        if self.root.get("nodes").is_none()
             && self.errors.is_empty()
             && let (Some(protocol), Some(workload)) = (sections.protocol, sections.workload)
         {

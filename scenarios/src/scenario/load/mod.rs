@@ -121,6 +121,7 @@ impl Parser<'_> {
         let mut sections = self.sections(what.map(|(protocol, _)| protocol), workload);
         self.complete(&mut sections);
         self.complete_safeguards(&mut sections);
+        self.complete_nodes(&mut sections);
         self.select_level(&mut sections);
         // A plan needs every value, so it is built only if all of them were read.
         let mut plan = if self.errors.is_empty() { Some(sections.plan(workload?)) } else { None };
