@@ -135,7 +135,7 @@ impl<S: Spec> Raft<S> {
         // The exception: if the same leader has sent a chunk of a later snapshot before, this one
         // was overtaken.
         let mut incoming = match self.incoming.take() {
-            Some(incoming) if incoming.last == last => incoming,
+            Some(incoming) if incoming.last == last => Incoming { term: install.term, ..incoming },
             Some(later) if later.term == install.term && later.last > last => later,
             _ => Incoming { term: install.term, last, pieces: Vec::new() },
         };
