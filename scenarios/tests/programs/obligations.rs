@@ -93,6 +93,44 @@ fn a_store_that_becomes_read_only_after_the_heal_has_not_recovered() {
     project.run(&scenario(999), 0);
 }
 
+/// Runs a store for 6 s. It rejects the writes whose sequence numbers are in `rejected`.
+fn run_with_rejected_writes(name: &str, rejected: std::ops::Range<u32>, settings: &str, code: i32) -> String {
+    let project = Project(folder(&format!("programs-obligations-{name}")));
+    let set = r#"cd "$1"; : >>log; : >>count
+[ $# -eq 1 ] && echo "[$(paste -sd, log)]" && exit
+read n <count; n=$((n + 1)); echo $n >count
+[ $n -ge $3 ] && [ $n -lt $4 ] && exit 1
+echo "$2" >>log"#;
+    file(&project.0, "s.sh", set);
+    let scenario = format!(
+        "protocol = 'program'\nnodes = 1\nduration = '6s'\nseeds = '0..1'\n[program]\ncommand = 'sleep 999'\n\
+         [program.operations]\nadd = {{ exec = 'sh s.sh {{data}} {{value}} {} {}' }}\n\
+         read = {{ exec = 'sh s.sh {{data}}' }}\n[clients]\ncount = 1\npause = '200ms'\ntimeout = '100ms'\n\
+         reads = 30\ngive-up = '200ms'\n{settings}",
+        rejected.start, rejected.end
+    );
+    project.run(&scenario, code)
+}
+
+#[test]
+fn failed_writes_at_the_end_extend_the_run() {
+    let heal = "[heal]\nat = '500ms'\nextend-to = '12s'";
+    assert_has(&run_with_rejected_writes("late", 12..999, heal, 1), &["liveness/service", "writes since"]);
+    run_with_rejected_writes("late", 12..22, heal, 0);
+}
+
+#[test]
+fn an_extension_does_not_hide_a_write_outage() {
+    let heal = "[heal]\nat = '500ms'\nwithin = '1s'\nextend-to = '6s'";
+    assert_has(&run_with_rejected_writes("extended", 12..999, heal, 3), &["writes since", "a longer run"]);
+}
+
+#[test]
+fn a_write_outage_is_inconclusive_if_the_clients_stop_before_the_bound() {
+    let settings = "until = '5s'\n[heal]\nat = '500ms'\nwithin = '5500ms'";
+    assert_has(&run_with_rejected_writes("until", 4..999, settings, 3), &["before the recovery bound"]);
+}
+
 #[test]
 fn an_acknowledged_response_with_an_invalid_value_is_reported() {
     let project = Project::new("api", "invalid-result");

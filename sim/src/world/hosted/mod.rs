@@ -267,9 +267,21 @@ impl Core<'_> {
 
     /// A cluster that serves only reads has not passed: any history of it is linearizable.
     pub(super) fn check_writes(&self) -> Option<Verdict> {
-        self.check_any_succeeds(false).or_else(|| {
-            let stopped = self.writes_stopped(self.recovery.within, &|_| true).filter(|_| !self.has_test_commands());
-            stopped.map(|(lasted, story)| self.outage(lasted, story))
+        self.check_any_succeeds(false).or_else(|| self.check_writes_continue())
+    }
+
+    /// Returns a verdict if writes have stopped after the heal. The original bound detects that, so
+    /// that an extension cannot turn the outage into a pass.
+    fn check_writes_continue(&self) -> Option<Verdict> {
+        let heal = self.plan.heal.filter(|_| !self.has_test_commands())?;
+        let (lasted, story) = self.writes_stopped(heal.within.min(self.recovery.within), &|_| true)?;
+        let bound = heal.at + self.plan.extend_to().unwrap_or(heal.within);
+        Some(match self.plan.clients.until().filter(|&until| until < bound) {
+            Some(until) => Verdict::Inconclusive(format!(
+                "{story}, but the clients stopped at {until}, before the recovery bound at {bound}; raise or remove \
+                 `until` in [clients]"
+            )),
+            None => self.outage(lasted, story),
         })
     }
 

@@ -140,8 +140,8 @@ impl Core<'_> {
         }
     }
 
-    /// Returns whether a generated workload has writes, but none has succeeded since the heal. A
-    /// few failed writes show neither an outage nor a recovery.
+    /// Returns whether a generated workload has writes, but none has succeeded since the heal, or
+    /// the latest have all failed. A few failed writes show neither an outage nor a recovery.
     fn awaits_write(&self, healed_at: Instant) -> bool {
         let clients = &self.plan.clients;
         let can_resume = !self.has_test_commands() && clients.script.is_none() && clients.until().is_none();
@@ -150,7 +150,8 @@ impl Core<'_> {
         self.verifies_recovery()
             && can_resume
             && writes.peek().is_some()
-            && !writes.any(|op| op.returned && op.invoked >= healed_at)
+            && (!writes.any(|op| op.returned && op.invoked >= healed_at)
+                || self.writes_since_success(&|_| true).is_some())
     }
 
     /// Returns whether the heal phase of a generated workload is shorter than the default one,

@@ -32,6 +32,12 @@ pub(in crate::world) struct Healed {
     pub(in crate::world) at: Instant,
     /// When a client was last answered since.
     pub(in crate::world) served: Instant,
+    /// When a write last succeeded since.
+    pub(in crate::world) written: Option<Instant>,
+    /// When a lagging node last applied entries from before the heal.
+    pub(super) caught_up: Instant,
+    /// When the recovery bound of a Rust protocol was last extended.
+    pub(super) extended: Option<Instant>,
     /// The members at the heal.
     members: BTreeSet<NodeId>,
     /// The nodes that had lost data at the heal. Restoring them has no deadline.
@@ -49,6 +55,15 @@ pub(in crate::world) struct Healed {
     pub(in crate::world) invariant_failed: bool,
     /// Whether permanent cuts left the leader without the other nodes that the service needs.
     pub(in crate::world) service_blocked: bool,
+}
+
+impl Healed {
+    /// Records that a node has advanced beyond `applied` entries.
+    pub(in crate::world) fn note_advance(&mut self, applied: u64, now: Instant) {
+        if applied < self.commit {
+            self.caught_up = now;
+        }
+    }
 }
 
 impl Core<'_> {
@@ -85,6 +100,9 @@ impl Core<'_> {
         self.healed = Some(Healed {
             at: self.now,
             served: self.now,
+            written: None,
+            caught_up: self.now,
+            extended: None,
             members: nodes().filter(|&node| views.all_include(node)).collect(),
             damaged: nodes().filter(|&node| self.is_lost(node)).collect(),
             applied: self.machines.iter().map(|machine| machine.observation.applied).collect(),

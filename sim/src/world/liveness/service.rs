@@ -95,11 +95,15 @@ impl Core<'_> {
         within: Span,
         counts: &dyn Fn(ClientId) -> bool,
     ) -> Option<(Span, String)> {
-        let healed = self.healed.as_ref().filter(|_| self.checks_liveness())?;
-        let history = (0..self.operations.len()).rev().map(|index| self.operations.get(index));
-        let last = history.take_while(|one| one.invoked >= healed.at).find(|one| !one.is_read && one.returned)?;
-        let (lasted, story) = self.unanswered(false, last.invoked + Span::nanos(1), counts)?;
+        let (lasted, story) = self.writes_since_success(counts)?;
         (lasted.times(2) >= within && lasted >= self.plan.clients.timeout.times(10)).then_some((lasted, story))
+    }
+
+    /// Like [`unanswered`](Self::unanswered), for the writes after the last successful response.
+    /// Earlier writes may still be queued behind that one, which is latency and not an outage.
+    pub(super) fn writes_since_success(&self, counts: &dyn Fn(ClientId) -> bool) -> Option<(Span, String)> {
+        let written = self.healed.as_ref().filter(|_| self.checks_liveness())?.written?;
+        self.unanswered(false, written + Span::nanos(1), counts)
     }
 
     /// If all reads, or all writes, of some clients have failed since a time, returns for how long

@@ -63,21 +63,43 @@ impl Core<'_> {
         )))
     }
 
+    /// Returns an inconclusive verdict if an outage violates the original bound, and has lasted
+    /// throughout the last extension. It began too late to violate the extended bound.
+    #[cold]
+    #[inline(never)]
+    pub(in crate::world) fn unfinished_outage(&self) -> Option<Verdict> {
+        let (heal, healed) = (self.plan.heal?, self.healed.as_ref()?);
+        let extended = healed.extended?;
+        let health = self.observed_health();
+        let core = self.core_since(healed, &health);
+        let cut_off = self.cut_off_from_leaders(&health, &core);
+        let starved = self.unserved(healed, &core, &cut_off, heal.within).into_iter().find_map(|client| {
+            let since = self.clients[client.index()].unserved_since.filter(|&since| since <= extended)?;
+            Some(format!("{client} has not been served since {since}"))
+        });
+        let story = starved.or_else(|| {
+            let (_, story) = self.writes_stopped(heal.within, &|client| !cut_off.has_client(client))?;
+            (healed.written? <= extended).then_some(story)
+        })?;
+        Some(Verdict::Inconclusive(format!("{story}; a longer run would show whether the cluster recovers")))
+    }
+
     fn double_bound(&mut self) -> bool {
         let (Some(heal), Some(within)) = (self.plan.heal, self.longer_bound()) else { return false };
         self.recovery.within = within;
         self.recovery.deadline = heal.at + within;
         self.end = self.end.max(self.recovery.deadline);
+        self.healed.iter_mut().for_each(|healed| healed.extended = Some(self.now));
         self.schedule_deadline();
         *self.coverage.milestones.entry(EXTENSIONS.into()).or_default() += 1;
         true
     }
 
-    /// Returns whether the workload continues, and either a client has been served in the second
-    /// half of the present bound, or a node is receiving a snapshot, which the service may need.
+    /// Returns whether the workload continues, and the cluster makes progress: a client was served
+    /// or a lagging node advanced in the last half of the bound, or a node is receiving a snapshot.
     fn may_serve_later(&self) -> bool {
         let Some(healed) = self.healed.as_ref().filter(|_| self.now < self.clients_until) else { return false };
-        self.now.since(healed.served).times(2) < self.recovery.within
+        self.now.since(healed.served.max(healed.caught_up)).times(2) < self.recovery.within
             || NodeId::all(self.plan.nodes).any(|node| self.nodes().has_partial_snapshot(node))
     }
 
