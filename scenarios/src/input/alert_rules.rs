@@ -38,17 +38,18 @@ fn collect(text: &str, names: &mut Vec<String>) -> Result<Vec<String>, ScanError
     let (mut open, mut anchors, mut embedded) = (Vec::new(), BTreeMap::new(), Vec::new());
     for event in Parser::new_from_str(text) {
         let (scalar, opens) = match event?.0 {
-            Event::Scalar(value, style, anchor, _) => {
-                if style == ScalarStyle::Literal && value.lines().any(|line| line.starts_with("groups:")) {
+            Event::Scalar { value, style, anchor_id: anchor, .. } => {
+                if matches!(style, ScalarStyle::Literal { .. }) && value.lines().any(|line| line.starts_with("groups:"))
+                {
                     embedded.push(value.to_string());
                 }
                 anchors.insert(anchor, value.clone());
                 (Some(value), None)
             }
-            Event::Alias(anchor) => (anchors.get(&anchor).cloned(), None),
-            Event::MappingStart(..) => (None, Some(Next::Key)),
-            Event::SequenceStart(..) => (None, Some(Next::Item)),
-            Event::MappingEnd | Event::SequenceEnd => {
+            Event::Alias { anchor_id: anchor, .. } => (anchors.get(&anchor).cloned(), None),
+            Event::MappingStart { .. } => (None, Some(Next::Key)),
+            Event::SequenceStart { .. } => (None, Some(Next::Item)),
+            Event::MappingEnd { .. } | Event::SequenceEnd { .. } => {
                 open.pop();
                 continue;
             }

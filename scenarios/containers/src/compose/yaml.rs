@@ -9,7 +9,6 @@ use super::{Error, Position, Spanned};
 
 const MAX_DEPTH: usize = 64;
 const MAX_RESCANNED_BYTES: usize = 4 << 20;
-const INDENT: &str = "        ";
 
 /// The limit on the values of a file. An alias counts as a copy.
 const MAX_VALUES: usize = 100_000;
@@ -58,18 +57,14 @@ struct Open {
     values_before: usize,
 }
 
-/// Fixes what Compose accepts although YAML does not: unindented lines in a quoted string, and a
-/// bare dash as in `[wget, -O, -]`. Returns the text and the offsets of the inserted bytes in it.
+/// Fixes what Compose accepts although YAML does not: a bare dash as in `[wget, -O, -]`.
+/// Returns the text and the offsets of the inserted bytes in it.
 fn repair(text: &str) -> (String, Vec<usize>) {
     let (mut text, mut inserted, mut scanned) = (text.to_owned(), Vec::new(), 0);
     while scanned < MAX_RESCANNED_BYTES {
         let Some(error) = Parser::new_from_str(&text).find_map(Result::err) else { break };
         let Some(at) = error.marker().byte_offset().filter(|at| text.is_char_boundary(*at)) else { break };
         match error.kind() {
-            ErrorKind::InvalidQuotedScalarIndent => {
-                text.insert_str(at, INDENT);
-                inserted.extend(at..at + INDENT.len());
-            }
             ErrorKind::PlainScalarStartsWithDashFlowIndicator if text[at..].starts_with('-') => {
                 text.replace_range(at..=at, "'-'");
                 inserted.extend([at, at + 2]);
@@ -97,19 +92,20 @@ pub(super) fn parse(text: &str, start: usize) -> Result<Vec<Node>, Error> {
         })?;
         let at = offset(&span.start)..offset(&span.end);
         let (node, anchor, size) = match event {
-            Event::Scalar(text, style, anchor, tag) => {
-                let is_plain = style == ScalarStyle::Plain && tag.is_none();
+            Event::Scalar { value: text, style, anchor_id: anchor, tag, .. } => {
+                let is_plain = matches!(style, ScalarStyle::Plain { .. }) && tag.is_none();
                 let value = match &*text {
                     "~" | "null" | "Null" | "NULL" if is_plain => Value::Null,
                     text => Value::Text { text: text.into(), is_plain },
                 };
                 (Node { at: at.clone(), value: with_tag(tagged(tag.as_deref()), value) }, anchor, 1)
             }
-            Event::Alias(anchor) => {
+            Event::Alias { anchor_id: anchor, .. } => {
                 let (node, size) = anchors.get(&anchor).ok_or_else(|| Error::new(&at, "the alias contains itself"))?;
                 (node.clone(), 0, *size)
             }
-            Event::MappingStart(_, anchor, tag) | Event::SequenceStart(_, anchor, tag) => {
+            Event::MappingStart { anchor_id: anchor, tag, .. }
+            | Event::SequenceStart { anchor_id: anchor, tag, .. } => {
                 if open.len() == MAX_DEPTH {
                     return Err(Error::new(&at, format!("values are nested more than {MAX_DEPTH} levels deep")));
                 }
@@ -117,11 +113,11 @@ pub(super) fn parse(text: &str, start: usize) -> Result<Vec<Node>, Error> {
                 open.push(Open { at, anchor, tagged, children: Vec::new(), values_before: values });
                 continue;
             }
-            Event::MappingEnd | Event::SequenceEnd => {
+            Event::MappingEnd { .. } | Event::SequenceEnd { .. } => {
                 let Some(closed) = open.pop() else { continue };
                 let (anchor, size) = (closed.anchor, values - closed.values_before + 1);
                 values = closed.values_before;
-                (closed.finish(matches!(event, Event::MappingEnd))?, anchor, size)
+                (closed.finish(matches!(event, Event::MappingEnd { .. }))?, anchor, size)
             }
             _ => continue,
         };

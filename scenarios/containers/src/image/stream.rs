@@ -12,8 +12,6 @@ use super::Budget;
 
 const BUFFER: usize = 1 << 16;
 
-const EMPTY_ZSTD_FRAME: &[u8] = b"\x28\xb5\x2f\xfd\x20\x00\x01\x00\x00";
-
 pub(super) fn hex(hash: Sha256) -> String {
     hash.finalize().iter().map(|byte| format!("{byte:02x}")).collect()
 }
@@ -27,7 +25,9 @@ pub(super) fn decompress<'a>(input: impl Read + 'a) -> io::Result<(Box<dyn Read 
     let mut input = BufReader::with_capacity(BUFFER, input);
     let decoder: Box<dyn Read> = match input.fill_buf()? {
         [0x1f, 0x8b, ..] => Box::new(MultiGzDecoder::new(input)),
-        [0x28, 0xb5, 0x2f, 0xfd, ..] | [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..] => Box::new(Zstd::new(input)?),
+        [0x28, 0xb5, 0x2f, 0xfd, ..] | [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..] => {
+            Box::new(Zstd { input, frame: FrameDecoder::new() })
+        }
         [0xfd, b'7', b'z', b'X', b'Z', ..] | [b'B', b'Z', b'h', _, b'1', b'A', b'Y', ..] => {
             return Err(io::Error::other("xz and bzip2 are not supported; use gzip, zstd or no compression"));
         }
@@ -40,15 +40,6 @@ pub(super) fn decompress<'a>(input: impl Read + 'a) -> io::Result<(Box<dyn Read 
 struct Zstd<R> {
     input: R,
     frame: FrameDecoder,
-}
-
-impl<R> Zstd<R> {
-    fn new(input: R) -> io::Result<Zstd<R>> {
-        // The decoder limits the window size only from its second frame on.
-        let mut frame = FrameDecoder::new();
-        frame.decode_all(EMPTY_ZSTD_FRAME, &mut []).map_err(io::Error::other)?;
-        Ok(Zstd { input, frame })
-    }
 }
 
 impl<R: BufRead> Read for Zstd<R> {
