@@ -19,7 +19,10 @@ pub(crate) fn directory(name: &str) -> PathBuf {
 /// Builds `directory/probe` with the compiler that Rust links with.
 pub(crate) fn compile(source: &Path, directory: &Path, flags: &[&str]) {
     let mut compiler = process::Command::new("cc");
-    compiler.args(["-std=gnu11", "-O1", "-Wall", "-Wextra", "-Werror", "-pthread"]).args(flags);
+    compiler.args(["-std=gnu11", "-O1", "-Wall", "-Wextra", "-pthread"]).args(flags);
+    // A warning of a newer compiler must not fail a user's tests.
+    #[allow(clippy::disallowed_methods)]
+    compiler.args(std::env::var_os("SHAKETABLE_TEST_WERROR").map(|_| "-Werror"));
     let built = compiler.arg(source).arg("-o").arg(directory.join("probe")).output().expect("`cc` starts");
     assert!(built.status.success(), "{}: {}", built.status, String::from_utf8_lossy(&built.stderr));
 }

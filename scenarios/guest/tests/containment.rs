@@ -11,11 +11,18 @@ use crate::common;
 
 /// Builds a program from the body of its `main`. Returns the configuration that runs it.
 pub(crate) fn program(name: &str, body: &str) -> Config {
+    program_with(name, "", body)
+}
+
+/// Like [`program`], with definitions before `main`. Clang has no nested functions.
+pub(crate) fn program_with(name: &str, definitions: &str, body: &str) -> Config {
     let directory = common::directory(name);
     let header = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/probes/probe.h");
     let includes = ["arpa/inet", "pthread", "sys/mman", "sys/random", "sys/stat", "sys/syscall"];
     let includes = includes.map(|name| format!("#include <{name}.h>\n")).concat();
-    let source = format!("#include {header:?}\n{includes}int main(void) {{ setvbuf(stdout, 0, _IOLBF, 0); {body} }}");
+    let source = format!(
+        "#include {header:?}\n{includes}{definitions}\nint main(void) {{ setvbuf(stdout, 0, _IOLBF, 0); {body} }}"
+    );
     fs::write(directory.join("probe.c"), source).expect("a file");
     common::compile(&directory.join("probe.c"), &directory, &[]);
     common::config(&directory)
@@ -156,9 +163,13 @@ fn a_counter_in_memory_is_no_spin_loop() {
 
 #[test]
 fn a_fault_that_repeats_is_named() {
-    let body = "void ignore(int signal) { (void)signal; } signal(SIGSEGV, ignore); *(volatile int *)bad_address = 1;";
+    let body = "signal(SIGSEGV, ignore); *(volatile int *)bad_address = 1;";
     assert_stops(
-        program("refault", &body.replace("bad_address", "(void *)getenv(\"NONE\")")),
+        program_with(
+            "refault",
+            "void ignore(int signal) { (void)signal; }",
+            &body.replace("bad_address", "(void *)getenv(\"NONE\")"),
+        ),
         "faults at the same instruction",
     );
 }

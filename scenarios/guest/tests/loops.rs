@@ -5,7 +5,7 @@ use std::path::Path;
 use shaketable_guest::Config;
 use shaketable_sim::time::Span;
 
-use crate::containment::{assert_stops, output, program};
+use crate::containment::{assert_stops, output, program_with};
 use crate::scale::scaled;
 use crate::{common, conformance};
 
@@ -32,15 +32,17 @@ fn a_loop_stops_at_the_same_point_whenever_it_is_found_sampled() {
 
 /// Returns a program whose main thread runs `search` until another thread finds the result.
 fn race(name: &str, search: &str) -> Config {
-    let body = format!(
-        r#"static volatile int is_found;
+    // A weak function is neither inlined nor cloned.
+    let definitions = "static volatile int is_found;
         static volatile unsigned long state = 1;
-        void *find(void *unused) {{ usleep(200); is_found = 1; pause(); return unused; }}
-        start_thread(find, NULL);
+        void *find(void *unused) { usleep(200); is_found = 1; pause(); return unused; }
+        __attribute__((weak)) int more(volatile long *left) { if (*left <= 0) return 0; return --*left, state++, 1; }";
+    let body = format!(
+        r#"start_thread(find, NULL);
         {search}
         printf("%d\n", is_found + (int)(state & 0));"#
     );
-    program(name, &body)
+    program_with(name, definitions, &body)
 }
 
 #[test]
@@ -53,8 +55,7 @@ fn a_finite_computation_is_never_preempted_sampled() {
         "for (volatile double x = 0; x < 1e14 && !is_found; x += 1) {}",
         "for (long a = 0; a < 1L << 32 && !is_found; a++) for (int b = 0; b < 30000; b++) state++;",
         // As in an interpreter, one branch serves the outer and the inner loop.
-        "__attribute__((noinline, noclone)) int more(volatile long *left) { if (*left <= 0) return 0; return --*left, state++, 1; }
-         for (volatile long a = 1L << 40; more(&a) && !is_found;) for (volatile long b = 5; more(&b);) {}",
+        "for (volatile long a = 1L << 40; more(&a) && !is_found;) for (volatile long b = 5; more(&b);) {}",
     ];
     for search in searches.into_iter().step_by(scaled(3, 1)) {
         assert_stops(with_compute(race("finite", search), 30), "computed for 30ms");

@@ -7,13 +7,16 @@ use std::process::Command;
 
 use crate::common::ROOT;
 
-pub(crate) const STRICT: &[&str] = &["-Wall", "-Wextra", "-Werror"];
+/// These warnings are errors only with `SHAKETABLE_TEST_WERROR`, because newer compilers add more.
+pub(crate) const STRICT: &[&str] = &["-Wall", "-Wextra"];
 
 /// Writes the binary of `source` to `target`. A relative `source` starts at the project's root.
 ///
 /// The binary comes from a cache, so `source` may include only system headers and those beside it.
 pub(crate) fn compile(source: impl AsRef<Path>, flags: &[&str], target: &Path) {
     let source = Path::new(ROOT).join(source);
+    let is_fatal = flags.starts_with(STRICT) && std::env::var_os("SHAKETABLE_TEST_WERROR").is_some();
+    let flags = &[flags, is_fatal.then_some("-Werror").as_slice()].concat();
     let cache = Path::new(env!("CARGO_TARGET_TMPDIR")).join("compiled");
     fs::create_dir_all(&cache).expect("a folder");
     let binary = cache.join(key(&source, flags));

@@ -77,7 +77,7 @@ static void store(int fd, char *request) {
 
 static const char *store_host = "localhost", *store_port = "16379";
 
-static int call_once(const char *command, const char *key, int argument) {
+static int call_server(const char *command, const char *key, int argument) {
     static int fd = -1, has_given_up;
     if (fd < 0 && !has_given_up) fd = open_socket(store_host, store_port);
     char response[32] = "";
@@ -91,9 +91,9 @@ static int call_once(const char *command, const char *key, int argument) {
 
 // Only `SET` and `GET` are safe to send again.
 static int call(const char *command, const char *key, int argument) {
-    int result = call_once(command, key, argument);
+    int result = call_server(command, key, argument);
     int is_idempotent = !strcmp(command, "SET") || !strcmp(command, "GET");
-    if (result == BROKEN && (is_idempotent || has("resends"))) result = call_once(command, key, argument);
+    if (result == BROKEN && (is_idempotent || has("resends"))) result = call_server(command, key, argument);
     while (result == BROKEN && has("hangs")) pause();
     return result == BROKEN && has("swallows") ? 0 : result;
 }
