@@ -7,7 +7,7 @@ use shaketable_guest::{Command, Config, Output};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::time::Span;
 
-use crate::containment::{assert_stops, output, program};
+use crate::containment::{assert_stops, output, program, program_with};
 use crate::{common, conformance};
 
 fn source(name: &str) -> PathBuf {
@@ -84,11 +84,11 @@ fn polling_is_reported_as_slowed_and_work_is_not() {
 
 #[test]
 fn a_busy_loop_shows_its_thread_and_stack() {
-    let body = r#"
+    let functions = r#"
         __attribute__((noinline)) void stuck(void) { for (;;) {} }
-        void *serve(void *unused) { pthread_setname_np(pthread_self(), "worker"); stuck(); return unused; }
-        pthread_join(start_thread(serve, NULL), NULL);"#;
-    let error = common::simulate(program("stack", body), 0).expect_err("the machine stops").to_string();
+        void *serve(void *unused) { pthread_setname_np(pthread_self(), "worker"); stuck(); return unused; }"#;
+    let body = "pthread_join(start_thread(serve, NULL), NULL);";
+    let error = common::simulate(program_with("stack", functions, body), 0).expect_err("the machine stops").to_string();
     let starts = ["busy loop: thread `worker` of `probe` (process 2) has spun", "  at stuck", "  at serve"];
     assert_eq!(error.lines().zip(starts).filter(|(line, start)| line.starts_with(start)).count(), 3, "{error}");
 }
@@ -109,7 +109,7 @@ fn random_instructions_follow_the_seed_without_a_cpuid_trap() {
     let library = directory.join("library.so");
     fs::rename(directory.join("probe"), &library).expect("a library");
     let linked = ["-DUSES_LIBRARY", "-Wl,--no-as-needed", library.to_str().expect("text")];
-    for flags in [&["-s"][..], &["-static", "-s"], &linked] {
+    for flags in [&["-s"][..], &["-static", "-s"], &["-s", "-fno-asynchronous-unwind-tables"], &linked] {
         let config = build("instructions", &directory, flags);
         let [first, again, other] = [1, 1, 2].map(|seed| output(config.clone(), seed));
         assert_eq!(first, again);

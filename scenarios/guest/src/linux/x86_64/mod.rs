@@ -1,5 +1,6 @@
 //! Everything that depends on the instruction set and on its calling conventions.
 
+mod bare_code;
 pub(super) mod clone;
 pub(super) mod cpuid;
 mod debug_registers;

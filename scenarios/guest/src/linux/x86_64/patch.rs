@@ -2,7 +2,8 @@
 //!
 //! When a file's code is mapped, the first opcode byte of each such instruction becomes `hlt` in
 //! the process's private copy. The same bytes also occur in operands and data, so a match counts
-//! only if decoding from the start of a function reaches it.
+//! only if decoding from the start of a function reaches it. Outside the known functions,
+//! [`bare_code`] decides.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -17,14 +18,14 @@ use nix::sys::ptrace;
 use object::ReadCache;
 use syscalls::Sysno;
 
-use super::cpuid;
 use super::instructions::{ESCAPE, HLT, decode};
 use super::tracee::Tracee;
+use super::{bare_code, cpuid};
 use crate::Error;
 use crate::linux::tracing::elf::{self, Elf};
 use crate::linux::tracing::status::mappings;
 
-/// Files are searched in pieces of this size. Longer functions are not decoded.
+/// Files are searched in pieces of this size. Longer functions are treated as bare code.
 const CHUNK: u64 = 1 << 20;
 
 const MAX_CACHED_FILES: usize = 4096;
@@ -96,7 +97,10 @@ fn read(file: &File, offset: u64, len: u64) -> Option<Vec<u8>> {
 fn sites(file: &File, elf: &Elf) -> Option<BTreeSet<u64>> {
     let candidates = candidates(file, elf).filter(|candidates| !candidates.is_empty())?;
     let (mut sites, mut seen) = (BTreeSet::new(), BTreeSet::new());
-    for function in elf.functions().into_iter().filter(|function| function.end - function.start <= CHUNK) {
+    let mut functions = elf.functions();
+    functions.retain(|function| (1..=CHUNK).contains(&(function.end - function.start)));
+    functions.sort_unstable_by_key(|function| function.start);
+    for function in &functions {
         if let Some((address, offset)) = candidates.range(function.clone()).next()
             && seen.insert((function.start, function.end))
             && let Some(start) = offset.checked_sub(address - function.start)
@@ -105,7 +109,34 @@ fn sites(file: &File, elf: &Elf) -> Option<BTreeSet<u64>> {
             sites.extend(sites_in_function(&code).into_iter().map(|site| start + site as u64));
         }
     }
+    for section in elf.code() {
+        let Some(start) = elf.address(section.start) else { continue };
+        for gap in gaps(start..start.saturating_add(section.end - section.start), &functions) {
+            let inside = candidates.range(gap.clone());
+            sites.extend(inside.filter_map(|(&address, &offset)| site_in_gap(file, &gap, address, offset)));
+        }
+    }
     Some(sites)
+}
+
+/// Returns the parts of a section that none of these sorted functions covers.
+fn gaps(section: Range<u64>, functions: &[Range<u64>]) -> Vec<Range<u64>> {
+    let (mut gaps, mut covered) = (Vec::new(), section.start);
+    for function in functions.iter().take_while(|function| function.start < section.end) {
+        gaps.push(covered..function.start);
+        covered = covered.max(function.end);
+    }
+    gaps.push(covered..section.end);
+    gaps.retain(|gap| !gap.is_empty());
+    gaps
+}
+
+/// Returns the offset of a match between the known functions, if it is an instruction.
+fn site_in_gap(file: &File, gap: &Range<u64>, address: u64, offset: u64) -> Option<u64> {
+    let [before, after] = [address - gap.start, gap.end - address].map(|room| room.min(bare_code::CONTEXT));
+    let bytes = read(file, offset.checked_sub(before)?, before + after)?;
+    let instruction = bare_code::instruction_at(&bytes, before as usize)?;
+    (site_of(&bytes, &instruction)? == before as usize && bare_code::is_code(&bytes, &instruction)).then_some(offset)
 }
 
 /// Searches for the opcodes. Returns the file offsets of the matches, by address.
@@ -124,11 +155,13 @@ fn candidates(file: &File, elf: &Elf) -> Option<BTreeMap<u64, u64>> {
 }
 
 fn sites_in_function(code: &[u8]) -> Vec<usize> {
-    let varies = |one: &Instruction| {
-        matches!(one.mnemonic(), Mnemonic::Cpuid | Mnemonic::Rdrand | Mnemonic::Rdseed | Mnemonic::Rdpid)
-    };
-    let opcode = |one: Instruction| (one.ip() as usize..code.len()).find(|&at| code[at] == ESCAPE);
-    reachable_instructions(code).into_iter().filter(varies).filter_map(opcode).collect()
+    reachable_instructions(code).iter().filter_map(|one| site_of(code, one)).collect()
+}
+
+/// Returns the offset of an instruction's opcode, if its result varies.
+fn site_of(code: &[u8], one: &Instruction) -> Option<usize> {
+    let varies = matches!(one.mnemonic(), Mnemonic::Cpuid | Mnemonic::Rdrand | Mnemonic::Rdseed | Mnemonic::Rdpid);
+    varies.then(|| (one.ip() as usize..code.len()).find(|&at| code[at] == ESCAPE))?
 }
 
 /// Follows the branches of a function from its first byte, which has the address 0.
