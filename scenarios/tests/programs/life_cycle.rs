@@ -195,6 +195,33 @@ fn scripts_find_commands_on_the_users_path() {
 }
 
 #[test]
+fn links_through_private_directories_select_the_users_tool() {
+    let (project, visible) = (Project::new("store", "links"), common::folder("programs-links-on-path"));
+    let hidden = format!("/tmp/shaketable-links-{}", std::process::id());
+    let shell = |script: &str| {
+        let status = std::process::Command::new("sh").args(["-ec", script, &hidden]).current_dir(&visible).status();
+        assert!(status.expect("a shell").success());
+    };
+    shell(
+        "mkdir -p $0-tools/bin $0-links direct chain top
+         printf '#!/bin/sh\necho own' >$0-tools/bin/uname; chmod +x $0-tools/bin/uname
+         ln -s $0-tools $0-links/shell; ln -s $0-tools $0-top; ln -s /tmp private
+         ln -s $0-tools/bin/uname direct; ln -s $0-links/shell/bin/uname chain; ln -s $0-top/bin/uname top",
+    );
+    let scenario = file(&project.0, "s.toml", &scenario("env.PATH = '{path}'", "echo $(uname) tool"));
+    let boot = |entry: &str| {
+        let path = format!("{}:/usr/bin:/bin", visible.join(entry).display());
+        common::command(&["inspect", "--boot", &scenario]).env("PATH", path).output().expect("output")
+    };
+    let outputs = [&format!("{hidden}-links/shell/bin"), "direct", "chain", "top"].map(boot);
+    shell("rm -r $0-tools $0-links $0-top");
+    for output in outputs {
+        assert!(String::from_utf8_lossy(&output.stdout).contains("own tool"), "{output:?}");
+    }
+    assert!(String::from_utf8_lossy(&boot("private").stderr).contains("private is on PATH, but machines cannot see"));
+}
+
+#[test]
 fn lists_may_have_the_names_of_newer_keys() {
     let names = ["init", "start", "start-timeout", "commands", "user", "writable", "path"];
     let keys = names.map(|name| format!("{name} = {{ each = '{{index}}' }}\n")).concat();

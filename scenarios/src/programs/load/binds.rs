@@ -92,6 +92,6 @@ fn layer_of(files: &BindSource, source: &Path, name: &str) -> Result<Image, imag
     })
 }
 
-fn warn(message: &str) {
+pub(super) fn warn(message: &str) {
     tell_once(format!("warning: {}\n", printable(message)));
 }

@@ -197,6 +197,13 @@ struct Reader {
 
 impl Reader {
     fn into_program(self) -> Program {
+        for path in self.program.paths.unreachable() {
+            binds::warn(&format!(
+                "{} is on PATH, but machines cannot see it, and may run another program of the same name; \
+                 install it in an ordinary directory",
+                path.display()
+            ));
+        }
         Program { mounts: self.program.paths.mounts(self.program.own_files()), ..self.program }
     }
 

@@ -5,7 +5,7 @@
 //! - `test_commands`, `operations` and `maelstrom` describe the workload, and `model_check` the
 //!   check of its history.
 //! - `discovery` holds what services do without faults, such as serving a `probe_target`.
-//! - `template` and `paths` turn commands into those of one machine.
+//! - `template`, `paths` and `search_path` turn commands into those of one machine.
 //! - `execution_model` says which features a version has.
 
 pub(super) mod addresses;
@@ -19,6 +19,7 @@ pub(super) mod paths;
 pub(super) mod probe_target;
 pub(super) mod program;
 pub(super) mod properties;
+mod search_path;
 pub(super) mod service;
 pub(super) mod start_date;
 pub(super) mod template;

@@ -1,21 +1,20 @@
 //! Finds executables, and decides which host directories guests must see.
 
 use std::collections::BTreeMap;
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 use std::{env, fs};
 
 use shaketable_guest::container::PathFilter;
-use shaketable_guest::{DATA, PRIVATE, SCENARIO};
+use shaketable_guest::{DATA, SCENARIO};
 
+pub(in crate::programs) use super::search_path::is_executable;
+use super::search_path::{SearchPath, hidden_root};
 use super::template::is_name;
 use crate::input::project;
 use crate::input::selection::Selection;
 
 /// A directory with more entries is shown as a whole.
 const MAX_ENTRIES: usize = 500;
-
-/// The directories that are on the `PATH` of every machine.
-const SYSTEM_DIRECTORIES: [&str; 6] = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
 
 /// The host's directories as guests see them.
 #[derive(Debug)]
@@ -24,25 +23,13 @@ pub(in crate::programs) struct Paths {
     pub(in crate::programs) base: PathBuf,
     /// All commands, variables and files of the scenario.
     mentioned: String,
-    /// Directories of executables that a private directory would hide.
-    exposed: Vec<PathBuf>,
-    /// The user's `PATH`.
-    pub(in crate::programs) search: String,
-    /// The executables on it that are outside the system's directories.
-    pub(in crate::programs) commands: Vec<PathBuf>,
+    /// The user's `PATH`, and the mounts that executables need.
+    search: SearchPath,
     /// The executables that the scenario's own commands have found on it, by name.
     pub(in crate::programs) searched: BTreeMap<String, PathBuf>,
     /// Whether files are shown although their names are typical of Shaketable's output. A suite may
     /// use any file of its project.
     shows_all: bool,
-}
-
-/// Returns the directory or file to mount, if a private directory of machines hides this path.
-fn hidden_root(path: &Path) -> Option<PathBuf> {
-    let is_hidden =
-        matches!(path.components().nth(1), Some(Component::Normal(top)) if PRIVATE.iter().any(|own| top == *own));
-    let depth = if path.starts_with("/var/tmp") { Some(4) } else { is_hidden.then_some(3) };
-    depth.map(|depth| path.components().take(depth).collect())
 }
 
 /// Returns whether a TOML file is a scenario or a saved case.
@@ -62,14 +49,6 @@ fn canonical(directory: &Path) -> PathBuf {
     fs::canonicalize(directory).unwrap_or_else(|_| directory.to_owned())
 }
 
-pub(in crate::programs) fn is_executable(path: &Path) -> bool {
-    #[cfg(unix)]
-    let allowed = |file: &fs::Metadata| std::os::unix::fs::PermissionsExt::mode(&file.permissions()) & 0o111 != 0;
-    #[cfg(not(unix))]
-    let allowed = |_: &fs::Metadata| true;
-    fs::metadata(path).is_ok_and(|file| file.is_file() && allowed(&file))
-}
-
 impl Paths {
     /// Only a saved case has an `origin` and a `location`. `directory` is the value of that key.
     pub(in crate::programs) fn base(
@@ -87,50 +66,31 @@ impl Paths {
     }
 
     pub(in crate::programs) fn new(base: PathBuf) -> Paths {
-        let (mentioned, exposed, commands) = Default::default();
-        let search = env::var_os("PATH").unwrap_or_default().to_string_lossy().into_owned();
-        let mut paths =
-            Paths { base, mentioned, exposed, search, commands, searched: BTreeMap::new(), shows_all: false };
-        paths.find_commands();
-        paths
+        let search = SearchPath::of_user();
+        Paths { base, mentioned: String::new(), search, searched: BTreeMap::new(), shows_all: false }
     }
 
-    /// Guests reach these commands through one directory of links. Their own `PATH` thus stays
-    /// constant, and a run depends only on the commands that it uses.
-    fn find_commands(&mut self) {
-        let mut commands = BTreeMap::new();
-        for directory in
-            env::split_paths(&self.search).filter(|directory| directory.is_absolute() && directory.is_dir())
-        {
-            let directory = canonical(&directory);
-            let root = hidden_root(&directory);
-            let is_private =
-                root.as_ref().is_some_and(|root| root.components().count() < 3 || root.starts_with("/dev"));
-            if is_private || SYSTEM_DIRECTORIES.iter().any(|system| directory == Path::new(system)) {
-                continue;
-            }
-            self.exposed.extend(root.filter(|root| !self.exposed.contains(root)));
-            for entry in
-                fs::read_dir(directory).into_iter().flatten().flatten().filter(|entry| is_executable(&entry.path()))
-            {
-                commands.entry(entry.file_name()).or_insert_with(|| entry.path());
-            }
-        }
-        self.commands = commands.into_values().collect();
+    /// Returns the executables on the user's `PATH` that are outside the system's directories.
+    pub(in crate::programs) fn commands(&self) -> &[PathBuf] {
+        &self.search.commands
+    }
+
+    /// Returns what machines cannot see of the user's `PATH`, if the scenario refers to it.
+    pub(in crate::programs) fn unreachable(&self) -> &[PathBuf] {
+        if self.mentioned.contains("{path}") { &self.search.unreachable } else { &[] }
     }
 
     /// Shows all files of the project, also at their path on the host. The scripts of a virtual
     /// environment refer to that.
     pub(in crate::programs) fn show_project(&mut self) {
         self.shows_all = true;
-        let root = hidden_root(&self.base).filter(|root| root.components().count() >= 3 && !root.starts_with("/dev"));
-        self.exposed.extend(root.filter(|root| !self.exposed.contains(root)));
+        self.search.expose(hidden_root(&self.base));
     }
 
     /// Returns the user's `PATH` or home directory. A port or a list of that name takes precedence.
     pub(in crate::programs) fn placeholder(&self, word: &str) -> Option<String> {
         match word {
-            "path" => Some(self.search.clone()),
+            "path" => Some(self.search.value.clone()),
             "home" => Some(home().unwrap_or_else(|| DATA.into()).to_string_lossy().into_owned()),
             _ => None,
         }
@@ -195,10 +155,11 @@ impl Paths {
                     format!("guests cannot see {}", path.display()),
                     "move it into a subdirectory".to_owned(),
                 ));
-            } else if !self.exposed.contains(&top) {
-                self.exposed.push(top);
             }
+            self.search.mount(top);
         }
+        // If this fails, so does the start of the program, which involves no search.
+        self.search.follow(&path);
         if !name.contains('/') {
             self.searched.insert(name.to_owned(), path.clone());
         }
@@ -217,7 +178,7 @@ impl Paths {
     /// Interpreters list the directory of a script, and that changes their heap. So the entries are
     /// shown one by one, in order, and without those that using Shaketable adds.
     pub(in crate::programs) fn mounts(&self, own: PathFilter) -> Vec<(PathBuf, PathBuf)> {
-        let mut mounts: Vec<_> = self.exposed.iter().map(|directory| (directory.clone(), directory.clone())).collect();
+        let mut mounts: Vec<_> = self.search.exposed.iter().map(|path| (canonical(path), path.clone())).collect();
         let top = self.top();
         let place = |path: &Path| Path::new(SCENARIO).join(path.strip_prefix(top).unwrap_or(path));
         let levels = self.base.ancestors().take_while(|level| level.starts_with(top));

@@ -243,7 +243,7 @@ impl Config {
             working_directory: program.paths.working_directory(),
             user: self.software(machine).user.unwrap_or(DEFAULT_USER),
             writable: self.software(machine).writable.clone(),
-            commands: program.paths.commands.clone(),
+            commands: program.paths.commands().to_vec(),
             container: Default::default(),
             cpus: program.cpus,
             timer_slack: program.timer_slack,

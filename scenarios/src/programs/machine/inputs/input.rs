@@ -76,7 +76,7 @@ impl Input {
             Some((source, target))
         } else if let Ok(name) = path.strip_prefix(HOST_COMMANDS) {
             let command =
-                program.paths.commands.iter().find(|command| command.file_name() == Some(name.as_os_str()))?;
+                program.paths.commands().iter().find(|command| command.file_name() == Some(name.as_os_str()))?;
             Some((command.parent()?, Path::new(HOST_COMMANDS)))
         } else if path.starts_with(HOST_ETC) {
             Some((Path::new("/etc"), Path::new(HOST_ETC)))
