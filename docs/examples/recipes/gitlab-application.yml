@@ -25,7 +25,11 @@ images:
     - docker compose pull --ignore-buildable
     - docker compose build
     - mkdir -p images
-    - docker compose config --images | xargs docker save -o images/all.tar
+    # Docker may save an image that is pinned by digest without its name, so the file has to carry the name.
+    - |
+      for image in $(docker compose config --images); do
+        docker save -o "images/$(echo "$image" | tr '/:@' ___).tar" "$image"
+      done
   artifacts:
     paths: [images] # A self-managed GitLab allows only 100 MB by default.
     expire_in: 1 day

@@ -181,7 +181,9 @@ secrets: {s: {environment: A}}
     file(&host.0, "broken", "");
     assert_contains(&host.expect("run --build", &[], 2), &["cannot build `front`"]);
     host.shell("mkdir -p images/front");
-    assert_contains(&host.expect("run --build", &[], 2), &["would hide the new image"]);
+    assert_contains(&host.expect("run --build", &[], 2), &["would hide the new image", "another name"]);
+    host.shell("touch images/front/Dockerfile");
+    assert_contains(&host.expect("run --build", &[], 2), &["cannot build `front`"]);
 }
 
 /// Compose, `build.go`, `addBuildDependencies`; compose-go, `paths/`;

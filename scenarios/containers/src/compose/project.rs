@@ -1,7 +1,7 @@
 //! Merges the files of a project, and checks the references between its parts.
 
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::path::{Component, Path, PathBuf};
 use std::rc::Rc;
 
 use super::layers::{Definition, Layer, Sections};
@@ -44,6 +44,25 @@ pub(super) fn undefined<'a>(kind: &str, name: &Spanned<&String>, known: impl Ite
     suggest(error.help(format!("define it in the top-level `{kind}s`")), name.value, known.map(String::as_str))
 }
 
+/// Returns the path by which the user has reached a directory. Compose does not resolve its links,
+/// and takes the working directory from `PWD`.
+fn as_entered(directory: &Path, host: &dyn Host) -> PathBuf {
+    let real = |path: &Path| host.locate(&path.join(".")).0;
+    let current = real(Path::new(""));
+    // `PWD` is stale if a program has changed the directory without a shell.
+    let shown = host.variable("PWD").map(PathBuf::from).filter(|path| path.is_absolute() && real(path) == current);
+    let mut entered = shown.unwrap_or(current);
+    for component in directory.components() {
+        if component == Component::ParentDir {
+            entered.pop();
+        } else {
+            entered.push(component);
+        }
+    }
+    // After a link, `..` leads elsewhere than its text suggests.
+    if real(&entered) == real(directory) { entered } else { real(directory) }
+}
+
 impl Reader<'_> {
     fn files(&mut self, request: &Request) -> Result<(), Error> {
         let files = self.select_files(request)?;
@@ -81,8 +100,7 @@ impl Reader<'_> {
         let written = documents.iter().rev().find_map(|document| get(document, "name"));
         let written = written.map_or(Ok(None), |name| self.optional_text(name))?.map(|name| name.value);
         let name = self.variable(PROJECT_NAME).filter(|name| !name.is_empty()).or(written).unwrap_or_else(|| {
-            let directory = self.directory.join(&self.scope.directory);
-            let directory = directory.join(".").canonicalize().unwrap_or(directory);
+            let directory = as_entered(&self.directory.join(&self.scope.directory), self.host);
             directory.file_name().unwrap_or_default().to_string_lossy().into_owned()
         });
         let name =

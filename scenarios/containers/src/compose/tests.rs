@@ -270,3 +270,34 @@ fn later_files_merge_key_by_key() {
     let optional = with_keys("env_file: [{path: missing.env, required: false}]");
     assert_eq!(services(&[("a.yaml", &required), ("b.yaml", &optional)]).len(), 1);
 }
+
+#[test]
+fn a_project_behind_a_link_has_the_name_of_the_link() {
+    /// The working directory is `/releases/v2`, to which `/shop` links. The field is `PWD`.
+    struct Linked(&'static str);
+
+    impl Host for Linked {
+        fn read(&self, path: &Path) -> io::Result<String> {
+            Memory(&[("c.yaml", "services: {a: {image: $COMPOSE_PROJECT_NAME}}")]).read(path)
+        }
+
+        fn variable(&self, name: &str) -> Option<String> {
+            (name == "PWD").then(|| self.0.to_owned())
+        }
+
+        fn locate(&self, path: &Path) -> (PathBuf, FileKind) {
+            let path = ["/shop", "out/.."].iter().find_map(|same| path.strip_prefix(same).ok()).unwrap_or(path);
+            (Path::new("/releases/v2").join(path), FileKind::Ordinary)
+        }
+    }
+
+    for (pwd, file, name) in [
+        ("/shop", "c.yaml", "shop"),
+        ("/shop", "out/../c.yaml", "shop"),
+        ("/stale", "c.yaml", "v2"),
+        ("/stale", "/shop/c.yaml", "shop"),
+    ] {
+        let request = Request { files: vec![Spanned { at: 0..0, value: file.into() }], ..Request::default() };
+        assert_eq!(value(read(&request, 0, &Linked(pwd)).services.remove(0).image), name, "{pwd} {file}");
+    }
+}

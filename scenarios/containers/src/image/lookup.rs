@@ -57,7 +57,8 @@ pub fn load(image: &str, base: &Path, images: &Path, cache: &Cache, engines: &[E
         }
         Some(other) => {
             let (one, other) = (shown(&first.path), shown(&other.path));
-            Err(Error::new(format!("{one} and {other} have different images named `{image}`")).help("remove one"))
+            Err(Error::new(format!("{one} and {other} have different images named `{image}`"))
+                .help("write the path of one instead of the name"))
         }
     }
 }
@@ -118,13 +119,25 @@ fn is_layout(path: &Path) -> bool {
     (has(OCI_INDEX) && has("blobs")) || (has(DOCKER_MANIFEST) && has("repositories"))
 }
 
+/// Returns whether a directory has the sources of an image. After `COPY . /`, a root file system
+/// has a Dockerfile too, but also a shell or the mount points of a container.
+fn is_build_context(directory: &Path) -> bool {
+    let is_recipe = |name: &str| name.split('.').any(|part| ["dockerfile", "containerfile"].contains(&part));
+    let mut entries = fs::read_dir(directory).into_iter().flatten().flatten();
+    entries.any(|entry| is_recipe(&entry.file_name().to_string_lossy().to_lowercase()))
+        && !is_layout(directory)
+        && !["bin/sh", "proc"].iter().any(|path| directory.join(path).symlink_metadata().is_ok())
+}
+
 /// Returns the archives and directories that may contain images.
 fn sources(images: &Path) -> BTreeSet<PathBuf> {
     if images.is_file() || is_layout(images) {
         return BTreeSet::from([images.to_owned()]);
     }
+    let may_have_image =
+        |path: &Path| if path.is_dir() { !is_build_context(path) } else { archive_stem(path).is_some() };
     let entries = fs::read_dir(images).into_iter().flatten().flatten().map(|entry| entry.path());
-    entries.filter(|path| !stem(path).starts_with('.') && (path.is_dir() || archive_stem(path).is_some())).collect()
+    entries.filter(|path| !stem(path).starts_with('.') && may_have_image(path)).collect()
 }
 
 fn candidates(path: &Path, cache: &Cache) -> Result<Vec<Candidate>, Error> {

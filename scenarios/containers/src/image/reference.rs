@@ -59,6 +59,12 @@ impl Reference<'_> {
 
     pub(super) fn matches_file(&self, stem: &str) -> bool {
         is_alike(stem, &self.file_stem())
-            || (self.digest.is_none() && is_alike(stem, &format!("{}:{}", self.repository, self.tag)))
+            || match self.digest {
+                // A digest identifies the image, whatever registry and tag precede it.
+                Some(digest) => {
+                    stem.get(stem.len().saturating_sub(digest.len())..).is_some_and(|end| is_alike(end, digest))
+                }
+                None => is_alike(stem, &format!("{}:{}", self.repository, self.tag)),
+            }
     }
 }

@@ -12,6 +12,10 @@ use super::stream::{Limited, decompress};
 use super::tree::{Census, resolve};
 use super::{Budget, Cache, Context, Error, below};
 
+/// Saving such an image again gives the same archive (moby/moby#49473).
+const INCOMPLETE: &str = "Docker's containerd store can omit layers that images share; save the image with Podman, \
+    or run `skopeo copy docker://NAME docker-archive:images/FILE.tar:NAME`";
+
 pub(super) enum Store {
     Directory(PathBuf),
     Archive(File, BTreeMap<PathBuf, Member>),
@@ -90,7 +94,7 @@ impl Store {
     /// Opens a file. The files of an archive share one position, so only the last can be read.
     pub(super) fn read(&self, name: &str) -> Result<Take<File>, Error> {
         Budget::PATH.check(name.len() as u64)?;
-        let missing = || Error::new(format!("{name} is missing")).help("save the image again");
+        let missing = || Error::new(format!("{name} is missing")).help(INCOMPLETE);
         let path = self.locate(name).ok_or_else(missing)?;
         let Store::Archive(file, members) = self else {
             return Ok(File::open(&path).at(name)?.take(path.metadata()?.len()));

@@ -143,3 +143,33 @@ fn the_digest_of_a_directory_follows_its_content() {
     assert_eq!([project.files("./one"), project.files("./two")], ["d/a=1", "d/a=2"]);
     assert_refused(project.load("one"), "write `./one`");
 }
+
+#[test]
+fn the_sources_of_an_image_are_not_an_image() {
+    let project = Project::new("sources");
+    for (name, recipe) in [("a", "Dockerfile"), ("b", "Containerfile"), ("c", "Dockerfile.dev"), ("d", "d.dockerfile")]
+    {
+        project.write(&format!("images/{name}/{recipe}"), "");
+        assert_refused(project.load(name), "pull or build it");
+    }
+    assert_eq!(project.files("./images/a"), "Dockerfile=");
+    project.write("images/a/bin/sh", "");
+    assert_eq!(project.files("a"), "Dockerfile=, bin/sh=");
+}
+
+#[test]
+fn a_pinned_image_without_a_name_is_found_by_its_file() {
+    let project = Project::new("pinned");
+    let name = format!("docker.io/library/db:1@sha256:{}", sha256(b"manifest"));
+    project.write(&format!("images/{}.tar", name.replace(['/', ':', '@'], "_")), archive(&[("", &[layer("a=1")])]));
+    assert_eq!(project.files(&name), "a=1");
+    assert_refused(project.load(&format!("db:1@sha256:{}", sha256(b"other"))), "is not in");
+}
+
+#[test]
+fn a_missing_layer_suggests_another_tool() {
+    let project = Project::new("incomplete");
+    project.index(&[("1", &project.manifest("amd64", "a=1", <[u8]>::to_vec))]);
+    fs::remove_file(project.0.join(blob_path(&layer("a=1")))).unwrap();
+    assert_refused(project.load("app:1"), "is missing; Docker's containerd store");
+}

@@ -54,7 +54,10 @@ fn provide(program: &Raw, builds: &[Build], base: &Path) -> Result<(), Error> {
     for build in builds.iter().filter(|build| needed.remove(&*build.image)) {
         if let Some(path) = image::on_disk(&build.image, base, &images, &cache)? {
             let message = format!("{} would hide the new image `{}`", path.display(), build.image);
-            return Err(Error { message, help: Some("remove it, or omit `--build`".to_owned()) });
+            // A directory may hold the user's sources.
+            let remedy =
+                if path.is_file() { "move that archive elsewhere" } else { "give the service's `image` another name" };
+            return Err(Error { message, help: Some(format!("{remedy}, or omit `--build`")) });
         }
         engine.build(build)?;
     }
