@@ -17,5 +17,23 @@ jobs:
       - uses: actions/checkout@v7
       # The API guard reads rustdoc's JSON, whose format changes between releases of Rust.
       - run: rustup toolchain install 1.95 --profile minimal --component clippy,rustfmt && rustup default 1.95
-      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: sudo apparmor_parser --replace docs/examples/shaketable.apparmor
       - run: make --keep-going check
+  # The README's two commands, with the newest Rust and each host's C compiler.
+  readme:
+    strategy:
+      fail-fast: false
+      matrix:
+        host: [ubuntu-26.04, ubuntu-26.04-arm, macos-latest]
+    runs-on: ${{ matrix.host }}
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v7
+      - run: rustup toolchain install stable --profile minimal && rustup default stable
+      - if: runner.os == 'Linux'
+        run: sudo apparmor_parser --replace docs/examples/shaketable.apparmor
+      - run: cargo run -- run scenarios/{paxos,raft,ring}/partitions.toml --seeds 0..4
+      # With `CI` set, the tests of programs fail on a host that cannot run them.
+      - run: |
+          [ "$(uname -sm)" = "Linux x86_64" ] || unset CI
+          cargo test --workspace

@@ -23,6 +23,7 @@ jobs:
           node-version: 20
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/install curl postgresql procps python3-pip python3-venv
+      # Other tools of these steps need user namespaces too, which Shaketable's profile does not give them.
       - run: sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: rustup component add clippy rustfmt && rustup target add aarch64-apple-darwin x86_64-pc-windows-msvc
       - run: cargo install --locked mdbook --version 0.5.2

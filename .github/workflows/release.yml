@@ -12,7 +12,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
-      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: sudo apparmor_parser --replace docs/examples/shaketable.apparmor
       - run: make dist-test
       - uses: actions/upload-artifact@v7
         with:

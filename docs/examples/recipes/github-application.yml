@@ -20,7 +20,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - run: pipx install "$WHEEL"
-      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: sudo apparmor_parser --replace "$(dirname "$(realpath "$(command -v shaketable)")")/../share/shaketable/apparmor"
       - name: Save the images
         run: |
           docker compose pull --ignore-buildable

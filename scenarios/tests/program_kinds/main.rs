@@ -44,8 +44,8 @@ fn obstacle() -> Option<String> {
     if !cfg!(all(target_os = "linux", target_arch = "x86_64")) {
         return Some("they need Linux on x86-64".to_owned());
     }
-    // nextest starts several of these processes at once.
-    let probe = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("host-{}", process::id()));
+    // nextest starts several of these processes at once. The AppArmor profile applies by name.
+    let probe = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("shaketable-host-{}", process::id()));
     compiler::compile("scenarios/tests/program_kinds/host.c", compiler::STRICT, &probe);
     let output = Command::new(&probe).output().expect("the probe starts");
     fs::remove_file(probe).expect("the probe is removed");

@@ -6,6 +6,7 @@ use std::path::Path;
 use nix::libc;
 
 use super::{INIT, Kernel, NO_PROCESS};
+use crate::linux::sandbox::apparmor;
 use crate::linux::sandbox::boot::ProcessGuard;
 use crate::linux::state::family::Zombie;
 use crate::linux::state::task::Process;
@@ -18,8 +19,8 @@ impl Kernel {
     /// Prepares a new program, whose only thread is stopped in `execve`.
     pub(in crate::linux) fn after_exec(&mut self, pid: Tid) -> Result<(), Error> {
         self.data.forget_program(pid);
-        let is_privileged = self.grant_privileges(pid)?;
-        self.prepare_image(pid, is_privileged)?;
+        let prepared = self.grant_privileges(pid).and_then(|is_privileged| self.prepare_image(pid, is_privileged));
+        prepared.map_err(|error| apparmor::explain(self.processes[&pid].host, error))?;
         self.note_executable(pid)?;
         self.process(pid).loop_sites = self.processor.loops.sites_of(self.processes[&pid].host)?;
         self.forget_closed_files(pid);

@@ -4,6 +4,7 @@
 //! set up the machine. Programs are forked from a copy of it, which has new PID and IPC namespaces
 //! for each boot, so that their ids start again.
 
+pub(super) mod apparmor;
 pub(super) mod boot;
 pub(super) mod limits;
 mod refusal;

@@ -6,28 +6,22 @@ use std::{fs, io};
 use nix::errno::Errno;
 use nix::unistd::{geteuid, gettid};
 
+use super::apparmor;
 use crate::Error;
 use crate::linux::tracing::status::Status;
 
 const APPARMOR: &str = "kernel.apparmor_restrict_unprivileged_userns";
 
-const GENERAL_REMEDY: &str = "use Linux 5.12 or later; in Docker, add `--security-opt apparmor=unconfined \
+const CONTAINER_REMEDY: &str = "in Docker, add `--security-opt apparmor=unconfined \
     --security-opt seccomp=seccomp.json`, with the profile `docs/examples/seccomp.json` of this package";
 
-/// Explains that the host does not allow a step of the isolation, and names the setting to change.
+/// Explains that the host does not allow a step of the isolation, and names the remedy.
 pub(super) fn refusal(step: &str, cause: impl Display) -> Error {
     let setting = |name: &str| {
         let value = fs::read_to_string(format!("/proc/sys/{}", name.replace('.', "/"))).ok()?;
         value.trim().parse::<u64>().ok()
     };
-    let remedy = match remedy(&setting) {
-        None => GENERAL_REMEDY.to_owned(),
-        Some(change) if change.starts_with(APPARMOR) => format!(
-            "install the Debian package, which has an AppArmor profile, or run `sudo sysctl {change}` after each boot"
-        ),
-        Some(change) => format!("run `sudo sysctl {change}`"),
-    };
-    explain(step, &cause, &remedy)
+    explain(step, &cause, &remedy(&setting))
 }
 
 /// Explains a failure to trace a process. No setting adds `ptrace` to an emulator of user space.
@@ -55,18 +49,18 @@ fn explain(step: &str, cause: &dyn Display, remedy: &str) -> Error {
     Error(format!("the host does not allow guests to be isolated ({step}: {cause}); {remedy}"))
 }
 
-fn remedy(setting: &dyn Fn(&str) -> Option<u64>) -> Option<String> {
+fn remedy(setting: &dyn Fn(&str) -> Option<u64>) -> String {
     let limits =
         ["user", "net", "pid", "mnt", "ipc"].map(|kind| (format!("user.max_{kind}_namespaces"), 0..=0, 10_000));
-    let switches = [
-        ("kernel.unprivileged_userns_clone".to_owned(), 0..=0, 1),
-        (APPARMOR.to_owned(), 1..=1, 0),
-        ("kernel.yama.ptrace_scope".to_owned(), 2..=3, 1),
-    ];
+    let switches =
+        [("kernel.unprivileged_userns_clone".to_owned(), 0..=0, 1), ("kernel.yama.ptrace_scope".to_owned(), 2..=3, 1)];
     let mut settings = limits.into_iter().chain(switches);
-    let (name, _, wanted) =
-        settings.find(|(name, wrong, _)| setting(name).is_some_and(|value| wrong.contains(&value)))?;
-    Some(format!("{name}={wanted}"))
+    match settings.find(|(name, wrong, _)| setting(name).is_some_and(|value| wrong.contains(&value))) {
+        Some((name, _, wanted)) => format!("run `sudo sysctl {name}={wanted}`"),
+        // A container sees this setting of its host, even if its own restrictions are the cause.
+        None if setting(APPARMOR) == Some(1) => format!("{}; {CONTAINER_REMEDY}", apparmor::REMEDY),
+        None => format!("use Linux 5.12 or later; {CONTAINER_REMEDY}"),
+    }
 }
 
 #[cfg(test)]
@@ -76,9 +70,9 @@ mod tests {
     #[test]
     fn a_refusal_names_the_setting_that_causes_it() {
         let with = |wrong: &'static str, value| remedy(&move |name| (name == wrong).then_some(value));
-        let apparmor = "kernel.apparmor_restrict_unprivileged_userns";
-        assert_eq!(with(apparmor, 1), Some(format!("{apparmor}=0")));
-        assert_eq!(with("user.max_net_namespaces", 0).as_deref(), Some("user.max_net_namespaces=10000"));
-        assert_eq!(with("kernel.yama.ptrace_scope", 1), None);
+        let restricted = with("kernel.apparmor_restrict_unprivileged_userns", 1);
+        assert!(restricted.contains("shaketable.apparmor") && !restricted.contains("sysctl"), "{restricted}");
+        assert_eq!(with("user.max_net_namespaces", 0), "run `sudo sysctl user.max_net_namespaces=10000`");
+        assert!(with("kernel.yama.ptrace_scope", 1).starts_with("use Linux 5.12"));
     }
 }
