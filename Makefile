@@ -92,7 +92,8 @@ viewer: ## Type-check and lint the HTML viewer, and test it in a browser. Needs 
 portability: ## Type-check the workspace for macOS and Windows.
 	.ci/portability
 
-dist-test: dist ## Install and use each package, without Rust or root.
+dist-test: dist ## Install and use each package, without Rust or root, and check the packaged crates.
+	.ci/dist/crates
 	.ci/dist/test
 
 scale-test: ## Run the Slurm and Dask recipes on this machine. It names any packages that are missing.
@@ -120,7 +121,7 @@ snapshots: binary ## Compare the digests and CPU time of the examples with and w
 	.ci/bench/snapshots.py --branches
 
 build-times: ## Compare the CPU time of three clean builds with the last release.
-	.ci/bench/build_times.py 983ec8ca
+	.ci/bench/build_times.py 724f996e
 
 slow-tests: ## List the tests of the first tier that take over 2 CPU seconds. Example: ONLY=hunt::
 	.ci/bench/slow_tests.py --only '$(ONLY)'
