@@ -37,7 +37,7 @@ fn a_bound_fails_exactly_if_the_summary_exceeds_it() {
     let summary = summary(&failover("bounds", ""), 0);
     for (key, figure, signature) in [
         ("max-outage", &summary["longest-outage"]["duration"], "liveness/outage"),
-        ("max-latency.p90", &summary["latency"]["p90"], "liveness/latency"),
+        ("max-latency.p90", &summary["waits"]["p90"], "liveness/latency"),
     ] {
         for (code, text) in [(0, "pass"), (1, signature)] {
             let directory = failover("bounds", &format!("{key} = '{}ns'", figure.as_i64().unwrap() - i64::from(code)));

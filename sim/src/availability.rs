@@ -5,6 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::history::{History, Outcome};
+use crate::id::ClientId;
 use crate::param::Value;
 use crate::plan::Plan;
 use crate::plan::safeguards::{MAX_LATENCY, MAX_OUTAGE};
@@ -12,6 +13,7 @@ use crate::run::Violation;
 use crate::sort::CompactSort;
 use crate::spec::Spec;
 use crate::time::{Instant, Span};
+use crate::wait::Waiter;
 
 /// The names of the latency percentiles, with their percentages.
 pub const PERCENTILES: [(&str, usize); 4] = [("p50", 50), ("p90", 90), ("p99", 99), ("max", 100)];
@@ -70,101 +72,176 @@ pub struct Availability {
     pub writes: Successes,
     /// The [`PERCENTILES`] of the successful operations, if there are any.
     pub latency: Option<[Span; 4]>,
+    /// The [`PERCENTILES`] of the time until a success, for all requests. `max-latency` bounds them.
+    #[serde(default)]
+    pub waits: Option<[Span; 4]>,
+    /// The arrivals of an open loop that found no idle client.
+    #[serde(default)]
+    pub dropped: u64,
     /// `None` if no client has waited.
     pub longest_outage: Option<Outage>,
 }
 
-/// The period in which a client waited for an operation.
-#[derive(Clone, Copy)]
-struct Wait {
-    start: Instant,
-    end: Instant,
-    is_read: bool,
-    has_succeeded: bool,
+/// The [waits](crate::wait) of a run's clients.
+#[derive(Clone, Debug)]
+pub struct Waits {
+    /// Indexed by [`Affected`].
+    classes: [Waiter; 3],
+    clients: Vec<ClientWait>,
+    /// The dropped arrivals that the next request stands in for.
+    unsent: Vec<Instant>,
+    dropped: u64,
+    /// For each request, the time until its client's next success.
+    lengths: Vec<Span>,
+    longest: Outage,
+    /// Whether neither a success nor a fault has ended the start-up.
+    is_starting: bool,
 }
 
-/// The operations of a run, in the order of their invocation.
-pub struct Waits {
-    all: Vec<Wait>,
-    /// A client that asks again within this time after a failure is still waiting for service.
-    pause: Span,
+#[derive(Clone, Debug)]
+struct ClientWait {
+    waiter: Waiter,
+    /// The class and the time of the request in flight.
+    current: Option<(Affected, Instant)>,
+    /// The times of the failed requests and dropped arrivals that wait for the next success.
+    earlier: Vec<Instant>,
 }
 
 impl Waits {
-    /// Takes the history of a run that has ended at `end`.
+    pub(crate) fn new(clients: usize, timeout: Span) -> Waits {
+        let waiter = Waiter::new(timeout);
+        Waits {
+            classes: [waiter; 3],
+            clients: vec![ClientWait { waiter, current: None, earlier: Vec::new() }; clients],
+            unsent: Vec::new(),
+            dropped: 0,
+            lengths: Vec::new(),
+            longest: Outage { start: Instant::ZERO, duration: Span::ZERO, affects: Affected::All },
+            is_starting: true,
+        }
+    }
+
+    /// Reconstructs the waits of a custom [`Runner`](crate::protocol::Runner), which returns only a
+    /// history. That has no time of a failure, so the client's deadline and next request bound it.
     pub fn of<S: Spec>(history: &History<S>, plan: &Plan, end: Instant) -> Waits {
-        // A history has no time of a failure. The client's deadline and next operation bound it.
-        let mut next = Vec::new();
-        let mut all = Vec::with_capacity(history.len());
-        for operation in history.iter().rev() {
-            let (client, start) = (operation.id.client.index(), operation.invoked.at);
-            if next.len() <= client {
-                next.resize(client + 1, end);
-            }
-            let following = std::mem::replace(&mut next[client], start);
-            let (end, has_succeeded) = match &operation.outcome {
-                Outcome::Ok { returned, .. } => (returned.at, true),
-                // The first rejection has ended it. `pause` covers the time that this took.
-                Outcome::Failed if plan.clients.gives_up_on_rejection() => (start + Span::nanos(1), false),
-                _ => (following.min(start + plan.clients.give_up), false),
+        let clients = history.iter().map(|operation| operation.id.client.index() + 1).max().unwrap_or(0);
+        let (mut next, mut steps) = (vec![end; clients], Vec::new());
+        for (index, operation) in history.iter().enumerate().rev() {
+            let start = operation.invoked.at;
+            let following = std::mem::replace(&mut next[operation.id.client.index()], start);
+            let ended = match operation.outcome {
+                Outcome::Ok { returned, .. } => returned.at,
+                _ => start + plan.clients.give_up,
             };
-            all.push(Wait { start, end, is_read: S::is_read(&operation.op), has_succeeded });
+            steps.extend([(start, index, false), (ended.min(following).max(start), index, true)]);
         }
-        all.reverse();
-        Waits { all, pause: plan.clients.timeout + plan.clients.pause.longest() }
+        steps.compact_sort();
+        let mut waits = Waits::new(clients, plan.clients.timeout);
+        for (at, index, is_end) in steps {
+            let operation = &history[index];
+            match operation.outcome {
+                _ if !is_end => waits.request(operation.id.client, S::is_read(&operation.op), at),
+                Outcome::Ok { .. } => waits.succeed(operation.id.client, at),
+                _ => waits.fail(operation.id.client, at),
+            }
+        }
+        waits.finish(end);
+        waits
     }
 
-    /// Returns the longest outage. Among equal ones, that of all operations comes first.
+    #[inline]
+    pub(crate) fn request(&mut self, client: ClientId, is_read: bool, now: Instant) {
+        let (state, class) =
+            (&mut self.clients[client.index()], if is_read { Affected::Reads } else { Affected::Writes });
+        state.current = Some((class, now));
+        state.waiter.request(now);
+        if !self.unsent.is_empty() {
+            state.earlier.append(&mut self.unsent);
+        }
+        for affects in [Affected::All, class] {
+            self.classes[affects as usize].request(now);
+        }
+    }
+
+    pub(crate) fn drop_arrival(&mut self, now: Instant) {
+        self.unsent.push(now);
+        self.dropped += 1;
+    }
+
+    pub(crate) fn fail(&mut self, client: ClientId, now: Instant) {
+        let state = &mut self.clients[client.index()];
+        let (class, invoked) = state.current.take().expect("a request is in flight");
+        state.earlier.push(invoked);
+        state.waiter.fail(now);
+        for affects in [Affected::All, class] {
+            self.classes[affects as usize].fail(now);
+        }
+    }
+
+    #[inline]
+    pub(crate) fn succeed(&mut self, client: ClientId, now: Instant) {
+        if self.is_starting {
+            self.end_startup(now);
+        }
+        let state = &mut self.clients[client.index()];
+        let (class, _) = state.current.expect("a request is in flight");
+        state.measure(now, &mut self.lengths);
+        state.waiter.succeed(now);
+        for affects in [Affected::All, class] {
+            self.measure_outage(affects, now);
+            self.classes[affects as usize].succeed(now);
+        }
+    }
+
+    /// Discards the time that clients have waited so far, if the system is still starting.
+    #[cold]
+    pub(crate) fn end_startup(&mut self, now: Instant) {
+        if std::mem::take(&mut self.is_starting) {
+            self.unsent.clear();
+            self.classes.iter_mut().for_each(|waiter| waiter.restart(now));
+            for client in &mut self.clients {
+                client.waiter.restart(now);
+                client.earlier.clear();
+                client.current = client.current.map(|(class, _)| (class, now));
+            }
+        }
+    }
+
+    /// Ends all waits with the run.
+    pub(crate) fn finish(&mut self, end: Instant) {
+        for affects in [Affected::All, Affected::Writes, Affected::Reads] {
+            self.measure_outage(affects, end);
+        }
+        self.clients.iter_mut().for_each(|client| client.measure(end, &mut self.lengths));
+        self.lengths.extend(self.unsent.drain(..).map(|at| end.since(at)));
+    }
+
+    #[inline]
+    fn measure_outage(&mut self, affects: Affected, now: Instant) {
+        let waiter = &self.classes[affects as usize];
+        if let Some(start) = waiter.since().filter(|_| waiter.length(now) > self.longest.duration) {
+            self.longest = Outage { start, duration: waiter.length(now), affects };
+        }
+    }
+
+    /// Returns the longest outage. Among simultaneous ones, that of all operations comes first.
     pub fn longest_outage(&self) -> Option<Outage> {
-        // The lowest bit has the class, so that plain numbers are sorted, and only once.
-        let successes = self.all.iter().filter(|wait| wait.has_succeeded);
-        let mut returns: Vec<u64> = successes.map(|wait| wait.end.as_nanos() << 1 | u64::from(wait.is_read)).collect();
-        returns.sort_unstable();
-        let mut longest = Outage { start: Instant::ZERO, duration: Span::ZERO, affects: Affected::All };
-        for (affects, other) in [(Affected::All, None), (Affected::Writes, Some(true)), (Affected::Reads, Some(false))]
-        {
-            let mut waits = self.all.iter().filter(|wait| Some(wait.is_read) != other).peekable();
-            let returns =
-                returns.iter().filter(|code| Some(**code & 1 == 1) != other).map(|code| Instant::nanos(code >> 1));
-            // Clients have waited without a success from `start` to `waited`.
-            let (mut start, mut waited) = (Instant::ZERO, Instant::ZERO);
-            for success in returns.chain([Instant::MAX]) {
-                loop {
-                    let duration = waited.min(success).since(start);
-                    if duration > longest.duration {
-                        longest = Outage { start, duration, affects };
-                    }
-                    let Some(wait) = waits.next_if(|wait| wait.start < success) else { break };
-                    if waited <= start || wait.start > waited + self.pause {
-                        start = wait.start;
-                    }
-                    waited = waited.max(wait.end);
-                }
-                start = success;
+        (self.longest.duration > Span::ZERO).then_some(self.longest)
+    }
+
+    /// Returns all figures of the run with this history.
+    pub fn availability<S: Spec>(&self, history: &History<S>) -> Availability {
+        let (mut classes, mut latencies) = ([Successes { invoked: 0, succeeded: 0 }; 2], Vec::new());
+        for operation in history {
+            let class = &mut classes[usize::from(S::is_read(&operation.op))];
+            class.invoked += 1;
+            if let Outcome::Ok { returned, .. } = operation.outcome {
+                class.succeeded += 1;
+                latencies.push(returned.at.since(operation.invoked.at));
             }
         }
-        (longest.duration > Span::ZERO).then_some(longest)
-    }
-
-    /// Returns the operations at the [`PERCENTILES`], by the nearest rank.
-    fn percentiles(&self) -> Option<[Wait; 4]> {
-        let mut successes: Vec<Wait> = self.all.iter().copied().filter(|wait| wait.has_succeeded).collect();
-        successes.compact_sort_by_key(|wait| wait.end.since(wait.start));
-        let count = successes.len();
-        (count > 0).then(|| PERCENTILES.map(|(_, percent)| successes[(count * percent).div_ceil(100) - 1]))
-    }
-
-    /// Returns all figures.
-    pub fn availability(&self) -> Availability {
-        let [reads, writes] = [true, false].map(|is_read| {
-            let class = self.all.iter().filter(|wait| wait.is_read == is_read);
-            Successes {
-                invoked: class.clone().count() as u64,
-                succeeded: class.filter(|wait| wait.has_succeeded).count() as u64,
-            }
-        });
-        let latency = self.percentiles().map(|waits| waits.map(|wait| wait.end.since(wait.start)));
-        Availability { reads, writes, latency, longest_outage: self.longest_outage() }
+        let ([writes, reads], latency, waits) = (classes, percentiles(&latencies), percentiles(&self.lengths));
+        Availability { reads, writes, latency, waits, dropped: self.dropped, longest_outage: self.longest_outage() }
     }
 
     /// Returns the violation of a bound in `[expect]`, if there is one.
@@ -176,71 +253,93 @@ impl Waits {
             return Some(Violation::new("liveness", "outage", outage.start + outage.duration, vec![story]));
         }
         let Value::Table(bounds) = plan.clients.mix.get(MAX_LATENCY.stored)? else { return None };
-        PERCENTILES.into_iter().zip(self.percentiles()?).find_map(|((name, _), wait)| {
-            let (&Value::Span(bound), latency) = (bounds.get(name)?, wait.end.since(wait.start)) else { return None };
+        PERCENTILES.into_iter().zip(percentiles(&self.lengths)?).find_map(|((name, _), wait)| {
+            let &Value::Span(bound) = bounds.get(name)? else { return None };
+            let (late, all) = (self.lengths.iter().filter(|&&length| length > bound).count(), self.lengths.len());
             let story = vec![
-                format!("the {name} latency is {}; `{}` in [expect] allows {bound}", brief(latency), MAX_LATENCY.name),
-                format!("an operation with that latency was invoked at {}", wait.start),
+                format!("the {name} wait is {}; `{}` in [expect] allows {bound}", brief(wait), MAX_LATENCY.name),
+                format!("{late} of {all} requests waited longer for a success, counting failed and dropped ones"),
             ];
-            (latency > bound).then(|| Violation::new("liveness", "latency", end, story))
+            (wait > bound).then(|| Violation::new("liveness", "latency", end, story))
         })
     }
+}
+
+impl ClientWait {
+    /// Adds the length of each request's wait.
+    #[inline]
+    fn measure(&mut self, now: Instant, lengths: &mut Vec<Span>) {
+        if let Some(since) = self.waiter.since().filter(|_| !self.earlier.is_empty()) {
+            let end = since + self.waiter.length(now);
+            lengths.extend(self.earlier.drain(..).map(|at| end.since(at)));
+        }
+        if let Some((_, invoked)) = self.current.take() {
+            lengths.push(now.since(invoked));
+        }
+    }
+}
+
+/// Returns the [`PERCENTILES`], by the nearest rank.
+fn percentiles(spans: &[Span]) -> Option<[Span; 4]> {
+    let mut nanos: Vec<u64> = spans.iter().map(|span| span.as_nanos()).collect();
+    nanos.sort_unstable();
+    let count = nanos.len();
+    (count > 0).then(|| PERCENTILES.map(|(_, percent)| Span::nanos(nanos[(count * percent).div_ceil(100) - 1])))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::rng::Seed;
 
-    fn waits(all: &[(u64, u64, bool, bool)], pause: u64) -> Waits {
-        let wait = |&(start, end, is_read, has_succeeded)| Wait {
-            start: Instant::nanos(start),
-            end: Instant::nanos(end),
-            is_read,
-            has_succeeded,
-        };
-        Waits { all: all.iter().map(wait).collect(), pause: Span::nanos(pause) }
-    }
-
-    #[test]
-    fn the_longest_outage_is_that_of_a_count_of_ticks() {
-        let mut rng = Seed(0).stream("waits");
-        for _ in 0..2_000 {
-            let mut wait = |_| {
-                let start = rng.below(20);
-                (start, start + rng.between(1, 9), rng.below(2) == 0, rng.below(2) == 0)
-            };
-            let mut all: Vec<_> = (0..6).map(&mut wait).collect();
-            all.compact_sort();
-            let mut expected = 0;
-            for other in [None, Some(true), Some(false)] {
-                let (class, mut length) = (all.iter().filter(|wait| Some(wait.2) != other), 0);
-                for tick in 0..30 {
-                    length *= u64::from(!class.clone().any(|wait| wait.3 && wait.1 == tick));
-                    length = if class.clone().any(|wait| (wait.0..wait.1).contains(&tick)) { length + 1 } else { 0 };
-                    expected = expected.max(length);
-                }
+    /// Returns the longest outage and the waits of one client with a timeout of 2. Each letter is a
+    /// tick: a read, a write, a success, a failure, a dropped arrival, or `x` for a fault.
+    fn measure(timeline: &str) -> (u64, Vec<u64>) {
+        let (mut waits, client) = (Waits::new(1, Span::nanos(2)), ClientId::at(0));
+        for (now, letter) in (0..).map(Instant::nanos).zip(timeline.chars()) {
+            match letter {
+                'r' | 'w' => waits.request(client, letter == 'r', now),
+                's' => waits.succeed(client, now),
+                'f' => waits.fail(client, now),
+                'd' => waits.drop_arrival(now),
+                'x' => waits.end_startup(now),
+                _ => {}
             }
-            assert_eq!(
-                waits(&all, 0).longest_outage().map(|outage| outage.duration.as_nanos()),
-                Some(expected),
-                "{all:?}"
-            );
         }
+        waits.finish(Instant::nanos(timeline.len() as u64));
+        (waits.longest.duration.as_nanos(), waits.lengths.iter().map(|span| span.as_nanos()).collect())
     }
 
     #[test]
-    fn a_pause_after_a_failure_does_not_end_an_outage_but_idle_time_does() {
-        let all = [(0, 1, false, true), (2, 10, false, false), (12, 20, false, true)];
-        assert_eq!([1, 2].map(|pause| waits(&all, pause).longest_outage().unwrap().duration.as_nanos()), [8, 18]);
-        assert_eq!(waits(&[], 1).availability().longest_outage, None);
+    fn only_a_success_or_the_end_of_the_run_ends_a_wait() {
+        assert_eq!(measure("xw.f.w.s"), (6, vec![6, 2]));
+        assert_eq!(measure("xw.f.w.."), (7, vec![7, 3]));
+        assert_eq!(measure("xwfrs...wf").0, 9, "a read does not end the outage of writes");
     }
 
     #[test]
-    fn percentiles_are_those_of_the_successful_operations() {
-        let all = Vec::from_iter((1..=210).map(|end| (0, end, end % 3 == 0, end <= 200)));
-        let figures = waits(&all, 0).availability();
-        assert_eq!(figures.latency, Some([100, 180, 198, 200].map(Span::nanos)));
-        assert_eq!(figures.reads, Successes { invoked: 70, succeeded: 66 });
+    fn a_long_pause_counts_only_between_failures() {
+        assert_eq!(measure("xw.f....w.s"), (4, vec![4, 2]));
+        assert_eq!(measure("xw.f......."), (2, vec![2]));
+        assert_eq!(measure("xw.f....w.fws"), (11, vec![11, 4, 1]));
+    }
+
+    #[test]
+    fn a_dropped_arrival_waits_for_the_next_request() {
+        assert_eq!(measure("xwd.sw.s").1, [3, 5, 2]);
+        assert_eq!(measure("xwd..").1, [4, 3]);
+    }
+
+    #[test]
+    fn the_start_up_ends_with_the_first_success_or_fault() {
+        assert_eq!(measure("w...fw..sws"), (1, vec![0, 1]));
+        assert_eq!(measure("w...x...s"), (4, vec![4]));
+        assert_eq!(measure("w...fw.."), (8, vec![8, 3]), "the system never serves");
+    }
+
+    #[test]
+    fn percentiles_use_the_nearest_rank() {
+        let spans = Vec::from_iter((1..=200).rev().map(Span::nanos));
+        assert_eq!(percentiles(&spans), Some([100, 180, 198, 200].map(Span::nanos)));
+        assert_eq!(percentiles(&[]), None);
     }
 }

@@ -59,6 +59,8 @@ pub enum Obstacle {
     NoMessage,
     /// It is a command that every recipient has ignored.
     Ignored,
+    /// It is a membership change that was accepted, but was lost or did not finish.
+    Unfinished,
 }
 
 impl fmt::Display for Obstacle {
@@ -70,6 +72,7 @@ impl fmt::Display for Obstacle {
             Obstacle::MaxDown => "it would have exceeded `max-down`",
             Obstacle::NoMessage => "no node sent a message of that type: check the spelling of `message`",
             Obstacle::Ignored => "the protocol ignored the command",
+            Obstacle::Unfinished => "the members never changed, because the request was lost or did not finish",
         })
     }
 }

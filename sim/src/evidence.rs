@@ -26,6 +26,8 @@ pub enum EvidenceCounter {
     HasStop,
     /// Those in which something from before a stop was checked after it.
     ObligationChecked,
+    /// Those with a heal in which no client has observed a timely recovery.
+    RecoveryUnobserved,
     /// Set if the workload and the checks must complete in some run.
     RequiresCompletion,
     /// Set if a fault must have an effect in some run.
@@ -50,6 +52,7 @@ impl EvidenceCounter {
             Self::FinalChecksCompleted => "evidence\tfinal-checks-completed",
             Self::HasStop => "evidence\thas-stop",
             Self::ObligationChecked => "evidence\tobligation-checked",
+            Self::RecoveryUnobserved => "evidence\trecovery-unobserved",
             Self::RequiresCompletion => "evidence\trequires-completion",
             Self::RequiresFault => "evidence\trequires-fault",
             Self::RequiresEveryFault => "evidence\trequires-every-fault",
@@ -62,9 +65,14 @@ impl EvidenceCounter {
     pub fn withdraw(coverage: &mut Coverage) {
         use EvidenceCounter::*;
         let phases = [HasWorkload, WorkloadCompleted, HasFinalChecks, FinalChecksCompleted];
-        for counter in [Passed, FaultActed, HasStop, ObligationChecked].into_iter().chain(phases) {
+        for counter in [Passed, FaultActed, HasStop, ObligationChecked, RecoveryUnobserved].into_iter().chain(phases) {
             coverage.milestones.remove(counter.key());
         }
+    }
+
+    /// Returns whether it counts every passing run, and at least one.
+    pub fn is_in_all_runs(self, coverage: &Coverage) -> bool {
+        self.get(coverage) >= Self::Passed.get(coverage).max(1)
     }
 
     /// Returns the count.
@@ -140,6 +148,10 @@ impl Remark {
     pub const IGNORED_COMMAND: &str = "ignored-command";
     /// The kind of the gap of crashes that hit no replica. It applies only if all runs have it.
     pub const IDLE_TARGETS: &str = "idle-targets";
+    /// The kind of the gap of a partial membership change. It applies only if all runs have it.
+    pub const UNFINISHED_CHANGE: &str = "unfinished-change";
+    /// The kind of the gap of a wait whose end no client has observed within the recovery bound.
+    pub const UNOBSERVED_RECOVERY: &str = "unobserved-recovery";
 
     /// The kind of the advice on an exit that a restart policy hides. Each exit is counted.
     pub const RESTARTED_EXIT: &str = "restarted-exit";

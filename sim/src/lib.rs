@@ -45,6 +45,7 @@ mod properties;
 pub mod protocol;
 pub mod run;
 pub mod trace;
+mod wait;
 pub mod world;
 
 pub mod explore;

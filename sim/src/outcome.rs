@@ -6,6 +6,7 @@ use std::any::Any;
 use std::fmt;
 use std::sync::Arc;
 
+use crate::availability::Waits;
 use crate::id::NodeId;
 use crate::plan::Plan;
 use crate::protocol::crash_site::SiteVisit;
@@ -52,6 +53,8 @@ pub struct Diagnosis {
     pub clock_suspect: Option<Box<ClockSuspect>>,
     /// How often the simulator has repeated the run because a fault may exceed the fault model.
     pub repetitions: u64,
+    /// The waits of the clients. `None` for a custom [`Runner`](crate::protocol::Runner).
+    pub waits: Option<Arc<Waits>>,
     /// The estimated cost of a run of programs and of its control runs, in events.
     pub cost: u64,
     /// The machines of programs on which a property has held, each with the last such time.

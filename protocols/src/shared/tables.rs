@@ -125,6 +125,7 @@ macro_rules! protocol {
                     $crate::tamper::Setup::right($config.expect("the loader has checked the parameters"))
                 },
             )
+            .built_in()
             .params(PARAMS)
             .check($protocol.check)
             .tunable(swarm::DIALS)

@@ -73,6 +73,9 @@ pub struct Annotations {
     pub(crate) omitted: Omitted,
     pub(crate) traffic: Traffic,
     pub(crate) availability: Option<Availability>,
+    /// Whether the run has passed although no client observed a timely recovery.
+    #[doc(hidden)]
+    pub is_recovery_unobserved: bool,
 }
 
 impl Annotations {
@@ -95,6 +98,7 @@ impl Annotations {
         let list = |path: &str| footer.pointer(path).and_then(Value::as_array).into_iter().flatten();
         let conflict = |earlier: &Value| Some((earlier["event"].as_u64()?, earlier["what"].as_str()?.to_owned()));
         self.availability = serde_json::from_value(footer["availability"].clone()).ok();
+        self.is_recovery_unobserved = footer["recovery-unobserved"] == true;
         self.events = footer["events"].as_u64();
         self.has_minimal_faults = footer["minimal-faults"] == true;
         self.advice = footer["advice"].as_str().map(str::to_owned);

@@ -4,7 +4,9 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use shaketable_sim::protocol::internal::EvidenceCounter;
 use shaketable_sim::protocol::internal::Outage;
+use shaketable_sim::run::Coverage;
 use shaketable_sim::sorted::Map;
 
 use super::statistics::Statistics;
@@ -56,6 +58,15 @@ pub struct Verdicts<'a> {
     pub excused: bool,
     /// Whether any operation completed.
     pub served: bool,
+    /// Whether the passing runs [show a recovery](Verdicts::show_recovery).
+    pub recovered: bool,
+}
+
+impl Verdicts<'_> {
+    /// Returns `false` if no client of any passing run has observed a recovery within the bound.
+    pub fn show_recovery(coverage: &Coverage) -> bool {
+        !EvidenceCounter::RecoveryUnobserved.is_in_all_runs(coverage)
+    }
 }
 
 impl<'a> From<&'a Tested> for Verdicts<'a> {
@@ -71,6 +82,7 @@ impl<'a> From<&'a Tested> for Verdicts<'a> {
             violations: own().map(|found| found.signature.as_str()).collect(),
             excused: tested.exceeded.is_some(),
             served: tested.coverage.completed_ops > 0,
+            recovered: Verdicts::show_recovery(&tested.coverage),
         }
     }
 }
@@ -89,6 +101,9 @@ impl Check {
         CheckResult::NotChecked(match (&self.skipped, self.stage, runs.violations.first()) {
             (Some(why), ..) => why.clone(),
             (_, Stage::History, _) if !runs.served && runs.passed => "no operation completed".to_owned(),
+            _ if self.name == "liveness" && !runs.recovered && runs.passed => {
+                "no client observed a recovery after the heal".to_owned()
+            }
             _ if runs.passed => return CheckResult::Held,
             (_, Stage::Event, Some(_)) => return CheckResult::Held,
             (_, _, Some(signature)) => format!("the run ended with a violation of {signature}"),

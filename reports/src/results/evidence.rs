@@ -56,7 +56,7 @@ impl Evidence<'_> {
         };
         let applies = |remark: &Remark| match remark.kind.as_str() {
             Remark::IGNORED_COMMAND => false,
-            Remark::IDLE_TARGETS => remark.is_in_all_runs(self.0),
+            Remark::IDLE_TARGETS | Remark::UNFINISHED_CHANGE => remark.is_in_all_runs(self.0),
             _ => true,
         };
         let remarked = Remark::all(RemarkClass::Gap, self.0).into_iter().filter(applies).map(gap);
@@ -152,9 +152,10 @@ impl Evidence<'_> {
     fn uninjected_fault(self) -> Option<Gap> {
         let fault = self.0.never_struck.iter().find(|fault| {
             self.has(Counter::RequiresEveryFault)
-                || (matches!(fault.reason, Obstacle::MaxDown | Obstacle::Ignored) && self.has(Counter::RequiresNoVeto))
+                || (matches!(fault.reason, Obstacle::MaxDown | Obstacle::Ignored | Obstacle::Unfinished)
+                    && self.has(Counter::RequiresNoVeto))
         })?;
-        let what = if fault.reason == Obstacle::Ignored { "had no effect" } else { "was never injected" };
+        let what = if fault.reason >= Obstacle::Ignored { "had no effect" } else { "was never injected" };
         let waiver = "correct the fault, or allow this with `every-fault-strikes = false` in [expect]";
         Some(Gap {
             kind: UNINJECTED_FAULT.to_owned(),
@@ -168,7 +169,7 @@ impl Evidence<'_> {
     pub(crate) fn remedy_for(self, fault: &NeverStruck) -> Option<String> {
         match fault.reason {
             Obstacle::MaxDown => Some("add `max-down = \"any\"` to the fault".to_owned()),
-            Obstacle::Ignored => {
+            Obstacle::Ignored | Obstacle::Unfinished => {
                 let remarks = Remark::all(RemarkClass::Gap, self.0).into_iter();
                 let own =
                     remarks.filter(|remark| remark.kind == Remark::IGNORED_COMMAND && remark.reason == fault.kind);

@@ -95,15 +95,21 @@ impl RunSummary {
     /// Returns labelled lines, with at most the last `entries` of the timeline.
     pub(crate) fn rows(&self, entries: usize) -> Vec<(&'static str, Vec<String>)> {
         let mut rows = vec![("timeline", self.timeline_lines(entries))];
-        if let Some(Availability { reads, writes, latency, longest_outage }) = &self.availability {
+        if let Some(Availability { reads, writes, latency, waits, dropped, longest_outage }) = &self.availability {
             let share = |(count, noun): (&Successes, &str)| {
                 (count.invoked > 0).then(|| format!("{} of {}", grouped(count.succeeded), counted(count.invoked, noun)))
             };
-            let shares = Vec::from_iter([(reads, "read"), (writes, "write")].into_iter().filter_map(share));
+            let mut shares = Vec::from_iter([(reads, "read"), (writes, "write")].into_iter().filter_map(share));
+            shares.extend((*dropped > 0).then(|| format!("{} dropped", counted(*dropped, "arrival"))));
             rows.push(("succeeded", vec![shares.join(", ")]));
-            let percentiles = PERCENTILES.iter().zip(latency.iter().flatten());
-            let percentiles = Vec::from_iter(percentiles.map(|((name, _), span)| format!("{name} {}", brief(*span))));
-            rows.push(("latency", vec![percentiles.join(", ")]));
+            // Without failures, the waits are nearly the latencies.
+            let has_failures = *dropped > 0 || waits.map(|spans| spans[3]) > latency.map(|spans| spans[3]);
+            for (label, spans) in [("latency", *latency), ("all waits", waits.filter(|_| has_failures))] {
+                let percentiles = PERCENTILES.iter().zip(spans.into_iter().flatten());
+                let percentiles =
+                    Vec::from_iter(percentiles.map(|((name, _), span)| format!("{name} {}", brief(span))));
+                rows.push((label, vec![percentiles.join(", ")]));
+            }
             rows.push(("max outage", longest_outage.iter().map(ToString::to_string).collect()));
         }
         let counts = self.ownership.iter().map(|(_, count)| *count);
@@ -141,9 +147,10 @@ impl RunSummary {
     /// Returns it as JSON. Times are in nanoseconds.
     pub fn json(&self) -> Value {
         let mut json = self.availability.as_ref().map_or_else(|| json!({}), |availability| json!(availability));
-        if let Some(latency) = self.availability.as_ref().and_then(|availability| availability.latency) {
-            json["latency"] =
-                PERCENTILES.iter().zip(latency).map(|((name, _), span)| (*name, span.as_nanos())).collect();
+        for (key, spans) in self.availability.iter().flat_map(|all| [("latency", all.latency), ("waits", all.waits)]) {
+            if let Some(spans) = spans {
+                json[key] = PERCENTILES.iter().zip(spans).map(|((name, _), span)| (*name, span.as_nanos())).collect();
+            }
         }
         json["timeline"] = json!(self.timeline);
         if !self.ownership.is_empty() {

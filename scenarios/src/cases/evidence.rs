@@ -163,6 +163,9 @@ fn has_success(run: &Run<AnyService>, is_read: bool, since: Instant) -> bool {
 
 /// A property that programs report can vanish from a build. A passing run has had all other checks.
 fn is_evaluated(signature: &str, run: &Run<AnyService>) -> bool {
+    if signature == "liveness/service" {
+        return Remark::all(RemarkClass::Gap, &run.coverage).iter().all(|gap| gap.kind != Remark::UNOBSERVED_RECOVERY);
+    }
     let signature = if signature == TO_REVIEW { SUITE } else { signature };
     let is_reported = split_property(signature).is_some();
     !is_reported || run.coverage.property(signature).is_some_and(|row| PropertyResult::of(&row) == PropertyResult::Held)

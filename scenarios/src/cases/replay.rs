@@ -1,7 +1,10 @@
 //! Replays one seed, and compares a saved case with its record.
 
 use serde_json::Value;
+use std::sync::Arc;
+
 use shaketable_reports::{Expects, Faithful, Left, Matches, Past, Replayed, Share};
+use shaketable_sim::protocol::internal::Waits;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Checkpoint, Run, Verdict};
 use shaketable_verdicts::fix::{Conclusion, Replay};
@@ -28,6 +31,7 @@ pub(crate) struct Comparison {
     /// The scenario of `run`, unless that is the case itself: a variation that has failed, or a
     /// shrunk case with its recovery bound.
     pub(crate) found: Option<Scenario>,
+    pub(crate) waits: Option<Arc<Waits>>,
 }
 
 /// Runs a seed twice, and compares it with the record of that seed, if there is one. If the run
@@ -54,7 +58,7 @@ pub(crate) fn compare(runner: Runner<'_>, subject: Subject<'_>, seed: Seed, want
         past(scenario, recorded, faithful(scenario, recorded, &attempt.run), left)
     });
     let replayed = describe(subject, &attempt.run, attempt.deterministic, past);
-    Comparison { replayed, run: attempt.run, cause: attempt.cause, found: None }
+    Comparison { replayed, run: attempt.run, cause: attempt.cause, found: None, waits: attempt.waits }
 }
 
 fn needs_search(Variations { case, recorded, .. }: Variations<'_>, run: &Run<AnyService>) -> bool {
@@ -87,7 +91,7 @@ fn compare_by_search(variations: Variations<'_>, first: Attempt, runner: Runner<
         found.plan.faults = case.as_struck(&attempt.run.applied);
     }
     let subject = Subject::own(found.as_ref().unwrap_or(case));
-    let Attempt { run, cause, .. } = attempt;
+    let Attempt { run, cause, waits, .. } = attempt;
     let repeat = || {
         if !case.protocol.hosted {
             return subject.twice(run.seed, Outputs::NONE).run;
@@ -130,7 +134,7 @@ fn compare_by_search(variations: Variations<'_>, first: Attempt, runner: Runner<
     let left = (is_own_run && run.digest != recorded.digest).then(|| divergence(subject, recorded, &run));
     let past = past(case, recorded, if is_exact { Faithful::Exactly } else { Faithful::ByMeaning(matches) }, left);
     let replayed = Replayed { verdict, ..describe(subject, &run, deterministic, Some(past)) };
-    Comparison { replayed, run, cause, found }
+    Comparison { replayed, run, cause, found, waits }
 }
 
 /// Compares the replay of a case with its record: programs by their files, and a protocol by its

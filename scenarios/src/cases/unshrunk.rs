@@ -77,6 +77,9 @@ pub(super) fn with_later_deadline(case: &Scenario, recorded: &CaseRecord) -> Opt
     let extra = HEAL_PHASE + case.plan.clients.give_up + case.plan.clients.timeout;
     restored.plan.heal = Some(Heal { within: heal.within + extra, ..heal });
     restored.plan.duration = case.plan.duration + extra;
+    if let Some(bound) = restored.plan.extend_to() {
+        restored.plan.clients.mix.set(EXTEND_TO.stored, Value::Span(bound));
+    }
     Some(restored)
 }
 

@@ -105,7 +105,7 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
     }
     streams::mute_repetitions();
     scenario.warn_of_changed_origin(tables);
-    let Comparison { replayed: mut result, run, cause, found } =
+    let Comparison { replayed: mut result, run, cause, found, waits } =
         compare(Runner::on_all_cores(), subject, Seed(seed), Outputs::TRACE);
     let (subject, seed) = (Subject { scenario: found.as_ref().unwrap_or(&scenario), ..subject }, run.seed.0);
     if result.wavering.is_none() && subject.varies(&run) {
@@ -140,7 +140,7 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
             return Ok(wrong(&format!("error: cannot write {}: {error}\n", path.display())));
         }
     }
-    let availability = subject.scenario.waits(&run).map(|waits| waits.availability());
+    let availability = subject.scenario.waits(&run, waits.as_ref()).map(|waits| waits.availability(&run.history));
     let summary = RunSummary::new(recorded.as_ref().map(|run| &run.recording), availability);
     let report = |style| replayed_with(&result, &summary, args.full, style);
     let mut exit = result.exit();
@@ -282,8 +282,13 @@ fn gaps(scenario: &Scenario, run: &Run<AnyService>) -> Vec<String> {
     if run.verdict != Verdict::Pass {
         return Vec::new();
     }
-    let runs =
-        Verdicts { passed: true, violations: Vec::new(), excused: false, served: run.coverage.completed_ops > 0 };
+    let runs = Verdicts {
+        passed: true,
+        violations: Vec::new(),
+        excused: false,
+        served: run.coverage.completed_ops > 0,
+        recovered: Verdicts::show_recovery(&run.coverage),
+    };
     let mut gaps = not_checked(&scenario.checks(), &runs);
     gaps.extend(scenario.plan.disabled_properties().iter().map(|name| format!("{name}: disabled in [check]")));
     gaps

@@ -1,5 +1,8 @@
 //! Repeats runs from the start, to confirm their results.
 
+use std::sync::Arc;
+
+use shaketable_sim::protocol::internal::Waits;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::world::RUNAWAY;
@@ -28,6 +31,7 @@ pub(crate) struct Attempt {
     /// The cause of its violation, if the signature can have several.
     pub(crate) cause: Option<String>,
     pub(crate) restore: Restore,
+    pub(crate) waits: Option<Arc<Waits>>,
 }
 
 /// Whether a run has used a snapshot.
@@ -43,7 +47,15 @@ impl From<Outcome<AnyService>> for Attempt {
     fn from(Outcome { run, diagnosis }: Outcome<AnyService>) -> Attempt {
         let restore = if diagnosis.is_restored { Restore::Unchecked } else { Restore::None };
         let (abort, missed_requirement) = (diagnosis.abort, diagnosis.missed_requirement);
-        Attempt { run, deterministic: true, abort, missed_requirement, cause: diagnosis.cause, restore }
+        Attempt {
+            run,
+            deterministic: true,
+            abort,
+            missed_requirement,
+            cause: diagnosis.cause,
+            restore,
+            waits: diagnosis.waits,
+        }
     }
 }
 
@@ -52,7 +64,7 @@ impl Attempt {
     pub(crate) fn unrepeated(Outcome { run, diagnosis }: Outcome<AnyService>) -> Attempt {
         // Only failures need these, and they would fill the memory.
         let run = Run { history: Vec::new(), checkpoints: Vec::new(), messages: Vec::new(), ..run };
-        Outcome { run, diagnosis }.into()
+        Attempt { waits: None, ..Outcome { run, diagnosis }.into() }
     }
 
     pub(crate) fn failure(&self) -> Option<FailureKey> {

@@ -65,7 +65,7 @@ impl<'a> Subject<'a> {
     /// Runs a seed once. A panic counts as a violation with no further details.
     pub(crate) fn run(self, seed: Seed, trace: Option<Sink<'_>>) -> Run<AnyService> {
         match trace {
-            Some(sink) => self.run_traced(seed, &mut |line| sink(json::parse(line))),
+            Some(sink) => self.run_traced(seed, &mut |line| sink(json::parse(line))).run,
             None => self.execute(seed).run,
         }
     }
@@ -76,18 +76,18 @@ impl<'a> Subject<'a> {
     }
 
     /// Runs a seed once, and passes on the lines of its trace as text.
-    pub(crate) fn run_traced(self, seed: Seed, trace: TextSink<'_>) -> Run<AnyService> {
+    pub(crate) fn run_traced(self, seed: Seed, trace: TextSink<'_>) -> Outcome<AnyService> {
         let mut last = String::new();
         let mut pass_on = |line: &str| {
             line.clone_into(&mut last);
             trace(line);
         };
-        let mut run = Runner::stream(self, seed, &mut pass_on).run;
+        let Outcome { mut run, diagnosis } = Runner::stream(self, seed, &mut pass_on);
         if is_panic(&run) && !last.is_empty() {
             let number = |key| json::parse(&last)[key].as_u64().unwrap_or(0);
             (run.end, run.coverage.events) = (Instant::nanos(number("t")), number("id"));
         }
-        run
+        Outcome { run, diagnosis }
     }
 
     /// Executes a scenario in which nothing is left to draw, on the calling thread.
@@ -133,7 +133,7 @@ impl<'a> Subject<'a> {
     /// just before that event, to get everything that had happened.
     pub(super) fn locate_panic(self, run: &mut Run<AnyService>) -> Run<AnyService> {
         let mut last = String::new();
-        let again = with_logs(|| self.run_traced(run.seed, &mut |line| line.clone_into(&mut last)));
+        let again = with_logs(|| self.run_traced(run.seed, &mut |line| line.clone_into(&mut last))).run;
         if last.is_empty() || !is_panic(&again) {
             return again;
         }

@@ -1,5 +1,7 @@
 //! The properties that apply to a scenario, and which of them it does not check.
 
+use std::sync::Arc;
+
 use shaketable_histories::final_reads;
 use shaketable_histories::simulated::{self, CONSISTENCY};
 use shaketable_reports::{Check, Checklist, Stage};
@@ -24,9 +26,10 @@ const NO_LEADERS: &str = "the protocol's fault model declares no elections";
 
 impl Scenario {
     /// Returns how long the clients of a run have waited, if it has any.
-    pub(crate) fn waits(&self, run: &Run<AnyService>) -> Option<Waits> {
+    pub(crate) fn waits(&self, run: &Run<AnyService>, recorded: Option<&Arc<Waits>>) -> Option<Arc<Waits>> {
         let has_clients = self.runtime.driver() == Driver::Clients && !run.history.is_empty();
-        has_clients.then(|| Waits::of(&run.history, &self.drawn(run.seed).plan, run.end))
+        let reconstruct = || Arc::new(Waits::of(&run.history, &self.drawn(run.seed).plan, run.end));
+        has_clients.then(|| recorded.cloned().unwrap_or_else(reconstruct))
     }
 
     /// Returns the properties, in the order of reports.

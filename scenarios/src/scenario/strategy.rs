@@ -152,6 +152,9 @@ impl Scenario {
         let Some(heal) = &mut self.plan.heal else { return };
         if self.config != own.config {
             heal.within = heal.within + heal.at.since(Instant::ZERO);
+            if let Some(&Value::Span(bound)) = self.plan.clients.mix.get(EXTEND_TO.stored) {
+                self.plan.clients.mix.set(EXTEND_TO.stored, Value::Span(bound.max(heal.within)));
+            }
             // Replicas get as much more time to converge after the clients have stopped.
             let quiet = self.plan.clients.until().map(|_| self.plan.duration + heal.at.since(Instant::ZERO));
             self.plan.duration = quiet.unwrap_or(self.plan.duration.max(heal.at.since(Instant::ZERO) + heal.within));

@@ -233,7 +233,7 @@ pub(crate) static EXPECT: &[Param] = &[
              and other protocols one effective fault",
     },
     bound(MAX_OUTAGE.name, Shape::Span, "the longest time that clients may wait while no read, or no write, succeeds"),
-    bound(MAX_LATENCY.name, Shape::Table(LATENCIES), "bounds on the latency of successful operations, in each run"),
+    bound(MAX_LATENCY.name, Shape::Table(LATENCIES), "bounds on the time from a request to a success, in each run"),
 ];
 
 /// The keys of `max-latency = { … }`.
@@ -241,7 +241,7 @@ static LATENCIES: &[Param] = &[
     bound("p50", Shape::Span, "the median"),
     bound("p90", Shape::Span, "the 90th percentile"),
     bound("p99", Shape::Span, "the 99th percentile"),
-    bound("max", Shape::Span, "the slowest operation"),
+    bound("max", Shape::Span, "the longest wait"),
 ];
 
 const fn bound(name: &'static str, shape: Shape, doc: &'static str) -> Param {

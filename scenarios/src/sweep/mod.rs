@@ -124,7 +124,9 @@ impl<'a> Task<'a> {
         let outcome = subject(Side::Own).execute(seed);
         let expects_pass = matches!(self.scenario.expect.verdict, Expected::Pass);
         Trial {
-            outage: expects_pass.then(|| self.scenario.waits(&outcome.run)?.longest_outage()).flatten(),
+            outage: expects_pass
+                .then(|| self.scenario.waits(&outcome.run, outcome.diagnosis.waits.as_ref())?.longest_outage())
+                .flatten(),
             statistics: self.scenario.statistics(&outcome.run),
             own: unlimited(confirmation::repeat_or_defer(Runner::UNLIMITED, subject(Side::Own), outcome, repeat)),
             right: compares.then(|| unlimited(Runner::UNLIMITED.attempt(subject(Side::Reference), seed, repeat))),

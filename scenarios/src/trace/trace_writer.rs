@@ -17,7 +17,9 @@
 //! - `checks`, if programs have reported properties: their results, as in the JSON of a sweep
 //! - `minimal-faults`, if experiments have shown that the violation needs each fault
 //! - `advice`, if the violation of programs needs a clock fault
-//! - `availability`, if the run has clients: `reads`, `writes`, `latency` and `longest-outage`
+//! - `availability`, if the run has clients: `reads`, `writes`, `latency`, `waits`, `dropped` and
+//!   `longest-outage`
+//! - `recovery-unobserved`, if the run has passed although no client observed a timely recovery
 //! - `ineffective-faults`, for programs: the `number` of each fault that had no effect
 //! - `history`, if the violation is about operations of clients. Its `story` names these
 //!   operations. If the history is not linearizable, `culprit` is the operation whose result the
@@ -34,7 +36,7 @@ use shaketable_histories::drawn::involved;
 use shaketable_reports::{Check, add_properties_json};
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::digest::digest_of;
-use shaketable_sim::protocol::internal::{Remark, RemarkClass};
+use shaketable_sim::protocol::internal::{EvidenceCounter, Remark, RemarkClass};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Run;
 use shaketable_sim::trace::TextSink;
@@ -44,15 +46,15 @@ use crate::execution::run_once::Subject;
 use crate::output::destination;
 use crate::output::terminal::unless_closed;
 use crate::programs::keys::CLOCK_FAULT_ADVICE;
-use crate::registry::AnyService;
+use crate::registry::{AnyService, Outcome};
 use crate::scenario::Strategy;
 
 /// Runs a seed, and passes on its trace line by line.
 pub(crate) fn trace(subject: Subject<'_>, seed: Seed, line: TextSink<'_>) -> Run<AnyService> {
     line(&header(subject, seed));
-    let run = with_logs(|| subject.run_traced(seed, line));
-    line(&footer(subject, &run));
-    run
+    let outcome = with_logs(|| subject.run_traced(seed, line));
+    line(&footer(subject, &outcome));
+    outcome.run
 }
 
 pub(super) fn header(subject: Subject<'_>, seed: Seed) -> String {
@@ -85,7 +87,7 @@ pub(super) fn header(subject: Subject<'_>, seed: Seed) -> String {
     header.to_string()
 }
 
-pub(super) fn footer(subject: Subject<'_>, run: &Run<AnyService>) -> String {
+pub(super) fn footer(subject: Subject<'_>, Outcome { run, diagnosis }: &Outcome<AnyService>) -> String {
     let mut footer =
         json!({ "verdict": run.verdict, "digest": hex(run.digest), "events": run.coverage.events, "end": run.end });
     let check = &subject.scenario.plan.check;
@@ -95,8 +97,11 @@ pub(super) fn footer(subject: Subject<'_>, run: &Run<AnyService>) -> String {
     if subject.scenario.has_minimal_faults(run) {
         footer["minimal-faults"] = true.into();
     }
-    if let Some(waits) = subject.scenario.waits(run) {
-        footer["availability"] = json!(waits.availability());
+    if let Some(waits) = subject.scenario.waits(run, diagnosis.waits.as_ref()) {
+        footer["availability"] = json!(waits.availability(&run.history));
+    }
+    if EvidenceCounter::RecoveryUnobserved.is_in_all_runs(&run.coverage) {
+        footer["recovery-unobserved"] = true.into();
     }
     let advice = Remark::all(RemarkClass::Advice, &run.coverage);
     if let Some(Remark { reason, remedy, .. }) = advice.iter().find(|remark| remark.kind == CLOCK_FAULT_ADVICE) {

@@ -167,7 +167,7 @@ pub(crate) fn record_for_page(
 ) -> Result<TracedRun, Cancelled> {
     match runner.trace(subject, seed)? {
         Some(Executed { outcome, trace: Some(events), .. }) => {
-            let (header, footer) = (header(subject, seed), footer(subject, &outcome.run));
+            let (header, footer) = (header(subject, seed), footer(subject, &outcome));
             Ok(record_lines(subject, seed, Keep::ForPage, tables, &|lines| {
                 let mut all = [header.as_str(), &events, &footer].into_iter().flat_map(str::lines);
                 all.try_for_each(lines).expect("a trace is readable");
@@ -190,7 +190,7 @@ fn record_lines(
         Ok(())
     })
     .expect("a run has a header");
-    let properties = [reported, properties(&recording, Some(subject.scenario.checks()), tables)].concat();
+    let properties = [reported, properties(&recording, &annotations, Some(subject.scenario.checks()), tables)].concat();
     let Subject { scenario, side } = subject;
     let kept = scenario.recorded.as_ref().is_some_and(|recorded| recorded.seed == seed.0);
     let reproduce = match side {
@@ -286,7 +286,7 @@ fn read_trace(path: &Path, keep: Keep, tables: &Tables) -> Result<TracedRun, Str
     })?;
     let strategy = header.as_ref().and_then(|header| Strategy::deserialize(&header["strategy"]).ok());
     let checks = header.and_then(|header| Vec::<Check>::deserialize(header.get("checks")?).ok());
-    let properties = [reported, properties(&recording, checks, tables)].concat();
+    let properties = [reported, properties(&recording, &annotations, checks, tables)].concat();
     // A trace may be an excerpt, or come from another version. Its run may not be reproducible
     // exactly, but the seed is known.
     let about = &recording.about;
@@ -304,7 +304,12 @@ fn with_bug(mut annotations: Annotations, recording: &Recording, tables: &Tables
 }
 
 /// Returns the properties of a run, each with its result. Older traces have no `checks`.
-fn properties(recording: &Recording, checks: Option<Vec<Check>>, tables: &Tables) -> Vec<Property> {
+fn properties(
+    recording: &Recording,
+    annotations: &Annotations,
+    checks: Option<Vec<Check>>,
+    tables: &Tables,
+) -> Vec<Property> {
     let name = recording.about.protocol.split('/').next().unwrap_or_default();
     let protocol = tables.protocols.iter().find(|protocol| protocol.name == name);
     let invariants = protocol.map_or(&[][..], |protocol| &protocol.properties);
@@ -326,6 +331,7 @@ fn properties(recording: &Recording, checks: Option<Vec<Check>>, tables: &Tables
         violations: violation.iter().map(|violation| &*violation.signature).collect(),
         excused: verdict == Some("assumption-exceeded"),
         served: recording.operations.iter().any(|operation| operation.to.is_some()),
+        recovered: !annotations.is_recovery_unobserved,
     };
     let property = |check: &Check| {
         let (name, result) = (check.short_name(), check.result(&runs));

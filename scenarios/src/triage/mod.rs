@@ -195,6 +195,7 @@ impl Collector {
                 violations: violations.map(String::as_str).collect(),
                 excused: lane.exceeded.is_some(),
                 served: lane.completed > 0,
+                recovered: Verdicts::show_recovery(&lane.coverage),
             };
             // A strategy can add a heal phase, or choose a mode with other guarantees.
             let checks = scenario.drawn(Seed(done.base.saturating_add(first.passed.unwrap_or(0)))).checks();

@@ -21,6 +21,7 @@ mod harmless;
 mod programs;
 mod scenario;
 mod values;
+mod waits;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};

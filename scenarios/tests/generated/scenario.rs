@@ -47,6 +47,7 @@ pub(crate) fn generate(protocol: &'static ProtocolType, seed: u64) -> String {
     let attempts = (0..1_000).map(|attempt| Generator::new(protocol, Seed(seed).stream(attempt)));
     let mut generator = attempts.into_iter().find(Generator::is_valid).expect("the protocol accepts some scenario");
     generator.add_faults();
+    generator.vary_recovery();
     generator.text(seed)
 }
 
@@ -143,6 +144,41 @@ impl Generator {
             if !self.is_valid() || (permanent && !beyond && !self.model().for_ever) {
                 self.plan.faults.pop();
             }
+        }
+    }
+
+    /// Adds slow links and membership changes, and ends the run or the workload soon after the heal.
+    fn vary_recovery(&mut self) {
+        let (Some(heal), model) = (self.plan.heal, self.model()) else { return };
+        if percent(&mut self.rng, 20) {
+            let longest = Span::nanos(model.patience.as_nanos() / 8).clamp(Span::millis(10), Span::millis(40));
+            let by = Value::Delay(Delay::Fixed(span(&mut self.rng, Span::millis(5), longest)));
+            let args = [("from", target("all")), ("to", target("all")), ("by", by)];
+            self.add_if_valid("slow-link", &args, Start::At(Instant::ZERO));
+        }
+        if model.commands.contains(&"reconfigure") && percent(&mut self.rng, 50) {
+            let args = [("node", target(if model.leaders { "leader" } else { "random" })), ("members", target("some"))];
+            self.add_if_valid("reconfigure", &args, Start::Every(Span::millis(200), Span::secs(1)));
+        }
+        let soon = |rng: &mut Stream| heal.at.since(Instant::ZERO) + span(rng, Span::millis(10), Span::secs(3));
+        if percent(&mut self.rng, 40) {
+            self.plan.duration = soon(&mut self.rng);
+        } else if percent(&mut self.rng, 20) {
+            let (_, clients) = self.sections.last_mut().expect("the clients");
+            clients.set("until", Value::Span(soon(&mut self.rng)));
+        }
+    }
+
+    /// Adds a command, or else a permanent fault.
+    fn add_if_valid(&mut self, name: &str, values: &[(&'static str, Value)], start: Start) {
+        let kind = FAULTS.iter().find(|kind| kind.name == name).expect("a fault type");
+        let mut args = Args::defaults(kind.params);
+        values.iter().for_each(|(key, value)| args.set(key, value.clone()));
+        let (times, permanent) = if kind.instantaneous { (u32::MAX, false) } else { (1, true) };
+        let (from, until) = (Instant::ZERO, Instant::MAX);
+        self.plan.faults.push(PlannedFault { kind, args, start, from, until, times, lasting: None, permanent });
+        if !self.is_valid() {
+            self.plan.faults.pop();
         }
     }
 
@@ -251,8 +287,6 @@ impl Generator {
             args.iter().for_each(|(key, value)| line(format_args!("{key} = {value}")));
         }
         if let Some(heal) = plan.heal {
-            // The default bound is the rest of the run, and is extended while the system makes
-            // progress.
             line(format_args!("\n[heal]\nat = \"{}\"", heal.at));
         }
         // A protocol's swarm scenario states whether it guarantees anything about the history.

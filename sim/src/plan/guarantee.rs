@@ -216,6 +216,10 @@ impl Plan {
         if self.nodes < 2 {
             return Some("there is only one node".to_owned());
         }
+        // With a default bound, the run continues until the replicas agree.
+        if self.recovery_bound(false) != Some(heal.within) && until < Instant::ZERO + self.duration {
+            return None;
+        }
         let needed: Span = until.since(Instant::ZERO) + heal.within;
         (needed >= self.duration)
             .then(|| format!("replicas get no quiet time; `duration` must exceed `until` plus `within` ({needed})"))

@@ -170,22 +170,21 @@ pub static HEAL: &[Param] = &[
     Param {
         name: "at",
         shape: Shape::Span,
-        default: DefaultValue::Required,
-        doc: "the time at which all faults end, except permanent ones",
+        default: DefaultValue::Absent,
+        doc: "the time at which all faults end, except permanent ones; by default 60% of the duration",
     },
     Param {
         name: "within",
         shape: Shape::Span,
         default: DefaultValue::Absent,
-        doc: "the time allowed after the heal for the cluster to serve every client and catch up; by default the \
-             rest of the run, which is extended",
+        doc: "the recovery bound: the longest time that a client or a lagging node may wait after the heal; by \
+             default 60s, or at least 3min for programs other than Maelstrom nodes",
     },
     Param {
         name: EXTEND_TO.name,
         shape: Shape::Span,
         default: DefaultValue::Absent,
-        doc: "a run that has not recovered at its end continues until this long after the heal, for Rust protocols \
-             only while some clients are served or a replica receives a snapshot; defaults to a stated `within`",
+        doc: "replaces the recovery bound; `within` is then only the time until the first check of a recovered cluster",
     },
 ];
 

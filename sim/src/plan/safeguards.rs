@@ -73,6 +73,16 @@ impl Plan {
         Some(self.heal?.within.max(*limit))
     }
 
+    /// Returns the longest wait after the heal. A Rust protocol's default can be shorter than the
+    /// rest of the run, which `within` then holds.
+    #[doc(hidden)]
+    pub fn recovery_bound(&self, is_hosted: bool) -> Option<Span> {
+        match self.clients.mix.get(EXTEND_TO.stored) {
+            Some(Value::Span(limit)) if !is_hosted => self.heal.map(|_| *limit),
+            _ => self.extend_to().or(self.heal.map(|heal| heal.within)),
+        }
+    }
+
     /// Returns the limit on repeated messages.
     pub(crate) fn storm_limit(&self) -> Option<u64> {
         let Value::Count(limit) = self.clients.mix.get(STORM.stored)? else { return None };

@@ -32,8 +32,7 @@ pub struct Hosting {
     pub checks_liveness: bool,
     /// Whether the workload keeps each client at one node, even if its operations fail.
     pub pins_clients: bool,
-    /// Whether clients read all data back after a fault, and a run is extended until a write has
-    /// succeeded after the heal.
+    /// Whether clients read all data back after a fault.
     pub verifies_recovery: bool,
     /// Whether clients pause for longer during a long outage.
     pub backs_off: bool,

@@ -42,6 +42,7 @@ impl Core<'_> {
             return self.wake_idle_clients(self.now);
         }
         if self.now >= self.clients_until {
+            self.wake_waiting_clients();
             match self.final_reads_start() {
                 Some(start) if self.now >= start => {}
                 Some(start) => return self.push(start, Event::Arrival),
@@ -50,6 +51,8 @@ impl Core<'_> {
         }
         if let Some(client) = self.next_idle_client() {
             self.invoke(client);
+        } else if (0..self.clients.len()).any(|client| self.has_next_operation(client)) {
+            self.waits.drop_arrival(self.now);
         }
         let pause = self.plan.clients.pause.sample(&mut self.arrivals.0).max(Span::nanos(1));
         self.push_arrival(self.now + pause);

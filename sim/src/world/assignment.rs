@@ -68,7 +68,7 @@ impl Core<'_> {
         Some(ClientId::at(index))
     }
 
-    fn turn(&self, index: usize) -> NextRequest {
+    pub(super) fn turn(&self, index: usize) -> NextRequest {
         self.operations.turn(OpId { client: ClientId::at(index), seq: self.clients[index].seq + 1 })
     }
 

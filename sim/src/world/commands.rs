@@ -1,6 +1,7 @@
 //! Delivers operator commands, and reports the faults that could not affect the protocol.
 
 use super::events::Availability;
+use super::liveness::Party;
 use super::nodes::Input;
 use super::{Core, Event};
 use crate::evidence::{Remark, RemarkClass};
@@ -8,6 +9,9 @@ use crate::id::NodeId;
 use crate::node::{Command, Role};
 use crate::run::{NeverStruck, Obstacle};
 use crate::sort::CompactSort;
+
+const CHANGE_REMEDY: &str =
+    "keep the recipient and the new members healthy until the change completes, or repeat the request with `every`";
 
 /// A command that a fault has issued.
 #[derive(Clone)]
@@ -21,6 +25,8 @@ pub(super) struct IssuedCommand {
     remedy: Option<&'static str>,
     /// The number of nodes that have yet to receive it.
     waiting: usize,
+    /// Whether a membership change was decided for it.
+    has_changed_members: bool,
 }
 
 impl Core<'_> {
@@ -32,6 +38,7 @@ impl Core<'_> {
             injected,
             remedy: None,
             waiting: nodes.len(),
+            has_changed_members: false,
         });
         nodes.iter().for_each(|&node| self.push(self.now, Event::Command { node, command: index }));
     }
@@ -45,7 +52,7 @@ impl Core<'_> {
             Availability::Now => {
                 self.coverage.commands += 1;
                 if let Command::Reconfigure(_) = command {
-                    self.reconfigured = Some(self.now);
+                    self.reconfigured = true;
                 }
                 self.record("command", |line| line.text("node", node).debug("command", &command));
                 self.handle(node, |nodes, core| nodes.on_input(core, node, Input::Command(index, &command)));
@@ -65,8 +72,50 @@ impl Core<'_> {
         self.injector.withdraw_effect(self.commands[index].injected);
     }
 
-    /// Lists the planned faults all of whose commands were ignored.
-    pub(super) fn count_ignored_commands(&mut self) {
+    /// Returns the requests for a membership change that a node has accepted, with their indexes.
+    fn accepted_reconfigurations(&self) -> impl DoubleEndedIterator<Item = (usize, &IssuedCommand)> {
+        self.commands.iter().enumerate().filter(|(_, issued)| {
+            matches!(issued.command, Command::Reconfigure(_))
+                && self.injector.injected()[issued.injected].acted > issued.waiting as u64
+        })
+    }
+
+    /// Credits a decided membership change to the latest request that has none. An older one
+    /// qualifies too, because requests can overlap.
+    #[cold]
+    pub(super) fn note_reconfiguration(&mut self) {
+        let latest = self.accepted_reconfigurations().rfind(|(_, issued)| !issued.has_changed_members);
+        if let Some((index, _)) = latest {
+            self.commands[index].has_changed_members = true;
+        }
+        self.recovery.rule.iter_mut().for_each(|rule| rule.advance(Party::Change, self.now));
+    }
+
+    /// Returns the injected faults whose request has changed no member. Adds a remark if the last
+    /// one has changed only some. A custom protocol may not report its members at all.
+    pub(super) fn lost_reconfigurations(&mut self) -> Vec<usize> {
+        let last = self.accepted_reconfigurations().next_back().map(|(_, issued)| issued);
+        let Some(IssuedCommand { command: Command::Reconfigure(wanted), has_changed_members, .. }) = last else {
+            return Vec::new();
+        };
+        if !self.traits.is_built_in && self.coverage.reconfigurations == 0 {
+            return Vec::new();
+        }
+        let is_left_out = |node: &NodeId| {
+            self.machines
+                .get(node.index())
+                .is_some_and(|it| matches!(it.observation.role, Role::Learner | Role::Outsider))
+        };
+        if *has_changed_members && wanted.iter().any(is_left_out) {
+            let reason = "the end of the last membership change, because a requested member has not joined";
+            Remark::new(RemarkClass::Gap, Remark::UNFINISHED_CHANGE, reason, CHANGE_REMEDY).add_to(&mut self.coverage);
+        }
+        let lost = self.accepted_reconfigurations().filter(|(_, issued)| !issued.has_changed_members);
+        lost.map(|(_, issued)| issued.injected).collect()
+    }
+
+    /// Lists the planned faults all of whose commands were ignored, or are among the `lost` faults.
+    pub(super) fn count_ignored_commands(&mut self, lost: &[usize]) {
         for index in 0..self.commands.len() {
             for _ in 0..std::mem::take(&mut self.commands[index].waiting) {
                 self.ignore_command(index, "set `node` to a node that is not paused");
@@ -74,11 +123,18 @@ impl Core<'_> {
         }
         for (planned, fault) in self.plan.faults.iter().enumerate() {
             let mut own = self.commands.iter().filter(|issued| issued.planned == planned);
-            let Some(remedy) = own.clone().find_map(|issued| issued.remedy) else { continue };
-            if own.all(|issued| self.injector.injected()[issued.injected].acted == 0) {
-                let ignored =
-                    NeverStruck { number: planned + 1, kind: fault.kind.name.into(), reason: Obstacle::Ignored };
-                self.coverage.never_struck.push(ignored);
+            let is_lost = |issued: &IssuedCommand| lost.contains(&issued.injected);
+            let (reason, remedy) = match own.clone().find_map(|issued| issued.remedy) {
+                _ if own.clone().any(is_lost) => (Obstacle::Unfinished, CHANGE_REMEDY),
+                Some(remedy) => (Obstacle::Ignored, remedy),
+                None => continue,
+            };
+            if own.all(|issued| is_lost(issued) || self.injector.injected()[issued.injected].acted == 0) {
+                self.coverage.never_struck.push(NeverStruck {
+                    number: planned + 1,
+                    kind: fault.kind.name.into(),
+                    reason,
+                });
                 Remark::new(RemarkClass::Gap, Remark::IGNORED_COMMAND, fault.kind.name, remedy)
                     .add_to(&mut self.coverage);
             }
@@ -93,8 +149,7 @@ impl Core<'_> {
             |node: &NodeId| self.machines[node.index()].incarnation > 1 || !self.machines[node.index()].up;
         let is_peer = |node: &NodeId| self.machines[node.index()].observation.role == Role::Peer;
         let Some(witness) = nodes().find(|node| !has_crashed(node) && is_peer(node)) else { return };
-        if self.hosted.is_some() || self.reconfigured.is_some() || !self.kinds.is_empty() || self.coverage.crashes == 0
-        {
+        if self.hosted.is_some() || self.reconfigured || !self.kinds.is_empty() || self.coverage.crashes == 0 {
             return;
         }
         let views = self.views_of(self.cluster(), &|node| *node == witness);

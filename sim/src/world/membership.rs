@@ -100,7 +100,7 @@ impl Core<'_> {
         let cluster = self.cluster();
         let knows = |node: &NodeId| self.nodes().voter_sets(*node, cluster).is_some_and(|sets| !sets.is_empty());
         let decided = core.iter().map(|node| self.machines[node.index()].observation.commit).max().unwrap_or(0);
-        self.reconfigured.is_some()
+        self.reconfigured
             && !core.iter().any(knows)
             && self.views_of(Cluster { decided, ..cluster }, &|node| core.contains(node)).without_quorum(core).is_some()
     }

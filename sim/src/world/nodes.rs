@@ -58,6 +58,7 @@ pub(super) enum Input<'a> {
 pub(super) struct Traits {
     pub(super) connected: bool,
     pub(super) copyable: bool,
+    pub(super) is_built_in: bool,
     pub(super) limits_membership_changes: bool,
     pub(super) several_logs: bool,
     pub(super) converges: bool,

@@ -27,6 +27,9 @@ use crate::workload::{NextRequest, Workload};
 /// left to the check at the end of the run. A few dozen are usual.
 const MAX_CONFIGURATIONS: usize = 1_000;
 
+/// A workload that generates no operation of a class in this many draws has none left.
+const MAX_DRAWS: usize = 2_000;
+
 /// An operation in the history.
 pub(super) struct OperationRef<'a> {
     pub(super) id: OpId,
@@ -34,8 +37,6 @@ pub(super) struct OperationRef<'a> {
     pub(super) invoked: Instant,
     pub(super) returned: bool,
     pub(super) is_read: bool,
-    /// The node that got the last request.
-    pub(super) node: NodeId,
 }
 
 /// The responses that a history check uses. The other operations have an unknown outcome.
@@ -55,8 +56,13 @@ pub(super) trait Operations {
     fn values_mut(&mut self) -> &mut dyn Any;
 
     fn turn(&self, id: OpId) -> NextRequest;
-    /// Generates an operation and returns its index. The workload may choose another `target`.
-    fn invoke(&mut self, id: OpId, at: Moment, target: &mut NodeId, rng: &mut Stream) -> usize;
+    /// Generates an operation. Returns its index, and whether it is a read. The workload may choose
+    /// another `target`.
+    fn invoke(&mut self, id: OpId, at: Moment, target: &mut NodeId, rng: &mut Stream) -> (usize, bool);
+    /// Makes the next operation a read, or a write. Returns whether the workload allows that.
+    fn repeat(&mut self, id: OpId, is_read: bool, now: Instant, rng: &mut Stream) -> bool;
+    /// Returns the history to an earlier length, with these operations pending at these nodes.
+    fn truncate(&mut self, len: usize, pending: &[(usize, NodeId)]);
     fn has_commands(&self) -> bool;
     fn protects_commands_from(&self, fault: &str) -> bool;
     /// Returns the next step of the test commands. If it is a start, that is the next operation.
@@ -117,6 +123,10 @@ struct TypedOperations<'a, S: Spec> {
     hosted: Option<&'a dyn HostedWorkload<S>>,
     /// Replaces the next operation.
     final_read: Option<FinalRead<S>>,
+    /// The next operation, if it repeats a request.
+    repeated: Option<S::Op>,
+    /// The history before a script first repeated a write. Some checks need unique values.
+    checked: Option<History<S>>,
     superseded: Option<Range<Instant>>,
 }
 
@@ -128,6 +138,8 @@ pub(super) fn new<'a, S: Spec>(plan: &Plan, workload: &'a dyn Workload<S>) -> Bo
         last: vec![None; plan.clients.count],
         hosted: workload.hosted(),
         final_read: None,
+        repeated: None,
+        checked: None,
         superseded: None,
         online: (plan.check.linearizable && plan.check.at_once).then(|| Box::new(Online::new(MAX_CONFIGURATIONS))),
     })
@@ -177,11 +189,13 @@ impl<S: Spec> Operations for TypedOperations<'_, S> {
         self.workload.turn(id)
     }
 
-    fn invoke(&mut self, id: OpId, at: Moment, target: &mut NodeId, rng: &mut Stream) -> usize {
+    fn invoke(&mut self, id: OpId, at: Moment, target: &mut NodeId, rng: &mut Stream) -> (usize, bool) {
         let index = self.len();
-        let mut op = self.workload.next(id, self.last[id.client.index()].as_ref(), rng);
+        let is_repeated = self.repeated.is_some();
+        let mut op =
+            self.repeated.take().unwrap_or_else(|| self.workload.next(id, self.last[id.client.index()].as_ref(), rng));
         *target = self.workload.first(id).unwrap_or(*target);
-        if let Some(hosted) = self.hosted {
+        if let Some(hosted) = self.hosted.filter(|_| !is_repeated) {
             let adapted = || (hosted.adapt(op, at.at, &self.values.history), None);
             let (replacement, node) = self.final_read.take().unwrap_or_else(adapted);
             (op, *target) = (replacement, node.unwrap_or(*target));
@@ -193,6 +207,7 @@ impl<S: Spec> Operations for TypedOperations<'_, S> {
                 online.invoked(index as u32, &op);
             }
         }
+        let is_read = S::is_read(&op);
         with_room(&mut self.values.history).push(Operation {
             id,
             op,
@@ -200,7 +215,36 @@ impl<S: Spec> Operations for TypedOperations<'_, S> {
             node: *target,
             outcome: Outcome::Unknown,
         });
-        index
+        (index, is_read)
+    }
+
+    #[cold]
+    fn repeat(&mut self, id: OpId, is_read: bool, now: Instant, rng: &mut Stream) -> bool {
+        let (history, fits) = (&self.values.history, |op: &S::Op| S::is_read(op) == is_read);
+        self.repeated = if self.turn(id) == NextRequest::Paced {
+            let last = self.last[id.client.index()].as_ref();
+            let drawn = (0..MAX_DRAWS).map(|_| self.workload.next(id, last, rng)).find(fits);
+            drawn.map(|op| self.hosted.map_or(op.clone(), |hosted| hosted.adapt(op, now, history))).filter(fits)
+        } else {
+            // A program may refuse a duplicate write.
+            let own = history.iter().rfind(|earlier| earlier.id.client == id.client && fits(&earlier.op));
+            own.filter(|_| is_read || self.hosted.is_none()).map(|earlier| earlier.op.clone())
+        };
+        if self.repeated.is_some() && !is_read && self.turn(id) != NextRequest::Paced {
+            self.online = None;
+            self.checked.get_or_insert_with(|| history.clone());
+        }
+        self.final_read.take_if(|_| self.repeated.is_some());
+        self.repeated.is_some()
+    }
+
+    #[cold]
+    fn truncate(&mut self, len: usize, pending: &[(usize, NodeId)]) {
+        self.values.history.truncate(len);
+        for &(index, node) in pending {
+            let operation = &mut self.values.history[index];
+            (operation.node, operation.outcome) = (node, Outcome::Unknown);
+        }
     }
 
     #[cold]
@@ -309,14 +353,13 @@ impl<S: Spec> Operations for TypedOperations<'_, S> {
     }
 
     fn get(&self, index: usize) -> OperationRef<'_> {
-        let Operation { id, op, invoked, outcome, node } = &self.values.history[index];
+        let Operation { id, op, invoked, outcome, .. } = &self.values.history[index];
         OperationRef {
             id: *id,
             op,
             invoked: invoked.at,
             returned: matches!(outcome, Outcome::Ok { .. }),
             is_read: S::is_read(op),
-            node: *node,
         }
     }
 
@@ -335,7 +378,7 @@ impl<S: Spec> Operations for TypedOperations<'_, S> {
     }
 
     fn judge(&self, plan: &Plan, responses: Responses<'_>) -> Verdict {
-        let all = &self.values.history;
+        let all = self.checked.as_ref().unwrap_or(&self.values.history);
         let is_ignored = |operation: &&mut Operation<S>| match (&responses, &operation.outcome) {
             (Responses::Except(ids), _) => ids.contains(&operation.id),
             (Responses::ExceptReadsFrom(start), Outcome::Ok { returned, .. }) => {

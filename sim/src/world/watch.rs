@@ -83,7 +83,7 @@ impl Core<'_> {
     #[inline(never)]
     fn announce_step(&mut self) {
         let Some(watch) = self.watch.filter(|_| self.verdict.is_none()) else { return };
-        let Some((due, slot, event)) = self.queue.pop_until(self.end) else { return };
+        let Some((due, slot, event)) = self.queue.pop_until(self.horizon) else { return };
         // The event returns to the same slot and position.
         self.queue.push(due, event);
         let event = match event {

@@ -214,7 +214,7 @@ fn a_change_that_an_operator_has_asked_for_must_end() {
     };
     assert_eq!(violation.signature(), "liveness/membership-change");
     assert!(
-        violation.story[0].ends_with("n1, n2, n3 and n1, n2, n4 are active configurations"),
+        violation.story[1].ends_with("n1, n2, n3 and n1, n2, n4 are active configurations"),
         "{:?}",
         violation.story
     );

@@ -5,7 +5,8 @@ use shaketable_sim::check::invariant::NoInvariants;
 use shaketable_sim::faults::PlannedFault;
 use shaketable_sim::id::{NodeId, RequestId};
 use shaketable_sim::node::{Ctx, NoMessage, Node, Op, Recovered};
-use shaketable_sim::param::Value;
+use shaketable_sim::param::{Args, Value};
+use shaketable_sim::plan::safeguards::MAX_LATENCY;
 use shaketable_sim::plan::{Heal, Plan};
 use shaketable_sim::rng::{Delay, Seed};
 use shaketable_sim::run::Verdict;
@@ -86,15 +87,16 @@ fn nothing_is_demanded_without_an_undisturbed_quorum() {
 }
 
 #[test]
-fn a_cluster_in_which_most_operations_come_to_nothing_is_blamed() {
+fn a_cluster_in_which_most_operations_fail_exceeds_a_latency_bound() {
     let verdict = |one_in| {
         let mut plan = Plan { duration: Span::secs(5), ..calm() };
         plan.heal = Some(Heal { at: Instant::ZERO + Span::secs(1), within: Span::secs(2) });
         (plan.clients.timeout, plan.clients.give_up) = (Span::millis(20), Span::millis(20));
+        let bound = Args::new(vec![("p50", Value::Span(Span::millis(100)))]);
+        plan.clients.mix.set(MAX_LATENCY.stored, Value::Table(bound));
         world::run::<Server>(&plan, &(true, one_in), &adding, Seed(1), None).verdict
     };
     assert_eq!(verdict(2), Verdict::Pass);
     let Verdict::Violation(violation) = verdict(20) else { panic!("one in twenty is served") };
-    assert_eq!(violation.signature(), "liveness/service");
-    assert!(violation.story[0].contains(" did not succeed"), "{violation:?}");
+    assert_eq!(violation.signature(), "liveness/latency");
 }

@@ -39,6 +39,7 @@ pub(crate) fn descriptor() -> ProtocolType {
         "MapReduce on `files`, with re-execution, speculative attempts and atomic output commit (Dean & Ghemawat 2004)";
     let tolerates = "the same faults as `files`, except permanent partitions";
     let protocol = Protocol::<MapReduce>::new("mapreduce", doc, config)
+        .built_in()
         .params(PARAMS)
         .check(errors)
         .messages(MESSAGES)

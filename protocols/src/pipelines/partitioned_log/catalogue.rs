@@ -97,6 +97,7 @@ pub(crate) fn descriptor() -> ProtocolType {
     let protocol = Protocol::<Server>::new("partitioned-log", doc, |args| {
         config(args).expect("the loader has checked the parameters")
     })
+    .built_in()
     .params(PARAMS)
     .check(errors)
     .tunable(TUNABLE)

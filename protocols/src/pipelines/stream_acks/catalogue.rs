@@ -30,6 +30,7 @@ pub(crate) fn descriptor() -> ProtocolType {
     let doc = "at-least-once stream processing with tuple trees and ackers (Apache Storm)";
     let tolerates = "any temporary crashes, partitions and clock faults; the log server must keep its disk";
     let protocol = Protocol::<Part>::new("stream-acks", doc, config)
+        .built_in()
         .params(PARAMS)
         .check(errors)
         .messages(MESSAGES)

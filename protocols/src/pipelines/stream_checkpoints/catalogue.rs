@@ -31,6 +31,7 @@ pub(crate) fn descriptor() -> ProtocolType {
     let doc = "exactly-once stream processing with aligned checkpoints and a two-phase-commit sink (Apache Flink)";
     let tolerates = "any temporary crashes, partitions and clock faults; the log server must keep its disk";
     let protocol = Protocol::<Part>::new("stream-checkpoints", doc, config)
+        .built_in()
         .params(PARAMS)
         .check(errors)
         .messages(messages::KINDS)

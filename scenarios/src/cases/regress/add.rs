@@ -54,7 +54,7 @@ pub(crate) fn add(
         return Err(format!("error: {path} does not expect a violation, so it cannot be a regression case\n"));
     }
     let old = recorded(case);
-    let Comparison { replayed, run, cause, found } =
+    let Comparison { replayed, run, cause, found, .. } =
         compare(Runner::on_all_cores(), subject(case), Seed(old.seed), Outputs::NONE);
     if replayed.judgement() != Judgement::StillFails {
         let told = Case { replayed, path: quoted(&case.path) }.sentence();

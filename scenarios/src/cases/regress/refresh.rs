@@ -59,7 +59,7 @@ pub(crate) fn refresh(
 ) -> Result<(Case, Renewed), String> {
     let old = recorded(case);
     let subject = Subject { scenario: case, side: Side::Own };
-    let Comparison { replayed, run, cause, found } =
+    let Comparison { replayed, run, cause, found, .. } =
         compare(Runner::on_all_cores(), subject, Seed(old.seed), Outputs::PROVENANCE);
     let judged = Case { replayed, path: quoted(&case.path) };
     let Some(expects) = expects(&judged, &run, accept) else { return Ok((judged, Renewed::Refused)) };

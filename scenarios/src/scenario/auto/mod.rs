@@ -35,7 +35,6 @@ use shaketable_sim::run::Coverage;
 use shaketable_sim::swarm::{FaultModel, Swarm, Which, aimed};
 use shaketable_sim::time::{Instant, Span};
 
-use super::load::safeguards::EXTENSION_FACTOR;
 use super::{Scenario, Strategy};
 use schedule::Schedule;
 
@@ -74,6 +73,9 @@ pub(crate) const UNUSED: [&str; 3] = ["restarts", "stale-messages", "priorities"
 
 /// The times for recovery in [`Scenario::with_early_deadlines`], in failure detection timeouts.
 const EARLY_DEADLINES: [u64; 3] = [6, 12, 25];
+
+/// The recovery bound of a generated heal, as a multiple of the planned time after it.
+const EXTENSION_FACTOR: u64 = 5;
 
 /// `[swarm] without`.
 pub(crate) const WITHOUT: Param = Param {

@@ -95,6 +95,8 @@ fn default_nodes(
     plan: &Plan,
     workload: &'static WorkloadType,
 ) -> Option<usize> {
-    let fits = |&nodes: &usize| protocol.misfits(config, &Plan { nodes, ..plan.clone() }, (workload, None)).is_empty();
-    smallest_cluster(MOST_NODES, fits)
+    let misfits = |nodes: usize| protocol.misfits(config, &Plan { nodes, ..plan.clone() }, (workload, None));
+    // The time after the heal may still be lengthened.
+    smallest_cluster(MOST_NODES, |&nodes| misfits(nodes).is_empty())
+        .or_else(|| smallest_cluster(MOST_NODES, |&nodes| misfits(nodes).iter().all(|(key, _)| *key == "heal")))
 }

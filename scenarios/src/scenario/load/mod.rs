@@ -27,6 +27,7 @@ mod compose;
 mod diagnostics;
 mod expect;
 mod fault;
+mod heal;
 mod implied;
 mod level;
 mod minimal;
@@ -134,6 +135,12 @@ impl Parser<'_> {
         plan.faults = faults;
         let workload = workload?;
         let script = sections.script(workload);
+        self.leave_time_to_recover(&mut plan, &|plan| {
+            protocol
+                .misfits(&sections.config, plan, (workload, script.as_deref()))
+                .iter()
+                .all(|(key, _)| *key != "heal")
+        });
         self.validate_with_protocol(protocol, &sections.config, &plan, (workload, script.as_deref()));
         let (expect, seeds) = expected?;
         let scenario = Scenario {

@@ -11,10 +11,7 @@ use crate::runtime::Driver;
 const STORM_MESSAGES: u64 = 5_000;
 const PENDING_EVENTS: u64 = 50_000;
 
-/// A Rust protocol that makes progress gets this many times its default bound.
-pub(in crate::scenario) const EXTENSION_FACTOR: u64 = 5;
-
-fn set_default(args: &mut Args, key: Key, value: Value) {
+pub(super) fn set_default(args: &mut Args, key: Key, value: Value) {
     if args.get(key.name).is_none() {
         args.set(key.name, value);
     }
@@ -26,17 +23,7 @@ impl<'a> Parser<'a> {
         if let Some(slots) = self.runtime.driver().slots() {
             sections.clients.set("count", Value::Count(slots as u64));
         }
-        let states_bound = self.key_in("heal", "within").is_some();
-        if let Some(heal) = sections.heal.as_mut().filter(|heal| !states_bound && heal.get("within").is_none())
-            && let (Some(at), Some(duration)) = (span(heal, "at"), span(&sections.top, "duration"))
-        {
-            // A heal after the end is reported later.
-            let within = duration - at.min(duration);
-            heal.set("within", Value::Span(within));
-            if !self.runs_programs() {
-                set_default(heal, EXTEND_TO, Value::Span(within.times(EXTENSION_FACTOR)));
-            }
-        }
+        self.complete_heal(sections);
         if sections.is_saved_case {
             // An open loop without the key is older than round-robin assignment.
             if sections.clients.get("loop") == Some(&Value::Choice("open")) {
@@ -48,12 +35,6 @@ impl<'a> Parser<'a> {
             set_default(&mut sections.limits, STORM, Value::Count(STORM_MESSAGES));
             if self.key_in("limits", "pending").is_none() {
                 sections.limits.set("pending", Value::Count(PENDING_EVENTS));
-            }
-            if let Some(heal) = &mut sections.heal
-                && let (Some(within), Some(duration)) = (span(heal, "within"), span(&sections.top, "duration"))
-            {
-                let limit = if states_bound { within } else { self.runtime.recovery_bound().max(duration) };
-                set_default(heal, EXTEND_TO, Value::Span(limit));
             }
         }
     }
@@ -75,6 +56,8 @@ impl<'a> Parser<'a> {
         if let (Some(heal), Some(raw)) = (&sections.heal, self.key_in(EXTEND_TO.section, EXTEND_TO.name))
             && let (Some(within), Some(limit)) = (span(heal, "within"), span(heal, EXTEND_TO.name))
             && limit < within
+// A saved case states the rest of its run as `within`.
+&& !sections.is_saved_case
         {
             self.error(raw.error(format!("`extend-to` is shorter than `within`, which is {within}")));
         }

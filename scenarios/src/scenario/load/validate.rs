@@ -196,7 +196,7 @@ impl Parser<'_> {
                 {
                     let error =
                         name.error(format!("`{given}` is checked only after a heal, but the scenario has no `[heal]`"));
-                    self.error(error.help("add `[heal]` with `at` and `within`"));
+                    self.error(error.help("add `[heal]`"));
                 }
             }
         }

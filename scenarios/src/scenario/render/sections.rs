@@ -62,9 +62,13 @@ pub(super) fn sections(scenario: &Scenario, keeps_workload: bool) -> Vec<(&'stat
         for key in safeguards::KEYS.iter().filter(|key| key.section == *section) {
             clients.mix.get(key.stored).into_iter().for_each(|value| args.set(key.name, value.clone()));
         }
-        // A strategy may have raised `within` beyond the stored value.
-        if let Some(limit) = plan.extend_to().filter(|_| *section == safeguards::EXTEND_TO.section) {
-            args.set(safeguards::EXTEND_TO.name, Value::Span(limit));
+        let bound = plan.extend_to().and(plan.recovery_bound(scenario.protocol.hosted));
+        if let Some((heal, bound)) = heal.zip(bound).filter(|_| *section == safeguards::EXTEND_TO.section) {
+            args.set(safeguards::EXTEND_TO.name, Value::Span(bound));
+            // A stated `within` must not exceed the bound. It defaults to the rest of the run.
+            if bound < heal.within && heal.at + heal.within == Instant::ZERO + plan.duration {
+                args.remove("within");
+            }
         }
     }
     sections

@@ -103,7 +103,7 @@ fn renew(case: &Scenario, tables: &Tables) -> Result<Option<Scenario>, String> {
     if case.runtime.cost() == RunCost::Seconds {
         tell(&format!("note: {} no longer fails as recorded; searching its variations\n", case.path.display()));
     }
-    let Comparison { replayed, run, cause, found } =
+    let Comparison { replayed, run, cause, found, .. } =
         compare(Runner::on_all_cores(), Subject::own(case), Seed(recorded.seed), Outputs::NONE);
     let Some(found) = found.filter(|_| replayed.judgement() == Judgement::StillFails) else { return Ok(None) };
     let provenance = unlimited(Runner::UNLIMITED.provenance(Subject::own(&found), run.seed));

@@ -136,6 +136,7 @@ impl Hunt<'_> {
             missed_requirement: false,
             cause: None,
             restore: Restore::Unchecked,
+            waits: None,
         };
         self.cases.confirm(runner.until_interrupt(), &scenario, &mut attempt)?;
         if !attempt.deterministic || attempt.run.digest != digest {

@@ -36,7 +36,9 @@ impl Core<'_> {
     /// Calls `drive`, which runs the core to its end, and concludes the run.
     pub(in crate::world) fn attempt<S: Spec>(mut self, drive: &mut dyn FnMut(&mut Self)) -> Attempt<S> {
         let (verdict, excuse, panic) = self.verdict_after(drive);
+        let was_violated = matches!(verdict, Verdict::Violation(_));
         let (run, diagnosis) = self.finish(verdict);
+        let excuse = excuse.filter(|_| was_violated || !matches!(run.verdict, Verdict::Violation(_)));
         Attempt { run, diagnosis, excuse, panic }
     }
 
@@ -134,7 +136,11 @@ impl<S: Spec> Blueprint<'_, S> {
             }
             Verdict::Pass | Verdict::AssumptionExceeded(_) => Verdict::AssumptionExceeded(why),
         };
-        (first.panic, first.diagnosis) = (None, Diagnosis { repetitions, ..Diagnosis::default() });
+        let waits = first.diagnosis.waits.take();
+        if let Some(exceeded) = waits.as_ref().and_then(|waits| waits.check(&plan, first.run.end)) {
+            first.run.verdict = Verdict::Violation(exceeded);
+        }
+        (first.panic, first.diagnosis) = (None, Diagnosis { repetitions, waits, ..Diagnosis::default() });
         (first, None)
     }
 }

@@ -42,7 +42,7 @@ impl Core<'_> {
                 is_finished: false,
             };
             self.hosted_mut().test_commands = Some(commands);
-            self.end = Instant::MAX;
+            self.set_end(Instant::MAX);
             self.push(self.now, Event::TestTick);
         }
     }

@@ -2,20 +2,20 @@
 //! [`Hosting`].
 
 use super::clients::Client;
-use super::liveness::MIN_FAILURES;
 use super::{Core, Event};
 use crate::id::{ClientId, Endpoint, NodeId, RequestId};
 use crate::network::Route;
 use crate::outcome::Abort;
 use crate::plan::Plan;
 use crate::protocol::hosting::{Hosting, Requirement};
-use crate::run::{Verdict, Violation};
+use crate::run::Verdict;
 use crate::slab::Handle;
 use crate::time::{Instant, Span};
 
 mod applications;
 mod commands;
 mod control;
+mod final_reads;
 mod programs;
 mod read_back;
 mod sites;
@@ -28,6 +28,9 @@ pub(super) use applications::demands_recovery;
 /// to the maximum. Each failing request costs CPU time, and shows nothing new.
 const BACKOFF_AFTER: Span = Span::secs(5);
 const MAX_BACKOFF: Span = Span::secs(2);
+
+/// Fewer writes may all fail by chance.
+const MIN_FAILURES: usize = 5;
 
 /// Everything that the core knows about programs.
 #[derive(Clone)]
@@ -146,34 +149,6 @@ impl Core<'_> {
         }
     }
 
-    /// Returns when clients start to read back all data, if they do.
-    #[inline]
-    pub(super) fn final_reads_start(&self) -> Option<Instant> {
-        self.hosting().filter(|_| self.operations.has_final_reads()).map(|_| self.recovery.reads_start)
-    }
-
-    /// Returns whether the final reads have begun, and prepares one for this client.
-    /// `Some(false)` means that none is missing.
-    #[cold]
-    #[inline(never)]
-    pub(super) fn prepare_final_read(&mut self, client: ClientId) -> Option<bool> {
-        let since = self.final_reads_start()?;
-        if self.now < since {
-            self.prepare_read_back(client);
-            return None;
-        }
-        let missing = self.missing_reads(since, Some(client))?;
-        // A client whose last request has failed repeats a read, or it could never count as served.
-        let is_unserved = self.clients[client.index()].unserved_since.is_some();
-        Some(missing > 0 || (is_unserved && self.missing_reads(Instant::MAX, Some(client))? > 0))
-    }
-
-    fn missing_reads(&mut self, since: Instant, client: Option<ClientId>) -> Option<usize> {
-        let machines = &self.machines;
-        let runs = |node: NodeId| machines[node.index()].up && !machines[node.index()].is_paused();
-        self.operations.missing_reads(since, &runs, client)
-    }
-
     /// Returns whether a cluster that does not serve its clients violates liveness.
     pub(super) fn checks_liveness(&self) -> bool {
         self.hosting().is_none_or(|hosting| hosting.checks_liveness)
@@ -200,9 +175,8 @@ impl Core<'_> {
             || self.healed.as_ref().is_some_and(|healed| healed.invariant_failed);
         let applies = |required: &&Requirement| verdict == Verdict::Pass || (stalled && required.explains_stall);
         let is_missed = |required: &&Requirement| self.coverage.milestones.get(required.milestone) == Some(&0);
-        let has_faults = self.injector.injected().iter().any(|fault| fault.acted > 0);
         match (hosting.required.iter().filter(applies).find(is_missed), verdict) {
-            (Some(missed), Verdict::Violation(mut violation)) if has_faults => {
+            (Some(missed), Verdict::Violation(mut violation)) if self.has_effective_fault() => {
                 self.diagnosis.missed_requirement = true;
                 violation.story.push(format!(
                     "a run without faults reaches a milestone that this one never did: {}",
@@ -214,93 +188,30 @@ impl Core<'_> {
                 (self.diagnosis.abort, self.diagnosis.missed_requirement) = (Some(Abort::CannotSimulate), true);
                 Verdict::Inconclusive(format!("{} this scenario: {}", Abort::CannotSimulate, missed.otherwise))
             }
-            (None, Verdict::Pass) => match self.check_final_reads().or_else(|| self.check_writes()) {
-                Some(verdict) => self.unless_outage(verdict, has_faults),
-                None => Verdict::Pass,
-            },
-            (None, verdict) => self.unless_outage(verdict, has_faults),
+            (None, Verdict::Pass) => self.check_final_reads().or_else(|| self.check_writes()).unwrap_or(Verdict::Pass),
+            (None, verdict) => verdict,
         }
-    }
-
-    /// Replaces an inconclusive verdict if faults have left the cluster without reads or writes.
-    fn unless_outage(&mut self, verdict: Verdict, has_faults: bool) -> Verdict {
-        if !has_faults || !matches!(verdict, Verdict::Inconclusive(_)) || self.diagnosis.abort.is_some() {
-            return verdict;
-        }
-        let replicas: Vec<Verdict> = NodeId::all(self.plan.nodes).filter_map(|node| self.check_replica(node)).collect();
-        let outages = [false, true].into_iter().filter_map(|is_read| self.check_any_succeeds(is_read));
-        outages.chain(replicas).find(|outage| matches!(outage, Verdict::Violation(_))).unwrap_or(verdict)
-    }
-
-    /// Returns a verdict if a final read must come from this node, and the node serves no reads.
-    fn check_replica(&mut self, node: NodeId) -> Option<Verdict> {
-        let (healed, since) = (self.healed.as_ref()?.at, self.final_reads_start()?);
-        let unpinned = self.operations.missing_reads(since, &|_| false, None)?;
-        let is_needed = self.operations.missing_reads(since, &|other| other == node, None)? > unpinned;
-        // A permanent fault may keep the node from serving.
-        if !is_needed || self.injector.in_force().next().is_some() {
-            return None;
-        }
-        let history = (0..self.operations.len()).rev().map(|index| self.operations.get(index));
-        let reads = history.filter(|read| read.is_read && read.node == node && read.invoked >= healed);
-        let failed: Vec<Instant> = reads.take_while(|read| !read.returned).map(|read| read.invoked).collect();
-        let first = *failed.last().filter(|_| failed.len() >= MIN_FAILURES)?;
-        let story = format!("none of the {} reads from {node} since {first} has succeeded", failed.len());
-        Some(self.outage(failed[0].since(first), self.with_node_names(&story)))
-    }
-
-    /// A healed cluster whose data was not read back has not passed.
-    pub(super) fn check_final_reads(&mut self) -> Option<Verdict> {
-        let (served, since) = (self.healed.as_ref()?.served, self.final_reads_start()?);
-        let missing = self.missing_reads(since, None).filter(|&missing| missing > 0)?;
-        let first_request = self.clients.iter().filter_map(|client| client.unserved_since).min().unwrap_or(self.now);
-        Some(match served < since {
-            true => self.outage(
-                self.now.since(served.max(first_request)),
-                format!("no operation has succeeded since {served}"),
-            ),
-            false => Verdict::Inconclusive(format!(
-                "{missing} final reads did not complete; raise `give-up` in [clients], or use fewer keys"
-            )),
-        })
     }
 
     /// A cluster that serves only reads has not passed: any history of it is linearizable.
-    pub(super) fn check_writes(&self) -> Option<Verdict> {
-        self.check_any_succeeds(false).or_else(|| self.check_writes_continue())
-    }
-
-    /// Returns a verdict if writes have stopped after the heal. The original bound detects that, so
-    /// that an extension cannot turn the outage into a pass.
-    fn check_writes_continue(&self) -> Option<Verdict> {
-        let heal = self.plan.heal.filter(|_| !self.has_test_commands())?;
-        let (lasted, story) = self.writes_stopped(heal.within.min(self.recovery.within), &|_| true)?;
-        let bound = heal.at + self.plan.extend_to().unwrap_or(heal.within);
-        Some(match self.plan.clients.until().filter(|&until| until < bound) {
-            Some(until) => Verdict::Inconclusive(format!(
-                "{story}, but the clients stopped at {until}, before the recovery bound at {bound}; raise or remove \
-                 `until` in [clients]"
-            )),
-            None => self.outage(lasted, story),
-        })
-    }
-
-    /// Returns a verdict if all reads, or all writes, have failed since the heal.
-    fn check_any_succeeds(&self, is_read: bool) -> Option<Verdict> {
+    fn check_writes(&self) -> Option<Verdict> {
         let since = self.healed.as_ref().map_or(Instant::ZERO, |healed| healed.at);
-        let (lasted, story) = self.unanswered(is_read, since, &|_| true).filter(|_| !self.has_test_commands())?;
-        Some(self.outage(lasted, story))
+        let count = self.failures(false, since).filter(|&count| count >= MIN_FAILURES && !self.has_test_commands())?;
+        Some(Verdict::Inconclusive(format!("none of the {count} writes since {since} has succeeded")))
     }
 
-    /// An outage after the heal is a violation if it lasts for half of the time to recover.
-    fn outage(&self, lasted: Span, story: String) -> Verdict {
-        match self.plan.heal.filter(|_| self.healed.is_some() && self.checks_liveness()) {
-            Some(heal) if lasted.times(2) >= self.recovery.within => {
-                let story = vec![format!("the faults ended at {}, but {story}", heal.at)];
-                Verdict::Violation(Violation::new("liveness", "service", self.now, story))
-            }
-            _ => Verdict::Inconclusive(format!("{story}; a longer run would show whether the cluster recovers")),
-        }
+    /// Returns whether only reads or only writes ever succeed, without any fault. The client is then
+    /// more likely at fault than the cluster.
+    pub(super) fn lacks_operation_class(&self) -> bool {
+        let always_fails = |is_read| self.failures(is_read, Instant::ZERO) > Some(0);
+        self.hosted.is_some() && !self.has_effective_fault() && always_fails(true) != always_fails(false)
+    }
+
+    /// Returns the number of reads, or of writes, since a time, unless one of them has succeeded.
+    fn failures(&self, is_read: bool, since: Instant) -> Option<usize> {
+        let history = (0..self.operations.len()).rev().map(|index| self.operations.get(index));
+        let mut class = history.take_while(|op| op.invoked >= since).filter(|op| op.is_read == is_read);
+        class.try_fold(0, |count, op| (!op.returned).then_some(count + 1))
     }
 
     /// Adds a note of a node to the trace. The log lines of a program are part of the digest.

@@ -29,7 +29,7 @@ impl Core<'_> {
         }
     }
 
-    pub(in crate::world) fn verifies_recovery(&self) -> bool {
+    fn verifies_recovery(&self) -> bool {
         self.hosting().is_some_and(|hosting| hosting.verifies_recovery)
     }
 }

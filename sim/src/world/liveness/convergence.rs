@@ -4,6 +4,7 @@ use crate::check::invariant::InvariantViolation;
 use crate::id::{NodeId, OpId};
 use crate::plan::guarantee::CONVERGENCE;
 use crate::run::Verdict;
+use crate::time::Instant;
 use crate::world::Core;
 
 /// Maximum number of updates that a violation names.
@@ -14,7 +15,9 @@ impl Core<'_> {
     pub(in crate::world) fn check_convergence(&mut self) -> Verdict {
         let plan = self.plan;
         let applies = self.traits.converges && plan.check.enables(CONVERGENCE) && plan.convergence_obstacle().is_none();
-        let Some(heal) = plan.heal.filter(|_| applies) else { return Verdict::Pass };
+        if !applies {
+            return Verdict::Pass;
+        }
         let recovered = self.healed.as_ref().map(|healed| &healed.recovered);
         let is_compared = |node: &NodeId| self.machines[node.index()].up && recovered.is_some_and(|n| n.contains(node));
         let replicas: Vec<NodeId> = self.replicas().into_iter().filter(is_compared).collect();
@@ -22,22 +25,19 @@ impl Core<'_> {
             return Verdict::Inconclusive("convergence needs two healthy replicas after the heal".to_owned());
         }
         let Some(differences) = self.nodes().divergence(&replicas) else { return Verdict::Pass };
-        // Operations that were pending at `until` shorten the quiet time.
-        let active = self.clients.iter().map(|client| client.waits_for().map_or(client.gave_up, |_| self.end));
-        let quiet_from = active.chain(self.healed.as_ref().map(|healed| healed.served)).fold(heal.at, Ord::max);
-        let quiet = self.end.since(quiet_from);
-        if quiet < heal.within {
-            return Verdict::Inconclusive(format!(
-                "the replicas differ, but clients were active until {quiet_from}, less than `within` before the end; \
-                 increase `duration`"
-            ));
-        }
+        let quiet = self.end.since(self.quiet_since());
         let story = format!("{differences}\nthere were no faults and no client operations in the last {quiet}");
         let mut violation = InvariantViolation::new(CONVERGENCE, story);
         violation.about = self.updates_in(differences.split_once('\n').map_or("", |(_, details)| details));
         self.with_nodes(|nodes, core| core.on_invariant_violation(nodes, None, violation));
         self.healed.iter_mut().for_each(|healed| healed.invariant_failed = true);
         self.verdict.take().unwrap_or(Verdict::Pass)
+    }
+
+    /// Returns when the last operation ended, or the heal if that was later.
+    pub(super) fn quiet_since(&self) -> Instant {
+        let active = self.clients.iter().map(|client| client.waits_for().map_or(client.gave_up, |_| self.end));
+        active.chain(self.healed.as_ref().map(|healed| healed.served)).max().unwrap_or_default()
     }
 
     /// Returns the latest updates whose values occur in a text, so that reports can show them. The

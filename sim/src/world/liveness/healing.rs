@@ -1,11 +1,8 @@
-//! The heal, and the demand for progress after it.
+//! The heal, and the nodes that must recover after it.
 //!
 //! - The heal ends every fault in force, except permanent ones.
 //! - Permanent faults stay as long as the core, the healthy and connected nodes, is a quorum.
-//! - Then, within a bound, every client must be served, and every member that is able to must
-//!   catch up with the entries decided before the heal. Clients must be served until the run ends.
-//! - A change of the members that an operator has asked for must be over by then, too, or by the
-//!   end of the run if it waited for a server that was slow just then.
+//! - A permanent delay from time 0 describes the environment, and always stays.
 //!
 //! Without a heal, faults that end now and then by themselves would hide a cluster that has
 //! deadlocked.
@@ -20,10 +17,10 @@ use super::reachability::CutOff;
 use crate::faults::hosted::Control;
 use crate::id::{ClientId, Endpoint, NodeId};
 use crate::network::Network;
-use crate::node::{Cluster, Observation, Role, VoterSet};
+use crate::node::VoterSet;
 use crate::run::Verdict;
 use crate::sort::CompactSort;
-use crate::time::{Instant, Span};
+use crate::time::Instant;
 use crate::world::Core;
 
 /// The demands on the cluster after a heal.
@@ -32,38 +29,20 @@ pub(in crate::world) struct Healed {
     pub(in crate::world) at: Instant,
     /// When a client was last answered since.
     pub(in crate::world) served: Instant,
-    /// When a write last succeeded since.
-    pub(in crate::world) written: Option<Instant>,
-    /// When a lagging node last applied entries from before the heal.
-    pub(super) caught_up: Instant,
-    /// When the recovery bound of a Rust protocol was last extended.
-    pub(super) extended: Option<Instant>,
     /// The members at the heal.
-    members: BTreeSet<NodeId>,
+    pub(super) members: BTreeSet<NodeId>,
     /// The nodes that had lost data at the heal. Restoring them has no deadline.
     damaged: BTreeSet<NodeId>,
-    /// Number of entries that each node had applied at the heal.
-    applied: Vec<u64>,
+    /// The most entries that each node has applied since the heal, until it has caught up.
+    pub(super) applied: Vec<u64>,
     /// Number of log entries that they must catch up with.
-    commit: u64,
-    /// Whether a change of the members was still in progress when the bound had passed, although
-    /// nothing was in its way.
-    pub(in crate::world) changing: bool,
+    pub(super) commit: u64,
     /// The nodes that had to recover, once they have.
     pub(super) recovered: BTreeSet<NodeId>,
     /// Whether an invariant that is checked after the heal has failed.
     pub(in crate::world) invariant_failed: bool,
     /// Whether permanent cuts left the leader without the other nodes that the service needs.
     pub(in crate::world) service_blocked: bool,
-}
-
-impl Healed {
-    /// Records that a node has advanced beyond `applied` entries.
-    pub(in crate::world) fn note_advance(&mut self, applied: u64, now: Instant) {
-        if applied < self.commit {
-            self.caught_up = now;
-        }
-    }
 }
 
 impl Core<'_> {
@@ -79,6 +58,7 @@ impl Core<'_> {
         // A quorum must be able to work: permanent faults are ended, the latest first, until one
         // can.
         let views = self.membership_views();
+        self.normal_delay = self.unavoidable_delay();
         let (health, core) = loop {
             let health = self.expected_health();
             let core = self.core(&health);
@@ -100,18 +80,15 @@ impl Core<'_> {
         self.healed = Some(Healed {
             at: self.now,
             served: self.now,
-            written: None,
-            caught_up: self.now,
-            extended: None,
             members: nodes().filter(|&node| views.all_include(node)).collect(),
             damaged: nodes().filter(|&node| self.is_lost(node)).collect(),
-            applied: self.machines.iter().map(|machine| machine.observation.applied).collect(),
+            applied: self.machines.iter().map(|machine| u64::from(machine.up) * machine.observation.applied).collect(),
             commit: commit.unwrap_or(0),
-            changing: false,
             recovered: BTreeSet::new(),
             invariant_failed: false,
             service_blocked: false,
         });
+        self.start_rule();
         NodeId::all(self.plan.nodes).for_each(|node| self.announce_heal(node));
         self.start_read_back();
     }
@@ -136,61 +113,16 @@ impl Core<'_> {
         connected(&self.fit(health) - &healed.damaged, health.faulty_links().collect())
     }
 
-    /// The bound has passed: fails the run if a client is not served or a member has not caught up.
-    #[cold]
-    #[inline(never)]
-    pub(in crate::world) fn check_recovery(&mut self) {
-        self.mark(12, 0, 0);
-        let Some(healed) = self.healed.clone() else { return };
-        if !self.checks_liveness() {
-            return self.check_protocol_after_heal(&|_| true);
-        }
-        // Asked again, because the voter sets of the heal may have been replaced since.
-        let (views, health) = (self.membership_views(), self.observed_health());
-        let core = self.core_since(&healed, &health);
-        if let Some(voters) = views.without_quorum(&core) {
-            return self.on_lost_quorum(&core, voters);
-        }
-        let cut_off = self.cut_off_from_leaders(&health, &core);
-        let unserved = if self.bound_outlasts_workload() {
-            Vec::new()
-        } else {
-            self.unserved(&healed, &core, &cut_off, self.recovery.within)
-        };
-        let members: BTreeSet<NodeId> =
-            healed.members.iter().copied().filter(|&node| views.all_include(node)).collect();
-        let mut required = self.required_nodes(&healed, &health, &cut_off, &members);
-        let catching_up: BTreeSet<NodeId> =
-            members.iter().copied().filter(|&n| self.is_catching_up(&healed, n)).collect();
-        required = &required - &catching_up;
-        let is_behind = |node: &NodeId| {
-            let machine = &self.machines[node.index()];
-            let lags = members.contains(node) && machine.observation.applied < healed.commit;
-            let needed = members.contains(node) || views.others.iter().any(|set| set.members.contains(node));
-            lags || (needed && !machine.up)
-        };
-        let behind: Vec<NodeId> = required.iter().copied().filter(is_behind).collect();
-        if unserved.is_empty() && behind.is_empty() {
-            let changing = self.unfinished_change(&healed).is_some();
-            let (recovered, service_blocked) = (required.clone(), cut_off.blocks_service);
-            self.healed = Some(Healed { changing, recovered, service_blocked, ..healed });
-            return self.check_protocol_after_heal(&|node| required.contains(&node));
-        }
-        if behind.is_empty() && views.without_quorum(&(&core - &catching_up)).is_some() {
-            let nodes = names(catching_up.iter());
-            let why = format!("a quorum needs {nodes}, whose backlog takes longer to process than `within` in [heal]");
-            return self.stop(Verdict::Inconclusive(why));
-        }
-        let current = core.iter().copied().filter(|node| !behind.contains(node)).collect();
-        let lag_explains_all = unserved.is_empty() || views.without_quorum(&current).is_some();
-        if !(lag_explains_all && self.wait_for_snapshots(&behind)) {
-            self.blame(&healed, &unserved, &behind);
-        }
+    /// Ends the run unless the healthy nodes are a quorum. Returns whether they are.
+    pub(super) fn require_quorum(&mut self) -> bool {
+        let Some(healed) = &self.healed else { return true };
+        let (views, core) = (self.membership_views(), self.core_since(healed, &self.observed_health()));
+        views.without_quorum(&core).inspect(|voters| self.on_lost_quorum(&core, voters)).is_none()
     }
 
     /// Returns the nodes that must have recovered. Under a stable leader, a member needs only its
     /// link to that leader. Otherwise it needs links to all the other required nodes.
-    fn required_nodes(
+    pub(super) fn required_nodes(
         &self,
         healed: &Healed,
         health: &Health,
@@ -206,18 +138,6 @@ impl Core<'_> {
         }
         required.retain(|&node| !cut_off.has_node(node));
         required
-    }
-
-    /// Returns whether a node lags only because of the size of its backlog: it is still advancing,
-    /// and has averaged at least one entry in two round trips since the heal.
-    fn is_catching_up(&self, healed: &Healed, node: NodeId) -> bool {
-        let machine = &self.machines[node.index()];
-        let gained = machine.observation.applied.saturating_sub(healed.applied[node.index()]);
-        let round_trip = self.plan.network.delay.longest().times(2) + self.plan.disk.sync.longest();
-        let slowest = round_trip + self.added_latency().times(3);
-        machine.observation.applied < healed.commit
-            && self.now.since(machine.advanced) <= slowest.times(10).max(self.mild_latency().times(20))
-            && slowest.times(2).times(gained) >= self.now.since(healed.at)
     }
 
     /// The core is no quorum of these voters. That is a violation unless faults explain it.
@@ -240,61 +160,9 @@ impl Core<'_> {
         )));
     }
 
-    /// Returns a description of a change of the members that has not come to an end, although an
-    /// operator has asked for one and every server that it needs is well. One that only a node
-    /// outside the core knows of has never begun for the others.
-    pub(in crate::world) fn unfinished_change(&self, healed: &Healed) -> Option<String> {
-        self.reconfigured?;
-        let core = self.core_since(healed, &self.expected_health());
-        let half = Span::nanos(self.now.since(healed.at).as_nanos() / 2);
-        // Without new writes, nothing overwrites a deposed leader's abandoned proposal.
-        let is_idle = self.plan.clients.until().is_some_and(|until| until <= self.now)
-            || core.iter().all(|node| self.now.since(self.machines[node.index()].advanced) >= half);
-        let leads = |node: &NodeId| self.machines[node.index()].observation.role == Role::Leader;
-        let counts = |node: &NodeId| core.contains(node) && (!is_idle || leads(node) || !core.iter().any(leads));
-        // Different keys may have different voters without any change.
-        let views = self.views_of(Cluster { keys: 1, ..self.cluster() }, &counts);
-        let stuck = self.reconfigured.is_some_and(|at| self.now.since(at) >= half);
-        let (one, other) = views.in_progress().filter(|_| stuck)?;
-        // A node that is sent snapshots may need time without end, if the log grows as fast as it
-        // learns. One that keeps up lacks no more than what clients have just asked for.
-        let keeps_up = |node: &NodeId| {
-            let Observation { role, applied, .. } = self.machines[node.index()].observation;
-            let just_asked = if role == Role::Learner { 0 } else { self.plan.clients.count as u64 };
-            self.coverage.commits.saturating_sub(applied) <= just_asked
-        };
-        let mut needed = views.voter_sets.iter().flatten().flat_map(|voters| &voters.members);
-        let well = needed.all(|node| core.contains(node) && keeps_up(node));
-        well.then(|| {
-            format!(
-                "the faults ended at {}; {} later a membership change is still in progress: both {} and {} are active \
-                 configurations",
-                healed.at,
-                self.now.since(healed.at),
-                names(one.members.iter()),
-                names(other.members.iter())
-            )
-        })
-    }
-
-    /// Fails the run, because these clients are not served or these nodes have not caught up.
-    pub(in crate::world) fn blame(&mut self, healed: &Healed, unserved: &[ClientId], behind: &[NodeId]) {
-        let property = if unserved.is_empty() { "catch-up" } else { "service" };
-        let mut story = vec![format!(
-            "the faults ended at {}; {} later the cluster has not recovered",
-            healed.at,
-            self.now.since(healed.at)
-        )];
-        story.extend(unserved.iter().take(3).map(|&client| self.describe_unserved(client)));
-        story.extend(behind.iter().take(3).map(|&node| self.describe_lagging(node, healed.commit)));
-        let up: Vec<NodeId> = NodeId::all(self.plan.nodes).filter(|node| self.machines[node.index()].up).collect();
-        story.push(describe_reachability(&up, &self.network));
-        self.fail("liveness", property.to_owned(), story);
-    }
-
     /// The cluster has recovered: checks what the protocol itself demands after a heal. Not all
     /// nodes of the core need be members.
-    fn check_protocol_after_heal(&mut self, included: &dyn Fn(NodeId) -> bool) {
+    pub(super) fn check_protocol_after_heal(&mut self, included: &dyn Fn(NodeId) -> bool) {
         self.with_nodes(|nodes, world| {
             if let Err(breach) = nodes.after_heal(world, included) {
                 world.on_invariant_violation(nodes, None, breach);
@@ -312,16 +180,11 @@ impl Core<'_> {
                 waiting.invoked,
                 state.target()
             ),
-            None => {
-                format!(
-                    "{client} has received no response since {} and gave up",
-                    state.unserved_since.unwrap_or(self.now)
-                )
-            }
+            None => format!("{client} gave up its last operation at {}", state.gave_up),
         }
     }
 
-    fn describe_lagging(&self, node: NodeId, commit: u64) -> String {
+    pub(super) fn describe_lagging(&self, node: NodeId, commit: u64) -> String {
         let machine = &self.machines[node.index()];
         if !machine.up {
             return self.with_node_names(&format!("{node} is down"));

@@ -48,6 +48,14 @@ fn has_acted((_, fault, _): &InForce<'_>) -> bool {
     fault.acted > 0
 }
 
+fn is_environment((_, fault, action): &InForce<'_>) -> bool {
+    let is_delay = matches!(
+        action,
+        Impact::Links { rule: LinkRule::Slow(_), .. } | Impact::Disk { trouble: DiskTrouble::Slow(_), .. }
+    );
+    is_delay && fault.is_constant()
+}
+
 fn is_selective(action: &Impact) -> bool {
     matches!(action, Impact::Links { about, .. } if *about != MessageFilter::default())
 }
@@ -139,11 +147,11 @@ impl Core<'_> {
         Span::nanos((self.patience().as_nanos() / 20).min(of_recovery))
     }
 
-    /// Returns a bound on the latency that the faults in force add to a healthy node or link.
-    pub(super) fn added_latency(&self) -> Span {
-        let latencies =
-            self.burdens(has_acted).into_iter().map(|(.., burden)| burden.latency + burden.queue.unwrap_or_default());
-        latencies.max().unwrap_or_default().min(self.mild_latency())
+    /// Returns the longest delay of the environment, if those delays spare no quorum. They are then
+    /// normal, and the protocol must recover despite them.
+    pub(super) fn unavoidable_delay(&self) -> Option<Span> {
+        let longest = self.burdens(is_environment).into_iter().map(|(.., burden)| burden.latency).max()?;
+        self.membership_views().without_quorum(&self.core(&self.health(is_environment))).map(|_| longest)
     }
 
     /// Returns the fault that the heal ends next: the latest on a node or link that is not healthy.
@@ -153,7 +161,8 @@ impl Core<'_> {
             let harmful = self.burdens(counts).into_iter().filter(|(part, ..)| health.grade(*part) != Grade::Healthy);
             harmful.map(|(_, fault, _)| fault).max()
         };
-        latest(|(_, fault, action)| fault.acted == 0 && is_selective(action)).or_else(|| latest(|_| true))
+        latest(|one @ (_, fault, action)| fault.acted == 0 && is_selective(action) && !is_environment(one))
+            .or_else(|| latest(|one| !is_environment(one)))
     }
 
     /// Grades the cluster for the time to come: every fault in force may yet have an effect.
@@ -173,13 +182,18 @@ impl Core<'_> {
 
     /// Returns the faults in force that degrade a node or a link.
     pub(in crate::world) fn degrading_faults(&self) -> Vec<usize> {
-        self.observed_health().degrading.into_iter().map(|(_, fault)| fault).collect()
+        // No protocol can be required to work if a round trip outlasts its timeout.
+        let is_excessive = self.normal_delay.is_some_and(|delay| delay.times(2) > self.patience());
+        let delays = self.injector.in_force().filter(|one| is_excessive && is_environment(one));
+        let degrading = self.observed_health().degrading.into_iter().map(|(_, fault)| fault);
+        degrading.chain(delays.map(|(index, ..)| index)).collect()
     }
 
     /// Returns the effect of each fault in force on each of its parts.
     fn burdens(&self, counts: fn(&InForce<'_>) -> bool) -> Vec<(Part, usize, Burden)> {
         let mut burdens = Vec::new();
-        for (index, fault, action) in self.injector.in_force().filter(counts) {
+        let is_normal = |one: &InForce<'_>| self.normal_delay.is_some() && is_environment(one);
+        for (index, fault, action) in self.injector.in_force().filter(|one| counts(one) && !is_normal(one)) {
             if let Impact::Links { rule, about, links } = action {
                 burdens.extend(links.iter().map(|&link| (link, index, self.link_burden(link, *rule, about))));
             } else if !demands_recovery(fault, action) {

@@ -1,11 +1,11 @@
 //! Liveness checks.
 //!
 //! - `progress` requires a connected quorum to serve while faults are active.
-//! - `healing` ends the faults and requires the cluster to recover.
-//! - `service` requires it to serve every client from then on.
-//! - `stability` requires it to keep its leader, and `snapshot_loop` its followers to keep up.
-//! - `extension` gives programs more time to recover, and `starvation` a protocol that still serves
-//!   some clients.
+//! - `healing` ends the faults.
+//! - `rule` bounds every wait from then on, and `recovery` applies it to the cluster.
+//! - `overtime` continues the run until its waits have ended, with the requests of `repetition`.
+//!   `planned_end` omits an uneventful overtime from the results.
+//! - `stability` requires the cluster to keep its leader, and `snapshot_loop` its followers to keep up.
 //! - `convergence` compares the replicas at the end of the run.
 //! - `deadlock` detects a cluster that has stopped, in runs without a heal.
 //! - `health` grades nodes and links, and `reachability` exempts the nodes and clients that are cut
@@ -14,20 +14,22 @@
 
 mod convergence;
 mod deadlock;
-mod extension;
 mod healing;
 mod health;
+mod overtime;
+mod planned_end;
 mod progress;
 mod reachability;
+mod recovery;
 mod release;
-mod service;
+mod repetition;
+mod rule;
 mod snapshot_loop;
 mod stability;
-mod starvation;
 
 pub(super) use deadlock::Silence;
-pub(super) use extension::Recovery;
 pub(super) use healing::Healed;
+pub(super) use overtime::Recovery;
 pub(super) use progress::Progress;
-pub(super) use service::MIN_FAILURES;
+pub(super) use rule::Party;
 pub(super) use snapshot_loop::{MIN_JUMP, OutdatedSnapshots};

@@ -29,7 +29,8 @@ impl Core<'_> {
     #[cold]
     #[inline(never)]
     pub(in crate::world) fn note_large_advance(&mut self, node: NodeId, before: u64, applied: u64) {
-        let round_trip = self.plan.network.delay.longest().times(2) + self.plan.disk.sync.longest();
+        let delay = self.plan.network.delay.longest() + self.normal_delay.unwrap_or_default();
+        let round_trip = delay.times(2) + self.plan.disk.sync.longest();
         let machine = &mut self.machines[node.index()];
         // Large batches of a log follow each other within a round trip.
         let is_slow = self.now.since(machine.advanced) >= round_trip.times(20);

@@ -21,7 +21,7 @@ impl Core<'_> {
     /// A node has become leader.
     #[cold]
     pub(in crate::world) fn note_election(&mut self, leader: NodeId) {
-        if self.stable_from().is_some_and(|from| self.now >= from) {
+        if self.stable_from().is_some_and(|from| (from..=Instant::ZERO + self.plan.duration).contains(&self.now)) {
             self.late_elections.push((self.now, leader));
         }
     }

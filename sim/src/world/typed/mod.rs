@@ -187,6 +187,7 @@ impl<N: Node> Nodes for Typed<'_, N> {
         Traits {
             connected: N::CONNECTED,
             copyable: N::COPYABLE,
+            is_built_in: self.hooks.is_built_in,
             limits_membership_changes: self.hooks.limits_membership_changes,
             several_logs: N::has_several_logs(self.config),
             syncs_at_boot: self.hooks.syncs_at_boot,

@@ -1,0 +1,67 @@
+//! The defaults of `[heal]`.
+
+use shaketable_sim::param::{Raw, RawKind, Value};
+use shaketable_sim::plan::Plan;
+use shaketable_sim::plan::safeguards::EXTEND_TO;
+use shaketable_sim::time::{Instant, Span};
+
+use super::safeguards::set_default;
+use super::sections::Sections;
+use super::{Parser, span};
+
+/// Returns a time, or the upper end of a range. Errors are reported when the fault is read.
+fn upper_end(raw: &Raw) -> Option<Span> {
+    match &raw.kind {
+        RawKind::Text(text) => text.parse().ok(),
+        RawKind::List(ends) => upper_end(ends.last()?),
+        _ => None,
+    }
+}
+
+impl Parser<'_> {
+    /// Fills in the omitted keys. In a plan, `within` ends inside the run, and `extend-to` holds a
+    /// bound that differs from it.
+    pub(super) fn complete_heal(&self, sections: &mut Sections) {
+        let (Some(heal), Some(duration)) = (&mut sections.heal, span(&sections.top, "duration")) else { return };
+        let states = |key| self.key_in("heal", key).is_some();
+        if heal.get("at").is_none() && !states("at") {
+            heal.set("at", Value::Span(self.default_heal_time(duration)));
+        }
+        // A heal after the end is reported later.
+        let Some(rest) = span(heal, "at").map(|at| duration - at.min(duration)) else { return };
+        let is_new_program = self.runs_programs() && !sections.is_saved_case;
+        let (within, bound) = match span(heal, "within").filter(|_| states("within")) {
+            Some(within) if within > rest && !states("at") => (rest, Some(within)),
+            Some(within) => (within, is_new_program.then_some(within)),
+            None if self.runs_programs() => (rest, is_new_program.then(|| self.runtime.recovery_bound().max(duration))),
+            None => (rest, Some(self.runtime.recovery_bound())),
+        };
+        heal.set("within", Value::Span(within));
+        bound.into_iter().for_each(|bound| set_default(heal, EXTEND_TO, Value::Span(bound)));
+    }
+
+    /// Returns 60% of the duration, or a later time that lets the stated faults run their course.
+    fn default_heal_time(&self, duration: Span) -> Span {
+        let usual = Span::nanos(duration.as_nanos() / 5 * 3);
+        let Some(RawKind::List(faults)) = self.root.get("fault").map(|raw| &raw.kind) else { return usual };
+        let end = |fault: &Raw| {
+            let time = |key| upper_end(fault.get(key)?);
+            let halfway = |start: Span| Span::nanos(start.as_nanos().midpoint(duration.as_nanos()));
+            let stated = time("until").or_else(|| Some(time("at")? + time("for")?));
+            stated.or_else(|| time("at").or(time("since")).filter(|&start| start >= usual).map(halfway))
+        };
+        let ends = faults.iter().flat_map(Raw::entries).filter_map(|entry| end(&entry.value));
+        ends.fold(usual, Ord::max).min(duration - Span::millis(1).min(duration))
+    }
+
+    /// Lengthens a run with the default bound until it `fits` the protocol, whose invariants may
+    /// need more time after the heal than the duration leaves.
+    pub(super) fn leave_time_to_recover(&self, plan: &mut Plan, fits: &dyn Fn(&Plan) -> bool) {
+        let Some(bound) = plan.extend_to().filter(|_| !self.runs_programs()) else { return };
+        let is_fixed = ["at", "within"].iter().all(|key| self.key_in("heal", key).is_some());
+        while let Some(mut heal) = plan.heal.filter(|heal| !is_fixed && heal.within < bound && !fits(plan)) {
+            heal.within = heal.within.times(2).max(Span::secs(1)).min(bound);
+            (plan.heal, plan.duration) = (Some(heal), heal.at.since(Instant::ZERO) + heal.within);
+        }
+    }
+}

@@ -1,0 +1,178 @@
+//! Applies the [rule](super::rule) to a cluster: decides who is exempt, and describes violations.
+
+use std::collections::BTreeSet;
+
+use super::healing::{Healed, describe_reachability, names};
+use super::rule::{Party, Rule};
+use crate::id::{ClientId, NodeId};
+use crate::node::{Cluster, Role, VoterSet};
+use crate::time::Instant;
+use crate::world::Core;
+
+/// The maximum number of clients, and of nodes, that a violation describes.
+const DESCRIBED: usize = 3;
+
+impl Core<'_> {
+    /// Starts the rule at the heal. Test commands have their own deadlines.
+    pub(super) fn start_rule(&mut self) {
+        let (bound, clients) = (self.recovery.bound, self.clients.len());
+        let mut rule = Rule::new(self.now, bound, self.plan.clients.timeout, clients, self.plan.nodes);
+        for client in (0..clients).map(ClientId::at) {
+            if self.has_test_commands() {
+                rule.exempt(client, self.now);
+            } else if let Some(index) = self.clients[client.index()].waits_for() {
+                rule.request(client, self.operations.get(index).is_read, self.now);
+            }
+        }
+        self.recovery.rule = self.checks_liveness().then_some(rule);
+        self.set_end(self.end);
+    }
+
+    #[inline]
+    pub(in crate::world) fn note_invocation(&mut self, client: ClientId, is_read: bool) {
+        self.waits.request(client, is_read, self.now);
+        if let Some(rule) = &mut self.recovery.rule {
+            self.horizon = self.horizon.min(rule.request(client, is_read, self.now).max(self.now));
+        }
+    }
+
+    #[inline]
+    pub(in crate::world) fn note_success(&mut self, client: ClientId) {
+        self.waits.succeed(client, self.now);
+        self.recovery.rule.iter_mut().for_each(|rule| rule.succeed(client, self.now));
+    }
+
+    pub(in crate::world) fn note_failure(&mut self, client: ClientId) {
+        self.waits.fail(client, self.now);
+        if let Some(rule) = &mut self.recovery.rule {
+            self.horizon = self.horizon.min(rule.fail(client, self.now).max(self.now));
+        }
+    }
+
+    /// Records the progress of a lagging node, for which a membership change may be waiting too.
+    #[inline]
+    pub(in crate::world) fn note_advance(&mut self, node: NodeId, applied: u64) {
+        if let (Some(healed), Some(rule)) = (&mut self.healed, &mut self.recovery.rule)
+            && healed.applied[node.index()] < applied.min(healed.commit)
+        {
+            healed.applied[node.index()] = applied;
+            rule.advance(Party::Node(node), self.now);
+            rule.advance(Party::Change, self.now);
+        }
+    }
+
+    fn overdue(&self) -> Option<Party> {
+        self.recovery.rule.as_ref()?.deadline().filter(|(at, _)| *at <= self.now).map(|(_, party)| party)
+    }
+
+    /// Records a violation if a wait has reached the bound. The run continues to its next planned
+    /// check, because an incorrect response would be more serious.
+    pub(super) fn enforce_bound(&mut self) {
+        if self.overdue().is_none() {
+            return;
+        }
+        self.release_waits();
+        let Some(party) = self.overdue() else { return };
+        if self.require_quorum() {
+            self.blame(party);
+        }
+        (self.recovery.missed, self.recovery.rule) = (self.verdict.take(), None);
+    }
+
+    /// Ends the waits that are over or exempt. Returns the nodes that must recover.
+    pub(super) fn release_waits(&mut self) -> BTreeSet<NodeId> {
+        let (Some(healed), Some(mut rule)) = (self.healed.clone(), self.recovery.rule.take()) else {
+            return BTreeSet::new();
+        };
+        let (views, health) = (self.membership_views(), self.observed_health());
+        let core = self.core_since(&healed, &health);
+        let cut_off = self.cut_off_from_leaders(&health, &core);
+        let members = healed.members.iter().copied().filter(|&node| views.all_include(node)).collect();
+        let required = self.required_nodes(&healed, &health, &cut_off, &members);
+        let is_due = rule.deadline().is_some_and(|(at, _)| at <= self.now);
+        let reads_elsewhere = is_due && self.reads_only_outside(&core);
+        for (client, state) in self.clients.iter().enumerate().map(|(index, state)| (ClientId::at(index), state)) {
+            let has_waited = state.unserved_since.is_some_and(|since| since + self.recovery.bound <= self.now);
+            if cut_off.has_client(client) || reads_elsewhere || (has_waited && !state.has_asked(&core, self.plan.nodes))
+            {
+                rule.exempt(client, self.now);
+            }
+        }
+        for (node, machine) in NodeId::all(self.plan.nodes).zip(&self.machines) {
+            let lags = members.contains(&node) && machine.observation.applied < healed.commit;
+            let is_needed = members.contains(&node) || views.others.iter().any(|set| set.members.contains(&node));
+            if !(required.contains(&node) && (lags || (is_needed && !machine.up))) {
+                rule.release(Party::Node(node));
+            }
+        }
+        if self.awaited_change(&healed).is_none() {
+            rule.release(Party::Change);
+        }
+        self.recovery.rule = Some(rule);
+        self.healed.iter_mut().for_each(|healed| healed.service_blocked = cut_off.blocks_service);
+        required
+    }
+
+    /// Returns the two configurations of a requested membership change that is in progress, if all
+    /// their nodes are healthy. A change that only a deposed leader knows of has never begun.
+    fn awaited_change(&self, healed: &Healed) -> Option<[VoterSet; 2]> {
+        if !self.reconfigured {
+            return None;
+        }
+        let core = self.core_since(healed, &self.expected_health());
+        let leads = |node: &NodeId| self.machines[node.index()].observation.role == Role::Leader;
+        let counts = |node: &NodeId| core.contains(node) && (leads(node) || !core.iter().any(leads));
+        // Different keys may have different voters without any change.
+        let views = self.views_of(Cluster { keys: 1, ..self.cluster() }, &counts);
+        let (one, other) = views.in_progress()?;
+        let mut sets = views.voter_sets.iter().flatten();
+        sets.all(|voters| voters.members.is_subset(&core)).then(|| [one.clone(), other.clone()])
+    }
+
+    /// Returns the parties that have waited for at least half of the time since `start`. This
+    /// selects what a report shows, and when invariants are checked. It decides no violation.
+    pub(super) fn stalled(&self, start: Instant) -> Vec<(Party, Instant)> {
+        let waits = self.recovery.rule.iter().flat_map(Rule::waits);
+        let long = waits.filter(|(_, waiter)| waiter.length(self.now).times(2) >= self.now.since(start));
+        long.filter_map(|(party, waiter)| Some((party, waiter.since()?))).collect()
+    }
+
+    fn blame(&mut self, overdue: Party) {
+        let (healed, bound) = (self.healed.as_ref().expect("the rule starts at the heal"), self.recovery.bound);
+        let (mut classes, mut clients, mut nodes, mut change) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        for (party, since) in self.stalled(self.now - bound) {
+            match party {
+                Party::Class { is_read } => {
+                    classes.push(format!("no {} has succeeded since {since}", if is_read { "read" } else { "write" }));
+                }
+                Party::Client(client) => {
+                    let place = if party == overdue { 0 } else { clients.len() };
+                    clients.insert(
+                        place,
+                        format!("{}; it has had no success since {since}", self.describe_unserved(client)),
+                    );
+                }
+                Party::Node(node) => nodes.push(self.describe_lagging(node, healed.commit)),
+                Party::Change => change.extend(self.awaited_change(healed).map(|sets| {
+                    let [one, other] = sets.map(|voters| names(voters.members.iter()));
+                    format!(
+                        "a membership change is still in progress: both {one} and {other} are active configurations"
+                    )
+                })),
+            }
+        }
+        let property = match (classes.len() + clients.len(), nodes.len()) {
+            (1.., _) => "service",
+            (0, 1..) => "catch-up",
+            (0, 0) => "membership-change",
+        };
+        let (at, elapsed) = (healed.at, self.now.since(healed.at));
+        let mut story =
+            vec![format!("the faults ended at {at}; {elapsed} later a wait has reached the bound of {bound}")];
+        story.extend([classes, clients, nodes, change].into_iter().flat_map(|lines| lines.into_iter().take(DESCRIBED)));
+        let up: Vec<NodeId> = NodeId::all(self.plan.nodes).filter(|node| self.machines[node.index()].up).collect();
+        story.push(describe_reachability(&up, &self.network));
+        story.extend(self.describe_bound());
+        self.fail("liveness", property.to_owned(), story);
+    }
+}

@@ -1,0 +1,78 @@
+//! Makes waiting clients repeat their requests, so that the end of each wait is observed.
+
+use super::overtime::Overtime;
+use super::rule::Party;
+use crate::id::{ClientId, OpId};
+use crate::time::{Instant, Span};
+use crate::workload::NextRequest;
+use crate::world::Core;
+
+/// The pause before a repeated request.
+const PAUSE: Span = Span::millis(100);
+
+impl Core<'_> {
+    /// Returns the wait for which a client repeats a request at this time, and whether it is a read.
+    fn repetition(&self, client: ClientId, at: Instant) -> Option<(Party, bool)> {
+        let repetition = self.recovery.rule.as_ref()?.repetition(client)?;
+        let is_overtime = matches!(self.recovery.overtime, Overtime::Since(_));
+        // A bound that ends within the planned run cannot wait for the overtime.
+        let is_urgent = !self.recovery.is_lenient
+            && self.plan.clients.until().is_some_and(|until| until <= at)
+            && self.final_reads_start().is_none_or(|start| at < start);
+        match self.turn(client.index()) {
+            NextRequest::Paced => is_overtime || is_urgent,
+            NextRequest::At(next) => is_overtime && next.max(at) >= self.clients_until,
+            NextRequest::Over => is_overtime,
+        }
+        .then_some(repetition)
+    }
+
+    /// Returns when a client without a regular request from `free` on repeats one, if it does.
+    pub(in crate::world) fn repetition_at(&self, client: ClientId, free: Instant) -> Option<Instant> {
+        self.repetition(client, free)?;
+        Some((free + PAUSE.min(self.plan.clients.timeout)).max(self.end_of_backoff(client, free)))
+    }
+
+    pub(in crate::world) fn wake_waiting_clients(&mut self) {
+        for client in (0..self.clients.len()).map(ClientId::at) {
+            if self.clients[client.index()].waits_for().is_none() && self.repetition(client, self.now).is_some() {
+                self.wake_at(client, self.now);
+            }
+        }
+    }
+
+    /// Requires a read and a write to succeed after the heal, as far as the workload has them.
+    pub(super) fn demand_missing_successes(&mut self) {
+        let is_generated = !self.clients.is_empty() && self.turn(0) == NextRequest::Paced;
+        let (Some(healed), Some(rule)) = (&self.healed, &mut self.recovery.rule) else { return };
+        for is_read in [false, true].into_iter().filter(|_| is_generated && self.end < self.clients_until) {
+            let history = (0..self.operations.len()).rev().map(|index| self.operations.get(index));
+            let mut class = history.filter(|op| op.is_read == is_read).peekable();
+            if class.peek().is_some() && !class.take_while(|op| op.invoked >= healed.at).any(|op| op.returned) {
+                rule.demand(is_read, self.end);
+            }
+        }
+    }
+
+    /// Replaces a client's next operation by a repetition or a final read, if one is due. Returns
+    /// whether the client has a next operation.
+    #[cold]
+    #[inline(never)]
+    pub(in crate::world) fn prepare_operation(&mut self, client: ClientId) -> bool {
+        let final_read = self.hosting().and_then(|_| self.prepare_final_read(client));
+        while let Some((party, is_read)) = self.repetition(client, self.now) {
+            let state = &mut self.clients[client.index()];
+            let id = OpId { client, seq: state.seq + 1 };
+            if (is_read && final_read == Some(true)) || self.operations.repeat(id, is_read, self.now, &mut state.op_rng)
+            {
+                return true;
+            }
+            self.recovery.rule.iter_mut().for_each(|rule| rule.abandon(party, self.now));
+        }
+        let is_regular = self.now < self.clients_until && self.has_next_operation(client.index());
+        if let Some(start) = self.final_reads_start().filter(|_| final_read.is_none() && !is_regular) {
+            self.wake_at(client, start);
+        }
+        final_read.unwrap_or(is_regular || self.has_test_commands())
+    }
+}

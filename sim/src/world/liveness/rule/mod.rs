@@ -1,0 +1,191 @@
+//! The rule of recovery, as a pure state machine: after the heal, nothing waits longer than the
+//! bound.
+
+#[cfg(test)]
+mod tests;
+
+use crate::id::{ClientId, NodeId};
+use crate::time::{Instant, Span};
+use crate::wait::Waiter;
+
+/// Something that can wait.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(in crate::world) enum Party {
+    /// All reads, or all writes, until one of them succeeds.
+    Class { is_read: bool },
+    /// A client, until one of its operations succeeds.
+    Client(ClientId),
+    /// A lagging node, until it applies more entries.
+    Node(NodeId),
+    /// A membership change, until it completes a step.
+    Change,
+}
+
+/// The waits since the heal.
+#[derive(Clone)]
+pub(in crate::world) struct Rule {
+    bound: Span,
+    /// Writes, reads, each client, each node and the change.
+    entries: Vec<Entry>,
+    /// For each client: whether its last request was a read, or `None` if it is exempt.
+    reads: Vec<Option<bool>>,
+    /// For each class, the client that repeats a request.
+    askers: [ClientId; 2],
+    is_unobserved: bool,
+}
+
+#[derive(Clone, Copy)]
+struct Entry {
+    party: Party,
+    waiter: Waiter,
+    /// The time in which the open wait was suspended, because the clients had stopped.
+    skipped: Span,
+    /// Whether the run must continue until the open wait has ended.
+    is_owed: bool,
+}
+
+impl Rule {
+    /// Starts at the heal. All nodes and the change wait until they are [released](Rule::release).
+    pub(super) fn new(now: Instant, bound: Span, timeout: Span, clients: usize, nodes: usize) -> Rule {
+        let entry = |party| {
+            let mut waiter = Waiter::new(timeout);
+            if matches!(party, Party::Node(_) | Party::Change) {
+                waiter.request(now);
+            }
+            Entry { party, waiter, skipped: Span::ZERO, is_owed: false }
+        };
+        let classes = [false, true].map(|is_read| Party::Class { is_read });
+        let parties = classes.into_iter().chain((0..clients).map(|index| Party::Client(ClientId::at(index))));
+        let entries = parties.chain(NodeId::all(nodes).map(Party::Node)).chain([Party::Change]).map(entry).collect();
+        Rule { bound, entries, reads: vec![Some(false); clients], askers: [ClientId::at(0); 2], is_unobserved: false }
+    }
+
+    #[inline]
+    fn entry(&mut self, party: Party) -> &mut Entry {
+        let index = match party {
+            Party::Class { is_read } => usize::from(is_read),
+            Party::Client(client) => 2 + client.index(),
+            Party::Node(node) => 2 + self.reads.len() + node.index(),
+            Party::Change => self.entries.len() - 1,
+        };
+        &mut self.entries[index]
+    }
+
+    /// Updates a client and the class of its request. Returns the earlier of their deadlines.
+    #[inline]
+    fn update(&mut self, client: ClientId, mut step: impl FnMut(&mut Entry)) -> Instant {
+        let (Some(is_read), bound) = (self.reads[client.index()], self.bound) else { return Instant::MAX };
+        let mut deadline = |party| {
+            let entry = self.entry(party);
+            step(entry);
+            entry.waiter.deadline(bound).unwrap_or(Instant::MAX)
+        };
+        deadline(Party::Client(client)).min(deadline(Party::Class { is_read }))
+    }
+
+    /// Records a request. Returns the deadline that it sets.
+    #[inline]
+    pub(super) fn request(&mut self, client: ClientId, is_read: bool, now: Instant) -> Instant {
+        self.reads[client.index()].iter_mut().for_each(|class| *class = is_read);
+        self.update(client, |entry| entry.waiter.request(now))
+    }
+
+    /// Records that a client has given up. Returns the deadline that it sets.
+    pub(super) fn fail(&mut self, client: ClientId, now: Instant) -> Instant {
+        if let Some(is_read) = self.reads[client.index()] {
+            self.askers[usize::from(is_read)] = client;
+        }
+        self.update(client, |entry| entry.waiter.fail(now))
+    }
+
+    #[inline]
+    pub(super) fn succeed(&mut self, client: ClientId, now: Instant) {
+        let (bound, mut is_late) = (self.bound, false);
+        self.update(client, |entry| {
+            is_late |= now.since(entry.waiter.since().unwrap_or(now)) + entry.skipped > bound;
+            entry.waiter.succeed(now);
+            (entry.skipped, entry.is_owed) = (Span::ZERO, false);
+        });
+        self.is_unobserved |= is_late;
+    }
+
+    /// Gives a node or the change a new bound, because it has made progress.
+    pub(in crate::world) fn advance(&mut self, party: Party, now: Instant) {
+        self.entry(party).waiter.restart(now);
+    }
+
+    /// Ends the wait of a node or the change.
+    pub(super) fn release(&mut self, party: Party) {
+        self.entry(party).waiter = Waiter::new(Span::ZERO);
+    }
+
+    /// Ignores a client from now on. The classes start over, because it may have begun their waits.
+    pub(super) fn exempt(&mut self, client: ClientId, now: Instant) {
+        let waiter = self.entry(Party::Client(client)).waiter;
+        if waiter.since().is_some() && waiter.idle_since().is_none() {
+            self.update(client, |entry| entry.waiter.withdraw());
+        }
+        if self.reads[client.index()].take().is_some() {
+            self.release(Party::Client(client));
+            for (entry, asker) in self.entries.iter_mut().zip(self.askers) {
+                match entry.waiter.idle_since() {
+                    Some(_) if asker != client => entry.waiter.begin(now),
+                    _ => entry.waiter.restart(now),
+                }
+            }
+        }
+    }
+
+    /// Opens a wait for a class, so that a client sends such a request.
+    pub(super) fn demand(&mut self, is_read: bool, now: Instant) {
+        let class = usize::from(is_read);
+        if let (None, Some(asker)) = (self.entries[class].waiter.since(), self.reads.iter().position(Option::is_some)) {
+            self.entries[class].waiter.begin(now);
+            self.askers[class] = ClientId::at(asker);
+        }
+    }
+
+    /// Marks the open waits as owed. Stopped clients resume, and their pause proves no outage.
+    pub(super) fn start_overtime(&mut self, now: Instant) {
+        for entry in &mut self.entries {
+            (entry.is_owed, entry.skipped) = (entry.waiter.since().is_some(), entry.waiter.skip_pause(now));
+        }
+    }
+
+    /// Returns whether the run must continue.
+    pub(super) fn has_owed_waits(&self) -> bool {
+        self.entries.iter().any(|entry| entry.is_owed && entry.waiter.since().is_some())
+    }
+
+    /// Returns the wait for which an idle client must repeat a request, and whether that is a read.
+    pub(super) fn repetition(&self, client: ClientId) -> Option<(Party, bool)> {
+        let own = (2 + client.index(), self.reads[client.index()]?);
+        let classes = [(1, true), (0, false)].into_iter().filter(|&(class, _)| self.askers[class] == client);
+        let (index, is_read) = classes.chain([own]).find(|&(at, _)| self.entries[at].waiter.idle_since().is_some())?;
+        Some((self.entries[index].party, is_read))
+    }
+
+    /// Drops a wait whose request cannot be repeated.
+    pub(super) fn abandon(&mut self, party: Party, now: Instant) {
+        let waiter = &mut self.entry(party).waiter;
+        let has_failed = waiter.idle_since() > waiter.since();
+        waiter.restart(now);
+        self.is_unobserved |= has_failed;
+    }
+
+    /// Returns the open waits.
+    pub(super) fn waits(&self) -> impl Iterator<Item = (Party, &Waiter)> {
+        self.entries.iter().filter(|entry| entry.waiter.since().is_some()).map(|entry| (entry.party, &entry.waiter))
+    }
+
+    /// Returns the next deadline. The rule is violated if that instant passes.
+    pub(super) fn deadline(&self) -> Option<(Instant, Party)> {
+        let deadlines = self.waits().filter_map(|(party, waiter)| Some((waiter.deadline(self.bound)?, party)));
+        deadlines.min_by_key(|(at, _)| *at)
+    }
+
+    /// Returns whether a wait may have exceeded the bound while no request was in flight.
+    pub(super) fn is_unobserved(&self) -> bool {
+        self.is_unobserved
+    }
+}
