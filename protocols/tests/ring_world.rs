@@ -3,10 +3,12 @@
 
 use shaketable_protocols::quorum_store::RING;
 use shaketable_sim::faults::PlannedFault;
+use shaketable_sim::history::Outcome;
 use shaketable_sim::param::{Args, Value};
 use shaketable_sim::plan::{Heal, Plan};
-use shaketable_sim::rng::Seed;
+use shaketable_sim::rng::{Delay, Seed};
 use shaketable_sim::run::{Coverage, Run, Verdict};
+use shaketable_sim::spec::Spec;
 use shaketable_sim::spec::any::Any;
 use shaketable_sim::time::{Instant, Ppm, Span};
 use shaketable_sim::workload::WORKLOADS;
@@ -115,4 +117,51 @@ fn what_registers_cannot_do_is_refused_by_name() {
         assert_eq!(refused(&plan(3, workload, &[])), ["workload"], "{workload}");
     }
     assert_eq!(refused(&plan(2, "register", &[])), ["replicas"]);
+}
+
+/// Returns the longest time for which one client, all reads or all writes waited for a success.
+fn longest_wait(run: &Run<Any>, clients: usize) -> Span {
+    let mut events = Vec::new();
+    for operation in run.history.iter() {
+        for waiter in [operation.id.client.index(), clients + usize::from(Any::is_read(&operation.op))] {
+            events.push((operation.invoked.at, true, waiter));
+            if let Outcome::Ok { returned, .. } = &operation.outcome {
+                events.push((returned.at, false, waiter));
+            }
+        }
+    }
+    events.extend((0..clients + 2).map(|waiter| (run.end, false, waiter)));
+    events.sort_unstable();
+    let (mut since, mut longest) = (vec![None; clients + 2], Span::ZERO);
+    for (at, is_request, waiter) in events {
+        if is_request {
+            since[waiter].get_or_insert(at);
+        } else if let Some(start) = since[waiter].take() {
+            longest = longest.max(at.since(start));
+        }
+    }
+    longest
+}
+
+/// Returns a plan without faults, in which all clients use one key.
+fn contended(delay: Delay, clients: usize, reads: u64) -> Plan {
+    let mut plan = plan(5, "register", &[("keys", 1), ("reads", reads)]);
+    (plan.duration, plan.heal, plan.clients.count) = (Span::secs(30), None, clients);
+    (plan.network.delay, plan.network.client_delay) = (delay, delay);
+    plan
+}
+
+/// At 300 ms, a write takes 1.8 s of its client's 2 s, so none of three retries may preempt it.
+#[test]
+fn nobody_starves_on_slow_links_sampled() {
+    // Fewer retransmissions make the runs cheaper.
+    let mut args = Args::defaults(RING.params);
+    args.set("retry", Value::Spans(Span::millis(400), Span::millis(800)));
+    for (delay, clients, reads) in [(300, 4, 50), (300, 20, 90), (300, 8, 0)].into_iter().take(scaled(1, 3)) {
+        let plan = contended(Delay::Fixed(Span::millis(delay)), clients, reads);
+        let [correct, dueling] = [None, Some("dueling-coordinators")].map(|bug| run(&plan, &args, bug, 0));
+        assert_eq!(correct.verdict, Verdict::Pass);
+        let waits = [&correct, &dueling].map(|run| longest_wait(run, clients));
+        assert!(waits[0] < Span::secs(10) && waits[1] > Span::secs(15), "{delay} ms, {clients} clients: {waits:?}");
+    }
 }

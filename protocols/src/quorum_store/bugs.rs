@@ -64,6 +64,10 @@ bugs! {
         doc: "the proposer of a membership change ignores earlier votes, so two different rings get the same number",
         source: "Paxos §2.2, phase 2(a) without the adoption of accepted values",
         caught_by: "invariant/placement";
+    "dueling-coordinators": Planted::Rules(&DuelingCoordinators),
+        doc: "coordinators preempt each other's attempts at a write instead of letting one finish, so a key stalls on slow links",
+        source: "Paxos §2.4, the two proposers that never choose a value",
+        caught_by: "liveness/service";
 }
 
 #[derive(Debug)]
@@ -162,6 +166,15 @@ struct ConcurrentChanges;
 impl Rules for ConcurrentChanges {
     fn next_members(&self, earlier: Option<&[NodeId]>, own: Option<&[NodeId]>) -> Option<Vec<NodeId>> {
         own.or(earlier).map(<[_]>::to_vec)
+    }
+}
+
+#[derive(Debug)]
+struct DuelingCoordinators;
+
+impl Rules for DuelingCoordinators {
+    fn rounds_to_yield(&self) -> u32 {
+        0
     }
 }
 

@@ -5,8 +5,9 @@
 //!   [`Call`].
 //! - When a quorum has answered, the task ends or continues with another call. Replicas that do not
 //!   answer are asked again.
-//! - A replica refuses if it has promised a later attempt at the same write. Then the task waits a
-//!   little and makes an attempt that is later still.
+//! - A replica refuses if it has promised a later attempt at the same write. The task then yields:
+//!   it reads the key while that attempt finishes, and makes its own only if it still needs one.
+//!   Reads measure the wait in round trips, so it is long enough on links of any latency.
 
 use shaketable_sim::id::{Key, NodeId, OpId, RequestId};
 use shaketable_sim::node::{Ctx, Op};
@@ -51,6 +52,20 @@ enum Step<V> {
     Keep { proposal: Proposal<V>, stored: Set<NodeId>, then: Then },
     /// A pause, because a replica has promised a later attempt at the same write.
     Refused { write: Write<V>, promised: Ballot },
+    /// Reads the key while another attempt at a write may be in progress.
+    Yield { attempt: Deferred<V>, told: Map<NodeId, Told<V>> },
+}
+
+/// An attempt at a write that waits for another.
+#[derive(Clone, Debug)]
+struct Deferred<V> {
+    write: Write<V>,
+    /// The attempt that a replica has promised, or `None` if a client's retry only suggests one.
+    rival: Option<Ballot>,
+    /// The ballot number of this attempt.
+    number: u32,
+    /// The round trips that it still waits for.
+    rounds: u32,
 }
 
 /// A write whose tag is to be settled: the client's own, or another that a read has found.
@@ -114,7 +129,12 @@ impl<S: Spec> Store<S> {
         match S::footprint(&op, None) {
             Footprint::Overwrites(value) => {
                 let write = Write { op: request.op, value };
-                self.claim(key, Some((request, op)), write, u32::from(request.attempt), ctx);
+                // On slow links, a client retries before its first attempt can finish. Elsewhere
+                // that attempt has usually failed, so only a node that has seen contention waits.
+                let yields = request.attempt > 1 && self.has_been_refused;
+                let rounds = if yields { self.config.rules.rounds_to_yield() } else { 0 };
+                let attempt = Deferred { write, rival: None, number: u32::from(request.attempt), rounds };
+                self.yield_or_claim(key, Some((request, op)), attempt, ctx);
             }
             // An operation whose result depends on the present state is no write to a register.
             _ => ctx.reject(request, None),
@@ -130,7 +150,12 @@ impl<S: Spec> Store<S> {
     ) {
         let quorum = self.config.rules.quorum(self.config.read_quorum);
         let write_quorum = self.config.rules.quorum(self.config.write_quorum);
-        let Some(Task { key, step: Step::Ask { told }, .. }) = self.tasks.get_mut(&call) else { return };
+        let (key, told, quorum) = match self.tasks.get_mut(&call) {
+            Some(Task { key, step: Step::Ask { told }, .. }) => (key, told, quorum),
+            // The round must take as long as the slower phase of the other attempt.
+            Some(Task { key, step: Step::Yield { told, .. }, .. }) => (key, told, quorum.max(write_quorum)),
+            _ => return,
+        };
         told.insert(from, answer);
         if count(&self.ring, &self.config, *key, told.keys()) < quorum {
             return;
@@ -143,6 +168,22 @@ impl<S: Spec> Store<S> {
         let holders =
             count(&self.ring, &self.config, *key, told.iter().filter(|(_, told)| holds(told)).map(|(node, _)| node));
         let Some(task) = self.end(call, ctx) else { return };
+        if let Step::Yield { attempt, .. } = &task.step {
+            let settled = newest.as_ref().filter(|_| holders >= write_quorum).map(|proposal| &proposal.version);
+            let is_refused = |it: &Proposal<_>| it.version.op == attempt.write.op && Some(it.ballot) < attempt.rival;
+            match (&task.client, settled) {
+                // The other attempt has completed the client's write.
+                (Some((request, op)), Some(version)) if version.op == request.op => {
+                    self.settled.push((task.key, version.op, version.tag));
+                    return ctx.reply(*request, S::apply(&mut S::State::default(), op));
+                }
+                // The read no longer needs the refused write-back, and continues like any other.
+                (Some((_, op)), _) if S::is_read(op) && (settled.is_some() || !newest.iter().any(is_refused)) => {}
+                // The repair is obsolete. The next comparison starts another if necessary.
+                (None, _) if !self.replica().and_then(|own| own.newest(task.key)).is_some_and(is_refused) => return,
+                _ => return self.yield_or_claim(task.key, task.client, attempt.clone(), ctx),
+            }
+        }
         match newest {
             None => self.answer_read(&task, &S::State::default(), ctx),
             Some(proposal) if self.config.rules.may_answer(holders, write_quorum) => {
@@ -222,6 +263,7 @@ impl<S: Spec> Store<S> {
     }
 
     pub(super) fn on_refused(&mut self, call: Call, promised: Ballot) {
+        self.has_been_refused = true;
         let Some(step) = self.step(call) else {
             if let Some(repairs) = self.repairs.values_mut().find(|repairs| repairs.latest == call) {
                 repairs.late_refusals += 1;
@@ -230,7 +272,7 @@ impl<S: Spec> Store<S> {
             return;
         };
         let write = match step {
-            Step::Ask { .. } => return,
+            Step::Ask { .. } | Step::Yield { .. } => return,
             Step::Refused { promised: known, .. } => {
                 *known = promised.max(*known);
                 return;
@@ -241,13 +283,14 @@ impl<S: Spec> Store<S> {
         *step = Step::Refused { write, promised };
     }
 
-    /// Handles the timeout of a call: asks again, or makes a later attempt after a refusal.
+    /// Handles the timeout of a call: asks again, or prepares a later attempt after a refusal.
     pub(super) fn ask_again<N: Envelope<S>>(&mut self, call: Call, ctx: &mut Ctx<'_, N>) {
         match self.step(call) {
             None => {}
             Some(Step::Refused { .. }) => {
                 if let Some(Task { key, client, step: Step::Refused { write, promised } }) = self.end(call, ctx) {
-                    self.claim(key, client, write, promised.number.saturating_add(1), ctx);
+                    let (number, rounds) = (promised.number.saturating_add(1), self.config.rules.rounds_to_yield());
+                    self.yield_or_claim(key, client, Deferred { write, rival: Some(promised), number, rounds }, ctx);
                 }
             }
             Some(_) => self.ask(call, ctx),
@@ -258,13 +301,28 @@ impl<S: Spec> Store<S> {
     pub(super) fn restart_calls<N: Envelope<S>>(&mut self, ctx: &mut Ctx<'_, N>) {
         for call in Vec::from_iter(self.tasks.keys().copied()) {
             match self.step(call) {
-                Some(Step::Ask { told }) => told.clear(),
+                Some(Step::Ask { told } | Step::Yield { told, .. }) => told.clear(),
                 Some(Step::Claim { claimed, .. }) => claimed.clear(),
                 Some(Step::Keep { stored, .. }) => stored.clear(),
                 Some(Step::Refused { .. }) | None => continue,
             }
             self.ask(call, ctx);
         }
+    }
+
+    /// Waits for another round trip, or makes the attempt if it has waited for long enough.
+    fn yield_or_claim<N: Envelope<S>>(
+        &mut self,
+        key: Key,
+        client: Option<(RequestId, S::Op)>,
+        attempt: Deferred<S::State>,
+        ctx: &mut Ctx<'_, N>,
+    ) {
+        let Some(rounds) = attempt.rounds.checked_sub(1) else {
+            return self.claim(key, client, attempt.write, attempt.number, ctx);
+        };
+        let step = Step::Yield { attempt: Deferred { rounds, ..attempt }, told: Map::new() };
+        self.begin(Task { key, client, step }, ctx);
     }
 
     /// Makes an attempt at a write.
@@ -297,7 +355,7 @@ impl<S: Spec> Store<S> {
         for (index, &replica) in replicas.iter().enumerate() {
             let msg = match &task.step {
                 _ if index >= self.config.replicas && replicas[..index].contains(&replica) => continue,
-                Step::Ask { told } if !told.contains_key(&replica) => Msg::Ask { call, key },
+                Step::Ask { told } | Step::Yield { told, .. } if !told.contains_key(&replica) => Msg::Ask { call, key },
                 Step::Claim { write, ballot, claimed } if !claimed.contains_key(&replica) => {
                     Msg::Claim { ballot: *ballot, key, op: write.op }
                 }

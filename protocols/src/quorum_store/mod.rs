@@ -19,8 +19,9 @@
 //! 6. If W of the answers hold that version, the coordinator returns it. Otherwise it first stores
 //!    the version at W replicas: the write-back of ABD.
 //! 7. A replica that has promised a later attempt at the same write answers `Refused`. The
-//!    coordinator waits a little and makes an attempt that is later still. A read whose write-back
-//!    is refused settles that write in this way, and then reads again.
+//!    coordinator gives that attempt two round trips to finish, and otherwise makes one that is
+//!    later still. A read whose write-back is refused settles that write in this way, and then
+//!    reads again.
 //! 8. In the background, nodes compare their versions in pairs and bring replicas that missed a
 //!    write up to date.
 //!
@@ -101,6 +102,8 @@ pub struct Store<S: Spec> {
     replica: Option<Replica<S::State>>,
     tasks: Map<Call, Task<S>>,
     repairs: BTreeMap<Key, Repairs>,
+    /// Whether a replica has refused one of this node's calls since it booted.
+    has_been_refused: bool,
     /// The next call.
     next: Call,
     /// Every write that this node has seen settled since it booted, in order, with its key and tag.
@@ -188,6 +191,7 @@ impl<S: Spec> Store<S> {
             replica,
             tasks: Map::new(),
             repairs: BTreeMap::new(),
+            has_been_refused: false,
             next: Call(ctx.rng().next() >> 1), // Room for 2⁶³ calls until the next restart.
             settled: Vec::new(),
             comparisons: 0,

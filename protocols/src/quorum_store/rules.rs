@@ -72,6 +72,15 @@ pub trait Rules: Debug + Sync {
         earlier
     }
 
+    #[doc(hidden)]
+    /// Paxos §2.4: proposers that keep preempting each other choose nothing. Returns the number of
+    /// round trips for which a coordinator yields to another attempt at a write: one per phase.
+    ///
+    /// Without it, attempts on slow links never finish, and every read of the key joins the duel.
+    fn rounds_to_yield(&self) -> u32 {
+        2
+    }
+
     /// Dynamo §4.7: returns the hash that replicas compare for a key. It covers which version of
     /// the key they have.
     ///
