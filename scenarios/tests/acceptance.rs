@@ -34,4 +34,5 @@ mod scenarios;
 mod seeing;
 mod selection;
 mod shards;
+mod shrunk_waits;
 mod unrelated_faults;

@@ -6,6 +6,7 @@
 //!   that does not depend on it. Therefore each change is also tried with some other seeds.
 //! - After each change, the case is normalized: faults that were not injected and operations that
 //!   were not invoked are removed, and the run ends at its failure.
+//! - If clients waited too long, only faults are removed: see [`long_wait`].
 //! - Runs of programs take seconds, and any change shifts their timing. They get fewer passes and
 //!   seeds, and faults that were injected at a milestone wait for it again.
 //! - Changes that are tried in parallel are judged in their order, so the result does not depend on
@@ -32,12 +33,14 @@ use crate::runtime::{Driver, RunCost};
 use crate::scenario::Scenario;
 use crate::scenario::render::{body, render_drawn};
 use effort::Effort;
+use long_wait::LongWait;
 
 mod coarse_cuts;
 mod edit;
 mod effort;
 mod explicit_messages;
 mod lists;
+mod long_wait;
 mod normalize;
 mod passes;
 mod thresholds;
@@ -99,6 +102,7 @@ pub(crate) fn shrink(
 ) -> (Failing, u64, bool) {
     let right = ReferenceVerdict::of(&failing.scenario, failing.run.seed);
     let mut shrinker = Shrinker {
+        long_wait: LongWait::of(&failure.signature, &failing.run),
         failure,
         right,
         runner,
@@ -185,6 +189,8 @@ fn fingerprint(scenario: &Scenario, seed: Seed) -> u64 {
 
 struct Shrinker<'a> {
     failure: FailureKey,
+    /// Set if the failure must keep its seed, its settings and its times.
+    long_wait: Option<LongWait>,
     right: ReferenceVerdict,
     runner: Runner<'a>,
     keep: &'a mut dyn FnMut(&Failing, u64),
@@ -223,6 +229,7 @@ impl Shrinker<'_> {
     /// Returns the number of seeds for runs with this number of events.
     fn seeds(&self, effort: Effort, events: u64) -> u64 {
         match (self.smallest.scenario.runtime.cost(), self.coarse) {
+            _ if self.long_wait.is_some() => 1,
             (RunCost::Seconds, coarse) => effort.seeds_of_programs(coarse),
             (RunCost::Milliseconds, true) => effort.coarse().seeds(events),
             (RunCost::Milliseconds, false) => effort.seeds(events),
@@ -251,12 +258,13 @@ impl Shrinker<'_> {
     fn try_each(&mut self, seeds: &[u64], change: impl Fn(&Scenario, usize) -> Scenario + Sync) -> Option<usize> {
         let (smallest, longest) = (&self.smallest, self.longest);
         let provenance = self.provenance.as_ref();
-        let is_costly = self.is_costly();
+        let (is_costly, long_wait) = (self.is_costly(), self.long_wait);
         let changed = |lane, attempt| {
             let scenario = change(&smallest.scenario, lane);
             let longest =
                 if is_costly && attempt > 0 { longest.min(scenario.plan.duration + RETRY_TIME) } else { longest };
-            let mut scenario = normalize::with_extra_time(scenario, longest);
+            let mut scenario =
+                if long_wait.is_some() { scenario } else { normalize::with_extra_time(scenario, longest) };
             provenance.inspect(|known| known.aim(&mut scenario.plan.faults, &smallest.scenario.plan.faults, attempt));
             scenario
         };
@@ -282,6 +290,7 @@ impl Shrinker<'_> {
                 }
                 let outcome = runner.outcome(Subject::own(&scenario), seed, Purpose::Removal)?;
                 let (fails, cost) = reproduces(&scenario, &outcome, failure, right);
+                let fails = fails && long_wait.is_none_or(|wait| wait.is_kept_by(&outcome.run));
                 // All earlier items have begun, and later ones are no longer needed.
                 over.fetch_or(fails, Ordering::Relaxed);
                 Ok(Some((fails.then_some(outcome.run), cost, key)))
@@ -325,7 +334,10 @@ impl Shrinker<'_> {
 
     /// Keeps a change. Normalizes the case, if it still fails afterwards.
     fn keep_change(&mut self, failing: Failing) {
-        let scenario = normalize::normalized(&failing);
+        let scenario = match self.long_wait {
+            Some(_) => Failing::new(&failing.scenario, failing.run.clone()).scenario,
+            None => normalize::normalized(&failing),
+        };
         self.smallest = failing;
         if let Ok(outcome) = self.runner.outcome(Subject::own(&scenario), self.smallest.run.seed, Purpose::Removal) {
             let (fails, cost) = reproduces(&scenario, &outcome, &self.failure, self.right);

@@ -29,9 +29,7 @@ const ROUNDS: usize = 4;
 
 /// Runs all passes until none makes the case smaller.
 pub(super) fn all(shrinker: &mut Shrinker<'_>) {
-    // A bound describes one cluster under one workload. A single node, or an operation before the
-    // first election, would violate it for an unrelated reason.
-    if safeguards::BOUNDS.iter().any(|(_, signature)| shrinker.failure.signature == *signature) {
+    if shrinker.long_wait.is_some() {
         shrinker.coarse = false;
         return faults(shrinker);
     }

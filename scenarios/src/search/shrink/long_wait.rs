@@ -1,0 +1,38 @@
+//! Failures in which clients waited too long.
+//!
+//! Their signatures name a symptom that any system can be made to show: with another election, a
+//! shorter run, fewer nodes or a longer fault. A fix of that other failure would then pass for a
+//! fix of the original. Shrinking therefore only removes faults, with the same seed and times.
+
+use shaketable_sim::history::Outcome;
+use shaketable_sim::plan::safeguards::BOUNDS;
+use shaketable_sim::run::Run;
+use shaketable_sim::time::Instant;
+
+use crate::registry::AnyService;
+
+/// What a smaller run must have in common with one in which clients waited too long.
+#[derive(Clone, Copy)]
+pub(super) struct LongWait {
+    /// The time of the last fault, if the system has served a request that was sent after it.
+    served_after: Option<Instant>,
+}
+
+impl LongWait {
+    /// Returns `None` for any other failure.
+    pub(super) fn of(signature: &str, run: &Run<AnyService>) -> Option<LongWait> {
+        let is_wait = signature == "liveness/service" || BOUNDS.iter().any(|(_, bound)| signature == *bound);
+        let last_fault = run.applied.iter().map(|fault| fault.at).max();
+        is_wait.then(|| LongWait { served_after: last_fault.filter(|at| serves_after(run, *at)) })
+    }
+
+    /// Returns whether a run with fewer faults recovers if the original did. A removed fault may
+    /// have been a remedy, such as the replacement of a node.
+    pub(super) fn is_kept_by(self, run: &Run<AnyService>) -> bool {
+        self.served_after.is_none_or(|at| serves_after(run, at))
+    }
+}
+
+fn serves_after(run: &Run<AnyService>, at: Instant) -> bool {
+    run.history.iter().any(|operation| operation.invoked.at >= at && matches!(operation.outcome, Outcome::Ok { .. }))
+}
