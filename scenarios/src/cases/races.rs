@@ -2,14 +2,13 @@
 
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Verdict;
-use shaketable_verdicts::Evidence;
 use shaketable_verdicts::fix::Observation;
 
 use crate::execution::run_once::Subject;
 use crate::execution::runner::Runner;
 use crate::runtime::Cancelled;
 use crate::runtime::executions::Purpose;
-use crate::runtime::races::{Pair, RaceReport, RaceTrial, trials_of};
+use crate::runtime::races::{Pair, RaceTrial, trials_of};
 use crate::runtime::requests::RequestReport;
 use crate::scenario::Scenario;
 
@@ -24,14 +23,8 @@ pub(super) fn present_trials(
     Ok(RequestReport::of(&listing.diagnosis).map_or_else(Vec::new, |report| trials_of(pair, &report.writers)))
 }
 
-/// Returns what a run without a violation shows. A clean refusal is a valid fix.
+/// Returns what a run without a violation shows.
 pub(super) fn observe(verdict: &Verdict, report: Option<&RequestReport>) -> Observation {
     let race = report.and_then(|report| report.race.as_ref());
-    if race.is_some_and(|race| race.is_unclear) {
-        return Observation::Unclear;
-    }
-    let is_judged = race.is_some_and(RaceReport::has_passed);
-    let evidence =
-        Evidence { fault_acted: is_judged, check_followed: is_judged, check_passed: *verdict == Verdict::Pass };
-    evidence.pass().map_or(Observation::Ineffective, Observation::Passed)
+    race.map_or(Observation::Ineffective, |race| race.result.for_fix(*verdict == Verdict::Pass))
 }

@@ -7,8 +7,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use shaketable_sim::param::{Args, Value};
-use shaketable_verdicts::races::Masks;
-use shaketable_verdicts::trials::Observation;
+use shaketable_verdicts::races::{Masks, TrialResult};
 
 pub(crate) use plan::{all_trials, trials_of};
 
@@ -70,19 +69,10 @@ pub(crate) struct Writer {
 /// The result of a trial.
 #[derive(Clone)]
 pub(crate) struct RaceReport {
-    pub(crate) observation: Observation,
+    pub(crate) result: TrialResult,
     pub(crate) masks: Masks,
     /// Whether no other trial can have a result either.
     pub(crate) is_hopeless: bool,
-    /// Whether it may show a bug, although it has no violation.
-    pub(crate) is_unclear: bool,
-}
-
-impl RaceReport {
-    /// Returns whether the requests have overlapped, and were compared without a violation.
-    pub(crate) fn has_passed(&self) -> bool {
-        matches!(self.observation, Observation::Tolerated(_) | Observation::Saved)
-    }
 }
 
 impl Pair {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use shaketable_reports::counted;
+use shaketable_verdicts::races::pair_result;
 use shaketable_verdicts::trials::{List, Observation, State};
 
 use super::trial_result::TrialRun;
@@ -46,7 +47,7 @@ impl RaceList {
 
     pub(super) fn record(&mut self, trial: &RaceTrial, ran: TrialRun<'_>) {
         let report = RequestReport::of(ran.diagnosis).and_then(|report| report.race.as_ref());
-        let observation = ran.failure(&[]).or(report.map(|report| report.observation));
+        let observation = ran.failure(&[]).or(report.map(|report| report.result.observation));
         self.trials.record(&[(trial, observation.unwrap_or(Observation::Undecided))], true);
         let Some(report) = report else { return };
         self.varying.extend(report.masks.varying.iter().cloned());
@@ -81,12 +82,9 @@ impl RaceList {
     }
 
     pub(super) fn progress(&self) -> String {
-        use State::{Failed, Inapplicable, ToReview, Tolerated, Undecided};
-        let worst = |results: &Vec<State>| {
-            [Failed, Undecided, ToReview, Tolerated, Inapplicable].into_iter().find(|state| results.contains(state))
-        };
+        use State::{Failed, Inapplicable, ToReview, Undecided};
         let (pairs, (tried, all)) = (self.pairs(), self.counts());
-        let count = |state| pairs.values().filter(|results| worst(results) == Some(state)).count();
+        let count = |state| pairs.values().filter(|results| pair_result(results) == Some(state)).count();
         let failed = if count(Failed) == 0 { "none".to_owned() } else { count(Failed).to_string() };
         let mut text =
             format!("{tried} of {} of concurrent requests tried, {failed} failed", counted(all as u64, "pair"));

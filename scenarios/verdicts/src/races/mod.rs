@@ -4,6 +4,7 @@
 //! implementation as its own specification (Burckhardt et al., "Line-Up", PLDI 2010). The control
 //! runs become more expensive in turn, and only a violation needs all of them.
 
+mod result;
 mod rows;
 #[cfg(test)]
 mod tests;
@@ -12,6 +13,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+pub use result::{TrialResult, pair_result};
 pub use rows::{Changes, Keys, MASK, Masks, Row, is_within};
 
 use crate::{Evidence, Pass, Step};
@@ -136,7 +138,7 @@ pub enum Verdict {
 impl Verdict {
     /// Returns whether a race may remain in spite of this result, which then shows no fix. That
     /// includes a comparison that has left out one of the `tables` of the two requests.
-    pub fn is_unclear(&self, masks: &Masks, tables: &[&str]) -> bool {
+    fn is_unclear(&self, masks: &Masks, tables: &[&str]) -> bool {
         let mut busy = masks.busy.iter().filter_map(|name| name.rsplit('.').next());
         matches!(self, Verdict::Accepted | Verdict::RefusedWithWrites(_) | Verdict::Undecided)
             || busy.any(|busy| tables.iter().any(|table| busy.eq_ignore_ascii_case(table)))

@@ -9,8 +9,7 @@ use shaketable_sim::protocol::internal::{EvidenceCounter, RemarkClass};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{self, Violation};
 use shaketable_verdicts::Step;
-use shaketable_verdicts::races::{Control, Execution, Masks, Race, Variant, Verdict, is_within};
-use shaketable_verdicts::trials::Observation;
+use shaketable_verdicts::races::{Control, Execution, Masks, Race, TrialResult, Variant, Verdict, is_within};
 
 use super::controls::Examination;
 use crate::programs::keys::search::RACE_CONTROL;
@@ -108,9 +107,8 @@ pub(super) fn judge(
         }
     };
     let statuses = story::statuses(&race.state, race.is_symmetric, &results);
-    let observation = match &verdict {
-        Verdict::Serializable(pass) => Observation::Tolerated(*pass),
-        Verdict::Missed | Verdict::Dependent => Observation::Inapplicable,
+    match &verdict {
+        Verdict::Serializable(_) | Verdict::Missed | Verdict::Dependent => {}
         Verdict::Refused | Verdict::RefusedWithWrites(_) | Verdict::Accepted => {
             let remedy = match &verdict {
                 Verdict::Refused => "the tables are valid, so check only that clients expect this",
@@ -121,7 +119,6 @@ pub(super) fn judge(
                 _ => "both succeed, but the tables show only one, so check whether it took effect twice",
             };
             run.remark(RemarkClass::Advice, "race-to-review", &format!("{}: {statuses}", trial.pair), remedy);
-            Observation::Saved
         }
         Verdict::Undecided => {
             let reason = "they have other results when they are sent again".to_owned();
@@ -140,15 +137,13 @@ pub(super) fn judge(
             };
             outcome.run.verdict = run::Verdict::Violation(Violation::new("race", property, at, story));
             outcome.diagnosis.cause = Some(printable(&trial.pair.to_string()));
-            Observation::Failed
         }
-    };
+    }
     let tables = Vec::from_iter(own.statements.iter().flat_map(|one| &one.tables).map(String::as_str));
-    let is_unclear = verdict.is_unclear(&masks, &tables);
-    let report = RaceReport { observation, masks, is_hopeless: false, is_unclear };
+    let report = RaceReport { result: TrialResult::new(&verdict, &masks, &tables), masks, is_hopeless: false };
     // The overlap takes the place of a fault.
     let coverage = &mut run.outcome.run.coverage;
-    EvidenceCounter::FaultActed.count_if(report.has_passed() && coverage.faults_acted == 0, coverage);
+    EvidenceCounter::FaultActed.count_if(report.result.has_passed() && coverage.faults_acted == 0, coverage);
     Ok(report)
 }
 
@@ -169,12 +164,7 @@ impl Examination<'_> {
             false => "requests must not be random, or expire within seconds",
         };
         self.remark(RemarkClass::Gap, UNTESTED, &reason, remedy);
-        RaceReport {
-            observation: Observation::Undecided,
-            masks: Masks::default(),
-            is_hopeless: *is_general,
-            is_unclear: true,
-        }
+        RaceReport { result: TrialResult::UNDECIDED, masks: Masks::default(), is_hopeless: *is_general }
     }
 
     fn race_control(&mut self, trial: &RaceTrial, control: Control) -> Result<Option<Execution>, Cancelled> {

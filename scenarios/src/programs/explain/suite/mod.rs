@@ -51,7 +51,7 @@ pub(super) fn judge(run: &mut Examination<'_>) -> Result<(), Cancelled> {
         baseline::judge(run, observed)
     };
     // A race ends the suite early, and its comparison takes the place of the tests.
-    if !report.cleared.is_empty() || report.race.as_ref().is_some_and(|race| race.has_passed()) {
+    if !report.cleared.is_empty() || report.race.as_ref().is_some_and(|race| race.result.has_passed()) {
         run.record_suite(PropertyState::Satisfied);
     }
     run.outcome.diagnosis.requests = Some(Arc::new(report));
