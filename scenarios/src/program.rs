@@ -1,20 +1,23 @@
 //! `Program`: every command, for the protocols that are registered with it.
 
+use std::collections::BTreeSet;
 use std::env;
 use std::ffi::OsString;
 use std::panic::{self, AssertUnwindSafe};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::atomic::AtomicBool;
+use std::sync::mpsc;
 
 use clap::builder::Resettable;
 use clap::{Arg, Command, CommandFactory, FromArgMatches};
 use libtest_mimic::{Arguments, FormatSetting, Trial};
 use shaketable_histories::models;
-use shaketable_reports::{Exit, Style, call_program, human, limit_width};
+use shaketable_reports::{Exit, Style, call_program, limit_width};
 use shaketable_sim::faults::{FAULTS, FaultType, SCHEDULE};
 
 use crate::cases::case_format;
+use crate::ci::{Options, ci};
 use crate::commands::dispatch::{Cli, dispatch, grouped_command, restarts, without_maelstrom_help};
 use crate::debug::logs;
 use crate::execution::parallel::threads;
@@ -24,10 +27,10 @@ use crate::output::progress::Show;
 use crate::output::streams::{Diverted, with_stdout_path};
 use crate::output::terminal;
 use crate::registry::{ProtocolType, refuse_common};
+use crate::scenario::checks::checklist;
 use crate::scenario::files::{self, LoadError, SCENARIOS};
 use crate::scenario::tables::{Embedded, Tables, is_a_table};
 use crate::sweep::case_store::Cases;
-use crate::sweep::{Choice, Task, sweep};
 
 /// All commands of Shaketable, for the protocols that are registered.
 ///
@@ -156,11 +159,13 @@ impl Program {
         if let Some(code) = serve_if_probe(tables).or_else(|| guard::supervise(Restarts::Once, false)) {
             return code;
         }
+        let (sender, omissions) = mpsc::channel();
+        let test = |file: PathBuf| {
+            let sender = sender.clone();
+            Trial::test(name(&file), move || Ok(sender.send(check_scenario(&file, tables)?)?))
+        };
         let tests: Vec<Trial> = match files::find(&[SCENARIOS.into()], &tables) {
-            Ok((files, wrong)) if wrong.is_empty() => files
-                .into_iter()
-                .map(|file| Trial::test(name(&file), move || Ok(check_scenario(&file, tables)?)))
-                .collect(),
+            Ok((files, wrong)) if wrong.is_empty() => files.into_iter().map(test).collect(),
             Ok((_, wrong)) => vec![Trial::test(SCENARIOS, move || Err(wrong.join("\n").into()))],
             Err(LoadError::Wrong(text) | LoadError::Nothing(text)) => {
                 vec![Trial::test(SCENARIOS, move || Err(text.into()))]
@@ -169,10 +174,14 @@ impl Program {
         if names.len() > 1 {
             select_tests(&mut asked, &names, &tests);
         }
-        if asked.format == Some(FormatSetting::Json) && asked.logfile.is_none() {
-            return with_stdout_path(|logfile| libtest_mimic::run(&Arguments { logfile, ..asked }, tests).exit_code());
-        }
-        libtest_mimic::run(&asked, tests).exit_code()
+        let code = if asked.format == Some(FormatSetting::Json) && asked.logfile.is_none() {
+            with_stdout_path(|logfile| libtest_mimic::run(&Arguments { logfile, ..asked }, tests).exit_code())
+        } else {
+            libtest_mimic::run(&asked, tests).exit_code()
+        };
+        // The harness captures no output, so a test that printed would garble its lines.
+        BTreeSet::from_iter(omissions.try_iter()).iter().for_each(|text| terminal::tell(text));
+        code
     }
 
     fn dispatch(self, called: String, words: Vec<OsString>) -> ExitCode {
@@ -256,17 +265,24 @@ fn name(file: &Path) -> String {
     file.strip_prefix(SCENARIOS).unwrap_or(file).with_extension("").display().to_string()
 }
 
-/// Runs a scenario and compares the result with what the file expects.
+/// Checks a scenario or a saved case as `ci` does. Returns notes on what it has not tested.
 ///
 /// # Errors
-/// If the result is another one. Returns the full report.
-fn check_scenario(file: &Path, tables: Tables) -> Result<(), String> {
+/// If the result is not what the file expects. Returns the full report.
+fn check_scenario(file: &Path, tables: Tables) -> Result<String, String> {
     static NEVER: AtomicBool = AtomicBool::new(false);
-    let scenario = files::read(file, &tables, false)?;
+    let scenarios = [files::read(file, &tables, false)?];
+    scenarios[0].warn_of_changed_origin(&tables);
     let mut cases = Cases::new(Path::new("shaketable-out"), case_format::render, tables);
-    let mut summary = sweep(&[Task::new(&scenario, &Choice::File)], threads(None), &NEVER, &mut cases, |_| {});
-    cases.draw(summary.scenarios.iter_mut());
-    if summary.exit() == Exit::Pass { Ok(()) } else { Err(human(&summary, Style::Plain)) }
+    let options = Options { threads: threads(None), deadline: None, fresh: None, interrupt: &NEVER };
+    let mut done = ci(&scenarios, &options, &mut cases, |_| {});
+    cases.draw(done.own.iter_mut().map(|examined| &mut examined.tested));
+    let checklist = checklist(&scenarios);
+    if done.exit() != Exit::Pass {
+        return Err(checklist.ci_human(&done, Style::Plain));
+    }
+    let omissions = done.own.iter().flat_map(|examined| checklist.omissions(&examined.tested));
+    Ok(omissions.map(|line| format!("note: {}: {line}\n", name(file))).collect())
 }
 
 /// Treats environment variables that are empty as if they were not set.

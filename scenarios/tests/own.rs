@@ -7,6 +7,8 @@
 
 mod common;
 mod debugging;
+#[path = "own/results.rs"]
+mod results;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -173,7 +175,7 @@ fn main() -> ExitCode {
         ("a_protocol_without_a_workload_says_so", a_protocol_without_a_workload_says_so),
         ("scenarios_are_chosen_as_tests_are", scenarios_are_chosen_as_tests_are),
     ];
-    let trials = tests.into_iter().chain(debugging::TESTS.iter().copied()).map(|(name, test)| {
+    let trials = tests.into_iter().chain(results::TESTS).chain(debugging::TESTS.iter().copied()).map(|(name, test)| {
         Trial::test(name, move || {
             test();
             Ok::<(), Failed>(())

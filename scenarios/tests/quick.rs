@@ -116,6 +116,7 @@ fn a_fault_that_max_down_prevents_in_every_run_is_no_pass() {
     file(&directory, "s.toml", scenario);
     file(&directory, "waived.toml", &format!("{scenario}expect.every-fault-strikes = false"));
     expect(&directory, &[("run s.toml", 4, "max-down = "), ("run waived.toml", 0, "pass")]);
+    expect(&directory, &[("run s.toml --seed=0", 4, "max-down = "), ("replay s.toml --seed=0", 4, "max-down = ")]);
 }
 
 #[test]

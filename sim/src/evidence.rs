@@ -32,12 +32,8 @@ pub enum EvidenceCounter {
     RequiresCompletion,
     /// Set if a fault must have an effect in some run.
     RequiresFault,
-    /// Set if each fault of the scenario must be injected in some run.
-    RequiresEveryFault,
     /// Failing runs of programs that pass without their clock faults.
     NeedsClockFault,
-    /// Set if no fault of the scenario may be prevented by `max-down`, or ignored, in every run.
-    RequiresNoVeto,
 }
 
 impl EvidenceCounter {
@@ -55,8 +51,6 @@ impl EvidenceCounter {
             Self::RecoveryUnobserved => "evidence\trecovery-unobserved",
             Self::RequiresCompletion => "evidence\trequires-completion",
             Self::RequiresFault => "evidence\trequires-fault",
-            Self::RequiresEveryFault => "evidence\trequires-every-fault",
-            Self::RequiresNoVeto => "evidence\trequires-no-veto",
             Self::NeedsClockFault => "evidence\tneeds-clock-fault",
         }
     }

@@ -1,7 +1,6 @@
-//! Decides whether runs without a violation have earned a pass.
+//! Finds the gaps in the evidence of runs without a violation.
 //!
-//! The exit codes and all output formats of `run`, `merge`, `ci` and `hunt` take this from
-//! [`Evidence`], so they agree.
+//! The results and the output formats of all commands take them from [`Evidence`], so they agree.
 
 use serde_json::{Value, json};
 use shaketable_sim::protocol::internal::{
@@ -38,7 +37,19 @@ impl Gap {
     }
 }
 
+/// The key of the counter that marks a fault as required.
+fn required_key(number: usize) -> String {
+    format!("evidence\trequires-fault-{number}")
+}
+
 impl Evidence<'_> {
+    /// Marks those of the faults that no run has injected whose absence prevents a pass.
+    pub fn require_faults(sum: &mut Coverage, is_required: &dyn Fn(&NeverStruck) -> bool) {
+        for fault in sum.never_struck.iter().filter(|fault| is_required(fault)) {
+            sum.milestones.insert(required_key(fault.number).into(), 1);
+        }
+    }
+
     /// Returns whether the result is *nothing tested*, unless there is a violation.
     pub fn is_insufficient(self) -> bool {
         !self.decisive_gaps().is_empty()
@@ -109,7 +120,7 @@ impl Evidence<'_> {
     }
 
     /// Adds any `remarks` to the object of a scenario, and `evidence` if it has a pass or a gap.
-    pub(crate) fn add_json(self, object: &mut Value) {
+    pub fn add_json(self, object: &mut Value) {
         let remark = |Remark { class, kind, reason, remedy }| json!({ "class": class.name(), "kind": kind, "reason": reason, "remedy": remedy });
         if self.remarks().next().is_some() {
             object["remarks"] = self.remarks().map(remark).collect();
@@ -150,11 +161,8 @@ impl Evidence<'_> {
     }
 
     fn uninjected_fault(self) -> Option<Gap> {
-        let fault = self.0.never_struck.iter().find(|fault| {
-            self.has(Counter::RequiresEveryFault)
-                || (matches!(fault.reason, Obstacle::MaxDown | Obstacle::Ignored | Obstacle::Unfinished)
-                    && self.has(Counter::RequiresNoVeto))
-        })?;
+        let is_required = |fault: &&NeverStruck| self.0.milestones.contains_key(required_key(fault.number).as_str());
+        let fault = self.0.never_struck.iter().find(is_required)?;
         let what = if fault.reason >= Obstacle::Ignored { "had no effect" } else { "was never injected" };
         let waiver = "correct the fault, or allow this with `every-fault-strikes = false` in [expect]";
         Some(Gap {

@@ -4,13 +4,15 @@ use serde_json::{Value, json};
 use shaketable_sim::protocol::internal::RUNS_WITHOUT_WORKLOAD;
 use shaketable_sim::run::Coverage;
 use shaketable_sim::time::Span;
+use shaketable_verdicts::result::Facts;
 
 use super::evidence::Evidence;
 use super::exit::Exit;
 use super::hunt_details::{FindingDetails, HuntDetails, PatternResult, Unreached};
 use super::json::numbers;
+use super::outcome::exit_of;
 use super::properties::add_properties_json;
-use super::summary::{Nondeterminism, Notice};
+use super::summary::{Nondeterminism, Notice, Outcome};
 use crate::text::grouped;
 
 /// The result of a hunt: a long search for unknown violations in several scenarios.
@@ -198,21 +200,23 @@ impl Hunted {
     /// Exit status of the program. Spending the whole budget is a normal end. A hunt that could not
     /// have found anything has tested nothing.
     pub fn exit(&self) -> Exit {
-        let mut exit = if self.interrupted { Exit::Interrupted } else { Exit::Pass };
-        let mut also = |applies: bool, other: Exit| exit = if applies { exit.or(other) } else { exit };
-        also(self.prey.iter().any(|finding| !finding.expected), Exit::Violation);
-        also(self.grounds.iter().any(|scenario| scenario.wavering.is_some()), Exit::Nondeterministic);
-        also(self.grounds.iter().any(|scenario| scenario.inconclusive.is_some()), Exit::Inconclusive);
-        let needs_operations =
-            self.grounds.iter().all(|scenario| !scenario.coverage.milestones.contains_key(RUNS_WITHOUT_WORKLOAD));
-        also(
-            needs_operations && self.grounds.iter().all(|scenario| scenario.completed == 0 && scenario.finding == 0),
-            Exit::NothingTested,
-        );
-        also(self.lacks_evidence(), Exit::NothingTested);
+        let is_valid = |scenario: &HuntedScenario| {
+            scenario.completed > 0
+                || scenario.finding > 0
+                || scenario.coverage.milestones.contains_key(RUNS_WITHOUT_WORKLOAD)
+        };
         // A protocol without planted bugs has no canary to find.
-        also(self.canaries.iter().any(|canary| canary.found.is_none() && canary.runs > 0), Exit::NothingTested);
-        exit
+        let misses_canary = self.canaries.iter().any(|canary| canary.found.is_none() && canary.runs > 0);
+        // Findings and canaries belong to protocols, so the scenarios are judged together.
+        let facts = Facts {
+            is_nondeterministic: self.grounds.iter().any(|scenario| scenario.wavering.is_some()),
+            has_violation: self.prey.iter().any(|finding| !finding.expected),
+            has_inconclusive_run: self.grounds.iter().any(|scenario| scenario.inconclusive.is_some()),
+            has_valid_run: self.grounds.iter().any(is_valid),
+            has_gap: self.lacks_evidence() || misses_canary,
+            ..Facts::default()
+        };
+        exit_of(std::iter::once(Outcome::of(facts)), self.interrupted)
     }
 
     /// Returns whether a scenario without findings has too little evidence for a pass.
@@ -234,7 +238,8 @@ impl Hunted {
 
 impl HuntedScenario {
     pub(crate) fn lacks_evidence(&self) -> bool {
-        self.finding == 0 && Evidence(&self.coverage).is_insufficient()
+        let is_always_excused = self.exceeded.as_ref().is_some_and(|notice| notice.seeds == self.runs);
+        self.finding == 0 && (is_always_excused || Evidence(&self.coverage).is_insufficient())
     }
 
     /// Speed on one core: runs and simulated time for each second of work.

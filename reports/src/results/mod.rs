@@ -20,6 +20,7 @@ pub mod json;
 pub(crate) mod kill_matrix;
 pub(crate) mod needed_faults;
 pub(crate) mod nondeterminism;
+mod outcome;
 pub(crate) mod placement;
 pub(crate) mod properties;
 pub(crate) mod regressions;

@@ -1,10 +1,12 @@
 //! The result of `regress`: saved cases, each replayed and compared with what it expects.
 
 use serde_json::{Value, json};
-use shaketable_sim::run::Verdict;
+use shaketable_verdicts::result::Facts;
 
 use super::exit::Exit;
-use super::replay::{Expects, Judgement, Replayed};
+use super::outcome::exit_of;
+use super::replay::{Expects, Replayed};
+use super::summary::Outcome;
 use crate::program::command;
 
 /// The result of replaying saved cases.
@@ -53,16 +55,11 @@ impl Case {
     /// when it passes: either a planted bug is no longer caught, or a real bug is fixed, and
     /// someone should record that.
     pub fn exit(&self) -> Exit {
-        match self.replayed.judgement() {
-            Judgement::StillFails | Judgement::Holds => Exit::Pass,
-            Judgement::Alone => Exit::NothingTested,
-            Judgement::Fixed | Judgement::FailsAgain | Judgement::FailsDifferently => Exit::Violation,
-            Judgement::Diverged | Judgement::Nondeterministic => Exit::Nondeterministic,
-            Judgement::Undecided => match self.replayed.verdict {
-                Verdict::AssumptionExceeded(_) => Exit::NothingTested,
-                _ => Exit::Inconclusive,
-            },
-        }
+        self.outcome().exit()
+    }
+
+    pub(super) fn outcome(&self) -> Outcome {
+        Outcome::of(self.replayed.case_replay().map(Facts::from).unwrap_or_default())
     }
 
     /// Command that replays the case.
@@ -75,8 +72,7 @@ impl Regressions {
     /// Exit status of the program: the most serious one among the cases. An interrupt takes
     /// precedence over them. Without any case, nothing was tested.
     pub fn exit(&self) -> Exit {
-        let all = self.cases.iter().map(Case::exit).reduce(Exit::or).unwrap_or(Exit::NothingTested);
-        if self.is_interrupted() { all.or(Exit::Interrupted) } else { all }
+        exit_of(self.cases.iter().map(Case::outcome), self.is_interrupted())
     }
 
     pub(crate) fn is_interrupted(&self) -> bool {

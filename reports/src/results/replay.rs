@@ -3,10 +3,12 @@
 use serde_json::{Value, json};
 use shaketable_sim::run::{Checkpoint, Verdict};
 use shaketable_sim::time::Instant;
+use shaketable_verdicts::result::{CaseReplay, Comparison, Facts};
 
 use super::exit::Exit;
+use super::outcome::run_verdict;
 use super::replay_match::Faithful;
-use super::summary::Split;
+use super::summary::{Outcome, Split};
 use crate::text::lanes::Bar;
 
 /// The result of a single run.
@@ -127,37 +129,52 @@ impl Judgement {
 impl Replayed {
     /// Compares the replay with the recorded run.
     pub fn judgement(&self) -> Judgement {
-        let Some(past) = &self.recorded else {
-            return if self.wavering.is_some() { Judgement::Nondeterministic } else { Judgement::Alone };
-        };
-        let faithful = past.faithful.is_faithful();
-        match (&self.verdict, past.expects) {
-            _ if self.wavering.is_some() => Judgement::Nondeterministic,
-            (Verdict::AssumptionExceeded(_) | Verdict::Inconclusive(_), _) => Judgement::Undecided,
-            (Verdict::Violation(violation), _)
-                if without_line(&violation.signature()) != without_line(&past.signature) =>
-            {
-                Judgement::FailsDifferently
-            }
-            (Verdict::Violation(_), _) if past.has_other_cause() => Judgement::FailsDifferently,
-            // Even in a run that diverged: the fixed bug is back.
-            (Verdict::Violation(_), Expects::Pass) => Judgement::FailsAgain,
-            _ if !faithful => Judgement::Diverged,
-            (Verdict::Violation(_), Expects::Violation) => Judgement::StillFails,
-            (Verdict::Pass, Expects::Violation) => Judgement::Fixed,
-            (Verdict::Pass, Expects::Pass) => Judgement::Holds,
+        match self.case_replay() {
+            Some(replay) => judgement(replay.comparison()),
+            None if self.wavering.is_some() => Judgement::Nondeterministic,
+            None => Judgement::Alone,
         }
     }
 
-    /// Exit status of the program.
+    /// Exit status for the verdict of the run, whatever its file expects. The command also requires
+    /// the evidence for a pass, which this type does not hold.
     pub fn exit(&self) -> Exit {
-        match (self.judgement(), &self.verdict) {
-            (Judgement::Nondeterministic | Judgement::Diverged, _) => Exit::Nondeterministic,
-            (_, Verdict::Pass) => Exit::Pass,
-            (_, Verdict::Violation(_)) => Exit::Violation,
-            (_, Verdict::Inconclusive(_)) => Exit::Inconclusive,
-            (_, Verdict::AssumptionExceeded(_)) => Exit::NothingTested,
-        }
+        Outcome::of(Facts { expected: None, ..self.facts() }).exit()
+    }
+
+    /// Returns what decides the result, if this is a saved case.
+    #[doc(hidden)]
+    pub fn case_replay(&self) -> Option<CaseReplay> {
+        let past = self.recorded.as_ref()?;
+        let has_signature = match &self.verdict {
+            Verdict::Violation(violation) => without_line(&violation.signature()) == without_line(&past.signature),
+            _ => false,
+        };
+        Some(CaseReplay {
+            verdict: run_verdict(&self.verdict),
+            expects_violation: past.expects == Expects::Violation,
+            is_same_failure: has_signature && !past.has_other_cause(),
+            is_faithful: past.faithful.is_faithful(),
+            is_nondeterministic: self.wavering.is_some(),
+        })
+    }
+
+    fn facts(&self) -> Facts {
+        let alone = Facts { is_nondeterministic: self.wavering.is_some(), ..run_verdict(&self.verdict).into() };
+        self.case_replay().map_or(alone, Facts::from)
+    }
+}
+
+fn judgement(comparison: Comparison) -> Judgement {
+    match comparison {
+        Comparison::StillFails => Judgement::StillFails,
+        Comparison::Holds => Judgement::Holds,
+        Comparison::Fixed => Judgement::Fixed,
+        Comparison::FailsAgain => Judgement::FailsAgain,
+        Comparison::FailsDifferently => Judgement::FailsDifferently,
+        Comparison::Diverged => Judgement::Diverged,
+        Comparison::Undecided => Judgement::Undecided,
+        Comparison::Nondeterministic => Judgement::Nondeterministic,
     }
 }
 

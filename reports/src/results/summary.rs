@@ -6,6 +6,8 @@ use shaketable_sim::run::Coverage;
 use shaketable_sim::time::{Instant, Span};
 
 use super::exit::Exit;
+pub use super::outcome::Outcome;
+use super::outcome::exit_of;
 
 /// The result of a sweep.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -45,29 +47,6 @@ pub struct Tested {
     pub exceeded: Option<Notice>,
     /// Runs that differed when they were repeated.
     pub wavering: Option<Nondeterminism>,
-}
-
-/// Whether the result of a scenario is as expected. If several apply, the most serious one.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Outcome {
-    /// All seeds passed, as expected.
-    Passed,
-    /// The expected violation occurred.
-    Caught,
-    /// A seed has a violation, and the scenario expects none.
-    Violated,
-    /// The expected violation did not occur within the allowed number of seeds.
-    GotAway,
-    /// The protocol without its planted bug has a violation with the same seeds.
-    RightViolated,
-    /// A budget ran out, or too few seeds ran for a result.
-    Inconclusive,
-    /// No operation completed, or a coverage goal was missed, so a pass would mean nothing.
-    NothingTested,
-    /// The same seed gave two different runs.
-    Nondeterministic,
-    /// Interrupted before anything went wrong.
-    Unfinished,
 }
 
 /// The violation that a scenario expects.
@@ -224,40 +203,6 @@ pub enum Split {
     },
 }
 
-impl Outcome {
-    /// Name in results: `got-away`.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Outcome::Passed => "passed",
-            Outcome::Caught => "caught",
-            Outcome::Violated => "violated",
-            Outcome::GotAway => "got-away",
-            Outcome::RightViolated => "right-protocol-violated",
-            Outcome::Inconclusive => "inconclusive",
-            Outcome::NothingTested => "nothing-tested",
-            Outcome::Nondeterministic => "nondeterministic",
-            Outcome::Unfinished => "unfinished",
-        }
-    }
-
-    /// Exit status of the program if this is the only outcome.
-    pub const fn exit(self) -> Exit {
-        match self {
-            Outcome::Passed | Outcome::Caught => Exit::Pass,
-            Outcome::Violated | Outcome::GotAway | Outcome::RightViolated => Exit::Violation,
-            Outcome::Inconclusive => Exit::Inconclusive,
-            Outcome::NothingTested => Exit::NothingTested,
-            Outcome::Nondeterministic => Exit::Nondeterministic,
-            Outcome::Unfinished => Exit::Interrupted,
-        }
-    }
-
-    /// Whether the outcome is as expected.
-    pub fn is_good(self) -> bool {
-        self.exit() == Exit::Pass
-    }
-}
-
 impl Tested {
     /// Number of seeds that had to run: none after the one that caught the expected violation.
     pub(crate) fn seeds_wanted(&self) -> u64 {
@@ -290,9 +235,7 @@ impl Summary {
     /// Exit status of the program: the most serious one among the scenarios. An interrupt takes
     /// precedence over them. Without any scenario, nothing was tested.
     pub fn exit(&self) -> Exit {
-        let all = self.scenarios.iter().map(|scenario| scenario.outcome.exit()).reduce(Exit::or);
-        let all = all.unwrap_or(Exit::NothingTested);
-        if self.interrupted { all.or(Exit::Interrupted) } else { all }
+        exit_of(self.scenarios.iter().map(|scenario| scenario.outcome), self.interrupted)
     }
 }
 

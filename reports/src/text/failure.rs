@@ -107,7 +107,7 @@ fn violation(scenario: &Tested, meaning: Meaning, found: &Found, style: Style) -
 }
 
 /// The block for an outcome that no single run shows.
-fn verdict(scenario: &Tested, style: Style) -> Option<Block> {
+pub(super) fn verdict(scenario: &Tested, style: Style) -> Option<Block> {
     let mut block = Block::new(style);
     let color = tint(scenario.outcome);
     match (scenario.outcome, &scenario.sought) {

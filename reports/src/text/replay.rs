@@ -12,17 +12,25 @@ use crate::recording::Recording;
 use crate::results::replay::{Expects, Judgement, Past, Replayed};
 use crate::results::replay_match::Faithful;
 use crate::results::run_summary::RunSummary;
+use crate::results::summary::Tested;
 use crate::text::{Style, Tint, counted, grouped, visible};
 
 /// The result of a single run for a terminal. The last line says how it compares with the recorded
 /// run.
 pub fn replayed(replayed: &Replayed, style: Style) -> String {
-    report(replayed, Vec::new(), true, style)
+    report(replayed, None, Vec::new(), true, style)
 }
 
 /// [`replayed()`] with the summary of the run. Unless it `is_full`, a long timeline is shortened.
-pub fn replayed_with(replayed: &Replayed, summary: &RunSummary, is_full: bool, style: Style) -> String {
-    report(replayed, summary.rows(if is_full { usize::MAX } else { TIMELINE }), true, style)
+/// `untested` is the result of a passing run that lacks the evidence for a pass.
+pub fn replayed_with(
+    replayed: &Replayed,
+    untested: Option<&Tested>,
+    summary: &RunSummary,
+    is_full: bool,
+    style: Style,
+) -> String {
+    report(replayed, untested, summary.rows(if is_full { usize::MAX } else { TIMELINE }), true, style)
 }
 
 /// The most entries of the timeline of a pass, and of a violation, whose diagram has its faults.
@@ -60,12 +68,18 @@ pub fn brief_replay(
     head.lines("details", details);
     let (head, summary) = (head.text(), RunSummary::new(Some(recording), annotations.availability.clone()));
     let more = style.paint(Tint::Faint, "`--full` shows all steps, the faults, and the state of each node");
-    let rest = format!("{more}\n\n{}", report(replayed, summary.rows(BRIEF_TIMELINE), false, style));
+    let rest = format!("{more}\n\n{}", report(replayed, None, summary.rows(BRIEF_TIMELINE), false, style));
     let height = HEIGHT.saturating_sub(head.lines().count() + rest.lines().count() + 1).max(MIN_DIAGRAM);
     Some(format!("{head}\n{}{rest}", key_events(recording, explanation, height, (columns, style))))
 }
 
-fn report(replayed: &Replayed, summary: Vec<(&str, Vec<String>)>, has_violation: bool, style: Style) -> String {
+fn report(
+    replayed: &Replayed,
+    untested: Option<&Tested>,
+    summary: Vec<(&str, Vec<String>)>,
+    has_violation: bool,
+    style: Style,
+) -> String {
     let mut block = Block::new(style);
     block.line("scenario", &replayed.scenario);
     block.line("protocol", &replayed.protocol);
@@ -86,6 +100,9 @@ fn report(replayed: &Replayed, summary: Vec<(&str, Vec<String>)>, has_violation:
     }
     if let Some(split) = &replayed.wavering {
         add_divergence(&mut block, split);
+    }
+    if let Some(result) = untested.and_then(|tested| super::failure::verdict(tested, style)) {
+        return format!("{}\n{}", block.text(), result.text());
     }
     let (tint, text) = sentence(replayed);
     format!("{}\n{}\n", block.text(), style.paint(tint, &text))
@@ -135,6 +152,14 @@ pub(crate) fn faithfulness(block: &mut Block, faithful: &Faithful) {
     let (amiss, parted) = faithful.unmatched();
     block.lines("unmatched", amiss);
     block.lines("afterwards", parted);
+}
+
+impl Replayed {
+    /// Returns the last line of its report.
+    #[doc(hidden)]
+    pub fn conclusion(&self) -> String {
+        sentence(self).1
+    }
 }
 
 /// The comparison with the recorded run, in one sentence.

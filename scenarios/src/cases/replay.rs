@@ -99,7 +99,7 @@ fn compare_by_search(variations: Variations<'_>, first: Attempt, runner: Runner<
         let experiment = Experiment { subject, seed: run.seed, purpose: Purpose::Check, outputs: Outputs::ALL };
         unlimited(Runner::UNLIMITED.run(experiment)).outcome.run
     };
-    let deterministic = is_repeated || !is_new_failure || Repetition::Case(&repeat()).confirms(&run);
+    let deterministic = is_repeated || !is_new_failure || !Repetition::Case(&repeat()).contradicts(&run);
 
     let mut matches = differences(variations, &first.run, faults);
     matches.parted.extend(notes);

@@ -8,8 +8,9 @@ use serde_json::{Value, json};
 use shaketable_histories::drawn::contradiction;
 use shaketable_histories::export::{export, header};
 use shaketable_reports::{
-    Exit, Judgement, RunSummary, Side, Style, Tint, Verdicts, brief_replay, causal_slice, command, counted,
-    explanation_json, not_checked, outcomes_junit, replay_heading, replayed_json, replayed_with, states, suspects_json,
+    Evidence, Exit, Judgement, Outcome, RunSummary, Side, Style, Tested, Tint, Verdicts, brief_replay, causal_slice,
+    command, counted, explanation_json, not_checked, outcomes_junit, replay_heading, replayed_json, replayed_with,
+    states, suspects_json,
 };
 use shaketable_sim::check::linearizable::Budget;
 use shaketable_sim::rng::Seed;
@@ -21,6 +22,7 @@ use crate::cases::replay::{Comparison, compare};
 use crate::cli::number::number_in;
 use crate::cli::{Look, OutputFormat, Which};
 use crate::debug::breakpoint::break_at;
+use crate::execution::host_limits;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Outputs, Runner, unlimited};
 use crate::input::selection::{ComposeOptions, Selection};
@@ -36,11 +38,14 @@ use crate::scenario::Scenario;
 use crate::scenario::files::read;
 use crate::scenario::tables::Tables;
 use crate::sweep::case_store::Cases;
+use crate::sweep::judge_pass;
 use crate::trace::trace_writer::TraceFile;
 use crate::trace::traced_run::{Source, record_for_page};
 
 /// A timeline needs a recording, which takes too much time and memory for a longer passing run.
 const MAX_RECORDED_EVENTS: u64 = 300_000;
+
+const NOTHING_TESTED: &str = "nothing tested";
 
 #[derive(Args, Debug)]
 pub(crate) struct Replay {
@@ -101,7 +106,7 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
     };
     let subject = Subject { scenario: &scenario, side: Side::Own };
     if let Some(event) = args.break_at {
-        return debug(subject, Seed(seed), event);
+        return debug(subject, Seed(seed), event, tables);
     }
     streams::mute_repetitions();
     scenario.warn_of_changed_origin(tables);
@@ -142,9 +147,12 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
     }
     let availability = subject.scenario.waits(&run, waits.as_ref()).map(|waits| waits.availability(&run.history));
     let summary = RunSummary::new(recorded.as_ref().map(|run| &run.recording), availability);
-    let report = |style| replayed_with(&result, &summary, args.full, style);
-    let mut exit = result.exit();
-    if let Some(digest) = traced_digest.filter(|digest| *digest != format!("{:016x}", run.digest)) {
+    let untested = untested(&scenario, &run, tables).filter(|_| result.wavering.is_none());
+    let report = |style| replayed_with(&result, untested.as_ref(), &summary, args.full, style);
+    let mut exit = untested.as_ref().map_or(result.exit(), |tested| tested.outcome.exit());
+    if let Some(digest) = traced_digest.filter(|digest| *digest != format!("{:016x}", run.digest))
+        && !host_limits::were_reached(&run.coverage)
+    {
         tell(&format!(
             "error: this is not the run of the trace, whose digest is {}\n  help: the scenario or the code has changed; `{}` shows the recorded run\n",
             digest.escape_debug(),
@@ -153,8 +161,11 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
         exit = Exit::Nondeterministic;
     }
     let test = || {
-        let heading =
-            if exit == Exit::Nondeterministic { "the replay diverged".to_owned() } else { result.verdict.to_string() };
+        let heading = match exit {
+            Exit::Nondeterministic => "the replay diverged".to_owned(),
+            _ if untested.is_some() => NOTHING_TESTED.to_owned(),
+            _ => result.verdict.to_string(),
+        };
         (format!("{} with seed {seed}", result.scenario), exit, format!("{heading}\n{}", report(Style::Plain)))
     };
     let exit = args.junit.write(exit, &|| outcomes_junit("replay", &[test()]));
@@ -169,6 +180,9 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
             json["suspect-requests"] = suspects_json(&run.recording, &run.annotations);
         }
         json["not-checked"] = gaps(&scenario, &run).into();
+        if let Some(tested) = &untested {
+            Evidence(&tested.coverage).add_json(&mut json);
+        }
         json
     };
     if to_stdout {
@@ -260,7 +274,7 @@ fn open(args: &Replay, tables: &Tables, color: bool) -> Result<(Scenario, u64, O
 }
 
 /// Runs a seed once, so that the user's breakpoints see a single run, and stops before `event`.
-fn debug(subject: Subject<'_>, seed: Seed, event: u64) -> io::Result<Exit> {
+fn debug(subject: Subject<'_>, seed: Seed, event: u64, tables: &Tables) -> io::Result<Exit> {
     let mut last = 0;
     let mut count = |line: serde_json::Value| last = line["id"].as_u64().unwrap_or(last);
     let (run, stopped) = break_at(event, || subject.run(seed, Some(&mut count)));
@@ -268,13 +282,19 @@ fn debug(subject: Subject<'_>, seed: Seed, event: u64) -> io::Result<Exit> {
         let events = counted(run.coverage.events.max(last), "event");
         return Ok(wrong(&format!("error: cannot stop before event {event}: the run has {events}\n")));
     }
-    print(&format!("{}\n", run.verdict))?;
-    Ok(match run.verdict {
-        Verdict::Pass => Exit::Pass,
-        Verdict::Violation(_) => Exit::Violation,
-        Verdict::Inconclusive(_) => Exit::Inconclusive,
-        Verdict::AssumptionExceeded(_) => Exit::NothingTested,
-    })
+    let (text, outcome) = match untested(subject.scenario, &run, tables) {
+        Some(tested) => (NOTHING_TESTED.to_owned(), tested.outcome),
+        None => (run.verdict.to_string(), Outcome::of_verdict(&run.verdict)),
+    };
+    print(&format!("{text}\n"))?;
+    Ok(outcome.exit())
+}
+
+/// Returns the result that `run` gives for a passing run, if it lacks the evidence for a pass.
+fn untested(scenario: &Scenario, run: &Run<AnyService>, tables: &Tables) -> Option<Tested> {
+    (run.verdict == Verdict::Pass && scenario.expect.requires_evidence)
+        .then(|| judge_pass(scenario, run, &mut Cases::for_later(Path::new(OUT), render, *tables)))
+        .filter(|tested| !tested.outcome.is_good())
 }
 
 /// Lists the properties that a passing run has not checked.

@@ -2,9 +2,11 @@
 //! [`shaketable_reports::Evidence`] compares the two.
 
 use serde::{Deserialize, Serialize};
+use shaketable_reports::Evidence;
+use shaketable_sim::faults::Start;
 use shaketable_sim::history::Outcome;
 use shaketable_sim::protocol::internal::EvidenceCounter as Counter;
-use shaketable_sim::run::{Coverage, Run, Verdict};
+use shaketable_sim::run::{Coverage, Obstacle, Run, Verdict};
 use shaketable_sim::spec::Spec;
 
 use crate::programs::keys::MAELSTROM;
@@ -44,7 +46,7 @@ fn is_served(scenario: &Scenario, run: &Run<AnyService>) -> bool {
 }
 
 /// The evidence that a scenario needs for a pass.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub(crate) struct Requirements {
     /// Whether the scenario states or generates faults, so that one must have an effect.
@@ -56,6 +58,9 @@ pub(crate) struct Requirements {
     /// Whether no stated fault may be prevented by `max-down`, or ignored, in every run.
     #[serde(default)]
     no_veto: bool,
+    /// The numbers of the stated faults with a fixed time, which even a single run must inject.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    timed: Vec<usize>,
 }
 
 impl Requirements {
@@ -71,19 +76,25 @@ impl Requirements {
         let is_maelstrom = runs_programs && scenario.config.get(MAELSTROM).is_some();
         // The overlap of two requests takes the place of a fault.
         let states_race = runs_programs && scenario.race().is_some();
+        let timed = (1..).zip(&scenario.plan.faults).filter(|(_, fault)| matches!(fault.start, Start::At(_)));
         expect.requires_evidence.then_some(Requirements {
             fault: (states_faults && !is_maelstrom) || generates_faults || states_race,
             every_fault: states_faults && !generates_faults && runs_programs,
             in_samples: runs_programs,
             no_veto: states_faults && !generates_faults && scenario.swarm.is_none(),
+            timed: timed.map(|(number, _)| number).filter(|_| states_faults && !generates_faults).collect(),
         })
     }
 
     /// Marks the requirements in the sum of all runs. A sample has too few runs for rare triggers.
-    pub(crate) fn mark(self, is_sample: bool, sum: &mut Coverage) {
+    pub(crate) fn mark(&self, is_sample: bool, sum: &mut Coverage) {
         Counter::RequiresCompletion.count_if(true, sum);
         Counter::RequiresFault.count_if(self.fault && (self.in_samples || !is_sample), sum);
-        Counter::RequiresEveryFault.count_if(self.every_fault && !is_sample, sum);
-        Counter::RequiresNoVeto.count_if(self.no_veto && !is_sample, sum);
+        Evidence::require_faults(sum, &|fault| {
+            // A fault for one type of message was in force, and that type may be rare.
+            let is_timed = self.timed.contains(&fault.number) && fault.reason != Obstacle::NoMessage;
+            let is_vetoed = matches!(fault.reason, Obstacle::MaxDown | Obstacle::Ignored | Obstacle::Unfinished);
+            is_timed || (!is_sample && (self.every_fault || (self.no_veto && is_vetoed)))
+        });
     }
 }

@@ -15,6 +15,7 @@ use shaketable_sim::run::{Verdict, Violation};
 use shaketable_sim::time::Instant;
 use shaketable_sim::world::{RUNAWAY, Step, Watch};
 
+use crate::execution::host_limits::INFINITE_LOOP;
 use crate::execution::probe::{MARK, Position, Report, Request, Stop, verdict_before};
 use crate::guard::os;
 use crate::guard::state::{self, FOUND_EXHAUSTION, FOUND_RUNAWAY, Role};
@@ -151,7 +152,7 @@ impl<'a> Guard<'a> {
                 return Err(Cutoff { verdict: Verdict::Inconclusive(why), before: death.roomy });
             }
             Kind::Stall => (
-                "infinite-loop",
+                INFINITE_LOOP,
                 format!("the code did not return within {}", limits.compute),
                 "if it is only slow, raise `compute` in [limits]".to_owned(),
             ),

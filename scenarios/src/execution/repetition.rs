@@ -8,13 +8,19 @@ use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::world::RUNAWAY;
 
 use super::failure::{FailureKey, has_signature};
+use super::host_limits;
 use super::run_once::{Subject, is_panic};
 use super::runner::{Experiment, Outputs, Runner, unlimited};
 use crate::output::terminal::tell;
 use crate::registry::{Abort, AnyService, Outcome};
-use crate::runtime::Cancelled;
 use crate::runtime::executions::Purpose;
+use crate::runtime::{Cancelled, RunCost};
 use crate::scenario::Scenario;
+
+/// Maximum number of runs, and of events in all of them, with which [`Subject::varies`] looks for
+/// nondeterminism.
+const EXTRA_RUNS: u64 = 30;
+const EXTRA_EVENTS: u64 = 200_000;
 
 /// A run that may have been repeated. One that was not repeated has no history, checkpoints or
 /// messages.
@@ -114,6 +120,12 @@ impl Repetition<'_> {
         };
         again.digest == run.digest && has_same_verdict
     }
+
+    /// Returns whether it shows that a run is nondeterministic.
+    pub(crate) fn contradicts(self, run: &Run<AnyService>) -> bool {
+        let (Repetition::Seed(again) | Repetition::Case(again)) = self;
+        !self.confirms(run) && ![run, again].iter().any(|run| host_limits::were_reached(&run.coverage))
+    }
 }
 
 /// Returns whether the run at this index is repeated even if it passes, to find nondeterminism.
@@ -168,9 +180,12 @@ impl Runner<'_> {
             return Ok(first);
         } else if first.is_aborted() && again.is_aborted() {
             return Ok(again);
-        } else if !is_restored {
+        } else if !is_restored && Repetition::Seed(&again.run).contradicts(&first.run) {
             first.run.coverage.withdraw_properties();
             return Ok(Attempt { deterministic: false, ..first });
+        } else if !is_restored {
+            // A limit of the host has intervened. An observed violation stands, but not a pass.
+            return Ok(if first.run.verdict == Verdict::Pass { again } else { first });
         }
         subject.scenario.runtime.disable_snapshots();
         // The cache has this execution, but its control runs may have been restored.
@@ -187,6 +202,18 @@ impl Subject<'_> {
     /// Runs a seed twice, unless it cannot be simulated.
     pub(crate) fn twice(self, seed: Seed, outputs: Outputs) -> Attempt {
         unlimited(Runner::UNLIMITED.repeat(self, self.execute(seed).into(), outputs))
+    }
+
+    /// Repeats a short run several times. Returns whether any repetition differs from it.
+    pub(crate) fn varies(self, run: &Run<AnyService>) -> bool {
+        let runs = match self.scenario.runtime.cost() {
+            RunCost::Milliseconds => EXTRA_EVENTS / run.coverage.events.max(1),
+            RunCost::Seconds => 0,
+        };
+        (0..runs.min(EXTRA_RUNS)).any(|_| {
+            let again = self.run(run.seed, None);
+            again.digest != run.digest && Repetition::Seed(&again).contradicts(run)
+        })
     }
 
     fn warn_of_mismatch(self, seed: Seed) {

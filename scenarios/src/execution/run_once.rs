@@ -29,11 +29,6 @@ const PANIC: &str = "panic";
 const EFFECTS: usize = 30;
 const EFFECT_LENGTH: usize = 300;
 
-/// Maximum number of runs, and of events in all of them, with which [`Subject::varies`] looks for
-/// nondeterminism.
-const EXTRA_RUNS: u64 = 30;
-const EXTRA_EVENTS: u64 = 200_000;
-
 /// The scenario and protocol to run, without the seed.
 #[derive(Clone, Copy)]
 pub(crate) struct Subject<'a> {
@@ -165,15 +160,6 @@ impl<'a> Subject<'a> {
         let captured = is_panic(run)
             .then(|| panics::backtrace_of(|| drop(Runner::UNLIMITED.outcome(self, run.seed, Purpose::Check))));
         captured.flatten().map_or_else(Vec::new, |captured| backtrace::trimmed(&captured.to_string()))
-    }
-
-    /// Repeats a short run several times. Returns whether any repetition differs from it.
-    pub(crate) fn varies(self, run: &Run<AnyService>) -> bool {
-        let runs = match self.scenario.runtime.cost() {
-            RunCost::Milliseconds => EXTRA_EVENTS / run.coverage.events.max(1),
-            RunCost::Seconds => 0,
-        };
-        (0..runs.min(EXTRA_RUNS)).any(|_| self.run(run.seed, None).digest != run.digest)
     }
 
     /// Traces a seed until two runs differ. Returns where they first do.

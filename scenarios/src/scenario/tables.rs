@@ -230,7 +230,7 @@ pub(crate) static EXPECT: &[Param] = &[
         shape: Shape::Flag,
         default: DefaultValue::Value(Literal::Flag(false)),
         doc: "whether each `[[fault]]` must be injected in at least one seed; without this key, programs require that, \
-             and other protocols one effective fault",
+             and other protocols each fault with `at`, and one effective fault",
     },
     bound(MAX_OUTAGE.name, Shape::Span, "the longest time that clients may wait while no read, or no write, succeeds"),
     bound(MAX_LATENCY.name, Shape::Table(LATENCIES), "bounds on the time from a request to a success, in each run"),

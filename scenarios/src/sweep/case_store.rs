@@ -6,6 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use shaketable_reports::{Side, Tested, command};
+use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::Run;
 use shaketable_sim::sorted::Map;
@@ -26,6 +27,9 @@ use crate::scenario::load::load;
 use crate::scenario::tables::Tables;
 use crate::scenario::{Expect, Expected, Scenario, Strategy};
 use crate::trace::traced_run::record_for_page;
+
+/// The kind of the remark on a saved case whose result is not that of its recorded run.
+pub(crate) const CHANGED_CASE: &str = "changed-case";
 
 /// Maximum number of violations of a sweep that get a page.
 pub(crate) const MOST_DRAWN: usize = 20;
@@ -216,7 +220,11 @@ impl Cases {
     /// can be repeated.
     pub(crate) fn draw<'t>(&mut self, scenarios: impl ExactSizeIterator<Item = &'t mut Tested>) {
         let alone = scenarios.len() == 1;
-        let told = scenarios.filter(|tested| tested.is_told(alone)).flat_map(|tested| {
+        // The failure of a changed case may be that of a variation, which its seed does not show.
+        let has_changed = |tested: &Tested| {
+            Remark::all(RemarkClass::Advice, &tested.coverage).iter().any(|remark| remark.kind == CHANGED_CASE)
+        };
+        let told = scenarios.filter(|tested| tested.is_told(alone) && !has_changed(tested)).flat_map(|tested| {
             let name = tested.name.clone();
             tested.violations.iter_mut().map(move |found| (name.clone(), found))
         });

@@ -16,6 +16,7 @@ use shaketable_sim::protocol::internal::Outage;
 use shaketable_sim::run::Coverage;
 use shaketable_sim::time::{Instant, Span};
 use shaketable_sim::world::RUNAWAY;
+use shaketable_verdicts::result::{self, CaseReplay, Facts};
 
 use crate::execution::evidence::Requirements;
 use crate::execution::reproduce::Reproduction;
@@ -110,6 +111,9 @@ pub(crate) struct Counts {
     /// The longest outage of the scenario's own runs, with its first seed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) longest_outage: Option<(u64, Outage)>,
+    /// The comparison of a saved case with its recording. Older shards have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) case: Option<CaseReplay>,
 }
 
 /// The runs without a verdict. Shards store only the notice.
@@ -278,6 +282,7 @@ impl Counts {
             self.inconclusive = None;
         }
         self.ran += later.ran;
+        self.case = self.case.or(later.case);
         self.caught = self.caught.or(later.caught);
         self.simulated = self.simulated + later.simulated;
         self.coverage.add(&later.coverage);
@@ -324,11 +329,11 @@ fn add_later<T>(known: &mut Option<T>, later: Option<T>, add: impl FnOnce(&mut T
 impl Part {
     /// Judges the scenario. Cases that are not saved in a file yet are written with `cases`.
     pub(crate) fn judge(mut self, cases: &mut Cases) -> Tested {
-        if let Some(requirements) = self.terms.requirements {
+        if let Some(requirements) = &self.terms.requirements {
             requirements.mark(self.terms.asked < self.terms.meant_for, &mut self.counts.coverage);
         }
         let unmet = self.unmet();
-        let outcome = self.outcome(&unmet);
+        let outcome = Outcome::of(self.facts(&unmet));
         let Part { terms, counts } = self;
         Tested {
             outcome,
@@ -369,31 +374,28 @@ impl Part {
         numbers.chain(struck).chain(missed).filter(|unmet| unmet.got < unmet.wanted).collect()
     }
 
-    /// Returns the outcome. If several apply, the most important one wins.
-    fn outcome(&self, unmet: &[Unmet]) -> Outcome {
+    fn facts(&self, unmet: &[Unmet]) -> Facts {
         let Part { terms, counts } = self;
-        let (caught, expects) = (counts.caught.is_some(), terms.expects_violation());
-        let nothing_done = counts.counted_ops == 0 && !terms.kept && (!expects || terms.planted);
-        if counts.wavering.is_some() {
-            Outcome::Nondeterministic
-        } else if counts.violations.iter().any(|met| met.side == Side::Reference) {
-            Outcome::RightViolated
-        } else if !expects && !counts.violations.is_empty() {
-            Outcome::Violated
-        } else if counts.is_aborted() {
-            Outcome::Inconclusive
-        } else if terms.sought.as_ref().is_some_and(|sought| !caught && counts.ran >= sought.within) {
-            Outcome::GotAway
-        } else if !caught && counts.ran < terms.asked {
-            Outcome::Unfinished
-        } else if counts.inconclusive.is_some() || (expects && !caught) {
-            Outcome::Inconclusive
-        } else if !unmet.is_empty() || nothing_done || Evidence(&counts.coverage).is_insufficient() {
-            Outcome::NothingTested
-        } else if caught {
-            Outcome::Caught
-        } else {
-            Outcome::Passed
+        let needs_operations = !terms.kept && (!terms.expects_violation() || terms.planted);
+        let own = counts.case.map(Facts::from).unwrap_or_else(|| Facts {
+            expected: terms.sought.as_ref().map(|sought| match counts.caught {
+                Some(_) => result::Expected::Caught,
+                None if counts.ran < sought.within => result::Expected::Pending,
+                None => result::Expected::Missed,
+            }),
+            has_violation: counts.violations.iter().any(|met| met.side == Side::Own),
+            is_aborted: counts.is_aborted(),
+            has_seeds_left: counts.ran < terms.asked,
+            has_valid_run: counts.counted_ops > 0 || !needs_operations,
+            has_gap: !unmet.is_empty() || Evidence(&counts.coverage).is_insufficient(),
+            ..Facts::default()
+        });
+        // These include the runs without the planted bug.
+        Facts {
+            is_nondeterministic: own.is_nondeterministic || counts.wavering.is_some(),
+            has_reference_violation: counts.violations.iter().any(|met| met.side == Side::Reference),
+            has_inconclusive_run: counts.inconclusive.is_some(),
+            ..own
         }
     }
 }

@@ -14,19 +14,22 @@ use std::ops::{ControlFlow, Range};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Instant;
 
-use shaketable_reports::{Checklist, Side, Summary};
+use shaketable_reports::{Checklist, Side, Summary, Tested};
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::rng::Seed;
+use shaketable_sim::run::{Run, Verdict};
+use shaketable_verdicts::result::CaseReplay;
 
 use crate::execution::audit::Audit;
 use crate::execution::parallel::{WorkItem, run_ordered};
-use crate::execution::repetition::is_repeated;
+use crate::execution::repetition::{Attempt, is_repeated};
 use crate::execution::reproduce::from_seed;
 use crate::execution::run_once::Subject;
-use crate::execution::runner::{Runner, unlimited};
+use crate::execution::runner::{Budget, Runner, unlimited};
 use crate::guard::journal;
 use crate::output::progress::Done;
-use crate::scenario::{Expected, Scenario};
+use crate::registry::{AnyService, Outcome};
+use crate::scenario::{Expected, Scenario, Strategy};
 use case_store::Cases;
 use counts::Part;
 use shards::Shard;
@@ -45,7 +48,12 @@ pub(crate) struct Task<'a> {
     share: Range<u64>,
     /// Whether its first failure ends it.
     pub(crate) fails_fast: bool,
+    /// Replaces the plain run, if the task is the recorded run of a saved case.
+    replay: Option<Replay>,
 }
+
+/// Replays a saved case by its own rules, which belong to a higher layer.
+pub(crate) type Replay = fn(&Scenario, Runner<'_>) -> (Attempt, CaseReplay);
 
 /// Estimate for a scenario that expects a violation: one of this many seeds runs before it is
 /// found.
@@ -72,7 +80,14 @@ impl<'a> Task<'a> {
             seeds.end = seeds.end.min(seeds.start.saturating_add(within_seeds));
         }
         let share = 0..seeds.end.saturating_sub(seeds.start);
-        Task { scenario, seeds, share, fails_fast: false }
+        Task { scenario, seeds, share, fails_fast: false, replay: None }
+    }
+
+    /// Applies the rules of saved cases if the task is exactly a recorded run. With other seeds or
+    /// faults, a case is an ordinary scenario.
+    pub(crate) fn with_replay(self, replay: Replay) -> Task<'a> {
+        let has_own_seed = self.scenario.recorded.as_ref().is_some_and(|case| self.seeds.clone().eq([case.seed]));
+        Task { replay: (has_own_seed && self.scenario.strategy == Strategy::File).then_some(replay), ..self }
     }
 
     /// Returns the part of the task that a shard runs. `place` is the index of the task in the
@@ -115,20 +130,33 @@ impl<'a> Task<'a> {
     }
 
     /// Runs the seed at this index. If the scenario expects a violation and has a planted bug, the
-    /// correct protocol runs too: it must survive the same seeds.
-    fn trial(&self, place: u64) -> Trial {
+    /// correct protocol runs too: it must survive the same seeds. `runner` searches a saved case.
+    fn trial(&self, place: u64, runner: Runner<'_>) -> Trial {
         let (seed, repeat) = (Seed(self.seeds.start + place), self.scenario.twice || is_repeated(self.scenario, place));
         let subject = |side| Subject { scenario: self.scenario, side };
         let compares =
             matches!(self.scenario.expect.verdict, Expected::Violation { .. }) && self.scenario.bug.is_some();
-        let outcome = subject(Side::Own).execute(seed);
         let expects_pass = matches!(self.scenario.expect.verdict, Expected::Pass);
+        let measure = |run: &Run<AnyService>, waits: Option<&_>| {
+            (
+                expects_pass.then(|| self.scenario.waits(run, waits)?.longest_outage()).flatten(),
+                self.scenario.statistics(run),
+            )
+        };
+        let ((outage, statistics), own, case) = if let Some(replay) = self.replay {
+            let (own, case) = replay(self.scenario, runner);
+            (measure(&own.run, own.waits.as_ref()), own, Some(case))
+        } else {
+            let outcome = subject(Side::Own).execute(seed);
+            let measured = measure(&outcome.run, outcome.diagnosis.waits.as_ref());
+            let own = confirmation::repeat_or_defer(Runner::UNLIMITED, subject(Side::Own), outcome, repeat);
+            (measured, unlimited(own), None)
+        };
         Trial {
-            outage: expects_pass
-                .then(|| self.scenario.waits(&outcome.run, outcome.diagnosis.waits.as_ref())?.longest_outage())
-                .flatten(),
-            statistics: self.scenario.statistics(&outcome.run),
-            own: unlimited(confirmation::repeat_or_defer(Runner::UNLIMITED, subject(Side::Own), outcome, repeat)),
+            outage,
+            statistics,
+            own,
+            case,
             right: compares.then(|| unlimited(Runner::UNLIMITED.attempt(subject(Side::Reference), seed, repeat))),
         }
     }
@@ -158,6 +186,15 @@ impl Swept {
     pub(crate) fn judge(self, cases: &mut Cases) -> Summary {
         Summary { interrupted: self.done.left > 0, ..summary(self.parts, cases) }
     }
+}
+
+/// Judges a passing run as the sweep of only its seed. Nothing is saved in `cases`.
+pub(crate) fn judge_pass(scenario: &Scenario, run: &Run<AnyService>, cases: &mut Cases) -> Tested {
+    assert_eq!(run.verdict, Verdict::Pass);
+    let mut tally = Tally::new(scenario, &(run.seed.0..run.seed.0.saturating_add(1)));
+    let own = Outcome::from(run.clone()).into();
+    let _ = tally.take(&Trial { own, right: None, statistics: None, outage: None, case: None }, cases);
+    tally.finish().judge(cases)
 }
 
 /// Returns the properties and the statistics of these scenarios.
@@ -234,9 +271,10 @@ fn count_once(
     // The first place of each lane that ran away. Its result ends the lane, but others are claimed
     // before it is taken.
     let ran_away: Vec<AtomicU64> = tasks.iter().map(|_| AtomicU64::new(u64::MAX)).collect();
+    let runner = Runner::new(Budget { threads, stop, ..Budget::UNLIMITED });
     let work = |WorkItem { lane, place }| {
         let is_wanted = place < ran_away[lane].load(Ordering::Relaxed);
-        let trial = is_wanted.then(|| tasks[lane].trial(tasks[lane].share.start + recalled[lane] + place))?;
+        let trial = is_wanted.then(|| tasks[lane].trial(tasks[lane].share.start + recalled[lane] + place, runner))?;
         if trial.own.deterministic && trial.own.is_runaway() {
             ran_away[lane].fetch_min(place, Ordering::Relaxed);
         }
@@ -246,7 +284,10 @@ fn count_once(
     run_ordered(&lengths, threads, stop, work, |WorkItem { lane, place }, trial| {
         let was_failing = tallies[lane].is_failing();
         let flow = trial.filter(|_| !audit.has_failed()).map_or(ControlFlow::Break(()), |mut trial| {
-            tallies[lane].confirm(&mut trial.own, cases);
+            // The replay of a case has confirmed its own result.
+            if trial.case.is_none() {
+                tallies[lane].confirm(&mut trial.own, cases);
+            }
             unlimited(audit.take(Runner::UNLIMITED, lane, tasks[lane].scenario, &mut trial.own));
             let flow = tallies[lane].take(&trial, cases);
             if !was_failing && tallies[lane].is_failing() {

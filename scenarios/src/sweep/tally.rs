@@ -7,6 +7,7 @@ use shaketable_sim::protocol::internal::Outage;
 use shaketable_sim::protocol::internal::RUNS_WITHOUT_WORKLOAD;
 use shaketable_sim::run::{Verdict, Violation};
 use shaketable_sim::time::Span;
+use shaketable_verdicts::result::{CaseReplay, Comparison};
 
 use super::case_store::Cases;
 use super::causes::{self, CauseCount, Causes};
@@ -31,6 +32,8 @@ pub(crate) struct Trial {
     pub(crate) statistics: Option<Statistics>,
     /// Its longest outage, if it has clients.
     pub(crate) outage: Option<Outage>,
+    /// The comparison with the recording, if this is the replay of a saved case.
+    pub(crate) case: Option<CaseReplay>,
 }
 
 /// The counts of a scenario so far.
@@ -60,6 +63,7 @@ impl<'a> Tally<'a> {
     /// scenario is [aborted](Counts::is_aborted).
     pub(crate) fn take(&mut self, trial: &Trial, cases: &mut Cases) -> ControlFlow<()> {
         self.counts.ran += 1;
+        self.counts.case = trial.case;
         if let Some(digests) = &mut cases.digests {
             digests.insert((self.scenario.path.clone(), trial.own.run.seed.0), trial.own.run.digest);
         }
@@ -147,7 +151,10 @@ impl<'a> Tally<'a> {
     fn violation(&mut self, subject: Subject<'_>, attempt: &Attempt, violation: &Violation, cases: &mut Cases) {
         let run = &attempt.run;
         let (seed, side, signature) = (run.seed.0, subject.side, violation.signature());
-        let is_sought = self.terms.seeks(side, &signature);
+        let is_sought = match self.counts.case {
+            Some(case) => side == Side::Own && case.comparison() == Comparison::StillFails,
+            None => self.terms.seeks(side, &signature),
+        };
         if is_sought {
             self.counts.caught.get_or_insert(seed);
         }

@@ -301,3 +301,23 @@ fn of_the_work_that_is_left_less_and_less_is_left() {
     assert!(left.is_sorted_by(|before, after| before >= after) && left[0] > 50_000, "{left:?}");
     assert_eq!((left.len(), left.last()), (68, Some(&0)));
 }
+
+#[test]
+fn a_host_limit_in_one_of_two_executions_is_no_nondeterminism() {
+    for (script, outcome) in [
+        ("pass/compute", Outcome::Inconclusive),
+        ("pass/memory", Outcome::Inconclusive),
+        ("memory/pass", Outcome::Inconclusive),
+        ("safety/compute", Outcome::Violated),
+        ("pass/loop", Outcome::Violated),
+        ("loop/pass", Outcome::Violated),
+        ("pass/inconclusive", Outcome::Nondeterministic),
+    ] {
+        let scenario = scenario("fake", &format!("[fake]\nright = '0:{script}'"));
+        let attempt = unlimited(Runner::UNLIMITED.attempt(Subject::own(&scenario), Seed(0), true));
+        let found =
+            if attempt.deterministic { Outcome::of_verdict(&attempt.run.verdict) } else { Outcome::Nondeterministic };
+        assert_eq!(found, outcome, "{script}");
+        assert_eq!(Subject::own(&scenario).varies(&attempt.run), !attempt.deterministic, "{script}");
+    }
+}

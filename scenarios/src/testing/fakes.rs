@@ -1,6 +1,7 @@
 //! A scripted protocol. A test dictates the outcome of each seed, so that sweeps, hunts and cases
 //! are tested without a simulation.
 
+use std::cell::Cell;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -115,6 +116,10 @@ fn injected_fault() -> InjectedFault {
 /// Differs on every read, like a clock that a protocol must not use.
 static CLOCK: AtomicU64 = AtomicU64::new(0);
 
+thread_local! {
+    static IS_ODD: Cell<bool> = const { Cell::new(false) };
+}
+
 fn run(plan: &Plan, args: &Args, bug: Option<&'static Bug>, seed: Seed, mut trace: Option<Sink<'_>>) -> Run<Any> {
     let Some(Value::Text(script)) = args.get(if bug.is_some() { "wrong" } else { "right" }) else {
         unreachable!("it has a default")
@@ -122,6 +127,9 @@ fn run(plan: &Plan, args: &Args, bug: Option<&'static Bug>, seed: Seed, mut trac
     let (own, any) = (format!("{seed}:"), "*:");
     let mut told = script.split(' ').filter_map(|word| word.strip_prefix(&own).or(word.strip_prefix(any)));
     let what = told.next().unwrap_or("pass");
+    // `a/b` alternates between two results, like a run that is close to a limit of the host.
+    let what =
+        what.split_once('/').map_or(what, |(one, other)| if IS_ODD.replace(!IS_ODD.get()) { other } else { one });
     let now = if what == "waver" { CLOCK.fetch_add(1, Ordering::Relaxed) } else { 0 };
     let events = (20 + seed.0 * 7 % 10).min(plan.limits.events);
     for id in 1..=events {
@@ -141,6 +149,9 @@ fn run(plan: &Plan, args: &Args, bug: Option<&'static Bug>, seed: Seed, mut trac
             _ if events == plan.limits.events => Verdict::Inconclusive("out of events".to_owned()),
             "pass" | "waver" | "idle" => Verdict::Pass,
             "inconclusive" => Verdict::Inconclusive("told so".to_owned()),
+            "compute" => Verdict::Inconclusive("cannot simulate n1: told so".to_owned()),
+            "memory" => Verdict::Inconclusive("out of memory".to_owned()),
+            "loop" => Verdict::Violation(Violation::new("runaway", "infinite-loop", Instant::ZERO, Vec::new())),
             "exceeded" => Verdict::AssumptionExceeded("told so".to_owned()),
             property => broken(property),
         },

@@ -5,6 +5,7 @@
 //!
 //! | module | question |
 //! |---|---|
+//! | [`result`] | Has a scenario or a saved case passed? |
 //! | [`controls`] | Does the verdict of a run of programs stand? |
 //! | [`necessity`], [`delta`] | Which faults does a failure need? |
 //! | [`classes`] | Are two failures with one symptom different defects? |
@@ -21,6 +22,7 @@ pub mod delta;
 pub mod fix;
 pub mod necessity;
 pub mod races;
+pub mod result;
 pub mod suite;
 pub mod trials;
 

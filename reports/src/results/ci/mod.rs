@@ -10,11 +10,13 @@ mod status;
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json as value};
+use shaketable_verdicts::result::Facts;
 
 use super::checks::Checklist;
 use super::exit::Exit;
 use super::json::scenario as scenario_json;
-use super::regressions::{Regressions, regressions_json};
+use super::outcome::exit_of;
+use super::regressions::{Case, Regressions, regressions_json};
 use super::summary::{Found, Outcome, Tested};
 
 pub(crate) use status::Failure;
@@ -112,20 +114,22 @@ impl Ci {
     /// others. Checks that did not run may fail, so a time limit that was reached makes the result
     /// inconclusive.
     pub fn exit(&self) -> Exit {
+        let skipped = self.cut_short.map(|_| Outcome::Unfinished);
+        exit_of(self.finished().chain(skipped), self.cut_short == Some(CutShort::Interrupt))
+    }
+
+    /// Returns the results of the scenarios and cases that have one.
+    fn finished(&self) -> impl Iterator<Item = Outcome> {
         let fresh = self.fresh.iter().flat_map(|fresh| &fresh.scenarios);
-        let scenarios = self.own.iter().chain(fresh).map(Examined::exit);
-        let cases = self.regressions.cases.iter().map(super::regressions::Case::exit);
-        let all = scenarios.chain(cases).reduce(Exit::or).unwrap_or(Exit::NothingTested);
-        match self.cut_short {
-            None => all,
-            Some(CutShort::Interrupt) => all.or(Exit::Interrupted),
-            Some(CutShort::Time) => all.or(Exit::Inconclusive),
-        }
+        let scenarios = self.own.iter().chain(fresh).map(|examined| examined.tested.outcome);
+        scenarios
+            .chain(self.regressions.cases.iter().map(Case::outcome))
+            .filter(|outcome| *outcome != Outcome::Unfinished)
     }
 
     /// Whether everything that ran is as expected.
     pub(crate) fn is_good(&self) -> bool {
-        Ci { cut_short: None, ..self.clone() }.exit() == Exit::Pass
+        self.finished().all(Outcome::is_good)
     }
 
     /// Which checks did not run, in words. `None` if all of them did.
@@ -180,7 +184,9 @@ impl Fresh {
 fn ended(mut tested: Tested) -> Tested {
     tested.seeds.asked = tested.seeds.ran;
     if tested.outcome == Outcome::Unfinished {
-        tested.outcome = if tested.inconclusive.is_some() { Outcome::Inconclusive } else { Outcome::Passed };
+        // It has no failure, and the scenario's own seeds have supplied the evidence.
+        let has_inconclusive_run = tested.inconclusive.is_some();
+        tested.outcome = Outcome::of(Facts { has_inconclusive_run, has_valid_run: true, ..Facts::default() });
     }
     tested
 }

@@ -210,7 +210,10 @@ fn decided(tested: &Tested) -> Option<Status> {
 }
 
 fn deterministic(tested: &Tested) -> Option<Status> {
-    let wavering = tested.wavering.as_ref()?;
+    let Some(wavering) = &tested.wavering else {
+        let diverged = || Status::Unsteady(without_run("the saved case diverged from its recording".to_owned()));
+        return (tested.outcome == Outcome::Nondeterministic).then(diverged);
+    };
     let message = format!("seed {} gave two different runs", wavering.first);
     let (split, label, causes) = wavering.split.explained();
     let mut story = match &split {

@@ -6,6 +6,7 @@ use shaketable_sim::sort::CompactSort;
 
 use crate::results::checks::Checklist;
 use crate::results::ci::{Ci, Examined};
+use crate::results::evidence::Evidence;
 use crate::results::exit::Exit;
 use crate::results::summary::{Outcome, Tested};
 use crate::text::failure;
@@ -20,6 +21,13 @@ pub fn ci_human(ci: &Ci, style: Style) -> String {
 }
 
 impl Checklist {
+    /// Lists what a scenario has not checked or tested, one item per line.
+    pub fn omissions(&self, tested: &Tested) -> Vec<String> {
+        let unchecked = self.gaps(tested).into_iter().map(|gap| format!("not checked: {gap}"));
+        let untested = Evidence(&tested.coverage).gaps().into_iter().map(|gap| format!("not tested: {}", gap.text()));
+        unchecked.chain(untested).collect()
+    }
+
     /// [`ci_human()`], with the properties that were not checked.
     pub fn ci_human(&self, ci: &Ci, style: Style) -> String {
         let own: Vec<Tested> = ci.own.iter().map(|examined| examined.tested.clone()).collect();

@@ -106,3 +106,12 @@ fn what_says_most_decides_how_a_hunt_ends() {
     assert_eq!(Hunted { grounds: Vec::new(), ..hunt() }.exit(), Exit::NothingTested);
     assert_eq!(Hunted { interrupted: true, prey: vec![prey(false)], ..hunt() }.exit(), Exit::Interrupted);
 }
+
+#[test]
+fn a_passing_scenario_does_not_hide_one_whose_runs_were_all_excused() {
+    let mut hunted = hunt();
+    let passing = hunted.grounds[0].clone();
+    let exceeded = Some(Notice { seeds: passing.runs, first: 0, why: "no quorum".to_owned() });
+    hunted.grounds.push(HuntedScenario { exceeded, completed: 0, finding: 0, ..passing });
+    assert_eq!((hunt().exit(), hunted.exit()), (Exit::Pass, Exit::NothingTested));
+}

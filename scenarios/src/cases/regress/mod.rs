@@ -5,27 +5,32 @@
 //!   repaired.
 //! - The folder of regression cases is part of a project. `shaketable-out/cases` only holds what
 //!   sweeps have found.
-//! - `shaketable run` accepts a regression case like any scenario. It checks the verdict, and runs
-//!   the correct protocol with the same seed. Only [`replay_all`] can tell whether the verdict
-//!   still means anything after a change.
+//! - `shaketable run` judges a case as [`replay_all`] does. It also runs the correct protocol with
+//!   the same seed.
 
 use std::num::NonZeroUsize;
 use std::ops::ControlFlow;
 use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 
-use shaketable_reports::{Case, Expects, Kept, Regressions, Side};
+use shaketable_reports::{Case, Expects, Faithful, Kept, Regressions, Side, command};
+use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::rng::Seed;
+use shaketable_sim::run::Run;
+use shaketable_verdicts::result::CaseReplay;
 
-use super::replay::compare;
+use super::replay::{Comparison, compare};
 use crate::execution::parallel::run_ordered;
+use crate::execution::repetition::Attempt;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Budget, Outputs, Runner};
 use crate::output::shell::quoted;
+use crate::registry::Outcome;
 use crate::scenario::case_record::CaseRecord;
 use crate::scenario::files::{LoadError, read_own};
 use crate::scenario::tables::Tables;
 use crate::scenario::{Expected, Scenario};
+use crate::sweep::case_store::CHANGED_CASE;
 
 mod add;
 mod refresh;
@@ -73,6 +78,20 @@ fn replay(case: &Scenario, runner: Runner<'_>) -> Case {
     let subject = Subject { scenario: case, side: Side::Own };
     let replayed = compare(runner, subject, Seed(recorded(case).seed), Outputs::NONE).replayed;
     Case { replayed, path: quoted(&case.path) }
+}
+
+/// Replays one case for a sweep. A failing variation counts as the run of the recorded seed,
+/// because the same command reproduces it.
+pub(crate) fn replay_in_sweep(case: &Scenario, runner: Runner<'_>) -> (Attempt, CaseReplay) {
+    let seed = Seed(recorded(case).seed);
+    let Comparison { replayed, mut run, cause, waits, .. } = compare(runner, Subject::own(case), seed, Outputs::NONE);
+    if replayed.recorded.as_ref().is_some_and(|past| past.faithful != Faithful::Exactly) {
+        let remedy = format!("for details: {}", command(&format!("regress run {}", quoted(&case.path))));
+        Remark::new(RemarkClass::Advice, CHANGED_CASE, &replayed.conclusion(), &remedy).add_to(&mut run.coverage);
+    }
+    let replay = replayed.case_replay().expect("the seed is the recorded one");
+    let outcome = Outcome::from(Run { seed, verdict: replayed.verdict, ..run });
+    (Attempt { deterministic: !replay.is_nondeterministic, cause, waits, ..outcome.into() }, replay)
 }
 
 fn recorded(case: &Scenario) -> &CaseRecord {

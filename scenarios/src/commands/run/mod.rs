@@ -17,6 +17,7 @@ use shaketable_sim::time::Span;
 use super::function_coverage::FunctionCoverage;
 use super::{elapsed, fresh, refuse, report, warn};
 use crate::cases::case_format;
+use crate::cases::regress::replay_in_sweep;
 use crate::ci::properties::with_violated;
 use crate::cli::number::{number, number_in};
 use crate::cli::shard::Part;
@@ -180,7 +181,8 @@ pub(super) fn run(args: &Run, look: &Look, tables: Tables) -> io::Result<Exit> {
         return print(&explain_seed(&scenarios, Seed(seed), args.format)).map(|()| Exit::Pass);
     }
     let choice = choose(args, look);
-    let mut tasks: Vec<_> = scenarios.iter().map(|scenario| Task::new(scenario, &choice)).collect();
+    let mut tasks: Vec<_> =
+        scenarios.iter().map(|scenario| Task::new(scenario, &choice).with_replay(replay_in_sweep)).collect();
     tasks.iter_mut().for_each(|task| task.fails_fast = args.fail_fast);
     if !can_save_into(&args.out) || !args.functions.start(&scenarios) {
         return Ok(Exit::Usage);
@@ -228,18 +230,8 @@ pub(super) fn run(args: &Run, look: &Look, tables: Tables) -> io::Result<Exit> {
     }
     let collector = collector.with_scenarios(&scenarios);
     let pace = Pace { elapsed: elapsed(began), threads: threads(args.jobs).get() as u64 };
-    let exit = match summary.exit() {
-        // A limit has left a scenario unfinished, which must not hide the failure of another.
-        Exit::Interrupted if !summary.interrupted => summary
-            .scenarios
-            .iter()
-            .map(|tested| tested.outcome.exit())
-            .filter(|exit| *exit != Exit::Interrupted)
-            .fold(Exit::Inconclusive, Exit::or),
-        exit => exit,
-    };
     let has_own_seeds = args.seeds.is_none() && args.seed.is_none() && args.strategy == Strategy::File;
-    let exit = args.junit.write(exit, &|| checklist.ci_junit(&as_ci(&scenarios, &summary, has_own_seeds)));
+    let exit = args.junit.write(summary.exit(), &|| checklist.ci_junit(&as_ci(&scenarios, &summary, has_own_seeds)));
     let exit = if args.functions.write() { exit } else { exit.or(Exit::Usage) };
     report(
         (&summary, &checklist),

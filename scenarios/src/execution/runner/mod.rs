@@ -15,6 +15,7 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::trace::{Sink, TextSink, json};
 
 use super::evidence;
+use super::host_limits;
 use super::run_once::Subject;
 use crate::registry::{AnyService, Outcome};
 use crate::runtime::executions::{Purpose, cost_of};
@@ -213,6 +214,7 @@ impl Runner<'_> {
     ) -> Result<(), Cancelled> {
         let scenario = subject.scenario;
         let mut is_restored = outcome.diagnosis.is_restored;
+        let mut is_limited = host_limits::may_have_ended(outcome);
         let mut cost = if scenario.runtime.cost() == RunCost::Seconds { cost_of(&outcome.run) } else { 0 };
         let execute = &mut |ControlRun { plan, args, seed, decides_verdict }| {
             let scenario = Scenario { plan, config: args, ..scenario.clone() };
@@ -222,12 +224,16 @@ impl Runner<'_> {
             let reuse = if decides_verdict && reuse != Reuse::All { Reuse::Unrestored } else { Reuse::All };
             let control = self.execute(experiment, reuse)?.outcome;
             is_restored |= decides_verdict && control.diagnosis.is_restored;
+            is_limited |= host_limits::may_have_ended(&control);
             cost += cost_of(&control.run);
             Ok(control)
         };
         let run_control = RunControl { execute, is_saved_case: scenario.recorded.is_some() };
         scenario.runtime.conclude(&scenario.setting(subject.bug(), seed), outcome, run_control)?;
         (outcome.diagnosis.is_restored, outcome.diagnosis.cost) = (is_restored, cost);
+        if is_limited {
+            host_limits::mark(&mut outcome.run.coverage);
+        }
         evidence::record(scenario, &mut outcome.run);
         Ok(())
     }

@@ -111,7 +111,9 @@ impl Merged {
             }
             let own = &other.record.hunt.probes;
             let known = probes.iter().find(|known| has_calm_run(known) == has_calm_run(own));
-            if known.is_some_and(|known| known != own) || other.record.hunt.tool != shards[0].record.hunt.tool {
+            if known.is_some_and(|known| Probe::differ_by_limit(known, own)) {
+                return Err(Refusal::of_host_limit(&shards[0].folder, &other.folder));
+            } else if known.is_some_and(|known| known != own) || other.record.hunt.tool != shards[0].record.hunt.tool {
                 mixture.get_or_insert_with(|| cannot_add(&other.folder, OTHER_BUILD));
             } else if known.is_none() {
                 probes.push(own.clone());

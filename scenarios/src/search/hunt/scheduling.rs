@@ -12,7 +12,7 @@ use shaketable_verdicts::classes::Classes;
 
 use super::state::{DueRun, Lane};
 use crate::execution::evidence::Requirements;
-use crate::scenario::Scenario;
+use crate::scenario::{Scenario, Strategy};
 
 /// Number of runs in a turn.
 pub(super) const TURN: u64 = 32;
@@ -86,7 +86,10 @@ impl Lane {
             Remark::new(RemarkClass::Gap, Remark::NO_RUNS, "no run has ended", remedy).add_to(&mut coverage);
         }
         if let Some(requirements) = Requirements::of(scenario) {
-            requirements.mark(self.runs < TURN.min(all_runs), &mut coverage);
+            // With the stated faults, these are the runs of a sweep, and need the same evidence.
+            let is_short_sweep =
+                scenario.strategy == Strategy::File && self.runs < scenario.seeds.end - scenario.seeds.start;
+            requirements.mark(is_short_sweep || self.runs < TURN.min(all_runs), &mut coverage);
         }
         coverage
     }

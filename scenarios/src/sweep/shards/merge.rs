@@ -1,12 +1,13 @@
 //! Merges the shards of a sweep. Fails unless all of them are there.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use shaketable_reports::Exit;
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::sorted::Map;
 
 use super::{Probe, Shard, Sheet};
+use crate::execution::host_limits;
 use crate::runtime::identity::SystemIdentity;
 use crate::sweep::counts::{Counts, Part};
 
@@ -17,6 +18,16 @@ pub(crate) struct Refusal {
     pub(crate) exit: Exit,
     /// The message for people.
     pub(crate) text: String,
+}
+
+impl Refusal {
+    /// Refuses two shards that differ because of a limit of the host.
+    pub(crate) fn of_host_limit(one: &Path, other: &Path) -> Refusal {
+        let (one, other) = (one.display(), other.display());
+        let help = "raise `compute` or `memory-mib`, and run the shards again";
+        let text = format!("error: {one} and {other} differ in a run that a host could not complete\n  help: {help}\n");
+        Refusal { exit: Exit::Inconclusive, text }
+    }
 }
 
 /// A shard and its file.
@@ -38,6 +49,16 @@ pub(crate) fn merge(read: &[Read]) -> Result<Vec<Part>, Refusal> {
         same_build(first, next)?;
         let known = shards.get_or_insert_with(next.1.shard, || next);
         if known.1.parts != next.1.parts {
+            let is_limited = |part: &Part| host_limits::were_reached(&part.counts.coverage);
+            if known
+                .1
+                .parts
+                .iter()
+                .zip(&next.1.parts)
+                .all(|(one, other)| one == other || is_limited(one) || is_limited(other))
+            {
+                return Err(Refusal::of_host_limit(&known.0, &next.0));
+            }
             let text = format!(
                 "error: {} and {} are both shard {}, but their results differ\n",
                 known.0.display(),
@@ -126,6 +147,8 @@ fn difference(one: &[Part], other: &[Part]) -> String {
 fn same_build((at, one): &Read, (there, other): &Read) -> Result<(), Refusal> {
     if one.probes == other.probes {
         return Ok(());
+    } else if Probe::differ_by_limit(&one.probes, &other.probes) {
+        return Err(Refusal::of_host_limit(at, there));
     }
     let differs = one.probes.iter().find(|probe| !other.probes.contains(probe));
     let (at, there) = (at.display(), there.display());

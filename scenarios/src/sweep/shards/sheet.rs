@@ -19,6 +19,7 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::sorted::Set;
 
 use super::Shard;
+use crate::execution::host_limits;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Runner, unlimited};
 use crate::runtime::executions::Purpose;
@@ -29,6 +30,9 @@ use crate::sweep::{VERSION, hex};
 
 /// The version of the format.
 const FORMAT: u64 = 1;
+
+/// Replaces the digest of a probe that has reached a limit of the host.
+const LIMITED: u64 = 0;
 
 /// The results of a shard.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -74,20 +78,29 @@ impl Probe {
         } else {
             let mut calm = scenario.drawn(seed).into_owned();
             calm.plan.faults.clear();
-            digest_of(&(digest(&calm, seed), planned_faults(scenario, seed)))
+            digest(&calm, seed).map(|calm| digest_of(&(calm, planned_faults(scenario, seed))))
         };
+        let digest = digest.unwrap_or(LIMITED);
         Probe { scenario: scenario.path.display().to_string(), seed: seed.0, digest, is_calm_run: false }
     }
 
     /// Returns the probe of a scenario of programs, from its run without faults.
     pub(crate) fn of_calm_run(scenario: &Scenario, calm: &Scenario, seed: Seed) -> Probe {
-        let digest = digest_of(&(digest(calm, seed), planned_faults(scenario, seed)));
+        let digest = digest(calm, seed).map_or(LIMITED, |calm| digest_of(&(calm, planned_faults(scenario, seed))));
         Probe { scenario: scenario.path.display().to_string(), seed: seed.0, digest, is_calm_run: true }
+    }
+
+    /// Returns whether only a limit of the host makes two lists differ. Nothing then shows whether
+    /// their builds are the same.
+    pub(crate) fn differ_by_limit(one: &[Probe], other: &[Probe]) -> bool {
+        let may_agree = |(one, other): (&Probe, &Probe)| one == other || [one.digest, other.digest].contains(&LIMITED);
+        one != other && one.len() == other.len() && one.iter().zip(other).all(may_agree)
     }
 }
 
-fn digest(scenario: &Scenario, seed: Seed) -> u64 {
-    unlimited(Runner::UNLIMITED.outcome(Subject::own(scenario), seed, Purpose::Setup)).run.digest
+fn digest(scenario: &Scenario, seed: Seed) -> Option<u64> {
+    let run = unlimited(Runner::UNLIMITED.outcome(Subject::own(scenario), seed, Purpose::Setup)).run;
+    (!host_limits::were_reached(&run.coverage)).then_some(run.digest)
 }
 
 /// Restarts make the generated faults of programs expensive, so their plan stands in for them.

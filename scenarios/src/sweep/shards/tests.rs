@@ -315,3 +315,16 @@ fn two_that_should_be_the_same_and_are_not_are_nondeterministic() {
     assert_eq!(exit, Exit::Nondeterministic);
     assert!(text.contains("disagree on seed 0 of some/fake.toml"), "{text}");
 }
+
+#[test]
+fn shards_that_differ_by_a_host_limit_are_inconclusive() {
+    let [fast, slow] =
+        ["pass", "compute"].map(|what| [scenario("fake", &format!("seeds = '0..2'\nfake.right = '*:{what}'"))]);
+    let mut shards = read(&fast, &Choice::File, 2);
+    let mut again = shards[0].clone();
+    again.1.parts[0].counts = read(&slow, &Choice::File, 2)[0].1.parts[0].counts.clone();
+    assert_eq!(refused(&[shards[0].clone(), shards[1].clone(), again]).0, Exit::Inconclusive);
+
+    shards[1].1.probes = super::probes([(&slow[0], 0)].into_iter());
+    assert_eq!(refused(&shards).0, Exit::Inconclusive);
+}

@@ -1,0 +1,125 @@
+//! The result of `run`, `replay`, `merge`, `ci`, `hunt`, `regress run` and `cargo test`.
+//!
+//! A command collects the [`Facts`] of each scenario or saved case, and [`judge`] decides. It does
+//! not know the command, so the same runs have the same result in all of them.
+
+mod case;
+#[cfg(test)]
+mod tests;
+
+use serde::{Deserialize, Serialize};
+
+pub use case::{CaseReplay, Comparison};
+
+/// The verdict of one run, without its details.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum RunVerdict {
+    /// No property was violated.
+    Pass,
+    /// A property was violated.
+    Violation,
+    /// A limit was reached.
+    Inconclusive,
+    /// A fault was outside the fault model, so the run shows nothing.
+    AssumptionExceeded,
+}
+
+/// The state of the search for a violation that a scenario expects.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Expected {
+    /// It has occurred.
+    Caught,
+    /// It may still occur in a seed that the scenario allows.
+    Pending,
+    /// It has occurred in none of these seeds.
+    Missed,
+}
+
+/// What some runs have shown. The default stands for no runs, and is no pass.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Facts {
+    /// `None` if the runs should pass.
+    pub expected: Option<Expected>,
+    /// A run differs from its repetition, or from its recording.
+    pub is_nondeterministic: bool,
+    /// A run has a violation.
+    pub has_violation: bool,
+    /// The protocol has one even without its planted bug.
+    pub has_reference_violation: bool,
+    /// A run was too costly or impossible to simulate, so the remaining seeds were skipped.
+    pub is_aborted: bool,
+    /// Some of the requested seeds have not run.
+    pub has_seeds_left: bool,
+    /// A run has no verdict.
+    pub has_inconclusive_run: bool,
+    /// A run has exercised the system within its fault model.
+    pub has_valid_run: bool,
+    /// The runs together lack something that a pass requires, such as a stated fault.
+    pub has_gap: bool,
+}
+
+impl From<RunVerdict> for Facts {
+    fn from(verdict: RunVerdict) -> Facts {
+        Facts {
+            has_violation: verdict == RunVerdict::Violation,
+            has_inconclusive_run: verdict == RunVerdict::Inconclusive,
+            has_valid_run: matches!(verdict, RunVerdict::Pass | RunVerdict::Violation),
+            ..Facts::default()
+        }
+    }
+}
+
+/// A result. Of several scenarios, the greatest result takes precedence.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Outcome {
+    /// No run has a violation, and the evidence suffices.
+    Passed,
+    /// The expected violation has occurred.
+    Caught,
+    /// The evidence does not suffice.
+    NothingTested,
+    /// A limit has prevented a result.
+    Inconclusive,
+    /// The expected violation has not occurred.
+    Missed,
+    /// There is an unexpected violation.
+    Violated,
+    /// The protocol fails without its planted bug.
+    ReferenceViolated,
+    /// A run cannot be reproduced.
+    Nondeterministic,
+    /// The work was stopped.
+    Unfinished,
+}
+
+/// Returns the result of a scenario or a saved case. The first rule that applies decides.
+pub fn judge(facts: Facts) -> Outcome {
+    match facts {
+        Facts { is_nondeterministic: true, .. } => Outcome::Nondeterministic,
+        Facts { has_reference_violation: true, .. } => Outcome::ReferenceViolated,
+        // A planted bug may violate further properties besides the expected one.
+        Facts { has_violation: true, expected: None, .. } => Outcome::Violated,
+        Facts { is_aborted: true, .. } => Outcome::Inconclusive,
+        Facts { expected: Some(Expected::Missed), .. } => Outcome::Missed,
+        Facts { has_seeds_left: true, expected: None | Some(Expected::Pending), .. } => Outcome::Unfinished,
+        Facts { has_inconclusive_run: true, .. } | Facts { expected: Some(Expected::Pending), .. } => {
+            Outcome::Inconclusive
+        }
+        Facts { has_valid_run: false, .. } | Facts { has_gap: true, .. } => Outcome::NothingTested,
+        Facts { expected: Some(Expected::Caught), .. } => Outcome::Caught,
+        Facts { expected: None, .. } => Outcome::Passed,
+    }
+}
+
+/// Combines the results of a command's scenarios and cases.
+///
+/// Only an interrupt leaves the whole unfinished. A scenario that a time limit has stopped is
+/// inconclusive, so that it hides no failure of another.
+pub fn combine(outcomes: impl IntoIterator<Item = Outcome>, is_interrupted: bool) -> Outcome {
+    if is_interrupted {
+        return Outcome::Unfinished;
+    }
+    let finish = |outcome| if outcome == Outcome::Unfinished { Outcome::Inconclusive } else { outcome };
+    outcomes.into_iter().map(finish).max().unwrap_or(Outcome::NothingTested)
+}
