@@ -10,7 +10,7 @@ fn shrink(name: &str, scenario: &str, signature: &str) -> (PathBuf, String) {
     file(&directory, "s.toml", &format!("clients = {{ count = 1, pause = '100ms' }}\n{scenario}"));
     assert_eq!(json_in(&directory, "shrink s.toml --seed=0 --to=case.toml --for=1h")["signature"], signature);
     assert_eq!(json_in(&directory, "replay case.toml")["seed"], 0);
-    let case = std::fs::read_to_string(directory.join("case.toml")).unwrap();
+    let case = std::fs::read_to_string(directory.join("case.toml")).expect("a case");
     (directory, case)
 }
 
@@ -54,4 +54,14 @@ fn an_outage_that_ended_does_not_become_permanent() {
         [[fault]]\ncrash = { node = ['n1', 'n2'], at = '4s', max-down = 'any' }";
     let (_, case) = shrink("shrunk-remedy", scenario, "liveness/outage");
     assert!(case.contains("cut = ") && !case.contains("crash = "), "{case}");
+}
+
+/// The slow links make the first election exceed the bound too.
+#[test]
+fn a_failover_does_not_become_an_earlier_outage() {
+    let scenario = "protocol = 'raft'\nnodes = 3\nduration = '5s'\nexpect.max-outage = '300ms'\n\
+        [[fault]]\nslow-link = { by = '40ms', at = '0s', for = '4s' }\n\
+        [[fault]]\ncrash = { node = 'all', at = '2s', for = '1s', max-down = 'any' }";
+    let (_, case) = shrink("shrunk-later", scenario, "liveness/outage");
+    assert!(case.contains("crash = "), "{case}");
 }

@@ -6,7 +6,7 @@
 
 use shaketable_sim::history::Outcome;
 use shaketable_sim::plan::safeguards::BOUNDS;
-use shaketable_sim::run::Run;
+use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::time::Instant;
 
 use crate::registry::AnyService;
@@ -16,6 +16,8 @@ use crate::registry::AnyService;
 pub(super) struct LongWait {
     /// The time of the last fault, if the system has served a request that was sent after it.
     served_after: Option<Instant>,
+    /// The time of the last fault before the violation. An earlier violation is another wait.
+    violated_after: Option<Instant>,
 }
 
 impl LongWait {
@@ -23,14 +25,19 @@ impl LongWait {
     pub(super) fn of(signature: &str, run: &Run<AnyService>) -> Option<LongWait> {
         let is_wait = signature == "liveness/service" || BOUNDS.iter().any(|(_, bound)| signature == *bound);
         let last_fault = run.applied.iter().map(|fault| fault.at).max();
-        is_wait.then(|| LongWait { served_after: last_fault.filter(|at| serves_after(run, *at)) })
+        let violated_after = run.applied.iter().map(|fault| fault.at).filter(|at| Some(*at) < violated_at(run)).max();
+        is_wait.then(|| LongWait { violated_after, served_after: last_fault.filter(|at| serves_after(run, *at)) })
     }
 
-    /// Returns whether a run with fewer faults recovers if the original did. A removed fault may
+    /// Returns whether a run with fewer faults has that wait, and recovers if the original did. A removed fault may
     /// have been a remedy, such as the replacement of a node.
     pub(super) fn is_kept_by(self, run: &Run<AnyService>) -> bool {
-        self.served_after.is_none_or(|at| serves_after(run, at))
+        violated_at(run) >= self.violated_after && self.served_after.is_none_or(|at| serves_after(run, at))
     }
+}
+
+fn violated_at(run: &Run<AnyService>) -> Option<Instant> {
+    if let Verdict::Violation(violation) = &run.verdict { Some(violation.at) } else { None }
 }
 
 fn serves_after(run: &Run<AnyService>, at: Instant) -> bool {

@@ -164,6 +164,7 @@ fn after(failing: Failing, pass: impl FnOnce(&mut Shrinker<'_>)) -> Failing {
     let signature = signature(&failing).expect("it fails");
     let (threads, stop) = (NonZeroUsize::new(2).unwrap(), AtomicBool::new(false));
     let mut shrinker = Shrinker {
+        long_wait: None,
         provenance: None,
         failure: FailureKey::new(&failing.run.verdict, None).expect("it fails"),
         runner: Runner::new(Budget { runs: u64::MAX, deadline: None, threads, stop: &stop }),
