@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 
 use shaketable_sim::rng::Seed;
 
+use crate::bank::{as_tests, bank_says};
 use crate::common::{file, folder};
-use crate::{as_tests, bank_says};
 
 pub(crate) const TESTS: [(&str, fn()); 4] = [
     ("results::generated_runs_have_one_result", generated_runs_have_one_result),
@@ -51,7 +51,7 @@ fn assert_codes(directory: &Path, lines: &[&str], wanted: i32) {
 
 fn generated_runs_have_one_result() {
     let mut codes = BTreeSet::new();
-    for seed in 0..8 {
+    for seed in 0..24 {
         let mut rng = Seed(seed).stream("scenario");
         let mut faults = vec![EFFECTIVE, WITHOUT_TARGET, UNTRIGGERED, UNSERVED];
         faults.retain(|_| rng.below(4) == 0);
