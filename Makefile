@@ -22,7 +22,7 @@ test: ## Run the first tier of tests, and the doctests.
 	cargo test --workspace
 
 acceptance: ## Run the second tier of tests with the release build. Example: ONLY=programs::suites
-	cargo test --release --workspace --test 'acceptance*' --no-fail-fast -- $(ONLY)
+	cargo test --release --workspace --test 'acceptance*' --no-fail-fast -- --include-ignored $(ONLY)
 
 doc: ## Build the API documentation, with private items.
 	RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --document-private-items --quiet
@@ -47,10 +47,10 @@ ci: ## Run every step of CI, including the nightly ones and those that have pass
 	bash .ci/run --all --force
 
 checked: ## Run the second tier with overflow checks and debug assertions. Example: ONLY=conformance
-	cargo test --profile checked --workspace --test 'acceptance*' --no-fail-fast -- $(ONLY)
+	cargo test --profile checked --workspace --test 'acceptance*' --no-fail-fast -- --include-ignored $(ONLY)
 
 samples: ## Run the tests that sample, of both tiers, at their full size and with the same build.
-	SHAKETABLE_TEST_SCALE=full cargo test --profile checked --workspace --lib --test '*' --no-fail-fast _sampled
+	SHAKETABLE_TEST_SCALE=full cargo test --profile checked --workspace --lib --test '*' --no-fail-fast _sampled -- --include-ignored
 
 demo: ## Run every file in scenarios/ with all its seeds. This is not `shaketable demo`.
 	cargo run --release -- run scenarios
@@ -59,7 +59,7 @@ hunt: ## Hunt the correct protocols with new seeds for 8 hours. It resumes after
 	cargo run --release -- hunt scenarios/raft scenarios/paxos scenarios/synod scenarios/ring scenarios/dynamo scenarios/two-phase scenarios/three-phase scenarios/shards scenarios/transactions scenarios/files scenarios/registry scenarios/queue scenarios/zab scenarios/partitioned-log scenarios/stream-checkpoints scenarios/stream-acks scenarios/mapreduce --for 8h
 
 verdicts: ## Check the verdicts of 5,000 generated scenarios of correct protocols, every planted bug with every harmless fault, 600 scenarios of programs and 300 workflows. Example: SEED=1 COUNT=500 ONLY=programs
-	SHAKETABLE_TEST_SCALE=full VERDICT_SCENARIOS=$(or $(COUNT),5000) VERDICT_PROGRAMS=$(or $(COUNT),600) VERDICT_WORKFLOWS=$(or $(COUNT),300) VERDICT_SEED=$(or $(SEED),$$(date +%s)) cargo test --release --workspace --test acceptance generated::$(ONLY) -- --nocapture
+	SHAKETABLE_TEST_SCALE=full VERDICT_SCENARIOS=$(or $(COUNT),5000) VERDICT_PROGRAMS=$(or $(COUNT),600) VERDICT_WORKFLOWS=$(or $(COUNT),300) VERDICT_SEED=$(or $(SEED),$$(date +%s)) cargo test --release --workspace --test acceptance generated::$(ONLY) -- --include-ignored --nocapture
 
 mutants: ## Check that the tests of the verdicts' crate detect its mutants. Needs cargo-mutants. Example: ONLY=necessity
 	cargo mutants --no-config --gitignore true -p shaketable-verdicts --re '$(ONLY)' --output target -- --lib
@@ -81,7 +81,7 @@ suites: ## Run CPython's and Go's tests natively and in the simulator. Needs lib
 	.ci/suites target/release/examples/run
 
 check-ext4: ## Compare the durability model with ext4 on a loop device. Needs root and e2fsprogs. Example: EXT4_SEEDS=0..50
-	EXT4_SEEDS=$(or $(EXT4_SEEDS),0..500) cargo test --release --workspace --test acceptance agrees_with_ext4 -- --nocapture
+	EXT4_SEEDS=$(or $(EXT4_SEEDS),0..500) cargo test --release --workspace --test acceptance agrees_with_ext4 -- --include-ignored --nocapture
 
 instructions: ## Compare instruction counts and code size with the recorded figures. Needs valgrind.
 	.ci/instructions
@@ -151,7 +151,7 @@ shrink-table: ## Measure the size and time of shrinking a failure of each plante
 	cargo run --release -- shrink scenarios/negative/*.toml --table --for 30s
 
 rebuilds: ## Run the regression cases of ten bugs in programs after timing changes, and after their fixes. Example: ONLY=lease SEED=1000
-	REBUILD_BUGS="$(or $(ONLY),all)" REBUILD_SEED=$(or $(SEED),0) cargo test --release --workspace --test acceptance rebuilds::matrix -- --nocapture
+	REBUILD_BUGS="$(or $(ONLY),all)" REBUILD_SEED=$(or $(SEED),0) cargo test --release --workspace --test acceptance rebuilds::matrix -- --include-ignored --nocapture
 
 explanations: binary ## Compare the explanations of Paxos, Raft and the ring with their planted bugs. Example: ONLY=^ring
 	.ci/bench/explanations.py --only '$(ONLY)'

@@ -1,5 +1,5 @@
 #!/usr/bin/env -S python3 -B
-"""Runs each test of the first tier in its own process, and lists those that are too slow for that tier."""
+"""Runs each test of a tier in its own process, and lists the slow ones."""
 
 import argparse
 import json
@@ -25,9 +25,9 @@ class Test:
         return f"{self.package.relative_to(ROOT)} {self.target} {self.name}"
 
 
-def first_tier() -> list[Test]:
+def list_tests(build: list[str]) -> list[Test]:
     tests = []
-    for line in run("cargo", "test", "--workspace", "--no-run", "--message-format=json", cwd=ROOT).splitlines():
+    for line in run("cargo", "test", "--workspace", *build, "--no-run", "--message-format=json", cwd=ROOT).splitlines():
         built = json.loads(line)
         if built.get("executable") and built["profile"]["test"]:
             package, executable = Path(built["manifest_path"]).parent, built["executable"]
@@ -53,8 +53,10 @@ def main() -> None:
     parser.add_argument("--only", default="", metavar="REGEX", help="selects tests by package, target and name")
     parser.add_argument("--over", type=float, default=2, metavar="SECONDS", help="lists slower tests (default: 2)")
     parser.add_argument("--limit", type=float, default=30, metavar="SECONDS", help="stops a test (default: 30)")
+    parser.add_argument("--second-tier", action="store_true", help="measures the second tier instead of the first")
     args = parser.parse_args()
-    tests = [test for test in first_tier() if re.search(args.only, str(test))]
+    build = ["--release", "--test", "acceptance*"] if args.second_tier else []
+    tests = [test for test in list_tests(build) if re.search(args.only, str(test))]
     total = 0.0
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
         for test, (seconds, remark) in zip(tests, pool.map(lambda one: measure(one, args.limit), tests), strict=True):

@@ -21,6 +21,7 @@ PARTITIONS = " ".join(f"scenarios/{protocol}/partitions.toml" for protocol in ("
 SHARED_BUILD = "python3 -B .ci/pipeline/shared_build.py"
 RELEASE = "build --release -p shaketable"
 ACCEPTANCE = "test --release --workspace --test acceptance*"
+SECOND_TIER = "cargo test --release --workspace --test 'acceptance*' --no-fail-fast"
 POSTGRESQL = "ls /usr/lib/postgresql/*/bin/initdb /usr/bin/curl >&2 || .ci/install postgresql curl"
 
 STEPS = [
@@ -29,7 +30,9 @@ STEPS = [
     Step("tier-2-build", f"{SHARED_BUILD} '{RELEASE}' '{ACCEPTANCE} --no-run'", after=("release",)),
     Step("test-build", f"{SHARED_BUILD} build 'test --workspace --no-run'", after=("first-run",), as_user=True),
     Step("tests", "cargo test --workspace", after=("test-build",), has_timeouts=True, as_user=True),
-    Step("acceptance", f"{POSTGRESQL}; make acceptance", after=("tier-2-build",), has_timeouts=True),
+    Step("template", ".ci/template", after=("tests",), as_user=True),
+    # This omits the tests that are marked as nightly. `checked` runs them.
+    Step("acceptance", f"{POSTGRESQL}; {SECOND_TIER}", after=("tier-2-build",), has_timeouts=True),
     # The second tier compares the release binary with the same file.
     Step(
         "debug-digests",
@@ -42,25 +45,24 @@ STEPS = [
     # These two reuse the temporary directories of the tests, and test the binary of their own build.
     Step("checked", "make checked", after=("tests", "acceptance"), has_timeouts=True, as_user=True, is_nightly=True),
     Step("samples", "make samples", after=("checked",), has_timeouts=True, as_user=True, is_nightly=True),
-    Step("outside", "bash .ci/outside", after=("release",), inputs=SIMULATOR, has_timeouts=True),
+    Step("outside", "bash .ci/outside", after=("release",), inputs=SIMULATOR, has_timeouts=True, is_nightly=True),
     Step("crates", "bash .ci/outside --published", after=("outside",), inputs=SIMULATOR, is_nightly=True),
     Step("lint-scripts", ".ci/lint-scripts; .ci/api --selftest"),
     Step("book", ".ci/book; .ci/book --selftest", after=("release",)),
     Step(
         "servers",
-        ".ci/programs",
+        ".ci/programs --quick",
         after=("release",),
         inputs=CODE,
         tools=(
             "etcd --version",
             "redis-server --version",
             "node --version",
-            "go version",
-            "java --version",
             "dpkg-query -W python3 python3-redis",
         ),
     ),
-    Step("patched-cpuid", ".ci/patched-cpuid", after=("servers",), inputs=CODE),
+    Step("all-servers", ".ci/programs", after=("servers",), is_nightly=True),
+    Step("patched-cpuid", ".ci/patched-cpuid", after=("servers",), inputs=CODE, is_nightly=True),
     Step(
         "old-kernel",
         ".ci/old-kernel",
@@ -76,6 +78,7 @@ STEPS = [
         inputs=CODE,
         tools=("mmdebstrap --version", "umoci --version", "go version"),
     ),
+    Step("shop", "SEEDS=2 .ci/harnesses shop-correct shop-bugs", after=("harnesses",), is_nightly=True),
     Step(
         "viewer",
         "bash .ci/viewer --tests",
@@ -101,7 +104,7 @@ STEPS = [
     ),
     Step(
         "packages",
-        ".ci/dist/build; .ci/dist/test",
+        ".ci/dist/crates; .ci/dist/build; .ci/dist/test",
         # It replaces target/release/shaketable, which these steps link.
         after=("acceptance", "debug-digests", "instructions"),
         inputs=everything_except(*TESTS),

@@ -45,6 +45,7 @@ fn clocks_beyond_the_bound_of_a_lease_prove_nothing_against_it() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_clock_that_was_set_long_ago_excuses_no_lease() {
     let jump = "[[fault]]\nclock-jump = { node = \"n1\", by = \"+1ms\", at = \"1ms\" }\n\n[heal]";
     let jumped = lease("jumped", &[("[heal]", jump)]);

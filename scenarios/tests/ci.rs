@@ -67,6 +67,7 @@ fn replayed_cases(text: &str) -> std::collections::BTreeSet<String> {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn every_case_that_is_told_is_there_and_no_other_sampled() {
     let folder = folder("ci-cases");
     let broken = text(&Path::new(ROOT).join("scenarios/negative/raft-local-reads.toml"));

@@ -230,6 +230,7 @@ fn a_case_is_made_smaller_on_disk_and_goes_on_where_it_was() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn what_a_seed_draws_by_a_strategy_is_reproduced_with_it() {
     let folder = folder("strategy");
     let scenario = "scenarios/negative/synod-value-by-count.toml";

@@ -18,6 +18,7 @@ fn accusations(scenario: &str, seed: u64) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_missing_sync_is_explained_by_the_acknowledgement() {
     for (protocol, responses) in ACKNOWLEDGEMENTS {
         let scenario = format!("scenarios/negative/{protocol}-acks-before-sync.toml");
@@ -28,6 +29,7 @@ fn a_missing_sync_is_explained_by_the_acknowledgement() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_replay_fits_a_screen_and_accuses_no_sync_of_another_bug() {
     for path in files(&["scenarios/negative/directed"], "toml") {
         let name = path.file_name().unwrap().to_str().unwrap();

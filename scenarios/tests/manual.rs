@@ -290,6 +290,7 @@ fn getting_started_works_as_shown() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn the_tour_with_raft_works_as_shown() {
     assert_works_as_shown("docs/guides/raft-tour.md", "manual-raft-tour");
 }

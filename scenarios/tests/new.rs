@@ -97,6 +97,7 @@ fn all_code_on_the_page_about_own_protocols_is_that_of_crates_that_are_tested() 
 }
 
 #[test]
+#[ignore = "nightly"]
 fn the_demo_finds_and_shrinks_its_bug() {
     let directory = folder("demo");
     let (code, output) = within(&directory, &["demo"]);

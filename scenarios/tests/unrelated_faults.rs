@@ -109,6 +109,7 @@ fn an_unrelated_fault_hides_no_planted_bug_of_the_stores() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn an_unrelated_fault_hides_no_planted_bug_of_consensus() {
     let count = caught_all_the_same(&["raft-", "paxos-", "synod-"]);
     assert!(count > 200, "{count}");

@@ -58,6 +58,7 @@ fn a_leader_that_keeps_resigning_is_found() {
 
 /// With its invariants disabled, only the history can show the bug.
 #[test]
+#[ignore = "nightly"]
 fn the_history_of_a_queue_is_checked_and_shrinks_within_the_conditions_sampled() {
     let scenario = "protocol = \"queue/confirms-before-sync\"\n[check]\ninvariants = \"none\"\n";
     let report = hunt_until("queue-history", scenario, |report| finding(report, "linearizability").is_some());

@@ -157,6 +157,7 @@ fn a_failure_without_faults_is_a_problem_of_the_set_up() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn slow_and_unhealthy_services_leave_a_verdict() {
     let app = Application::new("health");
     app.with(&[("db", "sleep 250; exec web db", "healthcheck: {test: web query, start_period: 5m}")]).run(KILL, 0, &[]);

@@ -54,6 +54,7 @@ fn a_stall_that_ends_with_the_step_is_advice() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_stall_that_outlasts_the_step_is_a_violation() {
     assert_has(&run("lasts", &APP.replace("AFTER", ":"), 1), &["invariant/ready-after-heal", "relies-on-clock"]);
 }

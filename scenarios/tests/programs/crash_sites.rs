@@ -60,6 +60,7 @@ fn a_power_loss_waits_for_the_rest_of_an_unsynced_response() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_site_that_only_the_recovery_from_a_trial_reaches_is_tried() {
     // A repair that is interrupted loses the state.
     let node = "cd /data; [ -e repairing ] && exit 7
@@ -81,6 +82,7 @@ fn a_kill_comes_between_two_system_calls_and_its_case_replays_and_shrinks() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_power_loss_finds_a_wrong_order_of_syncs_and_shards_divide_the_sites() {
     let project = journal("shards", &(scenario("late-sync") + ONLY_SITES));
     for shard in ["--shard=1/2", "--shard=2/2"] {
@@ -99,12 +101,14 @@ fn a_power_loss_finds_a_wrong_order_of_syncs_and_shards_divide_the_sites() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn the_sites_of_a_recovery_are_tried() {
     let project = journal("recovery", &(scenario("recovery") + &ONLY_SITES.replace(", 'crash'", "")));
     assert_eq!(sites(&hunt(&project, &["--runs=80"], 1), "failed"), ["truncate state after a restart"]);
 }
 
 #[test]
+#[ignore = "nightly"]
 fn ignored_disk_errors_are_found() {
     let with_errors = ONLY_SITES.replace("'crash'", "'crash', 'fail-sync', 'full-disk'");
     let project = journal("errors", &(scenario("ignores-errors") + &with_errors));
@@ -150,6 +154,7 @@ fn operator_commands_add_their_sites() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_failure_that_needs_no_fault_does_not_prevent_the_pass() {
     let node = "[ -e /data/file -a ! -s /data/file ] && echo empty; echo broken; sleep 1; echo data >/data/file";
     let keys = format!("log.never = {{ shallow = 'broken', deep = 'empty' }}\n{}", ONLY_SITES.replace(", 'crash'", ""));
@@ -169,6 +174,7 @@ fn a_hunt_says_why_it_has_no_pass() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn responses_with_unsynced_data_come_first() {
     let project = Project::new("durable", "sites");
     file(&project.0, "s.toml", &(super::durability::scenario("no-sync", "ext4", &[]) + ONLY_SITES));

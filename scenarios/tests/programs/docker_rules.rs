@@ -51,6 +51,7 @@ fn a_restarted_container_binds_the_port_of_its_closed_connections() {
 /// moby, `libnetwork/endpoint.go`, `Delete`: the names of an endpoint end with it. A pause keeps
 /// it.
 #[test]
+#[ignore = "nightly"]
 fn only_running_containers_have_names() {
     let services = Services::new("names");
     let replicas = [("web", IDLE, "scale: 2"), ("app", "count web", AFTER_WEB)];

@@ -187,6 +187,7 @@ fn a_crash_hits_exactly_its_point() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_hunt_aims_crashes_by_itself_sampled() {
     let project = Project::new("durable", "hunt");
     let crashes = "[swarm]\nfaults = ['crash']";

@@ -96,6 +96,7 @@ fn a_fault_that_is_never_injected_prevents_a_pass_in_every_format() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_server_that_rejects_every_write_does_not_pass() {
     let project = project("no-writes");
     let responses = r#"*'"read"'*) echo '{"type": "ok", "value": []}';; *) echo '{"type": "fail"}';;"#;

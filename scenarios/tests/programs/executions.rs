@@ -24,6 +24,7 @@ kill = { node = "n1", at = "3s", for = "100ms" }
 "#;
 
 #[test]
+#[ignore = "nightly"]
 fn a_hunt_with_two_failures_executes_nothing_twice() {
     let project = script("two-failures", TWO_FAILURES, KILLS);
     let result = hunt(&project, &["--strategy=file", "--runs=81", "--jobs=1"], 1);

@@ -99,6 +99,7 @@ fn keep_shrunk(project: &Project, case: &str) -> String {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_shrunk_case_accepts_its_fix_and_no_build_that_rejects_writes() {
     let project = Project::new("api", "shrunk-fix");
     file(&project.0, "mode", "unsynced\n");
@@ -123,6 +124,7 @@ fn a_shrunk_case_accepts_its_fix_and_no_build_that_rejects_writes() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_case_that_has_shrunk_to_no_operations_accepts_its_fix() {
     let project = Project::new("api", "empty-script");
     let build = |start: &str| file(&project.0, "server.sh", &format!("{start}\nexec ./api /data plain\n"));
@@ -141,6 +143,7 @@ fn a_case_that_has_shrunk_to_no_operations_accepts_its_fix() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_fix_that_removes_the_crash_site_is_confirmed() {
     // The state is empty only between two system calls, which a fault at a given time rarely hits.
     let in_place = "[ -e /data/state ] && [ ! -s /data/state ] && echo 'panic: the state is empty' && exit 1\n\
@@ -162,6 +165,7 @@ fn a_fix_that_removes_the_crash_site_is_confirmed() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn only_the_recorded_cause_counts() {
     let project = script("causes", TWO_BUGS);
     project.expect(&["regress", "add", &first_case(&project)], 0);
@@ -173,6 +177,7 @@ fn only_the_recorded_cause_counts() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_build_that_cannot_start_fails_differently() {
     for (name, bug) in [("message", "echo 'panic: stale lock file' && exit 1"), ("silent", "exit 1")] {
         let project = script(name, &format!("{FREQUENT} {bug}\n: >/data/lock\nexec sleep 1000\n"));
@@ -185,6 +190,7 @@ fn a_build_that_cannot_start_fails_differently() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_build_without_the_assertion_is_not_fixed() {
     let project = script("assertion", "mkdir /data/lock && ./reporter true || ./reporter false\nexec sleep 1000\n");
     project.build("reporter", &[]);

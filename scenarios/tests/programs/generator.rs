@@ -39,6 +39,7 @@ fn a_clock_keeps_running_after_a_step_of_a_day() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn applications_get_long_outages_that_spare_the_clients() {
     let project = script("outages", "", "");
     let runs: Vec<_> = generated(&project, SERVICES, "auto", 110).iter().map(|run| faults(run)).collect();

@@ -135,6 +135,7 @@ fn a_final_command_needs_no_driver_and_follows_the_restarts() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_hunt_continues_past_saved_failures() {
     let harness = Harness::new("masked");
     harness.command("singleton_driver_a", "reporter false 'first, known'; reporter false second; exit 1");

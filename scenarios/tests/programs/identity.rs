@@ -43,6 +43,7 @@ fn assert_has(text: &str, part: &str) {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_hunt_restarts_after_a_change_that_few_runs_reach() {
     let project = project("hunt", SCENARIO, "echo flushed");
     project.expect(&HUNT, 0);
@@ -86,6 +87,7 @@ fn every_kind_of_input_restarts_a_hunt() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn neither_output_nor_a_move_is_a_change() {
     let scenario = format!("{SCENARIO}volumes = ['.:/copied']\n{TERMINATE}");
     let original = project("output", &scenario, "echo * lib/* /copied/* /copied/lib/*; echo LOST");
@@ -128,6 +130,7 @@ fn merge_refuses_shards_of_different_systems() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_hunt_deletes_only_the_cases_that_it_wrote() {
     let late = format!("{SCENARIO}{TERMINATE}").replace("sh app.sh", "sh -c 'sleep .1; sleep .1; exec sh app.sh'");
     let run = ["run", "app.toml", "--seed=0", "--out=cases"];

@@ -113,6 +113,7 @@ fn interrupt_after_failure(cpu_time: Duration) -> u64 {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_hunt_that_was_stopped_at_its_failure_resumes_with_the_removal_of_faults() {
     let unneeded = "[[fault]]\npause = { node = 'n1', at = '5s', for = '100ms' }\n";
     let project = project("resume", ":", &format!("{PAUSE}{unneeded}"));

@@ -143,6 +143,7 @@ kill = { node = "app", at = "3s", for = "100ms" }
 "#;
 
 #[test]
+#[ignore = "nightly"]
 fn a_fault_keeps_only_the_necessary_targets() {
     let scenario = COUNTED_STARTS.replace(r#"node = "app", at = "3s""#, r#"node = "all", max-down = "any", at = "3s""#);
     let result = project("needed-targets", &scenario).json("blame s.toml --seed=0 --samples=1 --points=2", 0);
@@ -225,6 +226,7 @@ kill = { node = "n1", at = "100ms", for = "100ms" }
 "#;
 
 #[test]
+#[ignore = "nightly"]
 fn a_fault_that_only_shifts_a_race_is_not_necessary() {
     let project = project("needed-irrelevant", IRRELEVANT_KILL);
     let fails = |seed: &u64| project.command(&["replay", "s.toml", &format!("--seed={seed}")]).code == Some(1);

@@ -150,11 +150,13 @@ impl System {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn each_pattern_for_services_finds_its_mistake_and_passes_the_correct_program() {
     System::services("patterns").assert_decides(&SERVICE_CASES);
 }
 
 #[test]
+#[ignore = "nightly"]
 fn each_pattern_for_clusters_finds_its_mistake_and_passes_the_correct_program() {
     System::cluster("patterns").assert_decides(&CLUSTER_CASES);
 }
@@ -191,6 +193,7 @@ command = """sh -c 'sleep 2.5; n=0; until getent hosts db; do
 }
 
 #[test]
+#[ignore = "nightly"]
 fn an_outage_begins_while_a_test_sends_requests() {
     let system = System::new(Project::new("ledger", "under-load"), lazy_pool);
     system.assert_decides(&[("outage under load", "db", "gives-up")]);

@@ -23,6 +23,7 @@ fn keep(project: &Project, scenario: &str) -> String {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_test_that_fails_alone_confirms_its_fix_alone() {
     let (project, scenario) = selective("alone", &[OPENS, "t charges 'post /add/b && is b 1'"]);
     assert_has(&keep(&project, &scenario), &["alone 6 of 6 failed"]);

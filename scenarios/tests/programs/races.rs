@@ -55,6 +55,7 @@ depends-on.db = 'healthy'\n[program.test]\nsuite = 'curl -sSX POST{urls}'\n{keys
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_lost_update_is_found_explained_and_fixed() {
     let application = Application::new("fix");
     let (hunted, project) = (application.hunt(&["pay"], 0, 1), &application.0);
@@ -85,6 +86,7 @@ fn a_lost_update_is_found_explained_and_fixed() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_held_statement_is_named_and_the_ignore_list_applies() {
     let application = Application::new("keys");
     let race = "race = { first = 'POST /pay', second = 'POST /pay', hold = 'UPDATE wallets' }";
@@ -102,6 +104,7 @@ fn a_held_statement_is_named_and_the_ignore_list_applies() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_hold_outlasts_a_slow_request_and_a_refusal_may_be_counted() {
     let application = Application::new("holds");
     let run = |routes: &[&str], hold: &str, code| {
@@ -120,6 +123,7 @@ fn a_hold_outlasts_a_slow_request_and_a_refusal_may_be_counted() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_hunt_says_why_it_cannot_read_the_tables() {
     let application = Application::new("denied");
     let project = application.call(&["pay"], "");

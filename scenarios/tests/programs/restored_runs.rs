@@ -90,6 +90,7 @@ fn a_wrong_first_restored_run_is_replaced() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_wrong_last_restored_run_has_all_runs_repeated() {
     let project = Project::new("states", "last");
     write_scenario(&project, "remap 3", "0..1");

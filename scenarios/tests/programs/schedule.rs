@@ -36,6 +36,7 @@ fn cases(hunted: &Value) -> BTreeSet<String> {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn two_defects_with_one_symptom_keep_a_case_each() {
     for (name, symptom) in [("exit", EXIT), ("log", "echo stuck")] {
         let project = two_defects(name, symptom);
@@ -48,6 +49,7 @@ fn two_defects_with_one_symptom_keep_a_case_each() {
 
 /// One defect needs five restarts, and the other a restart after a failed write.
 #[test]
+#[ignore = "nightly"]
 fn a_rare_defect_does_not_hide_one_that_needs_a_further_class_of_fault() {
     let project = two_defects("further-class", EXIT);
     let script = format!(
@@ -63,6 +65,7 @@ fn a_rare_defect_does_not_hide_one_that_needs_a_further_class_of_fault() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn cases_that_are_reduced_to_one_run_are_merged_and_leave_room_for_another_defect() {
     let project = Project::new("unlucky", "duplicates");
     let scenario = "protocol = 'program'\nnodes = 1\nduration = '10s'\nswarm.without = 'crash-sites'
@@ -75,6 +78,7 @@ fn cases_that_are_reduced_to_one_run_are_merged_and_leave_room_for_another_defec
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_class_of_fault_that_is_known_to_fail_is_postponed() {
     let project = two_defects("postponed", EXIT);
     let result = |runs: u64, name: &str| {
@@ -107,6 +111,7 @@ fn a_class_that_fails_on_one_service_is_still_tried_on_another() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn shards_keep_a_case_for_each_defect_and_a_finished_one_is_not_resumed() {
     let project = two_defects("shards", EXIT);
     for shard in ["1/2", "2/2"] {
@@ -174,6 +179,7 @@ time.sleep(99)";
 /// The log keeps a partial record, but only one in three is large enough. It starts a new file
 /// after four errors in a row.
 #[test]
+#[ignore = "nightly"]
 fn the_patterns_let_a_program_continue_after_a_short_write() {
     let project = Project(folder("programs-schedule-partial-record"));
     let program = "import itertools, os, time

@@ -64,6 +64,7 @@ crash = { node = "random", since = "200ms", every = "600ms", for = "100ms" }
 "#;
 
 #[test]
+#[ignore = "nightly"]
 fn machines_that_share_a_volume_are_restored_together_sampled() {
     let project = Project::new("sharing", "snapshot-shared");
     let seeds = scaled(2, 5);
@@ -99,6 +100,7 @@ fn a_container_has_snapshots_and_the_same_digests() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn shrink_and_blame_have_the_same_results_with_snapshots() {
     let project = Project::new("store", "snapshot-shrink");
     file(&project.0, "s.toml", &starting_ready(&forgetful()));

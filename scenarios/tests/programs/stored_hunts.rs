@@ -68,6 +68,7 @@ fn an_unfinished_shard_is_no_pass() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn merge_checks_the_cases_again_after_a_change_and_counts_no_old_run() {
     let project = project("changed", BUGGY);
     shard(&project, 1);

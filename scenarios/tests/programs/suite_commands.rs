@@ -30,6 +30,7 @@ fn run(project: &Project, directory: &str, args: &[&str], code: i32) -> String {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn the_fifth_write_of_the_sixth_test_is_tried_with_any_runner() {
     let harmless = "t fills 'for _ in 1 2 3 4 5; do post /add/1; done'";
     let last = "t charges 'for key in 1 1 1 1 2; do post /add/$key; done; is 2 1'";

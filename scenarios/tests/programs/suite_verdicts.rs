@@ -55,6 +55,7 @@ fn assert_result(project: &Project, tests: &[&str], result: &str, code: i32) {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_case_follows_its_test_through_edits_of_the_suite() {
     let project = project("edits", &[OPENS, CHARGES, CLOSES]);
     keep(&project, case_of(&hunt(&project, &without("patterns"), "--from=0 --runs=20 --fail-fast", 1)["found"][0]));
@@ -83,6 +84,7 @@ fn a_case_follows_its_test_through_edits_of_the_suite() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_recovery_is_checked_only_by_a_test_that_can_pass() {
     let project = project("recovery", &[CHARGES, CLOSES]);
     let scenario =
@@ -120,6 +122,7 @@ fn a_committed_case_needs_no_output_directory() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn every_new_failure_of_a_suite_counts() {
     let unavailable = CHARGES.replace("is b 1", "is b 1 \"the seat is UNAVAILABLE\"");
     for (name, tests, cause) in [

@@ -161,6 +161,7 @@ fn a_suite_that_starts_its_own_server_tests_nothing() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_fix_is_confirmed_and_a_test_that_no_longer_runs_is_not() {
     let project = Project::new("suite", "fix");
     let set = |mode: &str| file(&project.0, "mode", mode);

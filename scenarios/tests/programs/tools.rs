@@ -26,6 +26,7 @@ fn failing(name: &str) -> Project {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_case_says_which_binary_has_changed_and_confirms_a_fix() {
     let project = failing("binaries");
     let text = fs::read_to_string(project.0.join(CASE)).expect("text");
@@ -46,6 +47,7 @@ fn a_case_says_which_binary_has_changed_and_confirms_a_fix() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn shrinking_keeps_a_crash_at_its_point_and_can_be_resumed() {
     let project = failing("shrink");
     project.expect(&["shrink", CASE, "--runs=10"], 75);

@@ -83,6 +83,7 @@ fn each_property_has_its_result_and_a_run_that_shows_it() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_property_that_only_a_branch_satisfies_gets_a_case() {
     let node = "test -e /tmp/half && echo interrupted; test -e /tmp/whole && exec sleep 999
     sleep 1; : >/tmp/half; echo migrating; mv /tmp/half /tmp/whole";

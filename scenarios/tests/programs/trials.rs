@@ -6,6 +6,7 @@ use super::rebuilds::edit;
 use crate::common::{file, folder};
 
 #[test]
+#[ignore = "nightly"]
 fn two_bugs_in_one_pack_are_told_from_its_other_trials() {
     let project = Project(folder("programs-trials-pack"));
     file(&project.0, "app.py", include_str!("two_bugs.py"));
@@ -28,6 +29,7 @@ fn orders(project: &Project, bug: u8, pause: &str) {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn the_recovery_is_tested_after_an_excused_failure() {
     for (bug, code, result) in [(0, 0, "tolerated"), (7, 1, "failed")] {
         let project = Project(folder(&format!("programs-trials-recovery-{bug}")));
@@ -53,6 +55,7 @@ fn the_recovery_is_tested_after_an_excused_failure() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_fault_that_only_delays_a_crash_site_is_not_necessary() {
     let project = Project(folder("programs-trials-delay"));
     orders(&project, 3, "800000");
@@ -69,6 +72,7 @@ fn a_fault_that_only_delays_a_crash_site_is_not_necessary() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_hunt_keeps_a_failure_that_a_rebuild_has_only_moved() {
     let project = Project(folder("programs-trials-rebuild"));
     orders(&project, 2, "800000");

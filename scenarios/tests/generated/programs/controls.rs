@@ -25,6 +25,7 @@ fn correct_services_survive_long_outages_losses_and_audits_sampled() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_correct_cluster_survives_outages_losses_and_audits_sampled() {
     let patterns =
         [("outage", "leader"), ("permanent loss", "leader"), ("audits", "all"), ("audited disk errors", "all")];

@@ -27,6 +27,7 @@ fn assert_passes(application: &Application, routes: &[&str]) -> String {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn each_race_is_found_and_its_fix_passes() {
     let application = Application::new("classic");
     for (routes, signature, text) in RACES {
@@ -37,6 +38,7 @@ fn each_race_is_found_and_its_fix_passes() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn locks_retries_tokens_and_background_writers_are_no_races() {
     let application = Application::new("correct");
     assert_has(

@@ -63,6 +63,7 @@ fn workflow(seed: u64) {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn no_edit_of_a_suite_gets_a_wrong_result_sampled() {
     let count = variable("VERDICT_WORKFLOWS").map_or(1, |count| count.div_ceil(WORKFLOWS_PER_SUITE));
     let first = variable("VERDICT_SEED").unwrap_or(0);

@@ -9,6 +9,7 @@ use crate::scale::scaled;
 const SCENARIOS_PER_SEED: u64 = 30;
 
 #[test]
+#[ignore = "nightly"]
 fn only_the_planted_bugs_of_suites_are_violations_sampled() {
     let project = Project::new("suite", "verdicts");
     let count = variable("VERDICT_PROGRAMS").map_or(scaled(1, 2), |count| count.div_ceil(SCENARIOS_PER_SEED));

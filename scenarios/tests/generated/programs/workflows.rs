@@ -148,6 +148,7 @@ fn workflows(system: &mut System, seed: u64) -> Vec<Result<String, String>> {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn no_change_gets_a_wrong_result_sampled() {
     let count = variable("VERDICT_WORKFLOWS").map_or(scaled(1, 3), |count| count.div_ceil(CHANGES.len() as u64));
     let first = variable("VERDICT_SEED").unwrap_or(0);

@@ -125,6 +125,7 @@ fn a_fault_follows_the_log_line_before_it() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_fix_is_inconclusive_until_it_is_measured_or_vouched_for() {
     let project = RECORD.killed_at("unmeasured", &["330ms"]);
     edit(&project, CASE, "search-seeds = 20", "search-seeds = 2");
@@ -170,6 +171,7 @@ fn a_change_of_the_original_scenario_is_reported() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_later_start_that_misses_a_short_outage_is_no_fix() {
     let bug = Bug { program: "counter", name: "lookup", fault: "kill" };
     let faults = "[[fault]]\nkill = { node = 'app', max-down = 'any', at = '20ms', for = '60ms' }\n\
