@@ -13,7 +13,7 @@ use crate::run::Violation;
 use crate::sort::CompactSort;
 use crate::spec::Spec;
 use crate::time::{Instant, Span};
-use crate::wait::Waiter;
+use crate::wait::{Waiter, patience};
 
 /// The names of the latency percentiles, with their percentages.
 pub const PERCENTILES: [(&str, usize); 4] = [("p50", 50), ("p90", 90), ("p99", 99), ("max", 100)];
@@ -91,6 +91,8 @@ pub struct Waits {
     /// The dropped arrivals that the next request stands in for.
     unsent: Vec<Instant>,
     dropped: u64,
+    /// The time of the last success.
+    served: Instant,
     /// For each request, the time until its client's next success.
     lengths: Vec<Span>,
     longest: Outage,
@@ -115,6 +117,7 @@ impl Waits {
             clients: vec![ClientWait { waiter, current: None, earlier: Vec::new() }; clients],
             unsent: Vec::new(),
             dropped: 0,
+            served: Instant::ZERO,
             lengths: Vec::new(),
             longest: Outage { start: Instant::ZERO, duration: Span::ZERO, affects: Affected::All },
             is_starting: true,
@@ -136,7 +139,7 @@ impl Waits {
             steps.extend([(start, index, false), (ended.min(following).max(start), index, true)]);
         }
         steps.compact_sort();
-        let mut waits = Waits::new(clients, plan.clients.timeout);
+        let mut waits = Waits::new(clients, patience(&plan.clients));
         for (at, index, is_end) in steps {
             let operation = &history[index];
             match operation.outcome {
@@ -187,6 +190,7 @@ impl Waits {
         let (class, _) = state.current.expect("a request is in flight");
         state.measure(now, &mut self.lengths);
         state.waiter.succeed(now);
+        self.served = now;
         for affects in [Affected::All, class] {
             self.measure_outage(affects, now);
             self.classes[affects as usize].succeed(now);
@@ -207,13 +211,30 @@ impl Waits {
         }
     }
 
+    /// Excludes the time in which the clients were stopped from the open waits.
+    pub(crate) fn resume(&mut self, now: Instant) {
+        for class in &mut self.classes {
+            class.skip_pause(now);
+        }
+        for client in &mut self.clients {
+            let pause = client.waiter.skip_pause(now);
+            client.earlier.iter_mut().for_each(|at| *at += pause);
+        }
+        self.measure_unsent(now);
+    }
+
+    /// Ends the waits of the arrivals that no request has followed.
+    fn measure_unsent(&mut self, end: Instant) {
+        self.lengths.extend(self.unsent.drain(..).map(|at| if at < self.served { self.served } else { end }.since(at)));
+    }
+
     /// Ends all waits with the run.
     pub(crate) fn finish(&mut self, end: Instant) {
         for affects in [Affected::All, Affected::Writes, Affected::Reads] {
             self.measure_outage(affects, end);
         }
         self.clients.iter_mut().for_each(|client| client.measure(end, &mut self.lengths));
-        self.lengths.extend(self.unsent.drain(..).map(|at| end.since(at)));
+        self.measure_unsent(end);
     }
 
     #[inline]
@@ -327,6 +348,7 @@ mod tests {
     fn a_dropped_arrival_waits_for_the_next_request() {
         assert_eq!(measure("xwd.sw.s").1, [3, 5, 2]);
         assert_eq!(measure("xwd..").1, [4, 3]);
+        assert_eq!(measure("xwd.s.....").1, [3, 2]);
     }
 
     #[test]

@@ -3,7 +3,13 @@
 //! A wait begins with a request, and ends with a success. A failure ends nothing. But a long pause
 //! after the last failure is not counted, because a request at that time might have succeeded.
 
+use crate::plan::ClientPlan;
 use crate::time::{Instant, Span};
+
+/// Returns the longest pause that always counts, which is the longest time of one attempt.
+pub(crate) fn patience(clients: &ClientPlan) -> Span {
+    clients.timeout.min(clients.give_up)
+}
 
 /// A client, or a class of operations, and its open wait.
 #[derive(Clone, Copy, Debug)]
@@ -79,11 +85,11 @@ impl Waiter {
         (self.since, self.failed, self.paused) = (Some(now), now, Span::ZERO);
     }
 
-    /// Excludes the current long pause even if a failure follows it, and returns its length.
+    /// Excludes the pause after the last failure even if a failure follows it, and returns its length.
     pub(crate) fn skip_pause(&mut self, now: Instant) -> Span {
-        let Some(since) = self.since.filter(|_| self.pending == 0) else { return Span::ZERO };
-        let pause = self.pause(now);
-        (self.since, self.failed) = (Some(since + pause), self.failed + pause);
+        let Some(since) = self.since else { return Span::ZERO };
+        let pause = if self.pending > 0 { self.paused } else { now.since(self.failed) };
+        (self.since, self.failed, self.paused) = (Some(since + pause), self.failed + pause, Span::ZERO);
         pause
     }
 

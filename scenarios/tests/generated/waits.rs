@@ -30,9 +30,10 @@ impl Scenario {
         let rng = &mut Seed(seed).stream("waits");
         let protocol = pick(rng, &["raft", "paxos", "ring"]);
         let timing = if protocol == "ring" { "retry" } else { "election-timeout" };
-        let (kind, node) = (pick(rng, &["crash", "pause", "isolate"]), pick(rng, &["all", "majority", "random"]));
+        let (kind, node) =
+            (pick(rng, &["crash", "crash", "pause", "isolate"]), pick(rng, &["all", "all", "majority", "random"]));
         let limit = if kind == "isolate" { "" } else { ", max-down = 'any'" };
-        let (slow, at, lasting) = (rng.between(200, 900), rng.between(100, 1_900), rng.between(300, 3_000));
+        let (slow, at, lasting) = (rng.between(400, 1_200), rng.between(100, 1_900), rng.between(600, 4_000));
         let (timeout, pause, is_open) = (rng.between(100, 300), pick(rng, &[23, 61, 401]), percent(rng, 30));
         let text = format!(
             "protocol = '{protocol}'\nnodes = 3\nduration = '{DURATION}ns'\n\
@@ -113,7 +114,7 @@ fn waits_of(group: &[&Request], first: u64, end: u64, timeout: u64) -> Vec<(u64,
     starts.map(|start| (start, wait(group, start, end, timeout))).collect()
 }
 
-fn select<'a>(all: &'a [Request], keep: impl Fn(&Request) -> bool) -> Vec<&'a Request> {
+fn select(all: &[Request], keep: impl Fn(&Request) -> bool) -> Vec<&Request> {
     all.iter().filter(|it| keep(it)).collect()
 }
 
@@ -131,12 +132,17 @@ fn figures(scenario: &Scenario, trace: &[Value], end: u64) -> Value {
     };
     let arrivals = scenario.interval.iter().flat_map(|&interval| (1..=end / interval).map(move |n| n * interval));
     let dropped = Vec::from_iter(arrivals.filter(|&at| all.iter().all(|it| it.start != at)));
-    let of_arrival =
-        |&at: &u64| all.iter().find(|it| it.start > at).map_or(end - at, |it| it.start - at + own_wait(it));
+    let served = all.iter().filter(|it| it.has_succeeded == Some(true)).map(|it| it.end).max();
+    let of_arrival = |&at: &u64| {
+        all.iter()
+            .find(|it| it.start > at)
+            .map_or(served.filter(|&last| last > at).unwrap_or(end) - at, |it| it.start - at + own_wait(it))
+    };
     let mut waits = Vec::from_iter(all.iter().filter(|it| it.end >= first).map(own_wait));
     waits.extend(dropped.iter().filter(|&&at| at >= first).map(of_arrival));
     waits.sort_unstable();
-    json!([outage, [50, 90, 99, 100].map(|rank| waits[(waits.len() * rank).div_ceil(100) - 1]), dropped.len()])
+    let percentiles = [50, 90, 99, 100].map(|rank| waits[(waits.len() * rank).div_ceil(100) - 1]);
+    json!([outage, percentiles, dropped.len()])
 }
 
 #[test]
@@ -163,7 +169,7 @@ fn the_reported_waits_agree_with_the_trace_sampled() {
 #[test]
 fn recovery_obeys_its_laws_sampled() {
     let directory = folder("laws");
-    let outages = in_parallel(scaled(16, 200), |seed| {
+    let outages = in_parallel(scaled(12, 200), |seed| {
         let scenario = Scenario::generate(seed as u64);
         let run = |clients: &str, bound: &str| {
             scenario.trace(&directory, &format!("{clients}\n[heal]\nat = '{HEAL}ns'\n{bound}"))

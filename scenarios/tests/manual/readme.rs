@@ -1,7 +1,7 @@
 //! Runs the README's main command and its first example. `.ci/programs` runs the one with etcd.
 
 use super::{Block, arguments, blocks, follow, read};
-use crate::common::{folder, shaketable};
+use crate::common::{file, folder, shaketable};
 
 /// Returns the section of the first example.
 fn first_example() -> String {
@@ -30,9 +30,18 @@ fn the_first_example_works_as_shown() {
 #[test]
 fn the_excerpt_is_from_its_scenario() {
     let section = first_example();
-    let excerpt = blocks(&section).into_iter().find(|block| block.language == "toml").expect("a scenario");
+    let excerpt = blocks(&section).into_iter().rfind(|block| block.language == "toml").expect("a scenario");
     let scenario = read(excerpt.before.split('`').nth(1).expect("the scenario's path"));
     for line in excerpt.body.lines() {
         assert!(scenario.lines().any(|original| original == line), "the scenario has no line `{line}`");
     }
+}
+
+#[test]
+fn the_first_scenario_checks_recovery() {
+    let section = first_example();
+    let scenario = blocks(&section).into_iter().find(|block| block.language == "toml").expect("a scenario");
+    let text = String::from_iter(scenario.body.lines().flat_map(|line| [line, "\n"]));
+    let output = shaketable(&["run", &file(&folder("manual-heal"), "s.toml", &text), "--seed=0"]);
+    assert!(output.code == Some(0) && !output.stdout.contains("not checked"), "{}{}", output.stdout, output.stderr);
 }

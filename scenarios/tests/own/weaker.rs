@@ -210,11 +210,11 @@ fn convergence_without_quiet_time_is_not_checked() {
         let (result, why) = result(&with_scenario("not-checked", &text), "invariant/convergence");
         assert!(result == "not-checked" && why.contains(reason), "{result}: {why}");
     }
-    // An operation that outlasts `until` shortens the quiet time, so a difference proves nothing.
+    // An operation that outlasts `until` shortens the quiet time, so the run continues.
     let late = "[network]\ndelay = '200ms'\n[check]\nlevel = 'eventual'\n[heal]\nat = '100ms'\nwithin = '700ms'\n\
                 [clients]\nuntil = '200ms'\nscript = ['c1→n1 100ms write k1 1']";
     let (code, text) = says(&with_scenario("late", &alone(2, late)), &["run", "s.toml"]);
-    assert!(code == 3 && text.contains("clients were active until 500ms"), "{text}");
+    assert!(code == 1 && text.contains("detected at 1.2s"), "{text}");
 }
 
 fn a_divergence_names_the_elements_that_differ() {

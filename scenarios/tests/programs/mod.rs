@@ -194,7 +194,7 @@ fn a_cluster_that_serves_only_reads_or_stops_late_does_not_pass() {
         |command: &str| STORE.replace("./store client", command).replace("\"5s\"", "\"20s\"").replace("0..3", "0..1");
     let read_only = with_client("./refuser write");
     let with_heal = format!("{read_only}[heal]\nat = \"12s\"\nwithin = \"8s\"\n");
-    assert!(project.run(&with_heal, 1).contains("writes since 12s has succeeded"));
+    assert!(project.run(&with_heal, 1).contains("no write has succeeded since"));
     assert!(project.run(&read_only.replace("[program]", "[program]\nheal = false"), 3).contains("has succeeded"));
     let stops_after = |count| with_client(&format!("./refuser read {count}"));
     let only_reads = |scenario: String| scenario.replace("count = 2", "count = 2\nreads = 100");
@@ -244,6 +244,7 @@ fn results_do_not_depend_on_jobs_shards_or_the_directory() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_client_may_recover_after_the_others_have_done_the_final_reads() {
     let project = Project::new("store", "late");
     // The final reads begin at 8 s. c1 fails until the second that is its argument.

@@ -89,7 +89,7 @@ fn a_store_that_becomes_read_only_after_the_heal_has_not_recovered() {
              reads = 30\ngive-up = '200ms'\n[heal]\nat = '500ms'\nwithin = '4s'"
         )
     };
-    assert_has(&project.run(&scenario(4), 1), &["liveness/service", "writes since"]);
+    assert_has(&project.run(&scenario(4), 1), &["liveness/service", "no write has succeeded"]);
     project.run(&scenario(999), 0);
 }
 
@@ -115,20 +115,20 @@ echo "$2" >>log"#;
 #[test]
 fn failed_writes_at_the_end_extend_the_run() {
     let heal = "[heal]\nat = '500ms'\nextend-to = '12s'";
-    assert_has(&run_with_rejected_writes("late", 12..999, heal, 1), &["liveness/service", "writes since"]);
+    assert_has(&run_with_rejected_writes("late", 12..999, heal, 1), &["liveness/service", "no write has succeeded"]);
     run_with_rejected_writes("late", 12..22, heal, 0);
 }
 
 #[test]
 fn an_extension_does_not_hide_a_write_outage() {
     let heal = "[heal]\nat = '500ms'\nwithin = '1s'\nextend-to = '6s'";
-    assert_has(&run_with_rejected_writes("extended", 12..999, heal, 3), &["writes since", "a longer run"]);
+    assert_has(&run_with_rejected_writes("extended", 12..999, heal, 1), &["no write has succeeded", "the bound of 6s"]);
 }
 
 #[test]
-fn a_write_outage_is_inconclusive_if_the_clients_stop_before_the_bound() {
+fn a_write_outage_is_a_violation_even_if_the_clients_stop_before_the_bound() {
     let settings = "until = '5s'\n[heal]\nat = '500ms'\nwithin = '5500ms'";
-    assert_has(&run_with_rejected_writes("until", 4..999, settings, 3), &["before the recovery bound"]);
+    assert_has(&run_with_rejected_writes("until", 4..999, settings, 1), &["no write has succeeded"]);
 }
 
 #[test]
@@ -199,4 +199,10 @@ fn a_scenario_without_runs_is_no_pass() {
         file(&project.0, name, &store("plain", &format!("{ADD}\n{READ}")));
     }
     assert_eq!(gaps(&project.json("hunt a.toml b.toml c.toml --from=0 --runs=2", 4), 2), ["no-runs"]);
+}
+
+#[test]
+fn final_reads_do_not_show_that_writes_have_recovered() {
+    let text = run_with_rejected_writes("stopped", 4..999, "until = '3s'", 0);
+    assert_has(&text, &["liveness: no client observed a recovery"]);
 }

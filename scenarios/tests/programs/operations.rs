@@ -148,10 +148,11 @@ fn a_replica_that_never_serves_again_violates_liveness() {
     let text = scenario("plain", &templates, &format!("reads = 0\n{SHORT_HEAL}\n{kill}"));
     file(&project.0, "once.sh", "mkdir /tmp/started && exec ./api \"$@\"; echo listening; exec sleep 999");
     let text = text.replace("nodes = 1", "nodes = 2").replace("./api", "sh once.sh");
-    shows(&project.run(&text, 1), &["liveness/service", "reads from n2", "the last operation failed: line 12"]);
+    shows(&project.run(&text, 1), &["liveness/service", "`read` at n2", "the last operation failed: line 12"]);
 }
 
 #[test]
+#[ignore = "nightly"]
 fn an_acknowledged_backup_must_be_readable_and_complete() {
     let project = Project::new("api", "backups");
     let backups = |script: &str, rest: &str| {

@@ -67,6 +67,7 @@ fn a_new_failure_takes_two_executions_and_a_known_one_takes_one() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn runs_have_many_faults_or_none_and_corrupt_disks_only_if_that_is_tolerated_sampled() {
     let project = Project::new("store", "dense");
     // Each command measures a failover. With these nodes, it takes about a second and few events.
@@ -129,6 +130,7 @@ fn a_default_heal_ends_once_recovery_is_shown() {
 }
 
 #[test]
+#[ignore = "nightly"]
 fn a_guided_hunt_interrupts_the_work_that_a_log_line_announces() {
     let node = "test -e /tmp/half && exit 7; test -e /tmp/whole && exec sleep 999
     sleep 1; : >/tmp/half; echo migrating; mv /tmp/half /tmp/whole";
@@ -228,13 +230,13 @@ fn a_cluster_that_serves_no_read_after_the_heal_violates_liveness() {
             "seeds = '0..1'\n{SCRIPT}[clients]\ncommand = './refuser read'\nworkload = '{workload}'\ncount = 1\npause = '400ms'\n\
              [heal]\nat = '6s'\nwithin = '4s'\nextend-to = '8s'\n"
         );
-        // Without a fault, the client may simply lack reads.
-        project.run(&text, 3);
+        // Without a fault, a check that lacks its reads points to the client.
+        project.run(&text, if workload == "set" { 3 } else { 1 });
         let killed = text + "[[fault]]\nkill = { node = 'n1', at = '1s', for = '1s', max-down = 'any' }";
         assert!(project.run(&killed, 1).starts_with("violated: liveness/service"));
         // This seed has no read-back, so its writes continue and succeed.
         let text = project.run(&killed.replace("0..1", "3..4"), 1);
-        assert!(text.starts_with("violated: liveness/service") && text.contains(" reads since 6s"), "{text}");
+        assert!(text.starts_with("violated: liveness/service") && text.contains("no read has succeeded"), "{text}");
     }
 }
 

@@ -6,7 +6,7 @@ use super::nodes::Input;
 use super::{Core, Event};
 use crate::evidence::{Remark, RemarkClass};
 use crate::id::NodeId;
-use crate::node::{Command, Role};
+use crate::node::{Cluster, Command, Role};
 use crate::run::{NeverStruck, Obstacle};
 use crate::sort::CompactSort;
 
@@ -27,6 +27,10 @@ pub(super) struct IssuedCommand {
     waiting: usize,
     /// Whether a membership change was decided for it.
     has_changed_members: bool,
+    /// Whether an earlier membership change may still have been in progress when it arrived.
+    overlaps: bool,
+    /// Whether it has asked a leader for the present members.
+    is_redundant: bool,
 }
 
 impl Core<'_> {
@@ -39,6 +43,8 @@ impl Core<'_> {
             remedy: None,
             waiting: nodes.len(),
             has_changed_members: false,
+            overlaps: false,
+            is_redundant: false,
         });
         nodes.iter().for_each(|&node| self.push(self.now, Event::Command { node, command: index }));
     }
@@ -50,20 +56,25 @@ impl Core<'_> {
         self.mark_with(13, node.index(), 0, &command);
         match self.availability(node, None) {
             Availability::Now => {
+                self.commands[index].waiting -= 1;
                 self.coverage.commands += 1;
-                if let Command::Reconfigure(_) = command {
-                    self.reconfigured = true;
+                if let Command::Reconfigure(wanted) = &command {
+                    self.note_membership_request(node, index, wanted);
                 }
                 self.record("command", |line| line.text("node", node).debug("command", &command));
+                let before = self.machines[node.index()].observation.reconfigurations;
                 self.handle(node, |nodes, core| nodes.on_input(core, node, Input::Command(index, &command)));
+                // Without consensus, a node changes the members at once, and may reuse a number.
+                self.commands[index].has_changed_members |=
+                    self.machines[node.index()].observation.reconfigurations > before;
             }
             Availability::Never => {
+                self.commands[index].waiting -= 1;
                 self.record("dropped", |line| line.text("to", node).text("why", "node down"));
                 self.ignore_command(index, "set `node` to a node that is up at that time");
             }
-            Availability::Later => return self.postpone(node, Event::Command { node, command: index }),
+            Availability::Later => self.postpone(node, Event::Command { node, command: index }),
         }
-        self.commands[index].waiting -= 1;
     }
 
     /// Withdraws the effect that was counted for one recipient of a command.
@@ -80,11 +91,26 @@ impl Core<'_> {
         })
     }
 
-    /// Credits a decided membership change to the latest request that has none. An older one
-    /// qualifies too, because requests can overlap.
+    fn note_membership_request(&mut self, recipient: NodeId, index: usize, wanted: &[NodeId]) {
+        // Different keys may have different voters without any change.
+        let views = self.views_of(Cluster { keys: 1, ..self.cluster() }, &|_| true);
+        let has_recent = |(_, earlier): (usize, &IssuedCommand)| {
+            self.injector.injected()[earlier.injected].at + self.patience() > self.now
+        };
+        let previous = self.accepted_reconfigurations().rfind(|(other, _)| *other < index);
+        let overlaps = views.in_progress().is_some() || previous.is_some_and(has_recent);
+        let is_same = NodeId::all(self.plan.nodes).all(|node| views.all_include(node) == wanted.contains(&node));
+        let leads = self.machines[recipient.index()].observation.role == Role::Leader;
+        let issued = &mut self.commands[index];
+        (issued.overlaps, issued.is_redundant) = (overlaps, self.traits.is_built_in && is_same && leads && !overlaps);
+        self.reconfigured = true;
+    }
+
+    /// Credits a decided membership change to the latest request, or to one that it overlaps.
     #[cold]
     pub(super) fn note_reconfiguration(&mut self) {
-        let latest = self.accepted_reconfigurations().rfind(|(_, issued)| !issued.has_changed_members);
+        let latest =
+            self.accepted_reconfigurations().rfind(|(_, issued)| !issued.has_changed_members || !issued.overlaps);
         if let Some((index, _)) = latest {
             self.commands[index].has_changed_members = true;
         }
@@ -92,13 +118,14 @@ impl Core<'_> {
     }
 
     /// Returns the injected faults whose request has changed no member. Adds a remark if the last
-    /// one has changed only some. A custom protocol may not report its members at all.
+    /// one has changed only some. A custom protocol may not report its members at all, and a node with
+    /// several groups reports only the first.
     pub(super) fn lost_reconfigurations(&mut self) -> Vec<usize> {
         let last = self.accepted_reconfigurations().next_back().map(|(_, issued)| issued);
         let Some(IssuedCommand { command: Command::Reconfigure(wanted), has_changed_members, .. }) = last else {
             return Vec::new();
         };
-        if !self.traits.is_built_in && self.coverage.reconfigurations == 0 {
+        if self.traits.several_logs || (!self.traits.is_built_in && self.coverage.reconfigurations == 0) {
             return Vec::new();
         }
         let is_left_out = |node: &NodeId| {
@@ -106,11 +133,14 @@ impl Core<'_> {
                 .get(node.index())
                 .is_some_and(|it| matches!(it.observation.role, Role::Learner | Role::Outsider))
         };
-        if *has_changed_members && wanted.iter().any(is_left_out) {
-            let reason = "the end of the last membership change, because a requested member has not joined";
+        let views = self.membership_views();
+        let remains = |node: &NodeId| views.includes(*node) && !wanted.contains(node);
+        if *has_changed_members && (wanted.iter().any(is_left_out) || self.replicas().iter().any(remains)) {
+            let reason = "the end of the last membership change, because the members differ from those requested";
             Remark::new(RemarkClass::Gap, Remark::UNFINISHED_CHANGE, reason, CHANGE_REMEDY).add_to(&mut self.coverage);
         }
-        let lost = self.accepted_reconfigurations().filter(|(_, issued)| !issued.has_changed_members);
+        let lost =
+            self.accepted_reconfigurations().filter(|(_, issued)| !issued.has_changed_members || issued.is_redundant);
         lost.map(|(_, issued)| issued.injected).collect()
     }
 
@@ -125,8 +155,11 @@ impl Core<'_> {
             let mut own = self.commands.iter().filter(|issued| issued.planned == planned);
             let is_lost = |issued: &IssuedCommand| lost.contains(&issued.injected);
             let (reason, remedy) = match own.clone().find_map(|issued| issued.remedy) {
-                _ if own.clone().any(is_lost) => (Obstacle::Unfinished, CHANGE_REMEDY),
+                _ if own.clone().any(|issued| is_lost(issued) && !issued.is_redundant) => {
+                    (Obstacle::Unfinished, CHANGE_REMEDY)
+                }
                 Some(remedy) => (Obstacle::Ignored, remedy),
+                None if own.clone().any(is_lost) => (Obstacle::Ignored, "name other `members` than the present ones"),
                 None => continue,
             };
             if own.all(|issued| is_lost(issued) || self.injector.injected()[issued.injected].acted == 0) {

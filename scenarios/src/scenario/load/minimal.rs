@@ -95,8 +95,8 @@ fn default_nodes(
     plan: &Plan,
     workload: &'static WorkloadType,
 ) -> Option<usize> {
-    let misfits = |nodes: usize| protocol.misfits(config, &Plan { nodes, ..plan.clone() }, (workload, None));
+    let fits =
+        |nodes, heal| protocol.misfits(config, &Plan { nodes, heal, ..plan.clone() }, (workload, None)).is_empty();
     // The time after the heal may still be lengthened.
-    smallest_cluster(MOST_NODES, |&nodes| misfits(nodes).is_empty())
-        .or_else(|| smallest_cluster(MOST_NODES, |&nodes| misfits(nodes).iter().all(|(key, _)| *key == "heal")))
+    [plan.heal, None].into_iter().find_map(|heal| smallest_cluster(MOST_NODES, |&nodes| fits(nodes, heal)))
 }

@@ -51,6 +51,15 @@ impl Core<'_> {
         )))
     }
 
+    /// Returns whether programs without any fault have served until the end of their workload. If a
+    /// check then lacks some operation, the client is more likely at fault than the cluster.
+    pub(in crate::world) fn has_served_without_faults(&self) -> bool {
+        let end = self.now.min(final_reads_start(self.plan));
+        let has_served =
+            self.healed.as_ref().is_some_and(|it| it.served > it.at && it.served + self.read_window() >= end);
+        self.hosted.is_some() && !self.has_effective_fault() && has_served
+    }
+
     /// Returns whether clients are busy with final reads from nodes that need not serve them.
     pub(in crate::world) fn reads_only_outside(&mut self, core: &BTreeSet<NodeId>) -> bool {
         let Some(since) = self.final_reads_start().filter(|&start| start <= self.now) else { return false };
@@ -58,12 +67,16 @@ impl Core<'_> {
             && self.operations.missing_reads(since, &|node| core.contains(&node), None) == Some(0)
     }
 
-    /// Moves the end if final reads are missing, until a client that waits for one has had the
-    /// whole recovery bound. Returns whether it has.
-    pub(in crate::world) fn wait_for_final_reads(&mut self) -> bool {
+    /// Moves the end if final reads are missing. Returns whether it has. They alternate with the
+    /// workload at first, and the last ones continue until a waiting client has had the whole bound.
+    pub(in crate::world) fn wait_for_final_reads(&mut self, healed_at: Instant) -> bool {
         let (window, elapsed) = (self.read_window(), self.end.since(self.recovery.reads_start));
         if elapsed > self.recovery.bound + window.times(2) || self.check_final_reads().is_none() {
             return false;
+        }
+        let last = healed_at + self.recovery.bound;
+        if self.recovery.reads_start < last {
+            return self.start_round((self.end + self.end.since(healed_at)).min(last), false);
         }
         self.now = self.end;
         self.count_extension();

@@ -196,22 +196,11 @@ impl Core<'_> {
     /// A cluster that serves only reads has not passed: any history of it is linearizable.
     fn check_writes(&self) -> Option<Verdict> {
         let since = self.healed.as_ref().map_or(Instant::ZERO, |healed| healed.at);
-        let count = self.failures(false, since).filter(|&count| count >= MIN_FAILURES && !self.has_test_commands())?;
-        Some(Verdict::Inconclusive(format!("none of the {count} writes since {since} has succeeded")))
-    }
-
-    /// Returns whether only reads or only writes ever succeed, without any fault. The client is then
-    /// more likely at fault than the cluster.
-    pub(super) fn lacks_operation_class(&self) -> bool {
-        let always_fails = |is_read| self.failures(is_read, Instant::ZERO) > Some(0);
-        self.hosted.is_some() && !self.has_effective_fault() && always_fails(true) != always_fails(false)
-    }
-
-    /// Returns the number of reads, or of writes, since a time, unless one of them has succeeded.
-    fn failures(&self, is_read: bool, since: Instant) -> Option<usize> {
         let history = (0..self.operations.len()).rev().map(|index| self.operations.get(index));
-        let mut class = history.take_while(|op| op.invoked >= since).filter(|op| op.is_read == is_read);
-        class.try_fold(0, |count, op| (!op.returned).then_some(count + 1))
+        let mut writes = history.take_while(|op| op.invoked >= since).filter(|op| !op.is_read);
+        let count = writes.try_fold(0, |count, op| (!op.returned).then_some(count + 1))?;
+        (count >= MIN_FAILURES && !self.has_test_commands())
+            .then(|| Verdict::Inconclusive(format!("none of the {count} writes since {since} has succeeded")))
     }
 
     /// Adds a note of a node to the trace. The log lines of a program are part of the digest.

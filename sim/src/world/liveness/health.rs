@@ -49,11 +49,7 @@ fn has_acted((_, fault, _): &InForce<'_>) -> bool {
 }
 
 fn is_environment((_, fault, action): &InForce<'_>) -> bool {
-    let is_delay = matches!(
-        action,
-        Impact::Links { rule: LinkRule::Slow(_), .. } | Impact::Disk { trouble: DiskTrouble::Slow(_), .. }
-    );
-    is_delay && fault.is_constant()
+    fault.is_environment(action)
 }
 
 fn is_selective(action: &Impact) -> bool {
@@ -137,7 +133,7 @@ impl Health {
 
 impl Core<'_> {
     /// Returns the time after which a node gives up on another.
-    fn patience(&self) -> Span {
+    pub(in crate::world) fn patience(&self) -> Span {
         self.model.map_or(FaultModel::default().patience, |model| model.patience)
     }
 

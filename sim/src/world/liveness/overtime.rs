@@ -178,7 +178,7 @@ impl Core<'_> {
             }
             Verdict::AssumptionExceeded(_) => false,
         };
-        if is_open && (self.wait_for_final_reads() || self.start_overtime(&verdict)) {
+        if is_open && (self.wait_for_final_reads(heal.at) || self.start_overtime(&verdict)) {
             self.diagnosis.abort = None;
             return true;
         }
@@ -213,6 +213,9 @@ impl Core<'_> {
             self.count_extension();
         }
         (self.recovery.overtime, self.now) = (Overtime::Since(self.end), self.end);
+        if !self.has_load() || self.final_reads_start().is_some() {
+            self.waits.resume(self.now);
+        }
         self.wake_waiting_clients();
         self.end += STEP;
         true
@@ -279,7 +282,7 @@ impl Core<'_> {
     }
 
     /// Continues the run until a new check at this time, and returns `true`.
-    fn start_round(&mut self, at: Instant, at_rest: bool) -> bool {
+    pub(in crate::world) fn start_round(&mut self, at: Instant, at_rest: bool) -> bool {
         self.now = self.end;
         self.count_extension();
         self.healed.iter_mut().for_each(|healed| healed.invariant_failed = false);
@@ -297,8 +300,15 @@ impl Core<'_> {
 
     /// Records in a passing run that no client has observed the recovery, if that is so.
     pub(in crate::world) fn count_unobserved_recovery(&mut self) {
-        let has_clients = self.healed.is_some() && self.operations.len() > 0 && !self.has_test_commands();
-        let is_unserved = has_clients && self.healed.as_ref().is_some_and(|healed| healed.served == healed.at);
+        let Some(healed) = self.healed.as_ref().filter(|_| self.operations.len() > 0 && !self.has_test_commands())
+        else {
+            return;
+        };
+        let history = || (0..self.operations.len()).rev().map(|index| self.operations.get(index));
+        let ends_in_outage = |is_read| {
+            history().find(|op| op.is_read == is_read).is_some_and(|last| !last.returned && last.invoked < healed.at)
+        };
+        let is_unserved = healed.served == healed.at || ends_in_outage(true) || ends_in_outage(false);
         EvidenceCounter::RecoveryUnobserved.count_if(is_unserved || self.recovery.is_unobserved, &mut self.coverage);
         if self.recovery.is_unobserved {
             let reason = "the recovery bound in some runs, because no client repeated a failed request in time";

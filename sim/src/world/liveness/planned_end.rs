@@ -29,7 +29,7 @@ pub(super) struct PlannedEnd {
 impl Core<'_> {
     pub(super) fn save_planned_end(&mut self) {
         self.recovery.planned_end = Some(Box::new(PlannedEnd {
-            digest: self.digest.clone(),
+            digest: self.digest,
             checkpoints: self.checkpoints.clone(),
             messages: self.network.sent(),
             now: self.now,

@@ -6,7 +6,8 @@ use super::healing::{Healed, describe_reachability, names};
 use super::rule::{Party, Rule};
 use crate::id::{ClientId, NodeId};
 use crate::node::{Cluster, Role, VoterSet};
-use crate::time::Instant;
+use crate::time::{Instant, Span};
+use crate::wait::patience;
 use crate::world::Core;
 
 /// The maximum number of clients, and of nodes, that a violation describes.
@@ -16,7 +17,7 @@ impl Core<'_> {
     /// Starts the rule at the heal. Test commands have their own deadlines.
     pub(super) fn start_rule(&mut self) {
         let (bound, clients) = (self.recovery.bound, self.clients.len());
-        let mut rule = Rule::new(self.now, bound, self.plan.clients.timeout, clients, self.plan.nodes);
+        let mut rule = Rule::new(self.now, bound, patience(&self.plan.clients), clients, self.plan.nodes);
         for client in (0..clients).map(ClientId::at) {
             if self.has_test_commands() {
                 rule.exempt(client, self.now);
@@ -44,7 +45,11 @@ impl Core<'_> {
 
     pub(in crate::world) fn note_failure(&mut self, client: ClientId) {
         self.waits.fail(client, self.now);
-        if let Some(rule) = &mut self.recovery.rule {
+        let core = self.healed.as_ref().map(|healed| self.core_since(healed, &self.observed_health()));
+        if let (Some(rule), Some(core)) = (&mut self.recovery.rule, core) {
+            if !self.clients[client.index()].has_asked(&core, self.plan.nodes) {
+                rule.skip_pause(client, self.now);
+            }
             self.horizon = self.horizon.min(rule.fail(client, self.now).max(self.now));
         }
     }
@@ -132,9 +137,8 @@ impl Core<'_> {
     /// Returns the parties that have waited for at least half of the time since `start`. This
     /// selects what a report shows, and when invariants are checked. It decides no violation.
     pub(super) fn stalled(&self, start: Instant) -> Vec<(Party, Instant)> {
-        let waits = self.recovery.rule.iter().flat_map(Rule::waits);
-        let long = waits.filter(|(_, waiter)| waiter.length(self.now).times(2) >= self.now.since(start));
-        long.filter_map(|(party, waiter)| Some((party, waiter.since()?))).collect()
+        let half = Span::nanos(self.now.since(start).as_nanos() / 2);
+        self.recovery.rule.as_ref().map(|rule| rule.waiting_for(half, self.now)).unwrap_or_default()
     }
 
     fn blame(&mut self, overdue: Party) {

@@ -4,6 +4,7 @@ use super::overtime::Overtime;
 use super::rule::Party;
 use crate::id::{ClientId, OpId};
 use crate::time::{Instant, Span};
+use crate::wait::patience;
 use crate::workload::NextRequest;
 use crate::world::Core;
 
@@ -30,7 +31,7 @@ impl Core<'_> {
     /// Returns when a client without a regular request from `free` on repeats one, if it does.
     pub(in crate::world) fn repetition_at(&self, client: ClientId, free: Instant) -> Option<Instant> {
         self.repetition(client, free)?;
-        Some((free + PAUSE.min(self.plan.clients.timeout)).max(self.end_of_backoff(client, free)))
+        Some((free + PAUSE.min(patience(&self.plan.clients))).max(self.end_of_backoff(client, free)))
     }
 
     pub(in crate::world) fn wake_waiting_clients(&mut self) {
@@ -41,11 +42,16 @@ impl Core<'_> {
         }
     }
 
+    /// Returns whether a generated workload continues beyond the end.
+    pub(super) fn has_load(&self) -> bool {
+        !self.clients.is_empty() && self.turn(0) == NextRequest::Paced && self.end < self.clients_until
+    }
+
     /// Requires a read and a write to succeed after the heal, as far as the workload has them.
     pub(super) fn demand_missing_successes(&mut self) {
-        let is_generated = !self.clients.is_empty() && self.turn(0) == NextRequest::Paced;
+        let has_load = self.has_load();
         let (Some(healed), Some(rule)) = (&self.healed, &mut self.recovery.rule) else { return };
-        for is_read in [false, true].into_iter().filter(|_| is_generated && self.end < self.clients_until) {
+        for is_read in [false, true].into_iter().filter(|_| has_load) {
             let history = (0..self.operations.len()).rev().map(|index| self.operations.get(index));
             let mut class = history.filter(|op| op.is_read == is_read).peekable();
             if class.peek().is_some() && !class.take_while(|op| op.invoked >= healed.at).any(|op| op.returned) {

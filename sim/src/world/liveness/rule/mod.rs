@@ -38,10 +38,12 @@ pub(in crate::world) struct Rule {
 struct Entry {
     party: Party,
     waiter: Waiter,
-    /// The time in which the open wait was suspended, because the clients had stopped.
+    /// The pauses that were excluded from the open wait.
     skipped: Span,
     /// Whether the run must continue until the open wait has ended.
     is_owed: bool,
+    /// Whether a request has failed in the open wait.
+    has_failed: bool,
 }
 
 impl Rule {
@@ -52,7 +54,7 @@ impl Rule {
             if matches!(party, Party::Node(_) | Party::Change) {
                 waiter.request(now);
             }
-            Entry { party, waiter, skipped: Span::ZERO, is_owed: false }
+            Entry { party, waiter, skipped: Span::ZERO, is_owed: false, has_failed: false }
         };
         let classes = [false, true].map(|is_read| Party::Class { is_read });
         let parties = classes.into_iter().chain((0..clients).map(|index| Party::Client(ClientId::at(index))));
@@ -90,12 +92,20 @@ impl Rule {
         self.update(client, |entry| entry.waiter.request(now))
     }
 
+    /// Excludes the pause before a request that has reached no healthy node, and so proves nothing.
+    pub(super) fn skip_pause(&mut self, client: ClientId, now: Instant) {
+        self.update(client, |entry| entry.skipped = entry.skipped + entry.waiter.skip_pause(now));
+    }
+
     /// Records that a client has given up. Returns the deadline that it sets.
     pub(super) fn fail(&mut self, client: ClientId, now: Instant) -> Instant {
         if let Some(is_read) = self.reads[client.index()] {
             self.askers[usize::from(is_read)] = client;
         }
-        self.update(client, |entry| entry.waiter.fail(now))
+        self.update(client, |entry| {
+            entry.waiter.fail(now);
+            entry.has_failed = true;
+        })
     }
 
     #[inline]
@@ -104,7 +114,7 @@ impl Rule {
         self.update(client, |entry| {
             is_late |= now.since(entry.waiter.since().unwrap_or(now)) + entry.skipped > bound;
             entry.waiter.succeed(now);
-            (entry.skipped, entry.is_owed) = (Span::ZERO, false);
+            (entry.skipped, entry.is_owed, entry.has_failed) = (Span::ZERO, false, false);
         });
         self.is_unobserved |= is_late;
     }
@@ -129,7 +139,7 @@ impl Rule {
             self.release(Party::Client(client));
             for (entry, asker) in self.entries.iter_mut().zip(self.askers) {
                 match entry.waiter.idle_since() {
-                    Some(_) if asker != client => entry.waiter.begin(now),
+                    Some(_) if self.reads[asker.index()].is_some() => entry.waiter.begin(now),
                     _ => entry.waiter.restart(now),
                 }
             }
@@ -148,7 +158,8 @@ impl Rule {
     /// Marks the open waits as owed. Stopped clients resume, and their pause proves no outage.
     pub(super) fn start_overtime(&mut self, now: Instant) {
         for entry in &mut self.entries {
-            (entry.is_owed, entry.skipped) = (entry.waiter.since().is_some(), entry.waiter.skip_pause(now));
+            entry.is_owed = entry.waiter.since().is_some();
+            entry.skipped = entry.skipped + entry.waiter.skip_pause(now);
         }
     }
 
@@ -167,15 +178,19 @@ impl Rule {
 
     /// Drops a wait whose request cannot be repeated.
     pub(super) fn abandon(&mut self, party: Party, now: Instant) {
-        let waiter = &mut self.entry(party).waiter;
-        let has_failed = waiter.idle_since() > waiter.since();
-        waiter.restart(now);
-        self.is_unobserved |= has_failed;
+        self.entry(party).waiter.restart(now);
+        self.is_unobserved |= self.entry(party).has_failed;
     }
 
     /// Returns the open waits.
     pub(super) fn waits(&self) -> impl Iterator<Item = (Party, &Waiter)> {
         self.entries.iter().filter(|entry| entry.waiter.since().is_some()).map(|entry| (entry.party, &entry.waiter))
+    }
+
+    /// Returns the parties that have waited at least this long, each with its first request.
+    pub(super) fn waiting_for(&self, length: Span, now: Instant) -> Vec<(Party, Instant)> {
+        let long = self.entries.iter().filter(|entry| entry.waiter.length(now) >= length);
+        long.filter_map(|entry| Some((entry.party, entry.waiter.since()? - entry.skipped))).collect()
     }
 
     /// Returns the next deadline. The rule is violated if that instant passes.

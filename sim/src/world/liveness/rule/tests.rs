@@ -62,6 +62,12 @@ impl Timeline {
             }
             if tick == TICKS {
                 rule.start_overtime(now);
+                for (index, is_pending) in is_pending.iter_mut().enumerate() {
+                    if let Some((_, is_read)) = rule.repetition(ClientId::at(index)) {
+                        rule.request(ClientId::at(index), is_read, now);
+                        *is_pending = true;
+                    }
+                }
             }
             if tick >= TICKS && !rule.has_owed_waits() {
                 return if rule.is_unobserved() { Result::Unobserved } else { Result::Held };
@@ -150,4 +156,22 @@ fn an_exempt_client_does_not_shorten_the_bound_of_others() {
     rule.exempt(one, Instant::nanos(5));
     rule.fail(one, Instant::nanos(6));
     assert_eq!(rule.deadline(), Some((Instant::nanos(9), Party::Client(other))));
+}
+
+#[test]
+fn no_wait_remains_if_all_clients_are_exempt() {
+    let (mut rule, clients) = (Rule::new(Instant::ZERO, Span::nanos(5), Span::ZERO, 2, 0), [0, 1].map(ClientId::at));
+    rule.release(Party::Change);
+    rule.request(clients[1], false, Instant::ZERO);
+    clients.into_iter().for_each(|client| rule.exempt(client, Instant::nanos(1)));
+    assert_eq!(rule.waits().count(), 0);
+}
+
+#[test]
+fn an_immediate_failure_that_cannot_be_repeated_is_unobserved() {
+    let (mut rule, client) = (Rule::new(Instant::ZERO, Span::nanos(5), Span::ZERO, 1, 0), ClientId::at(0));
+    rule.request(client, false, Instant::ZERO);
+    rule.fail(client, Instant::ZERO);
+    rule.abandon(Party::Class { is_read: false }, Instant::nanos(1));
+    assert!(rule.is_unobserved());
 }
