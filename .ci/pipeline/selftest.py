@@ -117,7 +117,7 @@ class PipelineTest(unittest.TestCase):
         steps = [replace(step, script="true", tools=()) for step in STEPS]
         names = {step.name for step in steps}
         always = {"release", "first-run", "test-build", "tests", "tier-2-build", "acceptance", "checked", "samples"}
-        always |= {"debug-digests", "lint", "lint-scripts", "book"}
+        always |= {"debug-digests", "lint", "lint-scripts", "book", "template", "all-servers", "shop"}
         of_hosts = {"patched-cpuid", "old-kernel", "podman", "portability"}
         of_programs = of_hosts | {"servers", "harnesses", "packages", "schemas"}
         for changed, expected in {

@@ -82,7 +82,7 @@ pub struct Availability {
     pub longest_outage: Option<Outage>,
 }
 
-/// The [waits](crate::wait) of a run's clients.
+/// The waits of a run's clients.
 #[derive(Clone, Debug)]
 pub struct Waits {
     /// Indexed by [`Affected`].
