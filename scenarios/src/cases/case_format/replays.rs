@@ -137,9 +137,12 @@ fn whatever_strikes_a_saved_case_replays_it_sampled() {
         let traced = scenario.protocol.run(&scenario.setting(scenario.bug, Seed(seed)), Some(&mut keep));
         assert_eq!(traced.digest, first.digest, "a trace changed plan {seed}");
         assert!(lines.windows(2).all(|pair| pair[0] <= pair[1]), "time ran backwards in plan {seed}:\n{text}");
-        if !scenario.plan.clients.open {
+        // A script ends with the planned run, as does the digest of a pass.
+        let is_planned = |nanos: u64| nanos <= scenario.plan.duration.as_nanos();
+        if !scenario.plan.clients.open && (first.verdict == Verdict::Pass || is_planned(first.end.as_nanos())) {
             let mut scripted = case;
-            scripted.script = Some(script::of(&first.history));
+            let lines = script::of(&first.history).into_iter();
+            scripted.script = Some(lines.filter(|line| is_planned(line.at.as_nanos())).collect());
             let again = run(&read(&render(&scripted, &first, Observed::default())), seed);
             assert_eq!(again.digest, first.digest, "plan {seed} does otherwise by its script:\n{text}");
             scripts += 1;
