@@ -72,7 +72,8 @@ pub struct Availability {
     pub writes: Successes,
     /// The [`PERCENTILES`] of the successful operations, if there are any.
     pub latency: Option<[Span; 4]>,
-    /// The [`PERCENTILES`] of the time until a success, for all requests. `max-latency` bounds them.
+    /// The [`PERCENTILES`] of the time until a success, for all requests. `max-latency` bounds
+    /// them.
     #[serde(default)]
     pub waits: Option<[Span; 4]>,
     /// The arrivals of an open loop that found no idle client.

@@ -85,7 +85,8 @@ impl Waiter {
         (self.since, self.failed, self.paused) = (Some(now), now, Span::ZERO);
     }
 
-    /// Excludes the pause after the last failure even if a failure follows it, and returns its length.
+    /// Excludes the pause after the last failure even if a failure follows it, and returns its
+    /// length.
     pub(crate) fn skip_pause(&mut self, now: Instant) -> Span {
         let Some(since) = self.since else { return Span::ZERO };
         let pause = if self.pending > 0 { self.paused } else { now.since(self.failed) };

@@ -64,7 +64,7 @@ fn project(name: &str, clients: &str) -> Project {
 pub(super) fn a_store_that_serves_only_reads_has_not_recovered() {
     for clients in ["reads = 90\ngive-up = '600ms'", "on-rejection = 'give-up'"] {
         let output = project("read-only", clients).with("VARIANT", "read-only").run("run scenarios/it.toml --seed 0");
-        has_all(&output.stdout, &["violated: liveness/service", "writes since 1s"]);
+        has_all(&output.stdout, &["violated: liveness/service", "no write has succeeded"]);
     }
 }
 
@@ -73,7 +73,7 @@ pub(super) fn only_a_sync_before_the_response_is_a_fix() {
     project.run("shrink scenarios/it.toml --seed 0 --runs 1000 --to case.toml");
     let added = project.run("regress add case.toml");
     assert_eq!(added.code, 0, "{added:?}");
-    for (variant, result) in [("flushes-often", "still-fails"), ("refuses", "undecided"), ("syncs", "fixed")] {
+    for (variant, result) in [("flushes-often", "still-fails"), ("refuses", "fails-differently"), ("syncs", "fixed")] {
         project = project.with("VARIANT", variant);
         let report: serde_json::Value = project.run("regress run --format json").stdout.parse().expect("JSON");
         assert_eq!(report["cases"][0]["result"], result, "{variant}: {report}");

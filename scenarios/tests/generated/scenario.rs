@@ -147,12 +147,14 @@ impl Generator {
         }
     }
 
-    /// Adds slow links and membership changes, and ends the run or the workload soon after the heal.
+    /// Adds slow links and membership changes, and ends the run or the workload soon after the
+    /// heal.
     fn vary_recovery(&mut self) {
         let (Some(heal), model) = (self.plan.heal, self.model()) else { return };
         if percent(&mut self.rng, 20) {
             let longest = Span::nanos(model.patience.as_nanos() / 8).clamp(Span::millis(10), Span::millis(40));
-            // An upload or a task takes many round trips. If they outlast its timeout, the stall is real.
+            // An upload or a task takes many round trips. If they outlast its timeout, the stall is
+            // real.
             let longest = if ["files", "mapreduce"].contains(&self.protocol.name) { Span::millis(3) } else { longest };
             let by = Value::Delay(Delay::Fixed(span(&mut self.rng, Span::nanos(longest.as_nanos() / 4), longest)));
             let args = [("from", target("all")), ("to", target("all")), ("by", by)];

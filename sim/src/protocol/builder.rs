@@ -199,15 +199,6 @@ impl<N: Node<Service: Service>> Protocol<N> {
         self
     }
 
-    /// Declares what all built-in protocols do: they report every membership change, and their
-    /// invariants after the heal allow for the time that they need, so a violation is final.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn built_in(mut self) -> Self {
-        self.recipe.hooks.is_built_in = true;
-        self
-    }
-
     /// Declares that the protocol need not recover from a membership change where its fault model
     /// omits the command `reconfigure`.
     #[doc(hidden)]

@@ -15,6 +15,15 @@ use crate::param::{Value, suggest};
 use crate::plan::guarantee::{CONVERGENCE, LEVELS};
 
 impl<N: Node<Service: Service>> Protocol<N> {
+    /// Declares what all built-in protocols do: they report every membership change, and their
+    /// invariants after the heal allow for the time that they need, so a violation is final.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn built_in(mut self) -> Self {
+        self.recipe.hooks.is_built_in = true;
+        self
+    }
+
     /// Declares why some scenarios cannot check a property, so that reports do not show it as held.
     #[doc(hidden)]
     #[must_use]

@@ -118,8 +118,8 @@ impl Core<'_> {
     }
 
     /// Returns the injected faults whose request has changed no member. Adds a remark if the last
-    /// one has changed only some. A custom protocol may not report its members at all, and a node with
-    /// several groups reports only the first.
+    /// one has changed only some. A custom protocol may not report its members at all, and a node
+    /// with several groups reports only the first.
     pub(super) fn lost_reconfigurations(&mut self) -> Vec<usize> {
         let last = self.accepted_reconfigurations().next_back().map(|(_, issued)| issued);
         let Some(IssuedCommand { command: Command::Reconfigure(wanted), has_changed_members, .. }) = last else {

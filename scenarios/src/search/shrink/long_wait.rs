@@ -29,8 +29,8 @@ impl LongWait {
         is_wait.then(|| LongWait { violated_after, served_after: last_fault.filter(|at| serves_after(run, *at)) })
     }
 
-    /// Returns whether a run with fewer faults has that wait, and recovers if the original did. A removed fault may
-    /// have been a remedy, such as the replacement of a node.
+    /// Returns whether a run with fewer faults has that wait, and recovers if the original did. A
+    /// removed fault may have been a remedy, such as the replacement of a node.
     pub(super) fn is_kept_by(self, run: &Run<AnyService>) -> bool {
         violated_at(run) >= self.violated_after && self.served_after.is_none_or(|at| serves_after(run, at))
     }

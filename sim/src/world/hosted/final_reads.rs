@@ -68,7 +68,8 @@ impl Core<'_> {
     }
 
     /// Moves the end if final reads are missing. Returns whether it has. They alternate with the
-    /// workload at first, and the last ones continue until a waiting client has had the whole bound.
+    /// workload at first, and the last ones continue until a waiting client has had the whole
+    /// bound.
     pub(in crate::world) fn wait_for_final_reads(&mut self, healed_at: Instant) -> bool {
         let (window, elapsed) = (self.read_window(), self.end.since(self.recovery.reads_start));
         if elapsed > self.recovery.bound + window.times(2) || self.check_final_reads().is_none() {

@@ -5,7 +5,8 @@
 //! - `rule` bounds every wait from then on, and `recovery` applies it to the cluster.
 //! - `overtime` continues the run until its waits have ended, with the requests of `repetition`.
 //!   `planned_end` omits an uneventful overtime from the results.
-//! - `stability` requires the cluster to keep its leader, and `snapshot_loop` its followers to keep up.
+//! - `stability` requires the cluster to keep its leader, and `snapshot_loop` its followers to keep
+//!   up.
 //! - `convergence` compares the replicas at the end of the run.
 //! - `deadlock` detects a cluster that has stopped, in runs without a heal.
 //! - `health` grades nodes and links, and `reachability` exempts the nodes and clients that are cut

@@ -12,7 +12,8 @@ use crate::world::Core;
 const PAUSE: Span = Span::millis(100);
 
 impl Core<'_> {
-    /// Returns the wait for which a client repeats a request at this time, and whether it is a read.
+    /// Returns the wait for which a client repeats a request at this time, and whether it is a
+    /// read.
     fn repetition(&self, client: ClientId, at: Instant) -> Option<(Party, bool)> {
         let repetition = self.recovery.rule.as_ref()?.repetition(client)?;
         let is_overtime = matches!(self.recovery.overtime, Overtime::Since(_));
