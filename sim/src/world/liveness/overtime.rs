@@ -308,7 +308,8 @@ impl Core<'_> {
         let ends_in_outage = |is_read| {
             history().find(|op| op.is_read == is_read).is_some_and(|last| !last.returned && last.invoked < healed.at)
         };
-        let is_unserved = healed.served == healed.at || ends_in_outage(true) || ends_in_outage(false);
+        let is_unserved =
+            healed.served == healed.at || (!self.has_load() && [true, false].into_iter().any(ends_in_outage));
         EvidenceCounter::RecoveryUnobserved.count_if(is_unserved || self.recovery.is_unobserved, &mut self.coverage);
         if self.recovery.is_unobserved {
             let reason = "the recovery bound in some runs, because no client repeated a failed request in time";
