@@ -159,7 +159,9 @@ impl Rule {
     pub(super) fn start_overtime(&mut self, now: Instant) {
         for entry in &mut self.entries {
             entry.is_owed = entry.waiter.since().is_some();
-            entry.skipped = entry.skipped + entry.waiter.skip_pause(now);
+            if entry.waiter.idle_since().is_some() {
+                entry.skipped = entry.skipped + entry.waiter.skip_pause(now);
+            }
         }
     }
 
