@@ -159,6 +159,10 @@ impl Generator {
             let by = Value::Delay(Delay::Fixed(span(&mut self.rng, Span::nanos(longest.as_nanos() / 4), longest)));
             let args = [("from", target("all")), ("to", target("all")), ("by", by)];
             self.add_if_valid("slow-link", &args, Start::At(Instant::ZERO));
+            if self.protocol.name == "registry" {
+                // Longer round trips need larger batches to avoid the congestion collapse.
+                self.config.set("batch", Value::Count(self.config.count("batch").max(8)));
+            }
         }
         if model.commands.contains(&"reconfigure") && percent(&mut self.rng, 50) {
             let args = [("node", target(if model.leaders { "leader" } else { "random" })), ("members", target("some"))];

@@ -100,7 +100,7 @@ fn requests(trace: &[Value], end: u64) -> Vec<Request> {
 fn wait(group: &[&Request], start: u64, end: u64, timeout: u64) -> u64 {
     let ends = |outcome| group.iter().filter(move |it| it.has_succeeded == Some(outcome)).map(|it| it.end);
     let stop = ends(true).filter(|&at| at > start).min().unwrap_or(end);
-    let pause = ends(false).filter(|at| (start + 1..=stop).contains(at)).max().map_or(0, |failure| {
+    let pause = ends(false).filter(|at| (start..=stop).contains(at)).max().map_or(0, |failure| {
         let later = group.iter().filter(|it| it.end > failure).map(|it| it.start).min();
         later.unwrap_or(stop).saturating_sub(failure)
     });
@@ -110,7 +110,9 @@ fn wait(group: &[&Request], start: u64, end: u64, timeout: u64) -> u64 {
 /// Returns the start and the length of each wait of a group, from `first` on.
 fn waits_of(group: &[&Request], first: u64, end: u64, timeout: u64) -> Vec<(u64, u64)> {
     let moments = group.iter().flat_map(|it| [it.start, it.end]).map(|at| at.max(first));
-    let starts = moments.filter(|at| group.iter().any(|it| (it.start..it.end).contains(at)));
+    // A fault that ends the start-up precedes a failure at the same instant.
+    let is_open = |it: &Request, at| (it.start..it.end + u64::from(it.has_succeeded == Some(false))).contains(&at);
+    let starts = moments.filter(|&at| group.iter().any(|it| is_open(it, at)));
     starts.map(|start| (start, wait(group, start, end, timeout))).collect()
 }
 

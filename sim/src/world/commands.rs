@@ -31,6 +31,8 @@ pub(super) struct IssuedCommand {
     overlaps: bool,
     /// Whether it has asked a leader for the present members.
     is_redundant: bool,
+    /// Whether the roles of the nodes matched it when it arrived.
+    was_met: bool,
 }
 
 impl Core<'_> {
@@ -45,6 +47,7 @@ impl Core<'_> {
             has_changed_members: false,
             overlaps: false,
             is_redundant: false,
+            was_met: false,
         });
         nodes.iter().for_each(|&node| self.push(self.now, Event::Command { node, command: index }));
     }
@@ -62,11 +65,7 @@ impl Core<'_> {
                     self.note_membership_request(node, index, wanted);
                 }
                 self.record("command", |line| line.text("node", node).debug("command", &command));
-                let before = self.machines[node.index()].observation.reconfigurations;
                 self.handle(node, |nodes, core| nodes.on_input(core, node, Input::Command(index, &command)));
-                // Without consensus, a node changes the members at once, and may reuse a number.
-                self.commands[index].has_changed_members |=
-                    self.machines[node.index()].observation.reconfigurations > before;
             }
             Availability::Never => {
                 self.commands[index].waiting -= 1;
@@ -101,9 +100,17 @@ impl Core<'_> {
         let overlaps = views.in_progress().is_some() || previous.is_some_and(has_recent);
         let is_same = NodeId::all(self.plan.nodes).all(|node| views.all_include(node) == wanted.contains(&node));
         let leads = self.machines[recipient.index()].observation.role == Role::Leader;
+        self.commands[index].was_met = self.roles_match(wanted);
         let issued = &mut self.commands[index];
         (issued.overlaps, issued.is_redundant) = (overlaps, self.traits.is_built_in && is_same && leads && !overlaps);
         self.reconfigured = true;
+    }
+
+    /// Returns whether exactly the `wanted` nodes among the running ones act as members.
+    fn roles_match(&self, wanted: &[NodeId]) -> bool {
+        let mut running = NodeId::all(self.plan.nodes).zip(&self.machines).filter(|(_, machine)| machine.up);
+        running
+            .all(|(node, it)| matches!(it.observation.role, Role::Learner | Role::Outsider) != wanted.contains(&node))
     }
 
     /// Credits a decided membership change to the latest request, or to one that it overlaps.
@@ -122,12 +129,20 @@ impl Core<'_> {
     /// with several groups reports only the first.
     pub(super) fn lost_reconfigurations(&mut self) -> Vec<usize> {
         let last = self.accepted_reconfigurations().next_back().map(|(_, issued)| issued);
-        let Some(IssuedCommand { command: Command::Reconfigure(wanted), has_changed_members, .. }) = last else {
+        let Some(IssuedCommand {
+            command: Command::Reconfigure(wanted), has_changed_members, was_met, injected, ..
+        }) = last
+        else {
             return Vec::new();
         };
         if self.traits.several_logs || (!self.traits.is_built_in && self.coverage.reconfigurations == 0) {
             return Vec::new();
         }
+        // Without consensus, a change can reuse the number of one that a power loss has undone.
+        let is_settled = self.machines.iter().all(|machine| machine.up)
+            && self.views_of(Cluster { keys: 1, ..self.cluster() }, &|_| true).in_progress().is_none();
+        let is_met = self.coverage.reconfigurations > 0 && is_settled && !was_met && self.roles_match(wanted);
+        let met = is_met.then_some(*injected);
         let is_left_out = |node: &NodeId| {
             self.machines
                 .get(node.index())
@@ -139,8 +154,8 @@ impl Core<'_> {
             let reason = "the end of the last membership change, because the members differ from those requested";
             Remark::new(RemarkClass::Gap, Remark::UNFINISHED_CHANGE, reason, CHANGE_REMEDY).add_to(&mut self.coverage);
         }
-        let lost =
-            self.accepted_reconfigurations().filter(|(_, issued)| !issued.has_changed_members || issued.is_redundant);
+        let has_worked = |issued: &IssuedCommand| issued.has_changed_members || met == Some(issued.injected);
+        let lost = self.accepted_reconfigurations().filter(|(_, issued)| !has_worked(issued) || issued.is_redundant);
         lost.map(|(_, issued)| issued.injected).collect()
     }
 

@@ -145,6 +145,11 @@ impl Core<'_> {
         let (members, gone) = (&voters.members, &voters.members - core);
         let losses = gone.iter().flat_map(|&node| self.loss_faults(node));
         self.evidence.lost_quorum = losses.chain(self.injector.in_force().map(|(index, ..)| index)).collect();
+        let cause = match gone.iter().filter(|&&node| self.is_lost(node)).count() {
+            0 => "a permanent fault stops or degrades part of the cluster",
+            lost if lost == gone.len() => "disk lost or corrupted",
+            _ => "disk lost or corrupted, or a permanent fault",
+        };
         let (gone, left) = (names(gone.iter()), members.intersection(core).count());
         let rest = format!(
             "the remaining {left} of {} members ({}) do not form a quorum",
@@ -155,9 +160,7 @@ impl Core<'_> {
             let story = format!("{gone} stopped working although no disk lost synced data, and {rest}");
             return self.fail("liveness", "service".to_owned(), vec![story]);
         }
-        self.stop(Verdict::AssumptionExceeded(format!(
-            "{gone} cannot be relied on (disk lost or corrupted, or never restarted), and {rest}"
-        )));
+        self.stop(Verdict::AssumptionExceeded(format!("{gone} cannot be relied on ({cause}), and {rest}")));
     }
 
     /// The cluster has recovered: checks what the protocol itself demands after a heal. Not all

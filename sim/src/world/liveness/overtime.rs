@@ -225,15 +225,17 @@ impl Core<'_> {
     fn continue_overtime(&mut self, start: Instant) -> bool {
         self.now = self.end;
         let is_owed = |core: &Self| core.recovery.rule.as_ref().is_some_and(Rule::has_owed_waits);
-        if is_owed(self) {
+        let elapsed = self.now.since(start);
+        let is_reported = self.recovery.is_extended || elapsed >= self.plan.clients.timeout;
+        // Exemptions are expensive to compute, and most waits end before they matter.
+        if is_reported && is_owed(self) {
             self.release_waits();
         }
         if !is_owed(self) {
             self.recovery.overtime = Overtime::Ended(self.now);
             return false;
         }
-        let elapsed = self.now.since(start);
-        if elapsed >= self.plan.clients.timeout && !self.recovery.is_extended {
+        if is_reported && !self.recovery.is_extended {
             self.count_extension();
         }
         self.wake_waiting_clients();

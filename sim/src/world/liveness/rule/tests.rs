@@ -15,7 +15,7 @@ enum Result {
 /// A system that is healed at tick 0, with a writer and a reader. Each request takes one tick.
 #[derive(Clone, Copy, Debug)]
 struct Timeline {
-    /// One bit for each tick at which writes succeed. The last one applies for ever.
+    /// One bit for each tick at which writes succeed. The last one applies forever.
     writable: u32,
     /// The tick from which reads succeed.
     readable: u64,
