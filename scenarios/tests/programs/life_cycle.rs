@@ -203,17 +203,25 @@ fn links_through_private_directories_select_the_users_tool() {
         assert!(status.expect("a shell").success());
     };
     shell(
-        "mkdir -p $0-tools/bin $0-links direct chain top
+        "mkdir -p $0-tools/bin $0-links direct chain top script
+         ln -s /bin/sh $0-links/sh; printf '#!%s\necho own' $0-links/sh >script/uname; chmod +x script/uname
          printf '#!/bin/sh\necho own' >$0-tools/bin/uname; chmod +x $0-tools/bin/uname
          ln -s $0-tools $0-links/shell; ln -s $0-tools $0-top; ln -s /tmp private
          ln -s $0-tools/bin/uname direct; ln -s $0-links/shell/bin/uname chain; ln -s $0-top/bin/uname top",
     );
     let scenario = file(&project.0, "s.toml", &scenario("env.PATH = '{path}'", "echo $(uname) tool"));
     let boot = |entry: &str| {
-        let path = format!("{}:/usr/bin:/bin", visible.join(entry).display());
-        common::command(&["inspect", "--boot", &scenario]).env("PATH", path).output().expect("output")
+        let path =
+            format!("{}:/usr/bin:/bin", entry.strip_prefix("./").map_or(visible.join(entry), Into::into).display());
+        common::command(&["inspect", "--boot", &scenario])
+            .env("PATH", path)
+            .current_dir(&visible)
+            .output()
+            .expect("output")
     };
-    let outputs = [&format!("{hidden}-links/shell/bin"), "direct", "chain", "top"].map(boot);
+    let detour = format!("{hidden}-links/../..{hidden}-tools/bin");
+    let outputs =
+        [&format!("{hidden}-links/shell/bin"), "direct", "chain", "top", "script", "./direct", &detour].map(boot);
     shell("rm -r $0-tools $0-links $0-top");
     for output in outputs {
         assert!(String::from_utf8_lossy(&output.stdout).contains("own tool"), "{output:?}");

@@ -122,7 +122,8 @@ fn is_layout(path: &Path) -> bool {
 /// Returns whether a directory has the sources of an image. After `COPY . /`, a root file system
 /// has a Dockerfile too, but also a shell or the mount points of a container.
 fn is_build_context(directory: &Path) -> bool {
-    let is_recipe = |name: &str| name.split('.').any(|part| ["dockerfile", "containerfile"].contains(&part));
+    let is_recipe =
+        |name: &str| name.split(['.', '-', '_']).any(|part| ["dockerfile", "containerfile"].contains(&part));
     let mut entries = fs::read_dir(directory).into_iter().flatten().flatten();
     entries.any(|entry| is_recipe(&entry.file_name().to_string_lossy().to_lowercase()))
         && !is_layout(directory)

@@ -66,7 +66,7 @@ impl Paths {
     }
 
     pub(in crate::programs) fn new(base: PathBuf) -> Paths {
-        let search = SearchPath::of_user();
+        let search = SearchPath::of_user(&base);
         Paths { base, mentioned: String::new(), search, searched: BTreeMap::new(), shows_all: false }
     }
 

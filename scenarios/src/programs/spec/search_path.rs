@@ -4,6 +4,7 @@
 //! one would dangle, and a search would then continue to another program of the same name.
 
 use std::collections::BTreeMap;
+use std::io::Read;
 use std::path::{Component, Path, PathBuf};
 use std::{env, fs};
 
@@ -50,6 +51,14 @@ pub(in crate::programs) fn is_executable(path: &Path) -> bool {
     fs::metadata(path).is_ok_and(|file| file.is_file() && allowed(&file))
 }
 
+/// Returns the interpreter of a script. A search of `PATH` skips the script if that is missing.
+fn interpreter(script: &Path) -> Option<PathBuf> {
+    let mut head = [0; 256]; // Linux reads no more.
+    let length = fs::File::open(script).ok()?.read(&mut head).ok()?;
+    let line = String::from_utf8_lossy(head[..length].strip_prefix(b"#!")?);
+    line.split_whitespace().next().map(PathBuf::from).filter(|path| path.is_absolute() && path.exists())
+}
+
 /// Resolves a path from a canonical directory, and adds the links on its way to `links`.
 fn resolve(mut resolved: PathBuf, path: &Path, links: &mut Vec<PathBuf>) -> PathBuf {
     for component in path.components().filter(|component| *component != Component::CurDir) {
@@ -70,19 +79,22 @@ fn resolve(mut resolved: PathBuf, path: &Path, links: &mut Vec<PathBuf>) -> Path
 }
 
 impl SearchPath {
-    pub(super) fn of_user() -> SearchPath {
+    /// Returns the user's `PATH` for programs that start in `base`.
+    pub(super) fn of_user(base: &Path) -> SearchPath {
+        let current = env::current_dir().unwrap_or_default();
         let (mut search, mut commands) = (SearchPath::default(), BTreeMap::new());
         let mut entries = Vec::from_iter(env::split_paths(&env::var_os("PATH").unwrap_or_default()));
-        for entry in entries.iter_mut().filter(|entry| entry.is_absolute() && entry.is_dir()) {
-            let mut links = Vec::new();
-            let directory = resolve(PathBuf::new(), entry, &mut links);
+        for entry in entries.iter_mut().filter(|entry| entry.is_dir()) {
+            let (mut links, is_relative) = (Vec::new(), entry.is_relative());
+            let directory = resolve(current.clone(), entry, &mut links);
             if !search.expose(hidden_root(&directory)) {
                 search.unreachable.push(entry.clone());
                 continue;
             }
             // Version managers create such a link for each shell, so its target also makes runs
             // repeatable. Other entries keep their text, on which saved cases depend.
-            if !links.iter().all(|link| search.is_visible(link)) {
+            links.extend(entry.ancestors().filter(|path| path.ends_with("..")).map(|path| current.join(path)));
+            if !links.iter().all(|link| search.is_visible(link)) || (is_relative && current != base) {
                 entry.clone_from(&directory);
             }
             let is_system = SYSTEM_DIRECTORIES.iter().any(|system| directory == Path::new(system));
@@ -93,10 +105,12 @@ impl SearchPath {
             let files =
                 fs::read_dir(directory).into_iter().flatten().flatten().map(|file| (file.file_name(), file.path()));
             for (name, file) in BTreeMap::from_iter(files.filter(|(_, file)| is_executable(file))) {
-                if !search.follow(&file) {
+                if !search.follow(&file)
+                    || !interpreter(&file).is_none_or(|path| search.follow_from(PathBuf::new(), &path))
+                {
                     search.unreachable.push(file.clone());
                 }
-                if !is_system {
+                if !is_system && !is_relative {
                     commands.entry(name).or_insert(file);
                 }
             }
@@ -130,8 +144,12 @@ impl SearchPath {
     /// Exposes all that a file in a canonical directory leads through. Returns whether it could.
     pub(super) fn follow(&mut self, file: &Path) -> bool {
         let (Some(directory), Some(name)) = (file.parent(), file.file_name()) else { return true };
+        self.follow_from(directory.to_owned(), name.as_ref())
+    }
+
+    fn follow_from(&mut self, directory: PathBuf, path: &Path) -> bool {
         let mut links = Vec::new();
-        let target = resolve(directory.to_owned(), name.as_ref(), &mut links);
+        let target = resolve(directory, path, &mut links);
         links.retain(|link| !self.is_visible(link));
         // A link needs only its own directory, and not the rest of `/run/user`.
         let place = |link: &Path| link.parent().filter(|parent| can_mount(parent)).unwrap_or(link).to_owned();

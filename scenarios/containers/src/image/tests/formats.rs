@@ -147,8 +147,13 @@ fn the_digest_of_a_directory_follows_its_content() {
 #[test]
 fn the_sources_of_an_image_are_not_an_image() {
     let project = Project::new("sources");
-    for (name, recipe) in [("a", "Dockerfile"), ("b", "Containerfile"), ("c", "Dockerfile.dev"), ("d", "d.dockerfile")]
-    {
+    for (name, recipe) in [
+        ("a", "Dockerfile"),
+        ("b", "Containerfile"),
+        ("c", "Dockerfile.dev"),
+        ("d", "d.dockerfile"),
+        ("e", "Dockerfile-dev"),
+    ] {
         project.write(&format!("images/{name}/{recipe}"), "");
         assert_refused(project.load(name), "pull or build it");
     }

@@ -12,6 +12,11 @@ pub(super) const CONTEXT: u64 = 2048;
 /// Decoding from this many bytes before an instruction is enough to find its start.
 const LEAD_IN: usize = 128;
 
+/// The longest instruction, in bytes.
+const MAX_LENGTH: u64 = 15;
+
+const RETURN: &[u8] = b"\xc3";
+
 /// Random data does not decode to this many plausible instructions in a row.
 const MIN_INSTRUCTIONS: usize = 64;
 
@@ -24,7 +29,16 @@ pub(super) fn instruction_at(bytes: &[u8], at: usize) -> Option<Instruction> {
 
 /// Returns whether an instruction in these bytes is code, and not data that resembles it.
 pub(super) fn is_code(bytes: &[u8], instruction: &Instruction) -> bool {
-    let all: Vec<Instruction> = Decoder::new(64, bytes, DecoderOptions::NONE).into_iter().collect();
+    let mut all: Vec<Instruction> = Decoder::new(64, bytes, DecoderOptions::NONE).into_iter().collect();
+    // A full window cuts an instruction and a block at its edge, which is no sign of data.
+    let end = bytes.len() as u64;
+    if instruction.next_ip() > CONTEXT {
+        all.retain(|one| one.ip() >= LEAD_IN as u64);
+    }
+    if end - instruction.ip() >= CONTEXT {
+        all.retain(|one| one.ip() + MAX_LENGTH <= end);
+        all.push(Decoder::with_ip(64, RETURN, end, DecoderOptions::NONE).decode());
+    }
     let blocks: Vec<&[Instruction]> = all.split_inclusive(ends_block).collect();
     let has_it = |block: &&[Instruction]| block.iter().any(|one| one.ip() == instruction.ip());
     let is_broken = |block: &&[Instruction]| {
@@ -101,6 +115,13 @@ mod tests {
         ] {
             assert_eq!(has_cpuid_between(before, after), expected, "{assembly}");
         }
+    }
+
+    #[test]
+    fn a_block_may_be_longer_than_the_window() {
+        // Many times `imul eax, eax, 6`, whose last byte is no opcode.
+        let (block, context) = (b"\x6b\xc0\x06".repeat(1_000), CONTEXT as usize);
+        assert!(has_cpuid_between(&block[block.len() - context..], &block[..context - CPUID.len()]));
     }
 
     #[test]
