@@ -64,4 +64,6 @@ fn a_failover_does_not_become_an_earlier_outage() {
         [[fault]]\ncrash = { node = 'all', at = '2s', for = '1s', max-down = 'any' }";
     let (_, case) = shrink("shrunk-later", scenario, "liveness/outage");
     assert!(case.contains("crash = "), "{case}");
+    let (_, case) = shrink("shrunk-latency", &scenario.replace("max-outage", "max-latency.max"), "liveness/latency");
+    assert!(case.contains("crash = "), "{case}");
 }

@@ -162,6 +162,9 @@ fn replicas_have_time_to_converge() {
     };
     project.run(&replicas(&["n1", "n2"]), 0);
     assert_has(&project.run(&replicas(&["n1"]), 1), &["invariant/convergence"]);
+    project.expect(&["shrink", "s.toml", "--seed=0", "--to=case.toml", "--runs=6"], 0);
+    let case = fs::read_to_string(project.0.join("case.toml")).expect("a case");
+    assert_has(&case, &["extend-to = \"5s\""]);
 }
 
 #[test]
@@ -205,4 +208,44 @@ fn a_scenario_without_runs_is_no_pass() {
 fn final_reads_do_not_show_that_writes_have_recovered() {
     let text = run_with_rejected_writes("stopped", 4..999, "until = '3s'", 0);
     assert_has(&text, &["liveness: no client observed a recovery"]);
+}
+
+#[test]
+fn clients_that_stop_before_the_heal_observe_no_recovery() {
+    let text = run_with_rejected_writes("stopped-early", 0..0, "until = '3s'", 0);
+    assert_has(&text, &["liveness: no client observed a recovery"]);
+}
+
+/// Runs a set of one node, in which this operation fails during these tenths of a second.
+fn run_with_outage(operation: &str, outage: std::ops::Range<u32>, settings: &str, code: i32) -> String {
+    let project = Project(folder(&format!("programs-obligations-{operation}-outage")));
+    let set = format!(
+        "cd $2; : >>log; t=$(($(date +%s%1N) % 36000))\n\
+         [ $1 = {operation} -a $t -ge {} -a $t -lt {} ] && exit 1\n\
+         [ $1 = read ] && echo \"[$(paste -sd, log)]\" || echo $3 >>log",
+        outage.start, outage.end
+    );
+    file(&project.0, "s.sh", &set);
+    let scenario = "protocol = 'program'\nnodes = 1\nduration = '10s'\nseeds = '0..1'\n\
+        [program]\ncommand = 'sleep 999'\n[program.operations]\nadd.exec = 'sh s.sh add {data} {value}'\n\
+        read.exec = 'sh s.sh read {data}'\n[clients]\ncount = 1\npause = '200ms'\nreads = 20\n";
+    project.run(&format!("{scenario}{settings}"), code)
+}
+
+#[test]
+fn a_write_outage_continues_through_the_final_reads() {
+    assert_has(&run_with_outage("add", 72..104, "[expect]\nmax-outage = '2s'", 1), &["no write succeeded for 3."]);
+}
+
+#[test]
+fn readiness_is_checked_at_the_bound_even_if_the_run_lasts_longer() {
+    let project = Project(folder("programs-obligations-readiness"));
+    let scenario = "protocol = 'program'\nduration = '10s'\nseeds = '0..1'\n[program.groups.db]\nrole = 'service'\n\
+        command = 'sh db.sh'\nhealthcheck = { command = 'test -e /data/ok', interval = '1s' }\n\
+        [[fault]]\nkill = { node = 'db', at = '5s', for = '1s' }\n[heal]\n";
+    for (restart, bound, code) in [(7, "within = '5s'", 1), (7, "within = '9s'", 0), (3, "extend-to = '2s'", 1)] {
+        file(&project.0, "db.sh", &format!("rm /data/ok && sleep {restart}; touch /data/ok; exec sleep 999"));
+        let report = project.run(&format!("{scenario}{bound}"), code);
+        assert_eq!(report.contains("violated: invariant/ready-after-heal"), code == 1, "{report}");
+    }
 }

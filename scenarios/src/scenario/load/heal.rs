@@ -33,6 +33,11 @@ impl Parser<'_> {
         let (within, bound) = match span(heal, "within").filter(|_| states("within")) {
             Some(within) if within > rest && !states("at") => (rest, Some(within)),
             Some(within) => (within, is_new_program.then_some(within)),
+            // For programs, the longer of `within` and `extend-to` is the bound.
+            None if is_new_program && states(EXTEND_TO.name) => {
+                let stated = self.root.get("heal").and_then(|heal| upper_end(heal.get(EXTEND_TO.name)?));
+                (stated.filter(|&bound| bound > Span::ZERO).map_or(rest, |bound| bound.min(rest)), None)
+            }
             None if self.runs_programs() => (rest, is_new_program.then(|| self.runtime.recovery_bound().max(duration))),
             None => (rest, Some(self.runtime.recovery_bound())),
         };

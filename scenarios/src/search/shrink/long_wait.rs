@@ -4,6 +4,8 @@
 //! shorter run, fewer nodes or a longer fault. A fix of that other failure would then pass for a
 //! fix of the original. Shrinking therefore only removes faults, with the same seed and times.
 
+use std::collections::BTreeMap;
+
 use shaketable_sim::history::Outcome;
 use shaketable_sim::plan::safeguards::BOUNDS;
 use shaketable_sim::run::{Run, Verdict};
@@ -37,7 +39,22 @@ impl LongWait {
 }
 
 fn violated_at(run: &Run<AnyService>) -> Option<Instant> {
-    if let Verdict::Violation(violation) = &run.verdict { Some(violation.at) } else { None }
+    let Verdict::Violation(violation) = &run.verdict else { return None };
+    // Percentiles are checked at the end of the run, wherever the slow requests were.
+    if violation.property == "latency" { end_of_longest_wait(run) } else { Some(violation.at) }
+}
+
+fn end_of_longest_wait(run: &Run<AnyService>) -> Option<Instant> {
+    let first_fault = run.applied.iter().map(|fault| fault.at).min().unwrap_or_default();
+    let mut next_success = BTreeMap::new();
+    let waits = run.history.iter().rev().map(|operation| {
+        let end = next_success.entry(operation.id.client).or_insert(run.end);
+        if let Outcome::Ok { returned, .. } = operation.outcome {
+            *end = returned.at;
+        }
+        (end.since(operation.invoked.at.max(first_fault)), *end)
+    });
+    waits.max().map(|(_, end)| end)
 }
 
 fn serves_after(run: &Run<AnyService>, at: Instant) -> bool {

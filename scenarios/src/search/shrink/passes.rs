@@ -2,11 +2,13 @@
 
 use shaketable_sim::id::{NodeId, OpId};
 use shaketable_sim::param::{Args, Param, Shape, Value};
+use shaketable_sim::plan::guarantee::CONVERGENCE;
 use shaketable_sim::plan::guarantee::{CHECK_KEYS, CLIENT_KEYS, UNTIL};
 use shaketable_sim::plan::long_runs::LONG_RUNS;
 use shaketable_sim::plan::safeguards::{self, EXTEND_TO};
 use shaketable_sim::plan::{CLIENTS, ClockPlan, DiskPlan, Heal, NetworkPlan, Plan};
 use shaketable_sim::rng::Delay;
+use shaketable_sim::run::Verdict;
 use shaketable_sim::script;
 use shaketable_sim::sort::CompactSort;
 use shaketable_sim::sorted::Map;
@@ -20,6 +22,7 @@ use super::effort::{FEW, MANY, ONCE};
 use super::lists::{self, faults, operations};
 use super::{Failing, Shrinker, coarse_cuts, explicit_messages, thresholds};
 use crate::cases::unshrunk;
+use crate::programs::keys::READY_AFTER_HEAL;
 use crate::registry::Line;
 use crate::runtime::Driver;
 use crate::scenario::Scenario;
@@ -146,7 +149,7 @@ fn write_script(shrinker: &mut Shrinker<'_>) {
             if scenario.protocol.hosted {
                 // The script contains the final reads, which come after `until`.
                 scenario.plan.clients.mix.remove(UNTIL);
-                fix_extension(&mut scenario.plan, run.end);
+                fix_extension(&mut scenario.plan, run.end, &run.verdict);
             } else if !keeps_generator {
                 reset_generator(scenario);
             }
@@ -169,8 +172,13 @@ fn reset_generator(scenario: &mut Scenario) {
 }
 
 /// States the time that a run was extended to as its duration, because a script cannot continue.
-fn fix_extension(plan: &mut Plan, end: Instant) {
+fn fix_extension(plan: &mut Plan, end: Instant, verdict: &Verdict) {
     let length = end.since(Instant::ZERO);
+    // With a shorter bound, a correct program would fail these checks too.
+    if matches!(verdict, Verdict::Violation(it) if [CONVERGENCE, READY_AFTER_HEAL.0].contains(&it.property.as_str())) {
+        plan.duration = plan.duration.max(length);
+        return;
+    }
     if length > plan.duration {
         plan.duration = length;
         plan.heal.iter_mut().for_each(|heal| heal.within = end.since(heal.at));

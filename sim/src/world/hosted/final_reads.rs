@@ -73,8 +73,10 @@ impl Core<'_> {
     pub(in crate::world) fn wait_for_final_reads(&mut self, healed_at: Instant) -> bool {
         let (window, elapsed) = (self.read_window(), self.end.since(self.recovery.reads_start));
         if elapsed > self.recovery.bound + window.times(2) || self.check_final_reads().is_none() {
+            self.recovery.late = self.recovery.late.take().or_else(|| self.late_final_reads());
             return false;
         }
+        self.recovery.reads_missing_since.get_or_insert(self.recovery.reads_start.max(healed_at));
         let last = healed_at + self.recovery.bound;
         if self.recovery.reads_start < last {
             return self.start_round((self.end + self.end.since(healed_at)).min(last), false);
@@ -84,6 +86,18 @@ impl Core<'_> {
         self.wake_idle_clients(self.now);
         self.end += window.max(Span::nanos(elapsed.as_nanos() / 4));
         true
+    }
+
+    /// Final reads that kept failing for the whole bound earn no pass by completing later.
+    fn late_final_reads(&self) -> Option<Verdict> {
+        let (since, bound) = (self.recovery.reads_missing_since?, self.recovery.bound);
+        let has_ended = |index: &usize| self.clients.iter().all(|client| client.waits_for() != Some(*index));
+        let history = (0..self.operations.len()).rev().filter(has_ended).map(|index| self.operations.get(index));
+        let failed = history.take_while(|op| op.invoked > since + bound).find(|op| op.is_read && !op.returned)?;
+        Some(Verdict::Inconclusive(format!(
+            "the final reads began at {since}, and one still failed at {}, after the recovery bound of {bound}",
+            failed.invoked
+        )))
     }
 
     /// Schedules new final reads at about this time, and returns their end. The workload resumes

@@ -36,6 +36,12 @@ pub(in crate::world) struct Recovery {
     is_postponed: bool,
     /// A violation from that check, which a further round may resolve.
     unmet: Option<Verdict>,
+    /// When programs are next checked for readiness, if the run lasts that long.
+    readiness_check: Option<Instant>,
+    /// The verdict that replaces a pass, because programs have recovered only after the bound.
+    pub(in crate::world) late: Option<Verdict>,
+    /// The start of the first final reads that did not complete.
+    pub(in crate::world) reads_missing_since: Option<Instant>,
     /// The final value of [`Rule::is_unobserved`].
     is_unobserved: bool,
     pub(super) overtime: Overtime,
@@ -62,14 +68,17 @@ impl Recovery {
     pub(in crate::world) fn new(plan: &Plan, is_hosted: bool) -> Recovery {
         let bound = plan.recovery_bound(is_hosted).unwrap_or_default();
         let is_lenient = plan.heal.is_some_and(|heal| heal.within < bound);
-        Recovery { bound, is_lenient, reads_start: final_reads_start(plan), ..Recovery::default() }
+        let halfway = plan.heal.map(|heal| heal.at + Span::nanos(bound.as_nanos() / 2));
+        let readiness_check = halfway.filter(|_| is_hosted && is_lenient);
+        Recovery { bound, is_lenient, readiness_check, reads_start: final_reads_start(plan), ..Recovery::default() }
     }
 }
 
 impl Core<'_> {
     pub(in crate::world) fn set_end(&mut self, end: Instant) {
-        let deadline = self.recovery.rule.as_ref().and_then(Rule::deadline);
-        (self.end, self.horizon) = (end, deadline.map_or(end, |(at, _)| at.max(self.now).min(end)));
+        let deadline = self.recovery.rule.as_ref().and_then(Rule::deadline).map(|(at, _)| at);
+        let next = deadline.into_iter().chain(self.recovery.readiness_check).min();
+        (self.end, self.horizon) = (end, next.map_or(end, |at| at.max(self.now).min(end)));
     }
 
     pub(in crate::world) fn schedule_first_deadline(&mut self, planned: Instant) {
@@ -128,6 +137,21 @@ impl Core<'_> {
         }
     }
 
+    /// Checks readiness at the bound, which tests and final reads can outlast. A service that was
+    /// ready halfway has recovered, even if a test disturbs it later.
+    fn check_readiness(&mut self) {
+        let is_due = self.recovery.readiness_check.take_if(|at| *at <= self.now).is_some();
+        let Some(healed) = self.healed.as_ref().filter(|_| is_due && self.recovery.verdict.is_none()) else { return };
+        let (last, has_failed) = (healed.at + self.recovery.bound, healed.invariant_failed);
+        let core = self.core_since(healed, &self.observed_health());
+        self.check_protocol_after_heal(&|node| core.contains(&node));
+        self.healed.iter_mut().for_each(|healed| healed.invariant_failed = has_failed);
+        match self.verdict.take() {
+            Some(_) if self.now < last => self.recovery.readiness_check = Some(last),
+            verdict => self.recovery.late = verdict,
+        }
+    }
+
     /// Handles the instant of a deadline or of the end. Returns whether the run continues.
     #[cold]
     #[inline(never)]
@@ -135,6 +159,7 @@ impl Core<'_> {
         // This is no event, so it advances the time only if it adds to the run.
         let (last_event, horizon) = (self.now, self.horizon);
         self.now = horizon;
+        self.check_readiness();
         self.enforce_bound();
         if self.recovery.missed.is_none() {
             self.now = last_event;
@@ -188,7 +213,7 @@ impl Core<'_> {
     /// Stores the verdict of the final checks. Returns `false`, because the end does not move.
     fn decide(&mut self, verdict: Verdict) -> bool {
         self.recovery.is_unobserved = self.recovery.rule.take().is_some_and(|rule| rule.is_unobserved());
-        self.recovery.verdict = Some(verdict);
+        self.recovery.verdict = Some(self.recovery.late.take().filter(|_| verdict == Verdict::Pass).unwrap_or(verdict));
         false
     }
 
@@ -198,8 +223,9 @@ impl Core<'_> {
             return false;
         }
         self.demand_missing_successes();
+        let have_stopped = !self.has_load();
         let Some(rule) = &mut self.recovery.rule else { return false };
-        rule.start_overtime(self.end);
+        rule.start_overtime(self.end, have_stopped);
         if !rule.has_owed_waits() && !self.recovery.is_postponed {
             return false;
         }
@@ -213,7 +239,7 @@ impl Core<'_> {
             self.count_extension();
         }
         (self.recovery.overtime, self.now) = (Overtime::Since(self.end), self.end);
-        if !self.has_load() || self.final_reads_start().is_some() {
+        if have_stopped {
             self.waits.resume(self.now);
         }
         self.wake_waiting_clients();
@@ -310,12 +336,15 @@ impl Core<'_> {
         let ends_in_outage = |is_read| {
             history().find(|op| op.is_read == is_read).is_some_and(|last| !last.returned && last.invoked < healed.at)
         };
-        let is_unserved =
-            healed.served == healed.at || (!self.has_load() && [true, false].into_iter().any(ends_in_outage));
+        // Final reads continue after `until`, but show nothing about writes.
+        let has_only_reads = self.hosted.is_some() && self.plan.clients.until().is_some_and(|until| until <= healed.at);
+        let is_unserved = healed.served == healed.at
+            || has_only_reads
+            || (!self.has_load() && [true, false].into_iter().any(ends_in_outage));
         EvidenceCounter::RecoveryUnobserved.count_if(is_unserved || self.recovery.is_unobserved, &mut self.coverage);
         if self.recovery.is_unobserved {
             let reason = "the recovery bound in some runs, because no client repeated a failed request in time";
-            let remedy = "send requests more often after the heal";
+            let remedy = "use a workload that keeps sending reads and writes after the heal";
             Remark::new(RemarkClass::Gap, Remark::UNOBSERVED_RECOVERY, reason, remedy).add_to(&mut self.coverage);
         }
     }

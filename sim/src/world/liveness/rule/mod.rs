@@ -156,10 +156,10 @@ impl Rule {
     }
 
     /// Marks the open waits as owed. Stopped clients resume, and their pause proves no outage.
-    pub(super) fn start_overtime(&mut self, now: Instant) {
+    pub(super) fn start_overtime(&mut self, now: Instant, have_stopped: bool) {
         for entry in &mut self.entries {
             entry.is_owed = entry.waiter.since().is_some();
-            if entry.waiter.idle_since().is_some() {
+            if have_stopped && entry.waiter.idle_since().is_some() {
                 entry.skipped = entry.skipped + entry.waiter.skip_pause(now);
             }
         }
