@@ -150,6 +150,10 @@ impl<S: Spec> Node for Store<S> {
         self.ring.voter_sets(cluster.keys, self.config.read_quorum.max(self.config.write_quorum))
     }
 
+    fn shares_voter_sets(&self, other: &Self) -> bool {
+        self.ring.view == other.ring.view
+    }
+
     fn details(&self) -> Vec<(&'static str, String)> {
         vec![("tasks", self.tasks.len().to_string())]
     }

@@ -241,6 +241,13 @@ pub trait Node: Sized + Clone + 'static {
         self.electorates(cluster)
     }
 
+    /// Returns whether another node is known to have the same voter sets, so that only one of them
+    /// has to list them.
+    #[doc(hidden)]
+    fn shares_voter_sets(&self, _: &Self) -> bool {
+        false
+    }
+
     /// Renamed to [`Node::voter_sets`], which returns this by default.
     #[deprecated(note = "renamed to `voter_sets`")]
     #[doc(hidden)]

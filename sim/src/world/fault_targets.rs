@@ -114,7 +114,8 @@ impl Core<'_> {
             let role = if machine.up { machine.observation.role } else { machine.last_role };
             matches!(role, Role::Outsider | Role::Learner | Role::Faulty)
         };
-        NodeId::all(self.plan.nodes).filter(may_not_vote).any(|node| !self.membership_views().includes(node))
+        let views = std::cell::LazyCell::new(|| self.membership_views());
+        NodeId::all(self.plan.nodes).filter(may_not_vote).any(|node| !views.includes(node))
     }
 
     /// Returns whether `targets` may fail now. Each voter set and other kind has its own limit,

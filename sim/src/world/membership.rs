@@ -80,8 +80,11 @@ impl Core<'_> {
 
     /// Asks these nodes for the voter sets that they know.
     pub(super) fn views_of(&self, cluster: Cluster, asked: &dyn Fn(&NodeId) -> bool) -> MembershipViews {
-        let asked = NodeId::all(self.plan.nodes).filter(asked);
-        let mut known: Vec<Vec<VoterSet>> = asked.filter_map(|node| self.nodes().voter_sets(node, cluster)).collect();
+        let mut asked = Vec::from_iter(NodeId::all(self.plan.nodes).filter(asked));
+        // Each node of a large ring would list the same hundreds of sets.
+        asked.dedup_by(|one, other| self.nodes().share_voter_sets(*one, *other));
+        let mut known: Vec<Vec<VoterSet>> =
+            asked.into_iter().filter_map(|node| self.nodes().voter_sets(node, cluster)).collect();
         if known.iter().all(Vec::is_empty) {
             // Those who knew the members have lost their disks. What the last of them knew counts.
             let lost = self.machines.iter().map(|machine| &machine.knew_voters).filter(|(_, sets)| !sets.is_empty());

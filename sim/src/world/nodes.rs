@@ -137,6 +137,7 @@ pub(super) trait Nodes {
     fn is_aborted(&self, node: NodeId) -> bool;
     fn is_restored(&self, node: NodeId) -> bool;
     fn voter_sets(&self, node: NodeId, cluster: Cluster) -> Option<Vec<VoterSet>>;
+    fn share_voter_sets(&self, one: NodeId, other: NodeId) -> bool;
     fn replicas(&self) -> BTreeSet<NodeId>;
     fn other_quorums(&self) -> Vec<VoterSet>;
     fn replaceable_disks(&self) -> Option<VoterSet>;

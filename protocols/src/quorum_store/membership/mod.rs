@@ -153,6 +153,10 @@ impl Node for RingNode {
         self.store.voter_sets(cluster).into_iter().chain(involved).collect()
     }
 
+    fn shares_voter_sets(&self, other: &Self) -> bool {
+        self.store.shares_voter_sets(&other.store)
+    }
+
     fn named(config: &Config, name: &str, nodes: &[Option<&Self>]) -> Vec<NodeId> {
         let argument = |function: &str| name.strip_prefix(function)?.strip_suffix(')');
         if let Some(rack) = argument("rack(").and_then(|rack| rack.parse::<usize>().ok()) {

@@ -357,6 +357,11 @@ impl<N: Node> Nodes for Typed<'_, N> {
         Some(self.processes[node.index()].state.as_ref()?.voter_sets(cluster))
     }
 
+    fn share_voter_sets(&self, one: NodeId, other: NodeId) -> bool {
+        let state = |node: NodeId| self.processes[node.index()].state.as_deref();
+        state(one).zip(state(other)).is_some_and(|(one, other)| one.shares_voter_sets(other))
+    }
+
     fn replicas(&self) -> BTreeSet<NodeId> {
         N::replicas(self.config, self.processes.len())
     }
