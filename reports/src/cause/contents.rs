@@ -2,6 +2,8 @@
 
 use serde_json::{Map, Value};
 
+pub(crate) use super::shorten::cut;
+
 /// Keys that only say that a value is nested. Their values stand without them.
 const WRAPPERS: [&str; 10] = ["op", "step", "payload", "command", "action", "ret", "outcome", "layer", "key", "word"];
 
@@ -166,12 +168,4 @@ pub(crate) fn log_line(line: &str) -> &str {
         rest = after.trim_start();
     }
     rest
-}
-
-/// Shortens a text at its end to `longest` characters.
-pub(crate) fn cut(text: &str, longest: usize) -> String {
-    if text.chars().count() <= longest {
-        return text.to_owned();
-    }
-    text.chars().take(longest.saturating_sub(1)).chain(['…']).collect()
 }

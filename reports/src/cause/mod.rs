@@ -22,6 +22,7 @@ mod ranking;
 mod requests;
 mod rows;
 mod senders;
+mod shorten;
 mod steps;
 mod summary;
 #[cfg(test)]
