@@ -301,7 +301,7 @@ fn delay() -> Json {
         "maxProperties": 1,
         "additionalProperties": false,
     });
-    json!({ "anyOf": [span(), distributions] })
+    json!({ "anyOf": [span(), range, distributions] })
 }
 
 /// Returns whether a word for a target means nodes.

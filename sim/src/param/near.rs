@@ -27,8 +27,9 @@ pub fn nearest<'a>(given: &str, known: impl IntoIterator<Item = &'a str>) -> Opt
     {
         return Some(name);
     }
-    let mut related =
-        known.into_iter().filter(|name| given.len() > 2 && (name.contains(&given) || given.contains(name)));
+    let mut related = known
+        .into_iter()
+        .filter(|name| given.len().min(name.len()) > 2 && (name.contains(&given) || given.contains(name)));
     related.next().filter(|_| related.next().is_none())
 }
 

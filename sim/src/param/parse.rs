@@ -225,7 +225,9 @@ impl Shape {
     }
 
     fn delay(&self, raw: &Raw) -> Result<Delay, Vec<ParamError>> {
+        let uniform = |raw| range(raw, |raw| Shape::Span.quantity(raw)).map(|(low, high)| Delay::Uniform(low, high));
         let entry = match raw.entries() {
+            [] if matches!(raw.kind, RawKind::List(_)) => return uniform(raw),
             [] if raw.text().is_some() => return Shape::Span.quantity(raw).map(Delay::Fixed).map_err(|why| vec![why]),
             [entry] => entry,
             _ => return Err(vec![self.mismatch(raw)]),
@@ -233,9 +235,7 @@ impl Shape {
         let value = &entry.value;
         match entry.key.as_str() {
             "uniform" => match value.kind {
-                RawKind::List(_) => {
-                    range(value, |raw| Shape::Span.quantity(raw)).map(|(low, high)| Delay::Uniform(low, high))
-                }
+                RawKind::List(_) => uniform(value),
                 _ => Err(vec![Shape::Spans.mismatch(value)]),
             },
             "exponential" => {
