@@ -102,6 +102,7 @@ pub use {
     results::properties::{PropertyResult, add_properties_json},
     results::replay::replayed_json,
     results::run_summary::RunSummary,
+    results::service::{Configuration, ServiceFigures},
     results::{blame::Told, check::Spot, replay::Left, statistics::Statistics, triage},
     text::ci::junit::outcomes_junit,
     text::hunt::{hunted_text_with, new_finding_text},

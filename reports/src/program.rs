@@ -30,3 +30,8 @@ pub fn limit_width(columns: usize) {
 pub fn line_width(preferred: usize) -> usize {
     COLUMNS.get().map_or(preferred, |&columns| columns.min(preferred))
 }
+
+/// Returns the name of a scenario without its `--set` options, whose values may contain slashes.
+pub(crate) fn without_settings(name: &str) -> &str {
+    name.split_once(" --set ").map_or(name, |(file, _)| file)
+}

@@ -3,6 +3,7 @@
 #![allow(clippy::disallowed_methods)] // They read and write files.
 
 mod common;
+mod comparison;
 mod layers;
 mod options;
 mod quick;

@@ -129,12 +129,44 @@ fn hints_name_the_intended_key_or_command() {
     for (text, hint) in [
         ("[[fault]]\ndelay = { at = '1s' }", "`slow-link = "),
         ("[[fault]]\nrestart = { at = '1s' }", "`crash = "),
+        ("[[fault]]\njoin = { at = '1s' }", "`reconfigure = "),
+        ("[[fault]]\nslow-disk = { latency = '1s', at = '1s' }", "mean `by`"),
+        ("[[fault]]\npartition = { between = ['n1', 'n2'], at = '1s' }", "`cut = "),
+        ("[[fault]]\ncrash = { disk = 'wipe', at = '1s' }", "`wipe = "),
+        ("[network]\nlatency = '1ms'", "mean `delay`"),
+        ("[[network.link]]", "`slow-link = "),
+        ("[workload]", "`count` of clients"),
+        ("[expect]\np99 = '1s'", "max-latency = { p99"),
         ("[network]\nloss = 0.05", "\"5%\""),
         ("[ring]\nread-quorum = 1\nwrite-quorum = 1", "ring/small-quorums"),
     ] {
         file(&directory, "s.toml", &format!("protocol = 'ring'\nnodes = 3\nduration = '2s'\n{text}"));
         expect(&directory, &[("run s.toml", 2, hint)]);
     }
+}
+
+#[test]
+fn guessed_commands_get_the_intended_one() {
+    expect(
+        &project("guesses"),
+        &[
+            ("run raft", 2, "`scenarios/raft`"),
+            ("compare good.toml bad.toml", 2, "--set KEY=A,B"),
+            ("run good.toml --protocol=paxos", 2, "--set protocol="),
+            ("run good.toml --set=protocol=[paxos,raft]", 2, "--set protocol=A,B"),
+            ("run good.toml --set=raft.pre-vote=false", 2, "set `elections`"),
+            ("run good.toml --json", 2, "--format json"),
+            ("ci good.toml --seeds=0..5", 2, "--set seeds="),
+            ("check good.toml", 2, "`run` tests a scenario"),
+        ],
+    );
+}
+
+#[test]
+fn a_wrong_parameter_causes_no_error_about_the_default_workload() {
+    let path = file(&folder("one-error"), "s.toml", "protocol = 'ring'\nring.read-quorum = 1");
+    let errors = crate::common::shaketable(&["run", &path]).stderr;
+    assert_eq!(errors.matches("error:").count(), 1, "{errors}");
 }
 
 #[test]

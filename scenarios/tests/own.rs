@@ -27,8 +27,9 @@ fn main() -> ExitCode {
         Ok(logging) => return debugging::faulty::program(logging).test(),
         Err(_) => {}
     }
-    let tests: [(&str, fn()); 11] = [
+    let tests: [(&str, fn()); 12] = [
         ("a_run_has_metrics", a_run_has_metrics),
+        ("configurations_are_compared", configurations_are_compared),
         ("a_failure_is_saved_replayed_and_made_smaller", a_failure_is_saved_replayed_and_made_smaller),
         ("histories_are_judged_as_they_were_recorded", histories_are_judged_as_they_were_recorded),
         ("histories_may_name_objects_apart_or_not_at_all", histories_may_name_objects_apart_or_not_at_all),
@@ -76,6 +77,13 @@ fn a_run_has_metrics() {
     let transfers = r#"shaketable_operations_total{cluster="it-1",job="bank",kind="transfer",outcome="ok"} "#;
     let count = told.lines().find_map(|line| line.strip_prefix(transfers)?.parse::<u64>().ok());
     assert!(code == 0 && count > Some(10), "{told}");
+}
+
+fn configurations_are_compared() {
+    let folder = with_scenario("own-comparison", &format!("protocol = \"bank\"\n{CALM}"));
+    let (code, text) = bank_says(&folder, &["run", "it.toml", "--set=protocol=bank/prints-money,bank"]);
+    let is_row = |line: &str| line.starts_with("bank ") && line.contains("100%") && line.ends_with("pass");
+    assert!(code == 1 && text.lines().any(is_row), "{text}");
 }
 
 fn a_failure_is_saved_replayed_and_made_smaller() {

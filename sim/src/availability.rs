@@ -1,5 +1,7 @@
 //! The service that the clients of a run received, and the bounds that a scenario sets on it.
 
+mod sample;
+
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -14,6 +16,8 @@ use crate::sort::CompactSort;
 use crate::spec::Spec;
 use crate::time::{Instant, Span};
 use crate::wait::{Waiter, patience};
+use sample::Failovers;
+pub use sample::RunSample;
 
 /// The names of the latency percentiles, with their percentages.
 pub const PERCENTILES: [(&str, usize); 4] = [("p50", 50), ("p90", 90), ("p99", 99), ("max", 100)];
@@ -99,6 +103,12 @@ pub struct Waits {
     longest: Outage,
     /// Whether neither a success nor a fault has ended the start-up.
     is_starting: bool,
+    timeout: Span,
+    /// The requests that were given up, or were overdue at the end.
+    failed: u64,
+    /// Whether the first attempt after a timeout has ended the longest outage.
+    ends_after_timeout: bool,
+    pub(crate) failovers: Failovers,
 }
 
 #[derive(Clone, Debug)]
@@ -108,6 +118,8 @@ struct ClientWait {
     current: Option<(Affected, Instant)>,
     /// The times of the failed requests and dropped arrivals that wait for the next success.
     earlier: Vec<Instant>,
+    /// Whether the previous attempt got no response.
+    has_timed_out: bool,
 }
 
 impl Waits {
@@ -115,13 +127,17 @@ impl Waits {
         let waiter = Waiter::new(timeout);
         Waits {
             classes: [waiter; 3],
-            clients: vec![ClientWait { waiter, current: None, earlier: Vec::new() }; clients],
+            clients: vec![ClientWait { waiter, current: None, earlier: Vec::new(), has_timed_out: false }; clients],
             unsent: Vec::new(),
             dropped: 0,
             served: Instant::ZERO,
             lengths: Vec::new(),
             longest: Outage { start: Instant::ZERO, duration: Span::ZERO, affects: Affected::All },
             is_starting: true,
+            timeout,
+            failed: 0,
+            ends_after_timeout: false,
+            failovers: Failovers::default(),
         }
     }
 
@@ -146,6 +162,7 @@ impl Waits {
             match operation.outcome {
                 _ if !is_end => waits.request(operation.id.client, S::is_read(&operation.op), at),
                 Outcome::Ok { .. } => waits.succeed(operation.id.client, at),
+                Outcome::Unknown if at == end => {} // It is still in flight.
                 _ => waits.fail(operation.id.client, at),
             }
         }
@@ -167,6 +184,10 @@ impl Waits {
         }
     }
 
+    pub(crate) fn retry(&mut self, client: ClientId, has_timed_out: bool) {
+        self.clients[client.index()].has_timed_out = has_timed_out;
+    }
+
     pub(crate) fn drop_arrival(&mut self, now: Instant) {
         self.unsent.push(now);
         self.dropped += 1;
@@ -176,6 +197,8 @@ impl Waits {
         let state = &mut self.clients[client.index()];
         let (class, invoked) = state.current.take().expect("a request is in flight");
         state.earlier.push(invoked);
+        state.has_timed_out = now.since(invoked) >= self.timeout;
+        self.failed += 1;
         state.waiter.fail(now);
         for affects in [Affected::All, class] {
             self.classes[affects as usize].fail(now);
@@ -191,9 +214,10 @@ impl Waits {
         let (class, _) = state.current.expect("a request is in flight");
         state.measure(now, &mut self.lengths);
         state.waiter.succeed(now);
+        let has_timed_out = std::mem::take(&mut state.has_timed_out);
         self.served = now;
         for affects in [Affected::All, class] {
-            self.measure_outage(affects, now);
+            self.measure_outage(affects, now, has_timed_out);
             self.classes[affects as usize].succeed(now);
         }
     }
@@ -232,17 +256,21 @@ impl Waits {
     /// Ends all waits with the run.
     pub(crate) fn finish(&mut self, end: Instant) {
         for affects in [Affected::All, Affected::Writes, Affected::Reads] {
-            self.measure_outage(affects, end);
+            self.measure_outage(affects, end, false);
         }
+        let in_flight = self.clients.iter().filter_map(|client| client.current);
+        self.failed += in_flight.filter(|(_, invoked)| end.since(*invoked) > self.timeout).count() as u64;
+        self.failovers.measure(end);
         self.clients.iter_mut().for_each(|client| client.measure(end, &mut self.lengths));
         self.measure_unsent(end);
     }
 
     #[inline]
-    fn measure_outage(&mut self, affects: Affected, now: Instant) {
+    fn measure_outage(&mut self, affects: Affected, now: Instant, has_timed_out: bool) {
         let waiter = &self.classes[affects as usize];
         if let Some(start) = waiter.since().filter(|_| waiter.length(now) > self.longest.duration) {
             self.longest = Outage { start, duration: waiter.length(now), affects };
+            self.ends_after_timeout = has_timed_out;
         }
     }
 

@@ -5,6 +5,7 @@ use shaketable_sim::sort::CompactSort;
 use super::coverage::exercised;
 use super::triage;
 use crate::documents::format::{Axis, Cell, Document, Part, Plot, Section, Series, Table, details_that_fit};
+use crate::program::without_settings;
 use crate::results::hunt::{Canary, Finding, Hunted, HuntedScenario};
 use crate::results::hunt_details::FindingDetails;
 use crate::results::triage::Triage;
@@ -132,6 +133,6 @@ fn growth(hunted: &Hunted) -> Option<Section> {
 
 /// The name of a file without its folder and extension.
 fn stem(path: &str) -> String {
-    let name = path.rsplit('/').next().unwrap_or(path);
+    let name = without_settings(path).rsplit('/').next().unwrap_or(path);
     name.strip_suffix(".toml").unwrap_or(name).to_owned()
 }

@@ -11,6 +11,7 @@ mod hunt;
 pub(crate) mod kill_matrix;
 pub(crate) mod placement;
 mod properties;
+mod service;
 pub(crate) mod shrink_table;
 mod sweep;
 mod timeline;

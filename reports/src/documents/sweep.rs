@@ -13,6 +13,7 @@ use crate::results::checks::Checklist;
 use crate::results::summary::{Found, Side, Summary, Tested, totals};
 use crate::results::triage::Triage;
 use crate::text::failure::{self, Meaning};
+use crate::text::service::ServiceTable;
 use crate::text::summary::{result, sentence};
 use crate::text::{Style, Tint, counted, grouped, long_span};
 
@@ -44,6 +45,9 @@ impl Summary {
             Some(_) => Section::of("Details", details(&all)),
             None => Section::of("Failures", [vec![Part::Table(by_signature(&all))], details(&all)].concat()),
         });
+        let service = ServiceTable::new(&self.scenarios, checklist);
+        let place = if service.is_comparison { 0 } else { sections.len() };
+        super::service::section(&service).into_iter().for_each(|section| sections.insert(place, section));
         sections.extend(unchecked(&all, checklist));
         sections.extend(of_scenarios(&[("Scenarios", &all)], triage.is_none()));
         let mut facts = facts(&all, pace);

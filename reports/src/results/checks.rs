@@ -9,6 +9,7 @@ use shaketable_sim::protocol::internal::Outage;
 use shaketable_sim::run::Coverage;
 use shaketable_sim::sorted::Map;
 
+use super::service::Configuration;
 use super::statistics::Statistics;
 use super::summary::{Notice, Side, Tested};
 
@@ -138,6 +139,7 @@ pub struct Checklist {
     checks: Map<String, Vec<Check>>,
     statistics: Map<String, Statistics>,
     outages: Map<String, (u64, Outage)>,
+    configurations: Map<String, Configuration>,
 }
 
 impl FromIterator<(String, Vec<Check>)> for Checklist {
@@ -159,6 +161,15 @@ impl Checklist {
     /// Adds the longest outage of a scenario, with its seed.
     pub fn add_outage(&mut self, scenario: &str, longest: (u64, Outage)) {
         self.outages.insert(scenario.to_owned(), longest);
+    }
+
+    /// Adds the overrides and the figures of a scenario.
+    pub fn add_configuration(&mut self, scenario: &str, configuration: Configuration) {
+        self.configurations.insert(scenario.to_owned(), configuration);
+    }
+
+    pub(crate) fn configuration(&self, tested: &Tested) -> Option<&Configuration> {
+        self.configurations.get(&tested.name)
     }
 
     pub(crate) fn outage(&self, tested: &Tested) -> Option<(u64, Outage)> {

@@ -34,6 +34,11 @@
 //!   `gaps`, each with `kind`, `reason`, `remedy` and `prevents-pass`
 //! - `remarks`, if there are any: each with `class`, `kind`, `reason` and `remedy`
 //! - `longest-outage`, if clients ran: `seed`, `start`, `duration` and `affects`
+//! - `settings`, with `--set`: each key, with its value as it was written
+//! - `service`, if clients ran: `runs`, `succeeded`, `failed`, `messages`, `timeout-bound-runs`,
+//!   `time-without-leader`, `unfinished-failovers`, the distributions `latency`, `failover`,
+//!   `outage` and those in `by-seed`, `key-outage` if there was one, and `replay-worst`
+//!   - A distribution has `count`, `mean`, `p10`, `p50`, `p90`, `p99` and `max`.
 //! - `statistics`, for Maelstrom nodes: `operations`, `succeeded`, `failed`, `server-messages`,
 //!   `server-messages-per-op`, and `stable-latency` with `min`, `median`, `p95`, `p99` and `max`
 //!
@@ -109,6 +114,15 @@ pub(crate) fn scenario(tested: &Tested, checklist: &Checklist) -> Value {
     if let Some((seed, outage)) = checklist.outage(tested) {
         json["longest-outage"] = value!(outage);
         json["longest-outage"]["seed"] = seed.into();
+    }
+    if let Some(configuration) = checklist.configuration(tested) {
+        for (key, value) in &configuration.settings {
+            json["settings"][key] = value.as_str().into();
+        }
+        if configuration.figures.runs() > 0 {
+            json["service"] = configuration.figures.json();
+            json["service"]["replay-worst"] = configuration.worst.as_deref().into();
+        }
     }
     if let Some(statistics) = checklist.statistics(tested) {
         json["statistics"] = statistics.json();

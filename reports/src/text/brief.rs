@@ -3,6 +3,7 @@
 
 use shaketable_sim::sorted::Map;
 
+use crate::program::without_settings;
 use crate::results::checks::Checklist;
 use crate::results::summary::{Outcome, Summary, Tested, totals};
 use crate::text::summary::{HEADS, assemble, faint, line, numbers, plain, sentence, sum};
@@ -73,7 +74,7 @@ fn overview(scenarios: &[Tested], style: Style) -> String {
 
 /// The folder of a scenario, and its file name.
 fn split(name: &str) -> (&str, &str) {
-    name.rsplit_once('/').unwrap_or((".", name))
+    without_settings(name).rfind('/').map_or((".", name), |slash| (&name[..slash], &name[slash + 1..]))
 }
 
 fn is_quiet(outcome: Outcome) -> bool {

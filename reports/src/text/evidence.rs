@@ -2,16 +2,12 @@
 
 use shaketable_sim::run::Coverage;
 
-use crate::program::line_width;
+use super::cells::labelled;
 use crate::results::checks::Checklist;
 use crate::results::evidence::Evidence;
 use crate::results::summary::Tested;
 use crate::text::brief::FEW;
-use crate::text::{Style, Tint, visible, wrapped};
-
-/// The width of the text, and of its labels with their padding.
-const WIDTH: usize = 110;
-const INDENT: usize = 13;
+use crate::text::{Style, Tint, visible};
 
 /// Returns one line for the sum of all scenarios, and one for each gap. Of many scenarios, only the
 /// gaps that prevent a pass are shown.
@@ -49,9 +45,4 @@ pub(crate) fn outages(scenarios: &[Tested], checklist: &Checklist, style: Style)
         labelled(Tint::Faint, "max outage", &format!("{outage} in seed {seed}{place}"), style)
     };
     all.into_iter().map(line).collect()
-}
-
-fn labelled(tint: Tint, label: &str, text: &str, style: Style) -> String {
-    let text = wrapped(text.split(' ').map(str::to_owned), INDENT, line_width(WIDTH));
-    format!("{}{}{text}\n", style.paint(tint, label), " ".repeat(INDENT - label.len()))
 }

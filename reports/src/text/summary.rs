@@ -6,10 +6,12 @@ use shaketable_sim::time::Span;
 
 use crate::program::line_width;
 use crate::results::checks::Checklist;
-use crate::results::properties::is_missed;
-use crate::results::summary::{Outcome, Sought, Summary, Tested, totals};
+use crate::results::summary::{Summary, Tested, totals};
 use crate::text::brief::FEW;
+use crate::text::cells::labelled;
+pub(crate) use crate::text::cells::{faint, plain, result, tint};
 use crate::text::report_block::Block;
+use crate::text::service::ServiceTable;
 use crate::text::{Cell, Style, Tint, counted, failure, grouped, long_span, table, wrapped};
 
 /// Width of text, in columns. Tables may be wider.
@@ -34,7 +36,7 @@ impl Checklist {
     /// The output of `run`: the failures, the most serious first, then the tables and the result.
     pub fn failures_first(&self, summary: &Summary, details: bool, style: Style) -> String {
         let all = &summary.scenarios;
-        let (tables, result) = if details || all.len() <= FEW {
+        let (tables, result) = if details || all.len() <= FEW || ServiceTable::new(all, self).is_comparison {
             self.by_scenario(summary, details, style)
         } else {
             self.by_folder(summary, style)
@@ -50,7 +52,9 @@ impl Checklist {
     /// Returns the tables with a line for each scenario, and the result.
     fn by_scenario(&self, summary: &Summary, with_counters: bool, style: Style) -> (Vec<String>, String) {
         let scenarios = &summary.scenarios;
-        let mut head = vec![overview(scenarios, style)];
+        let service = ServiceTable::new(scenarios, self);
+        let mut head = Vec::from_iter((with_counters || !service.is_comparison).then(|| overview(scenarios, style)));
+        head.push(service.text(style));
         head.extend(with_counters.then(|| coverage(scenarios, style)));
         head.extend(scenarios.iter().filter_map(|tested| {
             let name = (scenarios.len() > 1).then(|| ("scenario", tested.name.clone()));
@@ -58,11 +62,13 @@ impl Checklist {
             Some(table(&name.into_iter().chain(self.statistics(tested)?.lines()).map(row).collect::<Vec<_>>(), style))
         }));
         head.push(properties(scenarios, style));
-        head.push(
-            super::evidence::outages(scenarios, self, style)
-                + &super::evidence::of_sweep(scenarios, style)
-                + &gaps(scenarios, self, style),
-        );
+        let (outages, unchecked) = if service.is_comparison {
+            let gaps = service.remarks(&|row| self.gaps(row.tested));
+            (String::new(), gaps.iter().map(|gap| labelled(Tint::Doubtful, "not checked", gap, style)).collect())
+        } else {
+            (super::evidence::outages(scenarios, self, style), gaps(scenarios, self, style))
+        };
+        head.push(service.footer(style) + &outages + &super::evidence::of_sweep(scenarios, style) + &unchecked);
         let (tint, sentence) = sentence(summary);
         (head, format!("{}\n", style.paint(tint, &sentence)))
     }
@@ -147,14 +153,6 @@ pub(crate) fn sum(scenarios: &[Tested]) -> Vec<Cell> {
     row.into_iter().map(faint).collect()
 }
 
-pub(crate) fn plain(text: String) -> Cell {
-    Cell { text, tint: Tint::None }
-}
-
-pub(crate) fn faint(text: String) -> Cell {
-    Cell { text, tint: Tint::Faint }
-}
-
 fn seeds(scenario: &Tested) -> String {
     match (scenario.seeds.ran, scenario.seeds_wanted()) {
         (ran, wanted) if ran == wanted => grouped(ran),
@@ -168,29 +166,6 @@ pub(crate) fn numbers(simulated: Span, coverage: &Coverage) -> [String; 4] {
         (acted, struck) => format!("{} of {}", grouped(acted), grouped(struck)),
     };
     [long_span(simulated), grouped(coverage.completed_ops), grouped(coverage.events), faults]
-}
-
-pub(crate) fn result(scenario: &Tested) -> Cell {
-    let text = match (scenario.outcome, &scenario.sought) {
-        (Outcome::Passed, _) => "pass".to_owned(),
-        (Outcome::Caught, Some(Sought { caught: Some(seed), .. })) => format!("caught at seed {seed}"),
-        (Outcome::NothingTested, _) if scenario.unmet.iter().any(|goal| is_missed(&scenario.coverage, &goal.name)) => {
-            "properties missed".to_owned()
-        }
-        (Outcome::GotAway, _) => "not caught".to_owned(),
-        (Outcome::RightViolated, _) => "reference failed".to_owned(),
-        (other, _) => other.name().replace('-', " "),
-    };
-    Cell { text, tint: tint(scenario.outcome) }
-}
-
-/// Colour of an outcome.
-pub(crate) fn tint(outcome: Outcome) -> Tint {
-    match outcome {
-        Outcome::Passed | Outcome::Caught => Tint::Good,
-        Outcome::Inconclusive | Outcome::NothingTested | Outcome::Unfinished => Tint::Doubtful,
-        Outcome::Violated | Outcome::GotAway | Outcome::RightViolated | Outcome::Nondeterministic => Tint::Bad,
-    }
 }
 
 /// The coverage of all runs. Counters that stayed at zero are listed, too, because they are just as

@@ -4,8 +4,15 @@ use clap::builder::StyledStr;
 use clap::error::{ContextKind, ContextValue, Error, ErrorKind};
 use std::ffi::OsString;
 
-/// A command, an option that it lacks, and the tip.
-const TIPS: [(&str, &str, &str); 8] = [
+/// A command, an option that it lacks, and the tip. An empty name stands for any command.
+const TIPS: [(&str, &str, &str); 15] = [
+    ("", "--json", "use `--format json`"),
+    ("", "--protocol", "the scenario names the protocol: override it with `--set protocol=NAME`"),
+    ("compare", "compare", "`run` compares several files, or the values of `--set KEY=A,B`"),
+    ("ci", "--seeds", "`ci` runs each scenario's own seeds: override them with `--set seeds=0..N`"),
+    ("replay", "--html", "use `--page FILE`"),
+    ("replay", "--until", "to see the events up to a time, use `trace FILE --seed N --to TIME`"),
+    ("run", "--html", "use `--report FILE.html`"),
     ("run", "--trace", "a trace is of one seed: use `replay FILE --seed N --trace FILE`"),
     ("run", "--history", "a history is of one seed: use `replay FILE --seed N --history FILE`"),
     ("run", "--page", "a page is of one seed: use `replay FILE --seed N --page FILE`"),
@@ -21,14 +28,17 @@ const FIRST_SEED: &str = "to choose the first seed, use `--from SEED`; `--runs N
 /// Replaces the suggestions of an error in these arguments, if a better one is known.
 pub(crate) fn improve(mut error: Error, words: &[OsString]) -> Error {
     let is_unknown = |option: &str| {
-        error.kind() == ErrorKind::UnknownArgument
-            && matches!(error.get(ContextKind::InvalidArg), Some(ContextValue::String(given)) if given == option)
+        let given = error.get(ContextKind::InvalidArg).or(error.get(ContextKind::InvalidSubcommand));
+        matches!(error.kind(), ErrorKind::UnknownArgument | ErrorKind::InvalidSubcommand)
+            && matches!(given, Some(ContextValue::String(given)) if given == option)
     };
     let command = words.iter().skip(1).find(|word| !word.to_string_lossy().starts_with('-'));
-    if let Some((.., tip)) =
-        TIPS.iter().find(|(name, option, _)| command.is_some_and(|it| it == name) && is_unknown(option))
+    if let Some((.., tip)) = TIPS
+        .iter()
+        .find(|(name, option, _)| command.is_some_and(|it| name.is_empty() || it == name) && is_unknown(option))
     {
         error.remove(ContextKind::SuggestedArg);
+        error.remove(ContextKind::SuggestedSubcommand);
         error.remove(ContextKind::Usage);
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![StyledStr::from(*tip)]));
     }

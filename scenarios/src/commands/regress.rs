@@ -22,6 +22,7 @@ use crate::cli::{Format, Look, OutputFormat};
 use crate::execution::parallel::threads;
 use crate::execution::run_once::Subject;
 use crate::guard::interrupt;
+use crate::input::overrides::Override;
 use crate::input::project::REGRESSIONS;
 use crate::output::junit::Junit;
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
@@ -40,6 +41,10 @@ pub(crate) enum Regress {
 
         #[command(flatten)]
         which: Which,
+
+        /// Override a key of the scenario, as for `replay`
+        #[arg(long = "set", value_name = "KEY=VALUE")]
+        settings: Vec<Override>,
 
         /// Name of the new file [default: the protocol and the violation]
         ///
@@ -149,7 +154,7 @@ pub(super) fn regress(what: &Regress, look: &Look, tables: &Tables) -> io::Resul
             .inspect(|cases| cases.iter().for_each(|case| case.warn_of_changed_origin(tables)))
     };
     let done = match what {
-        Regress::Add { case, which, name, dir, measurement, output } => {
+        Regress::Add { case, which, name, dir, measurement, output, .. } => {
             let added = read_case(case, which, tables, color)
                 .and_then(|case| regress::add(&case, dir, name.as_deref(), measurement.runs, tables));
             return report_addition(added, name.as_deref(), *output);

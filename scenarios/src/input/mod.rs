@@ -11,6 +11,7 @@ use crate::guard::journal;
 use selection::Selection;
 
 pub(crate) mod alert_rules;
+pub(crate) mod overrides;
 pub(crate) mod project;
 pub(crate) mod selection;
 

@@ -6,9 +6,10 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use shaketable_sim::time::Span;
+use shaketable_sim::time::{ParseQuantityError, Span};
 
-use crate::output::shell::quoted;
+use super::overrides::{Override, combinations};
+use crate::output::shell::{quoted, quoted_word};
 
 #[derive(Args, Clone, Default, PartialEq, Debug)]
 #[command(next_help_heading = "Compose files")]
@@ -39,13 +40,21 @@ pub(crate) struct ComposeOptions {
     #[arg(long = "exempt", value_delimiter = ',', value_name = "SERVICE")]
     pub(crate) exemptions: Vec<String>,
 
-    /// Simulated time of a run, such as `2min` [default: the scenario's; 30s for Compose]
-    #[arg(long, value_name = "TIME", help_heading = "Overrides")]
-    pub(crate) duration: Option<Span>,
+    /// Override a key of the scenario, such as `network.delay=20ms`; repeat for each key
+    ///
+    /// Values have the file's syntax, and quotes are optional. Lists count from 1, as in
+    /// `fault.1.crash.for=2s`. With several values, as in `protocol=paxos,raft`, `run` compares all
+    /// combinations on the same seeds.
+    #[arg(long = "set", value_name = "KEY=VALUE", help_heading = "Overrides")]
+    pub(crate) settings: Vec<Override>,
 
-    /// Number of nodes [default: the scenario's]
-    #[arg(long, value_parser = node_count, value_name = "N", help_heading = "Overrides")]
-    pub(crate) nodes: Option<u64>,
+    /// Short for `--set duration=TIME` [default: the scenario's; 30s for Compose]
+    #[arg(long, value_parser = durations, value_name = "TIME", help_heading = "Overrides")]
+    pub(crate) duration: Option<Override>,
+
+    /// Short for `--set nodes=N`
+    #[arg(long, value_parser = node_counts, value_name = "N", help_heading = "Overrides")]
+    pub(crate) nodes: Option<Override>,
 
     /// First build the services' images, and pull the missing ones, with Docker or Podman
     #[arg(long)]
@@ -53,9 +62,16 @@ pub(crate) struct ComposeOptions {
 }
 
 /// Maelstrom has an option of the same name, which takes the names of the nodes.
-fn node_count(text: &str) -> Result<u64, &'static str> {
-    let count = text.parse().ok().filter(|count| (1..=100).contains(count));
-    count.ok_or("expected a number from 1 to 100; with `--bin`, use `--node-count`")
+fn node_counts(text: &str) -> Result<Override, &'static str> {
+    let count = |text: &str| Some(text.parse::<u64>().ok().filter(|count| (1..=100).contains(count))?.to_string());
+    let values = text.split(',').map(count).collect::<Option<_>>();
+    let values = values.ok_or("expected a number from 1 to 100; with `--bin`, use `--node-count`")?;
+    Ok(Override { key: "nodes".to_owned(), values })
+}
+
+fn durations(text: &str) -> Result<Override, ParseQuantityError> {
+    let values = text.split(',').map(|text| text.parse().map(|span: Span| span.to_string()));
+    Ok(Override { key: "duration".to_owned(), values: values.collect::<Result<_, _>>()? })
 }
 
 impl ComposeOptions {
@@ -65,7 +81,25 @@ impl ComposeOptions {
 
     /// Returns whether all given options also apply to a scenario without a Compose file.
     pub(crate) fn are_overrides(&self) -> bool {
-        !ComposeOptions { duration: None, nodes: None, ..self.clone() }.is_given()
+        !self.with_overrides(Vec::new()).is_given()
+    }
+
+    pub(crate) fn overrides(&self) -> Vec<Override> {
+        self.settings.iter().chain(&self.duration).chain(&self.nodes).cloned().collect()
+    }
+
+    pub(crate) fn with_overrides(&self, settings: Vec<Override>) -> ComposeOptions {
+        ComposeOptions { settings, duration: None, nodes: None, ..self.clone() }
+    }
+
+    /// Returns the options for each [combination](combinations) of values.
+    pub(crate) fn rows(&self) -> Result<Vec<ComposeOptions>, String> {
+        let rows = combinations(&self.overrides())?;
+        // Stored shards and hunts have the short options in their names.
+        if rows == [self.overrides()] {
+            return Ok(vec![self.clone()]);
+        }
+        Ok(rows.into_iter().map(|row| self.with_overrides(row)).collect())
     }
 }
 
@@ -97,8 +131,9 @@ impl Selection {
                 "--omit" => options.omitted.push(value),
                 "--services" => options.selected.push(value),
                 "--exempt" => options.exemptions.push(value),
-                "--duration" => options.duration = Some(value.parse().ok()?),
-                "--nodes" => options.nodes = Some(value.parse().ok()?),
+                "--duration" => options.duration = Some(durations(&value).ok()?),
+                "--nodes" => options.nodes = Some(node_counts(&value).ok()?),
+                "--set" => options.settings.push(value.parse().ok()?),
                 _ => return None,
             }
         }
@@ -112,8 +147,18 @@ impl Selection {
 
     /// Returns the arguments that select it, quoted for a shell.
     pub(crate) fn arguments(&self) -> String {
-        let ComposeOptions { files, profiles, env_files, omitted, selected, exemptions, duration, nodes, build: _ } =
-            &self.options;
+        let ComposeOptions {
+            files,
+            profiles,
+            env_files,
+            omitted,
+            selected,
+            exemptions,
+            settings,
+            duration,
+            nodes,
+            build: _,
+        } = &self.options;
         let path = |file: &PathBuf| if file == Path::new("-") { "-".to_owned() } else { quoted(file) };
         let mut words: Vec<String> = files.iter().map(|file| format!("-f {}", path(file))).collect();
         if words.is_empty() {
@@ -127,8 +172,8 @@ impl Selection {
             let names: std::collections::BTreeSet<&String> = names.iter().collect();
             words.extend(names.into_iter().map(|name| format!("{option} {}", quoted(name.as_ref()))));
         }
-        words.extend(duration.map(|duration| format!("--duration {duration}")));
-        words.extend(nodes.map(|nodes| format!("--nodes {nodes}")));
+        words.extend(settings.iter().map(|setting| format!("--set {}", quoted_word(&setting.to_string()))));
+        words.extend(duration.iter().chain(nodes).map(|short| format!("--{} {}", short.key, short.values.join(","))));
         words.join(" ")
     }
 

@@ -15,7 +15,7 @@ use crate::input::project::REGRESSIONS;
 use crate::input::selection::Selection;
 use crate::output::terminal::tell_once;
 use crate::scenario::Scenario;
-use crate::scenario::load::{included_files, is_compose, load};
+use crate::scenario::load::{included_files, is_compose, is_saved_case, load};
 use crate::scenario::tables::{Embedded, Tables};
 
 /// Why no scenario was loaded.
@@ -39,13 +39,15 @@ impl From<String> for LoadError {
 /// If any file is invalid: all mistakes in all files at once. `color` styles them for a terminal.
 pub(crate) fn read_all(paths: &[PathBuf], tables: &Tables, color: bool) -> Result<Vec<Scenario>, LoadError> {
     let (files, mut wrong) = find(paths, tables)?;
-    for path in paths.iter().filter(|path| is_example(path, tables)) {
+    for path in paths.iter().map(|path| Selection::of(path).file).filter(|path| is_example(path, tables)) {
         tell_once(format!("note: {} does not exist here, so the built-in examples are used\n", path.display()));
     }
     let mut scenarios = Vec::new();
     for file in files {
         match read(&file, tables, color) {
             Ok(scenario) => scenarios.push(scenario),
+            // The rows of a comparison share most of their errors.
+            Err(error) if wrong.contains(&error) => {}
             Err(error) => wrong.push(error),
         }
     }
@@ -84,6 +86,9 @@ pub(crate) fn read(path: &Path, tables: &Tables, color: bool) -> Result<Scenario
         Some((_, text)) => (*text).to_owned(),
         None => read_text(path).map_err(|error| cannot_read(path, &error))?,
     };
+    if carried.is_some() && file != path && is_saved_case(&text) {
+        return Err(format!("error: {} is a saved case, which keeps the values of its run\n", file.display()));
+    }
     load(path, &text, tables).map_err(|wrong| wrong.render(color))
 }
 
@@ -169,7 +174,7 @@ pub(crate) fn find(paths: &[PathBuf], tables: &Tables) -> Result<(Vec<PathBuf>, 
             Err((path, error)) if path == Path::new(SCENARIOS) && error.kind() == io::ErrorKind::NotFound => {
                 wrong.push(first_steps(tables));
             }
-            Err((path, error)) => wrong.push(cannot_read(&path, &error)),
+            Err((path, error)) => wrong.push(cannot_read(&path, &error) + &protocol_hint(&file, tables)),
             Ok(()) if below.is_empty() => empty.push(format!("error: no scenario found in {}\n", path.display())),
             Ok(()) => files.extend(below.into_iter().filter(|file| known.insert(file.clone()))),
         }
@@ -177,7 +182,17 @@ pub(crate) fn find(paths: &[PathBuf], tables: &Tables) -> Result<(Vec<PathBuf>, 
     if wrong.is_empty() && !empty.is_empty() {
         return Err(LoadError::Nothing(empty.concat()));
     }
+    wrong.dedup();
     Ok((files, wrong))
+}
+
+/// Returns the help for a missing file that has the name of a protocol, or else nothing.
+fn protocol_hint(file: &Path, tables: &Tables) -> String {
+    let Some(name) = file.to_str().filter(|name| tables.protocol(name).is_some()) else { return String::new() };
+    let examples = Path::new(SCENARIOS).join(name);
+    let other =
+        if embedded(&examples, tables).is_empty() { String::new() } else { format!(", or `{}`", examples.display()) };
+    format!("  help: `{name}` is a protocol; name a file with the line `protocol = \"{name}\"`{other}\n")
 }
 
 /// The default folder of commands that take scenarios.

@@ -17,6 +17,7 @@ use crate::execution::reproduce::{Reproduction, from_seed};
 use crate::execution::run_once::Subject;
 use crate::execution::runner::Runner;
 use crate::input;
+use crate::input::selection::Selection;
 use crate::output::atomic_file::{write_anew, write_atomic};
 use crate::output::own_files;
 use crate::output::shell::quoted;
@@ -353,7 +354,10 @@ fn without_bug(scenario: &Scenario) -> Scenario {
 
 /// Returns the name of a case without its extension: `crashes-invariant-election-safety-17`.
 fn stem(scenario: &Path, side: Side, signature: &str, seed: u64) -> String {
-    let name = input::stem(scenario);
+    // The rows of a comparison often fail with the same seed.
+    let values = Vec::from_iter(Selection::of(scenario).options.settings.into_iter().flat_map(|it| it.values));
+    let values = slug(&values.join(" "));
+    let name = format!("{}{}{values:.60}", input::stem(scenario), if values.is_empty() { "" } else { "-" });
     let side = match side {
         Side::Own => "",
         Side::Reference => "right-",

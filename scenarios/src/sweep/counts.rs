@@ -8,8 +8,8 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use shaketable_reports::{
-    Check, Evidence, Example, Found, Nondeterminism, Notice, Outcome, PropertyResult, Seeds, Side, Sought, Statistics,
-    Tested, Unmet,
+    Check, Evidence, Example, Found, Nondeterminism, Notice, Outcome, PropertyResult, Seeds, ServiceFigures, Side,
+    Sought, Statistics, Tested, Unmet,
 };
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::protocol::internal::Outage;
@@ -111,6 +111,9 @@ pub(crate) struct Counts {
     /// The longest outage of the scenario's own runs, with its first seed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) longest_outage: Option<(u64, Outage)>,
+    /// The service that the clients of those runs received. Older shards have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) service: Option<ServiceFigures>,
     /// The comparison of a saved case with its recording. Older shards have none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) case: Option<CaseReplay>,
@@ -302,6 +305,7 @@ impl Counts {
         }
         add_later(&mut self.inconclusive, later.inconclusive, |known, more| known.notice.seeds += more.notice.seeds);
         add_later(&mut self.statistics, later.statistics, |known, more| known.add(&more));
+        add_later(&mut self.service, later.service, |known, more| known.add(&more));
         add_later(&mut self.exceeded, later.exceeded, |known, more| known.seeds += more.seeds);
         add_later(&mut self.wavering, later.wavering, |known, more| known.seeds += more.seeds);
         self.note_outage(later.longest_outage);

@@ -14,7 +14,7 @@ use std::ops::{ControlFlow, Range};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Instant;
 
-use shaketable_reports::{Checklist, Side, Summary, Tested};
+use shaketable_reports::{Checklist, Configuration, ServiceFigures, Side, Summary, Tested};
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
@@ -27,6 +27,7 @@ use crate::execution::reproduce::from_seed;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Budget, Runner, unlimited};
 use crate::guard::journal;
+use crate::input::selection::Selection;
 use crate::output::progress::Done;
 use crate::registry::{AnyService, Outcome};
 use crate::scenario::{Expected, Scenario, Strategy};
@@ -138,12 +139,12 @@ impl<'a> Task<'a> {
             matches!(self.scenario.expect.verdict, Expected::Violation { .. }) && self.scenario.bug.is_some();
         let expects_pass = matches!(self.scenario.expect.verdict, Expected::Pass);
         let measure = |run: &Run<AnyService>, waits: Option<&_>| {
-            (
-                expects_pass.then(|| self.scenario.waits(run, waits)?.longest_outage()).flatten(),
-                self.scenario.statistics(run),
-            )
+            let waits = expects_pass.then(|| self.scenario.waits(run, waits)).flatten();
+            let service =
+                waits.as_ref().map(|waits| ServiceFigures::of(seed.0, &waits.sample(&run.history), run.coverage.sent));
+            (waits.and_then(|waits| waits.longest_outage()), service, self.scenario.statistics(run))
         };
-        let ((outage, statistics), own, case) = if let Some(replay) = self.replay {
+        let ((outage, service, statistics), own, case) = if let Some(replay) = self.replay {
             let (own, case) = replay(self.scenario, runner);
             (measure(&own.run, own.waits.as_ref()), own, Some(case))
         } else {
@@ -154,6 +155,7 @@ impl<'a> Task<'a> {
         };
         Trial {
             outage,
+            service,
             statistics,
             own,
             case,
@@ -193,7 +195,7 @@ pub(crate) fn judge_pass(scenario: &Scenario, run: &Run<AnyService>, cases: &mut
     assert_eq!(run.verdict, Verdict::Pass);
     let mut tally = Tally::new(scenario, &(run.seed.0..run.seed.0.saturating_add(1)));
     let own = Outcome::from(run.clone()).into();
-    let _ = tally.take(&Trial { own, right: None, statistics: None, outage: None, case: None }, cases);
+    let _ = tally.take(&Trial { own, right: None, statistics: None, outage: None, service: None, case: None }, cases);
     tally.finish().judge(cases)
 }
 
@@ -202,10 +204,24 @@ pub(crate) fn checklist(parts: &[Part]) -> Checklist {
     let mut checklist: Checklist =
         parts.iter().map(|part| (part.terms.name.clone(), part.terms.checks.clone())).collect();
     for part in parts {
+        checklist.add_configuration(&part.terms.name, configuration(part));
         part.counts.longest_outage.into_iter().for_each(|longest| checklist.add_outage(&part.terms.name, longest));
     }
     let measured = parts.iter().filter_map(|part| Some((part.terms.name.clone(), part.counts.statistics.clone()?)));
     checklist.with_statistics(measured)
+}
+
+/// The name of a scenario has its overrides, so merged shards give the same rows as one sweep.
+fn configuration(Part { terms, counts }: &Part) -> Configuration {
+    let Selection { file, options } = Selection::of(terms.name.as_ref());
+    let figures = counts.service.clone().unwrap_or_default();
+    let worst = figures.seed_of_longer_failover().or(counts.longest_outage.map(|(seed, _)| seed));
+    Configuration {
+        scenario: Selection { file, options: options.with_overrides(Vec::new()) }.name().display().to_string(),
+        settings: options.overrides().into_iter().map(|it| (it.key, it.values.concat())).collect(),
+        figures,
+        worst: worst.map(|seed| from_seed(terms.name.as_ref(), terms.strategy, Side::Own, seed)),
+    }
 }
 
 /// Judges scenarios that are complete.

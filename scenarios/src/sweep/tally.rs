@@ -2,7 +2,7 @@
 
 use std::ops::{ControlFlow, Range};
 
-use shaketable_reports::{Nondeterminism, Notice, Side, Statistics};
+use shaketable_reports::{Nondeterminism, Notice, ServiceFigures, Side, Statistics};
 use shaketable_sim::protocol::internal::Outage;
 use shaketable_sim::protocol::internal::RUNS_WITHOUT_WORKLOAD;
 use shaketable_sim::run::{Verdict, Violation};
@@ -32,6 +32,8 @@ pub(crate) struct Trial {
     pub(crate) statistics: Option<Statistics>,
     /// Its longest outage, if it has clients.
     pub(crate) outage: Option<Outage>,
+    /// The service that those clients received.
+    pub(crate) service: Option<ServiceFigures>,
     /// The comparison with the recording, if this is the replay of a saved case.
     pub(crate) case: Option<CaseReplay>,
 }
@@ -73,6 +75,9 @@ impl<'a> Tally<'a> {
         }
         if let Some(statistics) = &trial.statistics {
             self.counts.statistics.get_or_insert_default().add(statistics);
+        }
+        if let Some(service) = &trial.service {
+            self.counts.service.get_or_insert_default().add(service);
         }
         self.counts.note_outage(trial.outage.map(|outage| (trial.own.run.seed.0, outage)));
         // Faults that a seed draws follow those of the file. Other strategies replace some of

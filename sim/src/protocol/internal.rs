@@ -15,7 +15,7 @@ pub use super::recipe::{Inputs, Recipe};
 pub use super::service::{AnyService, Op, Ret};
 pub use super::storage::{CrashPoint, DiskCounts, PowerLoss, Storage};
 pub use super::workload::{WorkloadType, shipped_workloads};
-pub use crate::availability::{Availability, Outage, PERCENTILES, Successes, Waits, brief};
+pub use crate::availability::{Availability, Outage, PERCENTILES, RunSample, Successes, Waits, brief};
 pub use crate::evidence::{EvidenceCounter, Remark, RemarkClass, TO_REVIEW};
 pub use crate::faults::hosted::applications::{ApplicationFault, Disturbance, DnsError, FaultHandler, RequestSelector};
 pub use crate::faults::hosted::{Control, HOSTED_FAULTS, Preemption};

@@ -6,6 +6,7 @@ use shaketable_sim::sort::CompactSort;
 
 use super::escape::escaped;
 
+use crate::text::service::duration;
 use crate::text::{grouped, percent};
 
 const ANY: &str = "a string takes any text";
@@ -50,6 +51,8 @@ pub(crate) enum Unit {
     Count,
     /// Parts per million, written as percentages.
     Share,
+    /// Nanoseconds.
+    Time,
 }
 
 /// A line of the plot.
@@ -70,6 +73,7 @@ impl Axis {
         match self.unit {
             Unit::Count => grouped(number),
             Unit::Share => percent(number),
+            Unit::Time => duration(number),
         }
     }
 }
@@ -98,7 +102,12 @@ impl<'a> Scale<'a> {
         let mut distinct = values.to_vec();
         distinct.compact_sort();
         distinct.dedup();
-        let ticks = if distinct.len() <= TICKS && axis.logarithmic { distinct } else { round(axis, least, most) };
+        // Measured times can be too close together for a label each.
+        let ticks = if distinct.len() <= TICKS && axis.logarithmic && axis.unit != Unit::Time {
+            distinct
+        } else {
+            round(axis, least, most)
+        };
         let from = ticks.first().copied().unwrap_or(least).min(least);
         let to = ticks.last().copied().unwrap_or(most).max(most);
         Scale { axis, from, to, ticks }
@@ -151,14 +160,33 @@ pub(super) fn drawn(plot: &Plot) -> String {
     for (place, series) in plot.series.iter().enumerate() {
         let points: Vec<String> =
             series.points.iter().map(|&point| at(point)).map(|(x, y)| format!("{x},{y}")).collect();
-        writeln!(text, "<polyline class=\"l{}\" points=\"{}\"/>", place % 8, points.join(" ")).expect(ANY);
+        writeln!(text, "<polyline class=\"l{}\" {}points=\"{}\"/>", place % 8, dashes(place), points.join(" "))
+            .expect(ANY);
         // Dots would crowd a line with many points.
         for (x, y) in series.points.iter().filter(|_| points.len() <= 12).map(|&point| at(point)) {
             writeln!(text, "<circle class=\"l{}\" cx=\"{x}\" cy=\"{y}\" r=\"3\"/>", place % 8).expect(ANY);
         }
     }
+    // Distributions all end at the same height, so a name there would identify none of them.
+    if plot.x.unit == Unit::Time {
+        return text + "</svg>\n" + &legend(plot) + "</figure>\n";
+    }
     text += &names(plot, |point| at(point).1);
     text + "</svg>\n</figure>\n"
+}
+
+/// Returns the attribute that distinguishes lines of the same colour.
+fn dashes(place: usize) -> String {
+    if place < 8 { String::new() } else { format!("stroke-dasharray=\"{} 3\" ", place / 8 * 3) }
+}
+
+fn legend(plot: &Plot) -> String {
+    let mut text = "<ul class=\"legend\">\n".to_owned();
+    for (place, series) in plot.series.iter().enumerate().filter(|(_, series)| !series.points.is_empty()) {
+        let line = format!("<polyline class=\"l{}\" {}points=\"0,4 32,4\"/>", place % 8, dashes(place));
+        writeln!(text, "<li><svg aria-hidden=\"true\">{line}</svg>{}</li>", escaped(&series.name)).expect(ANY);
+    }
+    text + "</ul>\n"
 }
 
 fn axes(x: &Scale<'_>, y: &Scale<'_>, across: u64, down: u64) -> String {

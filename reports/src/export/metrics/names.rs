@@ -6,6 +6,7 @@ use shaketable_sim::time::Span;
 
 use super::catalogue::{self as metric, Kind, Metric};
 use super::decimal::{Decimal, Spelling};
+use crate::program::without_settings;
 use crate::recording::About;
 
 /// Names that metrics have besides their own, and labels of all series. By default there are no
@@ -97,7 +98,7 @@ impl Names {
     }
 
     pub(super) fn labels(&self, about: &About) -> Vec<(String, String)> {
-        let file = about.scenario.rsplit(['/', '\\']).next().unwrap_or_default();
+        let file = without_settings(&about.scenario).rsplit(['/', '\\']).next().unwrap_or_default();
         let cluster = format!("{}-{}", file.rsplit_once('.').map_or(file, |(stem, _)| stem), about.seed);
         // Without the planted bug: the same rules must apply with it and without.
         let job = about.protocol.split('/').next().unwrap_or_default().to_owned();

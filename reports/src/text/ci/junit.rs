@@ -14,7 +14,7 @@ use crate::results::ci::{Ci, Examined, Failure, Property, Status};
 use crate::results::evidence::Evidence;
 use crate::results::exit::Exit;
 use crate::results::regressions::Case;
-use crate::text::grouped;
+use crate::text::{grouped, service};
 
 /// The result of `ci` as JUnit XML.
 pub fn ci_junit(ci: &Ci) -> String {
@@ -81,6 +81,12 @@ fn suite(examined: &Examined, what: &str, checklist: &Checklist) -> TestSuite {
         ("events", grouped(tested.coverage.events)),
     ] {
         suite.add_property((key, text.as_str()));
+    }
+    if let Some(configuration) = checklist.configuration(tested) {
+        let figures = service::HEADS.into_iter().zip(service::cells(&configuration.figures));
+        for (name, (value, _)) in figures.filter(|(_, (value, _))| !value.is_empty()) {
+            suite.add_property((name, value.as_str()));
+        }
     }
     let evidence = Evidence(&tested.coverage);
     if let Some(summary) = evidence.summary() {

@@ -54,6 +54,9 @@ pub(crate) fn recognised(head: &str) -> Result<Format, Mistake> {
     match (letters.next(), letters.next(), letters.next()) {
         (Some('{'), Some('"' | '}'), _) | (Some('['), Some('{'), Some('"')) => Ok(Format::Ndjson),
         (Some('{' | '[' | '('), ..) => Ok(Format::Edn),
+        _ if is_scenario(head) => {
+            Err(Mistake::new(line, "this is a scenario, not a history", "`run` tests a scenario"))
+        }
         _ if is_log(first) => Ok(Format::Log),
         // A comment of EDN may list the fields of its maps.
         (Some(';'), ..) if head.contains('{') => Ok(Format::Edn),
@@ -68,6 +71,11 @@ pub(crate) fn recognised(head: &str) -> Result<Format, Mistake> {
             ALLOWED,
         )),
     }
+}
+
+fn is_scenario(head: &str) -> bool {
+    let first = head.lines().map(str::trim).find(|line| !line.is_empty() && !line.starts_with('#'));
+    first.and_then(|line| line.split_once('=')).is_some_and(|(key, _)| key.trim() == "protocol")
 }
 
 /// Returns whether this is a line of a log.

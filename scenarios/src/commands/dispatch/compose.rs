@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::slice;
 
 use super::{Cli, Command};
+use crate::commands::regress::Regress;
 use crate::input::selection::{ComposeOptions, Selection};
 use crate::output::own_files::{HUNT_LEDGER, HUNT_LOCK};
 use crate::output::shell::quoted;
@@ -18,7 +19,8 @@ use crate::scenario::tables::Tables;
 /// If the options apply to no input, or `--build` fails.
 pub(super) fn select(cli: &mut Cli, tables: &Tables) -> Result<(), String> {
     let takes_cases = !matches!(cli.command, Command::Hunt(_) | Command::Shrink(_));
-    let selector = Selector { tables, takes_cases, quiet: cli.look.quiet };
+    let selector =
+        Selector { tables, takes_cases, compares: matches!(cli.command, Command::Run(_)), quiet: cli.look.quiet };
     match &mut cli.command {
         // With `--bin`, the arguments belong to that program.
         #[cfg(feature = "programs")]
@@ -26,10 +28,18 @@ pub(super) fn select(cli: &mut Cli, tables: &Tables) -> Result<(), String> {
         | Command::Hunt(super::hunt::HuntArgs { maelstrom, compose, .. })
             if maelstrom.bin.is_some() =>
         {
-            maelstrom.node_count = compose.nodes.take().or(maelstrom.node_count);
+            let nodes = compose.nodes.take_if(|nodes| nodes.values.len() == 1);
+            maelstrom.node_count = nodes.and_then(|nodes| nodes.values[0].parse().ok()).or(maelstrom.node_count);
             selector.each(Vec::new(), compose)
         }
-        Command::Run(args) => selector.several(&mut args.paths, &args.compose),
+        Command::Run(args) => {
+            selector.several(&mut args.paths, &args.compose)?;
+            args.paths = rows(&args.paths)?;
+            Ok(())
+        }
+        Command::Regress { what: Regress::Add { case, settings, .. } } if !settings.is_empty() => {
+            selector.single(case, &ComposeOptions::default().with_overrides(settings.clone()))
+        }
         Command::Hunt(args) => selector.several(&mut args.paths, &args.compose),
         Command::Ci(args) => selector.several(&mut args.paths, &args.compose),
         Command::Shrink(args) => selector.several(&mut args.paths, &args.compose),
@@ -47,10 +57,21 @@ pub(super) fn select(cli: &mut Cli, tables: &Tables) -> Result<(), String> {
     }
 }
 
+/// Replaces each input by one for each combination of its values.
+fn rows(inputs: &[PathBuf]) -> Result<Vec<PathBuf>, String> {
+    let mut names = Vec::new();
+    for Selection { file, options } in inputs.iter().map(|input| Selection::of(input)) {
+        names.extend(options.rows()?.into_iter().map(|options| Selection { file: file.clone(), options }.name()));
+    }
+    Ok(names)
+}
+
 struct Selector<'a> {
     tables: &'a Tables,
     /// Whether a directory's regression cases accompany its Compose file.
     takes_cases: bool,
+    /// Whether a key may have several values.
+    compares: bool,
     quiet: bool,
 }
 
@@ -130,6 +151,16 @@ impl Selector<'_> {
         if paths.len() > 1 && !options.files.is_empty() {
             return Err("error: `-f` merges files into one application\n  help: write `-f` before each file\n".into());
         }
+        let rows = options.rows()?;
+        let options = match &rows[..] {
+            [only] => only,
+            _ if self.compares => options,
+            _ => {
+                return Err("error: only `run` compares several values of a key\n  \
+                            help: write a list in brackets, and a string with a comma in quotes\n"
+                    .into());
+            }
+        };
         let mut is_used = false;
         for path in paths {
             let selection = if !options.files.is_empty() {
@@ -156,8 +187,9 @@ impl Selector<'_> {
             *path = selection.name();
         }
         if options.is_given() && !is_used && options.are_overrides() {
-            return Err("error: `--nodes` and `--duration` need a scenario file\n  \
-                        help: a saved case or a trace keeps the values of its run; Maelstrom nodes have `--time-limit`\n"
+            return Err("error: `--set`, `--nodes` and `--duration` need a scenario file\n  \
+                        help: a saved case or a trace keeps the values of its run; with `--bin`, use \
+                        `--time-limit`, or save the output of `--print-scenario`\n"
                 .into());
         }
         if options.is_given() && !is_used {

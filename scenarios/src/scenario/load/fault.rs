@@ -50,6 +50,10 @@ fn fault_hint(entry: &Entry) -> Option<String> {
             format!("the type is the key: write `{} = {{ … }}`", kind.escape_debug())
         }
         ("delay" | "latency", _) => "write `slow-link = { by = \"100ms\", at = \"1s\" }`".to_owned(),
+        ("join" | "leave" | "add-node" | "remove-node", _) => {
+            "write `reconfigure = { node = \"n1\", members = [\"n1\", \"n2\", \"n4\"], at = \"1s\" }`; `nodes` includes \
+             those that join later, and `members` in the protocol's table is the initial number".to_owned()
+}
         ("restart" | "reboot", _) => "write `crash = { node = \"n1\", at = \"1s\", for = \"100ms\" }`".to_owned(),
         _ => return None,
     })

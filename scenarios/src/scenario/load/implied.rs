@@ -7,8 +7,8 @@ use shaketable_sim::param::{Entry, ParamError, Raw, RawKind};
 use toml::de::DeTable;
 
 use super::program::runs_programs;
-use super::raw;
 use super::variables::Variables;
+use super::{overrides, raw};
 use crate::input::selection::{ComposeOptions, Selection};
 use crate::programs::keys::PROGRAM;
 use crate::scenario::tables::Tables;
@@ -68,19 +68,6 @@ pub(crate) fn application_in(directory: &Path, options: &ComposeOptions) -> Opti
     None
 }
 
-/// Applies `--nodes` and `--duration`. An error about such a value points at the one it replaces.
-fn override_keys(root: &mut Raw, options: &ComposeOptions) {
-    let nodes = options.nodes.map(|nodes| ("nodes", RawKind::Int(nodes as _)));
-    let duration = options.duration.map(|duration| ("duration", RawKind::Text(duration.to_string())));
-    for (key, kind) in nodes.into_iter().chain(duration) {
-        let at = root.get(key).map_or(0..0, |replaced| replaced.at.clone());
-        if let RawKind::Table(entries) = &mut root.kind {
-            entries.retain(|entry| entry.key != key);
-        }
-        set_default(root, key, Raw { at, kind });
-    }
-}
-
 /// Parses a scenario or a Compose file, and adds the implied keys.
 ///
 /// # Errors
@@ -96,7 +83,10 @@ pub(super) fn read(path: &Path, text: &str, tables: &Tables) -> Result<(Raw, Inc
     } else {
         (raw::read(text)?, Included::default())
     };
-    override_keys(&mut root, &selection.options);
+    let errors = overrides::apply(&mut root, &selection.options.overrides(), tables);
+    if !errors.is_empty() {
+        return Ok((root, Included { errors, ..included }));
+    }
     #[cfg(feature = "programs")]
     let mut included = runs_programs(&root, tables)
         .then(|| compose::expand(&mut root, &selection, text))

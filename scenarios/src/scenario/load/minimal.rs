@@ -29,18 +29,25 @@ impl Parser<'_> {
         if clients.get("script").is_some() && ["nodes", "duration"].iter().all(|key| self.root.get(key).is_some()) {
             return Some(usual);
         }
-        let is_accepted = |name: &&'static str| {
-            let Some(workload) = self.tables.workload(name, Some(protocol)) else { return false };
+        let plan_with = |name: &str| {
+            let workload = self.tables.workload(name, Some(protocol))?;
             let mut args = Args::defaults(CLIENTS);
             Args::defaults(workload.params).iter().for_each(|(name, value)| args.set(name, value.clone()));
             // A key such as `cas = 0` can make a workload acceptable.
             parse_table(&[workload.params], clients).0.iter().for_each(|(name, value)| args.set(name, value.clone()));
             let clients = ClientPlan::drawing(&args, workload.name, workload.params);
-            let plan = Plan { clients, ..Plan::without_faults(3, DURATION) };
-            default_nodes(protocol, &config, &plan, workload).is_some()
+            Some((Plan { clients, ..Plan::without_faults(3, DURATION) }, workload))
         };
-        let others = self.tables.workloads.iter().map(|workload| workload.name);
-        Some(std::iter::once(usual).chain(others).find(is_accepted).unwrap_or(usual))
+        let is_accepted = |name: &&str| {
+            plan_with(name).is_some_and(|(plan, workload)| default_nodes(protocol, &config, &plan, workload).is_some())
+        };
+        // If the parameters are wrong, a workload that the user never chose must not add an error.
+        let errors = |name: &&str| {
+            plan_with(name)
+                .map_or(usize::MAX, |(plan, workload)| protocol.misfits(&config, &plan, (workload, None)).len())
+        };
+        let all = || std::iter::once(usual).chain(self.tables.workloads.iter().map(|workload| workload.name));
+        all().find(is_accepted).or_else(|| all().min_by_key(errors))
     }
 
     fn expects_violation_of_history(&self) -> bool {

@@ -28,9 +28,11 @@ mod diagnostics;
 mod expect;
 mod fault;
 mod heal;
+mod hints;
 mod implied;
 mod level;
 mod minimal;
+mod overrides;
 mod program;
 mod raw;
 pub(super) mod safeguards;
@@ -52,7 +54,7 @@ pub(crate) use seeds::parse_seeds;
 /// If the file is invalid: all mistakes, in the order of the file.
 pub(crate) fn load(path: &Path, text: &str, tables: &Tables) -> Result<Scenario, Diagnostics> {
     let file = &Selection::of(path).file;
-    let (root, implied::Included { files, errors, hints, notes, variables, .. }) =
+    let (root, implied::Included { mut files, errors, hints, notes, variables, .. }) =
         implied::read(path, text, tables).map_err(|error| Diagnostics::new(file, text, vec![error]))?;
     tell_once(notes);
     let mut parser = Parser { tables, root: &root, errors, program: None, runtime: &InProcess };
@@ -73,6 +75,7 @@ pub(crate) fn load(path: &Path, text: &str, tables: &Tables) -> Result<Scenario,
             error.help = Some(error.help.as_ref().map_or_else(|| hint.clone(), |help| format!("{hint}\n{help}")));
         }
     }
+    overrides::locate(&Selection::of(path).options.overrides(), text, &mut files, &mut parser.errors);
     Err(Diagnostics::new(file, text, parser.errors).including(files))
 }
 
@@ -187,8 +190,17 @@ impl Parser<'_> {
         for error in errors {
             // Only an unknown key is reported at the position of an unknown key.
             let key = keys.get(&error.at.start).filter(|key| !known(key));
-            self.errors.push(match key.and_then(|key| self.suggest_place(key, here)) {
-                Some(belongs) => error.help(belongs),
+            let help = match key {
+                Some(key) => hints::of_key(key, here, params)
+                    .or_else(|| overrides::full_key(key, error.at.start, self.root, self.tables))
+                    .or_else(|| self.suggest_place(key, here)),
+                None => {
+                    let entry = raw.entries().iter().find(|entry| entry.value.at == error.at);
+                    entry.and_then(|entry| hints::of_value(entry, here)).map(str::to_owned)
+                }
+            };
+            self.errors.push(match help {
+                Some(help) => error.help(help),
                 None => error,
             });
         }

@@ -25,6 +25,11 @@ pub(super) fn read(text: &str) -> Result<Raw, ParamError> {
     }
 }
 
+/// Parses a single value.
+pub(super) fn value(text: &str) -> Result<RawKind, String> {
+    DeValue::parse(text).map(|value| raw(&value).kind).map_err(|error| error.message().to_owned())
+}
+
 /// Returns what helps with a frequent slip.
 fn help(text: &str, at: &Range<usize>) -> Option<String> {
     let from = text.floor_char_boundary(at.start);

@@ -197,6 +197,9 @@ impl Parser<'_> {
     pub(super) fn suggest_place(&self, key: &str, here: &str) -> Option<String> {
         match (key, here) {
             ("faults", "") => return Some("write `[[fault]]` above each fault".to_owned()),
+            ("workload", "") => {
+                return Some("`[clients]` has the `workload`, its keys, and the `count` of clients".to_owned());
+            }
             ("duration", _) if here == "fault" || self.tables.faults.iter().any(|kind| kind.name == here) => {
                 return Some("set a fault's duration with `for = \"1s\"` inside its table".to_owned());
             }

@@ -49,7 +49,7 @@ pub(crate) struct TestArgs {
     ignore_races: Vec<String>,
 
     /// Print the scenario instead of hunting
-    #[arg(long)]
+    #[arg(long, conflicts_with = "settings")]
     print_scenario: bool,
 
     /// Stop after this time, such as `1h` [default: 10min]

@@ -1,0 +1,154 @@
+//! The service that clients received in a sweep: successes, latency, outages and failovers.
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use shaketable_sim::protocol::internal::RunSample;
+use shaketable_sim::time::Span;
+
+use super::histogram::Histogram;
+
+pub(crate) const MILLION: u64 = 1_000_000;
+
+/// The sum of some runs. Shards store it, and its size does not grow with the number of runs.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct ServiceFigures {
+    succeeded: u64,
+    failed: u64,
+    messages: u64,
+    /// The total time without a leader, in nanoseconds.
+    leaderless: u64,
+    /// The waits of all requests.
+    pub(crate) latency: Histogram,
+    /// The longest period without a leader of each run that has one. A median of all periods would
+    /// reward duelling candidates, which add many short ones.
+    pub(crate) failover: Histogram,
+    /// The longest outage of each run.
+    pub(crate) outage: Histogram,
+    /// The [`BY_SEED`] figures of each run.
+    pub(crate) by_seed: [Histogram; 4],
+    /// The runs whose longest outage was mostly the clients' timeout.
+    pub(crate) timeout_bound: u64,
+    /// The runs that ended during their longest failover.
+    pub(crate) unfinished: u64,
+    /// The first seed with the longest failover.
+    failover_seed: u64,
+    /// The longest outage of single keys, their number in that run, and its seed.
+    pub(crate) key_outage: (u64, u64, u64),
+}
+
+/// The figures whose spread between seeds is known, besides outages and failovers.
+const BY_SEED: [&str; 4] = ["failed-ppm", "latency-p50", "latency-p99", "messages-per-1000-ops"];
+
+/// Returns `scale * part / whole`, rounded up so that one failure is never reported as none.
+pub(crate) fn ratio(part: u64, whole: u64, scale: u64) -> Option<u64> {
+    (whole > 0).then(|| (u128::from(part) * u128::from(scale)).div_ceil(whole.into()).try_into().unwrap_or(u64::MAX))
+}
+
+impl ServiceFigures {
+    /// Returns the figures of one run, which has sent this many messages.
+    pub fn of(seed: u64, sample: &RunSample<'_>, messages: u64) -> ServiceFigures {
+        let histogram = |spans: &[Span]| Histogram::of(spans.iter().map(|span| span.as_nanos()).collect());
+        let longest = sample.failovers.iter().max();
+        let mut figures = ServiceFigures {
+            succeeded: sample.succeeded,
+            failed: sample.failed,
+            messages,
+            leaderless: sample.failovers.iter().map(|span| span.as_nanos()).sum(),
+            latency: histogram(sample.waits),
+            failover: histogram(longest.copied().as_slice()),
+            outage: histogram(&[sample.outage]),
+            by_seed: Default::default(),
+            timeout_bound: sample.is_timeout_bound.into(),
+            unfinished: (sample.ends_without_leader && sample.failovers.last() == longest).into(),
+            failover_seed: seed,
+            key_outage: (sample.key_outage.as_nanos(), sample.unavailable_keys, seed),
+        };
+        figures.by_seed = figures.overall().map(|value| Histogram::of(Vec::from_iter(value)));
+        figures
+    }
+
+    /// Returns the `BY_SEED` figures of all runs together.
+    pub(crate) fn overall(&self) -> [Option<u64>; 4] {
+        [
+            ratio(self.failed, self.succeeded.saturating_add(self.failed), MILLION),
+            self.latency.percentile(50),
+            self.latency.percentile(99),
+            ratio(self.messages, self.succeeded, 1_000),
+        ]
+    }
+
+    /// Adds the runs of later seeds.
+    pub fn add(&mut self, later: &ServiceFigures) {
+        if later.failover.max > self.failover.max {
+            self.failover_seed = later.failover_seed;
+        }
+        if later.key_outage.0 > self.key_outage.0 {
+            self.key_outage = later.key_outage;
+        }
+        for (count, more) in [
+            (&mut self.succeeded, later.succeeded),
+            (&mut self.failed, later.failed),
+            (&mut self.messages, later.messages),
+            (&mut self.leaderless, later.leaderless),
+            (&mut self.timeout_bound, later.timeout_bound),
+            (&mut self.unfinished, later.unfinished),
+        ] {
+            *count = count.saturating_add(more);
+        }
+        self.latency.add(&later.latency);
+        self.failover.add(&later.failover);
+        self.outage.add(&later.outage);
+        self.by_seed.iter_mut().zip(&later.by_seed).for_each(|(own, more)| own.add(more));
+    }
+
+    /// Returns the seed with the longest failover, if that exceeds every outage.
+    pub fn seed_of_longer_failover(&self) -> Option<u64> {
+        (self.failover.max > self.outage.max).then_some(self.failover_seed)
+    }
+
+    pub(crate) fn runs(&self) -> u64 {
+        self.outage.count()
+    }
+
+    pub(crate) fn json(&self) -> Value {
+        let mut json = Value::Null;
+        for (name, count) in [
+            ("runs", self.runs()),
+            ("succeeded", self.succeeded),
+            ("failed", self.failed),
+            ("messages", self.messages),
+            ("time-without-leader", self.leaderless),
+            ("timeout-bound-runs", self.timeout_bound),
+            ("unfinished-failovers", self.unfinished),
+        ] {
+            json[name] = count.into();
+        }
+        for (name, histogram) in [("latency", &self.latency), ("failover", &self.failover), ("outage", &self.outage)] {
+            json[name] = histogram.json();
+        }
+        for (name, histogram) in BY_SEED.iter().zip(&self.by_seed) {
+            json["by-seed"][name] = histogram.json();
+        }
+        if self.failover.max > 0 {
+            json["failover"]["max-seed"] = self.failover_seed.into();
+        }
+        if let (duration @ 1.., keys, seed) = self.key_outage {
+            json["key-outage"] = json!({ "duration": duration, "keys": keys, "seed": seed });
+        }
+        json
+    }
+}
+
+/// One scenario of a sweep, as a row of a comparison.
+#[derive(Clone, Debug, Default)]
+pub struct Configuration {
+    /// The scenario's name without its overrides.
+    pub scenario: String,
+    /// The overridden keys, with their values as the user wrote them.
+    pub settings: Vec<(String, String)>,
+    /// Empty without clients, or if a violation is expected.
+    pub figures: ServiceFigures,
+    /// The command that replays the seed with the longest outage or failover.
+    pub worst: Option<String>,
+}

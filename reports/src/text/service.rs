@@ -1,0 +1,252 @@
+//! The table of the service that clients received, with one row for each configuration.
+
+use super::cells::{faint, labelled, plain, result};
+use super::columns::padded;
+use super::{Cell, Style, Tint, counted, grouped, table, visible, width};
+use crate::program::line_width;
+use crate::results::checks::Checklist;
+use crate::results::service::{Configuration, MILLION, ServiceFigures};
+use crate::results::summary::Tested;
+
+/// A wider table is split in two, before the column [`FAILOVER`].
+const WIDTH: usize = 132;
+const FAILOVER: usize = 4;
+
+pub(crate) const HEADS: [&str; 8] =
+    ["succeeded", "p50", "p99", "messages/op", "failover", "max failover", "outage", "max outage"];
+
+/// Stands for a figure or a setting that a row lacks.
+pub(crate) const ABSENT: &str = "-";
+
+/// Writes `value / unit` rounded up to three significant digits.
+fn decimal(value: u64, unit: u64) -> String {
+    let step = 10_u64.pow(value.max(100).ilog10() - 2);
+    exact(value.div_ceil(step).saturating_mul(step), unit)
+}
+
+/// Writes `value / unit`, where the unit is a power of ten.
+fn exact(value: u64, unit: u64) -> String {
+    let text = format!("{}.{:02$}", value / unit, value % unit, unit.ilog10() as usize);
+    text.trim_end_matches('0').trim_end_matches('.').to_owned()
+}
+
+pub(crate) fn duration(nanos: u64) -> String {
+    match nanos {
+        1..100_000 => decimal(nanos, 1_000) + "us",
+        100_000..=999_000_000 => decimal(nanos, MILLION) + "ms",
+        _ => decimal(nanos, 1_000 * MILLION) + "s",
+    }
+}
+
+/// Rounds down, so that only a sweep without failures has 100%.
+fn percentage(ppm: u64) -> String {
+    exact(ppm / 100, 100) + "%"
+}
+
+fn thousandths(value: u64) -> String {
+    exact(value.saturating_add(50) / 100, 10)
+}
+
+/// Returns the value and the spread for each of the [`HEADS`]. Either may be empty.
+pub(crate) fn cells(figures: &ServiceFigures) -> [(String, String); 8] {
+    let cell = |value: Option<u64>, spread: Option<u64>, write: fn(u64) -> String| {
+        (value.map(write).unwrap_or_default(), spread.map(|spread| format!("±{}", write(spread))).unwrap_or_default())
+    };
+    let [failed, p50, p99, messages] = figures.overall();
+    let [of_failed, of_p50, of_p99, of_messages] = figures.by_seed.each_ref().map(|all| all.spread());
+    [
+        cell(failed.map(|failed| MILLION.saturating_sub(failed)), of_failed, percentage),
+        cell(p50, of_p50, duration),
+        cell(p99, of_p99, duration),
+        cell(messages, of_messages, thousandths),
+        cell(figures.failover.percentile(50), figures.failover.spread(), duration),
+        cell(figures.failover.percentile(100), None, duration),
+        cell(figures.outage.percentile(50), figures.outage.spread(), duration),
+        cell(figures.outage.percentile(100), None, duration),
+    ]
+}
+
+pub(crate) struct Row<'a> {
+    pub(crate) tested: &'a Tested,
+    pub(crate) configuration: &'a Configuration,
+    /// The values of the table's keys.
+    pub(crate) values: Vec<String>,
+    pub(crate) cells: [(String, String); 8],
+}
+
+pub(crate) struct ServiceTable<'a> {
+    /// The keys in which the rows differ.
+    pub(crate) keys: Vec<String>,
+    pub(crate) rows: Vec<Row<'a>>,
+    /// Whether some scenario has several configurations.
+    pub(crate) is_comparison: bool,
+}
+
+impl<'a> ServiceTable<'a> {
+    pub(crate) fn new(scenarios: &'a [Tested], checklist: &'a Checklist) -> ServiceTable<'a> {
+        let row = |tested| {
+            let configuration = checklist.configuration(tested)?;
+            Some(Row { tested, configuration, values: Vec::new(), cells: cells(&configuration.figures) })
+        };
+        let rows = Vec::from_iter(scenarios.iter().filter_map(row));
+        let is_comparison =
+            rows.windows(2).any(|pair| pair[0].configuration.scenario == pair[1].configuration.scenario);
+        let mut keys: Vec<&str> = Vec::new();
+        for (key, _) in rows.iter().flat_map(|row| &row.configuration.settings) {
+            if !keys.contains(&key.as_str()) {
+                keys.push(key);
+            }
+        }
+        let mut table = ServiceTable { keys: Vec::new(), rows, is_comparison };
+        table.add_key("scenario", &|row| Some(&row.scenario));
+        let last_part = |key: &'a str| key.rsplit('.').next().unwrap_or(key);
+        for key in &keys {
+            let is_unique = keys.iter().all(|other| other == key || last_part(other) != last_part(key));
+            let head = if is_unique { last_part(key) } else { key };
+            table.add_key(head, &|row| row.settings.iter().find(|(own, _)| own == key).map(|(_, value)| value));
+        }
+        table.rows.retain(|row| is_comparison || row.configuration.figures.runs() > 0);
+        table
+    }
+
+    fn add_key(&mut self, head: &str, value: &dyn Fn(&Configuration) -> Option<&String>) {
+        if self.rows.iter().any(|row| value(row.configuration) != value(self.rows[0].configuration)) {
+            self.keys.push(visible(head));
+            for row in &mut self.rows {
+                row.values.push(visible(value(row.configuration).map_or(ABSENT, String::as_str)));
+            }
+        }
+    }
+
+    /// Returns the indexes of the [`HEADS`] for which some row has a figure.
+    pub(crate) fn columns(&self) -> Vec<usize> {
+        (0..HEADS.len()).filter(|&column| self.rows.iter().any(|row| !row.cells[column].0.is_empty())).collect()
+    }
+
+    /// Returns the name of a row in a sentence or a plot.
+    pub(crate) fn name(&self, row: &Row<'_>) -> String {
+        if !self.is_comparison {
+            return visible(&row.configuration.scenario);
+        }
+        Vec::from_iter(self.keys.iter().zip(&row.values).map(|(key, value)| format!("{key}={value}"))).join(" ")
+    }
+
+    /// Returns the distinct remarks on the rows. Each names its rows, unless it applies to all.
+    pub(crate) fn remarks(&self, of: &dyn Fn(&Row<'_>) -> Vec<String>) -> Vec<String> {
+        let mut groups: Vec<(String, Vec<String>)> = Vec::new();
+        for row in &self.rows {
+            for text in of(row) {
+                match groups.iter_mut().find(|(known, _)| *known == text) {
+                    Some((_, names)) => names.push(self.name(row)),
+                    None => groups.push((text, vec![self.name(row)])),
+                }
+            }
+        }
+        let line = |(text, names): (String, Vec<String>)| {
+            if names.len() == self.rows.len() { text } else { format!("{}: {text}", names.join("; ")) }
+        };
+        groups.into_iter().map(line).collect()
+    }
+
+    /// Returns the caveats without which the figures would mislead.
+    pub(crate) fn notes(&self) -> Vec<String> {
+        self.remarks(&|row| {
+            let (figures, mut notes) = (&row.configuration.figures, Vec::new());
+            if figures.timeout_bound > figures.runs() / 2 {
+                notes.push("the clients' own timeout dominates the outage; try a lower `clients.timeout`".to_owned());
+            }
+            if let (length @ 1.., keys, seed) = figures.key_outage {
+                let (keys, length) = (counted(keys, "key"), duration(length));
+                notes.push(format!(
+                    "only some keys were unavailable, which the outage omits: {keys} for up to {length} in seed {seed}"
+                ));
+            }
+            if figures.unfinished > 0 {
+                let runs = counted(figures.unfinished, "run");
+                notes.push(format!("{runs} ended without a leader, so the failover times are lower bounds"));
+            }
+            if !row.tested.violations.is_empty() && figures.runs() > 0 {
+                notes.push("the figures include runs with violations, which may end early".to_owned());
+            }
+            if (1..row.tested.seeds.ran).contains(&figures.runs()) {
+                notes.push(format!("only {} of the seeds have figures", grouped(figures.runs())));
+            }
+            notes
+        })
+    }
+
+    pub(crate) fn text(&self, style: Style) -> String {
+        if self.rows.is_empty() {
+            return String::new();
+        }
+        let columns = self.columns();
+        let whole = self.grid(&columns, self.is_comparison);
+        let widest = |column: usize| whole.iter().map(|row| width(&row[column].text) + 3).max().unwrap_or(0);
+        let (first, second) = columns.split_at(columns.partition_point(|&column| column < FAILOVER));
+        if second.is_empty() || (0..whole[0].len()).map(widest).sum::<usize>() - 3 <= line_width(WIDTH) {
+            return table(&whole, style);
+        }
+        table(&self.grid(first, self.is_comparison), style) + "\n" + &table(&self.grid(second, false), style)
+    }
+
+    /// The keys share the first cell, which gets its own line in a narrow terminal.
+    fn grid(&self, columns: &[usize], with_result: bool) -> Vec<Vec<Cell>> {
+        let label = |values: &[String]| {
+            let pad = |(index, value): (usize, &String)| {
+                let widths = self.rows.iter().map(|row| width(&row.values[index]));
+                padded(value, widths.fold(width(&self.keys[index]), usize::max))
+            };
+            Vec::from_iter(values.iter().enumerate().map(pad)).join("  ").trim_end().to_owned()
+        };
+        let blank = || plain(String::new());
+        let line = |first: Cell, figure: &dyn Fn(usize) -> Cell, last: Cell| {
+            let mut line = Vec::from_iter((!self.keys.is_empty()).then_some(first));
+            line.extend(columns.iter().map(|&column| figure(column)));
+            line.push(if with_result { last } else { blank() });
+            line
+        };
+        let head = |column: usize| faint(HEADS[column].to_owned());
+        let mut grid = vec![line(faint(label(&self.keys)), &head, faint("result".to_owned()))];
+        for Row { tested, values, cells, .. } in &self.rows {
+            let value =
+                |column: usize| plain(if cells[column].0.is_empty() { ABSENT } else { &cells[column].0 }.into());
+            grid.push(line(plain(label(values)), &value, result(tested)));
+            if columns.iter().any(|&column| !cells[column].1.is_empty()) {
+                grid.push(line(blank(), &|column| faint(cells[column].1.clone()), blank()));
+            }
+        }
+        grid
+    }
+
+    /// Returns the lines below the table.
+    pub(crate) fn footer(&self, style: Style) -> String {
+        let mut text = String::new();
+        if self.rows.iter().any(|row| row.configuration.figures.runs() > 1) {
+            text += &labelled(Tint::Faint, "spread", "± is half the range of the middle 80% of the seeds", style);
+        }
+        if self.is_comparison {
+            let seeds = |row: &Row<'_>| {
+                let seeds = row.tested.seeds;
+                vec![format!("{}..{}", seeds.first, seeds.first.saturating_add(seeds.ran))]
+            };
+            text.extend(self.remarks(&seeds).iter().map(|seeds| labelled(Tint::Faint, "seeds", seeds, style)));
+            for command in self.rows.iter().filter_map(|row| row.configuration.worst.as_ref()) {
+                text += &format!("{}   {}\n", style.paint(Tint::Faint, "worst seed"), visible(command));
+            }
+        }
+        text.extend(self.notes().iter().map(|note| labelled(Tint::Doubtful, "note", note, style)));
+        text
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn figures_are_rounded_without_hiding_a_failure() {
+        let nanos = [0, 1_500, 250_000, 20_040_000, 100 * MILLION, 999_600_000, 12_050 * MILLION];
+        assert_eq!(nanos.map(duration), ["0s", "1.5us", "0.25ms", "20.1ms", "100ms", "1s", "12.1s"]);
+        assert_eq!([0, MILLION - 1, MILLION].map(percentage), ["0%", "99.99%", "100%"]);
+    }
+}

@@ -1,0 +1,178 @@
+//! `--set`, and the figures by which a sweep compares configurations.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use serde_json::{Value, json};
+
+use crate::common::{command, file, folder, json_in};
+use crate::quick::{expect, project};
+
+const FAULT_AT: u64 = 1_000_000_000;
+
+fn failover(name: &str) -> PathBuf {
+    let directory = folder(name);
+    let text = "protocol = 'raft'\nnodes = 3\nduration = '2500ms'\nseeds = '0..3'\n[raft]\nheartbeat = '40ms'\n\
+        [clients]\ncount = 1\n[[fault]]\ncrash = { node = 'leader', at = '1s' }";
+    file(&directory, "s.toml", text);
+    directory
+}
+
+/// Returns one field of each row of a sweep.
+fn column(sweep: &Value, pointer: &str) -> Vec<Value> {
+    let rows = sweep["scenarios"].as_array().expect("rows");
+    rows.iter().map(|row| row.pointer(pointer).cloned().unwrap_or_default()).collect()
+}
+
+/// Runs a command that the program has printed.
+fn follow(directory: &Path, printed: &Value) -> Value {
+    let (_, arguments) = printed.as_str().and_then(|line| line.split_once("replay ")).expect("a command");
+    json_in(directory, &format!("replay {}", shlex::split(arguments).expect("words").join(" ")))
+}
+
+#[test]
+fn an_override_equals_an_edit_in_replays_commands_and_cases() {
+    let directory = project("set");
+    let text = fs::read_to_string(directory.join("bad.toml")).unwrap().replace("600ms", "700ms");
+    file(&directory, "edited.toml", &format!("{text}\n[network]\ndelay = {{ uniform = ['1ms', '2ms'] }}"));
+    let edited = json_in(&directory, "replay edited.toml --seed=0")["digest"].take();
+    let set = "good.toml --seed=0 --set=protocol=raft/acks-before-sync --set=fault.1.crash.at='700ms' \
+        --set=network.delay=[1ms,\"2ms\"]";
+    let row = json_in(&directory, &format!("run {set}"))["scenarios"][0].take();
+    for printed in [&row["violations"][0]["reproduce"], &row["service"]["replay-worst"]] {
+        assert_eq!(follow(&directory, printed)["digest"], edited, "{printed}");
+    }
+    expect(
+        &directory,
+        &[
+            (&format!("regress add {set} --runs=0 --dir=kept --name=case"), 0, "added"),
+            (&format!("metrics {set}"), 0, "cluster=\"good-0\""),
+        ],
+    );
+    assert_eq!(json_in(&directory, "replay kept/case.toml")["digest"], edited);
+}
+
+#[test]
+fn a_wrong_override_is_refused_with_its_position() {
+    let directory = project("set-errors");
+    for (options, error) in [
+        ("--set=nodes", "expected KEY=VALUE"),
+        ("--set=nodes=3,", "a value is missing"),
+        ("--set=a..b=1", "expected a key"),
+        ("--set=network.delay=[1ms", "missing `]`"),
+        ("--set=network.dealy=1ms", "did you mean `delay`?"),
+        ("--set=nodes=3 --set=network.delay=1ms,[1ms,soon]", "command line:2:26"),
+        ("--set=fault.3.crash.at=1s", "no item `3`"),
+        ("--set=heartbeat=1ms", "did you mean `raft.heartbeat`?"),
+        ("--set=nodes.count=3", "not a table"),
+        ("--set=nodes=3 --nodes=5", "set twice"),
+        ("--set=protocol=paxos --set=raft.batch=1", "another protocol"),
+        ("--nodes=1,2,3,4,5,6,7,8,9 --set=raft.batch=1,2,3,4,5,6,7,8", "72 combinations"),
+    ] {
+        expect(&directory, &[(&format!("run good.toml {options}"), 2, error)]);
+    }
+    expect(&directory, &[("replay good.toml --seed=0 --nodes=3,5", 2, "only `run` compares")]);
+}
+
+#[test]
+fn a_violation_hides_no_other_row() {
+    let directory = project("set-violation");
+    let sweep = json_in(&directory, "run good.toml --set=protocol=raft/acks-before-sync,raft --junit=j.xml");
+    assert_eq!(sweep["exit"], 1);
+    assert_eq!(column(&sweep, "/ok"), [false, true]);
+    assert_eq!(column(&sweep, "/service/runs"), [2, 2]);
+    assert_eq!(column(&sweep, "/settings")[1], json!({ "protocol": "raft" }));
+    assert_eq!(fs::read_to_string(directory.join("j.xml")).unwrap().matches("name=\"p99\"").count(), 2);
+}
+
+#[test]
+fn the_figures_depend_on_neither_jobs_nor_shards() {
+    let (directory, run) = (failover("set-shards"), "run s.toml --set=protocol=paxos,raft");
+    let whole = json_in(&directory, &format!("{run} --jobs=1"));
+    assert_eq!(column(&whole, "/service/failover/count"), [3, 3]);
+    for shard in 1..=2 {
+        expect(&directory, &[(&format!("{run} --jobs=3 --shard={shard}/2"), 0, "`[raft]` does not apply")]);
+    }
+    assert_eq!(json_in(&directory, "merge"), whole);
+}
+
+#[test]
+fn the_table_fits_80_columns_and_the_plots_have_every_row() {
+    let directory = failover("set-table");
+    let mut run = command(&["run", "s.toml", "--set=protocol=paxos,raft", "--nodes=3,5", "--report=r.html"]);
+    let text = String::from_utf8(run.current_dir(&directory).env("COLUMNS", "80").output().unwrap().stdout).unwrap();
+    assert!(text.starts_with("protocol  nodes   succeeded") && text.contains("max outage"), "{text}");
+    let (commands, lines): (Vec<_>, Vec<_>) = text.lines().partition(|line| line.starts_with("worst seed"));
+    assert!(commands.len() == 4 && lines.iter().all(|line| line.chars().count() <= 80), "{text}");
+    let page = fs::read_to_string(directory.join("r.html")).unwrap();
+    assert_eq!(page.matches("</svg>protocol=").count(), 2 * 4);
+}
+
+/// Returns the waits and the failover in the trace of a run with one fault and no failed request.
+fn measure(trace: &str) -> (Vec<u64>, u64) {
+    let (mut pending, mut waits, mut elected) = (BTreeMap::new(), Vec::new(), Vec::new());
+    for line in trace.lines().map(|line| line.parse::<Value>().expect("JSON")) {
+        let (now, text) = (line["t"].as_u64().unwrap_or(0), |key: &str| line[key].as_str().unwrap_or_default());
+        if text("kind") == "ask" {
+            pending.insert(text("operation").to_owned(), now);
+        } else if text("kind") == "answer" && text("ret") != "rejected" {
+            let start = pending.remove(text("request").split('.').next().expect("an operation"));
+            waits.extend(start.map(|start| now - start));
+        } else if line["now"]["role"] == "leader" && elected.iter().all(|(node, _)| node != text("node")) {
+            elected.push((text("node").to_owned(), now));
+        }
+    }
+    waits[0] = 0; // The start-up lasts until the first success.
+    (waits, elected.last().expect("a leader").1 - FAULT_AT)
+}
+
+#[test]
+fn the_figures_agree_with_the_traces() {
+    let directory = failover("set-traces");
+    for fault in ["crash", "isolate", "pause"] {
+        let scenario = format!("s.toml --set=clients.until=1200ms --set=fault.1={{{fault}={{node=leader,at=1s}}}}");
+        let service = json_in(&directory, &format!("run {scenario}"))["scenarios"][0]["service"].take();
+        let (mut waits, mut failovers, mut outages) = (Vec::new(), Vec::new(), Vec::new());
+        for seed in 0..3 {
+            let replayed = json_in(&directory, &format!("replay {scenario} --seed={seed} --trace=t.ndjson"));
+            let (own, failover) = measure(&fs::read_to_string(directory.join("t.ndjson")).unwrap());
+            waits.extend(own);
+            failovers.push(failover);
+            outages.push(replayed["summary"]["longest-outage"]["duration"].as_u64().unwrap());
+        }
+        assert_eq!([&service["succeeded"], &service["failed"]], [waits.len(), 0], "{fault}");
+        for (name, mut values) in [("latency", waits), ("failover", failovers), ("outage", outages)] {
+            values.sort_unstable();
+            assert_eq!(service[name]["max"], values[values.len() - 1], "{fault}: {name}");
+            assert_eq!(service[name]["mean"], values.iter().sum::<u64>() / values.len() as u64, "{fault}: {name}");
+            for percent in [10, 50, 90, 99] {
+                let exact = values[(values.len() * percent).div_ceil(100) - 1];
+                let reported = service[name][format!("p{percent}")].as_u64().unwrap();
+                assert!((exact..=exact + exact / 100).contains(&reported), "{fault}: {name} p{percent}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_note_names_the_rows_whose_figures_would_mislead() {
+    expect(
+        &failover("set-notes"),
+        &[
+            ("run s.toml --set=clients.timeout=50ms,700ms", 0, "  timeout=700ms: the clients' own timeout"),
+            ("run s.toml --duration=1050ms,2s", 0, "  duration=1.05s: 3 runs ended without a leader"),
+        ],
+    );
+}
+
+#[test]
+fn unavailable_keys_are_reported_although_others_are_served() {
+    let line = "run scenarios/ring/one-node-down.toml --seed=0 --set=ring.read-quorum=2,3";
+    let sweep = json_in(&folder("set-keys"), line);
+    let [available, partial] = &column(&sweep, "/service")[..] else { panic!("two rows") };
+    assert!(available["key-outage"].is_null() && partial["failed"].as_u64() > available["failed"].as_u64());
+    // The node is down for 4 s, and has replicas of only some of the 20 keys.
+    assert!((3_000_000_000..4_200_000_000).contains(&partial["key-outage"]["duration"].as_u64().unwrap()));
+    assert!((2..20).contains(&partial["key-outage"]["keys"].as_u64().unwrap()));
+}

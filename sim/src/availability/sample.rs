@@ -1,0 +1,123 @@
+//! The measurements that one run contributes to a sweep.
+
+use super::Waits;
+use crate::history::{History, Operation, Outcome};
+use crate::id::Key;
+use crate::sorted::{Map, Set};
+use crate::spec::Spec;
+use crate::time::{Instant, Span};
+
+/// The measurements of one run.
+#[derive(Debug)]
+pub struct RunSample<'a> {
+    /// The operations that returned a result.
+    pub succeeded: u64,
+    /// Those that were given up, were dropped, or were overdue at the end.
+    pub failed: u64,
+    /// The wait of each request.
+    pub waits: &'a [Span],
+    /// The longest outage.
+    pub outage: Span,
+    /// Whether that outage was mostly the timeout of a client, whose next attempt succeeded.
+    pub is_timeout_bound: bool,
+    /// The periods without a leader, after the first election.
+    pub failovers: &'a [Span],
+    /// Whether the end of the run has cut the last of them short.
+    pub ends_without_leader: bool,
+    /// The longest outage of a single key, if it is far longer than that of the whole service.
+    pub key_outage: Span,
+    /// The number of keys with such an outage.
+    pub unavailable_keys: u64,
+}
+
+/// The periods without a leader.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Failovers {
+    has_leader: bool,
+    /// The start of the open period. The time before the first election is none.
+    lost: Option<Instant>,
+    lengths: Vec<Span>,
+}
+
+impl Failovers {
+    pub(crate) fn update(&mut self, has_leader: bool, now: Instant) {
+        if std::mem::replace(&mut self.has_leader, has_leader) != has_leader {
+            self.measure(now);
+            self.lost = (!has_leader).then_some(now);
+        }
+    }
+
+    /// Records the open period. A handover within one instant is none.
+    pub(super) fn measure(&mut self, now: Instant) {
+        self.lost.take_if(|lost| *lost == now);
+        self.lengths.extend(self.lost.map(|lost| now.since(lost)));
+    }
+}
+
+/// Consecutive stalled reads or writes of one key.
+struct Stall {
+    first: Instant,
+    last: Instant,
+    /// The earliest success among them.
+    served: Option<Instant>,
+}
+
+fn success<S: Spec>(operation: &Operation<S>) -> Option<Instant> {
+    if let Outcome::Ok { returned, .. } = operation.outcome { Some(returned.at) } else { None }
+}
+
+impl Waits {
+    /// Returns the measurements of the finished run with this history.
+    pub fn sample<S: Spec>(&self, history: &History<S>) -> RunSample<'_> {
+        let (outage, timeout) = (self.longest.duration, self.timeout);
+        let (key_outage, unavailable_keys) = self.key_outages(history);
+        RunSample {
+            succeeded: history.iter().filter_map(success).count() as u64,
+            failed: self.failed + self.dropped,
+            waits: &self.lengths,
+            outage,
+            is_timeout_bound: self.ends_after_timeout && timeout <= outage + outage && outage <= timeout + timeout,
+            failovers: &self.failovers.lengths,
+            ends_without_leader: self.failovers.lost.is_some(),
+            key_outage,
+            unavailable_keys,
+        }
+    }
+
+    /// Finds the keys whose requests kept stalling while other keys were served. Returns the
+    /// longest such period and the number of keys. Both are lower bounds, because only requests
+    /// reveal them.
+    fn key_outages<S: Spec>(&self, history: &History<S>) -> (Span, u64) {
+        let explained = self.longest.duration.max(self.timeout);
+        let (mut longest, mut keys) = (Span::ZERO, Set::new());
+        let mut close = |((key, _), stall): ((Key, bool), Stall)| {
+            let length = stall.served.unwrap_or(stall.last).since(stall.first);
+            // A single request may only have been unlucky in its choice of nodes.
+            if stall.last > stall.first && length > explained + explained {
+                longest = longest.max(length);
+                keys.insert(key);
+            }
+        };
+        let mut open: Map<(Key, bool), Stall> = Map::new();
+        for (index, operation) in history.iter().enumerate() {
+            let (start, deadline) = (operation.invoked.at, operation.invoked.at + self.timeout);
+            let is_prompt = |operation| success(operation).is_some_and(|at| at <= deadline);
+            if open.is_empty() && is_prompt(operation) {
+                continue;
+            }
+            let class = (S::key(&operation.op), S::is_read(&operation.op));
+            if is_prompt(operation) || open.get(&class).and_then(|stall| stall.served).is_some_and(|at| at <= start) {
+                open.remove(&class).into_iter().for_each(|stall| close((class, stall)));
+            }
+            let mut concurrent = history[index..].iter().take_while(|other| other.invoked.at <= deadline);
+            if !is_prompt(operation) && concurrent.any(is_prompt) {
+                open.get_or_insert_with(class, || Stall { first: start, last: start, served: None }).last = start;
+            }
+            if let Some(stall) = open.get_mut(&class) {
+                stall.served = stall.served.into_iter().chain(success(operation)).min();
+            }
+        }
+        open.into_iter().for_each(close);
+        (longest, keys.len() as u64)
+    }
+}

@@ -1,0 +1,34 @@
+//! Whether the cluster has a leader, for the failover times of a sweep. No verdict depends on it.
+
+use super::Core;
+use crate::id::NodeId;
+use crate::node::Role;
+
+impl Core<'_> {
+    /// Must follow each change of a role, an epoch or the active faults.
+    #[cold]
+    #[inline(never)]
+    pub(super) fn update_leadership(&mut self) {
+        let has_leader = NodeId::all(self.plan.nodes).any(|node| self.can_lead(node));
+        self.waits.failovers.update(has_leader, self.now);
+    }
+
+    /// A paused, isolated or superseded node may still claim the role, but has to be replaced.
+    fn can_lead(&self, node: NodeId) -> bool {
+        let leader = &self.machines[node.index()];
+        if leader.observation.role != Role::Leader || leader.is_paused() {
+            return false;
+        }
+        let (mut voters, mut followers) = (0, 0);
+        for (other, machine) in NodeId::all(self.plan.nodes).zip(&self.machines) {
+            let role = if machine.up { machine.observation.role } else { machine.last_role };
+            if matches!(role, Role::Leader | Role::Candidate | Role::Follower) {
+                let is_linked =
+                    other == node || (self.network.is_open(node, other) && self.network.is_open(other, node));
+                voters += 1;
+                followers += usize::from(is_linked && machine.observation.epoch <= leader.observation.epoch);
+            }
+        }
+        2 * followers > voters
+    }
+}
