@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::summary::Split;
-use crate::cause::contents::cut;
+use crate::cause::contents::truncate;
 
 /// Maximum length of a value, in characters.
 const LONGEST: usize = 60;
@@ -61,8 +61,9 @@ fn first_field(path: &str, one: Option<&Value>, other: Option<&Value>) -> Option
         (Some(Value::Array(one)), Some(Value::Array(other))) => (0..one.len().max(other.len()))
             .find_map(|index| first_field(&format!("{path}[{index}]"), one.get(index), other.get(index))),
         _ => {
-            let text =
-                |value: Option<&Value>| value.map_or("absent".to_owned(), |value| cut(&value.to_string(), LONGEST));
+            let text = |value: Option<&Value>| {
+                value.map_or("absent".to_owned(), |value| truncate(&value.to_string(), LONGEST))
+            };
             Some(format!("{} is {}, then {}", path.trim_start_matches('.'), text(one), text(other)))
         }
     }

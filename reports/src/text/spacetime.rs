@@ -10,7 +10,7 @@ use shaketable_sim::sort::CompactSort;
 use shaketable_sim::sorted::Map;
 use shaketable_sim::time::Instant;
 
-use crate::cause::contents::{self, cut};
+use crate::cause::contents::{self, truncate};
 use crate::collect::CollectSorted;
 use crate::recording::{Change, Event, LaneAt, LaneKind, Lost, Operation, Place, Recording, Stop};
 use crate::text::event_text::{event_sentence, fault_summary};
@@ -229,7 +229,7 @@ impl<'a> Picture<'a> {
     fn line(&self, time: &str, cells: Vec<char>, note: &str) -> String {
         let drawn: String = cells.into_iter().collect();
         let room = self.columns.saturating_sub(TIME + 2 + width(&drawn) + 2).max(NOTE_MIN);
-        let note = cut(&visible(note), room);
+        let note = truncate(&visible(note), room);
         format!("{time:>TIME$}  {drawn}  {note}").trim_end().to_owned() + "\n"
     }
 

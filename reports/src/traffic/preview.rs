@@ -1,7 +1,7 @@
 //! Makes bytes from the network short, printable and free of credentials.
 
 use super::secrets;
-use crate::cause::contents::cut;
+use crate::cause::contents::truncate;
 
 /// Maximum length of the text of a message, in characters.
 pub(super) const MAX_TEXT: usize = 160;
@@ -22,7 +22,7 @@ pub(super) fn text(bytes: &[u8], longest: usize) -> String {
     let shown = |letter: char| if letter.is_ascii_graphic() || letter.is_alphanumeric() { letter } else { '.' };
     let decoded = String::from_utf8_lossy(&sample);
     let words: Vec<String> = decoded.split_ascii_whitespace().map(|word| word.chars().map(shown).collect()).collect();
-    cut(&format!("{}{}", words.join(" "), if bytes.len() > SAMPLE { "…" } else { "" }), longest)
+    truncate(&format!("{}{}", words.join(" "), if bytes.len() > SAMPLE { "…" } else { "" }), longest)
 }
 
 /// The beginning of a payload if it is text, and otherwise the strings in it.
@@ -37,7 +37,7 @@ pub(super) fn strings(bytes: &[u8], longest: usize) -> String {
         run.len() >= MIN_STRING && 2 * run.iter().filter(|byte| byte.is_ascii_alphanumeric()).count() > run.len()
     };
     let runs = sample.split(|byte| *byte != b' ' && !byte.is_ascii_graphic()).filter(is_word);
-    cut(&runs.map(|run| format!("\"{}\"", run.trim_ascii().escape_ascii())).collect::<Vec<_>>().join(" "), longest)
+    truncate(&runs.map(|run| format!("\"{}\"", run.trim_ascii().escape_ascii())).collect::<Vec<_>>().join(" "), longest)
 }
 
 pub(super) fn is_text(bytes: &[u8]) -> bool {
@@ -54,7 +54,7 @@ pub(super) fn is_mostly_text(bytes: &[u8]) -> bool {
 
 /// Appends to the text of a message, within its limit.
 pub(super) fn joined(head: &str, separator: &str, tail: &str) -> String {
-    cut(&[head, if head.is_empty() || tail.is_empty() { "" } else { separator }, tail].concat(), MAX_TEXT)
+    truncate(&[head, if head.is_empty() || tail.is_empty() { "" } else { separator }, tail].concat(), MAX_TEXT)
 }
 
 fn masked(bytes: &[u8]) -> Vec<u8> {
