@@ -58,8 +58,8 @@ demo: ## Run every file in scenarios/ with all its seeds. This is not `shaketabl
 hunt: ## Hunt the correct protocols with new seeds for 8 hours. It resumes after an interruption.
 	cargo run --release -- hunt scenarios/raft scenarios/paxos scenarios/synod scenarios/ring scenarios/dynamo scenarios/two-phase scenarios/three-phase scenarios/shards scenarios/transactions scenarios/files scenarios/registry scenarios/queue scenarios/zab scenarios/partitioned-log scenarios/stream-checkpoints scenarios/stream-acks scenarios/mapreduce --for 8h
 
-verdicts: ## Check the verdicts of 5,000 generated scenarios of correct protocols, every planted bug with every harmless fault, 600 scenarios of programs and 300 workflows. Example: SEED=1 COUNT=500 ONLY=programs
-	SHAKETABLE_TEST_SCALE=full VERDICT_SCENARIOS=$(or $(COUNT),5000) VERDICT_PROGRAMS=$(or $(COUNT),600) VERDICT_WORKFLOWS=$(or $(COUNT),300) VERDICT_SEED=$(or $(SEED),$$(date +%s)) cargo test --release --workspace --test acceptance generated::$(ONLY) -- --include-ignored --nocapture
+verdicts: ## Check the verdicts of 5,000 generated scenarios of correct protocols, every planted bug with every harmless fault, 600 scenarios of programs, 300 workflows and 600 commits. Example: SEED=1 COUNT=500 ONLY=programs
+	SHAKETABLE_TEST_SCALE=full VERDICT_SCENARIOS=$(or $(COUNT),5000) VERDICT_PROGRAMS=$(or $(COUNT),600) VERDICT_WORKFLOWS=$(or $(COUNT),300) VERDICT_COMMITS=$(or $(COUNT),600) VERDICT_SEED=$(or $(SEED),$$(date +%s)) cargo test --release --workspace --test acceptance generated::$(ONLY) -- --include-ignored --nocapture
 
 mutants: ## Check that the tests of the verdicts' crate detect its mutants. Needs cargo-mutants. Example: ONLY=necessity
 	cargo mutants --no-config --gitignore true -p shaketable-verdicts --re '$(ONLY)' --output target -- --lib

@@ -29,6 +29,7 @@ use crate::output::terminal;
 use crate::registry::{ProtocolType, refuse_common};
 use crate::scenario::checks::checklist;
 use crate::scenario::files::{self, LoadError, SCENARIOS};
+use crate::scenario::origin::{CaseSettings, note_stored_copies};
 use crate::scenario::tables::{Embedded, Tables, is_a_table};
 use crate::sweep::case_store::Cases;
 
@@ -271,8 +272,8 @@ fn name(file: &Path) -> String {
 /// If the result is not what the file expects. Returns the full report.
 fn check_scenario(file: &Path, tables: Tables) -> Result<String, String> {
     static NEVER: AtomicBool = AtomicBool::new(false);
-    let scenarios = [files::read(file, &tables, false)?];
-    scenarios[0].warn_of_changed_origin(&tables);
+    let scenarios = [files::read(file, &Tables { case_settings: CaseSettings::Present, ..tables }, false)?];
+    note_stored_copies(&scenarios);
     let mut cases = Cases::new(Path::new("shaketable-out"), case_format::render, tables);
     let options = Options { threads: threads(None), deadline: None, fresh: None, interrupt: &NEVER };
     let mut done = ci(&scenarios, &options, &mut cases, |_| {});

@@ -170,3 +170,31 @@ fn a_shrunk_case_keeps_the_workload_that_its_variations_generate() {
     let text = text(&case);
     assert!(["script = [", "\nkeys = 1\n", "\nreads = 97\n"].iter().all(|part| text.contains(part)), "{text}");
 }
+
+#[test]
+fn a_case_of_a_protocol_follows_its_scenario_and_keeps_its_overrides() {
+    let project = folder("origin");
+    let (scenario, case) = (project.join("s.toml"), project.join("scenarios/regressions/c.toml"));
+    let original = text(&Path::new(ROOT).join(CASE));
+    std::fs::write(&scenario, original.split("[recorded]").next().expect("its settings")).expect("a file");
+    let run = |line: &str| crate::common::json_in(&project, line);
+    let failed = run("run s.toml --duration=3s");
+    let saved = failed["scenarios"][0]["violations"][0]["reproduce"].as_str().and_then(|line| line.rsplit(' ').next());
+    run(&format!("regress add {} --name=c --runs=0", saved.expect("a case")));
+
+    change(&scenario, "raft/local-reads", "raft");
+    assert_eq!(run("regress run")["cases"][0]["result"], "fixed");
+    assert_eq!(run("replay scenarios/regressions/c.toml --stored")["exit"], 1);
+    run("regress refresh --accept=fixed");
+    assert!(text(&case).contains("duration = \"3s\""));
+    change(&scenario, "\"raft\"", "\"raft/local-reads\"");
+    let case = case.to_str().expect("text");
+    assert_eq!(result(case), ("fails-again".to_owned(), Some(1)));
+
+    // A broken scenario is no reason to test the stored copy.
+    change(&scenario, "nodes =", "nodse =");
+    assert_eq!(shaketable(&["regress", "run", case]).code, Some(2));
+    std::fs::remove_file(scenario).expect("a file");
+    let output = shaketable(&["regress", "run", case]);
+    assert!(output.code == Some(0) && output.stderr.contains("the original scenario is gone"), "{}", output.stderr);
+}

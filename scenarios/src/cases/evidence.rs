@@ -14,7 +14,7 @@ use shaketable_verdicts::{Evidence, trials};
 use super::timing::postpone_heal;
 use super::unshrunk;
 use super::variations::Variations;
-use crate::execution::failure::FailureKey;
+use crate::execution::failure::{FailureKey, has_signature};
 use crate::execution::repetition::Attempt;
 use crate::execution::run_once::Subject;
 use crate::programs::keys::NO_UNPLANNED_EXIT;
@@ -52,7 +52,11 @@ impl Variations<'_> {
         let is_anonymous =
             self.recorded.cause.is_none() && self.recorded.signature == format!("invariant/{NO_UNPLANNED_EXIT}");
         let precedes_faults = attempt.run.applied.is_empty() && self.recorded_faults() > 0;
-        attempt.shows(&FailureKey::recorded(self.recorded)) && !(is_anonymous && precedes_faults)
+        let is_renamed = || {
+            has_signature(&attempt.run, &self.recorded.signature)
+                && attempt.cause.as_ref().is_some_and(|cause| self.is_renamed_cause(cause))
+        };
+        (attempt.shows(&FailureKey::recorded(self.recorded)) || is_renamed()) && !(is_anonymous && precedes_faults)
     }
 
     /// Returns the observation for a run of this scenario, if it has failed or was aborted.
@@ -91,6 +95,15 @@ impl Variations<'_> {
         report: Option<&RequestReport>,
     ) -> Observation {
         let run = &attempt.run;
+        // The harsher faults of a pattern may show other defects, which are left to a hunt.
+        if variation == Variation::Patterns && !self.is_reproduced_by(attempt) {
+            let evidence = Evidence {
+                fault_acted: effective_faults(run) > 0,
+                check_followed: is_served(scenario, run) && is_evaluated(&self.recorded.signature, run),
+                check_passed: run.verdict == Verdict::Pass,
+            };
+            return evidence.pass().map_or(Observation::Ineffective, Observation::Passed);
+        }
         let is_late = matches!(&run.verdict, Verdict::Violation(violation) if violation.check == "liveness");
         match self.failure(scenario, attempt) {
             // A protocol's case keeps deadlines that were set for its own workload and faults.
@@ -101,7 +114,8 @@ impl Variations<'_> {
             None => {}
         }
         if self.case.race().is_some() {
-            return super::races::observe(&run.verdict, report);
+            let race = report.and_then(|report| report.race.as_ref());
+            return race.map_or(Observation::Ineffective, |race| race.result.for_fix(run.verdict == Verdict::Pass));
         }
         // After an edit of the suite, the recorded fault may hit another test.
         let is_on_target = !self.case.is_request_trial() || variation.visits_sites();

@@ -1,7 +1,7 @@
 //! Executes the [`Measurement`] of a case, which needs the faulty build.
 
 use shaketable_reports::{command, grouped};
-use shaketable_verdicts::fix::{FailureRate, Measurement, can_confirm_fix};
+use shaketable_verdicts::fix::{Measurement, can_confirm_fix};
 
 use super::variations::Variations;
 use crate::execution::runner::Runner;
@@ -12,9 +12,12 @@ use crate::scenario::case_record::CaseRecord;
 /// The default limit on the runs of a measurement, unless they are cheap.
 const DEFAULT_RUNS: u64 = 300;
 
-/// Returns the failure rates of a case, from at most `limit` runs.
-pub(super) fn measure(case: &Scenario, recorded: &CaseRecord, limit: Option<u64>) -> Vec<FailureRate> {
-    let Some(variations) = Variations::of(case, recorded).filter(|_| limit != Some(0)) else { return Vec::new() };
+/// Adds to the record of a failing case what its later searches need, from at most `limit` runs.
+pub(super) fn measure(case: &Scenario, recorded: &mut CaseRecord, limit: Option<u64>) {
+    (recorded.failure_rates, recorded.patterns) = Default::default();
+    recorded.test = Variations::of(case, recorded).and_then(Variations::sender);
+    let Some(variations) = Variations::of(case, recorded).filter(|_| limit != Some(0)) else { return };
+    let is_default = limit.is_none();
     let limit = limit.unwrap_or(DEFAULT_RUNS * variations.effort());
     tell(&format!(
         "measuring how often variations of {} fail, in up to {} runs\n",
@@ -25,8 +28,11 @@ pub(super) fn measure(case: &Scenario, recorded: &CaseRecord, limit: Option<u64>
     let measurement = alone.unwrap_or_else(|| sample(variations, limit));
     let rates = measurement.rates();
     rates.iter().filter(|rate| rate.runs > 0).for_each(|rate| tell(&format!("  {rate} failed\n")));
-    announce_cost(&measurement);
-    rates
+    let remaining = limit - rates.iter().map(|rate| rate.runs).sum::<u64>();
+    // Rare variations can use up all runs, and must not crowd out the patterns.
+    let patterns = variations.failing_patterns(if is_default { limit } else { remaining }, Runner::on_all_cores());
+    announce_cost(&measurement, patterns.len() as u64);
+    (recorded.failure_rates, recorded.patterns) = (rates, patterns);
 }
 
 fn sample(variations: Variations<'_>, limit: u64) -> Measurement {
@@ -35,9 +41,10 @@ fn sample(variations: Variations<'_>, limit: u64) -> Measurement {
     if is_valid { measurement } else { sample(variations, limit) }
 }
 
-fn announce_cost(measurement: &Measurement) {
+fn announce_cost(measurement: &Measurement, patterns: u64) {
+    let runs = |removes_site| measurement.runs_to_confirm(removes_site).map(|runs| runs + patterns);
     let longer = command("regress refresh --runs N");
-    tell(&match (measurement.runs_to_confirm(false), measurement.runs_to_confirm(true)) {
+    tell(&match (runs(false), runs(true)) {
         (None, _) => {
             format!("warning: too few fail to confirm a fix; shrink the case, or measure longer with `{longer}`\n")
         }

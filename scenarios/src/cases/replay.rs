@@ -32,6 +32,8 @@ pub(crate) struct Comparison {
     /// shrunk case with its recovery bound.
     pub(crate) found: Option<Scenario>,
     pub(crate) waits: Option<Arc<Waits>>,
+    /// The result of the search, if there was one.
+    pub(crate) searched: Option<Conclusion>,
 }
 
 /// Runs a seed twice, and compares it with the record of that seed, if there is one. If the run
@@ -39,6 +41,16 @@ pub(crate) struct Comparison {
 ///
 /// The second run leaves the outputs that are `wanted` in the cache.
 pub(crate) fn compare(runner: Runner<'_>, subject: Subject<'_>, seed: Seed, wanted: Outputs) -> Comparison {
+    let mut comparison = compare_runs(runner, subject, seed, wanted);
+    // The present sources may have the bug.
+    let stale = subject.scenario.recorded.as_ref().and_then(|recorded| recorded.standing.stale_image.clone());
+    if let Some(reason) = stale.filter(|_| comparison.replayed.verdict == Verdict::Pass) {
+        comparison.replayed.verdict = Verdict::Inconclusive(reason);
+    }
+    comparison
+}
+
+fn compare_runs(runner: Runner<'_>, subject: Subject<'_>, seed: Seed, wanted: Outputs) -> Comparison {
     let scenario = subject.scenario;
     let recorded = scenario.recorded.as_ref().filter(|recorded| Seed(recorded.seed) == seed);
     let first = Attempt::from(subject.execute(seed));
@@ -58,10 +70,13 @@ pub(crate) fn compare(runner: Runner<'_>, subject: Subject<'_>, seed: Seed, want
         past(scenario, recorded, faithful(scenario, recorded, &attempt.run), left)
     });
     let replayed = describe(subject, &attempt.run, attempt.deterministic, past);
-    Comparison { replayed, run: attempt.run, cause: attempt.cause, found: None, waits: attempt.waits }
+    Comparison { replayed, run: attempt.run, cause: attempt.cause, found: None, waits: attempt.waits, searched: None }
 }
 
 fn needs_search(Variations { case, recorded, .. }: Variations<'_>, run: &Run<AnyService>) -> bool {
+    if run.verdict == Verdict::Pass && !recorded.standing.changed.is_empty() {
+        return true;
+    }
     let Some(then) = &recorded.provenance else {
         // No hash shows whether a protocol's code has changed, so its measured case is searched
         // even if its passing run is the same.
@@ -88,7 +103,7 @@ fn compare_by_search(variations: Variations<'_>, first: Attempt, runner: Runner<
         if attempt.run.coverage.events == 0 {
             attempt = Subject::own(found).twice(attempt.run.seed, Outputs::NONE);
         }
-        found.plan.faults = case.as_struck(&attempt.run.applied);
+        found.plan.faults = found.as_struck(&attempt.run.applied);
     }
     let subject = Subject::own(found.as_ref().unwrap_or(case));
     let Attempt { run, cause, waits, .. } = attempt;
@@ -102,8 +117,13 @@ fn compare_by_search(variations: Variations<'_>, first: Attempt, runner: Runner<
     let deterministic = is_repeated || !is_new_failure || !Repetition::Case(&repeat()).contradicts(&run);
 
     let mut matches = differences(variations, &first.run, faults);
+    if !recorded.standing.changed.is_empty() {
+        let keys = recorded.standing.changed.join(", ").replace(char::is_control, " ");
+        matches.parted.push(format!("the settings have changed: {keys}"));
+    }
     matches.parted.extend(notes);
     let replay = if matches.amiss.is_empty() { Replay::Matches } else { Replay::Diverges };
+    let searched = Some(conclusion);
     let conclusion = if case.protocol.hosted { conclusion } else { conclusion.given(replay) };
     let verdict = match conclusion {
         Conclusion::Diverged => run.verdict.clone(),
@@ -112,12 +132,15 @@ fn compare_by_search(variations: Variations<'_>, first: Attempt, runner: Runner<
             run.verdict.clone()
         }
         Conclusion::Undecided(doubt) => {
-            let (reason, remedies) = explain(doubt, case);
+            let (reason, remedies) = explain(doubt, variations);
             matches.parted.extend(remedies);
-            Verdict::Inconclusive(reason.to_owned())
+            Verdict::Inconclusive(reason)
         }
         Conclusion::Vouched(_) => {
-            matches.parted.push("the fix was accepted without a measured failure rate".to_owned());
+            matches.parted.push(
+                "the fix was accepted ".to_owned()
+                    + if recorded.waived.is_empty() { "without a measured failure rate" } else { "without evidence" },
+            );
             if case.protocol.hosted { Verdict::Pass } else { run.verdict.clone() }
         }
         Conclusion::Fixed(_) | Conclusion::Reproduced | Conclusion::OtherFailure | Conclusion::Aborted => {
@@ -134,7 +157,7 @@ fn compare_by_search(variations: Variations<'_>, first: Attempt, runner: Runner<
     let left = (is_own_run && run.digest != recorded.digest).then(|| divergence(subject, recorded, &run));
     let past = past(case, recorded, if is_exact { Faithful::Exactly } else { Faithful::ByMeaning(matches) }, left);
     let replayed = Replayed { verdict, ..describe(subject, &run, deterministic, Some(past)) };
-    Comparison { replayed, run, cause, found, waits }
+    Comparison { replayed, run, cause, found, waits, searched }
 }
 
 /// Compares the replay of a case with its record: programs by their files, and a protocol by its
@@ -275,15 +298,9 @@ mod tests {
             digest: if matches!(known, Known::Exactly) { run.digest } else { !run.digest },
             version: "0.0.0".to_owned(),
             signature: signature.to_owned(),
-            scenario: None,
-            location: None,
-            shrunk_from: None,
-            original: Default::default(),
-            provenance: None,
-            failure_rates: Vec::new(),
-            scenario_digest: None,
             meaning: (!matches!(known, Known::Nothing)).then_some(meaning),
             checkpoints: vec![checkpoint(4, 4), checkpoint(run.coverage.events, 9)],
+            ..CaseRecord::default()
         });
         compare(Runner::UNLIMITED, Subject::own(&scenario), Seed(3), Outputs::NONE).replayed
     }

@@ -1,7 +1,8 @@
 //! Executes the [`Search`] of a case whose run has changed, and describes its result.
 
 use shaketable_reports::{Share, command, counted};
-use shaketable_verdicts::fix::{Case, Conclusion, Doubt, Observation, Search, Tally};
+use shaketable_verdicts::fix::{Case, Conclusion, Doubt, Observation, Search, Tally, Variation};
+use shaketable_verdicts::suite::Test;
 
 use super::evidence::effective_faults;
 use super::unshrunk;
@@ -9,8 +10,12 @@ use super::variations::Variations;
 use crate::execution::repetition::Attempt;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::Runner;
-use crate::output::shell::quoted;
+use crate::output::shell::{quoted, quoted_word};
+use crate::runtime::requests::subject;
 use crate::scenario::Scenario;
+
+/// The most tests that are suggested in the place of a missing one.
+const SHOWN_TESTS: usize = 3;
 
 /// The result of a search.
 pub(super) struct Searched {
@@ -53,7 +58,15 @@ pub(super) fn search(variations: Variations<'_>, mut attempt: Attempt, runner: R
         return self::search(variations, first, runner);
     }
     let of = variations.recorded_faults();
-    let notes = search.tallies().map(describe).collect();
+    let mut notes: Vec<String> = search.tallies().map(describe).collect();
+    if let Some(Tally { variation: Variation::Patterns, runs, .. }) = search.tallies().last()
+        && search.conclusion() == Conclusion::Reproduced
+    {
+        notes.push(format!(
+            "the recorded faults no longer show the failure, but the pattern `{}` does",
+            recorded.patterns[*runs as usize - 1]
+        ));
+    }
     Searched { conclusion: search.conclusion(), attempt, varied, faults: Share { met: acted.min(of), of }, notes }
 }
 
@@ -65,12 +78,29 @@ fn describe(Tally { variation, runs, passes, needed, rate, .. }: &Tally) -> Stri
 }
 
 /// Returns why a search confirms no fix, and the remedies.
-pub(super) fn explain(doubt: Doubt, case: &Scenario) -> (&'static str, Vec<String>) {
+pub(super) fn explain(doubt: Doubt, variations: Variations<'_>) -> (String, Vec<String>) {
+    let case = variations.case;
     let refresh = |options: &str| command(&format!("regress refresh {options}{}", quoted(&case.path)));
+    let accept = format!("to accept the fix without evidence: {}", refresh("--accept diverged "));
+    let test = variations.test().unwrap_or(Test::Whole);
     let (reason, remedy) = match doubt {
-        Doubt::Stopped => return ("the search was stopped", Vec::new()),
+        Doubt::MissingTest => {
+            let successors = variations.present_requests().successors;
+            let mut names = Vec::from_iter(successors.iter().take(SHOWN_TESTS).map(|name| quoted_word(name)));
+            names.extend((!(1..=SHOWN_TESTS).contains(&successors.len())).then(|| "NAME".into()));
+            let rename = |name| format!("if it was renamed: {}", refresh(&format!("--test={name} ")));
+            let renames = names.iter().filter(|_| test != Test::Whole).map(rename);
+            let moved = format!("if the suite has another command now: {}", refresh("--scenario FILE "));
+            let reason = format!("{} is gone, or does not pass without faults", subject(&test));
+            return (reason, renames.chain(successors.is_empty().then_some(moved)).chain([accept]).collect());
+        }
+        Doubt::MissingRequest => {
+            let kinds = Vec::from_iter(variations.request_kinds().iter().map(|kind| format!(" with `{kind}`")));
+            return (format!("{} no longer writes{}", subject(&test), kinds.join(" and")), vec![accept]);
+        }
+        Doubt::Stopped => return ("the search was stopped".to_owned(), Vec::new()),
         Doubt::Refuses => {
-            return ("no variation fails, but all reads or all writes fail even without faults", Vec::new());
+            return ("no variation fails, but all reads or all writes fail even without faults".to_owned(), Vec::new());
         }
         Doubt::Unclear if case.race().is_some() => (
             "no variation fails, but one needs a review, has no verdict, or uses a table that changes while idle",
@@ -80,7 +110,7 @@ pub(super) fn explain(doubt: Doubt, case: &Scenario) -> (&'static str, Vec<Strin
             "the test still fails after a lost response, and also after a refusal, but not with a connection error",
             Some("a new hunt saves that failure for a review".to_owned()),
         ),
-        Doubt::Ineffective => {
+        Doubt::Ineffective | Doubt::Unconfirmed => {
             ("no variation fails, but in too few did the faults, the workload and the check take effect", None)
         }
         Doubt::Unmeasured => (
@@ -92,6 +122,5 @@ pub(super) fn explain(doubt: Doubt, case: &Scenario) -> (&'static str, Vec<Strin
             Some(format!("to measure longer, restore the faulty build and run: {}", refresh("--runs N "))),
         ),
     };
-    let accept = format!("to accept the fix without evidence: {}", refresh("--accept diverged "));
-    (reason, remedy.into_iter().chain([accept]).collect())
+    (reason.to_owned(), remedy.into_iter().chain([accept]).collect())
 }

@@ -16,13 +16,12 @@ use shaketable_sim::rng::Seed;
 use shaketable_sim::time::{Instant, Span};
 use shaketable_sim::world::RUNAWAY;
 use shaketable_verdicts::fix::{self, Batch, Observation, Sampler, Variation};
-use shaketable_verdicts::suite::{Baseline, Test};
 
 use super::timing::{
     DELAY_STEP, MILLION, REACH, extend_fault, fraction, last_end, move_separately, move_together, period,
     postpone_heal, scale, speed_up_network, warp,
 };
-use super::{races, unshrunk};
+use super::unshrunk;
 use crate::execution::audit::Audit;
 use crate::execution::parallel::WorkItem;
 use crate::execution::repetition::Attempt;
@@ -30,8 +29,7 @@ use crate::execution::run_once::Subject;
 use crate::execution::runner::{Runner, unlimited};
 use crate::runtime::executions::Purpose;
 use crate::runtime::provenance::{Aim, SEARCH_SEEDS, targets};
-use crate::runtime::races::RaceTrial;
-use crate::runtime::requests::{RequestReport, RequestSite, SUITE, SuiteCause, selects_request};
+use crate::runtime::requests::{RequestReport, SUITE, SuiteCause, selects_request};
 use crate::runtime::{Cancelled, RunCost};
 use crate::scenario::case_record::CaseRecord;
 use crate::scenario::{Expected, Scenario};
@@ -84,10 +82,10 @@ impl<'a> Variations<'a> {
     pub(super) fn facts(self) -> fix::Case {
         let all = [Variation::Recorded, Variation::Rigid].into_iter().chain(Variation::MEASURED);
         let variations: Vec<Variation> = all.filter(|variation| self.applies(*variation)).collect();
-        let at_writes = variations.iter().filter(|variation| self.case.is_request_trial() && variation.visits_sites());
-        let writes = at_writes.map(|&variation| unlimited(self.writes(variation, self.seed(0), Runner::UNLIMITED)));
-        let holds = unlimited(self.race_trials(self.seed(0), Runner::UNLIMITED)).len();
-        let sites = writes.map(|writes| writes.len()).fold(holds, usize::max) as u64;
+        let present = self.present_requests();
+        let alone = self.is_alone.then(|| unlimited(self.look_up(Variation::Alone, self.seed(0), Runner::UNLIMITED)));
+        let sites =
+            (present.writes.len() + present.races.len()).max(alone.map_or(0, |alone| alone.writes.len())) as u64;
         fix::Case {
             fragile: variations.iter().copied().filter(|variation| self.depends_on_site(*variation)).collect(),
             variations,
@@ -96,6 +94,9 @@ impl<'a> Variations<'a> {
             effort: self.effort(),
             is_accepted: matches!(self.case.expect.verdict, Expected::Pass),
             is_served: true,
+            patterns: self.recorded.patterns.len() as u64,
+            missing: present.missing,
+            waived: self.recorded.waived.clone(),
         }
     }
 
@@ -117,12 +118,12 @@ impl<'a> Variations<'a> {
             Variation::Scripted => unshrunk::with_workload(self.case, self.recorded).is_some(),
             Variation::Sites => self.fault_at_site().is_some(),
             Variation::Shifted => true,
-            Variation::Alone => false,
+            Variation::Alone | Variation::Patterns => false,
         }
     }
 
     /// Returns whether the recorded failure is an outage or a latency beyond its bound.
-    fn exceeds_bound(self) -> bool {
+    pub(super) fn exceeds_bound(self) -> bool {
         BOUNDS.iter().any(|(_, signature)| *signature == self.recorded.signature)
     }
 
@@ -145,7 +146,7 @@ impl<'a> Variations<'a> {
     }
 
     /// Returns the index of the last fault that was aimed at a crash site.
-    fn fault_at_site(self) -> Option<usize> {
+    pub(super) fn fault_at_site(self) -> Option<usize> {
         let aimed = self.aims.iter().filter(|aim| aim.is_site()).map(|aim| aim.fault);
         aimed.filter(|index| self.case.plan.faults.get(*index).and_then(period).is_some()).max()
     }
@@ -159,11 +160,20 @@ impl<'a> Variations<'a> {
         runner: Runner<'_>,
         watch: &mut dyn FnMut(Scenario, Attempt, Observation),
     ) -> bool {
-        let mut audit = Audit::new([self.case].into_iter().filter(|_| self.shares_startup()));
+        let mut audit = Audit::new([self.case].into_iter().filter(|_| self.is_at_request()));
         while let Some(Batch { variation, rounds }) = sampler.next().filter(|_| !runner.is_over()) {
+            let Ok(patterns) = (variation == Variation::Patterns).then(|| self.patterns(runner)).transpose() else {
+                break;
+            };
             let work = |item: WorkItem| {
                 let round = rounds.start + item.place;
                 let (scenario, seed) = match variation {
+                    Variation::Patterns => {
+                        let name = &self.recorded.patterns[round as usize];
+                        // A fix may have removed its crash site.
+                        let present = patterns.iter().flatten().find(|(present, _)| present == name);
+                        (present.map_or_else(|| self.as_hunted(), |(_, run)| run.clone()), self.seed(0))
+                    }
                     Variation::Sites | Variation::Alone if self.case.is_request_trial() => {
                         self.at_request(variation, round, runner)?
                     }
@@ -192,28 +202,23 @@ impl<'a> Variations<'a> {
         audit.finish(runner.until_interrupt())
     }
 
-    fn shares_startup(self) -> bool {
+    /// Returns whether the case loses one response of a suite, or is a race.
+    pub(super) fn is_at_request(self) -> bool {
         self.case.is_request_trial() || self.case.race().is_some()
-    }
-
-    fn race_trials(self, seed: Seed, runner: Runner<'_>) -> Result<Vec<RaceTrial>, Cancelled> {
-        let trials =
-            |race: RaceTrial| races::present_trials(&self.unshrunk(Variation::Sites), &race.pair, seed, runner);
-        self.case.race().map_or(Ok(Vec::new()), trials)
     }
 
     /// Returns a round of [`Variation::Sites`] for a race. Each seed has all trials of the pair.
     fn at_hold(self, round: u64, runner: Runner<'_>) -> Result<(Scenario, Seed), Cancelled> {
-        let count = self.race_trials(self.seed(0), runner)?.len().max(1) as u64;
+        let count = self.look_up(Variation::Sites, self.seed(0), runner)?.races.len().max(1) as u64;
         let seed = self.seed(round / count);
         // Without a trial, the run confirms nothing.
-        let trials = self.race_trials(seed, runner)?;
+        let trials = self.look_up(Variation::Sites, seed, runner)?.races;
         Ok((self.unshrunk(Variation::Sites).with_race(trials.get((round % count) as usize)), seed))
     }
 
-    fn seed(self, round: u64) -> Seed {
+    pub(super) fn seed(self, round: u64) -> Seed {
         // Seeds that differ only in their low bits share their start-up, and so its snapshot.
-        if self.shares_startup() {
+        if self.is_at_request() {
             return Seed(self.recorded.seed ^ round);
         }
         // Faults name their nodes, so the search needs start-ups that elect different leaders.
@@ -222,7 +227,7 @@ impl<'a> Variations<'a> {
     }
 
     /// Returns the case without the cuts of shrinking that would fail a correct build.
-    fn unshrunk(self, variation: Variation) -> Scenario {
+    pub(super) fn unshrunk(self, variation: Variation) -> Scenario {
         let keeps_script = matches!(variation, Variation::Recorded | Variation::Rigid | Variation::Scripted);
         let generated = unshrunk::with_workload(self.case, self.recorded).filter(|_| !keeps_script);
         let restored = generated.or_else(|| unshrunk::with_bound(self.case, self.recorded));
@@ -308,43 +313,12 @@ impl<'a> Variations<'a> {
         Ok((varied, seed))
     }
 
-    /// Returns the writes of the present build that can affect the recorded test. There are none if
-    /// that test is gone, or does not pass without faults.
-    fn writes(self, variation: Variation, seed: Seed, runner: Runner<'_>) -> Result<Vec<RequestSite>, Cancelled> {
-        let mut calm = self.unshrunk(variation);
-        let after_test = RequestSelector::of(&calm.plan.faults.remove(0).args).and_then(|selector| selector.after_test);
-        let listing = runner.outcome(Subject::own(&calm), seed, Purpose::Variation)?;
-        let Some((start, mut writes)) =
-            RequestReport::of(&listing.diagnosis).and_then(|it| Some((it.baseline.clone()?, it.sites.clone())))
-        else {
-            return Ok(Vec::new());
-        };
-        let (baseline, cause) = (Baseline(&start), self.suite_cause());
-        if cause.as_ref().is_some_and(|cause| !start.passing().contains(&cause.test)) {
-            return Ok(Vec::new());
-        }
-        writes.retain(|write| {
-            let tests = baseline.tests_after(write.after_test.as_deref().unwrap_or_default());
-            match &cause {
-                Some(SuiteCause { test: test @ Test::Named(_), is_indirect: false, .. }) => {
-                    tests.iter().any(|own| own.has_name_of(test))
-                }
-                Some(SuiteCause { test, .. }) => {
-                    write.after_test == after_test || tests.iter().any(|own| baseline.rank(own) <= baseline.rank(test))
-                }
-                // A service has failed, so the case names no test.
-                None => after_test.is_none() || write.after_test == after_test,
-            }
-        });
-        Ok(writes)
-    }
-
-    /// Returns a round of [`Variation::Sites`] for a suite. It takes each of those writes in turn.
+    /// Returns a round of [`Variation::Sites`] for a suite. It takes each of its writes in turn.
     fn at_request(self, variation: Variation, round: u64, runner: Runner<'_>) -> Result<(Scenario, Seed), Cancelled> {
         let seed = self.seed(round / ROUNDS_PER_LISTING);
         let mut varied = self.unshrunk(variation);
         let recorded = varied.plan.faults.remove(0);
-        let sites = self.writes(variation, seed, runner)?;
+        let sites = self.look_up(variation, seed, runner)?.writes;
         // Without a site, the run lacks its fault, and so confirms nothing.
         let fault = sites.get(round as usize % sites.len().max(1)).and_then(|site| varied.lost_response(site));
         varied.plan.faults.extend(fault.map(|fault| PlannedFault { kind: recorded.kind, ..fault }));

@@ -110,7 +110,6 @@ pub(super) fn ci(args: &CiArgs, look: &Look, tables: Tables) -> io::Result<Exit>
         Ok(scenarios) => scenarios,
         Err(trouble) => return Ok(refuse(&trouble)),
     };
-    scenarios.iter().for_each(|case| case.warn_of_changed_origin(&tables));
     let began = Instant::now();
     let threads = threads(args.jobs);
     let pace = move || Pace { elapsed: elapsed(began), threads: threads.get() as u64 };

@@ -88,6 +88,7 @@ pub(super) fn demo(args: &Demo, look: &Look, tables: &Tables) -> io::Result<Exit
             let which = Which { seed: None, strategy: Strategy::File };
             let page = args.out.join("demo.html");
             let args = Replay {
+                stored: false,
                 full: false,
                 junit: Default::default(),
                 path: smallest,

@@ -27,8 +27,9 @@ use crate::input::project::REGRESSIONS;
 use crate::output::junit::Junit;
 use crate::output::terminal::{print, stderr_style, stdout_style, tell};
 use crate::scenario::Scenario;
-use crate::scenario::files::read;
-use crate::scenario::tables::Tables;
+use crate::scenario::files::{LoadError, find, read};
+use crate::scenario::origin::{CaseSettings, load_with_origin, note_stored_copies};
+use crate::scenario::tables::{Embedded, Tables};
 use crate::sweep::case_store::Cases;
 
 #[derive(Subcommand, Debug)]
@@ -57,6 +58,9 @@ pub(crate) enum Regress {
         dir: PathBuf,
 
         #[command(flatten)]
+        images: Images,
+
+        #[command(flatten)]
         measurement: Measurement,
 
         #[command(flatten)]
@@ -83,6 +87,9 @@ pub(crate) enum Regress {
         jobs: Option<NonZeroUsize>,
 
         #[command(flatten)]
+        images: Images,
+
+        #[command(flatten)]
         junit: Junit,
 
         /// Output format
@@ -100,12 +107,45 @@ pub(crate) enum Regress {
         #[arg(long, value_enum, value_name = "WHAT")]
         accept: Option<Accepted>,
 
+        /// Take the settings from this scenario or Compose file from now on
+        #[arg(long, value_name = "FILE")]
+        scenario: Option<PathBuf>,
+
+        /// New name of the test that one case belongs to
+        #[arg(long, value_name = "NAME")]
+        test: Option<String>,
+
+        #[command(flatten)]
+        images: Images,
+
         #[command(flatten)]
         measurement: Measurement,
 
         #[command(flatten)]
         output: OutputFormat,
     },
+}
+
+impl Regress {
+    /// Returns the files and directories whose images `--build` asks for.
+    pub(super) fn inputs_to_build(&self) -> Option<&[PathBuf]> {
+        match self {
+            Regress::Add { case: file, images, .. } | Regress::Refresh { scenario: Some(file), images, .. } => {
+                images.build.then_some(std::slice::from_ref(file))
+            }
+            Regress::Run { paths, images, .. } | Regress::Refresh { paths, images, .. } => {
+                images.build.then(|| paths.paths())
+            }
+            Regress::List { .. } => None,
+        }
+    }
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct Images {
+    /// First build the services' images, and pull the missing ones, with Docker or Podman
+    #[arg(long)]
+    build: bool,
 }
 
 #[derive(Args, Debug)]
@@ -149,10 +189,8 @@ pub(crate) enum Accepted {
 /// If the results cannot be printed.
 pub(super) fn regress(what: &Regress, look: &Look, tables: &Tables) -> io::Result<Exit> {
     let color = stderr_style(look.color) == Style::Color;
-    let read = |paths: &Selected| {
-        read_cases(paths.paths(), tables, color)
-            .inspect(|cases| cases.iter().for_each(|case| case.warn_of_changed_origin(tables)))
-    };
+    let tables = &Tables { case_settings: CaseSettings::Present, ..*tables };
+    let read = |paths: &Selected| read_cases(paths.paths(), tables, color);
     let done = match what {
         Regress::Add { case, which, name, dir, measurement, output, .. } => {
             let added = read_case(case, which, tables, color)
@@ -160,14 +198,35 @@ pub(super) fn regress(what: &Regress, look: &Look, tables: &Tables) -> io::Resul
             return report_addition(added, name.as_deref(), *output);
         }
         Regress::List { paths, format } => read(paths).map(|cases| list(&cases, *format, look)),
-        Regress::Run { paths, jobs, junit, format } => {
+        Regress::Run { paths, jobs, junit, format, .. } => {
             read(paths).map(|cases| replay(&cases, threads(*jobs), junit, *format, look))
         }
-        Regress::Refresh { paths, accept, measurement, output } => {
-            read(paths).map(|cases| refresh(&cases, *accept, measurement.runs, *output, tables))
+        Regress::Refresh { paths, accept, scenario, test, measurement, output, .. } => {
+            let cases =
+                scenario.as_ref().map_or_else(|| read(paths), |origin| read_with_origin(paths, origin, tables, color));
+            cases
+                .and_then(|cases| with_test(cases, test.as_deref()))
+                .map(|cases| refresh(&cases, *accept, measurement.runs, *output, tables))
         }
     };
     done.unwrap_or_else(|trouble| Ok(refuse(&trouble)))
+}
+
+fn read_with_origin(paths: &Selected, origin: &Path, tables: &Tables, color: bool) -> Result<Vec<Scenario>, LoadError> {
+    let (files, wrong) = find(paths.paths(), &Tables { carried: Embedded::None, ..*tables })?;
+    if !wrong.is_empty() {
+        return Err(wrong.concat().into());
+    }
+    files.iter().map(|file| Ok(load_with_origin(file, origin, tables, color)?)).collect()
+}
+
+fn with_test(mut cases: Vec<Scenario>, test: Option<&str>) -> Result<Vec<Scenario>, LoadError> {
+    match (test, &mut cases[..]) {
+        (None, _) => {}
+        (Some(name), [case]) => regress::rename_test(case, name)?,
+        (Some(_), _) => return Err("error: `--test` applies to one case: name its file\n".to_owned().into()),
+    }
+    Ok(cases)
 }
 
 fn list(cases: &[Scenario], format: Format, look: &Look) -> io::Result<Exit> {
@@ -209,7 +268,7 @@ fn read_case(path: &Path, which: &Which, tables: &Tables, color: bool) -> Result
     if case.recorded.is_none() {
         return Err(format!("error: {} is not a saved case: pass `--seed N`\n", case.path.display()));
     }
-    case.warn_of_changed_origin(tables);
+    note_stored_copies(std::slice::from_ref(&case));
     Ok(case)
 }
 

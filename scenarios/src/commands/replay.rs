@@ -36,6 +36,7 @@ use crate::registry::AnyService;
 use crate::runtime::story;
 use crate::scenario::Scenario;
 use crate::scenario::files::read;
+use crate::scenario::origin::{CaseSettings, note_stored_copies};
 use crate::scenario::tables::Tables;
 use crate::sweep::case_store::Cases;
 use crate::sweep::judge_pass;
@@ -57,6 +58,10 @@ pub(crate) struct Replay {
 
     #[command(flatten)]
     pub(crate) which: Which,
+
+    /// Use the settings that a regression case has stored, and not those of its present scenario
+    #[arg(long, conflicts_with = "build")]
+    pub(crate) stored: bool,
 
     /// Show all steps of a violation, the states of the nodes, and the whole timeline
     #[arg(long)]
@@ -100,7 +105,11 @@ pub(crate) struct Replay {
 /// If the report cannot be printed.
 pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<Exit> {
     let color = stderr_style(look.color) == Style::Color;
+    let tables = &if args.stored { Tables { case_settings: CaseSettings::Stored, ..*tables } } else { *tables };
     let (scenario, seed, traced_digest) = match open(args, tables, color) {
+        Ok((Scenario { recorded: None, .. }, ..)) if args.stored => {
+            return Ok(wrong("error: `--stored` needs a saved case\n"));
+        }
         Ok(opened) => opened,
         Err(why) => return Ok(wrong(&why)),
     };
@@ -110,7 +119,8 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
     }
     streams::mute_repetitions();
     scenario.warn_of_changed_origin(tables);
-    let Comparison { replayed: mut result, run, cause, found, waits } =
+    note_stored_copies(std::slice::from_ref(&scenario));
+    let Comparison { replayed: mut result, run, cause, found, waits, .. } =
         compare(Runner::on_all_cores(), subject, Seed(seed), Outputs::TRACE);
     let (subject, seed) = (Subject { scenario: found.as_ref().unwrap_or(&scenario), ..subject }, run.seed.0);
     if result.wavering.is_none() && subject.varies(&run) {

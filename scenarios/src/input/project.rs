@@ -18,29 +18,42 @@ pub(crate) fn is_origin(path: &Path) -> bool {
     path.is_file() && !fs::read(path).is_ok_and(is_case)
 }
 
-/// Returns the directory that has or had the origin of a case in the directory `own`. `location` is
-/// the path from the project's root to the directory that the case was added to.
-#[cfg(feature = "programs")]
-pub(crate) fn origin_directory(own: &Path, origin: &Path, location: Option<&str>, is_output: bool) -> Option<PathBuf> {
+/// Returns the directory from which the origin of a case in the directory `own` is named.
+/// `location` is the path from there to the directory that the case was added to.
+pub(crate) fn root_of<'a>(own: &'a Path, origin: &Path, location: Option<&str>, is_output: bool) -> Option<&'a Path> {
     let root_above = |location: &str| {
         own.ancestors().nth(Path::new(location).components().count()).filter(|_| own.ends_with(location))
     };
     let located = location.and_then(root_above);
     // The origin is the better guide for a case that has been moved. But a file in an output
     // directory may be that of an enclosing project.
-    let root = (located.filter(|_| is_output))
+    (located.filter(|_| is_output))
         .or_else(|| own.ancestors().chain([Path::new(".")]).find(|root| is_origin(&root.join(origin))))
         .or(located)
         // Older cases have no location.
-        .or_else(|| root_above(REGRESSIONS))?;
-    root.join(origin).parent().map(Path::to_owned)
+        .or_else(|| root_above(REGRESSIONS))
+}
+
+/// Returns whether a file is documentation or a saved case, or a directory with nothing else. Such
+/// a file is part of the tested system only if a program is seen to read it.
+#[cfg(feature = "programs")]
+pub(crate) fn is_inert(path: &Path) -> bool {
+    match path.extension().and_then(|extension| extension.to_str()) {
+        Some("md" | "rst" | "adoc") => path.is_file(),
+        Some("toml") => path.is_file() && !is_origin(path),
+        _ if path.ends_with("README") || path.ends_with("README.txt") => path.is_file(),
+        _ => {
+            let mut entries = fs::read_dir(path).into_iter().flatten().flatten().peekable();
+            entries.peek().is_some() && !path.is_symlink() && entries.all(|entry| is_inert(&entry.path()))
+        }
+    }
 }
 
 /// Joins a path to a directory that need not exist. The kernel cannot resolve `..` from there.
 #[cfg(feature = "programs")]
 pub(crate) fn join(mut directory: PathBuf, path: &Path) -> PathBuf {
     for component in path.components() {
-        if component == Component::ParentDir && !directory.exists() {
+        if component == Component::ParentDir && directory.file_name().is_some() && !directory.exists() {
             directory.pop();
         } else {
             directory.push(component);

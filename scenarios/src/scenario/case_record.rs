@@ -8,13 +8,14 @@ use shaketable_sim::id::Endpoint;
 use shaketable_sim::param::Value;
 use shaketable_sim::run::{Checkpoint, Run, Sent};
 use shaketable_sim::time::{Instant, Span};
-use shaketable_verdicts::fix::FailureRate;
+use shaketable_verdicts::fix::{Doubt, FailureRate};
 
+use super::origin::{OriginRecord, Standing};
 use crate::registry::AnyService;
 use crate::runtime::provenance::Provenance;
 
 /// The record of the run from which a case was saved.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(crate) struct CaseRecord {
     /// The seed.
     pub(crate) seed: u64,
@@ -31,10 +32,17 @@ pub(crate) struct CaseRecord {
     /// The file of the original scenario, as given on the command line; `None` for cases older than
     /// this key.
     pub(crate) scenario: Option<String>,
-    /// The directory of a regression case of programs, from where `scenario` starts.
+    /// The directory of a regression case, from where `scenario` starts.
     pub(crate) location: Option<String>,
-    /// The digest of that file and those that it includes, if it runs programs.
-    pub(crate) scenario_digest: Option<u64>,
+    pub(crate) origin: OriginRecord,
+    /// The loader sets this. It is not stored.
+    pub(crate) standing: Standing,
+    /// The test that has sent the request of a crash or a race.
+    pub(crate) test: Option<String>,
+    /// The names of the patterns that had the failure too.
+    pub(crate) patterns: Vec<String>,
+    /// The doubts despite which the user has accepted the fix.
+    pub(crate) waived: Vec<Doubt>,
     /// The digest of the run from which this one was shrunk, if it was.
     pub(crate) shrunk_from: Option<u64>,
     pub(crate) original: Original,
@@ -97,17 +105,9 @@ impl CaseRecord {
             digest: run.digest,
             version: env!("CARGO_PKG_VERSION").to_owned(),
             signature,
-            cause: None,
-            has_minimal_faults: false,
-            scenario: None,
-            location: None,
-            shrunk_from: None,
-            original: Original::default(),
-            provenance: None,
-            failure_rates: Vec::new(),
-            scenario_digest: None,
             meaning: Some(Meaning { acted: faults.iter().map(Acted::of).collect(), messages: traffic(run) }),
             checkpoints: run.checkpoints.clone(),
+            ..CaseRecord::default()
         }
     }
 
@@ -121,6 +121,13 @@ impl CaseRecord {
         }
         if !self.failure_rates.is_empty() {
             list(text, "failure-rates", &self.failure_rates);
+        }
+        let waived = Vec::from_iter(self.waived.iter().filter_map(|doubt| doubt.name()).map(str::to_owned));
+        let settings = self.origin.fingerprint.lines();
+        for (key, lines) in [("patterns", &self.patterns), ("waived", &waived), ("scenario-settings", &settings)] {
+            if !lines.is_empty() {
+                list(text, key, lines);
+            }
         }
         if let Some(provenance) = &self.provenance {
             list(text, "files", &provenance.files);

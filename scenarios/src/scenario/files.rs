@@ -15,7 +15,8 @@ use crate::input::project::REGRESSIONS;
 use crate::input::selection::Selection;
 use crate::output::terminal::tell_once;
 use crate::scenario::Scenario;
-use crate::scenario::load::{included_files, is_compose, is_saved_case, load};
+use crate::scenario::load::{included_files, is_compose, is_saved_case};
+use crate::scenario::origin::{CaseSettings, load_case, note_stored_copies};
 use crate::scenario::tables::{Embedded, Tables};
 
 /// Why no scenario was loaded.
@@ -51,6 +52,7 @@ pub(crate) fn read_all(paths: &[PathBuf], tables: &Tables, color: bool) -> Resul
             Err(error) => wrong.push(error),
         }
     }
+    note_stored_copies(&scenarios);
     if wrong.is_empty() { Ok(scenarios) } else { Err(LoadError::Wrong(wrong.join("\n"))) }
 }
 
@@ -64,7 +66,7 @@ pub(crate) fn read_own(paths: &[PathBuf], tables: &Tables, color: bool) -> Resul
              root of your project\n",
             path.display()
         ))),
-        None => read_all(paths, tables, color),
+        None => read_all(paths, &Tables { case_settings: CaseSettings::Present, ..*tables }, color),
     }
 }
 
@@ -79,6 +81,11 @@ fn is_example(path: &Path, tables: &Tables) -> bool {
 /// # Errors
 /// If the file cannot be read, or is invalid: all mistakes at once.
 pub(crate) fn read(path: &Path, tables: &Tables, color: bool) -> Result<Scenario, String> {
+    load_case(path, &read_or_embedded(path, tables)?, tables, color)
+}
+
+/// Returns the text of a file, or of the embedded scenario that stands in for it.
+pub(super) fn read_or_embedded(path: &Path, tables: &Tables) -> Result<String, String> {
     let file = &Selection::of(path).file;
     let candidates = if file.exists() { &[] } else { tables.carried.get() };
     let carried = candidates.iter().find(|(name, _)| Path::new(name) == without_dot(file));
@@ -89,7 +96,7 @@ pub(crate) fn read(path: &Path, tables: &Tables, color: bool) -> Result<Scenario
     if carried.is_some() && file != path && is_saved_case(&text) {
         return Err(format!("error: {} is a saved case, which keeps the values of its run\n", file.display()));
     }
-    load(path, &text, tables).map_err(|wrong| wrong.render(color))
+    Ok(text)
 }
 
 /// Returns scenario files together with the Compose files and environment files that they read.

@@ -6,7 +6,7 @@ pub(crate) mod checks;
 pub(crate) mod describe;
 pub(crate) mod files;
 pub(crate) mod load;
-mod origin;
+pub(crate) mod origin;
 pub(crate) mod render;
 pub(crate) mod schema;
 mod strategy;
@@ -14,6 +14,7 @@ pub(crate) mod tables;
 
 use std::ops::Range;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
@@ -38,8 +39,8 @@ pub(crate) struct Scenario {
     pub(crate) path: PathBuf,
     /// The file's text, followed by any Compose services with their secrets.
     pub(crate) text: String,
-    /// The digest of the file and those that it includes, unless the scenario is generated.
-    pub(crate) source_digest: Option<u64>,
+    /// Its state when it was loaded, unless it is a saved case.
+    pub(crate) source: Option<Arc<origin::Source>>,
     /// The first paragraph of the file's opening comment.
     pub(crate) doc: String,
     /// The protocol that runs.

@@ -13,6 +13,7 @@ use shaketable_sim::protocol::internal::HOSTED_FAULTS;
 use shaketable_sim::run::Coverage;
 use shaketable_sim::swarm::SWARM;
 
+use super::origin::CaseSettings;
 use crate::programs::keys::optional;
 use crate::registry::{ProtocolType, WorkloadType, shipped_workloads};
 
@@ -59,6 +60,7 @@ pub(crate) struct Tables {
     /// Whether the services of a scenario are executed after it is loaded, to discover their roles.
     #[cfg_attr(not(feature = "programs"), allow(dead_code))]
     pub(crate) needs_discovery: bool,
+    pub(crate) case_settings: CaseSettings,
 }
 
 impl Tables {
@@ -79,6 +81,7 @@ impl Tables {
             shipped: 0,
             needs_client: true,
             needs_discovery: true,
+            case_settings: CaseSettings::ByKind,
         }
     }
 
@@ -338,8 +341,13 @@ static RECORDED: &[Param] = &[
         Shape::Names,
         "how often variations failed with the bug, each as \"VARIATION FAILURES of RUNS\"",
     ),
-    optional("location", Shape::Text, "the directory of a regression case of programs, relative to its project"),
-    optional("scenario-digest", Shape::Text, "the digest of the original scenario of programs, to detect changes"),
+    optional("location", Shape::Text, "the directory of a regression case, relative to its project"),
+    optional("scenario-digest", Shape::Text, "unused; earlier releases wrote it"),
+    optional("scenario-settings", Shape::Names, "hashes of the original scenario's values, to merge its changes"),
+    optional("scenario-text", Shape::Text, "the original scenario, if a command such as `test` has generated it"),
+    optional("test", Shape::Text, "the test that sent the request of a crash or a race"),
+    optional("patterns", Shape::Names, "the fault patterns that had this failure too; a fix must pass them"),
+    optional("waived", Shape::Names, "the doubts despite which `--accept diverged` has accepted the fix"),
     optional("files", Shape::Names, "the host files that programs read, each as \"SHA256  PATH\""),
     Param {
         name: "acted",

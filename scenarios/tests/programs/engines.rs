@@ -211,3 +211,28 @@ services:
     ];
     assert_eq!(calls.lines().collect::<Vec<_>>(), expected);
 }
+
+#[test]
+fn a_case_never_holds_on_an_image_that_is_older_than_its_sources() {
+    let host = Host::new("stale", "services: {app: {build: .}}");
+    host.shell("mkdir src; touch src/app.c src/notes.log src/README.md; echo 'COPY src /' >Dockerfile; echo '**/*.log' >.dockerignore");
+    host.rebuild(1);
+    host.expect("regress add compose.yaml --seed=0 --runs=0 --name=case", &[], 0);
+    assert_contains(&host.expect("regress run", &[], 0), &["-app` is of unknown age"]);
+    file(&host.0, "idle.c", "#include <unistd.h>\nint main(void) { pause(); }");
+    compile(host.0.join("idle.c"), &["-w", "-static", "-s"], &host.0.join("idle"));
+    host.shell(
+        "mv idle base/app; tar -cf base.tar -C base .; sed -i 's/search-seeds = 20/search-seeds = 1/' scenarios/*/*",
+    );
+    host.rebuild(2);
+    host.expect("regress refresh --build --accept=diverged", &[], 0);
+    host.shell("echo new | tee src/notes.log src/README.md unused");
+    assert!(!host.expect("regress run", &[], 0).contains("image"));
+    host.shell("echo new >src/app.c; rm calls");
+    for (command, code) in [("regress run", 3), ("ci", 3), ("regress refresh --accept=diverged", 2)] {
+        assert_contains(&host.expect(command, &[], code), &["-app` is older than src/app.c"]);
+    }
+    host.shell("cp scenarios/regressions/case.toml scenarios/regressions/twin.toml");
+    host.expect("ci --build", &[], 0);
+    assert_eq!(host.shell("grep -c '^build ' calls"), "1\n");
+}

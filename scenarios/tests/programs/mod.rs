@@ -9,6 +9,7 @@ mod binds;
 mod branches;
 mod changed_files;
 mod clock_stalls;
+pub(crate) mod commits;
 pub(crate) mod compiler;
 mod compose;
 mod compose_files;

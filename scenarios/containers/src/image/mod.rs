@@ -14,6 +14,7 @@ mod layer;
 mod lookup;
 mod platform;
 mod reference;
+mod sources;
 mod store;
 mod stream;
 #[cfg(test)]
@@ -30,6 +31,7 @@ pub use cache::Cache;
 pub use config::{Config, Healthcheck};
 pub use engine::{Build, Engine};
 pub use lookup::{has_images, load, on_disk};
+pub use sources::{Freshness, Sources};
 pub use tree::resolve;
 pub use user::{Accounts, User};
 

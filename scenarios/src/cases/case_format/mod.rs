@@ -130,7 +130,7 @@ fn record(scenario: &Scenario, run: &Run<AnyService>, Observed { cause, provenan
     CaseRecord {
         cause,
         scenario: Some(scenario.origin()),
-        scenario_digest: scenario.origin_digest(),
+        origin: scenario.origin_record(),
         original: scenario.recorded.as_ref().map(|recorded| recorded.original).unwrap_or_default(),
         provenance,
         ..CaseRecord::of(run, signature, &run.applied)
@@ -167,8 +167,11 @@ pub(crate) fn expect_and_recorded(case: &Scenario, expects: Expects, recorded: &
     if let Some(location) = &recorded.location {
         args.set("location", Value::Text(location.clone()));
     }
-    if let Some(digest) = recorded.scenario_digest {
-        args.set("scenario-digest", Value::Text(format!("{digest:016x}")));
+    if let Some(text) = &recorded.origin.text {
+        args.set("scenario-text", Value::Text(text.clone()));
+    }
+    if let Some(test) = &recorded.test {
+        args.set("test", Value::Text(test.clone()));
     }
     if let Some(cause) = &recorded.cause {
         args.set("cause", Value::Text(cause.clone()));

@@ -20,6 +20,7 @@ use crate::registry::AnyService;
 use crate::scenario::case_record::CaseRecord;
 use crate::scenario::files::{LoadError, read_all};
 use crate::scenario::load::load;
+use crate::scenario::origin::location_of;
 use crate::scenario::tables::Tables;
 use crate::scenario::{Expected, Scenario};
 use crate::sweep::case_store::slug;
@@ -74,12 +75,13 @@ pub(crate) fn add(
     let old = &CaseRecord { seed: run.seed.0, cause, ..old.clone() };
     let (kept, run) = reduce(found.as_ref().unwrap_or(case), old)
         .ok_or_else(|| format!("error: {path} does not fail reproducibly\n"))?;
-    let (origin, location) = kept.location_of(folder).unzip();
+    let (origin, location) = location_of(&kept.origin(), folder).unzip();
     let mut new = CaseRecord {
         cause: old.cause.clone(),
         has_minimal_faults: case.has_minimal_faults(&run),
         scenario: old.scenario.clone().map(|recorded| origin.unwrap_or(recorded)),
-        scenario_digest: old.scenario_digest,
+        origin: old.origin.clone(),
+        standing: old.standing.clone(),
         shrunk_from: old.shrunk_from,
         original: old.original,
         location,
@@ -97,7 +99,7 @@ pub(crate) fn add(
     if stem.is_empty() {
         return Err("error: the name must contain an ASCII letter or digit\n".to_owned());
     }
-    new.failure_rates = measure(&kept, &new, runs);
+    measure(&kept, &mut new, runs);
     let text = render_kept(&kept, &run.applied, Expects::Violation, &new);
     let back = load(&folder.join(&stem), &text, tables)
         .map_err(|wrong| format!("error: the generated case does not load:\n{}", wrong.render(false)))?;

@@ -3,6 +3,7 @@
 //! - A regression case is a scenario file that states every value. It has the seed, the record of
 //!   its run, and the expected outcome: the violation while the bug exists, a pass once it is
 //!   repaired.
+//! - It is loaded with the present settings of its origin.
 //! - The folder of regression cases is part of a project. `shaketable-out/cases` only holds what
 //!   sweeps have found.
 //! - `shaketable run` judges a case as [`replay_all`] does. It also runs the correct protocol with
@@ -36,7 +37,7 @@ mod add;
 mod refresh;
 
 pub(crate) use add::{Added, add};
-pub(crate) use refresh::{Accept, Renewed, refresh};
+pub(crate) use refresh::{Accept, Renewed, refresh, rename_test};
 
 /// Reads saved cases.
 ///

@@ -5,20 +5,24 @@ use shaketable_sim::faults::{InjectedFault, PlannedFault, Start};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
 use shaketable_sim::time::Instant;
-use shaketable_verdicts::fix::can_confirm_fix;
+use shaketable_verdicts::fix::{Conclusion, can_confirm_fix};
+use shaketable_verdicts::suite::Test;
 
 use super::{quoted, recorded};
 use crate::cases::case_format::{expect_and_recorded, render_kept};
 use crate::cases::matching::struck;
 use crate::cases::measure::measure;
 use crate::cases::replay::{Comparison, compare};
+use crate::cases::variations::Variations;
 use crate::execution::run_once::Subject;
 use crate::execution::runner::{Outputs, Runner, unlimited};
 use crate::output::atomic_file::write_atomic;
 use crate::registry::AnyService;
 use crate::runtime::provenance::Provenance;
+use crate::runtime::requests::subject;
 use crate::scenario::Scenario;
 use crate::scenario::case_record::CaseRecord;
+use crate::scenario::files::read_text;
 use crate::scenario::load::load;
 use crate::scenario::tables::Tables;
 
@@ -58,8 +62,11 @@ pub(crate) fn refresh(
     tables: &Tables,
 ) -> Result<(Case, Renewed), String> {
     let old = recorded(case);
+    if let Some(reason) = &old.standing.stale_image {
+        return Err(format!("error: cannot refresh {}: {reason}\n", case.path.display()));
+    }
     let subject = Subject { scenario: case, side: Side::Own };
-    let Comparison { replayed, run, cause, found, .. } =
+    let Comparison { replayed, run, cause, found, searched, .. } =
         compare(Runner::on_all_cores(), subject, Seed(old.seed), Outputs::PROVENANCE);
     let judged = Case { replayed, path: quoted(&case.path) };
     let Some(expects) = expects(&judged, &run, accept) else { return Ok((judged, Renewed::Refused)) };
@@ -79,7 +86,12 @@ pub(crate) fn refresh(
         has_minimal_faults: case.has_minimal_faults(&run) || (expects == Expects::Pass && old.has_minimal_faults),
         cause: cause.or_else(|| old.cause.clone()),
         scenario: old.scenario.clone(),
-        scenario_digest: case.changed_origin(tables).or(old.scenario_digest),
+        origin: old.origin.clone(),
+        standing: old.standing.clone(),
+        test: old.test.clone(),
+        failure_rates: old.failure_rates.clone(),
+        patterns: old.patterns.clone(),
+        waived: old.waived.clone(),
         shrunk_from: old.shrunk_from,
         original: old.original,
         location: old.location.clone(),
@@ -93,24 +105,24 @@ pub(crate) fn refresh(
         let idle = new.acted.iter_mut().zip(&old.acted).filter(|(new, _)| new.times == 0);
         idle.for_each(|(new, old)| new.times = old.times);
     }
-    new.failure_rates = match expects {
-        Expects::Violation if is_new_failure || !can_confirm_fix(&old.failure_rates) => {
-            measure(found.as_ref().unwrap_or(case), &new, runs)
+    match (expects, searched) {
+        (Expects::Violation, _) if is_new_failure || runs > Some(0) || !can_confirm_fix(&old.failure_rates) => {
+            measure(found.as_ref().unwrap_or(case), &mut new, runs);
         }
-        // The user accepts a fix that these rates cannot confirm, now or later.
-        Expects::Pass if matches!(judged.replayed.judgement(), Judgement::Undecided | Judgement::Diverged) => {
-            Vec::new()
-        }
-        _ => old.failure_rates.clone(),
-    };
+        (Expects::Pass, Some(Conclusion::Undecided(doubt))) => new.waived.push(doubt),
+        (Expects::Pass, Some(Conclusion::Fixed(_))) => new.waived.clear(),
+        _ => {}
+    }
     let text = (found.map(|found| render_kept(&found, &faults, expects, &new)))
         .or_else(|| replace_record(&case.text, &expect_and_recorded(case, expects, &new)))
         .ok_or_else(|| {
             format!("error: {} does not end with the tables [expect] and [recorded]\n", case.path.display())
         })?;
-    if text == case.text {
+    // The case's text already has the changes of its origin.
+    if text == read_text(&case.path).unwrap_or_else(|_| case.text.clone()) {
         return Ok((judged, Renewed::Same));
     }
+    case.warn_of_stored_variables();
     let back = load(&case.path, &text, tables)
         .map_err(|wrong| format!("error: the generated case does not load:\n{}", wrong.render(false)))?;
     if (Subject { scenario: &back, side: Side::Own }).run(run.seed, None).digest != run.digest {
@@ -119,6 +131,23 @@ pub(crate) fn refresh(
     write_atomic(&case.path, &text)
         .map_err(|error| format!("error: cannot write {}: {error}\n", case.path.display()))?;
     Ok((judged, if was == Some(expects) { Renewed::Updated } else { Renewed::Closed }))
+}
+
+/// Gives the test of a case another name, for a refresh.
+///
+/// # Errors
+/// If the case has no test.
+pub(crate) fn rename_test(case: &mut Scenario, name: &str) -> Result<(), String> {
+    let old = Variations::of(case, recorded(case)).and_then(Variations::test);
+    let old = old.ok_or_else(|| format!("error: `--test`: {} records no test of a suite\n", case.path.display()))?;
+    let record = case.recorded.as_mut().expect("a case has a record");
+    match (&mut record.test, &mut record.cause) {
+        (None, Some(cause)) => *cause = cause.replacen(&subject(&old), &subject(&Test::Named(name.to_owned())), 1),
+        (test, _) => *test = Some(name.to_owned()),
+    }
+    // Only a search shows whether there is such a test.
+    record.standing.changed.push("the name of the test".to_owned());
+    Ok(())
 }
 
 /// Returns the outcome to expect from now on, or `None` if the case must stay as it is.

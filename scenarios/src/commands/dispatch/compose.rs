@@ -50,6 +50,15 @@ pub(super) fn select(cli: &mut Cli, tables: &Tables) -> Result<(), String> {
         Command::Inspect(args) => selector.single(&mut args.path, &args.compose),
         Command::Metrics(args) => selector.single(&mut args.path, &args.compose),
         Command::Blame(args) => selector.single(&mut args.path, &args.compose),
+        Command::Regress { what } => match what.inputs_to_build() {
+            Some(paths) => {
+                let mut files = Vec::from_iter(paths.iter().flat_map(|path| selector.scenarios_in(path)));
+                // The command reports that it has no cases.
+                let options = ComposeOptions { build: !files.is_empty(), ..ComposeOptions::default() };
+                selector.each(files.iter_mut().collect(), &options)
+            }
+            None => Ok(()),
+        },
         Command::Diff(args) => {
             selector.each([&mut args.one].into_iter().chain(&mut args.other).collect(), &args.compose)
         }
@@ -175,13 +184,21 @@ impl Selector<'_> {
             {
                 Selection { file: path.clone(), options: options.clone() }
             } else {
+                // No other option applies to a case.
+                #[cfg(feature = "programs")]
+                if options.build && is_saved_case(&text(path)) {
+                    let tables =
+                        &Tables { case_settings: crate::scenario::origin::CaseSettings::Present, ..*self.tables };
+                    let has_images = crate::scenario::load::build_images(&Selection::of(path), &text(path), tables)?;
+                    is_used |= has_images && !ComposeOptions { build: false, ..options.clone() }.is_given();
+                }
                 continue;
             };
             #[cfg(feature = "programs")]
             if options.build
                 && let Ok(text) = files::read_text(&selection.file)
             {
-                crate::scenario::load::build_images(&selection, &text)?;
+                crate::scenario::load::build_images(&selection, &text, self.tables)?;
             }
             is_used = true;
             *path = selection.name();
@@ -191,6 +208,11 @@ impl Selector<'_> {
                         help: a saved case or a trace keeps the values of its run; with `--bin`, use \
                         `--time-limit`, or save the output of `--print-scenario`\n"
                 .into());
+        }
+        if !is_used && *options == (ComposeOptions { build: true, ..ComposeOptions::default() }) {
+            return Err(
+                "error: `--build` needs a Compose file, a scenario with `compose`, or a case with images\n".into()
+            );
         }
         if options.is_given() && !is_used {
             return Err("error: the Compose options need a Compose file, or a scenario with `compose`\n  \

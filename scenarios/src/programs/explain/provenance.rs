@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use shaketable_guest::{AccessKind, Observe};
 
 use super::aims::AimFinder;
-use crate::programs::machine::inputs::{Input, MISSING, copies, hashes, images};
+use crate::input::project::is_inert;
+use crate::programs::machine::inputs::{Input, MISSING, copied_code, hashes, images};
 use crate::programs::machine::observer::{Event, observe};
 use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::Program;
@@ -25,6 +26,11 @@ pub(in crate::programs) fn find(program: &Program, rerun: Rerun<'_>) -> Provenan
     let mut aims = AimFinder::default();
     let mut watch = |event: Event| {
         for (machine, input) in &event.inputs {
+            // Test runners examine every file of a project.
+            let is_examined = input.kind == AccessKind::Status && input.is_in_project();
+            if is_examined && input.on_host(program).is_some_and(|file| is_inert(&file)) {
+                continue;
+            }
             // Older cases record only contents, and must still match an unchanged system.
             if input.kind == AccessKind::Content || program.model.has(Feature::LookupsInProvenance) {
                 let shown = Input { group: input.group.as_ref().map(|_| machine.clone()), ..input.clone() };
@@ -35,7 +41,7 @@ pub(in crate::programs) fn find(program: &Program, rerun: Rerun<'_>) -> Provenan
     };
     observe(Observe { files: true, ..Observe::default() }, &mut watch, rerun);
 
-    let mut listed = [images(program), copies(program)].concat();
+    let mut listed = [images(program), copied_code(program)].concat();
     let mut others = String::new();
     let mut lookups = String::new();
     for (input, (hash, is_notable)) in files {

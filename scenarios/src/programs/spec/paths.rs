@@ -61,7 +61,9 @@ impl Paths {
         let origin = origin.map(|origin| Selection::of(origin.as_ref()).file);
         // The scenario of `test` leads back from the output directory to the project.
         let is_output = directory.is_some();
-        let found = origin.and_then(|origin| project::origin_directory(&own, &origin, location, is_output));
+        let found = origin.and_then(|origin| {
+            project::root_of(&own, &origin, location, is_output)?.join(origin).parent().map(Path::to_owned)
+        });
         canonical(&project::join(found.unwrap_or(own), directory.unwrap_or(".").as_ref()))
     }
 

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use shaketable_sim::param::{Args, Value};
 use shaketable_verdicts::races::{Masks, TrialResult};
 
-pub(crate) use plan::{all_trials, trials_of};
+pub(crate) use plan::{all_trials, trials_like};
 
 /// The keys of `[program.test]`.
 pub(crate) const RACE: &str = "race";

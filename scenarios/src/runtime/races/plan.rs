@@ -56,10 +56,16 @@ fn trials(first: &Writer, second: &Writer) -> Vec<RaceTrial> {
     holds.map(|hold| RaceTrial { pair: pair.clone(), hold }).collect()
 }
 
-/// Returns the trials of one pair. It has none if one of its requests is gone, or does not write.
-pub(crate) fn trials_of(pair: &Pair, writers: &[Writer]) -> Vec<RaceTrial> {
-    let find = |name: &Nth| writers.iter().find(|writer| writer.after_test == pair.after_test && writer.name == *name);
-    find(&pair.requests[0]).zip(find(&pair.requests[1])).map_or_else(Vec::new, |(first, second)| trials(first, second))
+/// Returns the trials of the pairs that have the same kinds of requests as this one, in any test.
+pub(crate) fn trials_like(pair: &Pair, writers: &[Writer]) -> Vec<RaceTrial> {
+    let mut all = Vec::new();
+    for (index, first) in writers.iter().enumerate().filter(|(_, first)| first.name.kind == pair.requests[0].kind) {
+        let is_partner =
+            |next: &&Writer| next.after_test == first.after_test && next.name.kind == pair.requests[1].kind;
+        let partners = if pair.is_symmetric() { &writers[index..=index] } else { &writers[index + 1..] };
+        all.extend(partners.iter().filter(is_partner).take(NEIGHBORS).flat_map(|second| trials(first, second)));
+    }
+    all
 }
 
 /// Returns the trials of all conflicting pairs. Each pair has its turn before any has another, and
@@ -116,6 +122,16 @@ mod tests {
     fn each_conflicting_write_and_its_commit_is_held() {
         assert_eq!(planned(&["a.AA.b."]), "00 00:0A1 00:0A2 00:0COMMIT2");
         assert_eq!(planned(&["aaAa"]), "00 00:0A1 00:0a2");
+    }
+
+    #[test]
+    fn a_pair_is_found_by_its_kinds_after_any_test() {
+        let writers = Vec::from_iter(["A", "A"].iter().enumerate().map(writer));
+        let count = |kind: &str, numbers: [u64; 2]| {
+            let requests = numbers.map(|nth| Nth { kind: kind.to_owned(), nth });
+            trials_like(&Pair { after_test: "gone".to_owned(), requests }, &writers).len()
+        };
+        assert_eq!([count("POST /", [7, 7]), count("POST /", [7, 8]), count("PUT /", [0, 0])], [4, 3, 0]);
     }
 
     #[test]

@@ -8,7 +8,7 @@ use shaketable_sim::plan::Plan;
 use shaketable_sim::plan::guarantee::LEADER_STABILITY;
 use shaketable_sim::plan::safeguards::BOUNDS;
 use shaketable_sim::protocol::internal::{PROPERTY_CHECKS, split_property};
-use shaketable_verdicts::fix::FailureRate;
+use shaketable_verdicts::fix::{Doubt, FailureRate};
 
 use super::sections::Sections;
 use super::span;
@@ -18,6 +18,7 @@ use crate::runtime::Driver;
 use crate::runtime::provenance::{Aim, FileHash, Provenance, SEARCH_SEEDS};
 use crate::scenario::case_record::Original;
 use crate::scenario::case_record::{Acted, CaseRecord, Meaning, Traffic, read_checkpoint, read_digest};
+use crate::scenario::origin::{Fingerprint, OriginRecord, Standing};
 use crate::scenario::tables::{EXPECT, REACH, milestones};
 use crate::scenario::{Expect, Expected};
 
@@ -119,16 +120,18 @@ impl Parser<'_> {
             return None;
         };
         let (version, signature) = (version.clone(), signature.clone());
-        let [scenario, location, cause] = ["scenario", "location", "cause"].map(|key| match args.get(key) {
-            Some(Value::Text(text)) => Some(text.clone()),
-            _ => None,
-        });
+        let [scenario, location, cause, test, text] =
+            ["scenario", "location", "cause", "test", "scenario-text"].map(|key| match args.get(key) {
+                Some(Value::Text(text)) => Some(text.clone()),
+                _ => None,
+            });
         let shrunk_from = match raw.get("shrunk-from") {
             Some(raw) => Some(self.digest(args.get("shrunk-from"), Some(raw))?),
             None => None,
         };
-        let scenario_digest =
-            raw.get("scenario-digest").and_then(|raw| self.digest(args.get("scenario-digest"), Some(raw)));
+        let hashes = self.lines(raw.get("scenario-settings"), "line of hashes", HASHES, Fingerprint::read_line);
+        let patterns = self.lines(raw.get("patterns"), "pattern", "", |line| Some(line.to_owned()));
+        let waived = self.lines(raw.get("waived"), "doubt", "`regress refresh` writes this key", Doubt::read);
         let failure_rates =
             self.lines(raw.get("failure-rates"), "failure rate", "write `shifted 6 of 58`", FailureRate::read);
         let checkpoints = self.lines(raw.get("checkpoints"), "checkpoint", CHECKPOINT, read_checkpoint);
@@ -160,7 +163,11 @@ impl Parser<'_> {
             meaning,
             provenance,
             failure_rates,
-            scenario_digest,
+            origin: OriginRecord { fingerprint: Fingerprint(hashes.concat()), text },
+            standing: Standing::default(),
+            test,
+            patterns,
+            waived,
             checkpoints,
         })
     }
@@ -309,5 +316,6 @@ fn disabled(sections: &Sections) -> &[String] {
 }
 
 const CHECKPOINT: &str = "write the event count, time and digest, such as \"4096 1.25s 00c0ffee00c0ffee\"";
+const HASHES: &str = "restore the line, or remove the key to use the stored settings";
 const ACTED: &str = "write the fault type and how often it took effect, such as \"hold ×3\"";
 const MESSAGES: &str = "write the link, the message type and the count per epoch, such as \"n1→n2 Vote e1 ×3, e2 ×1\"";

@@ -70,21 +70,10 @@ const WORDS: &[&str] = &[
 /// does not hold.
 fn written(scenario: &Scenario) -> String {
     let recorded = scenario.recorded.clone().unwrap_or(CaseRecord {
-        location: None,
         seed: scenario.seeds.start,
         digest: 7,
-        has_minimal_faults: false,
-        cause: None,
         version: "1".to_owned(),
-        signature: String::new(),
-        scenario: None,
-        shrunk_from: None,
-        original: Default::default(),
-        meaning: None,
-        provenance: None,
-        failure_rates: Vec::new(),
-        scenario_digest: None,
-        checkpoints: Vec::new(),
+        ..CaseRecord::default()
     });
     let (expects, signature) = match &scenario.expect.verdict {
         Expected::Pass => (Expects::Pass, recorded.signature.clone()),

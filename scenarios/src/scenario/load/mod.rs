@@ -13,7 +13,7 @@ use shaketable_sim::swarm::Which;
 use shaketable_sim::time::Span;
 
 use super::auto::Freedom;
-use super::origin::digest_texts;
+use super::origin::Source;
 use super::tables::Tables;
 use super::{Scenario, Strategy};
 use crate::guard::HostLimits;
@@ -34,7 +34,7 @@ mod level;
 mod minimal;
 mod overrides;
 mod program;
-mod raw;
+pub(super) mod raw;
 pub(super) mod safeguards;
 mod sections;
 mod seeds;
@@ -43,7 +43,7 @@ mod validate;
 mod variables;
 
 #[cfg(feature = "programs")]
-pub(crate) use compose::build::build_images;
+pub(crate) use compose::build::{build_images, check_images};
 pub(crate) use diagnostics::Diagnostics;
 pub(crate) use implied::{application_in, is_compose, is_saved_case, is_scenario, uses_compose};
 pub(crate) use seeds::parse_seeds;
@@ -67,7 +67,7 @@ pub(crate) fn load(path: &Path, text: &str, tables: &Tables) -> Result<Scenario,
             scenario.text += &format!("\n\n# {}\n", program::identifying_keys(&scenario.config));
         }
         variables.apply(&mut scenario, root.get(PROGRAM));
-        scenario.source_digest = Some(digest_texts(text, &files));
+        scenario.source = Source::of(&scenario, text);
         return Ok(scenario);
     }
     for error in &mut parser.errors {
@@ -83,12 +83,6 @@ pub(crate) fn load(path: &Path, text: &str, tables: &Tables) -> Result<Scenario,
 pub(crate) fn included_files(path: &Path, text: &str, tables: &Tables) -> Vec<PathBuf> {
     let Ok((_, included)) = implied::read(path, text, tables) else { return Vec::new() };
     included.files.into_iter().map(|file| file.0).chain(included.variables.files).collect()
-}
-
-/// Returns the digest that [`load`] gives a scenario, without loading its programs.
-pub(super) fn source_digest(path: &Path, text: &str, tables: &Tables) -> u64 {
-    let files = implied::read(path, text, tables).map(|(_, included)| included.files);
-    digest_texts(text, &files.unwrap_or_default())
 }
 
 /// Reads a scenario that the program has generated, even if it is implausible, such as one with a
@@ -149,7 +143,7 @@ impl Parser<'_> {
         let scenario = Scenario {
             path: path.to_owned(),
             text: text.to_owned(),
-            source_digest: None,
+            source: None,
             doc: opening_comment(text),
             protocol,
             runtime: self.runtime,

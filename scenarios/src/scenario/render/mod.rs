@@ -82,6 +82,18 @@ pub(crate) fn case_body(
     keeps_workload: bool,
 ) {
     scenario.warn_of_stored_variables();
+    settings(text, scenario, seed, keeps_workload);
+    faults.iter().for_each(|applied| fault(text, scenario, applied));
+}
+
+/// Writes all values of a scenario but its faults, as its cases state them.
+pub(super) fn render_settings(scenario: &Scenario) -> String {
+    let mut text = String::new();
+    settings(&mut text, scenario, Seed(0), false);
+    text
+}
+
+fn settings(text: &mut String, scenario: &Scenario, seed: Seed, keeps_workload: bool) {
     let protocol = match scenario.bug {
         Some(bug) => format!("{}/{}", scenario.protocol.name, bug.name),
         None => scenario.protocol.name.to_owned(),
@@ -111,7 +123,6 @@ pub(crate) fn case_body(
             script(text, scenario);
         }
     }
-    faults.iter().for_each(|applied| fault(text, scenario, applied));
 }
 
 /// Writes the script with one operation per line, because there may be hundreds.

@@ -3,6 +3,7 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 mod controls;
+mod histories;
 mod races;
 mod suite_edits;
 mod suites;

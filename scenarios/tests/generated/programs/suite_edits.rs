@@ -19,7 +19,7 @@ const FIXED: &str = "t charges 'post /set/b?0 && post /set/b?1 && is b 1'";
 /// What may become of the faulty test, with the results that are true of it.
 const EDITS: [(&str, &[&str]); 6] = [
     (FAULTY, &["still-fails"]),
-    ("t bills 'post /set/b?0 && post /add/b && is b 1'", &["undecided", "fails-differently"]),
+    ("t bills 'post /set/b?0 && post /add/b && is b 1'", &["still-fails"]),
     ("", &["undecided"]),
     ("echo 'ok 9 - charges # SKIP'", &["undecided"]),
     ("t charges 'post /set/b?0 && { TRIES=1 post /add/b || sleep 999; } && is b 1'", &["undecided"]),

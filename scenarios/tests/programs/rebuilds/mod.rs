@@ -156,18 +156,16 @@ fn the_measured_rate_sets_the_number_of_passes_and_a_missed_aim_is_none() {
 }
 
 #[test]
-fn a_change_of_the_original_scenario_is_reported() {
+fn only_a_regression_case_follows_its_scenario() {
     const WARNING: &str = "s.toml has changed since";
     let project = RECORD.killed_at("origin", &["330ms"]);
     project.expect(&["regress", "add", CASE, "--runs=0"], 0);
     edit(&project, "s.toml", "[program]", "# A comment.\n\n[program]");
-    assert!(!project.expect(&["regress", "run"], 0).contains(WARNING));
+    assert!(!project.expect(&["replay", CASE], 1).contains(WARNING));
     edit(&project, "s.toml", "[program]", "[program]\nenv.SAFE = \"yes\"");
     assert_says(&project, &["replay", CASE], 1, WARNING);
-    for command in [&["regress", "run"][..], &["ci"], &["regress", "refresh", "--runs=0"]] {
-        assert_says(&project, command, 0, WARNING);
-    }
-    assert!(!project.expect(&["regress", "run"], 0).contains(WARNING));
+    assert_says(&project, &["regress", "refresh", "--runs=0"], 0, "updated");
+    assert_says(&project, &["regress", "refresh", "--runs=0"], 0, "up to date");
 }
 
 #[test]

@@ -35,6 +35,12 @@ pub struct Case {
     pub is_accepted: bool,
     /// Whether the build serves requests at all. One that refuses them violates no safety property.
     pub is_served: bool,
+    /// The number of runs of [`Variation::Patterns`].
+    pub patterns: u64,
+    /// Set if the present build lacks the recorded test or request.
+    pub missing: Option<Doubt>,
+    /// The doubts despite which the user has accepted the fix.
+    pub waived: Vec<Doubt>,
 }
 
 impl Case {

@@ -32,6 +32,8 @@ pub enum Variation {
     Sites,
     /// The same for a suite, whose runner executes only the failed test.
     Alone,
+    /// Each pattern of a hunt that had the failure too. It can only refute a fix.
+    Patterns,
 }
 
 impl Variation {
@@ -56,6 +58,7 @@ impl Variation {
             Variation::Scripted => "scripted",
             Variation::Sites => "sites",
             Variation::Alone => "alone",
+            Variation::Patterns => "patterns",
         }
     }
 

@@ -23,8 +23,8 @@ pub enum Conclusion {
     Aborted,
     /// No run has failed, and the search would have found the bug.
     Fixed(Confirmation),
-    /// No run has failed. The user has accepted the fix without a usable measurement, and the
-    /// faulty build is gone, so no later search can do better.
+    /// No run has failed. The user has accepted the fix despite the remaining doubt, or without a
+    /// usable measurement, so no later search can do better.
     Vouched(Confirmation),
     /// No run has failed. The case has no measurement, but its replay has the recorded messages.
     Matched(Confirmation),
@@ -73,10 +73,37 @@ pub enum Doubt {
     Refuses,
     /// Too few runs could have shown the bug.
     Ineffective,
+    /// Enough runs could have, but too few of them belong to a measured variation.
+    Unconfirmed,
+    /// The recorded test is gone, or does not pass without faults.
+    MissingTest,
+    /// No request of the present build takes the place of the recorded one.
+    MissingRequest,
     /// The case has no measurement.
     Unmeasured,
     /// The variations rarely failed with the bug either.
     Rare,
+}
+
+impl Doubt {
+    /// The doubts that a user can waive, with their names in saved cases.
+    const NAMES: [(Doubt, &str); 5] = [
+        (Doubt::Unclear, "needs-review"),
+        (Doubt::Ineffective, "ineffective"),
+        (Doubt::Unconfirmed, "unconfirmed"),
+        (Doubt::MissingTest, "missing-test"),
+        (Doubt::MissingRequest, "missing-request"),
+    ];
+
+    /// Returns its name, if a user can waive it.
+    pub fn name(self) -> Option<&'static str> {
+        Doubt::NAMES.iter().find(|(doubt, _)| *doubt == self).map(|(_, name)| *name)
+    }
+
+    /// Parses such a name.
+    pub fn read(text: &str) -> Option<Doubt> {
+        Doubt::NAMES.iter().find(|(_, name)| *name == text).map(|(doubt, _)| *doubt)
+    }
 }
 
 /// The runs of one variation.
@@ -103,6 +130,7 @@ impl Tally {
         // Without a measurement, the minimum is all there is.
         let seeds = if can_confirm_fix(rates) { seeds.div_ceil(2) } else { seeds };
         let minimum = match variation {
+            Variation::Patterns => case.patterns,
             _ if case.is_suite_check(variation) => case.sites,
             // The build may have more sites than the measured one, and any may have the bug.
             _ if variation.visits_sites() => seeds.max(case.sites),
@@ -150,6 +178,8 @@ impl Search {
         // that failed most often gives the quickest result, with or without the bug.
         let is_measured = |variation| Variation::MEASURED.contains(&variation) && !case.is_suite_check(variation);
         tallies.sort_by_key(|tally| (is_measured(tally.variation), tally.needed.unwrap_or(u64::MAX)));
+        // The patterns have the longest runs.
+        tallies.push(Tally::new(Variation::Patterns, case, rates));
         let mut search = Search { case: case.clone(), tallies, finding: None, has_unclear_run: false };
         search.note_failure(replay);
         search
@@ -165,29 +195,54 @@ impl Search {
         if let Some(finding) = self.finding {
             return finding;
         }
-        let is_measured = self.fewest_passes_needed().is_some();
-        let is_vouched = self.case.is_accepted && !is_measured;
-        let passes: u64 = self.tallies.iter().map(|tally| tally.passes).sum();
-        Conclusion::Undecided(if self.next().is_some() {
+        match self.doubt() {
+            None => Conclusion::Fixed(Confirmation(())),
+            Some(doubt) if self.is_waived(doubt) => Conclusion::Vouched(Confirmation(())),
+            Some(doubt) => Conclusion::Undecided(doubt),
+        }
+    }
+
+    fn doubt(&self) -> Option<Doubt> {
+        Some(if self.next().is_some() {
             // Even after a confirmation, another variation may still find the bug.
             Doubt::Stopped
         } else if !self.case.is_served {
             Doubt::Refuses
-        } else if self.has_unclear_run && !is_vouched {
+        } else if let Some(missing) = self.case.missing {
+            missing
+        } else if self.has_unclear_run {
             Doubt::Unclear
-        } else if self.tallies.iter().any(|tally| self.case.is_suite_check(tally.variation) && tally.passes == 0) {
+        } else if self.is_confirmed() && self.passes_in_suite() {
+            return None;
+        } else if !self.is_effective() {
             Doubt::Ineffective
-        } else if self.is_confirmed() {
-            return Conclusion::Fixed(Confirmation(()));
-        } else if is_measured || passes * 2 < self.case.search_seeds {
-            Doubt::Ineffective
-        } else if is_vouched {
-            return Conclusion::Vouched(Confirmation(()));
+        } else if self.fewest_passes_needed().is_some() {
+            Doubt::Unconfirmed
         } else if self.tallies.iter().all(|tally| tally.rate.is_none()) {
             Doubt::Unmeasured
         } else {
             Doubt::Rare
         })
+    }
+
+    fn is_waived(&self, doubt: Doubt) -> bool {
+        let is_implied = match doubt {
+            Doubt::Unmeasured | Doubt::Rare => true,
+            // Earlier releases recorded this decision by erasing the measurement.
+            Doubt::Unclear => self.fewest_passes_needed().is_none() && self.is_effective(),
+            Doubt::Unconfirmed => self.case.waived.contains(&Doubt::Ineffective),
+            _ => false,
+        };
+        self.case.is_accepted && (is_implied || self.case.waived.contains(&doubt))
+    }
+
+    fn passes_in_suite(&self) -> bool {
+        self.tallies.iter().all(|tally| !self.case.is_suite_check(tally.variation) || tally.passes > 0)
+    }
+
+    fn is_effective(&self) -> bool {
+        let passes: u64 = self.tallies.iter().map(|tally| tally.passes).sum();
+        self.passes_in_suite() && passes * 2 >= self.case.search_seeds
     }
 
     fn is_confirmed(&self) -> bool {

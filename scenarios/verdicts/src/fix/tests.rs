@@ -17,6 +17,9 @@ fn case(variations: &[Variation], search_seeds: u64) -> Case {
         effort: 1,
         is_accepted: false,
         is_served: true,
+        patterns: 0,
+        missing: None,
+        waived: Vec::new(),
     }
 }
 
@@ -176,7 +179,7 @@ fn each_doubt_has_its_reason_and_only_an_unmeasured_fix_can_be_vouched_for() {
         ("shifted 0 of 300", [PASSED; 3], Doubt::Rare, true),
         ("", [PASSED, PASSED, Unclear], Doubt::Unclear, true),
         ("", [PASSED, Ineffective, Ineffective], Doubt::Ineffective, false),
-        ("shifted 6 of 6", [PASSED; 3], Doubt::Ineffective, false),
+        ("shifted 6 of 6", [PASSED; 3], Doubt::Unconfirmed, false),
         ("shifted 6 of 6", [PASSED, PASSED, Unclear], Doubt::Unclear, false),
     ] {
         for is_accepted in [false, true] {
@@ -261,4 +264,40 @@ fn an_accepted_fix_without_rates_needs_passes_for_half_of_its_seeds() {
         matches!(search.conclusion(), Conclusion::Vouched(_))
     };
     assert_eq!([9, 10].map(holds), [false, true]);
+}
+
+#[test]
+fn a_waiver_covers_only_its_own_doubt_and_never_a_failure() {
+    let doubts = [
+        (Doubt::Unclear, None, Unclear),
+        (Doubt::Ineffective, None, Ineffective),
+        (Doubt::MissingTest, Some(Doubt::MissingTest), PASSED),
+        (Doubt::MissingRequest, Some(Doubt::MissingRequest), Ineffective),
+    ];
+    for (doubt, missing, result) in doubts {
+        assert_eq!(doubt.name().and_then(Doubt::read), Some(doubt));
+        for (waived, ..) in doubts {
+            let case = Case { is_accepted: true, missing, waived: vec![waived], ..case(&[Sites], 2) };
+            match search(&case, "sites 6 of 6", |_, _| result).conclusion() {
+                Conclusion::Vouched(_) => assert_eq!(doubt, waived),
+                other => assert_eq!((other, doubt == waived), (Conclusion::Undecided(doubt), false)),
+            }
+            assert_eq!(search(&case, "sites 6 of 6", |_, _| Reproduced).conclusion(), Conclusion::Reproduced);
+        }
+    }
+}
+
+#[test]
+fn a_fix_must_pass_every_pattern_that_failed() {
+    let case = Case { patterns: 30, ..case(&[Shifted], 2) };
+    let last = |result| {
+        search(
+            &case,
+            "shifted 6 of 6",
+            |one, round| if (one, round) == (Variation::Patterns, 29) { result } else { PASSED },
+        )
+    };
+    assert_eq!(last(Reproduced).conclusion(), Conclusion::Reproduced);
+    assert!(is_fixed(&last(PASSED)));
+    assert_eq!(runs(&last(PASSED)), [(Shifted, 4), (Variation::Patterns, 30)]);
 }

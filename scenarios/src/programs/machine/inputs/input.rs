@@ -60,7 +60,7 @@ impl Input {
         Some(Input { group, path: path.into(), kind })
     }
 
-    pub(super) fn is_in_project(&self) -> bool {
+    pub(in crate::programs) fn is_in_project(&self) -> bool {
         self.group.is_some() || self.path.starts_with(SCENARIO)
     }
 

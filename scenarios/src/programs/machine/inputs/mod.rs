@@ -9,6 +9,7 @@ mod tracker;
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::{Mutex, PoisonError};
 
 use shaketable_guest::Output;
 use shaketable_guest::container::Source;
@@ -16,6 +17,7 @@ use shaketable_sim::id::NodeId;
 
 use super::config::Config;
 use super::observer;
+use crate::input::project::is_inert;
 use crate::programs::spec::container::host_source;
 use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::program::Program;
@@ -81,11 +83,31 @@ pub(in crate::programs) fn images(program: &Program) -> Vec<FileHash> {
 }
 
 /// Returns the hashes of the bind mounts that machines copy, because their use is not observed.
-pub(in crate::programs) fn copies(program: &Program) -> Vec<FileHash> {
+fn copies(program: &Program) -> Vec<FileHash> {
     identify_copies(program, hashes::file)
 }
 
+/// The same for a saved case, which an edit of the documentation or of a case must not outdate.
+pub(in crate::programs) fn copied_code(program: &Program) -> Vec<FileHash> {
+    // A layer is large, so each is hashed once.
+    static LAYERS: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
+    hash_copies(program, &|source, is_hidden, layer| {
+        let hash = || hashes::tree(source, &|file| is_hidden(file) || is_inert(file), hashes::file);
+        let Some(digest) = layer else { return hash() };
+        LAYERS.lock().unwrap_or_else(PoisonError::into_inner).entry(digest.to_owned()).or_insert_with(hash).clone()
+    })
+}
+
 fn identify_copies(program: &Program, identify: hashes::Identify) -> Vec<FileHash> {
+    hash_copies(program, &|source, is_hidden, layer| {
+        layer.map_or_else(|| hashes::tree(source, is_hidden, identify), str::to_owned)
+    })
+}
+
+/// Hashes a mount, given its source, its hidden files, and the digest of its layer if it has one.
+type HashCopy<'a> = &'a dyn Fn(&Path, &dyn Fn(&Path) -> bool, Option<&str>) -> String;
+
+fn hash_copies(program: &Program, hash: HashCopy<'_>) -> Vec<FileHash> {
     let mut copies = Vec::new();
     for group in &program.groups {
         let container = &group.software.container;
@@ -93,9 +115,7 @@ fn identify_copies(program: &Program, identify: hashes::Identify) -> Vec<FileHas
         for mount in container.mounts.iter().filter(|mount| matches!(mount.source, Source::Volume(_))) {
             let path = printable(&format!("{}:{}", group.name, mount.target.display()));
             let layer = program.layers.iter().find(|(layer, _)| layer.provides(&mount.source));
-            let hash = |source| {
-                layer.map_or_else(|| hashes::tree(source, &is_hidden, identify), |(_, copy)| copy.digest.clone())
-            };
+            let hash = |source| hash(source, &is_hidden, layer.map(|(_, copy)| &*copy.digest));
             copies.extend(host_source(mount).map(|source| FileHash { sha256: hash(source), path }));
         }
     }

@@ -189,6 +189,13 @@ impl Scenario {
         if may_shorten { wanted } else { wanted.max(self.fault_window()) }
     }
 
+    /// Returns the scenario with that window.
+    pub(crate) fn with_fault_window(&self, wanted: Span) -> Scenario {
+        let mut run = self.clone();
+        run.move_heal(self.nearest_window(wanted));
+        run
+    }
+
     /// Moves the heal to the end of a window. The run before both times stays the same.
     fn move_heal(&mut self, window: Span) {
         let before = self.fault_window();

@@ -16,6 +16,7 @@ use shaketable_containers::compose::{self, Project, Request, Spanned};
 use shaketable_sim::param::{ParamError, Raw, RawKind};
 
 use super::implied::{Included, set_default};
+use crate::input::project;
 use crate::input::selection::{ComposeOptions, Selection};
 use crate::programs::keys::{PROGRAM, WAIT_FOR_WORKLOAD};
 use crate::programs::printable;
@@ -76,7 +77,8 @@ pub(super) fn expand(root: &mut Raw, Selection { file: path, options }: &Selecti
         included.errors.push(value.error("expected the path of a Compose file, or a list of paths"));
         return Some(included);
     };
-    let base = parent(path).join(program.get("directory").and_then(as_path).unwrap_or(Path::new("")));
+    let base =
+        project::join(parent(path).to_owned(), program.get("directory").and_then(as_path).unwrap_or(Path::new("")));
     let files: Vec<_> =
         items.iter().zip(&names).map(|(item, name)| Spanned { at: item.at.clone(), value: base.join(name) }).collect();
     let request = request(files, matches!(value.kind, RawKind::List(_)), options);

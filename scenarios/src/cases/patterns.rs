@@ -1,0 +1,124 @@
+//! The patterns of a hunt that show the failure of a case.
+//!
+//! A case has the mildest faults that fail, so a raised threshold passes all its variations. The
+//! measurement therefore also tries the patterns and crash sites of the nodes that it has hit. The
+//! case records those that fail, and a fix must pass them too.
+
+use std::ops::ControlFlow;
+use std::slice;
+use std::sync::atomic::AtomicBool;
+
+use shaketable_sim::id::NodeId;
+use shaketable_sim::protocol::internal::{CrashSite, SiteKind, SiteVisit};
+use shaketable_sim::time::{Instant, Span};
+use shaketable_verdicts::classes::Classes;
+use shaketable_verdicts::fix::Variation;
+
+use super::variations::Variations;
+use crate::execution::parallel::WorkItem;
+use crate::execution::run_once::Subject;
+use crate::execution::runner::Runner;
+use crate::output::terminal::tell;
+use crate::runtime::executions::Purpose;
+use crate::runtime::fault_classes::class_of;
+use crate::runtime::provenance::targets;
+use crate::runtime::{Cancelled, Driver};
+use crate::scenario::Scenario;
+use crate::scenario::auto::{OPERATOR_COMMAND, PatternTrial, Profile, SiteFault, SiteTrial};
+
+/// Every later commit repeats these runs, so their outages are shorter than a hunt's longest.
+const LONGEST_OUTAGE: Span = Span::secs(65);
+
+/// A run, and its name in the case.
+pub(super) type Pattern = (String, Scenario);
+
+impl Variations<'_> {
+    /// Returns the system of the case with the timeline and the workload of its origin.
+    pub(super) fn as_hunted(self) -> Scenario {
+        let mut hunted = self.unshrunk(Variation::Shifted);
+        if let Some(origin) = &self.recorded.standing.origin {
+            (hunted.plan.duration, hunted.plan.heal) = (origin.plan.duration, origin.plan.heal);
+            (hunted.script, hunted.freedom) = (origin.script.clone(), origin.freedom.clone());
+            hunted.plan.clients.script.clone_from(&origin.plan.clients.script);
+            if hunted.runtime.driver() == Driver::Clients && hunted.workload.name == origin.workload.name {
+                hunted.plan.clients = origin.plan.clients.clone();
+                hunted.plan.remove_bounds();
+            }
+        }
+        hunted.plan.faults.retain(|fault| fault.kind.name == OPERATOR_COMMAND);
+        hunted
+    }
+
+    /// Returns the patterns that the present build has for the case. Another class of fault could
+    /// show another defect with the same symptom, so only a kill is added to those of the case.
+    pub(super) fn patterns(self, runner: Runner<'_>) -> Result<Vec<Pattern>, Cancelled> {
+        let faults = || self.case.plan.faults.iter().filter(|fault| fault.kind.name != OPERATOR_COMMAND);
+        let classes: Classes = faults().map(|fault| class_of(fault.kind.name)).collect();
+        if !self.case.protocol.hosted || self.is_at_request() || self.exceeds_bound() || classes == Classes::NONE {
+            return Ok(Vec::new());
+        }
+        let (hunted, seed) = (self.as_hunted(), self.seed(0));
+        let is_hit = |node: NodeId| {
+            let is_alike = |other: &NodeId| hunted.share_group(node.index(), other.index());
+            faults().any(|fault| targets(&fault.args).is_none_or(|nodes| nodes.iter().any(is_alike)))
+        };
+        let name = |target: &str, pattern: &str| format!("{}: {pattern}", hunted.protocol.node_names.apply(target));
+
+        // A rare site, such as a compaction, needs a later visit to have data to lose.
+        let longer = hunted.with_fault_window(hunted.fault_window().times(2));
+        let affects_files = classes.suffices_for(Classes::RESTART) || classes.suffices_for(Classes::DISK);
+        let listing = longer.site_listing().filter(|_| affects_files && self.fault_at_site().is_none());
+        let calm = runner.outcome(Subject::own(listing.as_ref().unwrap_or(&hunted)), seed, Purpose::Variation)?;
+        let (events, duration) = (calm.run.coverage.events, calm.run.end.since(Instant::ZERO));
+
+        let mut patterns: Vec<Pattern> = Vec::new();
+        for mut trial in hunted.pattern_list(&Profile { events, duration, writers: None, latencies: Vec::new() }) {
+            trial.longest_outage = trial.longest_outage.min(LONGEST_OUTAGE);
+            let PatternTrial { pattern, target, .. } = &trial;
+            if classes.suffices_for(trial.classes) && target.parse().ok().is_none_or(is_hit) {
+                let run = hunted.pattern_run(slice::from_ref(&trial), seed);
+                patterns.extend(run.map(|run| (name(target, pattern), run.scenario)));
+            }
+        }
+        let heal = Instant::ZERO + longer.fault_window();
+        let visits = calm.diagnosis.site_visits.iter().rev().filter(|_| listing.is_some());
+        let mut sites = Vec::new();
+        for visit in visits.filter(|visit| visit.at < heal && changes_file(visit)) {
+            if !sites.contains(&&visit.site.name) && is_hit(visit.node) {
+                sites.push(&visit.site.name);
+                let trial =
+                    SiteTrial { at: visit.at, ..SiteTrial::at_start(visit.node.index(), SiteFault::Kill, false) };
+                patterns.extend(longer.site_trial(trial).map(|run| (format!("kill at {}", visit.site.name), run)));
+            }
+        }
+        Ok(patterns)
+    }
+
+    /// Returns the names of the patterns that have the recorded failure, from at most `limit` runs.
+    pub(super) fn failing_patterns(self, limit: u64, runner: Runner<'_>) -> Vec<String> {
+        let patterns = self.patterns(runner).unwrap_or_default();
+        let (mut failing, mut tried) = (Vec::new(), 0);
+        let work = |item: WorkItem| {
+            let (name, scenario) = &patterns[item.place as usize];
+            let outcome = runner.outcome(Subject::own(scenario), self.seed(0), Purpose::Variation)?;
+            Ok(self.is_reproduced_by(&outcome.into()).then(|| name.clone()))
+        };
+        runner.in_order(&[limit.min(patterns.len() as u64)], &AtomicBool::new(false), work, |_, name| {
+            tried += 1;
+            failing.extend(name);
+            ControlFlow::Continue(())
+        });
+        if !patterns.is_empty() {
+            let untried = patterns.len() - tried;
+            let rest = if untried == 0 { String::new() } else { format!("; {untried} more need a larger `--runs`") };
+            tell(&format!("  patterns {} of {tried} failed{rest}\n", failing.len()));
+        }
+        failing
+    }
+}
+
+/// A kill at a send or a sync leaves the files of an earlier site.
+fn changes_file(SiteVisit { site, .. }: &SiteVisit) -> bool {
+    let is_sync = [CrashSite::SYNC, CrashSite::SYNC_START].iter().any(|name| site.subject_of(name).is_some());
+    site.kind > SiteKind::Response && !is_sync
+}

@@ -1,0 +1,255 @@
+//! Loads a case with the present settings of its origin.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::{env, fs};
+
+use shaketable_reports::{command, counted};
+use shaketable_sim::param::{Raw, RawKind};
+
+use super::settings::{Merged, Settings};
+use super::{Fingerprint, location_of};
+use crate::input::project::{self, REGRESSIONS};
+use crate::input::selection::Selection;
+use crate::output::shell::quoted;
+use crate::output::terminal::tell_once;
+use crate::scenario::Scenario;
+use crate::scenario::files::read_or_embedded;
+use crate::scenario::load::{is_saved_case, load, raw};
+use crate::scenario::tables::Tables;
+
+/// Which saved cases take their settings from their origin.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum CaseSettings {
+    /// All.
+    Present,
+    /// Only regression cases. Any other case repeats the run that a report has named.
+    ByKind,
+    /// None.
+    Stored,
+}
+
+/// Why a case runs with its stored copy of the settings.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum StoredCopy {
+    Wanted,
+    OlderCase,
+    OriginGone,
+}
+
+/// How a loaded case relates to the present project.
+#[derive(Clone, Default)]
+pub(crate) struct Standing {
+    pub(crate) stored_copy: Option<StoredCopy>,
+    /// The present origin. It may lack its discovery, so it must not run.
+    pub(crate) origin: Option<Arc<Scenario>>,
+    /// The keys that differ from the stored copy.
+    pub(crate) changed: Vec<String>,
+    /// Describes an image that is known to be older than its sources.
+    pub(crate) stale_image: Option<String>,
+}
+
+/// The name and the text of a scenario.
+type Origin = (PathBuf, String);
+
+/// A case that is parsed but not loaded, because its stored programs may no longer exist.
+struct CaseFile<'a> {
+    path: &'a Path,
+    text: &'a str,
+    root: Raw,
+    tables: &'a Tables,
+}
+
+fn as_text(raw: &Raw) -> Option<&str> {
+    if let RawKind::Text(text) = &raw.kind { Some(text) } else { None }
+}
+
+/// Loads a scenario or a case.
+///
+/// # Errors
+/// If the file or its origin is invalid, or if a case does not fit its present origin.
+pub(crate) fn load_case(path: &Path, text: &str, tables: &Tables, color: bool) -> Result<Scenario, String> {
+    let stored_copy = match CaseFile::parse(path, text, tables).filter(|case| case.recorded("scenario").is_some()) {
+        None => None,
+        Some(case) => match case.origin() {
+            Ok(origin) => return case.follow(Settings::of(&case.root), &origin, color),
+            Err(reason) => Some(reason),
+        },
+    };
+    let mut scenario = load(path, text, tables).map_err(|wrong| wrong.render(color))?;
+    scenario.recorded.iter_mut().for_each(|recorded| recorded.standing.stored_copy = stored_copy);
+    Ok(scenario)
+}
+
+/// Loads a case with another origin.
+///
+/// # Errors
+/// As for [`load_case`].
+pub(crate) fn load_with_origin(path: &Path, origin: &Path, tables: &Tables, color: bool) -> Result<Scenario, String> {
+    let (text, origin_text) = (read_or_embedded(path, tables)?, read_or_embedded(origin, tables)?);
+    let case = CaseFile::parse(path, &text, tables);
+    let case = case.ok_or_else(|| format!("error: {} is not a saved case\n", path.display()))?;
+    let name = origin.display().to_string();
+    let (relative, location) = location_of(&name, &case.directory()).unzip();
+    let mut stored = Settings::of(&case.root);
+    stored.set_recorded("scenario", Some(&relative.unwrap_or(name)));
+    stored.set_recorded("location", location.as_deref());
+    stored.set_recorded(
+        "scenario-text",
+        Some(&*origin_text).filter(|_| super::is_generated(&Selection::of(origin).file)),
+    );
+    case.follow(stored, &(origin.to_owned(), origin_text), color)
+}
+
+/// Returns the origin from which a case takes its settings, if it does.
+#[cfg(feature = "programs")]
+pub(crate) fn origin_of(path: &Path, text: &str, tables: &Tables) -> Option<Origin> {
+    CaseFile::parse(path, text, tables)?.origin().ok()
+}
+
+impl<'a> CaseFile<'a> {
+    fn parse(path: &'a Path, text: &'a str, tables: &'a Tables) -> Option<CaseFile<'a>> {
+        // Most scenarios need not be parsed twice.
+        let root = text.contains("recorded").then(|| raw::read(text))?.ok()?;
+        root.get("recorded").is_some().then_some(CaseFile { path, text, root, tables })
+    }
+
+    fn recorded(&self, key: &str) -> Option<&str> {
+        as_text(self.root.get("recorded")?.get(key)?)
+    }
+
+    fn recorded_lines(&self, key: &str) -> Vec<&str> {
+        match self.root.get("recorded").and_then(|recorded| recorded.get(key)).map(|raw| &raw.kind) {
+            Some(RawKind::List(items)) => items.iter().filter_map(as_text).collect(),
+            _ => Vec::from_iter(self.recorded(key)),
+        }
+    }
+
+    /// The loader reports a damaged line.
+    fn fingerprint(&self) -> Option<Fingerprint> {
+        let lines = self.recorded_lines("scenario-settings").into_iter().map(Fingerprint::read_line);
+        Some(Fingerprint(lines.collect::<Option<Vec<_>>>()?.concat())).filter(|hashes| !hashes.0.is_empty())
+    }
+
+    fn directory(&self) -> PathBuf {
+        fs::canonicalize(self.path.with_file_name(".")).unwrap_or_default()
+    }
+
+    fn origin(&self) -> Result<Origin, StoredCopy> {
+        let (directory, location) = (self.directory(), self.recorded("location"));
+        let is_regression = location.is_some() || directory.ancestors().any(|above| above.ends_with(REGRESSIONS));
+        match self.tables.case_settings {
+            CaseSettings::Present => {}
+            CaseSettings::ByKind if is_regression => {}
+            _ => return Err(StoredCopy::Wanted),
+        }
+        let name = self.fingerprint().and(self.recorded("scenario")).ok_or(StoredCopy::OlderCase)?;
+        let (origin, generated) = (Selection::of(name.as_ref()), self.recorded("scenario-text"));
+        let root = project::root_of(&directory, &origin.file, location, generated.is_some()).unwrap_or(Path::new(""));
+        // Messages name the origin as the user does.
+        let origin = origin.below(root.strip_prefix(env::current_dir().unwrap_or_default()).unwrap_or(root));
+        // The origin may have been a pipe.
+        let is_file = origin.file.is_file() || !(origin.file.exists() || crate::input::is_stdin(&origin.file));
+        let read = || is_file.then(|| read_or_embedded(&origin.name(), self.tables))?.ok();
+        let text = generated.map(str::to_owned).or_else(read).filter(|text| !is_saved_case(text));
+        Ok((origin.name(), text.ok_or(StoredCopy::OriginGone)?))
+    }
+
+    /// Loads the origin, and returns whether its settings or its images have changed. Only then is
+    /// its discovery repeated, which runs its programs.
+    fn load_origin(&self, stored: &Settings, (path, text): &Origin, color: bool) -> Result<(Scenario, bool), String> {
+        let is_unchanged = |origin: &Scenario| {
+            let Some((base, present)) = self.fingerprint().zip(origin.settings()) else { return false };
+            let merged = stored.merge(&base, &present.with_discovery_of(stored));
+            let files = self.recorded_lines("files");
+            merged.changed_in_both.is_empty()
+                && merged.settings.differences(&Settings::of(&self.root)).is_empty()
+                && origin.runtime.images().iter().all(|image| files.contains(&&*image.to_string()))
+        };
+        match load(path, text, &Tables { needs_discovery: false, ..*self.tables }) {
+            Ok(origin) if is_unchanged(&origin) => Ok((origin, false)),
+            _ => load(path, text, self.tables).map(|origin| (origin, true)).map_err(|wrong| wrong.render(color)),
+        }
+    }
+
+    fn follow(&self, stored: Settings, source: &Origin, color: bool) -> Result<Scenario, String> {
+        let (name, origin_name) = (self.path.display(), source.0.display());
+        let with_help = |error: String| {
+            let other = command(&format!("regress refresh --scenario FILE {}", quoted(self.path)));
+            format!("{error}note: {name} takes its settings from {origin_name}; to name another scenario: {other}\n")
+        };
+        let (origin, has_changed) = self.load_origin(&stored, source, color).map_err(with_help)?;
+        let protocol = self.root.get("protocol").and_then(as_text).and_then(|name| name.split('/').next());
+        let present = origin.settings().filter(|_| !has_changed || protocol == Some(origin.protocol.name));
+        let present = present
+            .ok_or_else(|| with_help(format!("error: {origin_name} is no scenario of the case's protocol\n")))?;
+        let (mut text, mut changed) = (self.text.to_owned(), Vec::new());
+        if has_changed {
+            let base = self.fingerprint().unwrap_or_else(|| stored.assumed_base(&present));
+            let Merged { settings, overridden, .. } = stored.merge(&base, &present);
+            if !overridden.is_empty() {
+                let keys = overridden.join(", ").replace(char::is_control, " ");
+                tell_once(format!("warning: {name} keeps its own value where {origin_name} has changed: {keys}\n"));
+            }
+            let comment = self.text.split_inclusive('\n').take_while(|line| line.starts_with('#'));
+            text = format!("{}\n{}", String::from_iter(comment), settings.render());
+            changed = settings.differences(&stored);
+        }
+        let loaded = load(self.path, &text, self.tables).map_err(|wrong| wrong.render(color));
+        let mut case = if has_changed { loaded.map_err(with_help)? } else { loaded? };
+        let recorded = case.recorded.as_mut().expect("the file has a record");
+        if has_changed {
+            recorded.origin.fingerprint = present.fingerprint();
+            case.stored_variables.clone_from(&origin.stored_variables);
+        }
+        #[cfg(feature = "programs")]
+        if origin.protocol.hosted {
+            recorded.standing.stale_image = crate::scenario::load::check_images(Selection::of(&source.0), &source.1);
+        }
+        recorded.standing.changed = changed;
+        recorded.standing.origin = Some(Arc::new(origin));
+        Ok(case)
+    }
+}
+
+/// Names the cases that should test the present project, but have only their stored settings.
+pub(crate) fn note_stored_copies(cases: &[Scenario]) {
+    for (reason, why) in [
+        (StoredCopy::OlderCase, "saved by an earlier release"),
+        (StoredCopy::OriginGone, "the original scenario is gone"),
+    ] {
+        let has_reason =
+            |case: &&Scenario| case.recorded.as_ref().is_some_and(|record| record.standing.stored_copy == Some(reason));
+        let paths = Vec::from_iter(cases.iter().filter(has_reason).map(|case| quoted(&case.path)));
+        if !paths.is_empty() {
+            tell_once(format!(
+                "note: using the stored settings of {} ({why}): {}\n  help: to test the present project: {}\n",
+                counted(paths.len() as u64, "case"),
+                paths.join(" "),
+                command("regress refresh --scenario FILE CASE")
+            ));
+        }
+    }
+}
+
+impl Scenario {
+    /// Warns if a case is replayed with stored settings that its origin no longer has.
+    pub(crate) fn warn_of_changed_origin(&self, tables: &Tables) {
+        let tables = &Tables { case_settings: CaseSettings::Present, needs_discovery: false, ..*tables };
+        let changes = || {
+            self.recorded.as_ref().filter(|record| record.standing.stored_copy == Some(StoredCopy::Wanted))?;
+            let case = CaseFile::parse(&self.path, &self.text, tables)?;
+            let ((path, text), stored) = (case.origin().ok()?, Settings::of(&case.root));
+            let present = load(&path, &text, tables).ok()?.settings()?.with_discovery_of(&stored);
+            Some(stored.merge(&case.fingerprint()?, &present).settings.differences(&stored))
+        };
+        if changes().is_some_and(|keys| !keys.is_empty()) {
+            tell_once(format!(
+                "warning: {} has changed since the case was saved, and this replay uses the stored settings\n  \
+                 help: to test the present ones: {}\n",
+                self.origin(),
+                command(&format!("regress run {}", quoted(&self.path)))
+            ));
+        }
+    }
+}
