@@ -4,6 +4,8 @@
 //! case is tried on the present requests of its own test. If that test is gone, it is tried on all
 //! requests of the recorded kind. Those can show the bug, but cannot confirm a fix.
 
+use shaketable_sim::faults::PlannedFault;
+use shaketable_sim::param::Value;
 use shaketable_sim::protocol::internal::RequestSelector;
 use shaketable_sim::rng::Seed;
 use shaketable_verdicts::fix::{Doubt, Variation};
@@ -15,7 +17,7 @@ use crate::execution::runner::{Runner, unlimited};
 use crate::runtime::Cancelled;
 use crate::runtime::executions::Purpose;
 use crate::runtime::races::{RaceTrial, all_trials, trials_like};
-use crate::runtime::requests::{Occasion, RequestReport, RequestSite, SuiteCause};
+use crate::runtime::requests::{Occasion, RequestReport, RequestSite, SuiteCause, selects_request};
 
 /// What the present build has in the place of the recorded request.
 #[derive(Default)]
@@ -34,7 +36,8 @@ pub(super) struct Lookup {
 
 impl Variations<'_> {
     fn selector(self) -> Option<RequestSelector> {
-        self.case.is_request_trial().then(|| RequestSelector::of(&self.case.plan.faults[0].args))?
+        let last = self.case.plan.faults.iter().rfind(|fault| self.case.has_suite() && selects_request(fault))?;
+        RequestSelector::of(&last.args)
     }
 
     /// Returns the kinds of the recorded requests.
@@ -71,6 +74,19 @@ impl Variations<'_> {
         unlimited(self.look_up(Variation::Sites, self.seed(0), Runner::UNLIMITED))
     }
 
+    /// Moves the faults at the requests of the sending test to its present place in the suite.
+    pub(super) fn follow_test(self, faults: &mut [PlannedFault]) {
+        let Some(RequestSelector { after_test: old, .. }) = self.recorded.test.as_ref().and(self.selector()) else {
+            return;
+        };
+        let Some(new) = self.present_requests().writes.pop().and_then(|write| write.after_test) else { return };
+        for fault in
+            faults.iter_mut().filter(|fault| RequestSelector::of(&fault.args).is_some_and(|it| it.after_test == old))
+        {
+            fault.args.set("after-test", Value::Text(new.clone()));
+        }
+    }
+
     pub(super) fn look_up(self, variation: Variation, seed: Seed, runner: Runner<'_>) -> Result<Lookup, Cancelled> {
         if !self.is_at_request() && self.test().is_none() {
             return Ok(Lookup::default());
@@ -93,7 +109,7 @@ impl Variations<'_> {
             if found.is_replaced {
                 found.races = all_trials(&writers);
             }
-        } else if self.case.is_request_trial() {
+        } else if self.selector().is_some() {
             let has_kind = |write: &RequestSite| kinds.is_empty() || kinds.contains(&write.shape.kind);
             sites.retain(|write| is_in_scope(write.after_test.as_deref().unwrap_or_default()));
             // A fix often adds or replaces a request, so all writes of the test count.

@@ -248,6 +248,7 @@ impl<'a> Variations<'a> {
         let recorded = &self.case.plan.faults;
         let mut varied = self.unshrunk(variation);
         let plan = &mut varied.plan;
+        self.follow_test(&mut plan.faults);
         if variation == Variation::Recorded {
             self.recorded.provenance.iter().for_each(|provenance| provenance.aim(&mut plan.faults, recorded, round));
             if round % ROUNDS_PER_EXTENSION == ROUNDS_PER_EXTENSION - 1 {

@@ -73,7 +73,8 @@ pub(crate) fn add(
     }
     // After a rebuild, the run that fails may be a variation of the case.
     let old = &CaseRecord { seed: run.seed.0, cause, ..old.clone() };
-    let (kept, run) = reduce(found.as_ref().unwrap_or(case), old)
+    let failing = found.as_ref().unwrap_or(case);
+    let (kept, run) = reduce(with_one_request(failing, old).as_ref().unwrap_or(failing), old)
         .ok_or_else(|| format!("error: {path} does not fail reproducibly\n"))?;
     let (origin, location) = location_of(&kept.origin(), folder).unzip();
     let mut new = CaseRecord {
@@ -114,6 +115,18 @@ pub(crate) fn add(
 
 fn subject(scenario: &Scenario) -> Subject<'_> {
     Subject { scenario, side: Side::Own }
+}
+
+/// A crash can end a run that loses the responses of many tests. Returns the case with the one
+/// fault that causes it, so that it belongs to one test.
+fn with_one_request(case: &Scenario, old: &CaseRecord) -> Option<Scenario> {
+    let faults = case.plan.faults.iter().rev().filter(|_| case.has_suite() && case.plan.faults.len() > 1);
+    let mut singles = faults.map(|fault| {
+        let mut single = case.clone();
+        single.plan.faults = vec![fault.clone()];
+        single
+    });
+    singles.find(|single| single.is_request_trial() && failing_run(single, old).is_some())
 }
 
 /// Returns the case with only the faults and operations that occurred, and its run. A shrunk case
