@@ -94,15 +94,11 @@ fn needs_search(Variations { case, recorded, .. }: Variations<'_>, run: &Run<Any
 
 fn compare_by_search(variations: Variations<'_>, first: Attempt, runner: Runner<'_>) -> Comparison {
     let Variations { case, recorded, .. } = variations;
-    let Searched { conclusion, mut attempt, varied, faults, notes } = search(variations, first.clone(), runner);
+    let Searched { conclusion, attempt, varied, faults, notes } = search(variations, first.clone(), runner);
     let is_new_failure = attempt.failure().is_some() && attempt.run.digest != recorded.digest;
     let is_repeated = varied.is_none();
     let mut found = varied.or_else(|| (is_new_failure && case.protocol.hosted).then(|| case.clone()));
     if let Some(found) = found.as_mut().filter(|_| is_new_failure) {
-        // A panic has no events until a repetition has located it.
-        if attempt.run.coverage.events == 0 {
-            attempt = Subject::own(found).twice(attempt.run.seed, Outputs::NONE);
-        }
         found.plan.faults = found.as_struck(&attempt.run.applied);
     }
     let subject = Subject::own(found.as_ref().unwrap_or(case));

@@ -10,11 +10,11 @@ mod subscriber;
 
 use shaketable_sim::world::probe::Probe;
 
-/// Connects the simulator's traced runs to the aids that their threads have asked for.
+/// Connects the simulator's runs to the aids that their threads have asked for.
 fn install_probe() {
     let before_event = |event| {
         logs::before_event();
         breakpoint::before_event(event)
     };
-    Probe { before_event, take_logs: records::take }.install();
+    Probe { before_event, take_logs: records::take, describe_panic: panics::describe }.install();
 }

@@ -6,6 +6,12 @@ use std::cell::RefCell;
 use std::panic::{self, AssertUnwindSafe, PanicHookInfo};
 use std::sync::Once;
 
+use shaketable_sim::run::Violation;
+use shaketable_sim::time::Instant;
+
+/// The name of the check that reports panics.
+pub(crate) const PANIC: &str = "panic";
+
 /// A panic that was caught.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Panic {
@@ -22,7 +28,7 @@ thread_local! {
     static CAUGHT: RefCell<Option<Option<Panic>>> = const { RefCell::new(None) };
 
     /// `Some` if this thread keeps the backtrace of its last panic. It is no part of [`Panic`],
-    /// whose hash is the digest of the run.
+    /// which the digest of the run covers.
     static BACKTRACE: RefCell<Option<Option<Backtrace>>> = const { RefCell::new(None) };
 }
 
@@ -33,21 +39,39 @@ pub(crate) fn backtrace_of(body: impl FnOnce()) -> Option<Backtrace> {
     BACKTRACE.take().flatten()
 }
 
-/// Calls `body`. If it panics, prints nothing and returns the panic.
+/// Calls `body`. If it panics, prints nothing and returns the panic. Within a simulation, a panic
+/// ends only that run, with a violation.
 pub(crate) fn catch<T>(body: impl FnOnce() -> T) -> Result<T, Panic> {
     install_hook();
     let outer = CAUGHT.replace(Some(None));
     // Anything that the panic left in an inconsistent state is dropped with the run.
     let result = panic::catch_unwind(AssertUnwindSafe(body));
     let seen = CAUGHT.replace(outer).flatten();
-    result
-        .map_err(|payload| seen.unwrap_or_else(|| Panic { message: message(payload.as_ref()).to_owned(), place: None }))
+    result.map_err(|payload| seen.unwrap_or_else(|| Panic::without_place(payload.as_ref())))
+}
+
+/// Returns the violation of a panic that the simulator has caught, or `None` outside [`catch`].
+pub(super) fn describe(payload: &(dyn Any + Send)) -> Option<Violation> {
+    let seen = CAUGHT.with_borrow_mut(|caught| caught.as_mut().map(Option::take))?;
+    Some(seen.unwrap_or_else(|| Panic::without_place(payload)).violation())
 }
 
 impl Panic {
+    fn without_place(payload: &dyn Any) -> Panic {
+        Panic { message: message(payload).to_owned(), place: None }
+    }
+
+    /// Returns it as a violation at the start of a run.
+    pub(crate) fn violation(&self) -> Violation {
+        let place = self.place.as_deref().unwrap_or("an unknown place");
+        let mut story = vec![format!("The code panicked at {place}:")];
+        story.extend(self.message.lines().map(|line| format!("  {line}")));
+        Violation::new(PANIC, self.name(), Instant::ZERO, story)
+    }
+
     /// Returns a short name for this panic and similar ones: the location, or else the beginning of
     /// the message.
-    pub(crate) fn name(&self) -> String {
+    fn name(&self) -> String {
         match &self.place {
             Some(place) => place.clone(),
             None => self.message.lines().next().unwrap_or_default().chars().take(60).collect(),
@@ -58,6 +82,7 @@ impl Panic {
 fn install_hook() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
+        super::install_probe();
         let usual = panic::take_hook();
         panic::set_hook(Box::new(move |info| {
             if !record_panic(info) {

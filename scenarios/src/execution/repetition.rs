@@ -115,7 +115,7 @@ impl Repetition<'_> {
         let (Repetition::Seed(again) | Repetition::Case(again)) = self;
         let has_same_verdict = match (self, &run.verdict) {
             (Repetition::Case(_), Verdict::Violation(violation)) => has_signature(again, &violation.signature()),
-            // `locate_panic` adds details to the verdict of one run only.
+            // `add_panic_event` adds details to the verdict of one run only.
             _ => is_panic(run) || again.verdict == run.verdict,
         };
         again.digest == run.digest && has_same_verdict
@@ -171,7 +171,7 @@ impl Runner<'_> {
             return Ok(first);
         }
         let again = Attempt::from(if is_panic(&first.run) {
-            subject.locate_panic(&mut first.run).into()
+            subject.add_panic_event(&mut first.run)
         } else {
             self.run(Experiment { subject, seed, purpose: Purpose::Check, outputs })?.outcome
         });

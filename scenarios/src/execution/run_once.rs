@@ -5,7 +5,7 @@ use shaketable_reports::{Length, Side, Split, describe_event, grouped};
 use shaketable_sim::digest::digest_of;
 use shaketable_sim::plan::Fork;
 use shaketable_sim::rng::Seed;
-use shaketable_sim::run::{Checkpoint, Coverage, Run, Verdict, Violation};
+use shaketable_sim::run::{Checkpoint, Coverage, Run, Verdict};
 use shaketable_sim::time::Instant;
 use shaketable_sim::trace::{Sink, TextSink, json};
 use shaketable_sim::world::Continuation;
@@ -15,15 +15,12 @@ use super::isolation::Guard;
 use super::runner::{Runner, unlimited};
 use crate::debug::backtrace;
 use crate::debug::logs::with_logs;
-use crate::debug::panics::{self, Panic};
+use crate::debug::panics::{self, PANIC, Panic};
 use crate::output::streams::Muted;
 use crate::registry::{Abort, AnyService, Bug, Diagnosis, Outcome};
 use crate::runtime::RunCost;
 use crate::runtime::executions::Purpose;
 use crate::scenario::Scenario;
-
-/// The name of the check that reports panics.
-const PANIC: &str = "panic";
 
 /// Maximum number of effects, and of characters in each, that the report of a panic shows.
 const EFFECTS: usize = 30;
@@ -57,7 +54,7 @@ impl<'a> Subject<'a> {
         }
     }
 
-    /// Runs a seed once. A panic counts as a violation with no further details.
+    /// Runs a seed once. A panic counts as a violation.
     pub(crate) fn run(self, seed: Seed, trace: Option<Sink<'_>>) -> Run<AnyService> {
         match trace {
             Some(sink) => self.run_traced(seed, &mut |line| sink(json::parse(line))).run,
@@ -72,17 +69,7 @@ impl<'a> Subject<'a> {
 
     /// Runs a seed once, and passes on the lines of its trace as text.
     pub(crate) fn run_traced(self, seed: Seed, trace: TextSink<'_>) -> Outcome<AnyService> {
-        let mut last = String::new();
-        let mut pass_on = |line: &str| {
-            line.clone_into(&mut last);
-            trace(line);
-        };
-        let Outcome { mut run, diagnosis } = Runner::stream(self, seed, &mut pass_on);
-        if is_panic(&run) && !last.is_empty() {
-            let number = |key| json::parse(&last)[key].as_u64().unwrap_or(0);
-            (run.end, run.coverage.events) = (Instant::nanos(number("t")), number("id"));
-        }
-        Outcome { run, diagnosis }
+        Runner::stream(self, seed, trace)
     }
 
     /// Executes a scenario in which nothing is left to draw, on the calling thread.
@@ -113,7 +100,9 @@ impl<'a> Subject<'a> {
             return then(start, &|other| bare_run(other.unwrap_or(seed), verdict.clone()));
         }
         let setting = scenario.setting(self.bug(), seed);
-        scenario.protocol.fork_watched(&setting, guard.watch(), events, &mut |moment, rest| {
+        let mut has_forked = false;
+        let mut at_fork = |moment, rest: Continuation<'_, AnyService>| {
+            has_forked = true;
             then(moment, &|other| {
                 if let Err(verdict) = guard.prepare_fork(other.map(|seed| Fork { events, seed })) {
                     return bare_run(other.unwrap_or(seed), verdict);
@@ -121,35 +110,28 @@ impl<'a> Subject<'a> {
                 let run = panics::catch(|| rest(other));
                 run.unwrap_or_else(|panic| panicked_run(other.unwrap_or(seed), &panic))
             });
-        });
+        };
+        if let Err(panic) =
+            panics::catch(|| scenario.protocol.fork_watched(&setting, guard.watch(), events, &mut at_fork))
+        {
+            assert!(!has_forked, "the caller of a fork has panicked: {panic:?}");
+            // As after any violation, the run is over, and no continuation can differ from it.
+            drop(guard);
+            let run = self.execute_drawn(seed, None).run;
+            then(Checkpoint { event: run.coverage.events, at: run.end, digest: run.digest }, &|_| run.clone());
+        }
     }
 
-    /// Repeats a run that panicked, with a trace, to find the event. Then runs it again and stops
-    /// just before that event, to get everything that had happened.
-    pub(super) fn locate_panic(self, run: &mut Run<AnyService>) -> Run<AnyService> {
+    /// Repeats a run that panicked, with a trace, and adds its last event to the violation. Only a
+    /// trace has the logs and the requested effects of the handler.
+    pub(super) fn add_panic_event(self, run: &mut Run<AnyService>) -> Outcome<AnyService> {
         let mut last = String::new();
-        let again = with_logs(|| self.run_traced(run.seed, &mut |line| line.clone_into(&mut last))).run;
-        if last.is_empty() || !is_panic(&again) {
-            return again;
-        }
-        let (mut line, event) = (json::parse(&last), again.coverage.events);
-        // A panic outside the events of nodes, such as one in the history check, has no line.
-        let failing = line.get("panic").is_some();
-        let events = event - u64::from(failing);
-        let mut limited = self.scenario.drawn(run.seed).into_owned();
-        limited.plan.limits.events = events;
-        let before = Subject { scenario: &limited, ..self }.execute(run.seed).run;
-        if !is_panic(&before) {
-            *run = Run { verdict: run.verdict.clone(), digest: run.digest, ..before };
-        }
-        if failing {
-            (run.end, run.coverage.events) = (again.end, event);
-            // The last effect repeats the message.
-            line["effects"].as_array_mut().and_then(Vec::pop);
-        }
-        if let Verdict::Violation(violation) = &mut run.verdict {
-            violation.at = run.end;
-            violation.story.extend(event_story(if failing { "In" } else { "After" }, event, &line));
+        let again = with_logs(|| self.run_traced(run.seed, &mut |line| line.clone_into(&mut last)));
+        if let Verdict::Violation(violation) = &mut run.verdict
+            && !last.is_empty()
+            && is_panic(&again.run)
+        {
+            violation.story.extend(event_story(json::parse(&last)));
         }
         again
     }
@@ -176,13 +158,20 @@ impl<'a> Subject<'a> {
     }
 }
 
-/// Describes an event with its effects, as lines of a report.
-fn event_story(preposition: &str, event: u64, line: &Value) -> Vec<String> {
+/// Describes the last event of a run that panicked, with its effects, as lines of a report.
+fn event_story(mut line: Value) -> Vec<String> {
+    // A panic outside the events of nodes, such as one in the history check, has no line.
+    let has_panicked = line.get("panic").is_some();
+    if has_panicked {
+        // The last effect repeats the message.
+        line["effects"].as_array_mut().and_then(Vec::pop);
+    }
+    let (preposition, event) = (if has_panicked { "In" } else { "After" }, line["id"].as_u64().unwrap_or(0));
     let shorten = |text: String| match text.char_indices().nth(EFFECT_LENGTH) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text,
     };
-    let mut words = describe_event(line, Length::FULL).into_iter().map(shorten);
+    let mut words = describe_event(&line, Length::FULL).into_iter().map(shorten);
     let mut story = vec![format!("{preposition} event {}: {}", grouped(event), words.next().unwrap_or_default())];
     story.extend(words.by_ref().take(EFFECTS).map(|effect| format!("  {effect}")));
     story.extend((words.len() > 0).then(|| format!("  … and {} more", words.len())));
@@ -193,13 +182,9 @@ pub(super) fn is_panic(run: &Run<AnyService>) -> bool {
     matches!(&run.verdict, Verdict::Violation(violation) if violation.check == PANIC)
 }
 
-/// Returns a run that ended in a panic. Nothing else is known about it.
+/// Returns the run of a panic outside the simulation, such as one in a protocol's configuration.
 fn panicked_run(seed: Seed, panic: &Panic) -> Run<AnyService> {
-    let place = panic.place.as_deref().unwrap_or("an unknown place");
-    let mut story = vec![format!("The code panicked at {place}:")];
-    story.extend(panic.message.lines().map(|line| format!("  {line}")));
-    let violation = Violation::new(PANIC, panic.name(), Instant::ZERO, story);
-    Run { digest: digest_of(panic), ..bare_run(seed, Verdict::Violation(violation)) }
+    Run { digest: digest_of(panic), ..bare_run(seed, Verdict::Violation(panic.violation())) }
 }
 
 /// Returns a run of which only the verdict is known.

@@ -30,8 +30,7 @@ pub(crate) struct Observed {
 /// depends on earlier runs, so that is decided when results are taken in order.
 pub(crate) fn deferred_signature(scenario: &Scenario, run: &Run<AnyService>) -> Option<String> {
     let Verdict::Violation(violation) = &run.verdict else { return None };
-    // A panic has no events until a repetition has located it.
-    (scenario.runtime.cost() == RunCost::Seconds && run.coverage.events > 0).then(|| violation.signature())
+    (scenario.runtime.cost() == RunCost::Seconds).then(|| violation.signature())
 }
 
 /// Like [`Runner::repeat_if_due`], but does not repeat a failure with a [`deferred_signature`].

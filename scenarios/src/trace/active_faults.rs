@@ -25,6 +25,17 @@ const MAX_SHOWN: usize = 8;
 /// - If there are no others, the last ones of any kind do.
 /// - Faults that had ended by the end of the range are marked.
 pub(crate) fn faults_within(from: Instant, to: Instant, applied: &[InjectedFault], plan: &Plan) -> Vec<String> {
+    faults_with_earlier(from, to, applied, plan, &|fault| is_instantaneous(fault, plan))
+}
+
+/// Like [`faults_within`]. `may_matter` selects among the faults from before the range.
+fn faults_with_earlier(
+    from: Instant,
+    to: Instant,
+    applied: &[InjectedFault],
+    plan: &Plan,
+    may_matter: &dyn Fn(&InjectedFault) -> bool,
+) -> Vec<String> {
     let over_by = |at: Instant, fault: &InjectedFault| {
         fault.lasting.is_some_and(|lasting| fault.at + lasting <= at)
             || is_instantaneous(fault, plan) && fault.at <= at
@@ -36,7 +47,7 @@ pub(crate) fn faults_within(from: Instant, to: Instant, applied: &[InjectedFault
     let hidden = within.len().saturating_sub(MAX_SHOWN);
     let room = MAX_ENDED.min(MAX_SHOWN - within.len().min(MAX_SHOWN));
     // An earlier command or clock jump may still matter. A link cut that has ended does not.
-    let marks = |(_, fault): &(usize, &InjectedFault)| within.is_empty() || is_instantaneous(fault, plan);
+    let marks = |(_, fault): &(usize, &InjectedFault)| within.is_empty() || may_matter(fault);
     let marks: Vec<_> = before.into_iter().filter(marks).collect();
     let mut shown = marks[marks.len().saturating_sub(room)..].to_vec();
     shown.extend_from_slice(&within[hidden..]);
@@ -79,7 +90,13 @@ fn varied_faults(to: Instant, applied: &[InjectedFault]) -> Vec<String> {
 fn faults_of<S: Spec>(violation: &Violation, run: &Run<S>, plan: &Plan) -> Vec<String> {
     match plan.heal.filter(|heal| violation.check == "liveness" && heal.at <= violation.at) {
         Some(heal) => faults_at_heal(heal.at, violation.at, &run.applied, plan),
-        None => faults_within(run.began(violation), violation.came.unwrap_or(violation.at), &run.applied, plan),
+        None => {
+            let (from, to) = (run.began(violation), violation.came.unwrap_or(violation.at));
+            // If its beginning is unknown, as for a panic, it may be any loss of a node's state.
+            let may_matter =
+                |fault: &InjectedFault| is_instantaneous(fault, plan) || (from == to && fault.kind == "crash");
+            faults_with_earlier(from, to, &run.applied, plan, &may_matter)
+        }
     }
 }
 

@@ -23,6 +23,8 @@ macro_rules! tests {
 tests![
     a_panic_shows_its_event_with_the_effects_so_far,
     a_saved_panic_replays_with_a_backtrace_and_shrinks,
+    a_panic_that_needs_a_fault_is_an_ordinary_failure,
+    a_case_whose_digest_covers_only_its_panic_still_fails,
     a_tolerated_fault_excuses_no_panic,
     logs_appear_beside_their_events,
     logs_are_not_evaluated_without_a_trace,
@@ -146,6 +148,32 @@ fn a_saved_panic_replays_with_a_backtrace_and_shrinks() {
     let name = Path::new(program.file_name().expect("a name")).display();
     let saved = fs::read_to_string(project.folder.join(case)).expect("the case");
     has_all(&saved, &[&format!("pass this file to {name} replay")]);
+}
+
+/// `sync/amnesia` panics at the restart. The other fault is active then, but is not needed.
+const EARLY_CRASH: &str = "[[fault]]\ncrash = { node = 'n1', at = '30ms', for = '5ms', max-down = 'any' }\n\
+                           [[fault]]\nclock-drift = { node = 'n1', at = '1ms', by = '1%' }\n";
+
+fn a_panic_that_needs_a_fault_is_an_ordinary_failure() {
+    let project = Project::new("needs-fault", "sync/amnesia", EARLY_CRASH);
+    has_all(&project.run("replay scenarios/it.toml --seed 0").stdout, &["clock-drift = {", "crash = {"]);
+    has_all(&project.run("shrink scenarios/it.toml --seed 0 --runs 300 -o small.toml").stdout, &["→ 1 fault"]);
+    has_all(&project.run("replay small.toml").stdout, &["records are missing", "exactly as recorded"]);
+    // The last fork follows the panic.
+    let blame = project.run("blame small.toml");
+    assert!(blame.stdout.contains("continuations") && !blame.stderr.contains("panicked"), "{blame:?}");
+}
+
+/// Earlier releases saved such cases.
+fn a_case_whose_digest_covers_only_its_panic_still_fails() {
+    let project = Project::new("older-panic", "sync/amnesia", EARLY_CRASH);
+    let output = project.run("run scenarios/it.toml --seed 0").stdout;
+    let case = output.split_whitespace().find(|word| word.starts_with("shaketable-out") && word.ends_with(".toml"));
+    let text = fs::read_to_string(project.folder.join(case.expect("a saved case"))).expect("the case");
+    let digest = text.lines().find(|line| line.starts_with("digest")).expect("a digest");
+    fs::write(project.folder.join("old.toml"), text.replace(digest, "digest = '0123456789abcdef'")).expect("a file");
+    let output = project.run("regress run old.toml");
+    assert!(output.code == 0 && output.stdout.contains("still fails"), "{output:?}");
 }
 
 fn a_tolerated_fault_excuses_no_panic() {

@@ -1,15 +1,17 @@
-//! Debugging aids of traced runs: log records, breakpoints, and the event that panics. Untraced
-//! runs execute none of this, and nothing here influences a run.
+//! Debugging aids: the violation of a panic and, in traced runs, log records, breakpoints and the
+//! event that panics. Nothing here influences the events of a run.
 
 use std::any::Any;
 use std::panic::{self, AssertUnwindSafe};
 use std::sync::OnceLock;
 
 use super::Core;
+use crate::digest::digest_of;
+use crate::run::Violation;
 use crate::trace::TextSink;
 
-/// The functions through which the program observes traced runs. Both are called on the thread of
-/// the run. This is not a stable API.
+/// The functions through which the program observes runs. All are called on the thread of the
+/// run. This is not a stable API.
 #[derive(Clone, Copy)]
 pub struct Probe {
     /// Called at least once before each event, with its number. May return a breakpoint, which is
@@ -17,6 +19,9 @@ pub struct Probe {
     pub before_event: fn(u64) -> Option<fn()>,
     /// Returns the log records since the last call. They become notes of the current event.
     pub take_logs: fn() -> Vec<String>,
+    /// Describes the panic that has just ended a run; only a panic hook knows its location. If it
+    /// returns `None`, the panic passes through to the caller.
+    pub describe_panic: fn(&(dyn Any + Send)) -> Option<Violation>,
 }
 
 static PROBE: OnceLock<Probe> = OnceLock::new();
@@ -54,6 +59,16 @@ impl Core<'_> {
             recorder.flush(&mut (&mut write as TextSink<'_>));
         }
         running.unwrap_or_else(|payload| panic::resume_unwind(payload))
+    }
+
+    /// Returns the violation of a panic, if the program reports panics as violations.
+    #[cold]
+    pub(super) fn panic_violation(&mut self, payload: &(dyn Any + Send)) -> Option<Violation> {
+        let violation = (PROBE.get()?.describe_panic)(payload)?;
+        // The handler's effects were not applied, so nothing else distinguishes two panics in it.
+        self.digest.fold(digest_of(&violation.story));
+        self.diagnosis.abort = None;
+        Some(Violation { at: self.now, ..violation })
     }
 
     /// Marks that the handler has returned, and that its effects are traced as they are applied.

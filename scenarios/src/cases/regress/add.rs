@@ -147,10 +147,6 @@ fn reduce(case: &Scenario, old: &CaseRecord) -> Option<(Scenario, Run<AnyService
 /// Returns the run of a case, if it has the recorded failure.
 fn failing_run(case: &Scenario, old: &CaseRecord) -> Option<Run<AnyService>> {
     let attempt = Attempt::from(subject(case).execute(Seed(old.seed)));
-    // A panic has no events until a repetition has located it.
-    if attempt.run.coverage.events == 0 {
-        return reproduce_failure(case, old);
-    }
     attempt.shows(&FailureKey::recorded(old)).then_some(attempt.run)
 }
 

@@ -285,7 +285,7 @@ impl Scenario {
             }
             _ => None,
         };
-        // A run that panicked has no coverage.
+        // A run that failed before its first event has no coverage.
         (1..).zip(&self.plan.faults).filter(|_| coverage.events > 0).filter_map(pair).collect()
     }
 

@@ -28,7 +28,7 @@ pub(in crate::world) struct Attempt<S: Spec> {
     run: Run<S>,
     diagnosis: Diagnosis,
     excuse: Option<Excuse>,
-    /// The panic that ended it, to be resumed unless it is excused.
+    /// The panic that ended it, if the caller expects it to pass through. An excuse discards it.
     panic: Option<Box<dyn Any + Send>>,
 }
 
@@ -47,14 +47,25 @@ impl Core<'_> {
         drive: &mut dyn FnMut(&mut Self),
     ) -> (Verdict, Option<Excuse>, Option<Box<dyn Any + Send>>) {
         self.report_running();
-        let panic = panic::catch_unwind(AssertUnwindSafe(|| drive(self))).err();
-        self.report_checking();
-        let mut verdict = match panic {
-            None => self.conclude(),
-            Some(_) => Verdict::Violation(Violation::new("panic", "panic", self.now, Vec::new())),
+        // The final checks also call the user's code: specifications and invariants.
+        let concluded = panic::catch_unwind(AssertUnwindSafe(|| {
+            drive(self);
+            self.report_checking();
+            self.conclude()
+        }));
+        let has_panicked = concluded.is_err();
+        let (mut verdict, panic) = match concluded {
+            Ok(verdict) => (verdict, None),
+            Err(payload) => {
+                self.report_checking();
+                match self.panic_violation(payload.as_ref()) {
+                    Some(violation) => (Verdict::Violation(violation), None),
+                    None => (Verdict::Violation(Violation::new("panic", "panic", self.now, Vec::new())), Some(payload)),
+                }
+            }
         };
         let excuse = self.find_excuse(&mut verdict);
-        if panic.is_some() {
+        if has_panicked {
             self.nodes = None; // Their state may be inconsistent.
         }
         (verdict, excuse, panic)

@@ -91,7 +91,8 @@ impl Core<'_> {
             .or_else(|| self.membership_excuse(&violation))
             .or_else(|| self.clock_excuse(verdict))?;
         if !excuse.only_explains {
-            excuse.why += &format!(" ({})", violation.property);
+            // The property of a panic is only its location.
+            excuse.why += &format!(" ({})", if violation.check == "panic" { "panic" } else { &violation.property });
         }
         Some(excuse)
     }
