@@ -22,6 +22,26 @@ fn the_exits_of_passing_runs_are_counted() {
 }
 
 #[test]
+fn a_panic_that_a_service_survives_is_reported() {
+    let script = "echo panicked at boot.rs:1:1; sleep 1; echo ready; sleep 2; echo panicked at beat.rs:7:5; sleep 99";
+    let project_with = |keys: &str| project("panic", &service("app", script, &format!("log.ready = 'ready'{keys}")));
+    let advice = ["app logged a panic of a thread or task at boot.rs:1", "at beat.rs:7", "log.never.panic"];
+    assert_has(&project_with("").expect(&["run", "s.toml"], 0), &advice);
+    let report = project_with(", log.never.panic = 'panicked at'").expect(&["run", "s.toml"], 1);
+    assert!(report.contains("log/panic") && !report.contains("log.never.panic"), "{report}");
+}
+
+#[test]
+fn a_panic_is_advice_only_if_its_test_command_passes() {
+    for code in [0, 1] {
+        let test = format!("test.during = \"sh -c 'echo panicked at a.rs:1:1; sleep 1; exit {code}'\"");
+        let groups = service("app", "sleep 999", "restart = 'always'") + &test;
+        let report = project("command-panic", &groups).expect(&["run", "s.toml"], code);
+        assert_eq!(report.contains("the command `during` logged a panic"), code == 0, "{report}");
+    }
+}
+
+#[test]
 fn a_boot_stops_after_three_equal_exits() {
     let keys = "restart = 'always', healthcheck.command = 'false'";
     let project = project("loop", &service("app", "echo $$ $(date +%N) ImportError; exit 1", keys));

@@ -14,6 +14,7 @@ use shaketable_sim::time::{Instant, Span};
 use super::config::Config;
 use super::host::Host;
 use super::io::{Action, Io};
+use super::properties::panic_advice;
 use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::test_commands::operation::{Ending, Start};
 use crate::programs::spec::test_commands::{DEFAULT_WITHIN, IMAGE_TEMPLATES, Kind, Launch, TestCommand, Tests};
@@ -239,6 +240,9 @@ impl Jobs {
             }
             Output::JobExit(job, status) => match self.running.remove(&job) {
                 Some(running) if status == ExitStatus::Code(0) => {
+                    // The report of a command that fails has its output anyway.
+                    let source = format!("the command `{}`", running.id);
+                    io.actions.extend(running.output.iter().filter_map(|line| panic_advice(&source, line)));
                     running.end(&status.to_string(), Some(Ending::Passed), io)
                 }
                 Some(running) if running.has_outlasted_window(io.monotonic) => running.end(OUTLASTED, None, io),

@@ -7,7 +7,7 @@ use shaketable_sim::protocol::internal::ProgramEvent;
 use super::Guest;
 use crate::programs::keys::search::BETWEEN_READINGS;
 use crate::programs::machine::io::{Action, Io};
-use crate::programs::machine::properties::is_sdk_banner;
+use crate::programs::machine::properties::{is_sdk_banner, panic_advice};
 use crate::programs::machine::{inputs, observer, refusals};
 use crate::programs::spec::text::printable;
 
@@ -121,6 +121,11 @@ impl Guest {
         let matched = self.log.add(line, patterns, &next_epoch);
         io.actions.push(Action::Log(printable(line)));
         io.actions.extend(matched.into_iter().map(|name| Action::Reached(Milestone { name, doc: "" })));
-        self.config.software(self.me).log_properties.check(&self.config.name(self.me), line, &mut io.actions);
+        let (name, before) = (self.config.name(self.me), io.actions.len());
+        self.config.software(self.me).log_properties.check(&name, line, &mut io.actions);
+        // A pattern of the scenario has already said what this line means.
+        if io.actions.len() == before {
+            io.actions.extend(panic_advice(&name, line));
+        }
     }
 }

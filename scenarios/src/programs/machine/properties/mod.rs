@@ -1,6 +1,7 @@
 //! Evaluates properties in a run: the `records` of assertions, their `guidance`, and log patterns.
 
 mod guidance;
+mod panics;
 mod records;
 
 use shaketable_sim::protocol::internal::{PropertyKind, PropertyState};
@@ -9,6 +10,7 @@ use super::io::Action;
 use crate::programs::spec::properties::LogProperties;
 use crate::programs::spec::text::{printable, without_colours};
 
+pub(super) use panics::panic_advice;
 pub(super) use records::{is_sdk_banner, read_record};
 
 impl LogProperties {
