@@ -238,3 +238,30 @@ fn a_task_of_slurm_uses_the_cores_that_it_was_given() {
         |variables| with_programs("slurm.sh", &[], &[("shaketable", "echo $SHAKETABLE_JOBS >>log")], variables).1;
     assert_eq!([jobs(&[]), jobs(&[("SLURM_CPUS_PER_TASK", "4")])], ["1\n", "4\n"]);
 }
+
+#[test]
+#[cfg(unix)]
+fn an_application_needs_only_a_suite_or_only_a_scenario() {
+    let (github, gitlab) = (yaml("github-application.yml"), yaml("gitlab-application.yml"));
+    let step = github["jobs"]["test"]["steps"].as_array().unwrap().iter().find(|step| step["name"] == "Test").unwrap();
+    for (script, defaults, event, request) in [
+        (&step["run"], &github["env"], "GITHUB_EVENT_NAME", "pull_request"),
+        (&gitlab["shaketable"]["script"][0], &gitlab["variables"], "CI_PIPELINE_SOURCE", "merge_request_event"),
+    ] {
+        let script =
+            format!("shaketable() {{ echo $1 $2 $3 $4; [ $1 != \"$FAILS\" ]; }}\n{}", script.as_str().unwrap());
+        let check = |variables: &[(&str, &str)], code, calls: &str| {
+            let mut bash = std::process::Command::new("bash");
+            bash.args(["-ec", &script]).current_dir(folder("application-recipe")).env(event, request);
+            bash.envs(["SUITE", "SCENARIO"].map(|name| (name, defaults[name].as_str().unwrap())));
+            let output = bash.envs(variables.iter().copied()).output().unwrap();
+            assert_eq!((output.status.code(), &*String::from_utf8_lossy(&output.stdout)), (Some(code), calls));
+        };
+        let (suite, scenario) = (("SUITE", "pytest"), ("SCENARIO", "a.toml"));
+        check(&[], 2, "");
+        check(&[suite], 0, "test --from 0 --known\n");
+        check(&[suite, (event, "schedule")], 0, "test --for 1h --known\n");
+        check(&[scenario, (event, "schedule")], 0, "hunt a.toml --for 2h\n");
+        check(&[suite, scenario, ("FAILS", "test")], 1, "test --from 0 --known\nrun a.toml --strategy auto\n");
+    }
+}

@@ -1,6 +1,6 @@
-# Tests an application without Rust: regression cases for each pull request, and a hunt every night.
+# Tests an application without Rust: regression cases and a short search for each pull request, and a hunt every night.
 #
-# Copy it to .github/workflows, set the variable SHAKETABLE_WHEEL to the URL or path of a wheel, and name your scenario below.
+# Copy it to .github/workflows, set the variable SHAKETABLE_WHEEL to the URL or path of a wheel, and name your suite, your scenario or both below.
 name: shaketable
 on:
   pull_request:
@@ -10,7 +10,7 @@ on:
 permissions:
   contents: read
 env:
-  SCENARIO: app.toml
+  SCENARIO: "" # A scenario or a Compose file, such as `app.toml`.
   SUITE: "" # An existing test suite, such as `pytest tests/integration`. Install its dependencies first.
   SHAKETABLE_NO_PAYLOADS: "1" # Pages and reports become artifacts, and payloads may have credentials.
   WHEEL: ${{ vars.SHAKETABLE_WHEEL }}
@@ -27,14 +27,23 @@ jobs:
           docker compose build
           mkdir -p images
           docker compose config --images | xargs docker save -o images/all.tar
-      - if: hashFiles('scenarios/regressions/*.toml') != ''
-        run: shaketable regress run
-      - if: env.SUITE != ''
-        run: eval "shaketable test --junit shaketable-out/junit.xml -- $SUITE"
-      - if: github.event_name == 'pull_request'
-        run: shaketable run "$SCENARIO" --strategy auto --seeds 0..32 --report shaketable-out/report.html
-      - if: github.event_name != 'pull_request'
-        run: shaketable hunt "$SCENARIO" --for 2h --report shaketable-out/report.html
+      - name: Test
+        run: |
+          if [ -z "$SUITE$SCENARIO" ]; then echo "set SUITE or SCENARIO" >&2; exit 2; fi
+          mkdir -p scenarios/regressions
+          status=0
+          if [ -n "$(find scenarios/regressions -name '*.toml')" ]; then shaketable regress run || status=$?; fi
+          if [ -n "$SUITE" ]; then
+            if [ "$GITHUB_EVENT_NAME" = pull_request ]; then search="--from 0"; else search="--for 1h"; fi
+            reports="--junit shaketable-out/junit.xml --report shaketable-out/suite.html"
+            eval "shaketable test $search --known scenarios/regressions $reports -- $SUITE" || status=$?
+          fi
+          if [ -n "$SCENARIO" ] && [ "$GITHUB_EVENT_NAME" = pull_request ]; then
+            shaketable run "$SCENARIO" --strategy auto --seeds 0..32 --report shaketable-out/report.html || status=$?
+          elif [ -n "$SCENARIO" ]; then
+            shaketable hunt "$SCENARIO" --for 2h --report shaketable-out/report.html || status=$?
+          fi
+          exit $status
       - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:

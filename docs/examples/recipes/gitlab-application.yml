@@ -1,6 +1,6 @@
-# Tests an application without Rust: regression cases for each merge request, and a hunt in scheduled pipelines.
+# Tests an application without Rust: regression cases and a short search for each merge request, and a hunt in scheduled pipelines.
 #
-# Copy it to .gitlab-ci.yml, set the variable SHAKETABLE_WHEEL to the URL or path of a wheel, and name your scenario below.
+# Copy it to .gitlab-ci.yml, set the variable SHAKETABLE_WHEEL to the URL or path of a wheel, and name your suite, your scenario or both below.
 #
 # Shaketable needs user namespaces, which a runner's containers forbid by default. Give a runner the tag `shaketable`, and
 # these lines in its config.toml, with the content of docs/examples/seccomp.json in place of PROFILE:
@@ -8,7 +8,7 @@
 #     [runners.docker]
 #     security_opt = ["apparmor=unconfined", '''seccomp=PROFILE''']
 variables:
-  SCENARIO: app.toml
+  SCENARIO: "" # A scenario or a Compose file, such as `app.toml`.
   SUITE: "" # An existing test suite, such as `pytest tests/integration`. Install its dependencies first.
   SHAKETABLE_NO_PAYLOADS: "1" # Pages and reports become artifacts, and payloads may have credentials.
 
@@ -38,18 +38,26 @@ shaketable:
   stage: test
   tags: [shaketable]
   image: python:3.13-slim
-  timeout: 3h
+  timeout: 4h
   before_script:
     - pip install "$SHAKETABLE_WHEEL"
   script:
-    - if [ -d scenarios/regressions ]; then shaketable regress run; fi
-    - if [ -n "$SUITE" ]; then eval "shaketable test --junit shaketable-out/junit.xml -- $SUITE"; fi
     - |
-      if [ "$CI_PIPELINE_SOURCE" = schedule ]; then
-        shaketable hunt "$SCENARIO" --for 2h --report shaketable-out/report.html
-      else
-        shaketable run "$SCENARIO" --strategy auto --seeds 0..32 --report shaketable-out/report.html
+      if [ -z "$SUITE$SCENARIO" ]; then echo "set SUITE or SCENARIO" >&2; exit 2; fi
+      mkdir -p scenarios/regressions
+      status=0
+      if [ -n "$(find scenarios/regressions -name '*.toml')" ]; then shaketable regress run || status=$?; fi
+      if [ -n "$SUITE" ]; then
+        if [ "$CI_PIPELINE_SOURCE" != schedule ]; then search="--from 0"; else search="--for 1h"; fi
+        reports="--junit shaketable-out/junit.xml --report shaketable-out/suite.html"
+        eval "shaketable test $search --known scenarios/regressions $reports -- $SUITE" || status=$?
       fi
+      if [ -n "$SCENARIO" ] && [ "$CI_PIPELINE_SOURCE" != schedule ]; then
+        shaketable run "$SCENARIO" --strategy auto --seeds 0..32 --report shaketable-out/report.html || status=$?
+      elif [ -n "$SCENARIO" ]; then
+        shaketable hunt "$SCENARIO" --for 2h --report shaketable-out/report.html || status=$?
+      fi
+      exit $status
   artifacts:
     when: always
     paths: [shaketable-out]

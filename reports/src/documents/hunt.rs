@@ -69,7 +69,8 @@ fn finds(hunted: &Hunted, details: &[FindingDetails], triage: Option<&Triage>) -
     let mut findings: Vec<Finding<'_>> = hunted.findings(details).collect();
     findings.compact_sort_by_key(|(finding, _)| finding.expected);
     let mut table = Table::new(["violation", "protocol", "#runs", "first found in", "#fewest events", "reproduce"]);
-    let untriaged = findings.iter().filter(|(finding, _)| finding.expected || triage.is_none());
+    let untriaged =
+        findings.iter().filter(|(finding, details)| (finding.expected && details.known.is_none()) || triage.is_none());
     table.rows.extend(untriaged.map(|(finding, _)| {
         let first = finding.first.as_ref();
         let first = first

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 use shaketable_sim::protocol::internal::RUNS_WITHOUT_WORKLOAD;
 use shaketable_sim::run::Coverage;
+use shaketable_sim::sort::CompactSort;
 use shaketable_sim::time::Span;
 use shaketable_verdicts::result::Facts;
 
@@ -125,8 +126,14 @@ pub(crate) type Finding<'a> = (&'a HuntFinding, &'a FindingDetails);
 impl Hunted {
     /// Pairs each finding with its details, if it has any.
     pub(crate) fn findings<'a>(&'a self, details: &'a [FindingDetails]) -> impl Iterator<Item = Finding<'a>> {
-        static NONE: FindingDetails =
-            FindingDetails { cause: String::new(), summary: None, faults: None, trial: None, blame: String::new() };
+        static NONE: FindingDetails = FindingDetails {
+            cause: String::new(),
+            summary: None,
+            faults: None,
+            trial: None,
+            blame: String::new(),
+            known: None,
+        };
         self.prey.iter().zip(details.iter().chain(std::iter::repeat(&NONE)))
     }
 
@@ -160,8 +167,10 @@ impl Hunted {
 
     /// Findings that differ only in their cause share an item.
     fn findings_json(&self, details: &[FindingDetails]) -> Value {
-        let all: Vec<_> = self.findings(details).collect();
+        let mut all: Vec<_> = self.findings(details).collect();
         let key = |finding: &HuntFinding| (finding.protocol.clone(), finding.signature.clone(), finding.expected);
+        // Known causes may lie between the new ones of their signature.
+        all.compact_sort_by_key(|(_, details)| details.known.is_some());
         let with_faults = |(finding, details): Finding<'_>| {
             let mut json = finding_json(finding);
             if let Some(faults) = &details.faults {
@@ -174,6 +183,7 @@ impl Hunted {
                     json["facts"] = lines.collect();
                 }
             }
+            details.known.iter().for_each(|path| json["known"] = path.as_str().into());
             details.trial.iter().for_each(|trial| json["trial"] = trial.as_str().into());
             json
         };

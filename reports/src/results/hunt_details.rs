@@ -38,6 +38,8 @@ pub struct FindingDetails {
     pub trial: Option<String>,
     /// The command that removes the unneeded faults.
     pub blame: String,
+    /// The case or the report because of which `test --known` expects it.
+    pub known: Option<String>,
 }
 
 /// The progress of the pass over the crash sites of a scenario.

@@ -136,7 +136,7 @@ pub(crate) fn finding_title(finding: &HuntFinding) -> (Tint, &'static str) {
 /// The title of a violation, and its cause.
 fn finding_heading((finding, details): Finding<'_>, style: Style) -> Block {
     let mut block = Block::new(style);
-    let (tint, title) = finding_title(finding);
+    let (tint, title) = if details.known.is_some() { (Tint::Doubtful, "known") } else { finding_title(finding) };
     let of = if finding.protocol == "program" { String::new() } else { format!(" of {}", finding.protocol) };
     block.title(tint, title, &format!("{}{of}", finding.signature));
     // A cause lacks the numbers and the names that vary between runs.
@@ -153,6 +153,7 @@ fn finding_heading((finding, details): Finding<'_>, style: Style) -> Block {
     }
     let evidence = details.summary.iter().flat_map(|summary| summary.lines().skip(1));
     block.lines_below(&evidence.map(str::to_owned).collect::<Vec<_>>());
+    details.known.iter().for_each(|path| block.line("listed in", path));
     details.trial.iter().for_each(|trial| block.line("found by", trial));
     block
 }

@@ -23,12 +23,13 @@ pub(crate) struct Baseline {
 }
 
 impl Baseline {
-    /// Reads the known failures. Returns `None` if there is no baseline or no report.
+    /// Reads the known failures. Returns `None` if there is no baseline, or nothing needs one.
     ///
     /// # Errors
     /// If a file cannot be read, or is neither a report nor a case.
     pub(crate) fn read(&self, report: &Report, tables: &Tables) -> Result<Option<Vec<KnownFailure>>, LoadError> {
-        let default = Some(PathBuf::from(REGRESSIONS)).filter(|path| path.is_dir() && report.report.is_some());
+        let is_needed = report.report.is_some() || !self.known.is_empty();
+        let default = Some(PathBuf::from(REGRESSIONS)).filter(|path| path.is_dir() && is_needed);
         let mut failures = None::<Vec<KnownFailure>>;
         for path in self.known.iter().chain(&default) {
             let failures = failures.get_or_insert_default();

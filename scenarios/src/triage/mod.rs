@@ -19,7 +19,7 @@ use crate::runtime::identity::SystemIdentity;
 use crate::scenario::Scenario;
 use crate::scenario::files::{LoadError, read};
 use crate::scenario::tables::Tables;
-use crate::search::hunt::{Branches, Evidence, State};
+use crate::search::hunt::{Branches, Evidence, State, Waivers};
 use crate::sweep::causes::CauseCount;
 use crate::sweep::counts::Part;
 use crate::sweep::first_runs::FirstRuns;
@@ -74,6 +74,14 @@ impl Collector {
             systems: Vec::new(),
             scenarios: Vec::new(),
         })
+    }
+
+    /// Applies the whole baseline to the scenario that `test` has written, whose path depends on
+    /// the options and on earlier commands. Returns the failures that it waives.
+    pub(crate) fn waive_for(&mut self, scenario: &Scenario) -> Waivers {
+        let baseline = self.triage.baseline.as_deref_mut().unwrap_or_default();
+        baseline.iter_mut().for_each(|known| known.key.system = scenario.origin());
+        Waivers::new(baseline)
     }
 
     pub(crate) fn with_systems(self, systems: Vec<SystemIdentity>) -> Collector {

@@ -24,6 +24,7 @@ mod evidence;
 mod exec;
 mod executions;
 mod fixes;
+mod gates;
 mod generator;
 mod harness_defaults;
 mod harnesses;

@@ -31,7 +31,7 @@ use crate::scenario::files::{LoadError, read_all};
 use crate::scenario::load::is_compose;
 use crate::scenario::tables::Tables;
 use crate::scenario::{Scenario, Strategy};
-use crate::search::hunt::{Build, Earlier, Identity, Merged, State, Store, recall, shard_folder};
+use crate::search::hunt::{Build, Earlier, Identity, Merged, State, Store, Waivers, recall, shard_folder};
 use crate::triage::{Baseline, Collector};
 use run::{Limits, Opened, run, warn};
 
@@ -110,6 +110,10 @@ pub(crate) struct HuntArgs {
 
     #[command(flatten)]
     pub(crate) compose: ComposeOptions,
+
+    /// Whether the command was `test`. It needs no budget, and `--known` failures do not fail it.
+    #[arg(skip)]
+    pub(crate) is_test: bool,
 }
 
 impl HuntArgs {
@@ -117,7 +121,7 @@ impl HuntArgs {
         self.lasting.is_some() || self.runs.is_some()
     }
 
-    /// Returns the usage error for a missing budget. Compose files need none.
+    /// Returns the usage error for a missing budget. Compose files and `test` need none.
     pub(super) fn missing_budget(&self, tables: &Tables) -> Option<String> {
         const BUDGET: &str = "<--for <TIME>|--runs <N>>";
         let has_default = !self.paths.is_empty()
@@ -127,7 +131,7 @@ impl HuntArgs {
         {
             return Some(format!("{why}  help: name a scenario or a Compose file, or a directory that has one\n"));
         }
-        (!self.has_budget() && !has_default).then(|| {
+        (!self.has_budget() && !has_default && !self.is_test).then(|| {
             format!(
                 "error: the following required arguments were not provided:\n  {BUDGET}\n\n\
                  Usage: {} {BUDGET} <FILE|DIR>...\n\nFor more information, try '--help'.\n",
@@ -137,8 +141,8 @@ impl HuntArgs {
     }
 }
 
-/// The duration of a hunt of Compose files or of a suite without a budget.
-pub(super) const DEFAULT_MINUTES: u64 = 10;
+/// The duration of a hunt of Compose files without a budget.
+const DEFAULT_MINUTES: u64 = 10;
 
 /// Highest first seed. More seeds can follow it than anybody will ever run.
 pub(super) const FROM_MAX: u64 = 1 << 62;
@@ -162,7 +166,7 @@ pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<E
         look,
         tables,
     };
-    let opened = match open(args, &output) {
+    let mut opened = match open(args, &output) {
         Ok(opened) => opened,
         Err(error) => return Ok(refuse(&error)),
     };
@@ -170,12 +174,16 @@ pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<E
         let (before, folder) = (counted(opened.state.runs(), "run"), opened.store.folder.display());
         tell(&format!("hunting from seed {} in {folder}, {before} already completed\n", opened.store.base));
     }
-    if !args.has_budget() && !look.quiet {
+    let has_default_time = !args.has_budget() && !args.is_test;
+    if has_default_time && !look.quiet {
         tell(&format!("note: hunting for {DEFAULT_MINUTES} minutes; set another budget with `--for` or `--runs`\n"));
     }
-    let lasting = if args.has_budget() { args.lasting } else { Some(Span::secs(60 * DEFAULT_MINUTES)) };
+    let lasting = if has_default_time { Some(Span::secs(60 * DEFAULT_MINUTES)) } else { args.lasting };
     let runs = args.runs.map(|runs| opened.store.part().share(0, runs)).map(|share| share.end - share.start);
-    let limits = Limits { runs, lasting: lasting.map(Duration::from), jobs: args.jobs, fails_fast: args.fail_fast };
+    let waives = args.is_test && !args.baseline.known.is_empty();
+    let waivers = if waives { opened.collector.waive_for(&opened.scenarios[0]) } else { Waivers::default() };
+    let limits =
+        Limits { runs, lasting: lasting.map(Duration::from), jobs: args.jobs, fails_fast: args.fail_fast, waivers };
     let is_shard = args.part.chosen().is_ok_and(|shard| shard.is_some());
     run(opened, limits, &output, &|exit| {
         // A batch system would retry a shard that reports its failures by its exit code.

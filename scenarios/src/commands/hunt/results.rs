@@ -16,7 +16,7 @@ use crate::execution::run_once::Subject;
 use crate::execution::runner::Runner;
 use crate::input::selection::Selection;
 use crate::scenario::{Scenario, Strategy};
-use crate::search::hunt::{self, Clock, Evidence, State};
+use crate::search::hunt::{self, Clock, Evidence, State, Waivers};
 use crate::sweep::case_store::{Cases, Exhibit, MOST_DRAWN};
 
 /// The time for pages after an interrupt. Those of programs are then written only from the cache.
@@ -52,7 +52,7 @@ pub(super) fn span(time: Duration) -> Span {
 /// `threads` is given if the time for the rest of a list should be estimated.
 pub(super) fn grounds(
     scenarios: &[Scenario],
-    state: &State,
+    (state, waivers): (&State, &Waivers),
     base: u64,
     shard: Shard,
     clocks: &[Clock],
@@ -95,7 +95,8 @@ pub(super) fn grounds(
             timed: clock.runs,
             busy: span(clock.busy),
             exceeded: notice(&lane.exceeded),
-            inconclusive: notice(&lane.inconclusive).or_else(|| unconfirmed(scenario, lane, state, base)),
+            inconclusive: notice(&lane.inconclusive)
+                .or_else(|| unconfirmed(scenario, lane, waivers.leave_failure(state), base)),
             wavering: lane.wavering.as_ref().map(wavering),
         }
     };
@@ -103,8 +104,8 @@ pub(super) fn grounds(
 }
 
 /// A test that has failed in a screening may show a bug, so a hunt cannot pass before it knows.
-fn unconfirmed(scenario: &Scenario, lane: &hunt::Lane, state: &State, base: u64) -> Option<Notice> {
-    let (count, has_failed) = (lane.requests.unconfirmed() as u64, state.finds.iter().any(|find| !find.expected));
+fn unconfirmed(scenario: &Scenario, lane: &hunt::Lane, has_failed: bool, base: u64) -> Option<Notice> {
+    let count = lane.requests.unconfirmed() as u64;
     (count > 0 && scenario.has_suite() && !has_failed).then(|| Notice {
         seeds: 1,
         first: hunt::list_seed(base).0,
@@ -144,10 +145,17 @@ fn command_for(name: &str, find: &hunt::Find, folder: &Path, strategy: Strategy)
     command(&format!("{name} {}{seed}", Selection::of(&file).arguments()))
 }
 
-pub(super) fn details(find: &hunt::Find, folder: &Path, strategy: Strategy) -> FindingDetails {
+pub(super) fn details(find: &hunt::Find, folder: &Path, strategy: Strategy, known: Option<&str>) -> FindingDetails {
     let blame = command_for("blame", find, folder, strategy);
     let (summary, faults) = (find.kept.summary.clone(), find.kept.faults.clone());
-    FindingDetails { cause: find.cause.clone(), summary, faults, trial: find.kept.trial.clone(), blame }
+    FindingDetails {
+        cause: find.cause.clone(),
+        summary,
+        faults,
+        trial: find.kept.trial.clone(),
+        blame,
+        known: known.map(str::to_owned),
+    }
 }
 
 pub(super) fn prey(find: &hunt::Find, folder: &Path, strategy: Strategy, page: Option<String>) -> HuntFinding {

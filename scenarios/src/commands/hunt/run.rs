@@ -22,7 +22,7 @@ use crate::runtime::RunCost;
 use crate::runtime::executions::ExecutionCounts;
 use crate::scenario::Scenario;
 use crate::scenario::tables::Tables;
-use crate::search::hunt::{Event, Hunt, Options, State, Store, Summary};
+use crate::search::hunt::{Event, Hunt, Options, State, Store, Summary, Waivers};
 use crate::sweep::case_store::Cases;
 use crate::sweep::shards::Shard;
 use crate::triage::{Baseline, Collector};
@@ -50,13 +50,14 @@ pub(super) struct Opened {
     pub(super) stopped_shards: Vec<Shard>,
 }
 
-/// The options that end a hunt or limit its threads.
-#[derive(Clone, Copy, Default)]
+/// The options that end a hunt or limit its threads. Without a budget, it ends with its lists.
+#[derive(Default)]
 pub(super) struct Limits {
     pub(super) runs: Option<u64>,
     pub(super) lasting: Option<Duration>,
     pub(super) jobs: Option<NonZeroUsize>,
     pub(super) fails_fast: bool,
+    pub(super) waivers: Waivers,
 }
 
 pub(super) fn warn(troubles: &[String]) {
@@ -90,11 +91,16 @@ pub(super) fn run(
         Event::Found(_) | Event::Phase(_) if look.quiet => {}
         Event::Phase(text) => progress.tell(&format!("{text}\n")),
         Event::Found(find) => {
-            let (finding, details) = (prey(find, folder, strategy, None), details(find, folder, strategy));
+            let (finding, details) = (prey(find, folder, strategy, None), details(find, folder, strategy, None));
             progress.tell(&format!("{}\n", new_finding_text(&finding, &details, stderr_style(look.color))));
         }
     };
-    let options = Options { is_guided: search == Search::Guided, fails_fast: limits.fails_fast };
+    let options = Options {
+        is_guided: search == Search::Guided,
+        fails_fast: limits.fails_fast,
+        ends_with_lists: limits.runs.is_none() && limits.lasting.is_none(),
+        waivers: limits.waivers.clone(),
+    };
     let mut hunt = Hunt::new(&scenarios, (&cases, &store), state, options, &mut watch);
     let kept = hunt.run(runner);
     let Summary { state, clocks, branches, details: own_details, removal_time, troubles } = hunt.finish();
@@ -110,18 +116,30 @@ pub(super) fn run(
     warn(&cases.troubles);
     // In JSON, only `speed` may depend on the host.
     let timed_threads = matches!(output.format, Format::Human).then_some(runner.budget.threads);
-    let done = Hunted {
+    let mut done = Hunted {
         version: env!("CARGO_PKG_VERSION").to_owned(),
         strategy: search.name(),
         base: store.base,
         folder: folder.display().to_string(),
         interrupted: runner.is_interrupted(),
         elapsed: span(began.elapsed()),
-        grounds: grounds(&scenarios, &state, store.base, store.part(), &clocks, &stopped_shards, timed_threads),
+        grounds: grounds(
+            &scenarios,
+            (&state, &limits.waivers),
+            store.base,
+            store.part(),
+            &clocks,
+            &stopped_shards,
+            timed_threads,
+        ),
         canaries: canaries(&scenarios, &state),
         prey: state.finds.iter().zip(pages).map(|(find, page)| prey(find, folder, strategy, page)).collect(),
     };
-    let findings: Vec<_> = state.finds.iter().map(|find| details(find, folder, strategy)).collect();
+    let findings: Vec<_> =
+        state.finds.iter().map(|find| details(find, folder, strategy, limits.waivers.file_for(find, &state))).collect();
+    for (finding, details) in done.prey.iter_mut().zip(&findings) {
+        finding.expected |= details.known.is_some();
+    }
     let document = || done.document_with(&findings, Some(&collector.hunt(&done, &state, &scenarios, &branches)));
     let written = output.report.write(document);
     let has_programs = scenarios.iter().any(|scenario| scenario.runtime.cost() == RunCost::Seconds);

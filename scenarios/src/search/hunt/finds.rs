@@ -143,7 +143,8 @@ impl Hunt<'_> {
     fn announce(&mut self, index: usize) {
         self.save_state_early();
         let find = &self.state.finds[index];
-        if !find.expected || find.signature == TO_REVIEW {
+        let is_waived = self.options.waivers.file_for(find, &self.state).is_some();
+        if !(find.expected || is_waived) || find.signature == TO_REVIEW {
             self.announced.push(find.kept.evidence.clone());
             (self.watch)(Event::Found(find));
         }

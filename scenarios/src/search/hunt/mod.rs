@@ -51,6 +51,7 @@ mod state;
 mod store;
 mod trail;
 mod trial_result;
+mod waivers;
 mod yields;
 
 use std::collections::VecDeque;
@@ -87,16 +88,20 @@ pub(crate) use recall::recall;
 pub(crate) use sources::list_seed;
 pub(crate) use state::{Canary, Doubt, Evidence, Find, First, Lane, Nondeterminism, Split, State, takes_canaries};
 pub(crate) use store::{Earlier, Identity, Store};
+pub(crate) use waivers::Waivers;
 
 /// Interval between saves of the state. After a kill, at most this much work is repeated.
 const SAVE_INTERVAL: Duration = Duration::from_secs(1);
 
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Options {
     /// Whether programs also get patterns, trials of crash sites and branches.
     pub(crate) is_guided: bool,
     /// Whether the first unexpected failure ends the hunt.
     pub(crate) fails_fast: bool,
+    /// Whether a suite gets only the runs of its lists, and none with random faults.
+    pub(crate) ends_with_lists: bool,
+    pub(crate) waivers: Waivers,
 }
 
 /// What a running hunt reports.
@@ -172,7 +177,7 @@ impl<'a> Hunt<'a> {
         // Another build may not have the same planted bugs, even if it behaves the same otherwise.
         let planted = |due: &DueRun| due.bug.is_none() || canary::planted_bug(&scenarios[due.lane], due).is_some();
         state.rest.retain(planted);
-        let sources = |scenario| Sources::new(scenario, store.base, store.part(), options.is_guided);
+        let sources = |scenario| Sources::new(scenario, store.base, store.part(), &options);
         Hunt {
             scenarios,
             sources: scenarios.iter().map(sources).collect(),
@@ -276,7 +281,7 @@ impl<'a> Hunt<'a> {
     }
 
     fn has_failed_fast(&self) -> bool {
-        self.options.fails_fast && self.state.finds.iter().any(|find| !find.expected)
+        self.options.fails_fast && self.options.waivers.leave_failure(&self.state)
     }
 
     /// Does these runs and takes their results in order, calling `advance` after each. Returns how

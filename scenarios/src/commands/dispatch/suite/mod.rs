@@ -16,7 +16,7 @@ use super::maelstrom::way_back;
 use super::{Cli, Command};
 use crate::cli::Format;
 use crate::cli::number::{number, number_in};
-use crate::commands::hunt::{DEFAULT_MINUTES, FROM_MAX, HuntArgs, OUT};
+use crate::commands::hunt::{FROM_MAX, HuntArgs, OUT};
 use crate::input::selection::{ComposeOptions, Selection};
 use crate::output::atomic_file::write_anew;
 use crate::output::junit::Junit;
@@ -25,6 +25,7 @@ use crate::output::shell::quoted_word;
 use crate::output::terminal::{print, tell};
 use crate::programs::{DEFAULT_IMAGES, escape};
 use crate::scenario::load::application_in;
+use crate::triage::Baseline;
 
 #[derive(Args, Debug)]
 pub(crate) struct TestArgs {
@@ -52,7 +53,10 @@ pub(crate) struct TestArgs {
     #[arg(long, conflicts_with = "settings")]
     print_scenario: bool,
 
-    /// Stop after this time, such as `1h` [default: 10min]
+    /// Stop after this time, such as `1h`
+    ///
+    /// Without `--for` or `--runs`, each lost response, race and fault pattern is tried, and then
+    /// the command ends. With a budget, an application also gets random faults until it is spent.
     #[arg(long = "for", value_name = "TIME")]
     lasting: Option<Span>,
 
@@ -60,7 +64,13 @@ pub(crate) struct TestArgs {
     #[arg(long, value_parser = number::<u64>, value_name = "N")]
     runs: Option<u64>,
 
-    /// Stop at the first violation
+    /// Do not fail for the failures that open cases or an earlier report list
+    ///
+    /// May be repeated. With this option, the cases in `scenarios/regressions` count too.
+    #[arg(long, value_name = "FILE|DIR")]
+    known: Vec<PathBuf>,
+
+    /// Stop at the first violation that is not known
     #[arg(long)]
     fail_fast: bool,
 
@@ -159,8 +169,7 @@ impl TestArgs {
         if !quiet && application.is_some() {
             tell("starting the services\n");
         }
-        let TestArgs { lasting, runs, fail_fast, from, jobs, format, out, report, junit, .. } = self;
-        let lasting = lasting.or(runs.is_none().then(|| Span::secs(60 * DEFAULT_MINUTES)));
+        let TestArgs { lasting, runs, fail_fast, from, jobs, format, out, report, junit, known, .. } = self;
         // The scenario names the files, and the other options become part of its name.
         let compose = application.map(|found| ComposeOptions { files: Vec::new(), ..found.options });
         // The state of another command's hunt must not be in the way.
@@ -181,6 +190,8 @@ impl TestArgs {
             report,
             junit,
             compose,
+            baseline: Baseline { known },
+            is_test: true,
             ..defaults
         }))
     }

@@ -15,6 +15,7 @@ use shaketable_reports::Unreached;
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
 
+use super::Options;
 use super::origin::RunOrigin;
 use super::prepared::Finished;
 use super::scheduling::TURN;
@@ -139,14 +140,15 @@ pub(super) struct Sources<'a> {
     base: u64,
     shard: Shard,
     fresh: &'static dyn Source,
+    ends_with_lists: bool,
 }
 
 impl<'a> Sources<'a> {
-    pub(super) fn new(hunted: &'a Scenario, base: u64, shard: Shard, is_guided: bool) -> Sources<'a> {
+    pub(super) fn new(hunted: &'a Scenario, base: u64, shard: Shard, options: &Options) -> Sources<'a> {
         let fresh: &'static dyn Source = if hunted.samples_mechanisms() { &Generated } else { &Fresh };
-        let mut recording = (is_guided && hunted.has_dense_faults()).then(|| hunted.clone());
+        let mut recording = (options.is_guided && hunted.has_dense_faults()).then(|| hunted.clone());
         recording.iter_mut().for_each(|scenario| scenario.plan.states = !hunted.has_suite());
-        Sources { hunted, recording, base, shard, fresh }
+        Sources { hunted, recording, base, shard, fresh, ends_with_lists: options.ends_with_lists }
     }
 
     /// Returns the runs of the scenario's next turn, each with its index.

@@ -108,7 +108,8 @@ impl Sources<'_> {
             return Requests.extend(self, lane, turn, BLOCK);
         }
         Patterns.extend(self, lane, turn, 2 * BLOCK);
-        if (!lane.patterns.is_empty() || self.hunted.states_faults()) && !self.is_first_pass(lane) {
+        let has_random_runs = !self.ends_with_lists && (!lane.patterns.is_empty() || self.hunted.states_faults());
+        if has_random_runs && !self.is_first_pass(lane) {
             let count = if turn.is_empty() { 4 * BLOCK } else { BLOCK };
             Fresh.extend(self, lane, turn, count);
         }
