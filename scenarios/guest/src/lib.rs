@@ -218,6 +218,9 @@ pub trait Machine {
     /// Returns whether a TCP or UDP socket waits for requests from other machines.
     fn is_server(&self) -> bool;
 
+    /// Returns the addresses of its listening TCP sockets.
+    fn listeners(&self) -> Result<Vec<std::net::SocketAddr>, Error>;
+
     /// Returns whether a program has opened a file for assertions without completing a line, or has
     /// stopped within one. The rest is probably in its buffer.
     fn has_unflushed_records(&self) -> bool;

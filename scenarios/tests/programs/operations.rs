@@ -64,6 +64,22 @@ fn an_operation_fails_only_if_it_certainly_had_no_effect() {
 }
 
 #[test]
+fn a_refused_connection_names_the_listeners() {
+    let project = Project::new("steps", "listeners");
+    for (steps, port, actual) in [
+        ("serve 127.0.0.1", "80", "only on 127.0.0.1:80"),
+        ("serve 0.0.0.0", "81", "only on 0.0.0.0:80"),
+        ("sleep 999", "80", "on no port"),
+    ] {
+        let scenario = set("", "", "").replace("./api {data}", &format!("./steps say listening {steps}"));
+        let path = file(&project.0, "s.toml", &scenario.replace("8000", port));
+        let report = project.expect(&["inspect", "--operations", &path], 3);
+        shows(&report, &[&format!("n1 listens {actual}"), &format!("need 0.0.0.0:{port}")]);
+        assert!(!report.contains("`absent`"), "{report}");
+    }
+}
+
+#[test]
 fn a_tcp_step_does_not_continue_on_another_connection() {
     let steps = "add = [{ tcp = 'GET /', end = ']}' }, { tcp = 'POST /{value}' }]";
     let project = Project::new("api", "session");
@@ -234,6 +250,9 @@ fn templates_reach_a_service_of_a_compose_file() {
     };
     shows(&project.run(&scenario(""), 2), &["missing key `node`", "good"]);
     project.run(&scenario("node = 'good'"), 0);
+    let in_steps = |count| scenario("").replacen("{ http", "{ node = 'bad', http", count);
+    shows(&project.run(&in_steps(1), 2), &["missing key `node`"]);
+    shows(&project.run(&in_steps(2), 1), &[" twice"]);
     shows(&project.run(&scenario("node = 'bad'"), 1), &["invariant/set-contents", " twice"]);
 }
 

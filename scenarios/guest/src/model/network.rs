@@ -106,6 +106,14 @@ impl Network {
         })
     }
 
+    pub(crate) fn listeners(&self) -> Vec<SocketAddr> {
+        self.sockets
+            .iter()
+            .filter(|socket| socket.borrow().is_listening())
+            .map(|socket| socket.borrow().local)
+            .collect()
+    }
+
     pub(crate) fn connections(&self) -> Vec<TcpConnection> {
         self.sockets.iter().filter_map(|socket| socket.borrow().describe_connection()).collect()
     }

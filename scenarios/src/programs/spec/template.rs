@@ -29,7 +29,9 @@ pub(super) fn tokens(mut rest: &str, is_placeholder: fn(&str) -> bool) -> Vec<To
     while let Some((before, after)) = rest.split_once('{') {
         tokens.push(Token::Literal(before));
         let escaped = after.strip_prefix('{').and_then(|inner| enclosed(inner, is_placeholder));
-        let placeholder = enclosed(after, is_placeholder).filter(|_| !before.ends_with('$'));
+        // `${name}` is a shell's variable, but `${value|length}` begins a string of Redis.
+        let is_variable = |inside: &str| before.ends_with('$') && !inside.ends_with("|length");
+        let placeholder = enclosed(after, is_placeholder).filter(|(inside, _)| !is_variable(inside));
         let (token, tail) = match (escaped.filter(|(_, tail)| tail.starts_with('}')), placeholder) {
             (Some((inside, tail)), _) => (Token::Literal(&after[..inside.len() + 2]), &tail[1..]),
             (None, Some((inside, tail))) => (Token::Placeholder(inside), tail),

@@ -99,10 +99,12 @@ impl Rehearsal<'_> {
                 let line = response["line"].as_u64().unwrap_or(template.steps[0].line as u64);
                 let is_unwritten = matches!(expected, Expected::Any)
                     && matches!(template.kind.returns, Returns::Optional | Returns::List);
-                let help = if is_unwritten {
-                    "; if that is the response for a key without a value, write `absent`"
-                } else {
-                    ""
+                let help = match self.missing_listener(template, line)? {
+                    Some(help) => help,
+                    None if is_unwritten => {
+                        "; if that is the response for a key without a value, write `absent`".to_owned()
+                    }
+                    None => String::new(),
                 };
                 return Err(Problem::Template(format!("line {line}: {}{help}", printable(&why))));
             }
@@ -110,6 +112,23 @@ impl Rehearsal<'_> {
             self.wait(pause)?;
             pause = pause.times(2);
         }
+    }
+
+    /// Returns help for the steps in a line, if no client can connect to the port of one.
+    fn missing_listener(&self, template: &Template, line: u64) -> Result<Option<String>, Error> {
+        for step in template.steps.iter().filter(|step| step.line as u64 == line) {
+            let Some(port) = step.socket().map(|socket| socket.port) else { continue };
+            let node = step.node(self.templates.nodes[self.node]);
+            let listeners = self.startup.members[node.index()].guest.host.machine.borrow().listeners()?;
+            if listeners.iter().any(|address| address.port() == port && !address.ip().to_canonical().is_loopback()) {
+                continue;
+            }
+            let addresses = Vec::from_iter(listeners.iter().map(ToString::to_string)).join(", ");
+            let actual = if listeners.is_empty() { "on no port".to_owned() } else { format!("only on {addresses}") };
+            let name = self.config.name(node);
+            return Ok(Some(format!("; {name} listens {actual}, but clients on other machines need 0.0.0.0:{port}")));
+        }
+        Ok(None)
     }
 
     fn run(&mut self, show: &mut dyn FnMut(&str)) -> Result<(), Problem> {

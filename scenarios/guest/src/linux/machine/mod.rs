@@ -90,6 +90,10 @@ impl Machine for Kernel {
         self.network.is_server()
     }
 
+    fn listeners(&self) -> Result<Vec<std::net::SocketAddr>, Error> {
+        Ok(self.network.listeners())
+    }
+
     fn has_unflushed_records(&self) -> bool {
         self.records.borrow().is_unflushed()
     }

@@ -127,6 +127,10 @@ impl Machine for Recorded {
         query!(self, Request::IsServer, Flag).unwrap_or_default()
     }
 
+    fn listeners(&self) -> Result<Vec<std::net::SocketAddr>, Error> {
+        self.with_kernel(|kernel| kernel.listeners())?
+    }
+
     fn detach(&mut self) -> Result<Vec<Process>, Error> {
         self.player.borrow_mut().is_cached = false;
         self.with_kernel(Kernel::detach)?

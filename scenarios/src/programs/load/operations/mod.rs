@@ -134,7 +134,8 @@ impl Reader {
         Some(nodes).filter(|nodes| !nodes.is_empty())
     }
 
-    /// Returns the nodes of steps that name none: the replicas, or the only group.
+    /// Returns the nodes of steps that name none: the replicas, or the only group. If every step
+    /// names a service, the first stands in as the clients' target.
     fn default_nodes(&mut self, table: &Raw, root: &Raw) -> Option<Vec<NodeId>> {
         let count = self.program.node_count();
         if count == 0 {
@@ -150,6 +151,11 @@ impl Reader {
             |node: &NodeId| groups.len() == 1 || self.program.group_of(node.index(), count).duty == Duty::CatchUp;
         let nodes: Vec<NodeId> = NodeId::all(count).filter(is_default).collect();
         if nodes.is_empty() {
+            let operations = table.entries().iter().filter(|entry| is_operation(&entry.key));
+            let steps = operations.flat_map(|entry| step::step_tables(&entry.value));
+            if let Some([first, ..]) = steps.map(|step| step.get("node")).collect::<Option<Vec<_>>>().as_deref() {
+                return self.nodes_named(first);
+            }
             let names: Vec<_> = groups.iter().map(|group| group.name).collect();
             let help = format!("it names the service that gets the requests: {}", names.join(", "));
             self.errors.push(table.error("missing key `node`").help(help));

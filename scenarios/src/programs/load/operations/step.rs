@@ -28,6 +28,12 @@ pub(super) struct StepReader<'a> {
     pub(super) names: Vec<String>,
 }
 
+/// Returns the tables of an operation's steps, in order.
+pub(super) fn step_tables(operation: &Raw) -> Vec<&Raw> {
+    let numbered = (1..=operation.entries().len()).filter_map(|number| operation.get(&number.to_string()));
+    if is_numbered(operation) { numbered.collect() } else { vec![operation] }
+}
+
 impl<'a> StepReader<'a> {
     fn fail(&mut self, place: &Raw, message: impl Into<String>, help: impl Into<String>) {
         self.reader.errors.push(place.error(printable(&message.into())).help(printable(&help.into())));
@@ -38,8 +44,7 @@ impl<'a> StepReader<'a> {
         if kind.name != RESTORE {
             self.names = COMMON.iter().chain(kind.placeholders).map(|name| (*name).to_owned()).collect();
         }
-        let numbered = (1..=raw.entries().len()).filter_map(|number| raw.get(&number.to_string()));
-        let tables: Vec<&Raw> = if is_numbered(raw) { numbered.collect() } else { vec![raw] };
+        let tables = step_tables(raw);
         let mut steps = Vec::new();
         for (table, number) in tables.iter().zip(1..) {
             let name =

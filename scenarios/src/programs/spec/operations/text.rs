@@ -195,7 +195,8 @@ mod tests {
             ("q={lines}", Place::Form, "q=a%0D%0Ab"),
             (r#"{"a":{n},"b":{lines},"c\"":"{n}{lines}"}"#, Place::Json, r#"{"a":7,"b":"a\r\nb","c\"":"7a\r\nb"}"#),
             (r#"["{odd}",{n|base64},{lines|json}]"#, Place::Json, r#"["a \"b\"&/'é","Nw==","a\r\nb"]"#),
-            ("${odd|length} {odd|length}\r\n{lines|raw}", Place::Line, "${odd|length} 10\r\na\r\nb"),
+            ("${odd|length} {odd|length}\r\n{lines|raw}", Place::Line, "$10 10\r\na\r\nb"),
+            ("${odd} ${odd|upper} ${{odd|length}}", Place::Line, "${odd} ${odd|upper} ${odd|length}"),
             ("echo {odd|shell} {{n}} {} {n|base64|length}", Place::Plain, r#"echo 'a "b"&/'\''é' {n} {} 4"#),
         ] {
             assert_eq!(fill(text, place).as_deref(), Ok(expected));
