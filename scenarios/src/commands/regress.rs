@@ -173,6 +173,10 @@ pub(crate) struct Measurement {
     /// confirm a fix. Use 0 to skip the measurement.
     #[arg(long, value_parser = number_in::<u64>(0..=MAX_RUNS), value_name = "N")]
     runs: Option<u64>,
+
+    /// Number of parallel runs [default: one per core]
+    #[arg(short, long, env = "SHAKETABLE_JOBS", value_parser = number::<NonZeroUsize>, value_name = "N")]
+    jobs: Option<NonZeroUsize>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Debug)]
@@ -191,6 +195,11 @@ pub(super) fn regress(what: &Regress, look: &Look, tables: &Tables) -> io::Resul
     let color = stderr_style(look.color) == Style::Color;
     let tables = &Tables { case_settings: CaseSettings::Present, ..*tables };
     let read = |paths: &Selected| read_cases(paths.paths(), tables, color);
+    if let Regress::Add { measurement, .. } | Regress::Refresh { measurement, .. } = what
+        && let Some(jobs) = measurement.jobs
+    {
+        crate::execution::runner::Runner::limit_cores(jobs);
+    }
     let done = match what {
         Regress::Add { case, which, name, dir, measurement, output, .. } => {
             let added = read_case(case, which, tables, color)

@@ -2,9 +2,9 @@
 
 use std::num::NonZeroUsize;
 use std::ops::ControlFlow;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
+use std::sync::{Arc, OnceLock};
 use std::thread;
 use std::time::Instant;
 
@@ -13,6 +13,9 @@ use crate::execution::parallel::{WorkItem, run_ordered, threads};
 use crate::guard;
 use crate::guard::interrupt::POLL_INTERVAL;
 use crate::runtime::Cancelled;
+
+/// The `--jobs` of a command whose searches create their own runners.
+static CORES: OnceLock<NonZeroUsize> = OnceLock::new();
 
 static NEVER: AtomicBool = AtomicBool::new(false);
 
@@ -44,7 +47,12 @@ impl<'a> Runner<'a> {
 
     /// Returns a runner without limits that uses all cores.
     pub(crate) fn on_all_cores() -> Runner<'static> {
-        Runner::new(Budget { threads: threads(None), ..Budget::UNLIMITED })
+        Runner::new(Budget { threads: threads(CORES.get().copied()), ..Budget::UNLIMITED })
+    }
+
+    /// Sets the number of threads of [`Runner::on_all_cores`] for the rest of the process.
+    pub(crate) fn limit_cores(jobs: NonZeroUsize) {
+        CORES.get_or_init(|| jobs);
     }
 
     /// Returns a runner for work that must not be lost to the deadline.
