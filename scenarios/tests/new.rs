@@ -27,7 +27,14 @@ fn a_new_crate_is_called_what_it_was_to_be_called() {
     );
     assert!(read("src/main.rs").contains("my_store::program().main()"));
     assert!(read("scenarios/hasty.toml").contains("protocol = \"my-store/hasty\""));
-    for file in ["Cargo.toml", "README.md", "src/lib.rs", "tests/scenarios.rs", "scenarios/crashes.toml"] {
+    for file in [
+        "Cargo.toml",
+        "README.md",
+        "src/lib.rs",
+        "tests/scenarios.rs",
+        "scenarios/crashes.toml",
+        "scenarios/generated.toml",
+    ] {
         assert!(!read(file).contains("NAME") && !read(file).contains("SOURCE"), "{file} is a template still");
     }
 }
@@ -82,11 +89,19 @@ fn all_code_on_the_page_about_own_protocols_is_that_of_crates_that_are_tested() 
     let folders = ["docs/examples/vault/src", "docs/examples/register/src", "docs/examples/raft/src"]
         .map(|folder| root.join(folder));
     let files = folders.iter().flat_map(|folder| fs::read_dir(folder).expect("a folder"));
-    let more =
-        ["docs/examples/vault/tests/scenarios.rs", "scenarios/src/commands/new/lib.txt"].map(|file| root.join(file));
+    let more = [
+        "docs/examples/vault/tests/scenarios.rs",
+        "docs/examples/programs/tokio/tests/simulated.rs",
+        "scenarios/src/commands/new/lib.txt",
+    ]
+    .map(|file| root.join(file));
     let files = files.map(|file| file.expect("a file").path()).chain(more);
     let code: String = files.map(|file| unindented(&fs::read_to_string(file).expect("text"))).collect();
-    for (page, least) in [("docs/guides/your-protocol.md", 8), ("docs/guides/crates-and-services.md", 3)] {
+    for (page, least) in [
+        ("docs/guides/your-protocol.md", 8),
+        ("docs/guides/crates-and-services.md", 3),
+        ("docs/guides/rust-service.md", 2),
+    ] {
         let page = fs::read_to_string(root.join(page)).expect("text");
         let blocks: Vec<&str> = page.split("```rust\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
         assert!(blocks.len() >= least, "only {} blocks of code", blocks.len());

@@ -62,6 +62,12 @@ impl<S: Spec> Service<S> {
         Service { objects: Objects::default(), last: None, sessions: Vec::new() }
     }
 
+    /// Applies an operation, unless this or a later operation of its client has been applied. This
+    /// is [`apply`](Service::apply) with the usual rule for duplicates.
+    pub fn apply_once(&mut self, id: OpId, op: &S::Op) -> Applied<'_, S::Ret> {
+        self.apply(id, op, |last, seq| seq <= last)
+    }
+
     /// Applies an operation, unless it is a duplicate.
     pub fn apply(&mut self, id: OpId, op: &S::Op, is_duplicate: impl FnOnce(u32, u32) -> bool) -> Applied<'_, S::Ret> {
         if S::is_idempotent(op) {

@@ -61,7 +61,7 @@ pub use runner::{Runner, Setting};
 pub use service::Service;
 
 /// The default of [`FaultModel`], in a sentence.
-const DEFAULT_FAULT_MODEL: &str = "a minority of nodes temporarily down, paused or isolated, with their disks intact; any message loss, delay, \
+const DEFAULT_FAULT_MODEL: &str = "any number of nodes temporarily down, paused or isolated, with their disks intact; any message loss, delay, \
      duplication and reordering; clock drift of up to 1%";
 
 type CheckObstacle = fn(&Args, &Plan) -> Option<String>;

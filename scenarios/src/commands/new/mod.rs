@@ -34,7 +34,7 @@ pub(crate) struct New {
 mod source;
 
 /// Files of the crate. `NAME` stands for its name, and `SOURCE` for the dependency on Shaketable.
-const FILES: [(&str, &str); 8] = [
+const FILES: [(&str, &str); 9] = [
     ("Cargo.toml", include_str!("manifest.txt")),
     ("README.md", include_str!("readme.txt")),
     (".gitignore", "/target\n/shaketable-out\n"),
@@ -42,6 +42,7 @@ const FILES: [(&str, &str); 8] = [
     ("src/main.rs", include_str!("main.txt")),
     ("tests/scenarios.rs", include_str!("tests.txt")),
     ("scenarios/crashes.toml", include_str!("crashes.txt")),
+    ("scenarios/generated.toml", include_str!("generated.txt")),
     ("scenarios/hasty.toml", include_str!("hasty.txt")),
 ];
 

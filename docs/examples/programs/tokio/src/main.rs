@@ -23,6 +23,7 @@ async fn add(file: &Path, amount: u64) -> io::Result<u64> {
         let temporary = file.with_extension(TEMPORARY_FILES.fetch_add(1, Ordering::Relaxed).to_string());
         let mut new = fs::File::create(&temporary).await?;
         new.write_all((old + amount).to_string().as_bytes()).await?;
+        new.flush().await?; // `sync_all` does not report the error of a buffered write.
         new.sync_all().await?;
         fs::rename(temporary, file).await?;
         fs::File::open(file.with_file_name(".")).await?.sync_all().await?;
