@@ -127,11 +127,20 @@ impl<'a> Subject<'a> {
     pub(super) fn add_panic_event(self, run: &mut Run<AnyService>) -> Outcome<AnyService> {
         let mut last = String::new();
         let again = with_logs(|| self.run_traced(run.seed, &mut |line| line.clone_into(&mut last)));
-        if let Verdict::Violation(violation) = &mut run.verdict
-            && !last.is_empty()
-            && is_panic(&again.run)
-        {
-            violation.story.extend(event_story(json::parse(&last)));
+        if last.is_empty() || !is_panic(&again.run) {
+            return again;
+        }
+        let line = json::parse(&last);
+        // A custom runner that panics outside the simulator leaves no run, unless it stops earlier.
+        if run.coverage.events == 0 {
+            let mut limited = self.scenario.drawn(run.seed).into_owned();
+            limited.plan.limits.events = line["id"].as_u64().unwrap_or(0);
+            let before = Subject { scenario: &limited, ..self }.execute(run.seed).run;
+            *run = Run { verdict: run.verdict.clone(), digest: run.digest, ..before };
+        }
+        if let Verdict::Violation(violation) = &mut run.verdict {
+            violation.at = run.end;
+            violation.story.extend(event_story(line));
         }
         again
     }
