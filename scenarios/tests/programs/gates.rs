@@ -57,6 +57,19 @@ fn only_new_and_regressed_failures_fail_the_gate() {
 }
 
 #[test]
+fn a_known_failure_does_not_stand_for_another_test_with_the_same_request() {
+    let project = project("gate-similar", "");
+    file(&project.0, "new-test", "");
+    let line = |options: &str| format!("test --from=0 --duration=2s --format=json {options} -- ./suite test resends");
+    assert_eq!(findings(&parsed(&project, &line("--report=first.md"), 1)).len(), 2);
+    // The first resumes that hunt.
+    for options in ["--known=first.md --report=all.md", "--known=first.md --out=other"] {
+        assert_has(&parsed(&project, &line(options), 1)["found"][0].to_string(), &["counts another key"]);
+    }
+    parsed(&project, &line("--known=all.md"), 0);
+}
+
+#[test]
 fn the_test_of_an_application_ends_with_its_lists_unless_it_has_a_budget() {
     let project =
         project("gate-lists", "web: {image: all, command: /suite web, ports: ['8080:8080'], depends_on: [store]}");

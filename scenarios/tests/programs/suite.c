@@ -128,6 +128,7 @@ static int test_store(void) {
     expect("counts once", call("INCR", "n", 0), 1);
     expect("reads", call("GET", "missing", 0), 0);
     expect("deletes", call("SET", "d", 1) == BROKEN ? BROKEN : call("DEL", "d", 0), 1);
+    if (!access("new-test", F_OK)) expect("counts another key", call("INCR", "m", 0), 1);
     if (has("has-broken-test")) expect("is broken", call("INCR", "b", 0), 9);
     return failures > 0;
 }

@@ -121,6 +121,10 @@ impl HuntArgs {
         self.lasting.is_some() || self.runs.is_some()
     }
 
+    fn has_waivers(&self) -> bool {
+        self.is_test && !self.baseline.known.is_empty()
+    }
+
     /// Returns the usage error for a missing budget. Compose files and `test` need none.
     pub(super) fn missing_budget(&self, tables: &Tables) -> Option<String> {
         const BUDGET: &str = "<--for <TIME>|--runs <N>>";
@@ -180,8 +184,8 @@ pub(super) fn hunt(args: &HuntArgs, look: &Look, tables: Tables) -> io::Result<E
     }
     let lasting = if has_default_time { Some(Span::secs(60 * DEFAULT_MINUTES)) } else { args.lasting };
     let runs = args.runs.map(|runs| opened.store.part().share(0, runs)).map(|share| share.end - share.start);
-    let waives = args.is_test && !args.baseline.known.is_empty();
-    let waivers = if waives { opened.collector.waive_for(&opened.scenarios[0]) } else { Waivers::default() };
+    let waivers =
+        if args.has_waivers() { opened.collector.waive_for(&opened.scenarios[0]) } else { Waivers::default() };
     let limits =
         Limits { runs, lasting: lasting.map(Duration::from), jobs: args.jobs, fails_fast: args.fail_fast, waivers };
     let is_shard = args.part.chosen().is_ok_and(|shard| shard.is_some());
@@ -257,6 +261,9 @@ fn open(args: &HuntArgs, output: &Output<'_>) -> Result<Opened, LoadError> {
     let (store, earlier) = Store::open(&folder, (identity, build), args.from, || fresh(1).start)?;
     drop(reminder);
     let mut state = resume(earlier, &scenarios, output.look);
+    if args.has_waivers() {
+        state.separate_failures();
+    }
     warn(&recall(&mut state, &scenarios, &store, &output.tables));
     Ok(Opened { scenarios, search, store, state, collector, executions, stopped_shards: Vec::new() })
 }

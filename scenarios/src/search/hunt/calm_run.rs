@@ -137,6 +137,7 @@ impl<'a> Hunt<'a> {
         }
         if hunted.has_suite() || hunted.has_services() {
             state.requests = RequestList::new(hunted, &report, known.clone());
+            state.requests.confirms_each_test = self.state.separates_failures;
         }
         if hunted.may_race() {
             state.races = RaceList::new(&report.writers);

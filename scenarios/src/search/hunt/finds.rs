@@ -28,10 +28,14 @@ use crate::sweep::confirmation::deferred_signature;
 
 /// Returns the cause under which a failure is counted.
 pub(super) fn counted_cause(state: &State, cause: Option<&str>) -> String {
-    let known = || state.finds.iter().filter(|find| !find.cause.is_empty());
-    let failures = known().filter(|find| find.signature != TO_REVIEW).count();
-    let has_room = |cause: &&str| failures < MAX_CAUSES || known().any(|other| other.cause == *cause);
-    cause.filter(has_room).unwrap_or_default().to_owned()
+    let has_room = state.separates_failures || !has_max_causes(state);
+    let is_kept = |cause: &&str| has_room || state.finds.iter().any(|other| other.cause == *cause);
+    cause.filter(is_kept).unwrap_or_default().to_owned()
+}
+
+/// Returns whether a finding without a cause may stand for the failures beyond the limit.
+pub(super) fn has_max_causes(state: &State) -> bool {
+    state.finds.iter().filter(|find| !find.cause.is_empty() && find.signature != TO_REVIEW).count() >= MAX_CAUSES
 }
 
 impl Hunt<'_> {

@@ -35,13 +35,16 @@ pub(crate) struct RequestList {
     /// The shape of each fault after which no later test reached its site.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     endings: Vec<RequestShape>,
+    /// Whether a failure stands only for the similar requests of its own test.
+    #[serde(skip)]
+    pub(super) confirms_each_test: bool,
 }
 
 impl RequestList {
     pub(super) fn new(scenario: &Scenario, report: &RequestReport, ignored: Vec<String>) -> RequestList {
         let most = if scenario.has_suite() { usize::MAX } else { MAX_SITES };
         let sites = report.sites.iter().filter(|site| scenario.may_lose_response(site)).take(most);
-        RequestList { trials: sites.cloned().collect(), ignored, endings: Vec::new() }
+        RequestList { trials: sites.cloned().collect(), ignored, ..RequestList::default() }
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -54,7 +57,15 @@ impl RequestList {
 
     /// Returns the number of sites that have failed in a pack, and have yet to run alone.
     pub(crate) fn unconfirmed(&self) -> usize {
-        self.trials.unconfirmed(has_same_shape).count()
+        self.trials.unconfirmed(self.similarity()).count()
+    }
+
+    /// Returns the rule by which two sites need only one confirmation.
+    fn similarity(&self) -> fn(&RequestSite, &RequestSite) -> bool {
+        match self.confirms_each_test {
+            true => |one, other| one.shape == other.shape && one.after_test == other.after_test,
+            false => |one, other| one.shape == other.shape,
+        }
     }
 
     pub(super) fn has_pending(&self, shard: Shard) -> bool {
@@ -64,7 +75,7 @@ impl RequestList {
     /// Returns the next run of a shard, after those that are planned.
     pub(super) fn next_run(&self, shard: Shard, planned: &[&RequestRun]) -> Option<RequestRun> {
         let planned: Vec<&RequestSite> = planned.iter().flat_map(|run| run.sites()).collect();
-        Some(match self.trials.next(|index| shard.owns(index), &planned, has_same_shape)? {
+        Some(match self.trials.next(|index| shard.owns(index), &planned, self.similarity())? {
             Pending::Pack(waiting) => {
                 let cheap: Vec<_> = waiting.iter().copied().filter(|site| !self.ends_suite(&site.shape)).collect();
                 RequestRun::Packed(self.pack(if cheap.is_empty() { &waiting } else { &cheap }, &planned))
@@ -180,10 +191,6 @@ impl RequestList {
         let failed = if failed == 0 { "none".to_owned() } else { failed.to_string() };
         format!("{tried}, {failed} failed{}", String::from_iter(others))
     }
-}
-
-fn has_same_shape(one: &RequestSite, other: &RequestSite) -> bool {
-    one.shape == other.shape
 }
 
 fn was_hit(site: &RequestSite, run: &Run<AnyService>) -> bool {

@@ -27,6 +27,9 @@ const MOST: u64 = 1 << 58;
 /// The progress of a hunt.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct State {
+    /// See [`State::separate_failures`].
+    #[serde(skip)]
+    pub(super) separates_failures: bool,
     /// The progress of each scenario, in their order.
     pub(crate) lanes: Vec<Lane>,
     /// The violations found, sorted by [`Find::key`].
@@ -307,6 +310,7 @@ impl State {
             }
         }
         State {
+            separates_failures: false,
             lanes: vec![Lane::default(); scenarios.len()],
             finds: Vec::new(),
             canaries,

@@ -1,11 +1,21 @@
 //! The known failures that `test --known` reports without failing.
 //!
-//! They change neither the runs nor the saved state, so a hunt can resume with other waivers.
+//! They are not part of the saved state, so a hunt can resume with other waivers.
 
 use shaketable_reports::triage::{KnownFailure, Source};
-use shaketable_sim::protocol::internal::{Remark, RemarkClass};
+use shaketable_sim::protocol::internal::{Remark, RemarkClass, split_property};
 
+use super::finds::has_max_causes;
 use super::state::{Find, State};
+
+impl State {
+    /// Confirms the failure of each test, and keeps every cause. One failure normally stands for
+    /// similar ones, but a waived failure would then hide a new one.
+    pub(crate) fn separate_failures(&mut self) {
+        self.separates_failures = true;
+        self.lanes.iter_mut().for_each(|lane| lane.requests.confirms_each_test = true);
+    }
+}
 
 #[derive(Clone)]
 struct Waiver {
@@ -40,11 +50,39 @@ impl Waivers {
         // A system that fails without faults may get no other run, and so must not pass.
         let works = state.lanes.iter().all(|lane| Remark::all(RemarkClass::Setup, &lane.coverage).is_empty());
         let waiver = self.0.iter().find(|waiver| waiver.signature == find.signature && waiver.cause == find.cause)?;
-        (works && !find.expected).then_some(&waiver.path)
+        // An earlier start without waivers may have merged the failures beyond its limit.
+        let needs_cause = !matches!(split_property(&find.signature), Some(("assertion" | "log", _)));
+        let may_be_merged = needs_cause && find.cause.is_empty() && has_max_causes(state);
+        (works && !may_be_merged && !find.expected).then_some(&waiver.path)
     }
 
     /// Returns whether a failure is neither expected nor waived.
     pub(crate) fn leave_failure(&self, state: &State) -> bool {
         state.finds.iter().any(|find| !find.expected && self.file_for(find, state).is_none())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::finds::counted_cause;
+    use super::*;
+    use crate::sweep::causes::MAX_CAUSES;
+
+    #[test]
+    fn failures_beyond_the_limit_of_causes_are_not_waived_together() {
+        let find = |signature: &str, cause: String| {
+            let kept = serde_json::from_str(r#"{"events": 1, "seed": 0, "evidence": {"Seed": "s.toml"}}"#).unwrap();
+            Find::known("program".to_owned(), signature.to_owned(), false, cause, kept)
+        };
+        let mut state = State::new(&[]);
+        state.finds.extend((0..MAX_CAUSES).map(|cause| find("command/suite", cause.to_string())));
+        assert_eq!(counted_cause(&state, Some("new")), "");
+        state.separate_failures();
+        assert_eq!(counted_cause(&state, Some("new")), "new");
+
+        for (signature, expected) in [("command/suite", None), ("log/panic", Some("a.md"))] {
+            let waiver = Waiver { signature: signature.to_owned(), cause: String::new(), path: "a.md".to_owned() };
+            assert_eq!(Waivers(vec![waiver]).file_for(&find(signature, String::new()), &state), expected);
+        }
     }
 }
