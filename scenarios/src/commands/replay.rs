@@ -13,6 +13,7 @@ use shaketable_reports::{
     states, suspects_json,
 };
 use shaketable_sim::check::linearizable::Budget;
+use shaketable_sim::protocol::internal::{Remark, RemarkClass};
 use shaketable_sim::rng::Seed;
 use shaketable_sim::run::{Run, Verdict};
 
@@ -31,7 +32,7 @@ use crate::output::junit::Junit;
 use crate::output::shell::quoted;
 use crate::output::terminal::{columns, print, stderr_style, stdout_style, tell, unless_closed};
 use crate::output::{destination, streams};
-use crate::programs::keys::PROGRAM;
+use crate::programs::keys::{PROGRAM, TASK_PANIC};
 use crate::registry::AnyService;
 use crate::runtime::story;
 use crate::scenario::Scenario;
@@ -158,7 +159,8 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
     let availability = subject.scenario.waits(&run, waits.as_ref()).map(|waits| waits.availability(&run.history));
     let summary = RunSummary::new(recorded.as_ref().map(|run| &run.recording), availability);
     let untested = untested(&scenario, &run, tables).filter(|_| result.wavering.is_none());
-    let report = |style| replayed_with(&result, untested.as_ref(), &summary, args.full, style);
+    let report =
+        |style| logged_panics(&run, style) + &replayed_with(&result, untested.as_ref(), &summary, args.full, style);
     let mut exit = untested.as_ref().map_or(result.exit(), |tested| tested.outcome.exit());
     if let Some(digest) = traced_digest.filter(|digest| *digest != format!("{:016x}", run.digest))
         && !host_limits::were_reached(&run.coverage)
@@ -190,6 +192,11 @@ pub(super) fn replay(args: &Replay, look: &Look, tables: &Tables) -> io::Result<
             json["suspect-requests"] = suspects_json(&run.recording, &run.annotations);
         }
         json["not-checked"] = gaps(&scenario, &run).into();
+        let mut evidence = json!({});
+        Evidence(&run.coverage).add_json(&mut evidence);
+        if let Some(remarks) = evidence.get_mut("remarks") {
+            json["remarks"] = remarks.take();
+        }
         if let Some(tested) = &untested {
             Evidence(&tested.coverage).add_json(&mut json);
         }
@@ -305,6 +312,13 @@ fn untested(scenario: &Scenario, run: &Run<AnyService>, tables: &Tables) -> Opti
     (run.verdict == Verdict::Pass && scenario.expect.requires_evidence)
         .then(|| judge_pass(scenario, run, &mut Cases::for_later(Path::new(OUT), render, *tables)))
         .filter(|tested| !tested.outcome.is_good())
+}
+
+/// Returns a line for each panic that a program has logged, which no verdict shows.
+fn logged_panics(run: &Run<AnyService>, style: Style) -> String {
+    let label = style.paint(Tint::Doubtful, RemarkClass::Advice.name());
+    let panics = Remark::all(RemarkClass::Advice, &run.coverage).into_iter().filter(|remark| remark.kind == TASK_PANIC);
+    panics.map(|Remark { reason, remedy, .. }| format!("{label}       {reason}; {remedy}\n")).collect()
 }
 
 /// Lists the properties that a passing run has not checked.

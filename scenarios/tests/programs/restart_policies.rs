@@ -26,18 +26,32 @@ fn a_panic_that_a_service_survives_is_reported() {
     let script = "echo panicked at boot.rs:1:1; sleep 1; echo ready; sleep 2; echo panicked at beat.rs:7:5; sleep 99";
     let project_with = |keys: &str| project("panic", &service("app", script, &format!("log.ready = 'ready'{keys}")));
     let advice = ["app logged a panic of a thread or task at boot.rs:1", "at beat.rs:7", "log.never.panic"];
-    assert_has(&project_with("").expect(&["run", "s.toml"], 0), &advice);
+    let project = project_with(", log.sometimes.beat = 'beat'");
+    for (command, format) in [("run", "human"), ("replay", "human"), ("replay", "json")] {
+        assert_has(&project.expect(&[command, "s.toml", "--seed=0", "--format", format], 0), &advice);
+    }
     let report = project_with(", log.never.panic = 'panicked at'").expect(&["run", "s.toml"], 1);
     assert!(report.contains("log/panic") && !report.contains("log.never.panic"), "{report}");
 }
 
 #[test]
-fn a_panic_is_advice_only_if_its_test_command_passes() {
+fn the_panic_of_any_command_is_reported() {
+    let check = "healthcheck.command = 'echo panicked at health.rs:1:1'";
+    // One panic is in the middle of a long output, and the other follows the command's exit.
+    let script = "seq 20; echo panicked at early.rs:1:1; seq 2100; (sleep 2; echo panicked at late.rs:1:1) & sleep 1";
+    let groups = service("app", "sleep 999", check) + &format!("test.during = \"sh -c '{script}'\"");
+    let report = project("command-panic", &groups).expect(&["run", "s.toml", "--seed=0"], 0);
+    assert_has(&report, &["a command on app logged a panic", "task at early.rs:1", "task at late.rs:1"]);
+}
+
+#[test]
+fn a_failed_rust_test_of_a_suite_is_no_advice() {
     for code in [0, 1] {
-        let test = format!("test.during = \"sh -c 'echo panicked at a.rs:1:1; sleep 1; exit {code}'\"");
-        let groups = service("app", "sleep 999", "restart = 'always'") + &test;
-        let report = project("command-panic", &groups).expect(&["run", "s.toml"], code);
-        assert_eq!(report.contains("the command `during` logged a panic"), code == 0, "{report}");
+        let script = format!("echo ok 1 - a; echo panicked at a.rs:1:1; echo Exception in thread b; exit {code}");
+        let groups = service("app", "sleep 999", "restart = 'always'") + &format!("test.suite = \"sh -c '{script}'\"");
+        let report = project("suite-panic", &groups).command(&["run", "s.toml", "--seed=0"]).stdout;
+        assert_has(&report, &["logged an uncaught exception"]);
+        assert_eq!(report.contains("logged a panic"), code == 0, "{report}");
     }
 }
 

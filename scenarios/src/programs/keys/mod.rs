@@ -53,6 +53,9 @@ pub(crate) const EXPENDABLE: &str = "expendable";
 pub(crate) const NO_UNPLANNED_EXIT: &str = "no-unplanned-exit";
 pub(crate) const NO_UNPLANNED_EXIT_DOC: &str = "a program runs until a fault kills it";
 
+/// The kind of the advice about a logged panic.
+pub(crate) const TASK_PANIC: &str = "task-panic";
+
 /// The name and the description of the invariant of programs that report readiness.
 pub(crate) const READY_AFTER_HEAL: (&str, &str) =
     ("ready-after-heal", "after the heal, each node is ready, according to its log, its health check and its ports");

@@ -14,7 +14,7 @@ use shaketable_sim::time::{Instant, Span};
 use super::config::Config;
 use super::host::Host;
 use super::io::{Action, Io};
-use super::properties::panic_advice;
+use super::properties::{RUST_PANIC, panic_advice};
 use crate::programs::spec::execution_model::Feature;
 use crate::programs::spec::test_commands::operation::{Ending, Start};
 use crate::programs::spec::test_commands::{DEFAULT_WITHIN, IMAGE_TEMPLATES, Kind, Launch, TestCommand, Tests};
@@ -49,6 +49,8 @@ struct Running {
     excuse: Option<&'static str>,
     output: VecDeque<String>,
     omitted: u64,
+    /// The advice about the Rust panics of a suite. Unless it passes, they may be failed tests.
+    panics: Vec<Action>,
 }
 
 impl Running {
@@ -218,8 +220,10 @@ impl Jobs {
         }
         match host.machine.borrow_mut().spawn_seeded_job(&command, Seed(launch.seed).stream(&id)) {
             Ok(job) => {
-                let (config, started, (excuse, output, omitted)) = (config.clone(), io.monotonic, Default::default());
-                self.running.insert(job, Running { config, id, machine, started, request, excuse, output, omitted });
+                let (config, started, (excuse, output, omitted, panics)) =
+                    (config.clone(), io.monotonic, Default::default());
+                self.running
+                    .insert(job, Running { config, id, machine, started, request, excuse, output, omitted, panics });
                 self.names.insert(job, launch.command.name().to_owned());
                 io.actions.push(Action::WakeAfter(Span::ZERO));
             }
@@ -237,12 +241,15 @@ impl Jobs {
             Output::JobLine(job, line) => {
                 self.running.entry(job).and_modify(|running| running.add_line(&line));
                 io.actions.push(Action::Log(printable(&format!("[{}] {line}", self.names[&job]))));
+                let advice = panic_advice(&format!("the command `{}`", self.names[&job]), &line);
+                match self.running.get_mut(&job).filter(|_| line.contains(RUST_PANIC)) {
+                    Some(running) if running.command().kind == Kind::Suite => running.panics.extend(advice),
+                    _ => io.actions.extend(advice),
+                }
             }
             Output::JobExit(job, status) => match self.running.remove(&job) {
-                Some(running) if status == ExitStatus::Code(0) => {
-                    // The report of a command that fails has its output anyway.
-                    let source = format!("the command `{}`", running.id);
-                    io.actions.extend(running.output.iter().filter_map(|line| panic_advice(&source, line)));
+                Some(mut running) if status == ExitStatus::Code(0) => {
+                    io.actions.append(&mut running.panics);
                     running.end(&status.to_string(), Some(Ending::Passed), io)
                 }
                 Some(running) if running.has_outlasted_window(io.monotonic) => running.end(OUTLASTED, None, io),

@@ -32,6 +32,13 @@ impl Guest {
         inputs::note(&self.config, self.me, &outputs);
         self.note_local_servers();
         for output in outputs {
+            // Test commands report under their own names, and a dump has only data.
+            if let Output::JobLine(job, line) = &output
+                && !self.tests.owns(*job)
+                && !self.is_dump(*job)
+            {
+                io.actions.extend(panic_advice(&format!("a command on {}", self.config.name(self.me)), line));
+            }
             match output {
                 Output::Packet(packet) if Probe::is_receiver(&packet) => self.probes.receive(&packet, self.now),
                 Output::Packet(packet) => {
@@ -121,10 +128,9 @@ impl Guest {
         let matched = self.log.add(line, patterns, &next_epoch);
         io.actions.push(Action::Log(printable(line)));
         io.actions.extend(matched.into_iter().map(|name| Action::Reached(Milestone { name, doc: "" })));
-        let (name, before) = (self.config.name(self.me), io.actions.len());
-        self.config.software(self.me).log_properties.check(&name, line, &mut io.actions);
-        // A pattern of the scenario has already said what this line means.
-        if io.actions.len() == before {
+        let name = self.config.name(self.me);
+        let is_violation = self.config.software(self.me).log_properties.check(&name, line, &mut io.actions);
+        if !is_violation {
             io.actions.extend(panic_advice(&name, line));
         }
     }

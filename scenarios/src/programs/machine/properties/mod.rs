@@ -10,17 +10,19 @@ use super::io::Action;
 use crate::programs::spec::properties::LogProperties;
 use crate::programs::spec::text::{printable, without_colours};
 
-pub(super) use panics::panic_advice;
+pub(super) use panics::{RUST_PANIC, panic_advice};
 pub(super) use records::{is_sdk_banner, read_record};
 
 impl LogProperties {
-    /// Reports the properties whose patterns match a log line of a machine.
-    pub(in crate::programs) fn check(&self, machine: &str, line: &str, actions: &mut Vec<Action>) {
+    /// Reports the properties whose patterns match a log line of a machine. Returns whether the
+    /// line violates one.
+    pub(in crate::programs) fn check(&self, machine: &str, line: &str, actions: &mut Vec<Action>) -> bool {
         if self.0.is_empty() {
-            return;
+            return false;
         }
-        let line = without_colours(line);
+        let (line, mut is_violation) = (without_colours(line), false);
         for property in self.0.iter().filter(|property| property.pattern.is_match(&line)) {
+            is_violation |= property.kind == PropertyKind::Never;
             actions.push(Action::Property(property.event(match property.kind {
                 PropertyKind::Never => PropertyState::Violated(format!(
                     "{machine} logged: {}\nno line may match: {}",
@@ -30,5 +32,6 @@ impl LogProperties {
                 _ => PropertyState::Satisfied,
             })));
         }
+        is_violation
     }
 }

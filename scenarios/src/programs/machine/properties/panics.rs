@@ -7,12 +7,16 @@ use std::sync::LazyLock;
 use regex_lite::Regex;
 use shaketable_sim::protocol::internal::{ProgramEvent, Remark, RemarkClass};
 
+use crate::programs::keys::TASK_PANIC;
 use crate::programs::machine::io::Action;
 use crate::programs::spec::text::{printable, without_colours};
 
+/// Rust also reports a failed test with these words.
+pub(in crate::programs::machine) const RUST_PANIC: &str = "panicked at ";
+
 /// The words with which a runtime reports it, and what they stand for.
 const FORMS: [(&str, &str); 4] = [
-    ("panicked at ", "a panic of a thread or task"),               // Rust
+    (RUST_PANIC, "a panic of a thread or task"),                   // Rust
     ("panic serving ", "a panic of an HTTP handler"),              // Go
     ("Exception in thread ", "an uncaught exception of a thread"), // Java and Python
     ("Task exception was never retrieved", "an uncaught exception of a task"), // asyncio
@@ -29,7 +33,7 @@ pub(in crate::programs::machine) fn panic_advice(source: &str, line: &str) -> Op
     let location = LOCATION.captures(&without_colours(line)).map(|found| format!(" at {}", &found[1]));
     let reason = printable(&format!("{source} logged {what}{}", location.unwrap_or_default()));
     let remedy = format!("for a node or service, `log.never.panic = \"{}\"` makes it a violation", words.trim_end());
-    let remark = Remark::new(RemarkClass::Advice, "task-panic", &reason, &remedy);
+    let remark = Remark::new(RemarkClass::Advice, TASK_PANIC, &reason, &remedy);
     Some(Action::Program(ProgramEvent::Remark(Box::new(remark))))
 }
 
