@@ -176,7 +176,7 @@ fn a_case_of_a_protocol_follows_its_scenario_and_keeps_its_overrides() {
     let project = folder("origin");
     let (scenario, case) = (project.join("s.toml"), project.join("scenarios/regressions/c.toml"));
     let original = text(&Path::new(ROOT).join(CASE));
-    std::fs::write(&scenario, original.split("[recorded]").next().expect("its settings")).expect("a file");
+    std::fs::write(&scenario, original.split("[expect]").next().expect("its settings")).expect("a file");
     ["\npause =", "\nkeys =", "\nreads ="].iter().for_each(|generated| change(&scenario, generated, "\n#"));
     let run = |line: &str| crate::common::json_in(&project, line);
     let failed = run("run s.toml --duration=3s");

@@ -40,7 +40,7 @@ echo "$*" >> calls
 case $1 in
 image) test -e image.tar && sha256sum config.json | cut -c-64 || { echo "No such image" >&2; exit 1; } ;;
 save) cat image.tar ;;
-build | pull) cat >> calls; echo progress; test ! -e broken ;;
+build | pull) grep "" >> calls; echo progress; test ! -e broken ;;
 esac
 "#;
 
@@ -169,7 +169,7 @@ secrets: {s: {environment: A}}
     file(&host.0, ".env", "A=1");
     host.expect("run --build", &[], 2);
     let calls = host.shell("grep -v '^image' calls | sed \"s|$(pwd -P)|.|g\"");
-    let expected = "version\nbuildx version\nbuild --tag front --load --file=- -- .\nFROM scratchbuildx version\n\
+    let expected = "version\nbuildx version\nbuild --tag front --load --file=- -- .\nFROM scratch\nbuildx version\n\
                     build --tag shop-api --load --target=t \
                     --build-arg=A=1 --secret=id=s,env=BUILD_SECRET_0 --build-context=b=docker-image://front \
                     --file=./base/Other -- ./base\npull --platform linux/amd64 docker.io/library/db:1\n";

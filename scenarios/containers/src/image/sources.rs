@@ -93,7 +93,7 @@ fn hash_file(path: &Path) -> io::Result<String> {
 }
 
 impl Build {
-    /// Hashes its sources, except the files that are `omitted`. Returns `None` for a remote context.
+    /// Hashes its sources, except the `omitted` files. Returns `None` for a remote context.
     pub fn sources(&self, omitted: &dyn Fn(&Path) -> bool) -> Option<Sources> {
         let read = |name: &str| fs::read_to_string(Some(self.context.join(name)).filter(|file| file.is_file())?).ok();
         let file = self.options.iter().find_map(|option| option.strip_prefix("--file=")).unwrap_or("Dockerfile");
