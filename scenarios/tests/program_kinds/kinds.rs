@@ -44,7 +44,7 @@ fn servers_with_a_client_program() {
     };
     let path = file(&project.0, "kept.toml", &scenario("keep-unsynced"));
     let table = project.expect(&["run", &path, "--set=program.env.LEVEL=1,2"], 0);
-    assert_has(&table, &["LEVEL   succeeded", "all 2 scenarios as expected"]);
+    assert_has(&table, &["LEVEL succeeded", "all 2 scenarios as expected"]);
     assert_violates(&project, &scenario("lose-unsynced"), "linearizability/");
 }
 
