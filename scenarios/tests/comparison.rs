@@ -131,7 +131,10 @@ fn measure(trace: &str) -> (Vec<u64>, u64) {
 fn the_figures_agree_with_the_traces() {
     let directory = failover("set-traces");
     for fault in ["crash", "isolate", "pause"] {
-        let scenario = format!("s.toml --set=clients.until=1200ms --set=fault.1={{{fault}={{node=leader,at=1s}}}}");
+        let scenario = format!(
+            "s.toml --duration=1700ms --set=clients={{start=800ms,until=1200ms,timeout=100ms}} \
+            --set=fault.1={{{fault}={{node=leader,at=1s}}}}"
+        );
         let service = json_in(&directory, &format!("run {scenario}"))["scenarios"][0]["service"].take();
         let (mut waits, mut failovers, mut outages) = (Vec::new(), Vec::new(), Vec::new());
         for seed in 0..3 {

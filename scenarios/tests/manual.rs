@@ -295,6 +295,14 @@ fn the_tour_with_raft_works_as_shown() {
     assert_works_as_shown("docs/guides/raft-tour.md", "manual-raft-tour");
 }
 
+#[test]
+#[ignore = "nightly"]
+fn the_comparisons_work_as_shown() {
+    let readme = read("README.md");
+    let section = readme.split("\n## ").find(|section| section.starts_with("Compare")).expect("a section");
+    assert_eq!(follow(&(read("docs/guides/compare.md") + section), &folder("manual-compare")), Ok(4));
+}
+
 fn shell(lines: &str) -> String {
     format!("```sh\n{lines}\n```\n")
 }
