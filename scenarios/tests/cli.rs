@@ -335,7 +335,15 @@ fn lines_fit_a_narrow_terminal_and_lose_no_word() {
             String::from_utf8(output.stdout).expect("text")
         };
         let (narrow, unlimited) = (printed("64"), printed("0"));
-        assert!(narrow != unlimited && narrow.split_whitespace().eq(unlimited.split_whitespace()), "{narrow}");
+        let words = |text: &str| {
+            let mut words = Vec::from_iter(text.split_whitespace().map(str::to_owned));
+            // The table of figures is split in two, which reorders its cells.
+            let find = |word: &str| words.iter().position(|it| it == word).expect("the table");
+            let table = if args[0] == "run" { find("succeeded")..find("spread") } else { 0..0 };
+            words[table].sort();
+            words
+        };
+        assert!(narrow != unlimited && words(&narrow) == words(&unlimited), "{narrow}");
         assert_eq!(narrow.lines().find(|line| line.chars().count() > 64), None, "{args:?}");
     }
 }
