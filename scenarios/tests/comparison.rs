@@ -179,3 +179,14 @@ fn unavailable_keys_are_reported_although_others_are_served() {
     assert!((3_000_000_000..4_200_000_000).contains(&partial["key-outage"]["duration"].as_u64().unwrap()));
     assert!((2..20).contains(&partial["key-outage"]["keys"].as_u64().unwrap()));
 }
+
+#[test]
+fn a_case_keeps_its_overrides_when_its_scenario_moves() {
+    let directory = project("origin-moved");
+    let add = "regress add good.toml --seed=0 --runs=0 --set=protocol=raft/acks-before-sync";
+    expect(&directory, &[(add, 0, "added")]);
+    fs::rename(directory.join("good.toml"), directory.join("moved.toml")).expect("a file");
+    for line in ["regress refresh --runs=0 --scenario=moved.toml", "regress run"] {
+        expect(&directory, &[(line, 0, "still fails")]);
+    }
+}

@@ -91,14 +91,15 @@ pub(crate) fn load_with_origin(path: &Path, origin: &Path, tables: &Tables, colo
     let case = case.ok_or_else(|| format!("error: {} is not a saved case\n", path.display()))?;
     let name = origin.display().to_string();
     let (relative, location) = location_of(&name, &case.directory()).unzip();
+    let name = case.with_own_overrides(Path::new(&relative.unwrap_or(name))).display().to_string();
     let mut stored = Settings::of(&case.root);
-    stored.set_recorded("scenario", Some(&relative.unwrap_or(name)));
+    stored.set_recorded("scenario", Some(&name));
     stored.set_recorded("location", location.as_deref());
     stored.set_recorded(
         "scenario-text",
         Some(&*origin_text).filter(|_| super::is_generated(&Selection::of(origin).file)),
     );
-    case.follow(stored, &(origin.to_owned(), origin_text), color)
+    case.follow(stored, &(case.with_own_overrides(origin), origin_text), color)
 }
 
 /// Returns the origin from which a case takes its settings, if it does.
@@ -129,6 +130,17 @@ impl<'a> CaseFile<'a> {
     fn fingerprint(&self) -> Option<Fingerprint> {
         let lines = self.recorded_lines("scenario-settings").into_iter().map(Fingerprint::read_line);
         Some(Fingerprint(lines.collect::<Option<Vec<_>>>()?.concat())).filter(|hashes| !hashes.0.is_empty())
+    }
+
+    /// Gives a new origin the overrides of the old one, unless it has others. The fingerprint
+    /// includes their values, so a merge would replace them.
+    fn with_own_overrides(&self, origin: &Path) -> PathBuf {
+        let own = Selection::of(Path::new(self.recorded("scenario").unwrap_or_default())).options.overrides();
+        let Selection { file, options } = Selection::of(origin);
+        if own.is_empty() || !options.overrides().is_empty() {
+            return origin.to_owned();
+        }
+        Selection { file, options: options.with_overrides(own) }.name()
     }
 
     fn directory(&self) -> PathBuf {
