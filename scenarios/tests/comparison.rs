@@ -190,3 +190,13 @@ fn a_case_keeps_its_overrides_when_its_scenario_moves() {
         expect(&directory, &[(line, 0, "still fails")]);
     }
 }
+
+#[test]
+fn no_built_in_example_replaces_a_scenario_that_is_gone() {
+    let (directory, name) = (project("origin-example"), "scenarios/raft/failover.toml");
+    fs::create_dir_all(directory.join("scenarios/raft")).expect("a directory");
+    fs::rename(directory.join("bad.toml"), directory.join(name)).expect("a file");
+    expect(&directory, &[(&format!("regress add {name} --seed=0 --runs=0"), 0, "added")]);
+    fs::remove_file(directory.join(name)).expect("a file");
+    expect(&directory, &[("regress run", 0, "the original scenario is gone")]);
+}

@@ -72,7 +72,7 @@ pub(crate) fn read_own(paths: &[PathBuf], tables: &Tables, color: bool) -> Resul
 
 /// Returns whether a path stands for examples of this repository. Scenarios that a user's program
 /// carries are that user's own.
-fn is_example(path: &Path, tables: &Tables) -> bool {
+pub(super) fn is_example(path: &Path, tables: &Tables) -> bool {
     matches!(tables.carried, Embedded::Deferred(_)) && !path.exists() && !embedded(path, tables).is_empty()
 }
 
