@@ -200,3 +200,12 @@ fn no_built_in_example_replaces_a_scenario_that_is_gone() {
     fs::remove_file(directory.join(name)).expect("a file");
     expect(&directory, &[("regress run", 0, "the original scenario is gone")]);
 }
+
+#[test]
+fn a_case_outlives_the_fault_that_it_has_overridden() {
+    let directory = project("origin-fault");
+    expect(&directory, &[("regress add bad.toml --seed=0 --runs=0 --set=fault.1.crash.at=600ms", 0, "added")]);
+    let text = fs::read_to_string(directory.join("bad.toml")).unwrap();
+    file(&directory, "bad.toml", text.split("[[fault]]").next().unwrap());
+    expect(&directory, &[("regress run", 0, "still fails")]);
+}

@@ -7,8 +7,9 @@ use std::{env, fs};
 use shaketable_reports::{command, counted};
 use shaketable_sim::param::{Raw, RawKind};
 
-use super::settings::{Merged, Settings};
+use super::settings::{Merged, Settings, always_stays};
 use super::{Fingerprint, location_of};
+use crate::input::overrides::key_parts;
 use crate::input::project::{self, REGRESSIONS};
 use crate::input::selection::Selection;
 use crate::output::shell::quoted;
@@ -62,6 +63,17 @@ struct CaseFile<'a> {
 
 fn as_text(raw: &Raw) -> Option<&str> {
     if let RawKind::Text(text) = &raw.kind { Some(text) } else { None }
+}
+
+/// Returns an origin without the overrides whose values always stay in a case, if it has any.
+fn without_kept_overrides((path, text): &Origin) -> Option<Origin> {
+    let Selection { file, options } = Selection::of(path);
+    let mut others = options.overrides();
+    others.retain(|it| !key_parts(&it.key).is_ok_and(|key| always_stays(&key)));
+    if others == options.overrides() {
+        return None;
+    }
+    Some((Selection { file, options: options.with_overrides(others) }.name(), text.clone()))
 }
 
 /// Loads a scenario or a case.
@@ -194,7 +206,13 @@ impl<'a> CaseFile<'a> {
             let other = command(&format!("regress refresh --scenario FILE {}", quoted(self.path)));
             format!("{error}note: {name} takes its settings from {origin_name}; to name another scenario: {other}\n")
         };
-        let (origin, has_changed) = self.load_origin(&stored, source, color).map_err(with_help)?;
+        // An override of a fault or of the duration may no longer fit the origin's own faults.
+        let origin = self.load_origin(&stored, source, color).or_else(|error| {
+            without_kept_overrides(source)
+                .and_then(|source| self.load_origin(&stored, &source, color).ok())
+                .ok_or(error)
+        });
+        let (origin, has_changed) = origin.map_err(with_help)?;
         let protocol = self.root.get("protocol").and_then(as_text).and_then(|name| name.split('/').next());
         let present = origin.settings().filter(|_| !has_changed || protocol == Some(origin.protocol.name));
         let present = present

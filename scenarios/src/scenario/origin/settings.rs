@@ -25,6 +25,11 @@ const QUESTION: [&[&str]; 11] = [
     &["clients", "until"],
 ];
 
+/// Returns whether a case keeps the value of this key, whatever its origin has.
+pub(super) fn always_stays(key: &[&str]) -> bool {
+    QUESTION.iter().any(|prefix| key.starts_with(prefix))
+}
+
 /// The keys of `[clients]` that suit any workload.
 const CLIENT_SOFTWARE: [&str; 3] = ["command", "timeout", "give-up"];
 
