@@ -209,3 +209,10 @@ fn a_case_outlives_the_fault_that_it_has_overridden() {
     file(&directory, "bad.toml", text.split("[[fault]]").next().unwrap());
     expect(&directory, &[("regress run", 0, "still fails")]);
 }
+
+#[test]
+fn a_file_may_leave_its_protocol_to_the_command_line() {
+    let directory = folder("set-protocol");
+    file(&directory, "s.toml", "nodes = 3\nduration = '1s'");
+    expect(&directory, &[("run s.toml --seed=0 --set=protocol=paxos,raft", 0, "all 2 scenarios as expected")]);
+}

@@ -170,6 +170,8 @@ impl Selector<'_> {
                     .into());
             }
         };
+        let sets_protocol = options.settings.iter().any(|it| it.key == "protocol");
+        let takes_overrides = |text: &str| is_scenario(text) || (sets_protocol && !is_saved_case(text));
         let mut is_used = false;
         for path in paths {
             let selection = if !options.files.is_empty() {
@@ -180,7 +182,7 @@ impl Selector<'_> {
                 && !path.is_dir()
                 && files::read_text(path)
                     .ok()
-                    .is_none_or(|text| uses_compose(path, &text) || (options.are_overrides() && is_scenario(&text)))
+                    .is_none_or(|text| uses_compose(path, &text) || (options.are_overrides() && takes_overrides(&text)))
             {
                 Selection { file: path.clone(), options: options.clone() }
             } else {
