@@ -67,6 +67,7 @@ fn a_wrong_override_is_refused_with_its_position() {
         ("--set=heartbeat=1ms", "did you mean `raft.heartbeat`?"),
         ("--set=nodes.count=3", "not a table"),
         ("--set=nodes=3 --nodes=5", "set twice"),
+        ("--set=raft.batch=1,2 --set=raft.'batch'=3", "set twice"),
         ("--set=protocol=paxos --set=raft.batch=1", "another protocol"),
         ("--nodes=1,2,3,4,5,6,7,8,9 --set=raft.batch=1,2,3,4,5,6,7,8", "72 combinations"),
     ] {

@@ -160,7 +160,7 @@ pub(crate) fn combinations(overrides: &[Override]) -> Result<Vec<Vec<Override>>,
 }
 
 fn is_within(key: &str, table: &str) -> bool {
-    key.strip_prefix(table).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+    key_parts(key).is_ok_and(|key| key_parts(table).is_ok_and(|table| key.starts_with(&table)))
 }
 
 #[cfg(test)]
