@@ -65,6 +65,8 @@ fn a_wrong_override_is_refused_with_its_position() {
         ("--set=nodes=3 --set=network.delay=1ms,[1ms,soon]", "command line:2:26"),
         ("--set=fault.3.crash.at=1s", "no item `3`"),
         ("--set=heartbeat=1ms", "did you mean `raft.heartbeat`?"),
+        ("--set=seeds=0..1,1..2", "the same seeds"),
+        ("--set=fault.01.crash.at=1s", "no item `01`"),
         ("--set=nodes.count=3", "not a table"),
         ("--set=nodes=3 --nodes=5", "set twice"),
         ("--set=raft.batch=1,2 --set=raft.'batch'=3", "set twice"),

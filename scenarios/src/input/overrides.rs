@@ -89,7 +89,17 @@ impl FromStr for Override {
         if values.contains(&"") {
             return Err("a value is missing; write an empty string as \"\"".to_owned());
         }
-        Ok(Override { key: key.trim().to_owned(), values: values.into_iter().map(str::to_owned).collect() })
+        let key = if let [only] = key_parts(key)?[..]
+            && !only.contains('.')
+        {
+            only
+        } else {
+            key.trim()
+        };
+        if key == "seeds" && values.len() > 1 {
+            return Err("all rows of a comparison have the same seeds".to_owned());
+        }
+        Ok(Override { key: key.to_owned(), values: values.into_iter().map(str::to_owned).collect() })
     }
 }
 

@@ -102,7 +102,9 @@ impl Listing<'_> {
             }
             RawKind::List(items) => {
                 let next = items.len() + 1;
-                let Some(number) = part.parse().ok().filter(|number| (1..=next).contains(number)) else {
+                let Some(number) =
+                    part.parse().ok().filter(|number| (1..=next).contains(number) && !part.starts_with(['0', '+']))
+                else {
                     let help = format!("items count from 1, as in `fault.1.crash.at`; {next} adds one to this list");
                     return Err(ParamError::new(at, format!("the list has no item `{part}`")).help(help));
                 };

@@ -11,7 +11,7 @@ use super::settings::{Merged, Settings, always_stays};
 use super::{Fingerprint, location_of};
 use crate::input::overrides::key_parts;
 use crate::input::project::{self, REGRESSIONS};
-use crate::input::selection::Selection;
+use crate::input::selection::{ComposeOptions, Selection};
 use crate::output::shell::quoted;
 use crate::output::terminal::tell_once;
 use crate::scenario::Scenario;
@@ -144,15 +144,16 @@ impl<'a> CaseFile<'a> {
         Some(Fingerprint(lines.collect::<Option<Vec<_>>>()?.concat())).filter(|hashes| !hashes.0.is_empty())
     }
 
-    /// Gives a new origin the overrides of the old one, unless it has others. The fingerprint
+    /// Gives a new origin the options of the old one, unless it has others. The fingerprint
     /// includes their values, so a merge would replace them.
     fn with_own_overrides(&self, origin: &Path) -> PathBuf {
-        let own = Selection::of(Path::new(self.recorded("scenario").unwrap_or_default())).options.overrides();
+        let own = Selection::of(Path::new(self.recorded("scenario").unwrap_or_default())).options;
         let Selection { file, options } = Selection::of(origin);
-        if own.is_empty() || !options.overrides().is_empty() {
+        if !own.is_given() || !options.overrides().is_empty() {
             return origin.to_owned();
         }
-        Selection { file, options: options.with_overrides(own) }.name()
+        let options = if options.is_given() { options } else { ComposeOptions { files: Vec::new(), ..own.clone() } };
+        Selection { file, options: options.with_overrides(own.overrides()) }.name()
     }
 
     fn directory(&self) -> PathBuf {
@@ -238,7 +239,8 @@ impl<'a> CaseFile<'a> {
         }
         #[cfg(feature = "programs")]
         if origin.protocol.hosted {
-            recorded.standing.stale_image = crate::scenario::load::check_images(Selection::of(&source.0), &source.1);
+            recorded.standing.stale_image =
+                crate::scenario::load::check_images(Selection::of(&source.0), &source.1, self.tables);
         }
         recorded.standing.changed = changed;
         recorded.standing.origin = Some(Arc::new(origin));

@@ -17,7 +17,7 @@ use crate::input::selection::{ComposeOptions, Selection};
 use crate::programs::keys::PROGRAM;
 use crate::programs::{DEFAULT_IMAGES, base_directory, engines, printable};
 use crate::scenario::load::implied::{Included, is_compose};
-use crate::scenario::load::{Diagnostics, raw, tell_once};
+use crate::scenario::load::{Diagnostics, overrides, raw, tell_once};
 use crate::scenario::origin::origin_of;
 use crate::scenario::tables::Tables;
 
@@ -34,15 +34,19 @@ fn is_no_source(path: &Path) -> bool {
 }
 
 /// Reads a scenario with the builds of its services.
-fn read(selection: &Selection, text: &str) -> Result<(Raw, Included), String> {
+fn read(selection: &Selection, text: &str, tables: &Tables) -> Result<(Raw, Included), String> {
     let (file, options) = (selection.file.clone(), ComposeOptions { build: true, ..selection.options.clone() });
     let selection = &Selection { file, options };
-    if is_compose(&selection.file, text) {
-        return Ok(super::scenario(selection, text));
-    }
-    let mut root =
-        raw::read(text).map_err(|error| Diagnostics::new(&selection.file, text, vec![error]).render(false))?;
-    let included = super::expand(&mut root, selection, text).unwrap_or_default();
+    let (mut root, included) = if is_compose(&selection.file, text) {
+        super::scenario(selection, text)
+    } else {
+        let root =
+            raw::read(text).map_err(|error| Diagnostics::new(&selection.file, text, vec![error]).render(false))?;
+        (root, Included::default())
+    };
+    // An override can name another image or Compose file. The loader reports its errors.
+    overrides::apply(&mut root, &selection.options.overrides(), tables);
+    let included = super::expand(&mut root, selection, text).unwrap_or(included);
     Ok((root, included))
 }
 
@@ -55,7 +59,7 @@ pub(crate) fn build_images(selection: &Selection, text: &str, tables: &Tables) -
     if let Some((origin, text)) = origin_of(file, text, tables) {
         return build_images(&Selection::of(&origin), &text, tables);
     }
-    let (root, included) = read(selection, text)?;
+    let (root, included) = read(selection, text, tables)?;
     tell_once(included.notes);
     if !included.errors.is_empty() {
         return Err(Diagnostics::new(file, text, included.errors).including(included.files).render(false));
@@ -81,8 +85,8 @@ fn image_directory(program: &Raw, base: &Path) -> PathBuf {
 
 /// Describes an image of a scenario that is known to be older than its sources, if it has one.
 /// Prints a note for each image of which that is unknown.
-pub(crate) fn check_images(selection: Selection, text: &str) -> Option<String> {
-    let (root, included) = read(&selection, text).ok()?;
+pub(crate) fn check_images(selection: Selection, text: &str, tables: &Tables) -> Option<String> {
+    let (root, included) = read(&selection, text, tables).ok()?;
     let (program, base) = (root.get(PROGRAM)?, base_directory(&root, &selection.file));
     let (images, cache, engines) = (image_directory(program, &base), Cache::of_user().ok()?, engines().ok()?);
     let mut stale = None;
