@@ -197,6 +197,8 @@ fn a_case_keeps_its_overrides_when_its_scenario_moves() {
 #[test]
 fn no_built_in_example_replaces_a_scenario_that_is_gone() {
     let (directory, name) = (project("origin-example"), "scenarios/raft/failover.toml");
+    // The enclosing checkout has a file of that name too.
+    fs::create_dir_all(directory.join(".git")).expect("a directory");
     fs::create_dir_all(directory.join("scenarios/raft")).expect("a directory");
     fs::rename(directory.join("bad.toml"), directory.join(name)).expect("a file");
     expect(&directory, &[(&format!("regress add {name} --seed=0 --runs=0"), 0, "added")]);

@@ -26,8 +26,8 @@ pub(crate) fn root_of<'a>(own: &'a Path, origin: &Path, location: Option<&str>, 
     };
     let located = location.and_then(root_above);
     // The origin is the better guide for a case that has been moved. But a file in an output
-    // directory may be that of an enclosing project.
-    (located.filter(|_| is_output))
+    // directory, or above the repository, may be that of an enclosing project.
+    (located.filter(|root| is_output || root.join(".git").exists()))
         .or_else(|| own.ancestors().chain([Path::new(".")]).find(|root| is_origin(&root.join(origin))))
         .or(located)
         // Older cases have no location.
