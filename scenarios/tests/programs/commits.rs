@@ -64,6 +64,8 @@ impl Repository {
 
     fn check_out(&self) -> Project {
         let clone = project(&format!("{}-{}", self.name, self.checkout), &[]);
+        // Otherwise an enclosing repository could count as the project.
+        fs::create_dir(clone.0.join(".git")).expect("a directory");
         let directory = clone.0.file_name().expect("a name").display();
         let (source, image) = match self.tag {
             Some(tag) => (format!("image: 'ballots:{tag}'"), format!("images/ballots_{tag}")),

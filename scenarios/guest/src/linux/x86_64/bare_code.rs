@@ -119,8 +119,8 @@ mod tests {
 
     #[test]
     fn a_block_may_be_longer_than_the_window() {
-        // Many times `imul eax, eax, 6`, whose last byte is no opcode.
-        let (block, context) = (b"\x6b\xc0\x06".repeat(1_000), CONTEXT as usize);
+        // Many times `mov al, 6; cdq`. The window begins at a 6, which is no opcode.
+        let (block, context) = (b"\xb0\x06\x99".repeat(1_000), CONTEXT as usize);
         assert!(has_cpuid_between(&block[block.len() - context..], &block[..context - CPUID.len()]));
     }
 
