@@ -234,7 +234,7 @@ fn run_with_outage(operation: &str, outage: std::ops::Range<u32>, settings: &str
 
 #[test]
 fn a_write_outage_continues_through_the_final_reads() {
-    assert_has(&run_with_outage("add", 72..104, "[expect]\nmax-outage = '2s'", 1), &["no write succeeded for 3."]);
+    assert_has(&run_with_outage("add", 72..104, "[expect]\nmax-outage = '2s'", 1), &["violated: liveness/outage"]);
 }
 
 #[test]
