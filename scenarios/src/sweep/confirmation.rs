@@ -4,6 +4,7 @@
 //! verifies the case, finds the provenance and supplies the page.
 
 use shaketable_sim::param::{Args, Value};
+use shaketable_sim::plan::safeguards::BOUNDS;
 use shaketable_sim::run::{Run, Verdict};
 
 use super::VERSION;
@@ -99,6 +100,11 @@ fn execute_case(
 fn draft(scenario: &Scenario, run: &Run<AnyService>) -> String {
     let mut text = String::new();
     body(&mut text, &scenario.drawn(run.seed), run.seed, &run.applied);
+    if scenario.plan.has_bounds() {
+        let mix = &scenario.plan.clients.mix;
+        let bounds = BOUNDS.iter().filter_map(|(key, _)| Some((key.name, mix.get(key.stored)?.clone())));
+        table(&mut text, "expect", &Args::new(bounds.collect()));
+    }
     let signature = match &run.verdict {
         Verdict::Violation(violation) => violation.signature(),
         verdict => verdict.to_string(),

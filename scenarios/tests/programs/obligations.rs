@@ -162,7 +162,8 @@ fn replicas_have_time_to_converge() {
     };
     project.run(&replicas(&["n1", "n2"]), 0);
     assert_has(&project.run(&replicas(&["n1"]), 1), &["invariant/convergence"]);
-    project.expect(&["shrink", "s.toml", "--seed=0", "--to=case.toml", "--runs=6"], 0);
+    // The budget suffices to write the script, but not to finish.
+    project.expect(&["shrink", "s.toml", "--seed=0", "--to=case.toml", "--runs=6"], 75);
     let case = fs::read_to_string(project.0.join("case.toml")).expect("a case");
     assert_has(&case, &["extend-to = \"5s\""]);
 }
@@ -234,7 +235,8 @@ fn run_with_outage(operation: &str, outage: std::ops::Range<u32>, settings: &str
 
 #[test]
 fn a_write_outage_continues_through_the_final_reads() {
-    assert_has(&run_with_outage("add", 72..104, "[expect]\nmax-outage = '2s'", 1), &["violated: liveness/outage"]);
+    let report = run_with_outage("add", 72..104, "[expect]\nmax-outage = '2s'", 1);
+    assert_has(&report, &["violated: liveness/outage", "s-liveness-outage-0.toml"]);
 }
 
 #[test]
