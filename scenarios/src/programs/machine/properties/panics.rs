@@ -14,7 +14,7 @@ use crate::programs::spec::text::{printable, without_colours};
 /// Rust also reports a failed test with these words.
 pub(in crate::programs::machine) const RUST_PANIC: &str = "panicked at ";
 
-/// The words with which a runtime reports it, and what they stand for.
+/// The log pattern of each runtime, and its description.
 const FORMS: [(&str, &str); 4] = [
     (RUST_PANIC, "a panic of a thread or task"),                   // Rust
     ("panic serving ", "a panic of an HTTP handler"),              // Go
