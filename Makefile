@@ -6,10 +6,10 @@
 export SHAKETABLE_ENGINE = none
 
 ##@ Everyday
-.PHONY: help check lint test acceptance doc api binary book dist
+.PHONY: help check lint test acceptance doc api binary reference book dist
 
 help: ## List the targets.
-	@awk -f .ci/help.awk $(MAKEFILE_LIST)
+	@awk -v command='make ' -f .ci/help.awk $(MAKEFILE_LIST)
 
 check: lint test doc api ## Run lint, test, doc and api, which every commit must pass. This is the default target.
 
@@ -33,7 +33,10 @@ api: ## Compare the public API with every release. Needs Rust 1.95 and Python 3.
 binary: ## Build target/release/shaketable.
 	cargo build --release -p shaketable
 
-book: ## Build the manual in target/book, and check its links. Needs mdBook 0.5 or micromamba.
+reference: ## Generate docs/reference/generated from the declarations in the code.
+	RENEW_PAGE=1 cargo test --workspace --lib reference_page
+
+book: ## Build the manual in target/book, and check its links and its length. Needs mdBook 0.5 or micromamba.
 	.ci/book
 
 dist: ## Package a static binary as a tarball, a Debian package and a Python wheel in target/dist. Needs Debian or Ubuntu, and python3-venv.
@@ -100,61 +103,7 @@ scale-test: ## Run the Slurm and Dask recipes on this machine. It names any pack
 	bash .ci/try-recipes slurm dask
 
 ##@ Benchmarks
-.PHONY: bench peers growth speed snapshots build-times detection mechanisms clean-hunts defects planted maze
-.PHONY: slow-tests rates shrink-table rebuilds explanations protocol-fixes
+.PHONY: bench
 
-bench: ## Run the microbenchmarks and their references, and print the ratios.
-	cargo bench -p shaketable-sim -p shaketable-protocols --features benchmarks
-	cargo run --quiet --release -p shaketable-sim --example ratios
-
-peers: ## Compare speed with published simulators and consensus libraries.
-	cd protocols/benches/peers && cargo run --release
-
-growth: binary ## Measure CPU time and memory at 1, 10 and 100 times the duration of a run. Example: ONLY="raft zab/lists"
-	.ci/bench/growth.py $(ONLY)
-
-speed: binary ## Compare the CPU time of five real systems with another binary and with native runs. Example: BASELINE=/usr/bin/shaketable ONLY=etcd
-	.ci/bench/speed.py $(BASELINE) --only '$(ONLY)'
-
-snapshots: binary ## Compare the digests and CPU time of the examples with and without snapshots.
-	.ci/bench/snapshots.py 50
-	.ci/bench/snapshots.py --branches
-
-build-times: ## Compare the CPU time of three clean builds with the last release.
-	.ci/bench/build_times.py 724f996e
-
-slow-tests: ## List the tests of the first tier that take over 2 CPU seconds. Example: ONLY=hunt::
-	.ci/bench/slow_tests.py --only '$(ONLY)'
-
-detection: binary ## Measure the CPU time that a hunt needs for each planted bug of the protocols. Example: ONLY=^zab
-	.ci/bench/detection.py --only '$(ONLY)'
-
-mechanisms: binary ## Estimate how many planted bugs a hunt finds without each mechanism of its generator. Example: ONLY=^zab
-	.ci/bench/mechanisms.py --only '$(ONLY)'
-
-clean-hunts: binary ## Count false alarms in a hunt of ten CPU minutes for each correct protocol. Example: ONLY="raft zab"
-	.ci/bench/clean_hunts.py $(ONLY)
-
-defects: binary ## Measure the CPU time that a hunt needs for published defects of real servers. Example: ONLY=etcd SET=tuning FOR=120
-	.ci/bench/defects.py --only '$(or $(ONLY),^(?!raft ))' --for $(or $(FOR),1800) $(if $(SET),--set $(SET))
-
-rates: binary ## Compare how often the hunts of two binaries hit the planted defects, in 28 CPU minutes. Example: BASELINE=/usr/bin/shaketable SET=tuning
-	.ci/bench/rates.py $(BASELINE) --only '$(ONLY)' $(if $(FOR),--for $(FOR)) $(if $(SET),--set $(SET))
-
-planted: binary ## Measure the CPU time that a hunt needs for defects planted in a small Raft server. ONLY selects defects. Example: SET=tuning FOR=20
-	.ci/bench/defects.py --only '^raft $(ONLY)' --for $(or $(FOR),60) $(if $(SET),--set $(SET))
-
-maze: binary ## Measure how many successive rare events a hunt reaches in 600 runs.
-	.ci/bench/maze.py
-
-shrink-table: ## Measure the size and time of shrinking a failure of each planted bug.
-	cargo run --release -- shrink scenarios/negative/*.toml --table --for 30s
-
-rebuilds: ## Run the regression cases of ten bugs in programs after timing changes, and after their fixes. Example: ONLY=lease SEED=1000
-	REBUILD_BUGS="$(or $(ONLY),all)" REBUILD_SEED=$(or $(SEED),0) cargo test --release --workspace --test acceptance rebuilds::matrix -- --include-ignored --nocapture
-
-explanations: binary ## Compare the explanations of Paxos, Raft and the ring with their planted bugs. Example: ONLY=^ring
-	.ci/bench/explanations.py --only '$(ONLY)'
-
-protocol-fixes: binary ## Judge the cases of their planted bugs after a fix, and after a change of timing. Example: ONLY=^ring
-	.ci/bench/protocol_fixes.py --only '$(ONLY)'
+bench: ## Run the microbenchmarks, or the benchmark NAME. NAME=help lists them. Example: NAME=detection ONLY=^raft
+	@$(MAKE) --no-print-directory -f .ci/bench/Makefile $(if $(filter command line,$(origin NAME)),$(NAME),micro)

@@ -13,7 +13,7 @@ function wrap(label, text,    words, count, i, line) {
     print line
 }
 
-BEGIN { print "Usage: make [TARGET] [VARIABLE=VALUE...]" }
+BEGIN { print "Usage: " command "[TARGET] [VARIABLE=VALUE...]" }
 
 /^##@ / { print "\n" substr($0, 5) ":" }
 
@@ -21,5 +21,5 @@ BEGIN { print "Usage: make [TARGET] [VARIABLE=VALUE...]" }
     has_example = split(substr($0, index($0, " ## ") + 4), parts, " Example: ") > 1
     target = substr($0, 1, index($0, ":") - 1)
     wrap(target, parts[1])
-    if (has_example) wrap("", "Example: make " target " " parts[2])
+    if (has_example) wrap("", "Example: " command target " " parts[2])
 }

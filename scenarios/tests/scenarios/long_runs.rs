@@ -1,5 +1,5 @@
 //! Tests that the cost of a run is proportional to its duration. They count allocated bytes, which
-//! do not depend on the machine's load; `make growth` measures CPU time.
+//! do not depend on the machine's load; `make bench NAME=growth` measures CPU time.
 
 #[allow(dead_code)] // The tests of the protocols use the rest.
 #[path = "../../../protocols/tests/common/mod.rs"]
