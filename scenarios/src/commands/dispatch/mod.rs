@@ -28,6 +28,9 @@ mod maelstrom;
 #[cfg(feature = "programs")]
 mod maelstrom_scenario;
 mod outputs;
+#[cfg(all(feature = "protocols", feature = "programs"))]
+#[cfg(test)]
+mod reference;
 #[cfg(feature = "programs")]
 mod suite;
 
@@ -162,10 +165,11 @@ pub(crate) enum Command {
     Placements(placements::Placements),
     /// List scenarios, protocols, planted bugs, faults, checks, workloads or models
     List(list::List),
-    /// Explain a protocol, bug, property, fault, workload, key or check
+    /// Explain a result, protocol, bug, property, fault, workload, key or limit
     Explain {
-        /// Name to explain, such as `crash` or `raft/forgets-vote`
-        name: String,
+        /// Name to explain, such as `crash`, `raft/forgets-vote` or `nothing tested`
+        #[arg(required = true)]
+        name: Vec<String>,
         #[command(flatten)]
         output: OutputFormat,
     },
@@ -255,7 +259,7 @@ pub(crate) fn dispatch(mut cli: Cli, tables: Tables) -> Exit {
         Command::Shrink(args) => shrink::shrink(args, &cli.look, &tables),
         Command::Blame(args) => blame::blame(args, &cli.look, &tables),
         Command::List(args) => list::list(args, &cli.look, &tables),
-        Command::Explain { name, output } => explain::explain(name, *output, &tables),
+        Command::Explain { name, output } => explain::explain(&name.join(" "), *output, &tables),
         Command::Schema { program, .. } => schema::schema(&tables, *program),
         #[cfg(feature = "protocols")]
         Command::Completions { man_pages: Some(directory), .. }

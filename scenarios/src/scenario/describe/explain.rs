@@ -1,20 +1,13 @@
 //! `explain NAME`: everything that a name means in a scenario file.
 
-use shaketable_histories::models::{self, Model};
 use shaketable_reports::command;
-use shaketable_sim::faults::trigger::{ON_MESSAGE, WHEN};
-use shaketable_sim::faults::{FaultType, SCHEDULE, target};
 use shaketable_sim::param::{DefaultValue, Param, Shape, nearest};
-use shaketable_sim::plan::CLIENTS;
-use shaketable_sim::plan::guarantee::LEVELS;
 use shaketable_sim::protocol::internal::split_property;
-use shaketable_sim::run::Coverage;
 
+use super::catalog::{Block, Meaning, Summary, meanings};
 use super::layout::{Page, column, unbroken};
-use crate::programs;
-use crate::programs::keys::{self, PROGRAM, WorkloadEntry, operations};
-use crate::registry::{Bug, CHECKS, ProtocolType, WorkloadType};
-use crate::scenario::tables::{SECTIONS, TOP, Tables};
+use crate::registry::CHECKS;
+use crate::scenario::tables::Tables;
 
 /// Returns what a name means in a scenario file: a protocol, a planted bug, a kind of fault, a
 /// check or property, a workload, a target, a table, a key, a count of `reach` or a milestone. A
@@ -40,13 +33,13 @@ fn look_up(name: &str, all: &[Meaning]) -> Result<String, String> {
     });
     let general = ["-process", "-realtime"].into_iter().find_map(|order| bare.strip_suffix(order));
     let mut candidates = [bare].into_iter().chain(general).chain(check);
-    let bare = candidates.find(|candidate| all.iter().any(|meaning| meaning.has_name(candidate))).unwrap_or(bare);
+    let bare = candidates.find(|candidate| all.iter().any(|meaning| matches(meaning, candidate))).unwrap_or(bare);
     let mut page = Page::default();
-    for meaning in all.iter().filter(|meaning| meaning.has_name(bare)) {
+    for meaning in all.iter().filter(|meaning| matches(meaning, bare)) {
         page.gap();
         page.line(&format!("{bare}: {}", meaning.kind));
         page.line("");
-        (meaning.write)(&mut page);
+        write_meaning(&mut page, meaning);
     }
     match page.text() {
         text if !text.is_empty() => Ok(text),
@@ -60,291 +53,44 @@ fn look_up(name: &str, all: &[Meaning]) -> Result<String, String> {
     }
 }
 
-/// One meaning of one or more names.
-struct Meaning {
-    names: Vec<String>,
-    kind: String,
-    write: Box<dyn Fn(&mut Page)>,
+/// Reports print some names in capitals, and JSON has hyphens where text has spaces.
+fn matches(meaning: &Meaning, name: &str) -> bool {
+    let normal = |byte: u8| if byte == b' ' { b'-' } else { byte.to_ascii_lowercase() };
+    meaning
+        .names
+        .iter()
+        .any(|known| known.len() == name.len() && known.bytes().map(normal).eq(name.bytes().map(normal)))
 }
 
-impl Meaning {
-    fn new(names: &[&str], kind: impl Into<String>, write: impl Fn(&mut Page) + 'static) -> Meaning {
-        let names = names.iter().map(|name| (*name).to_owned()).collect();
-        Meaning { names, kind: kind.into(), write: Box::new(write) }
+fn write_meaning(page: &mut Page, meaning: &Meaning) {
+    match meaning.summary {
+        Summary::Text(text) => page.paragraph(2, text),
+        Summary::Key(key) => rows(page, 2, std::slice::from_ref(key)),
     }
-
-    fn has_name(&self, name: &str) -> bool {
-        self.names.iter().any(|known| known == name)
+    for text in &meaning.details {
+        page.gap();
+        page.paragraph(2, text);
     }
-}
-
-/// Returns the violations, gaps, remarks and patterns that reports name.
-fn reported_names() -> impl Iterator<Item = Meaning> {
-    include_str!("reported.txt").split("\n[").skip(1).flat_map(|section| {
-        let (kind, entries) = section.split_once(']').expect("a section has a title");
-        let entries = entries.lines().filter_map(|line| line.split_once(": "));
-        entries.map(move |(name, doc)| Meaning::new(&[name], kind, move |page| page.paragraph(2, doc)))
-    })
-}
-
-fn meanings(tables: &Tables) -> Vec<Meaning> {
-    let mut all = Vec::new();
-    for protocol in tables.protocols {
-        all.push(Meaning::new(&[protocol.name], "a protocol", |page| write_protocol(page, protocol)));
-        for bug in &protocol.bugs {
-            let full = format!("{}/{}", protocol.name, bug.name);
-            let kind = format!("a planted bug of {}", protocol.name);
-            all.push(Meaning::new(&[&full, bug.name], kind, |page| write_bug(page, protocol, bug)));
+    let mut continues_paragraph = meaning.details.is_empty();
+    for block in &meaning.blocks {
+        let is_paragraph = matches!(block, Block::Paragraph(_));
+        if !(is_paragraph && continues_paragraph) {
+            page.gap();
         }
-        for milestone in protocol.milestones {
-            let kind = format!("a coverage point (milestone) of {}, for `[expect] reach`", protocol.name);
-            all.push(Meaning::new(&[milestone.name], kind, |page| page.paragraph(2, milestone.doc)));
-        }
-        for (name, doc) in protocol.targets.iter().chain(&protocol.numbered_targets) {
-            let kind = format!("a fault target for {}", protocol.name);
-            all.push(Meaning::new(&[name], kind, |page| page.paragraph(2, doc)));
-        }
-        for property in &protocol.properties {
-            let names = [property.name, &format!("invariant/{}", property.name)];
-            // A property that several protocols share is explained once, with the first of them.
-            let has_it = |other: &&ProtocolType| {
-                other.properties.iter().any(|same| same.name == property.name && same.doc == property.doc)
-            };
-            let owners: Vec<&str> = tables.protocols.iter().filter(has_it).map(|owner| owner.name).collect();
-            if owners.first() == Some(&protocol.name) {
-                let kind = format!("a property of {}", owners.join(", "));
-                all.push(Meaning::new(&names, kind, |page| page.paragraph(2, property.doc)));
+        continues_paragraph = is_paragraph;
+        match block {
+            Block::Paragraph(text) => page.paragraph(2, text),
+            Block::Names(title, names) => {
+                page.line(&format!("{title}:"));
+                let column = column(names.iter().map(|(name, _)| *name));
+                names.iter().for_each(|(name, doc)| page.row(2, column, name, doc));
+            }
+            Block::Keys(title, keys) => {
+                page.line(&format!("{title}:"));
+                rows(page, 2, keys);
             }
         }
     }
-    all.extend(
-        tables.all_faults().map(|kind| Meaning::new(&[kind.name], "a fault type", |page| write_fault(page, kind))),
-    );
-    if tables.protocol(PROGRAM).is_none() {
-        all.push(Meaning::new(&[PROGRAM], "a protocol", write_program));
-        for (name, doc) in
-            [(keys::NO_UNPLANNED_EXIT, keys::NO_UNPLANNED_EXIT_DOC), keys::READY_AFTER_HEAL, keys::VALID_RESULTS]
-        {
-            let names = [name, &format!("invariant/{name}")];
-            all.push(Meaning::new(&names, "a property of programs", move |page| page.paragraph(2, doc)));
-        }
-    }
-    for WorkloadEntry { name, doc, params, properties } in programs::workloads() {
-        all.push(Meaning::new(&[name], "a workload of programs", move |page| {
-            page.paragraph(2, doc);
-            write_params(page, "Keys of `[clients]`", params);
-            write_names(page, "Properties", properties.iter().map(|property| (property.name, property.doc)));
-        }));
-        for property in properties {
-            let names = [property.name, &format!("invariant/{}", property.name)];
-            let kind = format!("a property of the workload `{name}`");
-            all.push(Meaning::new(&names, kind, |page| page.paragraph(2, property.doc)));
-        }
-    }
-    all.push(Meaning::new(&["fault"], "a fault to inject, under `[[fault]]`", write_schedule));
-    all.extend(
-        tables
-            .workloads
-            .iter()
-            .map(|workload| Meaning::new(&[workload.name], "a workload", |page| write_workload(page, workload))),
-    );
-    all.extend(models::all().map(|model| {
-        Meaning::new(&[model.name], format!("a model for `{}`", command("check")), move |page| write_model(page, model))
-    }));
-    let checks = CHECKS.iter().chain(super::PROGRAM_CHECKS);
-    all.extend(checks.map(|(name, doc)| Meaning::new(&[name], "a check", |page| page.paragraph(2, doc))));
-    all.extend(reported_names());
-    all.extend(LEVELS.iter().map(|(name, doc)| {
-        Meaning::new(&[name], "a consistency level, for `level` in `[check]`", |page| write_level(page, name, doc))
-    }));
-    all.extend(target::WORDS.iter().map(|(word, doc)| {
-        Meaning::new(&[word, word.split('(').next().unwrap_or(word)], "a fault target", |page| page.paragraph(2, doc))
-    }));
-    all.extend(SECTIONS.iter().map(|section| {
-        let kind = format!("the table `[{}]`", section.name);
-        Meaning::new(&[section.name], kind, |page| {
-            page.paragraph(2, section.doc);
-            write_params(page, "Keys", section.params);
-        })
-    }));
-    all.extend(Coverage::NAMES.iter().map(|(name, doc)| {
-        Meaning::new(&[name], "a coverage counter for `[expect] reach`", |page| page.paragraph(2, doc))
-    }));
-    add_keys(tables, &mut all);
-    all
-}
-
-/// Adds every key of every table.
-fn add_keys(tables: &Tables, all: &mut Vec<Meaning>) {
-    let mut add = |place: String, params: &'static [Param]| add_table(&place, params, all);
-    add("a top-level key".to_owned(), TOP);
-    SECTIONS.iter().for_each(|section| add(format!("a key of `[{}]`", section.name), section.params));
-    for protocol in tables.protocols {
-        add(format!("a key of `[{}]`", protocol.name), protocol.params);
-    }
-    for (table, params) in PROGRAM_TABLES {
-        add(format!("a key of {table}, for programs"), params);
-    }
-    for workload in tables.workloads {
-        add(format!("a key of `[clients]`, with `workload = \"{}\"`", workload.name), workload.params);
-    }
-    for workload in programs::workloads() {
-        add(format!("a key of `[clients]`, with `workload = \"{}\"` for programs", workload.name), workload.params);
-    }
-    for kind in tables.all_faults() {
-        add(format!("a key of the fault `{}`", kind.name), kind.params);
-    }
-    add("a key of every fault".to_owned(), SCHEDULE);
-    add("a fault trigger condition, in `when`".to_owned(), WHEN);
-    add("a fault trigger condition, in `on-message`".to_owned(), ON_MESSAGE);
-}
-
-/// Adds the keys of a table, and those of the tables within it that have no name of their own.
-fn add_table(place: &str, params: &'static [Param], all: &mut Vec<Meaning>) {
-    for param in params {
-        all.push(Meaning::new(&[param.name], place, |page| write_params(page, "", std::slice::from_ref(param))));
-    }
-    for param in params {
-        let (Shape::Table(inner) | Shape::ChoiceOrTable(_, inner)) = param.shape else { continue };
-        let unknown = inner.iter().filter(|key| !all.iter().any(|known| known.has_name(key.name)));
-        for key in Vec::from_iter(unknown) {
-            add_table(&format!("a key of `{}`, which is {place}", param.name), std::slice::from_ref(key), all);
-        }
-    }
-}
-
-fn write_protocol(page: &mut Page, protocol: &ProtocolType) {
-    page.paragraph(2, protocol.doc);
-    page.paragraph(2, &format!("Tolerates: {}", protocol.tolerates));
-    for conditional in &protocol.hunt.guarantees {
-        page.paragraph(2, &format!("Guarantees {} if {}", conditional.guarantee.name(), conditional.doc));
-    }
-    page.paragraph(2, &format!("Notation: {}", protocol.notation));
-    let modes: Vec<&str> = protocol.hunt.modes.iter().map(|mode| mode.name).collect();
-    if !modes.is_empty() {
-        page.paragraph(2, &format!("Modes that hunts sample: {}", modes.join(", ")));
-    }
-    let defaults: Vec<String> = protocol.check_defaults.iter().map(|(key, value)| format!("{key} = {value}")).collect();
-    if !defaults.is_empty() {
-        page.paragraph(2, &format!("Defaults of `[check]`: {}", defaults.join(", ")));
-    }
-    write_params(page, &format!("Keys of `[{}]`", protocol.name), protocol.params);
-    write_names(page, "Properties", protocol.properties.iter().map(|property| (property.name, property.doc)));
-    write_names(
-        page,
-        "Coverage points (milestones)",
-        protocol.milestones.iter().map(|milestone| (milestone.name, milestone.doc)),
-    );
-    write_names(page, "Protocol-specific targets", protocol.targets.iter().chain(&protocol.numbered_targets).copied());
-    write_names(page, "Planted bugs", protocol.bugs.iter().map(|bug| (bug.name, bug.doc)));
-}
-
-/// The tables of scenarios of programs, each with its description.
-const PROGRAM_TABLES: [(&str, &[Param]); 11] = [
-    ("`[program]`", keys::PARAMS),
-    ("`[program.maelstrom]`", keys::MAELSTROM_KEYS),
-    ("`[program.groups.NAME]`", keys::GROUP),
-    ("a group's `healthcheck`", keys::HEALTHCHECK),
-    ("a mounted file that is a table", keys::MOUNTED_FILE),
-    ("`[program.test]`", keys::TEST),
-    ("`[program.operations]`, beside the operations", operations::SETTINGS),
-    ("a step of an operation", operations::STEP),
-    ("a condition that is a table", operations::CONDITION),
-    ("a list, `NAME = { each = … }`", keys::LIST),
-    ("`[clients]`", keys::PROGRAM_CLIENTS),
-];
-
-/// The keys of `[program]` that most scenarios need.
-const COMMON_KEYS: [&str; 12] =
-    ["compose", "test", "command", "groups", "env", "files", "setup", "init", "start", "log", "ports", "operations"];
-
-fn write_program(page: &mut Page) {
-    page.paragraph(2, keys::DOC);
-    let common = COMMON_KEYS.iter().filter_map(|name| keys::PARAMS.iter().find(|param| param.name == *name));
-    write_names(page, "The keys that most scenarios need", common.map(|param| (param.name, param.doc)));
-    for (table, params) in PROGRAM_TABLES {
-        write_params(page, &format!("Keys of {table}"), params);
-    }
-}
-
-fn write_bug(page: &mut Page, protocol: &ProtocolType, bug: &Bug) {
-    page.paragraph(2, bug.doc);
-    if !bug.source.is_empty() {
-        page.paragraph(2, &format!("Source: {}", bug.source));
-    }
-    page.paragraph(2, &format!("Caught by: {}", bug.caught_by));
-    page.paragraph(2, &format!("To enable it: protocol = \"{}/{}\"", protocol.name, bug.name));
-}
-
-fn write_fault(page: &mut Page, kind: &FaultType) {
-    page.paragraph(2, kind.doc);
-    if kind.instantaneous {
-        page.paragraph(2, "This fault is instantaneous, so `for` and `permanent` do not apply.");
-    }
-    write_params(page, "Keys", kind.params);
-    let schedule = SCHEDULE.iter().map(|param| param.name).filter(|name| !(kind.instantaneous && is_duration(name)));
-    let schedule: Vec<String> = schedule.map(|name| format!("`{name}`")).collect();
-    page.gap();
-    page.paragraph(2, &format!("Scheduling keys: {}; see `{}`.", schedule.join(", "), command("explain fault")));
-}
-
-fn is_duration(key: &str) -> bool {
-    key == "for" || key == "permanent"
-}
-
-fn write_schedule(page: &mut Page) {
-    page.paragraph(
-        2,
-        "Each `[[fault]]` contains one fault type, such as `crash = { node = \"leader\", at = \"5s\" }`. Its table \
-         specifies the targets, the parameters and the schedule, with exactly one of `at`, `every` and `when`.",
-    );
-    write_params(page, "Keys of every fault", SCHEDULE);
-    write_names(page, "Targets", target::WORDS.iter().copied());
-}
-
-fn write_workload(page: &mut Page, workload: &WorkloadType) {
-    page.paragraph(2, workload.doc);
-    write_params(page, "Keys of `[clients]`", workload.params);
-    let common: Vec<String> = CLIENTS.iter().map(|param| format!("`{}`", param.name)).collect();
-    page.gap();
-    page.paragraph(2, &format!("Keys common to all workloads: {}.", common.join(", ")));
-}
-
-fn write_level(page: &mut Page, name: &str, doc: &str) {
-    page.paragraph(2, doc);
-    let models: Vec<&str> = models::all().filter(|model| model.levels.contains(&name)).map(|it| it.name).collect();
-    if !models.is_empty() {
-        page.paragraph(2, &format!("Models: {}", models.join(", ")));
-    }
-}
-
-fn write_model(page: &mut Page, model: &'static Model) {
-    page.paragraph(2, model.doc);
-    let told = model.verbs.iter().map(|verb| (verb.name, verb.told()));
-    let told: Vec<(&str, String)> = told.collect();
-    write_names(page, "Operations", told.iter().map(|(name, doc)| (*name, doc.as_str())));
-}
-
-fn write_names<'a>(page: &mut Page, title: &str, names: impl Iterator<Item = (&'a str, &'a str)> + Clone) {
-    let column = column(names.clone().map(|(name, _)| name));
-    for (index, (name, doc)) in names.enumerate() {
-        if index == 0 {
-            page.gap();
-            page.line(&format!("{title}:"));
-        }
-        page.row(2, column, name, doc);
-    }
-}
-
-fn write_params(page: &mut Page, title: &str, params: &[Param]) {
-    if params.is_empty() {
-        return;
-    }
-    if !title.is_empty() {
-        page.gap();
-        page.line(&format!("{title}:"));
-    }
-    rows(page, 2, params);
 }
 
 fn rows(page: &mut Page, indent: usize, params: &[Param]) {
@@ -373,7 +119,7 @@ fn choice(page: &mut Page, indent: usize, words: &[(&str, &str)], word: &str, do
 }
 
 /// Returns the form of a value and its default. An example is shown unless the default is one.
-fn value_form(param: &Param) -> String {
+pub(super) fn value_form(param: &Param) -> String {
     let default = param.default.value(&param.shape);
     let form = match param.shape {
         Shape::Choice(_) | Shape::ChoiceOrTable(..) | Shape::Text | Shape::Flag => param.shape.noun().to_owned(),
@@ -394,7 +140,14 @@ fn value_form(param: &Param) -> String {
 
 #[cfg(test)]
 mod tests {
+    use shaketable_reports::{Judgement, Outcome};
+    use shaketable_sim::faults::SCHEDULE;
+    use shaketable_sim::faults::trigger::{ON_MESSAGE, WHEN};
+
+    use super::super::catalog::{COMMON_KEYS, PROGRAM_TABLES};
     use super::*;
+    use crate::programs::{self, keys::PROGRAM};
+    use crate::scenario::tables::{SECTIONS, TOP};
     use crate::testing::stand_ins::tables;
 
     #[test]
@@ -412,6 +165,30 @@ mod tests {
         assert!(explain("env", &tables()).is_ok_and(|text| text.contains("`[program.groups.NAME]`")));
         assert_eq!(unknown("zebra"), "unknown name `zebra`; `shaketable list --help` shows the lists of names");
         assert_eq!(unknown(""), "unknown name ``; `shaketable list --help` shows the lists of names");
+    }
+
+    #[test]
+    fn every_result_is_explained_as_text_and_json_spell_it() {
+        use {Judgement::*, Outcome::*};
+        let tables = tables();
+        let explain = explainer(&tables);
+        let result = |name: &str| {
+            let text = explain(name).unwrap_or_else(|unknown| panic!("{unknown}"));
+            let (_, text) = text.split_once(": a result of").unwrap_or_else(|| panic!("{name} is no result"));
+            text.split_whitespace().collect::<Vec<_>>().join(" ")
+        };
+        let good_or_bad = [Passed, Caught, Violated, GotAway, RightViolated];
+        for outcome in
+            good_or_bad.into_iter().chain([Inconclusive, NothingTested, Outcome::Nondeterministic, Unfinished])
+        {
+            let text = result(outcome.name());
+            assert!(text.contains(&format!("The exit code is {}.", outcome.exit().code())), "{text}");
+        }
+        let cases = [Alone, StillFails, Holds, Fixed, FailsAgain, FailsDifferently, Diverged, Undecided];
+        let others = ["held", "not checked", "missed", "tolerated", "unchecked", "pending", "FAILED", "to review"];
+        for name in cases.map(Judgement::name).into_iter().chain(others) {
+            assert_eq!(result(name), result(&name.replace(' ', "-")));
+        }
     }
 
     #[test]

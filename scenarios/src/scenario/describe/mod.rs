@@ -10,8 +10,13 @@ use crate::scenario::tables::Tables;
 use crate::scenario::{Expected, Scenario};
 use layout::{Page, column};
 
+mod catalog;
 mod explain;
 mod layout;
+#[cfg(all(feature = "protocols", feature = "programs"))]
+#[cfg(test)]
+pub(crate) mod markdown;
+mod texts;
 
 pub(crate) use explain::explain;
 #[cfg(test)]
@@ -211,8 +216,9 @@ mod tests {
     #[test]
     fn whatever_is_listed_is_explained() {
         for tables in [tables(), Tables::shipped()] {
+            let explain = explainer(&tables);
             for row in ALL.iter().flat_map(|what| rows(*what, &tables)) {
-                let text = explain(&row.name, &tables).unwrap_or_else(|unknown| panic!("{unknown}"));
+                let text = explain(&row.name).unwrap_or_else(|unknown| panic!("{unknown}"));
                 let words = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
                 assert!(words(&text).contains(&words(&row.doc)), "{}:\n{text}", row.name);
             }

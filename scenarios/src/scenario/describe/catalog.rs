@@ -1,0 +1,310 @@
+//! Every name that `explain` and the generated reference describe, collected from its declaration.
+
+use shaketable_histories::models::{self, Model};
+use shaketable_reports::command;
+use shaketable_sim::faults::trigger::{ON_MESSAGE, WHEN};
+use shaketable_sim::faults::{FaultType, SCHEDULE, target};
+use shaketable_sim::param::{Param, Shape};
+use shaketable_sim::plan::CLIENTS;
+use shaketable_sim::plan::guarantee::LEVELS;
+use shaketable_sim::run::Coverage;
+
+use super::texts;
+use crate::programs;
+use crate::programs::keys::{self, PROGRAM, WorkloadEntry, operations};
+use crate::registry::{CHECKS, ProtocolType};
+use crate::scenario::tables::{SECTIONS, TOP, Tables};
+
+/// One meaning of one or more names.
+pub(super) struct Meaning {
+    pub(super) names: Vec<String>,
+    /// What the name stands for, such as "a fault type".
+    pub(super) kind: String,
+    /// The page of the generated reference. `None` if another meaning lists this one.
+    #[cfg_attr(not(test), expect(dead_code, reason = "a test generates the reference"))]
+    pub(super) page: Option<&'static str>,
+    /// The description in the declaration.
+    pub(super) summary: Summary,
+    /// Further paragraphs, from [`texts`].
+    pub(super) details: Vec<&'static str>,
+    pub(super) blocks: Vec<Block>,
+}
+
+#[derive(Clone, Copy)]
+pub(super) enum Summary {
+    Text(&'static str),
+    Key(&'static Param),
+}
+
+pub(super) enum Block {
+    Paragraph(String),
+    /// A title, and names with their descriptions.
+    Names(String, Vec<(&'static str, String)>),
+    /// A title, and the keys of a table.
+    Keys(String, &'static [Param]),
+}
+
+impl Meaning {
+    pub(super) fn has_name(&self, name: &str) -> bool {
+        self.names.iter().any(|known| known == name)
+    }
+
+    fn paragraph(&mut self, text: String) -> &mut Meaning {
+        self.blocks.push(Block::Paragraph(text));
+        self
+    }
+
+    fn enumeration(&mut self, label: &str, items: Vec<String>) -> &mut Meaning {
+        if items.is_empty() { self } else { self.paragraph(format!("{label}: {}", items.join(", "))) }
+    }
+
+    fn list(&mut self, title: &str, rows: &mut dyn Iterator<Item = (&'static str, &str)>) -> &mut Meaning {
+        let rows = Vec::from_iter(rows.map(|(name, doc)| (name, doc.to_owned())));
+        if !rows.is_empty() {
+            self.blocks.push(Block::Names(title.to_owned(), rows));
+        }
+        self
+    }
+
+    fn keys(&mut self, title: &str, params: &'static [Param]) -> &mut Meaning {
+        if !params.is_empty() {
+            self.blocks.push(Block::Keys(title.to_owned(), params));
+        }
+        self
+    }
+}
+
+/// The tables of scenarios of programs, each with its description.
+pub(super) const PROGRAM_TABLES: [(&str, &[Param]); 11] = [
+    ("`[program]`", keys::PARAMS),
+    ("`[program.maelstrom]`", keys::MAELSTROM_KEYS),
+    ("`[program.groups.NAME]`", keys::GROUP),
+    ("a group's `healthcheck`", keys::HEALTHCHECK),
+    ("a mounted file that is a table", keys::MOUNTED_FILE),
+    ("`[program.test]`", keys::TEST),
+    ("`[program.operations]`, beside the operations", operations::SETTINGS),
+    ("a step of an operation", operations::STEP),
+    ("a condition that is a table", operations::CONDITION),
+    ("a list, `NAME = { each = … }`", keys::LIST),
+    ("`[clients]`", keys::PROGRAM_CLIENTS),
+];
+
+/// The keys of `[program]` that most scenarios need.
+pub(super) const COMMON_KEYS: [&str; 12] =
+    ["compose", "test", "command", "groups", "env", "files", "setup", "init", "start", "log", "ports", "operations"];
+
+/// Returns all meanings, in the order in which they are shown.
+pub(super) fn meanings(tables: &Tables) -> Vec<Meaning> {
+    let mut catalog = Catalog(Vec::new());
+    tables.protocols.iter().for_each(|protocol| catalog.add_protocol(protocol, tables));
+    catalog.add_schedule();
+    tables.all_faults().for_each(|fault| catalog.add_fault(fault));
+    if tables.protocol(PROGRAM).is_none() {
+        catalog.add_program();
+    }
+    catalog.add_workloads(tables);
+    catalog.add_checks();
+    catalog.add_tables();
+    catalog.add_keys(tables);
+    catalog.add_texts();
+    catalog.0
+}
+
+struct Catalog(Vec<Meaning>);
+
+impl Catalog {
+    fn add(&mut self, page: Option<&'static str>, names: &[&str], kind: &str, doc: &'static str) -> &mut Meaning {
+        self.0.push_mut(Meaning {
+            names: names.iter().map(|name| (*name).to_owned()).collect(),
+            kind: kind.to_owned(),
+            page,
+            summary: Summary::Text(doc),
+            details: Vec::new(),
+            blocks: Vec::new(),
+        })
+    }
+
+    fn add_property(&mut self, page: Option<&'static str>, name: &str, owner: &str, doc: &'static str) {
+        self.add(page, &[name, &format!("invariant/{name}")], &format!("a property of {owner}"), doc);
+    }
+
+    fn add_protocol(&mut self, protocol: &ProtocolType, tables: &Tables) {
+        let name = protocol.name;
+        let targets = protocol.targets.iter().chain(&protocol.numbered_targets).copied();
+        let meaning = self.add(Some("protocols"), &[name], "a protocol", protocol.doc);
+        meaning.paragraph(format!("Tolerates: {}", protocol.tolerates));
+        for conditional in &protocol.hunt.guarantees {
+            meaning.paragraph(format!("Guarantees {} if {}", conditional.guarantee.name(), conditional.doc));
+        }
+        let defaults = protocol.check_defaults.iter().map(|(key, value)| format!("{key} = {value}"));
+        meaning
+            .paragraph(format!("Notation: {}", protocol.notation))
+            .enumeration("Modes that hunts sample", protocol.hunt.modes.iter().map(|it| it.name.to_owned()).collect())
+            .enumeration("Defaults of `[check]`", defaults.collect())
+            .keys(&format!("Keys of `[{name}]`"), protocol.params)
+            .list("Properties", &mut protocol.properties.iter().map(|it| (it.name, it.doc)))
+            .list("Coverage points (milestones)", &mut protocol.milestones.iter().map(|it| (it.name, it.doc)))
+            .list("Protocol-specific targets", &mut targets.clone())
+            .list("Planted bugs", &mut protocol.bugs.iter().map(|bug| (bug.name, bug.doc)));
+
+        for bug in &protocol.bugs {
+            let full = format!("{name}/{}", bug.name);
+            let meaning = self.add(None, &[&full, bug.name], &format!("a planted bug of {name}"), bug.doc);
+            if !bug.source.is_empty() {
+                meaning.paragraph(format!("Source: {}", bug.source));
+            }
+            meaning.paragraph(format!("Caught by: {}", bug.caught_by));
+            meaning.paragraph(format!("To enable it: protocol = \"{full}\""));
+        }
+        for milestone in protocol.milestones {
+            let kind = format!("a coverage point (milestone) of {name}, for `[expect] reach`");
+            self.add(None, &[milestone.name], &kind, milestone.doc);
+        }
+        for (target, doc) in targets {
+            self.add(None, &[target], &format!("a fault target for {name}"), doc);
+        }
+        for property in &protocol.properties {
+            // A property that several protocols share is explained once, with the first of them.
+            let has_it = |other: &&ProtocolType| {
+                other.properties.iter().any(|same| same.name == property.name && same.doc == property.doc)
+            };
+            let owners: Vec<&str> = tables.protocols.iter().filter(has_it).map(|owner| owner.name).collect();
+            if owners.first() == Some(&name) {
+                self.add_property(None, property.name, &owners.join(", "), property.doc);
+            }
+        }
+    }
+
+    fn add_schedule(&mut self) {
+        let doc = "Each `[[fault]]` contains one fault type, such as `crash = { node = \"leader\", at = \"5s\" }`. Its \
+                   table specifies the targets, the parameters and the schedule, with exactly one of `at`, `every` and \
+                   `when`.";
+        self.add(Some("faults"), &["fault"], "a fault to inject, under `[[fault]]`", doc)
+            .keys("Keys of every fault", SCHEDULE)
+            .list("Targets", &mut target::WORDS.iter().copied());
+        for (word, doc) in target::WORDS {
+            self.add(None, &[word, word.split('(').next().unwrap_or(word)], "a fault target", doc);
+        }
+    }
+
+    fn add_fault(&mut self, fault: &FaultType) {
+        let meaning = self.add(Some("faults"), &[fault.name], "a fault type", fault.doc);
+        if fault.instantaneous {
+            meaning.paragraph("This fault is instantaneous, so `for` and `permanent` do not apply.".to_owned());
+        }
+        let applies = |key: &&Param| !(fault.instantaneous && ["for", "permanent"].contains(&key.name));
+        let schedule = Vec::from_iter(SCHEDULE.iter().filter(applies).map(|key| format!("`{}`", key.name))).join(", ");
+        meaning.keys("Keys", fault.params);
+        meaning.paragraph(format!("Scheduling keys: {schedule}; see `{}`.", command("explain fault")));
+    }
+
+    fn add_program(&mut self) {
+        let meaning = self.add(Some("program-keys"), &[PROGRAM], "a protocol", keys::DOC);
+        let common = COMMON_KEYS.iter().filter_map(|name| keys::PARAMS.iter().find(|key| key.name == *name));
+        meaning.list("The keys that most scenarios need", &mut common.map(|key| (key.name, key.doc)));
+        for (table, params) in PROGRAM_TABLES {
+            meaning.keys(&format!("Keys of {table}"), params);
+        }
+        for (name, doc) in
+            [(keys::NO_UNPLANNED_EXIT, keys::NO_UNPLANNED_EXIT_DOC), keys::READY_AFTER_HEAL, keys::VALID_RESULTS]
+        {
+            self.add_property(Some("checks"), name, "programs", doc);
+        }
+    }
+
+    fn add_workloads(&mut self, tables: &Tables) {
+        let common = Vec::from_iter(CLIENTS.iter().map(|key| format!("`{}`", key.name))).join(", ");
+        for workload in tables.workloads {
+            self.add(Some("workloads"), &[workload.name], "a workload", workload.doc)
+                .keys("Keys of `[clients]`", workload.params)
+                .paragraph(format!("Keys common to all workloads: {common}."));
+        }
+        for WorkloadEntry { name, doc, params, properties } in programs::workloads() {
+            self.add(Some("workloads"), &[name], "a workload of programs", doc)
+                .keys("Keys of `[clients]`", params)
+                .list("Properties", &mut properties.iter().map(|it| (it.name, it.doc)));
+            for property in properties {
+                self.add_property(None, property.name, &format!("the workload `{name}`"), property.doc);
+            }
+        }
+    }
+
+    fn add_checks(&mut self) {
+        for (name, doc) in CHECKS.iter().chain(super::PROGRAM_CHECKS) {
+            self.add(Some("checks"), &[name], "a check", doc);
+        }
+        for (name, doc) in LEVELS {
+            let has_level = |model: &&Model| model.levels.iter().any(|level| level == name);
+            self.add(Some("checks"), &[name], "a consistency level, for `level` in `[check]`", doc)
+                .enumeration("Models", models::all().filter(has_level).map(|it| it.name.to_owned()).collect());
+        }
+        for model in models::all() {
+            let verbs = Vec::from_iter(model.verbs.iter().map(|verb| (verb.name, verb.told())));
+            self.add(Some("checks"), &[model.name], &format!("a model for `{}`", command("check")), model.doc)
+                .list("Operations", &mut verbs.iter().map(|(name, doc)| (*name, doc.as_str())));
+        }
+    }
+
+    fn add_tables(&mut self) {
+        let doc = "A scenario is a TOML file. These keys precede its first table.";
+        self.add(Some("keys"), &["scenario"], "the top level of a file", doc).keys("Keys", TOP);
+        for section in SECTIONS {
+            let kind = format!("the table `[{}]`", section.name);
+            self.add(Some("keys"), &[section.name], &kind, section.doc).keys("Keys", section.params);
+        }
+        for (name, doc) in Coverage::NAMES.iter() {
+            self.add(Some("checks"), &[name], "a coverage counter for `[expect] reach`", doc);
+        }
+    }
+
+    /// Adds every key of every table.
+    fn add_keys(&mut self, tables: &Tables) {
+        self.add_table("a top-level key", TOP);
+        for section in SECTIONS {
+            self.add_table(&format!("a key of `[{}]`", section.name), section.params);
+        }
+        for protocol in tables.protocols {
+            self.add_table(&format!("a key of `[{}]`", protocol.name), protocol.params);
+        }
+        for (table, params) in PROGRAM_TABLES {
+            self.add_table(&format!("a key of {table}, for programs"), params);
+        }
+        for workload in tables.workloads {
+            self.add_table(&format!("a key of `[clients]`, with `workload = \"{}\"`", workload.name), workload.params);
+        }
+        for WorkloadEntry { name, params, .. } in programs::workloads() {
+            self.add_table(&format!("a key of `[clients]`, with `workload = \"{name}\"` for programs"), params);
+        }
+        for fault in tables.all_faults() {
+            self.add_table(&format!("a key of the fault `{}`", fault.name), fault.params);
+        }
+        self.add_table("a key of every fault", SCHEDULE);
+        self.add_table("a fault trigger condition, in `when`", WHEN);
+        self.add_table("a fault trigger condition, in `on-message`", ON_MESSAGE);
+    }
+
+    /// Adds the keys of a table, and those of the tables within it that have no name of their own.
+    fn add_table(&mut self, place: &str, params: &'static [Param]) {
+        for param in params {
+            self.add(None, &[param.name], place, param.doc).summary = Summary::Key(param);
+        }
+        for param in params {
+            let (Shape::Table(inner) | Shape::ChoiceOrTable(_, inner)) = param.shape else { continue };
+            let unknown = inner.iter().filter(|key| !self.0.iter().any(|known| known.has_name(key.name)));
+            for key in Vec::from_iter(unknown) {
+                self.add_table(&format!("a key of `{}`, which is {place}", param.name), std::slice::from_ref(key));
+            }
+        }
+    }
+
+    fn add_texts(&mut self) {
+        for texts::Entry { page, kind, names, paragraphs } in texts::entries() {
+            match self.0.iter_mut().find(|known| known.kind == kind && known.has_name(names[0])) {
+                Some(known) => known.details.extend(paragraphs),
+                // A custom program lacks the built-in protocols, and so it omits their details.
+                None if page.is_none() => {}
+                None => self.add(page, &names, kind, paragraphs[0]).details.extend(&paragraphs[1..]),
+            }
+        }
+    }
+}

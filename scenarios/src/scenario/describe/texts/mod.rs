@@ -1,0 +1,42 @@
+//! Descriptions that are declared in text files.
+//!
+//! ```text
+//! # A comment.
+//! [a limit]
+//! name | alias: The first paragraph.
+//!   A further paragraph.
+//! ```
+//!
+//! A section's title is the kind of its entries. An entry with the kind and name of an earlier
+//! declaration adds paragraphs to that declaration.
+
+/// Each file with its page in the generated reference. A file without a page only adds paragraphs.
+const FILES: &[(Option<&str>, &str)] =
+    &[(Some("results"), include_str!("results.txt")), (Some("results"), include_str!("../reported.txt"))];
+
+pub(super) struct Entry {
+    pub(super) page: Option<&'static str>,
+    pub(super) kind: &'static str,
+    /// The name, and then its aliases.
+    pub(super) names: Vec<&'static str>,
+    pub(super) paragraphs: Vec<&'static str>,
+}
+
+pub(super) fn entries() -> Vec<Entry> {
+    let mut entries: Vec<Entry> = Vec::new();
+    for &(page, file) in FILES {
+        let mut kind = None;
+        for line in file.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
+            if let Some(title) = line.strip_prefix('[').and_then(|line| line.strip_suffix(']')) {
+                kind = Some(title);
+            } else if let Some(paragraph) = line.strip_prefix("  ") {
+                entries.last_mut().expect("a paragraph follows an entry").paragraphs.push(paragraph);
+            } else {
+                let (names, text) = line.split_once(": ").expect("an entry starts with its name");
+                let kind = kind.expect("an entry is in a section");
+                entries.push(Entry { page, kind, names: names.split(" | ").collect(), paragraphs: vec![text] });
+            }
+        }
+    }
+    entries
+}
