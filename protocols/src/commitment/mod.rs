@@ -50,6 +50,9 @@
 //! | deciding without the coordinator | Recovery §7; Skeen 1981 | `takeover` |
 //! | invariants | Commit §2, §3 | [`invariants`] |
 //! | exhaustive exploration of one transaction | | [`small`] |
+//!
+//! Aborts are not logged, so a duplicated request could commit after its coordinator has aborted
+//! and restarted. Both protocols declare connected clients, which rules that out.
 
 use shaketable_sim::id::{NodeId, RequestId};
 use shaketable_sim::node::{Cluster, Ctx, Milestone, Node, Observation, Recovered, Role, VoterSet};

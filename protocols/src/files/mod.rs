@@ -15,6 +15,9 @@
 //!
 //! The leader of the group hears from every chunk server what it has. It lets servers copy what is
 //! missing and remove what is over, and ends writes that were abandoned.
+//!
+//! The leader never deletes a version that is newer than those it has allocated, because it may
+//! have been deposed, and its successor may have published that version.
 
 use shaketable_sim::id::{NodeId, RequestId};
 use shaketable_sim::node::{Milestone, VoterSet};

@@ -12,6 +12,10 @@
 //! - `cache`: it answers reads from a copy that a watch keeps up to date.
 //! - `lock`: it reads an object from a store, changes it and writes it back, under a lock. The
 //!   store is the node after the servers. So the lock is judged by what it protects.
+//!
+//! An owner can be paused between its lease check and its write, without any clock error or bug in
+//! the lock service. Only the store can reject that late write, by its fencing token. It must also
+//! record the tokens of reads, or the write can land between the next owner's read and write.
 
 use shaketable_sim::id::{Key, NodeId, RequestId};
 use shaketable_sim::node::{Milestone, VoterSet};

@@ -16,6 +16,9 @@
 //! - A server that boots applies only what it knows to be committed, and not its whole log.
 //! - The tree is flat, and its entries are the objects of the workload. None is ephemeral.
 //! - The tree keeps each client's last result, so that a write can be repeated safely.
+//!
+//! Unlike in ZooKeeper, a server follows any server that claims to lead, without consulting a
+//! quorum first. The discovery phase keeps this safe.
 
 use std::collections::BTreeSet;
 

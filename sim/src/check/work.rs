@@ -4,6 +4,11 @@
 //! copy a large object. Such work is counted in *steps* of about a nanosecond each, and a
 //! [`Budget`] allows [`STEPS_PER_STATE`] of them for each of its states. The allowance is shared by
 //! all states, so a check that mostly scans little never reaches it.
+//!
+//! Each consistency level has the whole budget, and so does an explanation. An explanation of
+//! non-linearizability instead gets a million states, plus four times the cost of the verdict and
+//! 32 states per operation. A search on transactions also gets 64 states and 1 KiB for each
+//! dependency edge.
 
 use super::linearizable::{Budget, Reason};
 

@@ -9,6 +9,18 @@
 //!    each ends by itself.
 //!
 //! A kind of fault is one file in `kinds` and one line in [`FAULTS`].
+//!
+//! Planning affects neither the digest nor the order of events. Triggers see the node states after
+//! an event, and a fault that waits for a state is injected one nanosecond later.
+//!
+//! Events with the same timestamp are processed in this order:
+//!
+//! 1. Faults that end.
+//! 2. The heal.
+//! 3. Fault injections, in the order of the plan.
+//! 4. On ordered links, the messages that the end of a hold or pause has released.
+//! 5. All other events, in the order in which they were scheduled.
+//! 6. The heal's deadline.
 
 use std::collections::BTreeSet;
 use std::fmt;

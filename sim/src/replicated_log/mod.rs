@@ -10,6 +10,29 @@
 //! | `agreement` | all nodes apply the same commands |
 //! | `quorum` | what a node applies or reports as committed is on the disks of a majority |
 //! | `no-retreat` | indexes only advance; committed entries stay on a majority |
+//!
+//! A log is checked after each event and at a restart, so a node may truncate and rewrite it,
+//! unless a crash interrupts that. Without a commit index in `Replica::observe`, only applied
+//! entries are checked.
+//!
+//! With `LOG_MATCHING`, rewriting a committed command with another term counts as a removal, and
+//! `install` keeps the entries after a snapshot only if the log has the snapshot's last term at its
+//! last index. Without it, an adapter may pass a ballot, a view or 0 as the term, and `install`
+//! always keeps those entries. `sim/tests/replicated_log/viewstamped.rs` is an example.
+//!
+//! # Assumptions
+//!
+//! - Every quorum is a majority of all nodes, and the membership is fixed. Otherwise, set
+//!   `[check] invariants = ["agreement"]`.
+//! - An entry is durable on a majority before it is committed. A crate that recovers its log from
+//!   peers need not call `append`, and sets `[check] invariants = ["agreement", "no-retreat"]`.
+//! - The log starts at index 1 and has no gaps, and `append` replaces all later entries. Store a
+//!   placeholder for an empty slot, and fill it by rewriting the suffix inside `atomically`.
+//! - All nodes apply commands in one total order. A protocol such as EPaxos needs its own
+//!   `AsyncNode`.
+//! - A node has one journal. It does not start again after any damage other than a torn last
+//!   record.
+//! - Operator commands do not reach the crate, and it cannot declare a clock bound for leases.
 
 mod invariants;
 mod messages;

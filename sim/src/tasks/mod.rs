@@ -42,6 +42,14 @@
 //!     }
 //! }
 //! ```
+//!
+//! If the main task returns, the process exits. A failed sync or write stops the node, unless it
+//! sets `HANDLES_DISK_ERRORS` and awaits `Io::disk_error`. Traces show the events `Sleep(n)`,
+//! `AfterSync`, and `Resume` after a sleep of zero length.
+//!
+//! Start a crate that takes its runtime as a type parameter inside `current::enter`. Then
+//! `current::io` returns the `Io` of the calling task's node. Wrap a third-party message or record
+//! that implements only `Serialize` in `Encoded`, which makes it hashable.
 
 mod executor;
 mod io;

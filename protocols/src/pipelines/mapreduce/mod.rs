@@ -9,6 +9,10 @@
 //! 3. The scheduler commits the first attempt of each task that succeeds. It re-executes attempts
 //!    that are lost, and starts a *speculative* attempt for one that is slow.
 //! 4. It commits the job by uploading a *manifest* with the names of the committed reduce outputs.
+//!
+//! In the paper, reduce tasks commit by renaming, and a scheduler failure aborts the job. Here,
+//! `files` has no rename, and the next scheduler restarts the job. A deposed scheduler may finish
+//! it too. Both manifests are then valid, and its files stay until the job is deleted.
 
 use std::collections::BTreeSet;
 

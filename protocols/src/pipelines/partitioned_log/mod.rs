@@ -7,6 +7,20 @@
 //!   offset that every member of the ISR has reached; records below it are committed.
 //! - *Agents* run the client library. They produce and poll for clients, and each is a member of
 //!   one consumer group.
+//!
+//! Differences from the documentation of Kafka 4.0 and 4.1, and from KIP-966:
+//!
+//! - Group offsets and transaction state are in the controller quorum, not in internal topics.
+//! - Eligible leader replicas (ELR) are always on. They are optional in 4.0, and the default in
+//!   4.1.
+//! - If all of the ISR and ELR have restarted, the most complete log is elected, not the last known
+//!   leader.
+//! - A producer has one record in flight per partition, not up to five requests. Idempotence and
+//!   transactions work with any `acks`, whereas Kafka requires `acks=all`.
+//! - `flush-messages` also syncs at a leader change, and ignores background syncs. Kafka counts
+//!   since any flush.
+//! - Consumers always read committed records. Kafka's default is `read_uncommitted`.
+//! - Retention is by record count and only below the group's offset, not by time or size.
 
 use shaketable_sim::id::{NodeId, RequestId};
 use shaketable_sim::node::{Milestone, VoterSet};

@@ -9,6 +9,10 @@
 //! *barrier*; an operator takes its snapshot once the barrier has arrived on all channels. When the
 //! checkpoint is stored, sinks commit. After a failure, a new *attempt* restores the last
 //! checkpoint.
+//!
+//! That attempt commits the checkpoint's transactions, and aborts all others. The log server, which
+//! also stores the checkpoint and the lease, ignores earlier attempts. Input and output have the
+//! same offsets, so the `log` model checks the pipeline from end to end.
 
 use std::collections::BTreeSet;
 

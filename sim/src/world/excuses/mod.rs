@@ -4,6 +4,26 @@
 //!    faults, from the records that `disks` and `clocks` keep during the run.
 //! 2. The violation disappears when the run is repeated with these faults removed, or clamped to
 //!    the model. `experiment` repeats the run.
+//!
+//! Removing a fault also changes the schedule, so a rare bug may not recur in the repetition. The
+//! first condition is therefore strict:
+//!
+//! - Ignored syncs, a misdirected write and corruption of the newest record explain any violation,
+//!   including a panic, if synced data was lost before it. For corruption, a node must also have
+//!   booted from that disk.
+//! - Wiped or corrupted disks explain any violation if more nodes lost data than the model allows.
+//! - Lost disks and permanent faults explain a liveness violation if the remaining nodes are no
+//!   quorum at the heal's deadline. So does a membership change of `registry` with plain elections,
+//!   in which a removed server can depose every leader.
+//! - Clock error beyond `Node::clock_bound` explains the reads that were served from a lease while
+//!   the holder's clock was too slow or set back, or another clock was too fast or set forward. The
+//!   history must be correct without those reads.
+//! - Earlier clock error beyond the fault model explains a liveness violation. It explains any
+//!   violation if the protocol tolerates no jumps and has no clock bound.
+//! - An effective permanent fault explains liveness violations, and invariants that are checked
+//!   after the heal, if it degrades a node or link, or if it is a cut that the model excludes.
+//! - An effective permanent cut also explains those invariants if it leaves the leader too few of
+//!   the other nodes, such as chunk servers.
 
 mod clocks;
 mod disks;

@@ -6,6 +6,11 @@
 //!
 //! Without a heal, faults that end now and then by themselves would hide a cluster that has
 //! deadlocked.
+//!
+//! If the core is no quorum, harmful permanent faults are ended in reverse order of injection. They
+//! are evaluated together: otherwise the heal would end one of several cuts around a node, although
+//! a quorum can work without that node. If all nodes that knew the membership have lost their
+//! disks, the last membership that they knew determines the voters.
 
 use std::collections::BTreeSet;
 

@@ -2,6 +2,11 @@
 //!
 //! In *overtime*, the load continues until the open waits have ended. Conditions that only a check
 //! can observe, such as convergence, get further *rounds*, each of which ends with that check.
+//!
+//! The first such check is `within` after the heal, or else at `duration`. A built-in protocol
+//! lengthens the run if its invariants need more time. For other systems, a failed check is
+//! repeated at doubling intervals until the bound. A service counts as ready only from its next
+//! health check, which follows within a second, or a sixteenth of a long wait.
 
 use super::planned_end::PlannedEnd;
 use super::rule::{Party, Rule};

@@ -1,5 +1,8 @@
 //! Releases the messages, syncs and processor time that ended faults would delay long after the
 //! heal.
+//!
+//! Delayed work keeps its delays, unless some of it would take more than an eighth of `within`.
+//! Then all of it completes in order, within the normal latency.
 
 use super::health::{Grade, Health};
 use crate::network::Route;
