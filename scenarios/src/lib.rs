@@ -6,6 +6,48 @@
 //! ([`shipped`](fn@shipped)).
 //!
 //! `docs/guides/your-protocol.md` explains all of it, step by step.
+//!
+//! # Declarations for hunts
+//!
+//! The more a protocol declares, the better its generated runs are. The fault model gives the
+//! permitted faults, the operator commands, and the timeout that scales all durations. Message
+//! types and milestones trigger faults. Parameters are sampled near their defaults or from the
+//! values of `Protocol::tunable`, and sampled again if `Protocol::check` rejects them. Declare
+//! thresholds such as batch sizes as parameters, so that short runs reach the code behind them.
+//!
+//! Without a declared fault model, disk loss and clock error explain only the loss of a quorum.
+//!
+//! # Node kinds
+//!
+//! By default, faults may take down fewer than half of the nodes with `Duty::CatchUp` or
+//! `Duty::Up`, all but one with `Duty::Custom`, and all with `Duty::Nothing`. One node of each kind
+//! may always fail.
+//!
+//! # Levels and models
+//!
+//! `Protocol::level`, `Protocol::model` and `Protocol::node_sessions` set defaults for `[check]`.
+//! The default level and model do not apply to a scenario that sets `linearizable`, `isolation` or
+//! `at-once = true`, or that expects a violation of `linearizability`.
+//!
+//! A custom service can use any model whose operations it has. The loader checks a sample of its
+//! operations against the model, and rejects a mismatch. They are translated as follows:
+//!
+//! - `Op::Write(k1, 7)` and `Op::Write { key: k1, value: 7 }` are `write` on `k1` with the argument
+//!   7, and `Op::Cas(k1, 1, 2)` is `cas` with the argument `[1 2]`.
+//! - `Op::Transfer { from, to, amount }` is `transfer` with a map of these fields.
+//! - A result loses the name of its variant, so `Ret::Found(Some(7))` is 7.
+//! - `Ret::Found(None)` and every result without fields become nil, so report a refusal as `false`.
+//!
+//! A specification has no notion of time. Model expiry as a separate operation, or check it with an
+//! invariant. `check` accepts a specification as a model for recorded histories, in which
+//! `deposit k1 7` is written as `"f":"deposit","value":"k1 7"`.
+//!
+//! # The test binary
+//!
+//! A test target that calls `Program::test` also accepts commands, as in
+//! `cargo test --test scenarios -- replay FILE`. Arguments that could be a test filter are treated
+//! as one, so a command without arguments needs a prefix:
+//! `cargo test --test scenarios -- shaketable schema`.
 
 // Only this crate uses the file system, the environment and the wall clock.
 #![allow(clippy::disallowed_types, clippy::disallowed_methods)]

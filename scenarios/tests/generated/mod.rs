@@ -15,6 +15,10 @@
 //! | `VERDICT_WORKFLOWS` | number of combinations of program, preparation of its case and change |
 //! | `VERDICT_SEED` | seed of the first scenario |
 //! | `VERDICT_PROTOCOLS` | the protocols to generate scenarios for, separated by commas |
+//!
+//! One generated scenario in ten may exceed the fault model. The generator avoids parameters that
+//! waive a guarantee, and capacity limits that overload a correct cluster. A harmless fault has
+//! negligible strength, selects messages that are never sent, or precedes the boot.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // It runs the program on all cores.
 
 mod harmless;

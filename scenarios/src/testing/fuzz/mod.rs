@@ -1,4 +1,9 @@
 //! The runner of fuzz targets, and the targets for the parsers of other crates and for short texts.
+//!
+//! A parser must not panic on any input. Depending on the format, errors must have a position, the
+//! result's size must be linear, printing and parsing must round-trip, and no file outside the
+//! cache may change. A target recomputes any digest that protects a file. An input also fails if it
+//! takes more than ten seconds or 2 GB of memory.
 
 #[cfg(feature = "programs")]
 mod compose;
