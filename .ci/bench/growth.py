@@ -3,7 +3,7 @@
 
 Runs every protocol with every workload that it supports, with faults, and prints a Markdown table.
 Exits with 1 if ten times the duration costs more than twelve times as much, and with 2 if a run
-does not pass. See docs/results/growth.md.
+does not pass. See docs/results/speed.md.
 """
 
 import argparse

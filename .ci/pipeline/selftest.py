@@ -124,7 +124,7 @@ class PipelineTest(unittest.TestCase):
             ".ci/run": names,
             "sim/src/lib.rs": names,
             "scenarios/guest/src/lib.rs": always | of_programs,
-            "docs/guides/alerts.md": always | {"packages", "metrics"},
+            "docs/examples/alerts/README.md": always | {"packages", "metrics"},
             "scenarios/tests/cli.rs": always | {"schemas"},
         }.items():
             self.write(changed, "")

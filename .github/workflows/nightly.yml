@@ -1,4 +1,4 @@
-# Runs every step of CI. See docs/internals/ci.md.
+# Runs every step of CI. See .ci/README.md.
 name: nightly
 on:
   schedule:

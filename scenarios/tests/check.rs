@@ -404,7 +404,7 @@ fn a_run_and_its_history_have_the_same_verdict_sampled() {
 
 #[test]
 fn what_the_page_shows_is_what_comes_out() {
-    let page = fs::read_to_string(Path::new(ROOT).join("docs/guides/check-a-history.md")).expect("text");
+    let page = fs::read_to_string(Path::new(ROOT).join("docs/guides/histories.md")).expect("text");
     let section = page.split("## Example").nth(1).expect("a section");
     let block = |language: &str| {
         let begin = section.split(&format!("```{language}\n")).nth(1).unwrap_or_else(|| panic!("no {language}"));
@@ -412,7 +412,7 @@ fn what_the_page_shows_is_what_comes_out() {
     };
     let folder = folder("check-page");
     file(&folder, "mine.ndjson", block("json"));
-    let (line, expected) = block("text").split_once('\n').expect("a command and its output");
+    let (line, expected) = block("console").split_once('\n').expect("a command and its output");
     assert_eq!(line, "$ shaketable check mine.ndjson");
     let output = command(&["check", "mine.ndjson"]).current_dir(&folder).output().expect("the program runs");
     assert_eq!(output.status.code(), Some(1));

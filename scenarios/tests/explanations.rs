@@ -52,21 +52,25 @@ fn the_key_event_is_the_stale_read_even_if_the_checker_rejects_a_later_one() {
     );
 }
 
-/// Returns the names in a column of a table in the manual, without their links.
-fn names_in(page: &str, heading: &str, column: usize) -> Vec<String> {
-    let text = fs::read_to_string(Path::new(ROOT).join("docs/reference").join(page)).expect("a file");
-    let rows = text.split_once(heading).expect("the table").1.lines().skip(2).take_while(|line| line.starts_with('|'));
-    rows.flat_map(|row| row.split('|').nth(column).expect("a cell").split(','))
-        .map(|name| name.split_once(']').map_or(name, |(text, _)| text).trim_matches([' ', '`', '[']).to_owned())
-        .collect()
+/// Returns the string literals that directly follow `marker` in the sources of a directory.
+fn literals_after(marker: &str, directory: &str) -> Vec<String> {
+    let mut found = Vec::new();
+    for path in files(&[directory], ".rs") {
+        let text = fs::read_to_string(path).expect("a file");
+        let starts = text.split(marker).skip(1).filter_map(|rest| rest.trim_start().strip_prefix('"'));
+        found.extend(starts.filter_map(|rest| rest.split('"').next()).map(str::to_owned));
+    }
+    assert!(!found.is_empty(), "no literal follows `{marker}` in {directory}");
+    found
 }
 
 #[test]
 fn explain_knows_every_signature_gap_and_pattern() {
     let mut names = BTreeSet::from(["linearizability/read", "isolation/G2-item", "clock-stall"].map(str::to_owned));
-    names.extend(names_in("evidence.md", "| kind in JSON | gap", 1));
-    names.extend(names_in("program-patterns.md", "| family | targets", 3));
-    names.extend(names_in("program-patterns.md", "| condition | systems", 1));
+    let patterns = "scenarios/src/scenario/auto/programs/patterns";
+    names.extend(literals_after("RemarkClass::Gap,", "scenarios/src"));
+    names.extend(literals_after(" row(", patterns));
+    names.extend(literals_after("Condition { name:", patterns));
     let bugs = json_in(Path::new(ROOT), "list bugs");
     names.extend(bugs.as_array().unwrap().iter().map(|bug| bug["caught-by"].as_str().unwrap().to_owned()));
     assert!(names.len() > 100);
