@@ -1,12 +1,13 @@
 //! Tests the paths and commands that the manual shows.
 #![allow(clippy::disallowed_methods)] // It reads the manual and runs its commands.
 
+mod examples;
 mod readme;
 
 use std::fs;
 use std::path::Path;
 
-use crate::common::{ROOT, command, file, folder};
+use crate::common::{ROOT, command};
 
 /// Directories that hold build products or output, and are not part of the repository.
 const GENERATED: [&str; 4] = [".git", "target", "node_modules", "shaketable-out"];
@@ -39,14 +40,19 @@ fn read(path: &str) -> String {
     fs::read_to_string(Path::new(ROOT).join(path)).expect("text")
 }
 
-/// Applies a check to every page of the manual, and fails with all of its findings.
-fn every_page(check: impl Fn(&str) -> Vec<String>) {
+/// Returns the paths of all pages of the manual.
+fn pages() -> Vec<String> {
     let mut pages = repository();
     pages.retain(|path| path.starts_with("docs/") && path.ends_with(".md"));
     pages.extend(["README.md", "CONTRIBUTING.md"].map(String::from));
     assert!(pages.len() >= 30, "only {} pages", pages.len());
+    pages
+}
+
+/// Applies a check to every page of the manual, and fails with all of its findings.
+fn every_page(check: impl Fn(&str) -> Vec<String>) {
     let mut findings = Vec::new();
-    for page in pages {
+    for page in pages() {
         findings.extend(check(&read(&page)).iter().map(|finding| format!("{page}: {finding}")));
     }
     assert!(findings.is_empty(), "\n{}", findings.join("\n"));
@@ -84,7 +90,7 @@ impl Block<'_> {
             if let Some(line) = line.trim_start().strip_prefix("$ ").or(shell.then_some(line)) {
                 session.push((line.to_owned(), Vec::new()));
             } else if let Some((_, output)) = session.last_mut() {
-                output.push(line.to_owned());
+                output.push(line.trim_end().to_owned());
             }
         }
         session
@@ -235,38 +241,6 @@ fn rejected_commands(page: &str) -> Vec<String> {
     rejected
 }
 
-/// Follows a tutorial in an empty directory, and returns the number of commands that it ran.
-///
-/// It saves each block that is introduced by "as `NAME`:", and runs each `shaketable` command,
-/// which must end with a verdict and print the lines shown below it, in order. A line `…` stands
-/// for omitted output. Cargo commands are skipped: they build the project or run all its tests.
-fn follow(page: &str, directory: &Path) -> Result<usize, String> {
-    let mut ran = 0;
-    for block in blocks(page) {
-        if let Some((_, name)) = block.before.trim_end().strip_suffix("`:").and_then(|it| it.rsplit_once(" as `")) {
-            file(directory, name, block.body);
-        }
-        for (line, shown) in block.session() {
-            for words in split(&line).iter().filter(|words| words[0] == "shaketable") {
-                let arguments = arguments(words).expect("a command of the program");
-                let output = command(&arguments).current_dir(directory).output().expect("the program runs");
-                let (stdout, stderr) =
-                    (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
-                if !matches!(output.status.code(), Some(0 | 1)) {
-                    return Err(format!("`{line}` ended with {}:\n{stdout}{stderr}", output.status));
-                }
-                let mut printed = stdout.lines().map(str::trim_end);
-                let mut shown = shown.iter().map(|line| line.trim_end()).filter(|line| !["", "…"].contains(line));
-                if let Some(absent) = shown.find(|shown| !printed.any(|printed| printed == *shown)) {
-                    return Err(format!("`{line}` does not print\n{absent}\nIt prints:\n{stdout}"));
-                }
-                ran += 1;
-            }
-        }
-    }
-    Ok(ran)
-}
-
 #[test]
 fn every_repository_path_exists() {
     let repository = repository();
@@ -276,31 +250,6 @@ fn every_repository_path_exists() {
 #[test]
 fn every_command_is_accepted() {
     every_page(rejected_commands);
-}
-
-fn assert_works_as_shown(page: &str, directory: &str) {
-    let ran = follow(&read(page), &folder(directory)).unwrap_or_else(|error| panic!("{error}"));
-    assert!(ran >= 4, "only {ran} commands");
-}
-
-#[test]
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-fn getting_started_works_as_shown() {
-    assert_works_as_shown("docs/getting-started.md", "manual-getting-started");
-}
-
-#[test]
-#[ignore = "nightly"]
-fn the_tour_with_raft_works_as_shown() {
-    assert_works_as_shown("docs/guides/raft-tour.md", "manual-raft-tour");
-}
-
-#[test]
-#[ignore = "nightly"]
-fn the_comparisons_work_as_shown() {
-    let readme = read("README.md");
-    let section = readme.split("\n## ").find(|section| section.starts_with("Compare")).expect("a section");
-    assert_eq!(follow(&(read("docs/guides/compare.md") + section), &folder("manual-compare")), Ok(4));
 }
 
 fn shell(lines: &str) -> String {
@@ -358,19 +307,4 @@ fn a_wrong_command_is_reported() {
         let rejected = rejected_commands(&page);
         assert!(matches!(&rejected[..], [only] if only.contains(reason)), "{page}: {rejected:?}");
     }
-}
-
-#[test]
-fn a_broken_tutorial_is_reported() {
-    let history = r#"{"type":"invoke","process":1,"f":"write","value":1}
-{"type":"ok","process":1}"#;
-    let save = format!("Save this as `a.ndjson`:\n\n```json\n{history}\n```\n");
-    let check = shell("shaketable check a.ndjson");
-    let follow = |page: String| follow(&page, &folder("manual-planted"));
-    assert_eq!(follow(format!("{save}{check}")), Ok(1));
-    let out_of_order = follow(format!("{check}{save}")).expect_err("the file is saved too late");
-    assert!(out_of_order.contains("ended with"), "{out_of_order}");
-    let stale =
-        follow(format!("{save}```text\n$ shaketable check a.ndjson\n…\nabsent\n```")).expect_err("stale output");
-    assert!(stale.contains("does not print\nabsent"), "{stale}");
 }

@@ -1,6 +1,6 @@
-//! Runs the README's main command and its first example. `.ci/programs` runs the one with etcd.
+//! Runs the README's main command and checks its scenarios. `.ci/programs` runs the one with etcd.
 
-use super::{Block, arguments, blocks, follow, read};
+use super::{Block, arguments, blocks, read};
 use crate::common::{file, folder, shaketable};
 
 /// Returns the section of the first example.
@@ -19,15 +19,6 @@ fn the_main_command_passes() {
 }
 
 #[test]
-fn the_first_example_works_as_shown() {
-    let directory = folder("manual-readme");
-    let ran = follow(&first_example(), &directory).unwrap_or_else(|error| panic!("{error}"));
-    assert_eq!(ran, 6);
-    let report = std::fs::read_to_string(directory.join("junit.xml")).expect("the report of `ci`");
-    assert!(report.contains("failures=\"0\""), "{report}");
-}
-
-#[test]
 fn the_excerpt_is_from_its_scenario() {
     let section = first_example();
     let excerpt = blocks(&section).into_iter().rfind(|block| block.language == "toml").expect("a scenario");
@@ -43,5 +34,5 @@ fn the_first_scenario_checks_recovery() {
     let scenario = blocks(&section).into_iter().find(|block| block.language == "toml").expect("a scenario");
     let text = String::from_iter(scenario.body.lines().flat_map(|line| [line, "\n"]));
     let output = shaketable(&["run", &file(&folder("manual-heal"), "s.toml", &text), "--seed=0"]);
-    assert!(output.code == Some(0) && !output.stdout.contains("not checked"), "{}{}", output.stdout, output.stderr);
+    assert!(output.code == Some(0) && !output.stdout.contains("not tested"), "{}{}", output.stdout, output.stderr);
 }
