@@ -18,7 +18,7 @@ from .sources import Sources, target_of
 
 SUMMARY = "docs/SUMMARY.md"
 # Pages in these places belong in the sidebar. Others, such as reports of findings, are reached through links.
-MUST_BE_LISTED = re.compile(r"docs/((guides|reference|protocols|results|internals)/)?[^/]*\.md")
+MUST_BE_LISTED = re.compile(r"docs/((guides|reference|reference/generated|protocols|results|internals)/)?[^/]*\.md")
 IMAGES = (".png", ".svg")
 # The page of a directory omits larger files, such as lock files.
 INLINE_BYTES = 20_000

@@ -1,16 +1,18 @@
 """Builds small manuals with the real mdBook, and shows that each check can fail."""
 
-import shutil
 import subprocess
 import tempfile
 import unittest
 from pathlib import Path
 
-from . import book
+from . import book, budget
 from .check import broken_links
 from .sources import Sources
 
+REDIRECTS = "[output.html.redirect]\n"
+SETTINGS = (Path(__file__).parents[2] / "docs/book.toml").read_text().partition(REDIRECTS)[0]
 FILES = {
+    "docs/book.toml": SETTINGS,
     "docs/SUMMARY.md": "# Contents\n\n- [Start](README.md)\n- [Guide](guides/guide.md)\n",
     "docs/guides/guide.md": "# Guide\n\n## The `first` step\n\n[all](../examples)\n\n```\n# No heading\n](x)\n```\n",
     "docs/examples/store/store.toml": "text = '''\n```\n[no link](absent)\n'''\n",
@@ -24,16 +26,19 @@ class Manual(unittest.TestCase):
     def setUp(self) -> None:
         self.directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
 
-    def check(self, start: str, further: dict[str, str] | None = None) -> tuple[list[str], list[str]]:
-        """Returns the broken links of the packaged copy and of the book, given the text of the first page."""
+    def sources(self, files: dict[str, str]) -> Sources:
         root = Path(tempfile.mkdtemp(dir=self.directory))
-        for path, text in {**FILES, "docs/README.md": f"# Start\n\n{start}\n", **(further or {})}.items():
+        for path, text in files.items():
             (root / path).parent.mkdir(parents=True, exist_ok=True)
             (root / path).write_text(text)
-        shutil.copy(Path(__file__).parents[2] / "docs/book.toml", root / "docs")
         subprocess.run("git init --quiet && git add .", shell=True, cwd=root, check=True)
         (root / "docs/untracked.txt").touch()
-        sources = Sources(root)
+        return Sources(root)
+
+    def check(self, start: str, further: dict[str, str] | None = None) -> tuple[list[str], list[str]]:
+        """Returns the broken links of the packaged copy and of the book, given the text of the first page."""
+        sources = self.sources({**FILES, "docs/README.md": f"# Start\n\n{start}\n", **(further or {})})
+        root = sources.root
         sources.package(root / "package")
         book.build(sources, root / "book")
         return broken_links(root / "package"), broken_links(root / "book")
@@ -57,3 +62,23 @@ class Manual(unittest.TestCase):
     def test_a_page_must_be_in_the_summary(self) -> None:
         with self.assertRaisesRegex(SystemExit, "add docs/guides/new.md"):
             self.check("", {"docs/guides/new.md": "# New\n"})
+
+    def test_a_redirect_needs_its_target(self) -> None:
+        redirects = '"/good.html" = "guides/guide.html"\n"/bad.html" = "absent.html"\n'
+        _, built = self.check("", {"docs/book.toml": SETTINGS + REDIRECTS + redirects})
+        self.assertEqual(set(built), {"bad.html: absent.html"})
+
+    def test_one_word_beyond_either_budget_is_reported(self) -> None:
+        def check(chapter: int, notes: int) -> str:
+            exempt = ["docs/reference/generated/keys.md", "reports/gallery/bug.md", "sim/tests/data.md", "notes.txt"]
+            files = dict.fromkeys(exempt, "word")
+            files["docs/SUMMARY.md"] = "[Start](README.md)\n[Keys](reference/generated/keys.md)\n"
+            files["docs/README.md"] = "word " * chapter
+            files["NOTES.md"] = "word\n" * notes
+            return budget.check(self.sources(files))
+
+        self.assertIn("has 60,000 of", check(39_998, 20_000))
+        with self.assertRaisesRegex(SystemExit, "40,001 of 40,000"):
+            check(39_999, 0)
+        with self.assertRaisesRegex(SystemExit, "60,001 of 60,000"):
+            check(39_998, 20_001)
