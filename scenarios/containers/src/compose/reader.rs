@@ -266,7 +266,7 @@ impl<'a> Reader<'a> {
                 }
             } else if !name.starts_with("x-") && keys.ignored.split_whitespace().all(|known| known != name) {
                 let error = Error::new(&key.at, format!("the Compose key `{name}` is not supported here"))
-                    .help("docs/reference/compose.md lists the supported keys");
+                    .help("docs/reference/generated/compose.md lists the supported keys");
                 let known = keys.read.split_whitespace().chain(keys.ignored.split_whitespace());
                 self.report(Err(suggest(error, name, known.chain(warned.clone().map(|(key, _)| key)))));
             }

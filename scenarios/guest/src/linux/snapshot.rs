@@ -1,4 +1,4 @@
-//! Saves and restores the whole state of machines. See `docs/internals/snapshots.md`.
+//! Saves and restores the whole state of machines.
 //!
 //! - `process` freezes a copy of each process, and forks it again. `thread` recreates its threads.
 //! - `descriptors`, `shared_memory` and `mapped_files` cover the state that a fork does not copy.

@@ -60,7 +60,7 @@ pub(crate) const TASK_PANIC: &str = "task-panic";
 pub(crate) const READY_AFTER_HEAL: (&str, &str) =
     ("ready-after-heal", "after the heal, each node is ready, according to its log, its health check and its ports");
 
-pub(crate) const DOC: &str = "unmodified Linux programs as nodes; see docs/guides/programs.md";
+pub(crate) const DOC: &str = "unmodified Linux programs as nodes; see docs/guides/first-program.md";
 
 const COMMAND: Param = optional(
     "command",

@@ -13,8 +13,8 @@ const PROFILE: &str = "docs/examples/seccomp.json";
 const RENEW: &str = "RENEW_PAGE=1 cargo test -p shaketable-guest --lib reference_page";
 
 const INTRODUCTION: &str = "\
-This page lists the system calls of Linux on x86-64, with their support for [programs](../guides/programs.md).
-The [program model](program-model.md) and [program storage](program-storage.md) describe the differences that are not
+This page lists the system calls of Linux on x86-64, with their support for [programs](../../guides/first-program.md).
+The [execution model](../execution-model.md) and [storage model](../storage.md) describe the differences that are not
 specific to a call. A call that is not on this page fails with `ENOSYS`.
 
 | support | meaning |
@@ -25,10 +25,10 @@ specific to a call. A call that is not on this page fails with `ENOSYS`.
 | refused | the call always fails, as without a kernel feature or a privilege. Programs usually have a fallback |
 
 A few flags and commands end the run as inconclusive. If the program has a fallback, add the call to `enosys` in
-[`[program]`](program-scenarios.md). It then fails with `ENOSYS` instead of ending the run.
+[`[program]`](program-keys.md). It then fails with `ENOSYS` instead of ending the run.
 
 A call that is not *trapped* goes directly to the host's kernel. It takes no simulated time, lets no other thread run,
-and does not appear in the [exported system calls](../guides/program-debugging.md).
+and does not appear in the [exported system calls](../../guides/program-debugging.md).
 ";
 
 /// Returns the cells of a row that follow the names.

@@ -5,7 +5,7 @@
 //! - Metadata operations wait in one journal. ext4 commits it in order; under POSIX, only a sync
 //!   of its directory makes an operation durable.
 //!
-//! `docs/reference/program-storage.md` has the rules and their sources.
+//! `docs/reference/storage.md` has the rules and their sources.
 
 pub(crate) mod aio;
 mod content;

@@ -26,8 +26,8 @@ pub(super) const DESCRIPTORS: &[Entry] = &[
         .partial("Leases, `F_NOTIFY` watches, write hints and a change of a pipe's `O_DIRECT` fail with `EINVAL`. \
                   `F_SETSIG` together with `O_ASYNC` ends the run."),
     call!(ioctl(fd: Fd, request: u32, argument: Pointer) => ioctl(fd, request, argument)).trace("nx")
-        .partial("Supports the [generic and terminal requests](program-linux.md#descriptors) and those of \
-                  [sockets](program-linux.md#network). Others fail with `ENOTTY`."),
+        .partial("Supports the [generic and terminal requests](linux.md) and those of \
+                  [sockets](linux.md). Others fail with `ENOTTY`."),
 ];
 
 #[rustfmt::skip]
@@ -62,10 +62,10 @@ pub(super) const TRANSFERS: &[Entry] = &[
     native(fadvise64),
     native(readahead),
     call!(io_uring_setup(entries: u32, parameters: Pointer) => io_uring_setup(entries, parameters)).trace("nx")
-        .partial("Supports [these flags](program-linux.md#io_uring)."),
+        .partial("Supports [these flags](linux.md)."),
     call!(io_uring_enter(fd: Fd, submissions: u32, wanted: u32, flags: u32, argument: Pointer, size: u64)
         => io_uring_enter(fd, (submissions, wanted), flags, (argument, size))).trace("nnnx")
-        .partial("Supports [these operations](program-linux.md#io_uring)."),
+        .partial("Supports [these operations](linux.md)."),
     call!(io_uring_register(fd: Fd, command: u32, argument: Pointer, len: u32)
         => io_uring_register(fd, command, argument, len)).trace("nnxn")
         .partial("Registers buffers and an `eventfd`, and lists the operations. Other commands fail with `EINVAL`."),

@@ -16,7 +16,7 @@ const CLONE_FLAGS: &str = "New namespaces and `CLONE_UNTRACED` fail with `EPERM`
 const ONLY_64_BIT: &str = "A 32-bit program ends the run.";
 const USAGE: &str = "The child's resource usage is that of `getrusage`.";
 const ONLY_KEPT: &str = "The setting is kept, but does not affect the schedule.";
-const LIMITS: &str = "Some limits are [not enforced](program-linux.md#resource-limits).";
+const LIMITS: &str = "Some limits are [not enforced](linux.md).";
 
 /// The bits of the `arch_prctl` options for the FS and GS registers.
 const SEGMENT_OPTIONS: i32 = 0x1007;
@@ -43,7 +43,7 @@ pub(super) const PROCESSES: &[Entry] = &[
     call!(pidfd_open(pid: Tid, flags: i32) => pidfd_open(pid, flags)).trace("nx"),
     call!(prctl(option: i32, second: u64, third: u64, fourth: u64, fifth: u64)
         => prctl(option, [second, third, fourth, fifth])).free()
-        .partial("Supports [the common options](program-linux.md#self-sandboxing). Others fail with `EINVAL`."),
+        .partial("Supports [the common options](linux.md). Others fail with `EINVAL`."),
     call!(arch_prctl(option: u32) => arch_prctl(option)).free().native_if(&[("option", Test::Lacks(!SEGMENT_OPTIONS))])
         .partial("Supports only the FS and GS registers and `ARCH_GET_CPUID`."),
     call!(personality(new: i32) => personality(new)).trace("x").free()

@@ -25,7 +25,7 @@ pub(super) const SOCKETS: &[Entry] = &[
     call!(getpeername(fd: Fd, address: Pointer, len: Pointer) => socket_name(fd, End::Peer, address, len)).trace("nx"),
     call!(setsockopt(fd: Fd, level: i32, name: i32, value: Pointer, len: i32)
         => setsockopt(fd, level, name, value, len)).trace("nnn")
-        .partial("Supports [these options](program-linux.md#socket-options). `SO_LINGER` never makes `close` wait."),
+        .partial("Supports [these options](linux.md). `SO_LINGER` never makes `close` wait."),
     call!(getsockopt(fd: Fd, level: i32, name: i32, value: Pointer, len: Pointer)
         => getsockopt(fd, level, name, value, len)).trace("nnn")
         .partial("As `setsockopt`. The fields of `TCP_INFO` that the model lacks, such as rates, are zero."),
