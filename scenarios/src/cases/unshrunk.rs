@@ -2,6 +2,10 @@
 //!
 //! Shrinking ends a case at its violation. That cuts the time for recovery, and the operations that
 //! would show a recovery. Both are irrelevant while the bug is present, and decide a fix.
+//!
+//! Every variation restores the recovery bound of the original scenario. Those that can confirm a
+//! fix also generate its workload again. The others keep the script, and repeat its last reads
+//! after the heal.
 
 use shaketable_sim::param::Value;
 use shaketable_sim::plan::Heal;

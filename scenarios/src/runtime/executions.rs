@@ -1,4 +1,7 @@
 //! Counts the executions of programs and their cost by their purpose.
+//!
+//! The cost counts events and starts. Unlike CPU time, it is deterministic, so it can order a
+//! search.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 

@@ -2,6 +2,10 @@
 //!
 //! Two defects can have one symptom, such as a lost write. If a hunt kept one case for both, the
 //! shallower one would hide the other, and would also end most of the runs that could reach it.
+//!
+//! A failure with more classes than a known case counts under that case if its run has unrelated
+//! faults, or if the classes of the case fail in at least half of their other runs. Cases are
+//! merged when the removal of faults leaves them with the same classes.
 
 use serde::{Deserialize, Serialize};
 

@@ -6,6 +6,17 @@
 //! - `exposure` detects the later calls that a snapshot could affect.
 //!
 //! Each descriptor and mapping must be of a kind that is known to be restorable.
+//!
+//! The kernel models are copied deeply, with their sharing. They include parents, process groups
+//! and sessions, which a new process cannot choose on the host. A frozen process closes the
+//! machine's files, so that it holds no lock. It stays in the PID namespace of its boot, with an id
+//! far above those of guests, and ends with its snapshot or with the supervisor.
+//!
+//! The host's counter of process ids cannot be set back in a container, where `/proc/sys` is
+//! read-only. After a restore, the supervisor therefore chooses every id with `clone3`. For this,
+//! guests have `CAP_CHECKPOINT_RESTORE` in their own user namespace.
+//!
+//! `shaketable explain snapshot-limits` lists the state that cannot be restored.
 
 mod channel;
 mod descriptors;

@@ -1,4 +1,15 @@
 //! Decides which thread runs, and tracks what the others wait for.
+//!
+//! After each call that takes time, the first of these rules that applies selects the next thread:
+//!
+//! - A thread that was selected to take a signal runs next. The host would otherwise deliver the
+//!   signal to whichever eligible thread resumes first.
+//! - A thread that stopped at the crash point before a call runs next, because the call must
+//!   directly follow that point.
+//! - After `sched_yield`, another thread runs, because the caller probably waits for one.
+//! - The current thread continues with probability 7/8. It can thus get many calls ahead of the
+//!   others, as on Linux, while a switch remains possible at every call.
+//! - The seed chooses uniformly among all runnable threads, so that none starves.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;

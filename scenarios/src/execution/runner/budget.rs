@@ -1,4 +1,8 @@
 //! The budget of a search, and the parallel work within it.
+//!
+//! When the time is up, a monitor thread sets a flag, which the supervisor checks before each slice
+//! of a machine and during a long computation. Nothing of a cancelled run is cached. Runs of Rust
+//! nodes take milliseconds, and always finish.
 
 use std::num::NonZeroUsize;
 use std::ops::ControlFlow;

@@ -2,6 +2,19 @@
 //! run has reached it (after Ecoffet et al., "First return, then explore", Nature 2021).
 //!
 //! A moment names its run by a [`Lineage`], so a hunt resumes without repeating any run.
+//!
+//! A state is one of these:
+//!
+//! - the first words of a log line without numbers and ids, with the node's role;
+//! - a satisfied assertion or log property;
+//! - the sign and size of `left - right` in an SDK's numeric guidance, or the conditions that hold
+//!   in its boolean guidance;
+//! - the roles and relative epochs of the nodes, and which of them are down;
+//! - the first visit of a crash site, or the first entry of a function. These cost CPU time, so
+//!   only some runs record them.
+//!
+//! The hunt prefers states that few runs have reached, that it has rarely tried, and that needed a
+//! chain of branches.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

@@ -1,4 +1,8 @@
 //! Searches the variations of a case for its bug.
+//!
+//! If the failed test of a suite was measured alone, the search begins with one run of the whole
+//! suite for each write. The data of earlier tests may lead a fix onto another path, so the test
+//! must pass both alone and in the suite.
 
 use super::{Batch, Case, FailureRate, Observation, Sampler, Variation, can_confirm_fix};
 

@@ -1,4 +1,7 @@
 //! The recordings that a thread keeps between runs, within the budget of all threads.
+//!
+//! Only the tracing thread can control a process, so recordings cannot move between threads. The
+//! simulator's own state is never copied: every run starts at its first event.
 
 use std::cell::RefCell;
 use std::sync::atomic::AtomicU64;

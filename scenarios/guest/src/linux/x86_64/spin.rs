@@ -4,6 +4,13 @@
 //! for another thread. It is then parked at an instruction and an iteration that do not depend on
 //! when the probe began, so real time decides nothing. That needs a proof that all iterations are
 //! alike. Without one, a `survey` looks for the site of a breakpoint.
+//!
+//! A parked thread stops where it holds the fewest locks, and hashes of the instructions and their
+//! results break ties. All counters advance by the same number of iterations, until the one with
+//! the longest period has a round value. The loop would have reached this state by itself.
+//!
+//! The thread is stepped again when memory that it reads has changed. At every eighth wakeup, it
+//! moves to another instruction for one sleep, in case it holds a lock that was not recognized.
 
 mod branches;
 mod cycle;

@@ -2,6 +2,10 @@
 //!
 //! The `schedule` decides on their starts, and `suite` on those of a suite. `protocol` connects
 //! both to the simulator, and `completion` finds out how far a run got.
+//!
+//! Commands are not started before a snapshot. That would help only templates with many short
+//! commands, and every run from the start would pay for all instances. A waiting process would also
+//! see its clocks jump, which could expire a deadline that it has already set.
 
 mod completion;
 mod protocol;

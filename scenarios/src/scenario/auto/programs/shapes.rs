@@ -1,4 +1,7 @@
 //! Arranges the episodes of a run.
+//!
+//! Consecutive seeds cover the four shapes evenly, so that even a short hunt has each. The shares
+//! and durations were tuned on the benchmark of defects. Saved cases do not depend on them.
 
 use shaketable_sim::protocol::internal::PropertyEvent;
 use shaketable_sim::rng::Seed;

@@ -1,4 +1,7 @@
 //! Groups the visits of a listing by site, and selects the faults for each.
+//!
+//! The most promising fault is tried at every site before a second one is. Faults that would leave
+//! the same files are one trial, such as the kills after a write and after its sync.
 
 use std::collections::BTreeMap;
 

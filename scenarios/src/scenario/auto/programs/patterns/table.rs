@@ -1,4 +1,8 @@
 //! The patterns: a table of actions, and the conditions under which some of them are repeated.
+//!
+//! Some defects need an aged or degraded system, so each condition is combined with the restarts
+//! and the power loss. A hunt's list has each combination once and rotates its target, and random
+//! runs sample the other targets.
 
 use shaketable_sim::time::Span;
 
